@@ -38,7 +38,7 @@ _BANNED = [
 _TOP_LEVEL = {
     "CMakeLists.txt", "engine", "io", "sim", "storage", "tests", "fuzz", "bench", "deploy",
     "README.md", "CHANGELOG.md", "CMakePresets.json", ".clang-format", ".clang-tidy", ".gitignore",
-    ".ci", ".github", "dev"}
+    ".ci", ".github", "dev", "docs"}
 
 
 def check_banned_words(tree):
