@@ -150,8 +150,11 @@ using StoreWish =
 struct StoreWishes {
   std::string text;  // what entries say besides slices
   std::vector<StoreWish> list;
+  bool quarantine = false;          // move the damaged store aside and start an empty one
+  bool discard_quarantine = false;  // delete the stores that were moved aside
 
   void clear() {
+    quarantine = discard_quarantine = false;
     text.clear();
     list.clear();
   }
@@ -239,10 +242,18 @@ struct SpaceChanged {
   bool is_full = false;
 };
 
-// Something on the disk is not what was written, or the disk failed. Final: from now on nothing
-// becomes durable.
+enum class StoreFault : std::uint8_t {
+  damaged,       // the files do not hold what was written
+  newer_format,  // a later release wrote them
+  outage,        // the storage returns errors; the store is reopened when it works again
+  mount_lost,    // the directory is gone for this process; only a restart helps
+};
+
+// The store is closed, and pending requests for logs on the disk get no answer. If it is reopened
+// (storage/store_supervisor.h), LogFound, EntriesFound and StoreReady follow as at a start.
 struct StoreFailed {
   std::string text;  // names the file, the range and what to do
+  StoreFault fault = StoreFault::damaged;
 };
 
 using StoreEvent =

@@ -56,11 +56,12 @@ struct JetStreamContext {
     Reader then;
     std::uint64_t first;
     std::uint64_t last;
+    LogId log;
   };
   void read(LogId log, std::uint64_t first, std::uint64_t last, std::uint32_t bytes_max,
             Reader then) {
     const ReadTicket ticket{++reads_made};
-    reads.emplace(ticket, Reading{std::move(then), first, last});
+    reads.emplace(ticket, Reading{std::move(then), first, last, log});
     step.store->list.emplace_back(ReadMessages{ticket, log, first, last, bytes_max});
   }
 
