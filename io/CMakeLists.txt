@@ -115,8 +115,17 @@ target_link_libraries(rubus_io PUBLIC
 # Linked into executables, not into the library: tests may choose otherwise.
 add_library(rubus_ensure_abort OBJECT process/ensure_abort.cc)
 target_link_libraries(rubus_ensure_abort PRIVATE rubus_flags)
+# Only the executable links the commit, so a new commit recompiles one line and relinks one file.
+set(commit_source ${CMAKE_CURRENT_BINARY_DIR}/git_commit.cc)
+add_custom_target(rubus_find_commit BYPRODUCTS ${commit_source}
+  COMMAND ${CMAKE_COMMAND} -DSOURCE=${CMAKE_SOURCE_DIR} -DOUTPUT=${commit_source}
+          -P ${CMAKE_CURRENT_SOURCE_DIR}/git_commit.cmake
+  COMMENT "Reading the Git commit" VERBATIM)
+add_library(rubus_commit STATIC ${commit_source})
+target_link_libraries(rubus_commit PRIVATE rubus_flags)
+add_dependencies(rubus_commit rubus_find_commit)
 add_executable(rubus main.cc)
-target_link_libraries(rubus PRIVATE rubus_io rubus_ensure_abort)
+target_link_libraries(rubus PRIVATE rubus_io rubus_commit rubus_ensure_abort)
 if(RUBUS_STATIC AND NOT RUBUS_SANITIZE)
   target_link_options(rubus PRIVATE -static-libgcc -static-libstdc++ -no-pie -Wl,--gc-sections)
 endif()

@@ -43,6 +43,7 @@ int run_server(rubus::io::CommandOutcome outcome, const std::string& program) {
   if (refusal && !refusal->logged) {
     return complain(refusal->text);
   }
+  outcome.config.engine.identity.git_commit = rubus::io::git_commit();
   rubus::io::ServerProcess process(
       std::move(outcome.config), program, [flags = std::move(outcome.flags)] {
         return rubus::io::configure(flags, rubus::io::world_config_source());

@@ -135,7 +135,8 @@ void ServerProcess::name_server() {
 void ServerProcess::print_banner() {
   log_.info("Starting Rubus");
   log_.info("  Version:  " + identity_.version);
-  log_.info("  Git:      [not set]");
+  log_.info("  Git:      [" + (identity_.git_commit.empty() ? "not set" : identity_.git_commit) +
+            "]");
   if (config_.engine.cluster.enabled) {
     log_.info("  Cluster:  " + cluster_name());
   }

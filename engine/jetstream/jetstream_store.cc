@@ -5,6 +5,7 @@
 
 #include "engine/base/ensure.h"
 #include "engine/base/text_number.h"
+#include "engine/jetstream/host/stream_label.h"
 #include "engine/jetstream/passed_over.h"
 #include "engine/jetstream/replication/replication.h"
 #include "engine/member_links.h"
@@ -39,11 +40,14 @@ bool JetStream::is_for_others(LogId log) {
   if (is_shared(log) == (replication_ != nullptr)) {
     return false;
   }
-  const std::string why = is_shared(log) ? "it belongs to a cluster, and this server has none"
-                                         : "it was made before this server joined a cluster";
+  const std::string why = is_shared(log)
+                              ? "it was written in a cluster, but this server is standalone"
+                              : "it was written before this server joined a cluster";
   if (set_aside_.emplace(log, why).second) {
     context_.step.log(LogLevel::warning, "JetStream log " + number_text(log.value) +
-                                             " is kept but not served: " + why);
+                                             " is kept but not served: " + why +
+                                             "; restore the previous cluster configuration, or use "
+                                             "'rubus stream copy NAME --from-store DIR'");
   }
   return true;
 }
@@ -53,7 +57,8 @@ void JetStream::on(StoreReady& ready) {
   context_.serving_since = context_.step.now;
   scrub_.begin();
   if (!ready.damage.empty()) {
-    context_.step.log(LogLevel::error, "JetStream storage is damaged: " + ready.damage);
+    context_.step.log(LogLevel::error,
+                      "JetStream found corrupt data in its store: " + ready.damage);
   }
   for (const LostLog& each : ready.lost) {
     if (!is_for_others(each.log)) {
@@ -67,7 +72,7 @@ void JetStream::on(StoreReady& ready) {
   }
   context_.step.log(LogLevel::info,
                     replication_ != nullptr
-                        ? "JetStream has read its store"
+                        ? "JetStream recovered its store"
                         : "JetStream is ready, streams: " + number_text(streams_.all().size()));
   take_up();
 }
@@ -80,10 +85,10 @@ void JetStream::on(VoteDurable& durable) {
 void JetStream::on(EntriesRead& read) {
   ensure(replication_ != nullptr, "only groups read entries");
   if (read.damaged != 0) {
-    context_.step.log(LogLevel::error, "JetStream: entry " + number_text(read.damaged) +
-                                           " of log " + number_text(read.log.value) +
-                                           " is damaged on the disk; the server that needs it gets "
-                                           "the state behind it");
+    context_.step.log(LogLevel::error,
+                      "JetStream " + stream_label(streams_, read.log) + ": Raft entry " +
+                          number_text(read.damaged) +
+                          " is corrupt on disk; the follower will receive a snapshot instead");
   }
   replication_->on(read);
 }
@@ -113,8 +118,9 @@ void JetStream::on(SpaceChanged& changed) {
     replication_->on(changed);
   }
   context_.step.log(changed.is_full ? LogLevel::error : LogLevel::info,
-                    changed.is_full ? "JetStream out of storage, streams are read-only"
-                                    : "JetStream has storage again");
+                    changed.is_full ? "JetStream out of storage, publishes are refused: free disk "
+                                      "space, or purge or delete streams"
+                                    : "JetStream has storage again, publishes are accepted");
 }
 
 void JetStream::on(StoreFailed& failed) {

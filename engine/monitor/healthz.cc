@@ -3,7 +3,9 @@
 #include <algorithm>
 
 #include "engine/base/text_number.h"
+#include "engine/jetstream/host/stream_label.h"
 #include "engine/jetstream/replication/replication.h"
+#include "engine/monitor/health_reasons.h"
 #include "engine/monitor/stream_walk.h"
 
 namespace rubus {
@@ -34,6 +36,11 @@ using Problems = std::vector<Problem>;
 
 // More are not told: one is enough to be ill.
 constexpr std::size_t problems_max = 100;
+
+// `reason` is one of health_reasons.
+std::string with_details(std::string_view reason, std::string_view details) {
+  return std::string(reason).append(details);
+}
 
 Asked read_asked(Query& query) {
   Asked asked;
@@ -71,12 +78,12 @@ bool check_state(const MonitorFacts& facts, Problems& problems) {
     case JetStream::State::off:
       return false;
     case JetStream::State::starting:
-      problems.push_back({503, "JETSTREAM",
-                          "JetStream is reading what it stored before the last stop; "
-                          "it answers when it is done"});
+      problems.push_back(
+          {503, "JETSTREAM", with_details(health_reasons::recovering, "; wait for it to finish")});
       return false;
     case JetStream::State::failed:
-      problems.push_back({503, "JETSTREAM", "JetStream has stopped: " + jetstream.trouble()});
+      problems.push_back(
+          {503, "JETSTREAM", with_details(health_reasons::stopped, ": " + jetstream.trouble())});
       return false;
     case JetStream::State::serving:
       break;
@@ -86,35 +93,35 @@ bool check_state(const MonitorFacts& facts, Problems& problems) {
 
 std::string advice_on(LogId log, const StreamTable::Lost& lost) {
   const bool may_go = !lost.name.empty() && !is_shared(log);
-  return "JetStream keeps a stream that it cannot serve (" +
-         (lost.name.empty() ? "log " + number_text(log.value) : go_quoted(lost.name)) +
-         "): " + lost.why +
-         "; its files are untouched: restore what is missing and start the server again" +
+  return "JetStream " + stream_label(log, lost.account, lost.name) + " " +
+         with_details(health_reasons::stream_unavailable, ": " + lost.why) +
+         "; its files are unchanged: restore the missing data or account and restart the server" +
          (may_go ? ", or delete the stream" : "");
 }
 
 // New directories are the last way out: nobody is sent there who only misses a cable.
 std::string why_leaderless(const CatalogueKeeper& catalogue) {
   if (!catalogue.has_quorum()) {
-    return "JetStream has no contact with the leader of its cluster: more than half of the servers "
-           "that keep streams have to run and reach each other";
+    return with_details(health_reasons::no_quorum,
+                        ": a majority of the JetStream servers must be running and connected");
   }
   return catalogue.has_all()
-             ? "JetStream has no leader yet, though all servers are here; if that stays so, too "
-               "many of them have lost their store_dir: bring one back, or start with new "
-               "directories and `rubus stream copy NAME --from-store DIR`"
-             : "JetStream has no contact with the leader of its cluster: each server has to reach "
-               "every other one";
+             ? with_details(health_reasons::no_meta_leader,
+                            " although all servers are connected; if this persists, too many "
+                            "servers have lost their store_dir: restore one, or start with empty "
+                            "directories and run `rubus stream copy NAME --from-store DIR`")
+             : with_details(health_reasons::meta_leader_unreachable,
+                            ": check that every server has a route to every other");
 }
 
 void check_store(const MonitorFacts& facts, const Asked& asked, Problems& problems) {
   const JetStream& jetstream = facts.jetstream;
   if (jetstream.context().is_disk_full) {
-    problems.push_back({503, "JETSTREAM",
-                        "JetStream has no room left in " +
-                            go_quoted(facts.context.options->jetstream.store_dir) +
-                            ": streams can be read but take no messages; make room on the disk, or "
-                            "purge or delete streams"});
+    problems.push_back(
+        {503, "JETSTREAM",
+         with_details(health_reasons::disk_full, " in ") +
+             go_quoted(facts.context.options->jetstream.store_dir) +
+             ": publishes are refused; free disk space, or purge or delete streams"});
   }
   if (const Replication* const shared = jetstream.replication();
       shared != nullptr && !shared->catalogue().is_current()) {
@@ -138,10 +145,10 @@ void check_consumer(const StreamWalk& walk, Problems& problems) {
   const std::string& consumer = walk.consumer().state().name();
   problems.push_back(
       {503, "CONSUMER",
-       "JetStream consumer '" + account + " > " + stream + " > " + consumer +
-           "' has messages and somebody who waits for them, but delivered none for " +
+       "JetStream consumer '" + account + " > " + stream + " > " + consumer + "' " +
+           with_details(health_reasons::consumer_stalled, " for ") +
            number_text(static_cast<std::uint64_t>(overdue.nanoseconds / seconds(1).nanoseconds)) +
-           " s: look at the disk; if it is well, start the server again",
+           " s: check the disk; if it is healthy, restart the server",
        account, stream, consumer});
 }
 
@@ -163,7 +170,7 @@ std::string trouble_of(const MonitorFacts& facts, GroupId id, const CatalogueStr
     return {};
   }
   if (group == nullptr || group->log().last().index == 0) {
-    return "nothing of it has arrived here yet";
+    return std::string(health_reasons::replica_empty);
   }
   const Instant well_at = facts.jetstream.replication()->groups().kept_up_at(id);
   if (group->role() == RaftRole::leader ||
@@ -171,11 +178,12 @@ std::string trouble_of(const MonitorFacts& facts, GroupId id, const CatalogueStr
     return {};
   }
   if (group->leader().value == 0) {
-    return "nobody leads it; more than half of the servers that keep it have to run and reach each "
-           "other";
+    return with_details(health_reasons::no_stream_leader,
+                        "; a majority of its replicas must be running and connected");
   }
-  return group->lag() == 0 ? "its leader has not told yet how far it is"
-                           : number_text(group->lag()) + " entries behind its leader";
+  return group->lag() == 0
+             ? std::string(health_reasons::commit_unknown)
+             : number_text(group->lag()) + " " + std::string(health_reasons::replica_lagging);
 }
 
 // Of the streams that this server keeps together with others; `with_leader`: only of those that
@@ -211,12 +219,12 @@ void check_neighbours(const MonitorFacts& facts, Problems& problems) {
   const Neighbours neighbours = facts.peers.neighbours;
   const Duration sought_for = facts.context.now - facts.peers.dialing_since;
   if (neighbours == Neighbours::refusing && sought_for <= catching_up_max) {
-    problems.push_back(
-        {503, "CLUSTER",
-         "the other servers of the cluster answer, but no route comes about: compare "
-         "names, logins and certificates in cluster {}; the log tells what was said"});
+    problems.push_back({503, "CLUSTER",
+                        with_details(health_reasons::routes_rejected,
+                                     ": compare the name, credentials and certificates in cluster "
+                                     "{}, and see the log for the error")});
   } else if (neighbours == Neighbours::sought && sought_for <= meeting_max) {
-    problems.push_back({503, "CLUSTER", "the other servers of the cluster have not answered yet"});
+    problems.push_back({503, "CLUSTER", std::string(health_reasons::routes_pending)});
   }
 }
 
@@ -235,10 +243,10 @@ void check_rollout(const MonitorFacts& facts, const Asked& asked, Problems& prob
   const bool may_be_alone = up > meeting_max;
   if (!shared->catalogue().is_current()) {
     if (!may_be_alone) {
-      problems.push_back({503, "JETSTREAM", "JetStream looks for the other servers"});
+      problems.push_back({503, "JETSTREAM", std::string(health_reasons::joining)});
     }
   } else if (shared->catalogue().is_moving_in()) {
-    problems.push_back({503, "JETSTREAM", "JetStream is still taking this server in"});
+    problems.push_back({503, "JETSTREAM", std::string(health_reasons::membership_change)});
   } else {
     check_replicas(facts, asked, may_be_alone, problems);
   }

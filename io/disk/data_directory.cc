@@ -43,8 +43,8 @@ std::vector<std::string> names_in(const std::string& path) {
 DataTrouble foreign(const std::string& path, const std::string& name) {
   return {DataTroubleKind::foreign,
           "the storage directory \"" + path + "\" holds \"" + name +
-              "\", which Rubus did not write (streams of a nats-server can't be taken over): set "
-              "'store_dir' to another place, or move it away"};
+              "\", which Rubus did not write (Rubus cannot open a nats-server store): choose "
+              "another 'store_dir', or move that entry away"};
 }
 
 int sync_path(const fs::path& path) {
@@ -102,7 +102,7 @@ std::optional<DataTrouble> DataDirectory::open_to_read(const std::string& path) 
     ++shards_;
   }
   if (shards_ == 0) {
-    return DataTrouble{DataTroubleKind::foreign, "there is no store of Rubus in \"" + path + "\""};
+    return DataTrouble{DataTroubleKind::foreign, "no Rubus store found in \"" + path + "\""};
   }
   std::optional<DataTrouble> used = lock_mark();
   std::optional<DataTrouble> unreadable = read_mark();
@@ -152,8 +152,8 @@ std::optional<DataTrouble> DataDirectory::lock_mark() {
   if (!is_not_offered(errno) && errno != ENOLCK) {
     return trouble("lock");
   }
-  remarks_.push_back("The file system of \"" + path_ + "\" offers no locks (" + message_of(errno) +
-                     "): nothing keeps a second server from using it");
+  remarks_.push_back("The file system of \"" + path_ + "\" does not support locks (" +
+                     message_of(errno) + "): make sure that no second server uses this directory");
   return std::nullopt;
 }
 
@@ -181,7 +181,7 @@ std::optional<DataTrouble> DataDirectory::read_mark() {
   if (*version > layout_version) {
     return DataTrouble{DataTroubleKind::newer,
                        "the storage directory \"" + path_ + "\" was written by a newer Rubus " +
-                           "(layout " + number_text(*version) + ", this one knows up to " +
+                           "(layout " + number_text(*version) + ", this version supports up to " +
                            number_text(layout_version) + "): start that version, or a newer one"};
   }
   return std::nullopt;
@@ -219,8 +219,8 @@ std::optional<DataTrouble> DataDirectory::make_folders() {
   }
   // Asked for without changing anything: only so that it can be said.
   if (::fallocate(mark_, FALLOC_FL_KEEP_SIZE, 0, 1) != 0 && is_not_offered(errno)) {
-    remarks_.push_back("The file system of \"" + path_ + "\" reserves no room (" +
-                       message_of(errno) + "): new files are filled with zeros only");
+    remarks_.push_back("The file system of \"" + path_ + "\" does not support preallocation (" +
+                       message_of(errno) + "): space for new files is not reserved in advance");
   }
   return std::nullopt;
 }

@@ -210,8 +210,8 @@ void Journal::fail(DiskFile file, const char* what, const DiskDone& done,
                    std::vector<StoreEvent>& events) {
   if (!has_failed_) {
     events.push_back(StoreFailed{trouble_at(file, 0, 0, what) + reason_of(done) +
-                                 "; nothing is stored any more. What was acknowledged is safe: "
-                                 "look after the disk, then start the server again"});
+                                 "; the store accepts no more writes. Acknowledged data is safe: "
+                                 "check the disk, then restart the server"});
   }
   has_failed_ = true;
 }

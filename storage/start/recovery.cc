@@ -68,7 +68,7 @@ void Recovery::take(const DiskDone& done, std::vector<StoreEvent>& events) {
 void Recovery::fail(const std::string& text, std::vector<StoreEvent>& events) {
   state_ = State::failed;
   const std::string damage = this->damage();
-  events.push_back(StoreFailed{damage.empty() ? text : damage + ". So " + text});
+  events.push_back(StoreFailed{damage.empty() ? text : damage + ". As a result, " + text});
 }
 
 // ---- what there is ------------------------------------------------------------------------------
@@ -102,7 +102,8 @@ void Recovery::on_superblock(const DiskDone& done, std::vector<StoreEvent>& even
 
 void Recovery::begin_survey(std::vector<StoreEvent>& events) {
   if (known_.version > format_version) {
-    fail("the store was written by a newer version of the server: start that one", events);
+    fail("the store was written by a newer version of the server: run that version or a later one",
+         events);
     return;
   }
   for (const Superblock::Range& range : known_.segments) {
@@ -136,7 +137,7 @@ void Recovery::end_survey(std::vector<StoreEvent>& events) {
   scan_.set_identity(survey_.identity());
   if (const std::optional<Place> place = ledger_.settle_survey()) {
     fail(trouble_at(segment_file(place->segment), place->offset, head_bytes,
-                    "contradicts what was written before it"),
+                    "is inconsistent with earlier records"),
          events);
     return;
   }
@@ -160,7 +161,7 @@ void Recovery::lose_state(std::uint64_t id, const std::string& why) {
   } else if (shared->loss == nullptr) {
     shared->loss = std::make_unique<SharedLog::Loss>();
     shared->loss->is_state_gone = true;
-    name_loss("the checkpoint of log " + number_text(id) + " is damaged");
+    name_loss("the checkpoint of log " + number_text(id) + " is corrupt");
   }
 }
 
@@ -173,7 +174,8 @@ std::vector<LostLog> Recovery::take_lost() {
 }
 
 void Recovery::name_loss(const std::string& text) {
-  losses_ += (losses_.empty() ? "" : "; ") + text + ": only other nodes can bring it back";
+  losses_ +=
+      (losses_.empty() ? "" : "; ") + text + ": it can only be restored from another replica";
 }
 
 std::string Recovery::damage() const {
@@ -243,7 +245,7 @@ void Recovery::load(const DiskDone& done, std::vector<StoreEvent>& events) {
         done.bytes.view().substr(std::min(from, done.bytes.size()), size);
     if (record.size() < size || !(take_part(wanted, record) || take_repaired(wanted, record))) {
       lose_state(wanted.log, trouble_at(segment_file(begin.segment), wanted.part.place.offset, size,
-                                        "a part of its checkpoint is damaged"));
+                                        "a part of its checkpoint is corrupt"));
     }
   }
   if (at_ < wanted_.size()) {
@@ -375,7 +377,7 @@ void Recovery::end_proving(std::vector<StoreEvent>& events) {
       log.shared->loss->proven = told_[id];
       log.shared->loss->numbers = std::move(unproven_[id]);
       name_loss("entry " + number_text(told_[id] + 1) + " of log " + number_text(id) +
-                " is damaged or missing");
+                " is corrupt or missing");
     }
   }
   begin_telling(events);
@@ -473,7 +475,7 @@ void Recovery::end_telling() {
     if (told_[id] != last_proven(log)) {
       lost_.emplace(id, LostLog{{id},
                                 "entry " + number_text(told_[id] + 1) +
-                                    " is damaged or missing, and no checkpoint makes up for it"});
+                                    " is corrupt or missing, and no checkpoint covers it"});
     }
   }
   ledger_.end_start();
@@ -495,7 +497,7 @@ void Recovery::repair() {
   repairing_ = repairs_.size();
   for (const auto& [place, repair] : repairs_) {
     if (!repair.is_unwritten || place < survey_.last_frame()) {
-      survey_.name_damage(place, 1, "one bit is wrong, and a start puts it right");
+      survey_.name_damage(place, 1, "one flipped bit, which the server repairs at startup");
     }
     disk_.write(segment_file(place.segment), place.offset, {{&repair.byte, 1}}, true);
   }

@@ -43,7 +43,7 @@ inline constexpr std::array<RecoveryRow, 5> recovery_table = {{
     {Fits::no, Fits::yes, Fits::any, Fits::any, Verdict::damage,
      "a frame is written only when all before it are durable: so this place was whole once"},
     {Fits::no, Fits::no, Fits::yes, Fits::any, Verdict::refuse,
-     "the end of the journal is missing, and what it held may have been acknowledged"},
+     "the end of the journal is missing, and it may have held acknowledged data"},
     {Fits::no, Fits::no, Fits::no, Fits::yes, Verdict::cut,
      "the last flush was under way: nobody was told of it"},
     {Fits::no, Fits::no, Fits::no, Fits::no, Verdict::end, "nothing was written since"},

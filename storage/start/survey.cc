@@ -124,8 +124,8 @@ void Survey::on_name(std::string_view bytes) {
     begin_segment();
   } else {
     refuse(
-        "neither a superblock nor any segment can be recognized as one of a store. If the "
-        "directory holds something else, choose another; if it is damaged, restore it");
+        "no valid superblock or segment found. If the directory holds other data, choose another "
+        "'store_dir'; if it is corrupt, restore it from a backup");
   }
 }
 
@@ -198,10 +198,10 @@ bool Survey::take_contents(const Record& head, std::string_view body) {
     return false;
   }
   if (is_linked_ && contents.before != end_.chain) {
-    name_damage({segment(), 0}, 0, "does not follow the segment before it");
+    name_damage({segment(), 0}, 0, "does not continue the previous segment");
   }
   if (!ledger_.note(contents)) {
-    refuse(trouble_at(segment_file(segment()), 0, 0, "contradicts the segments before it"));
+    refuse(trouble_at(segment_file(segment()), 0, 0, "is inconsistent with earlier segments"));
   }
   return state_ != State::done;
 }
@@ -222,7 +222,7 @@ void Survey::scan() {
     }
     const Place place = scan_.frame_place();
     if (is_linked_ && view.head.index != end_.chain) {
-      name_damage(place, view.size, "does not follow the frame before it");
+      name_damage(place, view.size, "does not continue the previous batch");
     }
     if (ledger_.contents().segment != place.segment) {
       ledger_.begin_segment(place.segment, scan_.before());
@@ -273,7 +273,7 @@ void Survey::note_records(RecordWalk walk) {
     const Place at = walk.place();
     if (!ledger_.note(walk.record(), at, window_of(at))) {
       refuse(trouble_at(segment_file(at.segment), at.offset, head_bytes,
-                        "contradicts what was written before it"));
+                        "is inconsistent with earlier records"));
       return;
     }
   }
@@ -405,7 +405,7 @@ void Survey::decide(const Evidence& evidence) {
         is_next_linked_ = false;
       }
       if (is_next_linked_) {
-        name_damage(stop_, 0, "the head of a segment is damaged, and not needed");
+        name_damage(stop_, 0, "corrupt segment header; no data is lost");
         go_on_behind_damage();
       } else {
         salvage();
@@ -455,7 +455,7 @@ void Survey::on_salvage(std::string_view bytes) {
       !walk.has_passed_damage() && stop_ + static_cast<std::uint32_t>(bytes.size()) == next_frame_;
   if (!is_known && !passes_over_) {
     refuse(trouble_at(segment_file(stop_.segment), stop_.offset, bytes.size(),
-                      "damaged, and nobody can tell what it held. ") +
+                      "corrupt, and the affected streams cannot be identified. ") +
            std::string(restore_advice).append(copy_advice));
     return;
   }
@@ -463,7 +463,7 @@ void Survey::on_salvage(std::string_view bytes) {
     ledger_.begin_segment(stop_.segment, scan_.before());
   }
   if (!has_head || !is_known || hurt_.size() == hurt_before) {
-    name_damage(stop_, bytes.size(), "damaged; what can be read of it is used");
+    name_damage(stop_, bytes.size(), "corrupt; the readable records were recovered");
   }
   note_records({bytes.substr(from), stop_ + static_cast<std::uint32_t>(from), identity_});
   if (has_head) {
@@ -482,7 +482,7 @@ void Survey::name_hurt() {
   for (const Hurt& each : std::exchange(hurt_, {})) {
     if (!ledger_.is_being_erased(each.record, each.place)) {
       name_damage(each.place, std::size_t{head_bytes} + each.record.size,
-                  "damaged; what can be read of it is used");
+                  "corrupt; the readable records were recovered");
     }
   }
 }

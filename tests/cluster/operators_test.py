@@ -308,7 +308,7 @@ class Operators(StreamCase):
             node.kill()
         sp.wait_until(lambda: health(nodes[0]) == 503, "the last server to be ill", 20)
         answer = sp.http_get(nodes[0].monitor_port, question + "&details=1")[2]
-        sp.wait_until(lambda: "nobody leads it" in sp.http_get(
+        sp.wait_until(lambda: "has no leader" in sp.http_get(
             nodes[0].monitor_port, question + "&details=1")[2], f"the stream to be named: {answer}",
                       20)
         for node in nodes[1:]:

@@ -237,7 +237,7 @@ class Elsewhere(StreamCase):
         subprocess.run(["bindfs", source, node.store], check=True)
         self.addCleanup(unmount, node.store)
         node.configure(cluster=None, top=f'jetstream {{ store_dir: "{node.store}" }}').start()
-        node.server.wait_for(r"reserves no room")
+        node.server.wait_for(r"does not support preallocation")
         self.create(node.connect(), replicas=1)
         for number in range(20):
             self.publish(node.connect(), "s.x", f"m{number}")

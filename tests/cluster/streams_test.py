@@ -330,8 +330,8 @@ class Refusals(StreamCase):
                 segment.seek(segment.read().index(text) + 1)
                 segment.write(b"?")
             hurt.start()
-            hurt.server.wait_for(r"JetStream storage is damaged: segment\.1, bytes .*"
-                                 r"other nodes can bring it back")
+            hurt.server.wait_for(r"corrupt data in its store: segment\.1, bytes .*"
+                                 r"restored from another replica")
             self.wait_whole(client)
 
         def leads():  # once it is trusted again

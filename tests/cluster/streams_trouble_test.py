@@ -44,7 +44,7 @@ class Trouble(StreamCase):
         return sp.wait_until(first, "a message")
 
     def wait_mended(self, node):
-        sp.wait_until(lambda: "message 1 came from another server" in node.server.log(),
+        sp.wait_until(lambda: "message 1 was repaired from another" in node.server.log(),
                       "a copy from another server", 60)
 
     def test_a_stream_that_two_clients_create_at_once_is_there_and_both_are_answered(self):
@@ -200,7 +200,7 @@ class Trouble(StreamCase):
             self.spoil(node, b"the one that is damaged")
         self.make_consumer(client)
         self.assertEqual(self.first_of(client).payload, b"the next")
-        self.assertIn("message 1 is damaged on all servers that keep it",
+        self.assertIn("message 1 is corrupt on every replica",
                       "".join(node.server.log() for node in nodes))
 
     def test_damage_that_nobody_asked_for_is_found_and_mended(self):
@@ -237,7 +237,7 @@ class Trouble(StreamCase):
         self.spoil(leader, b"the one that is damaged")
         lagging.launch().server.wait_ready()
         self.wait_whole(client)
-        self.assertIn("is damaged on the disk", leader.server.log())
+        self.assertIn("is corrupt on disk", leader.server.log())
         self.assertIs(self.leader(client), leader)
         self.ask(client, "STREAM.MSG.GET.S", '{"seq":1}')  # finds that it is damaged
         self.wait_mended(leader)

@@ -113,8 +113,8 @@ class Place(StoreCase):
         self.fill()
         self.overwrite_text(b"TEXT")
         server = self.launch("-a", "127.0.0.1", "-p", "-1", "-js", "-sd", self.place)
-        server.wait_for(r"JetStream.* segment\.1, bytes \d+ to \d+: damaged")
-        server.wait_for(r"JetStream stream 'S' is kept but not served: entry \d+ is damaged")
+        server.wait_for(r"JetStream.* segment\.1, bytes \d+ to \d+: corrupt")
+        server.wait_for(r"stream '\$G > S' is kept but not served: entry \d+ is corrupt")
 
     def test_a_stream_that_cannot_be_served_can_be_deleted(self):
         self.fill()
@@ -125,9 +125,10 @@ class Place(StoreCase):
             status, _, health = sp.http_get(port, "/healthz")
             self.assertEqual(status, 200 if is_deleted else 503)
             if not is_deleted:
-                self.assertIn('cannot serve (\\"S\\"): entry', health)
+                self.assertIn("'$G > S' could not be recovered: entry",
+                              json.loads(health)["error"])
                 again = self.ask(server, "$JS.API.STREAM.CREATE.S", '{"name":"S"}')
-                self.assertIn("cannot be served", again["error"]["description"])
+                self.assertIn("could not be recovered", again["error"]["description"])
                 self.assertTrue(self.ask(server, "$JS.API.STREAM.DELETE.S")["success"])
                 self.assertEqual(sp.http_get(port, "/healthz")[0], 200)
                 self.assertEqual(
@@ -139,7 +140,7 @@ class Place(StoreCase):
         self.fill()
         segment = self.overwrite_text(b"T")
         server = self.serve()
-        server.wait_for(r"segment\.1, bytes \d+ to \d+: one bit is wrong")
+        server.wait_for(r"segment\.1, bytes \d+ to \d+: one flipped bit")
         with open(segment, "rb") as file:
             self.assertIn(b"text 7", file.read())
 

@@ -90,8 +90,9 @@ void create(ApiCall& call) {
   }
   // Who is told to delete the one that was lost must not find another one under its name.
   if (is_new && call.table.has_lost(call.streams, call.name(0))) {
-    call.refuse(api_errors::stream_invalid_config.with(
-        "a stream of this name is kept but cannot be served: restore its files, or delete it"));
+    call.refuse(
+        api_errors::stream_invalid_config.with("a stream with this name exists but could not be "
+                                               "recovered: restore its files, or delete it"));
     return;
   }
   if (is_new) {

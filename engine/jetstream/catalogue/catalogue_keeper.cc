@@ -170,7 +170,7 @@ void CatalogueKeeper::found_if_complete() {
   }
   nodes.resize(std::min<std::size_t>(own.nodes, members_max));
   std::sort(nodes.begin(), nodes.end());
-  context_.step.log(LogLevel::info, "JetStream cluster is formed by " +
+  context_.step.log(LogLevel::info, "JetStream meta group bootstrapped with " +
                                         number_text(std::uint64_t{nodes.size()}) + " servers");
   RaftGroup& group = *groups_.use(catalogue_group);
   group.found({nodes, {}});
@@ -347,8 +347,8 @@ void CatalogueKeeper::warn_if_untold() {
   } else if (context_.step.now >= warned_at_) {
     warned_at_ = Instant::never();
     context_.step.log(LogLevel::error,
-                      "JetStream waits: nothing says how many servers form this cluster; set "
-                      "'jetstream_peers' in 'cluster', or name each server once in 'routes'");
+                      "JetStream cannot bootstrap: the cluster size is unknown; set "
+                      "'jetstream_peers' in 'cluster', or list each server once in 'routes'");
   }
 }
 

@@ -39,8 +39,8 @@ DamagedMessages::Damaged& DamagedMessages::find(std::uint64_t sequence) {
   if (is_new) {
     known->second.again_at = context_.step.now + patience;
     tell(sequence,
-         is_kept_elsewhere() ? "is damaged on the disk, and other servers are asked for it"
-                             : "is damaged on the disk, and it is not delivered",
+         is_kept_elsewhere() ? "is corrupt on disk; requesting it from another replica"
+                             : "is corrupt on disk and will not be delivered; check the disk",
          false);
   }
   return known->second;
@@ -48,7 +48,7 @@ DamagedMessages::Damaged& DamagedMessages::find(std::uint64_t sequence) {
 
 void DamagedMessages::on_mended(std::uint64_t sequence) {
   known_.erase(sequence);
-  tell(sequence, "came from another server", true);
+  tell(sequence, "was repaired from another replica", true);
 }
 
 void DamagedMessages::on_lost(std::uint64_t sequence) {
@@ -57,7 +57,7 @@ void DamagedMessages::on_lost(std::uint64_t sequence) {
     return;
   }
   known->second.is_lost = true;
-  tell(sequence, "is damaged on all servers that keep it, and is not delivered", false);
+  tell(sequence, "is corrupt on every replica and will not be delivered; check the disks", false);
 }
 
 std::optional<Instant> DamagedMessages::wait_for(std::uint64_t sequence, bool leads) {

@@ -6,6 +6,7 @@
 
 #include "engine/base/ensure.h"
 #include "engine/base/text_number.h"
+#include "engine/jetstream/host/stream_label.h"
 #include "engine/meta/shared_log.h"
 
 namespace rubus {
@@ -53,14 +54,14 @@ void StreamTable::remove(StreamHost& home) {
 std::unique_ptr<StreamHost> StreamTable::build(LogId log, std::string_view identity_bytes) {
   std::optional<StreamIdentity> identity = read_stream_identity(identity_bytes);
   if (!identity.has_value()) {
-    lose(log, "its beginning cannot be read");
+    lose(log, "its creation record cannot be read");
     return nullptr;
   }
   AccountStreams* const streams = context_.accounts.find(identity->account) == nullptr
                                       ? nullptr
                                       : find_account(identity->account);
   if (streams == nullptr) {
-    lose(log, "there is no account '" + identity->account + "'", identity_bytes);
+    lose(log, "account '" + identity->account + "' is not configured", identity_bytes);
     return nullptr;
   }
   return std::make_unique<StreamHost>(context_, *streams, ++made_, log, std::move(identity->config),
@@ -145,10 +146,10 @@ void StreamTable::lose(LogId log, std::string_view why, std::string_view root) {
     lost.account = identity->account;
     lost.name = identity->config.name;
   }
-  context_.step.log(LogLevel::error, "JetStream " +
-                                         (lost.name.empty() ? "log " + number_text(log.value)
-                                                            : "stream '" + lost.name + "'") +
-                                         " is kept but not served: " + lost.why);
+  context_.step.log(LogLevel::error,
+                    "JetStream " + stream_label(log, lost.account, lost.name) +
+                        " is kept but not served: " + lost.why +
+                        "; restore the missing data or account and restart the server");
   lost_.emplace(log, std::move(lost));
   drop(log);
 }
@@ -166,8 +167,9 @@ bool StreamTable::give_up_lost(const AccountStreams& streams, std::string_view n
   if (found == lost_.end()) {
     return false;
   }
-  context_.step.log(LogLevel::warning, "JetStream stream '" + std::string(name) +
-                                           "', which was not served, is deleted");
+  context_.step.log(LogLevel::warning,
+                    "JetStream deleted the unrecovered " +
+                        stream_label(found->first, streams.account.name(), name));
   context_.step.store->list.emplace_back(DropLog{found->first});
   lost_.erase(found);
   return true;
@@ -213,7 +215,7 @@ void StreamTable::begin(const StoreReady& ready) {
     finish(*home);
   }
   for (const LogId log : doubles) {
-    lose(log, "another stream has its name");
+    lose(log, "another stream has the same name");
   }
 }
 

@@ -98,7 +98,7 @@ void Replication::on(EntriesFound& found) {
   }
   if (!std::all_of(found.entries.begin(), found.entries.end(),
                    [group](const StoredEntry& entry) { return group->restore(entry); })) {
-    streams_.lose(found.log, "its entries do not follow each other");
+    streams_.lose(found.log, "its Raft log has a gap");
     groups_.remove(group_of(found.log));
   }
 }
@@ -354,7 +354,9 @@ void Replication::on_news(SnapshotArrived& news) {
   arriving_.append(news.bytes.view());
   const bool is_too_long = arriving_.size() > catalogue_bytes_max;
   if (is_too_long || (news.is_last && !catalogue_.install(arriving_, news.at.index))) {
-    context_.step.log(LogLevel::error, "JetStream catalogue: a snapshot makes no sense");
+    context_.step.log(LogLevel::error,
+                      "JetStream meta group: rejected an invalid snapshot from the leader; check "
+                      "that all servers run compatible versions");
   }
   if (is_too_long || news.is_last) {
     arriving_ = {};

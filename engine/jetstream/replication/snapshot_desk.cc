@@ -4,6 +4,7 @@
 
 #include "engine/base/ensure.h"
 #include "engine/base/text_number.h"
+#include "engine/jetstream/host/stream_label.h"
 #include "engine/jetstream/host/stream_table.h"
 
 namespace rubus {
@@ -167,9 +168,10 @@ void SnapshotDesk::on(SnapshotArrived& arrived) {
     is_right = take_messages(arrived.group, receiving, arrived.bytes);
   }
   if (!is_right) {
-    context_.step.log(LogLevel::error, "JetStream: a snapshot of log " +
-                                           number_text(groups_.log_of(arrived.group).value) +
-                                           " makes no sense and is not taken");
+    context_.step.log(LogLevel::error,
+                      "JetStream " + stream_label(streams_, groups_.log_of(arrived.group)) +
+                          ": rejected an invalid snapshot from the leader; if this repeats, "
+                          "compare the versions and accounts of the servers");
     receiving_.erase(arrived.group);
   } else if (arrived.is_last) {
     install(arrived.group, receiving);

@@ -104,7 +104,7 @@ TEST_F(StreamHealth, a_failed_store_is_told_with_its_own_words) {
 TEST_F(StreamHealth, a_full_disk_is_ill_until_there_is_room) {
   serve();
   step({}, {SpaceChanged{true}});
-  EXPECT_TRUE(has(ask("").body, "no room left in \\\"data/jetstream\\\""));
+  EXPECT_TRUE(has(ask("").body, "out of disk space in \\\"data/jetstream\\\""));
   EXPECT_EQ(ask("js-enabled-only=1").status, 200);
   EXPECT_EQ(ask("js-meta-only=1").status, 503);
   step({}, {SpaceChanged{false}});
@@ -116,12 +116,13 @@ TEST_F(StreamHealth, a_stream_that_is_kept_but_cannot_be_served_is_named_with_th
   entry.index = 1;
   entry.bytes = Slice::copy_of(pool_, "nonsense");
   step({}, {LogFound{{7}, 0, {}}, EntriesFound{{7}, {entry}}, StoreReady{{7}, {}}});
-  EXPECT_TRUE(has(ask("").body, "cannot serve (log 7): its beginning cannot be read"));
+  EXPECT_TRUE(
+      has(ask("").body, "log 7 could not be recovered: its creation record cannot be read"));
 }
 
 TEST_F(StreamHealth, a_stream_of_which_the_disk_lost_a_part_is_named_with_the_place) {
   step({}, {StoreReady{{7}, {}, 0, {{{7}, "entry 3 is damaged"}}}});
-  EXPECT_TRUE(has(ask("").body, "cannot serve (log 7): entry 3 is damaged"));
+  EXPECT_TRUE(has(ask("").body, "log 7 could not be recovered: entry 3 is damaged"));
 }
 
 TEST_F(StreamHealth, what_is_not_there_is_not_found) {
@@ -156,7 +157,7 @@ TEST_F(StreamHealth, a_consumer_that_leaves_who_waits_without_its_messages_is_il
   const MonitorReply reply = ask("details=1");
   EXPECT_EQ(reply.status, 503);
   EXPECT_TRUE(has(reply.body, R"("type":"CONSUMER","account":"$G","stream":"S","consumer":"C")"));
-  EXPECT_TRUE(has(reply.body, "delivered none for 11 s")) << reply.body;
+  EXPECT_TRUE(has(reply.body, "delivered nothing for 11 s")) << reply.body;
   EXPECT_EQ(ask("account=$G&stream=S&consumer=C").status, 503);
   send("UNSUB 1\r\n");
   EXPECT_EQ(ask("").status, 200) << "nobody waits any more";

@@ -21,7 +21,7 @@ class Neighbourhood : public testing::Test {
 };
 
 TEST_F(Neighbourhood, whoever_finds_nobody_is_ready_after_ten_seconds) {
-  EXPECT_TRUE(has(ask(), "have not answered yet"));
+  EXPECT_TRUE(has(ask(), "waiting for routes"));
   harness.advance(seconds(9));
   EXPECT_NE(ask(), ok);
   harness.advance(seconds(2));
@@ -31,7 +31,7 @@ TEST_F(Neighbourhood, whoever_finds_nobody_is_ready_after_ten_seconds) {
 // A balancer takes every connection, whether there is a server behind it or not.
 TEST_F(Neighbourhood, who_hangs_up_without_a_word_turns_nobody_away) {
   harness.hang_up(dial_out(harness));
-  EXPECT_TRUE(has(ask(), "have not answered yet"));
+  EXPECT_TRUE(has(ask(), "waiting for routes"));
   harness.advance(seconds(11));
   EXPECT_EQ(ask(), ok);
 }
@@ -41,7 +41,7 @@ TEST_F(Neighbourhood, a_server_that_is_turned_away_is_not_ready_for_ten_minutes)
   harness.send(dialed, "-ERR 'Authorization Violation'\r\n");
   harness.hang_up(dialed);
   harness.advance(seconds(590));
-  EXPECT_TRUE(has(ask(), "compare names, logins and certificates"));
+  EXPECT_TRUE(has(ask(), "compare the name, credentials and certificates"));
   harness.advance(seconds(20));
   EXPECT_EQ(ask(), ok);
 }

@@ -105,7 +105,7 @@ TEST(DataDirectory, says_once_what_a_file_system_does_not_offer) {
   ASSERT_EQ(data.open(place.path() + "/jetstream", 2), std::nullopt);
   ASSERT_EQ(data.remarks().size(), has_fuse() ? 1U : 0U);
   for (const std::string& remark : data.remarks()) {
-    EXPECT_NE(remark.find("reserves no room (Operation not supported)"), std::string::npos);
+    EXPECT_NE(remark.find("preallocation (Operation not supported)"), std::string::npos);
   }
 }
 
