@@ -125,6 +125,10 @@ std::string_view name_of(DiskAction action) {
       return "compress";
     case DiskAction::remove:
       return "remove";
+    case DiskAction::truncate:
+      return "truncate";
+    case DiskAction::reload:
+      return "reload";
   }
   return "?";
 }

@@ -47,6 +47,10 @@ enum class DiskAction : std::uint8_t {
   // `pieces` made smaller, for a write that follows: too slow for the shard's own thread. Of no
   // file. The answer holds at most `size` bytes, and none if more were needed.
   compress,
+  truncate,  // to `size` bytes; durable when it is done
+  // Syncs the file and drops it from the page cache. Later reads see what the disk holds, and not
+  // what a failed sync left in memory.
+  reload,
 };
 
 struct DiskOp {
@@ -57,6 +61,7 @@ struct DiskOp {
   std::uint64_t offset = 0;
   std::uint64_t size = 0;
   std::vector<std::string_view> pieces;  // of a write, or to compress
+  bool skip_zeros = false;  // of `create`: reserving the blocks is enough, where that is possible
 };
 
 enum class DiskStatus : std::uint8_t {

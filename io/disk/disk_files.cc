@@ -95,11 +95,13 @@ int write_out(int descriptor, std::uint64_t offset, std::size_t size) {
 // Asks for the room at once, so that it lies together and a full disk says so before anything is
 // written. Syncs of other files would have to wait behind all of it: so it goes out in pieces,
 // unless there are none yet.
-int fill_with_zeros(int descriptor, std::uint64_t size, bool in_pieces) {
-  if (size > 0 && ::fallocate(descriptor, 0, 0, static_cast<off_t>(size)) != 0 &&
-      !is_not_offered(errno)) {
+int fill_with_zeros(int descriptor, const DiskOp& op, bool in_pieces) {
+  const bool is_reserved =
+      op.size == 0 || ::fallocate(descriptor, 0, 0, static_cast<off_t>(op.size)) == 0;
+  if (!is_reserved && !is_not_offered(errno)) {
     return errno;
   }
+  const std::uint64_t size = is_reserved && op.skip_zeros ? 0 : op.size;
   const std::string zeros(static_cast<std::size_t>(std::min<std::uint64_t>(size, zeros_per_write)),
                           '\0');
   for (std::uint64_t at = 0; at < size; at += zeros.size()) {
@@ -178,6 +180,12 @@ DiskDone DiskFiles::perform(const DiskOp& op, Slice room) {
       break;
     case DiskAction::compress:
       got = compress(op, room);
+      break;
+    case DiskAction::truncate:
+      error = truncate(op);
+      break;
+    case DiskAction::reload:
+      error = reload(op);
       break;
   }
   done.status = status_of(op, error, is_sync);
@@ -272,7 +280,7 @@ int DiskFiles::create(const DiskOp& op) const {
   }
   // A server that starts with an empty folder waits for this one.
   const bool is_first_segment = op.file == DiskFile{DiskFileKind::segment, 1};
-  int error = fill_with_zeros(descriptor, op.size, !is_first_segment);
+  int error = fill_with_zeros(descriptor, op, !is_first_segment);
   ::close(descriptor);
   if (error == 0) {
     error = sync_folder(folder_);
@@ -310,6 +318,24 @@ int DiskFiles::read(const DiskOp& op, const Slice& room, std::size_t& got) {
     got += static_cast<std::size_t>(bytes);
   }
   return 0;
+}
+
+int DiskFiles::truncate(const DiskOp& op) {
+  const int descriptor = open(op.file);
+  if (descriptor < 0 || ::ftruncate(descriptor, static_cast<off_t>(op.size)) != 0) {
+    return errno;
+  }
+  return ::fsync(descriptor) == 0 ? 0 : errno;
+}
+
+int DiskFiles::reload(const DiskOp& op) {
+  forget(op.file);
+  const int descriptor = open(op.file);
+  if (descriptor < 0 || ::fdatasync(descriptor) != 0) {
+    return errno;
+  }
+  const int error = ::posix_fadvise(descriptor, 0, 0, POSIX_FADV_DONTNEED);
+  return is_not_offered(error) ? 0 : error;
 }
 
 int DiskFiles::remove(const DiskOp& op) {

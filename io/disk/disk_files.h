@@ -3,7 +3,8 @@
 // perform() does one operation, waits for it and says what came of it; nothing is retried and
 // nothing is decided. New files are filled with zeros, although the file system could merely
 // reserve their room: a sync after overwriting takes half as long as one that also has to note
-// which blocks were written for the first time (ext4: 0.11 against 0.21 ms).
+// which blocks were written for the first time (ext4: 0.11 against 0.21 ms). For large flushes
+// the zeros cost more than they save, and the journal asks for none (DiskOp::skip_zeros).
 //
 // What a file system does not offer (FUSE: fallocate, the sync of a folder) is done without.
 // Descriptors stay open for the files that were used last. Belongs to one thread.
@@ -51,6 +52,8 @@ class DiskFiles {
   int write(const DiskOp& op, bool& is_sync);
   int read(const DiskOp& op, const Slice& room, std::size_t& got);
   int remove(const DiskOp& op);
+  int truncate(const DiskOp& op);
+  int reload(const DiskOp& op);
 
   int folder_;
   std::vector<OpenFile> open_files_;

@@ -52,6 +52,8 @@ DiskThreads::Lane DiskThreads::lane_of(DiskAction action) {
     case DiskAction::list:
     case DiskAction::write:
     case DiskAction::remove:
+    case DiskAction::truncate:
+    case DiskAction::reload:
       return changes;
   }
   return changes;

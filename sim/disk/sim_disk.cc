@@ -87,6 +87,11 @@ DiskStatus SimDisk::act(const Asked& asked, DiskDone& done, BlockPool& pool) {
     files_.erase(found);
   } else if (op.action == DiskAction::read) {
     done.bytes = Slice::copy_of(pool, read(op.file, op.offset, op.size));
+  } else if (op.action == DiskAction::truncate) {
+    truncate(op.file, op.size);
+    sync(found->second);
+  } else if (op.action == DiskAction::reload) {
+    reload(found->second);
   } else {
     return write(asked);
   }
@@ -98,6 +103,9 @@ DiskStatus SimDisk::write(const Asked& asked) {
   const std::uint64_t end = asked.op.offset + asked.bytes.size();
   if (end > file.size && used_bytes() + end - file.size > room_) {
     return DiskStatus::no_space;
+  }
+  if (is_chunked_ && !asked.bytes.empty()) {
+    add_chunk(file, asked);
   }
   switch (std::exchange(write_fault_, WriteFault::none)) {
     case WriteFault::none:
@@ -115,7 +123,36 @@ DiskStatus SimDisk::write(const Asked& asked) {
   return DiskStatus::done;
 }
 
+void SimDisk::add_chunk(File& file, const Asked& asked) {
+  longest_chunk_list_ = std::max(longest_chunk_list_, ++file.chunks);
+  if (asked.op.offset < file.size) {
+    ++overlapping_writes_;
+    if (random_.below(2) == 0) {
+      file.stale.try_emplace(asked.op.offset,
+                             read(asked.op.file, asked.op.offset, asked.bytes.size()));
+    }
+  }
+}
+
+std::uint64_t SimDisk::chunks_of_next() const {
+  if (queue_.empty() || !queue_.front().op.then_sync) {
+    return 0;
+  }
+  const auto found = files_.find(queue_.front().op.file);
+  return found == files_.end() ? 0 : found->second.chunks;
+}
+
+// The pages that are still unsynced after a sync are those of a failed one.
+void SimDisk::reload(File& file) {
+  sync(file);
+  for (auto& [number, before] : std::exchange(file.unsynced, {})) {
+    file.pages[number] = std::move(before);
+  }
+  file.forgotten.clear();
+}
+
 void SimDisk::sync(File& file) {
+  file.synced_size.reset();
   file.last_flush.clear();
   for (auto page = file.unsynced.begin(); page != file.unsynced.end();) {
     const auto next = std::next(page);
@@ -149,6 +186,9 @@ std::uint64_t SimDisk::used_bytes() const {
 }
 
 void SimDisk::write(File& file, std::uint64_t offset, std::string_view bytes) {
+  if (!file.synced_size && offset + bytes.size() > file.size) {
+    file.synced_size = file.size;
+  }
   while (!bytes.empty()) {
     const std::uint64_t number = offset / page_bytes;
     const std::uint64_t at = offset % page_bytes;
@@ -199,6 +239,8 @@ void SimDisk::flip_bit(DiskFile file, std::uint64_t bit) {
 void SimDisk::truncate(DiskFile name, std::uint64_t size) {
   File& file = files_.at(name);
   file.size = std::min(file.size, size);
+  file.stale.erase(file.stale.lower_bound(size), file.stale.end());
+  file.chunks = size == 0 ? 0 : file.chunks;
   const std::uint64_t first_lost = (size + page_bytes - 1) / page_bytes;
   for (auto* pages : {&file.pages, &file.unsynced, &file.older, &file.last_flush}) {
     pages->erase(pages->lower_bound(first_lost), pages->end());
@@ -249,6 +291,11 @@ void SimDisk::end_process() {
     do_in_part(take_next());
   }
   queue_.clear();
+  for (auto& [name, file] : files_) {
+    for (const auto& [offset, bytes] : std::exchange(file.stale, {})) {
+      write(file, offset, bytes);
+    }
+  }
 }
 
 void SimDisk::do_in_part(const Asked& asked) {
@@ -277,6 +324,10 @@ void SimDisk::lose_power() {
     }
     file.unsynced.clear();
     file.forgotten.clear();
+    const std::uint64_t synced = std::exchange(file.synced_size, {}).value_or(file.size);
+    if (synced < file.size && random_.below(2) == 0) {
+      truncate(name, synced + random_.below(file.size - synced));
+    }
   }
 }
 

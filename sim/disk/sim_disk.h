@@ -7,6 +7,9 @@
 //
 // A write that fails leaves what Linux leaves: its bytes are read until the power is gone, also by
 // the next process, and no later sync brings them to the disk unless they are written again.
+//
+// A chunked disk models SeaweedFS, which keeps a file as a list of timestamped chunks. Where two
+// writes overlap, the next process may read the older one. Every flush sends the whole list.
 #pragma once
 
 #include <cstdint>
@@ -36,6 +39,12 @@ class SimDisk {
   void let_overtake() { may_overtake_ = true; }
   // The oldest operation that was asked for, or one that may pass it.
   DiskDone carry_out(BlockPool& pool);
+
+  void set_chunked(bool is_chunked) { is_chunked_ = is_chunked; }
+  // The length of the chunk list that the oldest waiting operation sends; 0 unless chunked.
+  std::uint64_t chunks_of_next() const;
+  std::uint64_t longest_chunk_list() const { return longest_chunk_list_; }  // of any flush so far
+  std::uint64_t overlapping_writes() const { return overlapping_writes_; }  // while chunked
 
   void kill_process() { end_process(); }
   void lose_power();
@@ -83,11 +92,16 @@ class SimDisk {
     std::set<std::uint64_t> forgotten;                // of them: a sync leaves them out
     std::map<std::uint64_t, std::string> older;       // and before the last write
     std::map<std::uint64_t, std::string> last_flush;  // `unsynced` before the last sync
+    std::optional<std::uint64_t> synced_size;         // if it has grown since the last sync
+    std::uint64_t chunks = 0;
+    std::map<std::uint64_t, std::string> stale;  // by offset: older bytes that win after a restart
   };
 
   DiskStatus act(const Asked& asked, DiskDone& done, BlockPool& pool);
   DiskStatus fail(const Asked& asked);
   DiskStatus write(const Asked& asked);
+  void add_chunk(File& file, const Asked& asked);
+  static void reload(File& file);
   Asked take_next();
   std::uint64_t used_bytes() const;
   void end_process();
@@ -99,6 +113,9 @@ class SimDisk {
   std::map<DiskFile, File> files_;
   std::deque<Asked> queue_;
   bool may_overtake_ = false;
+  bool is_chunked_ = false;
+  std::uint64_t longest_chunk_list_ = 0;
+  std::uint64_t overlapping_writes_ = 0;
   WriteFault write_fault_ = WriteFault::none;
   std::optional<std::pair<DiskAction, DiskStatus>> failure_;
   std::uint64_t well_before_failure_ = 0;  // operations

@@ -20,9 +20,15 @@ namespace rubus {
 class DiskRequests {
  public:
   DiskTicket list() { return add(DiskAction::list, {}, 0, 0); }
-  DiskTicket create(DiskFile file, std::uint64_t size) {
-    return add(DiskAction::create, file, 0, size);
+  DiskTicket create(DiskFile file, std::uint64_t size, bool skip_zeros = false) {
+    const DiskTicket ticket = add(DiskAction::create, file, 0, size);
+    list_.back().skip_zeros = skip_zeros;
+    return ticket;
   }
+  DiskTicket truncate(DiskFile file, std::uint64_t size) {
+    return add(DiskAction::truncate, file, 0, size);
+  }
+  DiskTicket reload(DiskFile file) { return add(DiskAction::reload, file, 0, 0); }
   DiskTicket remove(DiskFile file) { return add(DiskAction::remove, file, 0, 0); }
   DiskTicket read(DiskFile file, std::uint64_t offset, std::uint64_t size) {
     const auto early = find_early(file, offset, size);

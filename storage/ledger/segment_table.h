@@ -23,6 +23,8 @@ struct SegmentUse {
   Place unused_since;             // the journal's end then; segment 0: not looked at yet
   bool is_leaving = false;        // it is being removed
   std::uint64_t unlisted_in = 0;  // the first superblock that leaves it out; 0: none
+  // It holds an erased message or a flipped bit that an append-only journal cannot overwrite.
+  bool must_compact = false;
 };
 
 class SegmentTable {

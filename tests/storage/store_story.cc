@@ -86,8 +86,8 @@ std::string story_of(const StoreWish& wish) { return std::visit(Say(), wish); }
 std::string story_of(const StoreEvent& event) { return std::visit(Say(), event); }
 
 std::string story_of(const DiskOp& op) {
-  constexpr std::array<std::string_view, 6> words = {"list", "create", "write",
-                                                     "read", "remove", "compress"};
+  constexpr std::array<std::string_view, 8> words = {"list",   "create",   "write",    "read",
+                                                     "remove", "compress", "truncate", "reload"};
   std::uint64_t bytes = op.size;
   for (const std::string_view piece : op.pieces) {
     bytes += piece.size();
