@@ -96,6 +96,19 @@ void Store::perform(const StoreWishes& wishes, Events& events) {
   }
 }
 
+void Store::perform_in_memory(const StoreWishes& wishes, Events& events) {
+  for (const StoreWish& wish : wishes.list) {
+    const auto* const open = std::get_if<OpenLog>(&wish);
+    std::visit(
+        [&](const auto& each) {
+          if (is_in_memory(each.log) || (open != nullptr && open->in_memory)) {
+            carry_out(each, wishes, events);
+          }
+        },
+        wish);
+  }
+}
+
 void Store::finish_step(Instant now, std::vector<DiskOp>& disk) {
   now_ = now;
   if (recovery_ == nullptr) {

@@ -65,6 +65,12 @@ class Store {
   void finish_step(Instant now, std::vector<DiskOp>& disk);
   Instant wake_at() const;
 
+  // Logs in memory outlive a failed store, and are served while its successor is not ready.
+  void take_memory_logs(Store& failed) { memory_logs_.swap(failed.memory_logs_); }
+  bool is_in_memory(LogId log) const { return memory_logs_.contains(log.value); }
+  // Skips the requests for other logs: the engine made them before it learned of the failure.
+  void perform_in_memory(const StoreWishes& wishes, std::vector<StoreEvent>& events);
+
   bool is_ready() const { return is_ready_; }
   // Some entries wait for company on their way to the disk: not the moment to end the process.
   bool has_unwritten() const { return is_ready_ && journal_.has_unwritten(); }

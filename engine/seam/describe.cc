@@ -89,6 +89,8 @@ std::string_view name_of(DiskFileKind kind) {
   switch (kind) {
     case DiskFileKind::superblock:
       return "superblock";
+    case DiskFileKind::reserve:
+      return "reserve";
     case DiskFileKind::marks:
       return "marks";
     case DiskFileKind::segment:
@@ -123,6 +125,14 @@ std::string_view name_of(DiskAction action) {
       return "read";
     case DiskAction::compress:
       return "compress";
+    case DiskAction::measure:
+      return "measure";
+    case DiskAction::probe:
+      return "probe";
+    case DiskAction::quarantine:
+      return "quarantine";
+    case DiskAction::discard_quarantine:
+      return "discard_quarantine";
     case DiskAction::remove:
       return "remove";
     case DiskAction::truncate:

@@ -30,6 +30,7 @@ enum class DiskFileKind : std::uint8_t {
   superblock,  // "superblock.<number>"
   marks,       // "marks.<number>"
   segment,     // "segment.<number>"
+  reserve,     // "reserve.<number>"
 };
 
 struct DiskFile {
@@ -51,6 +52,12 @@ enum class DiskAction : std::uint8_t {
   // Syncs the file and drops it from the page cache. Later reads see what the disk holds, and not
   // what a failed sync left in memory.
   reload,
+  measure,  // answers only the free_bytes of a listing
+  // Checks that the directory takes a synced write, then reopens all files. Status not_found: the
+  // directory or its mount is gone.
+  probe,
+  quarantine,          // moves all files aside and leaves an empty directory
+  discard_quarantine,  // deletes what was moved aside; not_found if there is nothing to delete
 };
 
 struct DiskOp {

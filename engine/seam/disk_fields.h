@@ -7,7 +7,7 @@
 namespace rubus {
 
 template <>
-inline constexpr unsigned enum_values<DiskFileKind> = 3;
+inline constexpr unsigned enum_values<DiskFileKind> = 4;
 template <>
 inline constexpr unsigned enum_values<DiskStatus> = 4;
 

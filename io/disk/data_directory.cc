@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <cerrno>
 #include <filesystem>
 #include <string_view>
@@ -15,6 +16,7 @@
 
 #include "engine/base/text_number.h"
 #include "io/disk/disk_files.h"
+#include "io/disk/shard_folder.h"
 
 namespace rubus::io {
 
@@ -47,14 +49,15 @@ DataTrouble foreign(const std::string& path, const std::string& name) {
               "another 'store_dir', or move that entry away"};
 }
 
-int sync_path(const fs::path& path) {
-  const int folder = ::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (folder < 0) {
-    return errno;
-  }
-  const int error = sync_folder(folder);
-  ::close(folder);
-  return error;
+// Only Rubus creates this folder, so it identifies a store whose mark is damaged or missing.
+bool has_first_shard(const std::string& path) {
+  std::error_code ignored;
+  return fs::is_directory(path + "/" + std::string(shard_begin) + "0", ignored);
+}
+
+// The mark has no checksum. Versions 0, 3, 5 and 9 are a flipped bit of "1" and will never be used.
+bool is_flipped_version(std::uint64_t version) {
+  return version < 10 && std::has_single_bit(version ^ layout_version);
 }
 
 }  // namespace
@@ -91,18 +94,18 @@ std::optional<DataTrouble> DataDirectory::open(const std::string& path, std::uin
 }
 
 std::optional<DataTrouble> DataDirectory::open_to_read(const std::string& path) {
-  for (const std::string& candidate : {path, path + "/jetstream"}) {
-    if (mark_ < 0) {
-      path_ = candidate;
-      mark_ = ::open((path_ + "/" + std::string(mark_name)).c_str(), O_RDONLY | O_CLOEXEC);
-    }
-  }
+  is_read_only_ = true;
+  path_ = has_first_shard(path) ? path : path + "/jetstream";
   std::error_code ignored;
-  while (mark_ >= 0 && fs::is_directory(shard_folder(shards_), ignored)) {
+  while (fs::is_directory(shard_folder(shards_), ignored)) {
     ++shards_;
   }
   if (shards_ == 0) {
     return DataTrouble{DataTroubleKind::foreign, "no Rubus store found in \"" + path + "\""};
+  }
+  mark_ = ::open((path_ + "/" + std::string(mark_name)).c_str(), O_RDONLY | O_CLOEXEC);
+  if (mark_ < 0) {
+    return errno == ENOENT ? std::nullopt : trouble("read");
   }
   std::optional<DataTrouble> used = lock_mark();
   std::optional<DataTrouble> unreadable = read_mark();
@@ -115,7 +118,7 @@ std::optional<DataTrouble> DataDirectory::make_path() {
     const fs::path above = made.empty() ? fs::path(".") : made;
     made /= part;
     if (::mkdir(made.c_str(), 0750) == 0) {
-      errno = sync_path(above);
+      errno = sync_directory(above);
       if (errno != 0) {
         return trouble("sync");
       }
@@ -131,7 +134,7 @@ std::optional<DataTrouble> DataDirectory::open_mark() {
   mark_ = ::open(file.c_str(), O_RDWR | O_CLOEXEC);
   if (mark_ < 0 && errno == ENOENT) {
     for (const std::string& name : names_in(path_)) {
-      if (name != made_by_mkfs && name != mark_name) {
+      if (name != made_by_mkfs && name != mark_name && !has_first_shard(path_)) {
         return foreign(path_, name);
       }
     }
@@ -175,8 +178,13 @@ std::optional<DataTrouble> DataDirectory::read_mark() {
   const auto version =
       is_ours ? parse_unsigned(text.substr(mark_begin.size(), text.size() - mark_begin.size() - 1))
               : std::nullopt;
-  if (!version) {
-    return foreign(path_, std::string(mark_name));
+  if (!version || is_flipped_version(*version)) {
+    if (!has_first_shard(path_)) {
+      return foreign(path_, std::string(mark_name));
+    }
+    remarks_.push_back("The file rubus.store in \"" + path_ +
+                       "\" was damaged or missing and has been rewritten; it holds no stream data");
+    return is_read_only_ ? std::nullopt : write_mark();
   }
   if (*version > layout_version) {
     return DataTrouble{DataTroubleKind::newer,
@@ -189,11 +197,12 @@ std::optional<DataTrouble> DataDirectory::read_mark() {
 
 std::optional<DataTrouble> DataDirectory::write_mark() {
   const std::string mine = std::string(mark_begin) + number_text(layout_version) + "\n";
-  if (::pwrite(mark_, mine.data(), mine.size(), 0) != static_cast<ssize_t>(mine.size()) ||
+  if (::ftruncate(mark_, 0) != 0 ||
+      ::pwrite(mark_, mine.data(), mine.size(), 0) != static_cast<ssize_t>(mine.size()) ||
       ::fsync(mark_) != 0) {
     return trouble("write to");
   }
-  errno = sync_path(path_);
+  errno = sync_directory(path_);
   return errno == 0 ? std::nullopt : trouble("sync");
 }
 
@@ -213,7 +222,7 @@ std::optional<DataTrouble> DataDirectory::make_folders() {
       return trouble("write to");
     }
   }
-  errno = sync_path(path_);
+  errno = sync_directory(path_);
   if (errno != 0) {
     return trouble("sync");
   }

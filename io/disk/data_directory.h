@@ -2,6 +2,7 @@
 //
 //   rubus.store         "rubus store 1": whose this is and how it is laid out; locked while in use
 //   shard.0, shard.1 …  the folder of each shard (names of its files: engine/seam/disk.h)
+//   damaged.1, …        stores that were moved aside (shard_folder.h)
 //
 // open() makes what is missing. A folder that holds something else, or a store of a newer version,
 // is refused by name; nothing is ever deleted here.
@@ -61,6 +62,7 @@ class DataDirectory {
 
   std::string path_;
   std::uint32_t shards_ = 0;
+  bool is_read_only_ = false;
   int mark_ = -1;  // keeps the lock
   std::vector<std::string> remarks_;
 };

@@ -28,10 +28,11 @@ constexpr std::size_t zeros_per_write = std::size_t{64} << 10U;
 constexpr std::size_t pieces_per_write = 64;
 constexpr mode_t file_mode = 0640;
 
-constexpr std::array<std::pair<DiskFileKind, std::string_view>, 3> kind_names = {{
+constexpr std::array<std::pair<DiskFileKind, std::string_view>, 4> kind_names = {{
     {DiskFileKind::superblock, "superblock."},
     {DiskFileKind::marks, "marks."},
     {DiskFileKind::segment, "segment."},
+    {DiskFileKind::reserve, "reserve."},
 }};
 
 std::string name_of(DiskFile file) {
@@ -123,6 +124,15 @@ std::size_t compress(const DiskOp& op, const Slice& room) {
                          static_cast<std::size_t>(op.size));
 }
 
+int measure(int folder, DiskListing& listing) {
+  struct statvfs space {};
+  if (::fstatvfs(folder, &space) != 0) {
+    return errno;
+  }
+  listing.free_bytes = std::uint64_t{space.f_bavail} * space.f_frsize;
+  return space.f_blocks == 0 ? EOPNOTSUPP : 0;
+}
+
 DiskStatus status_of(const DiskOp& op, int error, bool is_sync) {
   if (error == 0) {
     return DiskStatus::done;
@@ -187,13 +197,21 @@ DiskDone DiskFiles::perform(const DiskOp& op, Slice room) {
     case DiskAction::reload:
       error = reload(op);
       break;
+    case DiskAction::measure:
+      error = measure(folder_, report.listing);
+      break;
+    case DiskAction::probe:
+    case DiskAction::quarantine:
+    case DiskAction::discard_quarantine:
+      ensure(false, "ShardFolder performs operations on the whole folder");
+      break;
   }
   done.status = status_of(op, error, is_sync);
   done.bytes = room.part(0, got);
   if (error != 0) {
     report.trouble = std::generic_category().message(error);
   }
-  if (error != 0 || op.action == DiskAction::list) {
+  if (error != 0 || op.action == DiskAction::list || op.action == DiskAction::measure) {
     done.report = std::make_shared<const DiskReport>(std::move(report));
   }
   return done;
@@ -249,9 +267,11 @@ int DiskFiles::list(DiskListing& listing) const {
     if (name == "." || name == "..") {
       continue;
     }
-    if (!read_name(name, found.file) ||
-        ::fstatat(folder_, entry->d_name, &facts, AT_SYMLINK_NOFOLLOW) != 0 ||
-        !S_ISREG(facts.st_mode)) {
+    if (read_name(name, found.file) &&
+        ::fstatat(folder_, entry->d_name, &facts, AT_SYMLINK_NOFOLLOW) != 0 && errno != ENOENT) {
+      break;  // an I/O error must not make the file look missing
+    }
+    if (!S_ISREG(facts.st_mode)) {
       listing.strange.emplace_back(name);
     } else {
       found.size = static_cast<std::uint64_t>(facts.st_size);

@@ -1,6 +1,7 @@
 #include "io/disk/disk_threads.h"
 
 #include <algorithm>
+#include <memory>
 #include <system_error>
 #include <utility>
 
@@ -48,12 +49,16 @@ DiskThreads::Lane DiskThreads::lane_of(DiskAction action) {
       return reads;
     case DiskAction::create:
     case DiskAction::compress:
+    case DiskAction::measure:
       return creations;
     case DiskAction::list:
     case DiskAction::write:
     case DiskAction::remove:
     case DiskAction::truncate:
     case DiskAction::reload:
+    case DiskAction::probe:
+    case DiskAction::quarantine:
+    case DiskAction::discard_quarantine:
       return changes;
   }
   return changes;
@@ -116,25 +121,46 @@ void DiskThreads::finish(Orders::iterator order) {
   }
 }
 
+// A FUSE file system may keep a write error for as long as any descriptor of the file is open.
+void DiskThreads::reopen_files() {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  must_reopen_.fill(true);
+  for (std::condition_variable& each : changed_) {
+    each.notify_one();
+  }
+}
+
 void DiskThreads::work(Lane lane) {
-  DiskFiles files(folder_);
+  auto files = std::make_unique<DiskFiles>(folder_);
   std::unique_lock<std::mutex> lock(mutex_);
   for (;;) {
     auto order = orders_.end();
     changed_[lane].wait(lock, [this, lane, &order] {
       order = next_of(lane);
-      return order != orders_.end() || (stopping_ && !has_any(lane));
+      return order != orders_.end() || must_reopen_[lane] || (stopping_ && !has_any(lane));
     });
+    if (std::exchange(must_reopen_[lane], false)) {
+      lock.unlock();
+      files = std::make_unique<DiskFiles>(folder_);
+      lock.lock();
+      continue;
+    }
     if (order == orders_.end()) {
       return;
     }
     order->is_under_way = true;
     lock.unlock();
     if (lane == reads && order->op.action == DiskAction::remove) {
-      files.forget(order->op.file);
+      files->forget(order->op.file);
+    } else if (ShardFolder::handles(order->op.action)) {
+      DiskDone done = whole_folder_.perform(order->op);
+      if (done.status != DiskStatus::not_found) {
+        reopen_files();
+      }
+      on_done_(std::move(done));
     } else {
       // In two steps: nothing here may still refer to the room when the shard has it back.
-      DiskDone done = files.perform(order->op, std::move(order->room));
+      DiskDone done = files->perform(order->op, std::move(order->room));
       on_done_(std::move(done));
     }
     lock.lock();

@@ -24,6 +24,7 @@
 
 #include "engine/base/block.h"
 #include "engine/seam/disk.h"
+#include "io/disk/shard_folder.h"
 
 namespace rubus::io {
 
@@ -60,14 +61,17 @@ class DiskThreads {
   Orders::iterator next_of(Lane lane);
   bool has_any(Lane lane) const;
   void finish(Orders::iterator order);
+  void reopen_files();
   void stop();
 
   const std::string folder_;
+  const ShardFolder whole_folder_{folder_};
   const OnDone on_done_;
   std::mutex mutex_;
   std::array<std::condition_variable, lanes> changed_;
   Orders orders_;          // waiting or under way, oldest first; guarded by mutex_
   bool stopping_ = false;  // guarded by mutex_
+  std::array<bool, lanes> must_reopen_{};  // guarded by mutex_
   std::array<std::thread, lanes> threads_;
 };
 

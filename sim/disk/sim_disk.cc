@@ -54,7 +54,14 @@ SimDisk::Asked SimDisk::take_next() {
 DiskStatus SimDisk::act(const Asked& asked, DiskDone& done, BlockPool& pool) {
   const DiskOp& op = asked.op;
   if (failure_ && failure_->first == op.action && well_before_failure_-- == 0) {
-    return fail(asked);
+    return fail(asked, std::exchange(failure_, std::nullopt)->second);
+  }
+  if (is_out_ && op.action != DiskAction::compress) {
+    const bool is_gone = is_mount_lost_ && op.action == DiskAction::probe;
+    return fail(asked, is_gone ? DiskStatus::not_found : DiskStatus::failed);
+  }
+  if (const std::optional<DiskStatus> status = act_on_directory(op.action)) {
+    return *status;
   }
   if (op.action == DiskAction::compress) {
     std::string smaller(static_cast<std::size_t>(op.size), '\0');
@@ -62,7 +69,7 @@ DiskStatus SimDisk::act(const Asked& asked, DiskDone& done, BlockPool& pool) {
     done.bytes = Slice::copy_of(pool, smaller);
     return DiskStatus::done;
   }
-  if (op.action == DiskAction::list) {
+  if (op.action == DiskAction::list || op.action == DiskAction::measure) {
     auto report = std::make_shared<DiskReport>();
     for (const auto& [name, file] : files_) {
       report->listing.files.push_back({name, file.size});
@@ -163,8 +170,20 @@ void SimDisk::sync(File& file) {
   }
 }
 
-DiskStatus SimDisk::fail(const Asked& asked) {
-  const DiskStatus status = std::exchange(failure_, std::nullopt)->second;
+std::optional<DiskStatus> SimDisk::act_on_directory(DiskAction action) {
+  if (action == DiskAction::quarantine) {
+    ++quarantines_;
+    quarantined_bytes_ = used_bytes();
+    files_.clear();
+    return DiskStatus::done;
+  }
+  if (action == DiskAction::discard_quarantine) {
+    return std::exchange(quarantined_bytes_, 0) > 0 ? DiskStatus::done : DiskStatus::not_found;
+  }
+  return action == DiskAction::probe ? std::optional(DiskStatus::done) : std::nullopt;
+}
+
+DiskStatus SimDisk::fail(const Asked& asked, DiskStatus status) {
   const auto found = files_.find(asked.op.file);
   if (asked.op.action == DiskAction::write && status == DiskStatus::failed &&
       found != files_.end()) {
@@ -178,7 +197,7 @@ DiskStatus SimDisk::fail(const Asked& asked) {
 }
 
 std::uint64_t SimDisk::used_bytes() const {
-  std::uint64_t bytes = 0;
+  std::uint64_t bytes = quarantined_bytes_;
   for (const auto& [name, file] : files_) {
     bytes += file.size;
   }

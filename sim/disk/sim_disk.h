@@ -57,6 +57,11 @@ class SimDisk {
     failure_ = {action, status};
     well_before_failure_ = behind;
   }
+  // Every operation fails for as long as this is set.
+  void set_outage(bool is_out) { is_out_ = is_out; }
+  void set_mount_lost(bool is_lost) { is_out_ = is_mount_lost_ = is_lost; }
+  std::uint64_t quarantines() const { return quarantines_; }
+  std::uint64_t quarantined_bytes() const { return quarantined_bytes_; }
   void forget_failure() { failure_.reset(); }
   void set_room(std::uint64_t bytes) { room_ = bytes; }  // for all files together
   void fill() { room_ = used_bytes(); }
@@ -98,7 +103,8 @@ class SimDisk {
   };
 
   DiskStatus act(const Asked& asked, DiskDone& done, BlockPool& pool);
-  DiskStatus fail(const Asked& asked);
+  std::optional<DiskStatus> act_on_directory(DiskAction action);
+  DiskStatus fail(const Asked& asked, DiskStatus status);
   DiskStatus write(const Asked& asked);
   void add_chunk(File& file, const Asked& asked);
   static void reload(File& file);
@@ -113,6 +119,10 @@ class SimDisk {
   std::map<DiskFile, File> files_;
   std::deque<Asked> queue_;
   bool may_overtake_ = false;
+  bool is_out_ = false;
+  bool is_mount_lost_ = false;
+  std::uint64_t quarantines_ = 0;
+  std::uint64_t quarantined_bytes_ = 0;
   bool is_chunked_ = false;
   std::uint64_t longest_chunk_list_ = 0;
   std::uint64_t overlapping_writes_ = 0;

@@ -10,6 +10,9 @@ std::string name_of(DiskFile file) {
     case DiskFileKind::superblock:
       name = "superblock.";
       break;
+    case DiskFileKind::reserve:
+      name = "reserve.";
+      break;
     case DiskFileKind::marks:
       name = "marks.";
       break;

@@ -59,7 +59,7 @@ TEST(DataDirectory, refuses_what_another_program_wrote_and_leaves_it_alone) {
   EXPECT_EQ(std::distance(fs::directory_iterator(path), fs::directory_iterator()), 1);
 }
 
-TEST(DataDirectory, refuses_a_newer_layout_and_one_that_cannot_be_read) {
+TEST(DataDirectory, refuses_a_newer_layout_and_rewrites_a_damaged_mark) {
   const TestFolder place;
   ASSERT_EQ(trouble_of(place.path()), "");
   const auto write_mark = [&place](const std::string& text) {
@@ -67,11 +67,14 @@ TEST(DataDirectory, refuses_a_newer_layout_and_one_that_cannot_be_read) {
   };
   write_mark("rubus store 2\n");
   EXPECT_EQ(kind_of(place.path()), DataTroubleKind::newer);
-  for (const char* const text : {"", "rubus store \n", "rubus store 1", "something"}) {
+  for (const char* const text : {"", "rubus store \n", "rubus store 1", "rubus store 3\n",
+                                 "something that is longer"}) {
     write_mark(text);
-    EXPECT_EQ(kind_of(place.path()), DataTroubleKind::foreign) << text;
+    EXPECT_EQ(trouble_of(place.path()), "") << text;
+    std::ifstream mark(place.path() + "/rubus.store");
+    EXPECT_EQ(std::string(std::istreambuf_iterator<char>(mark), {}), "rubus store 1\n");
   }
-  write_mark("rubus store 1\n");
+  fs::remove(place.path() + "/rubus.store");
   EXPECT_EQ(trouble_of(place.path()), "");
 }
 

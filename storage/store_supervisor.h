@@ -1,0 +1,80 @@
+// StoreSupervisor: keeps a Store open through storage errors.
+//
+//   running ─error─▶ closed ─back-off─▶ probing ─ok─▶ running (a new Store, normal recovery)
+//                      └─the engine asks for a quarantine─▶ quarantining ─▶ running (empty)
+//
+// A failed fsync is never repeated: the failed Store is discarded with everything it had buffered.
+// Logs in memory move to the next Store and are served throughout.
+// Source: engine/decisions/0025-reopen-the-store.md.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <vector>
+
+#include "engine/base/random.h"
+#include "engine/seam/output.h"
+#include "storage/read_retry.h"
+#include "storage/store.h"
+
+namespace rubus {
+
+class StoreSupervisor {
+ public:
+  using Events = std::vector<StoreEvent>;
+
+  // `seed` gives each new directory its identity.
+  StoreSupervisor(BlockPool& blocks, const StoreSettings& settings, std::uint64_t seed);
+
+  // The same sequence of calls as for a Store. The first step starts it.
+  void begin_step(Instant now, Output& output);
+  void on(const DiskDone& done, Events& events);
+  void perform(const StoreWishes& requests, Events& events);
+  void finish_step();
+  Instant wake_at() const;
+
+  const Store& store() const { return *store_; }
+
+ private:
+  enum class State : std::uint8_t { created, running, closed, probing, quarantining };
+
+  void replace_store();
+  void start_store();
+  void track_operations(std::size_t from);
+  void on_store_answer(const DiskDone& done, Events& events);
+  void on_control_answer(const DiskDone& done, Events& events);
+  void on_discarded(const DiskDone& done);
+  void close_if_failed(Events& events, std::size_t from);
+  void close(StoreFailed failure, Events& events);
+  bool is_damage_confirmed();
+  void back_off();
+  void submit_control(DiskAction action);
+
+  BlockPool& blocks_;
+  StoreSettings settings_;
+  RandomStream identities_;
+  std::unique_ptr<Store> store_;
+  std::unique_ptr<Store> draining_;  // the failed Store owns the buffers of its pending writes
+  ReadRetry reads_;
+  State state_ = State::created;
+  Output* output_ = nullptr;  // during a step
+  Instant now_;
+
+  std::size_t pending_ = 0;  // disk operations of the Store
+  DiskTicket listing_;
+  bool is_control_pending_ = false;
+  bool is_discarding_ = false;
+  bool wants_quarantine_ = false;
+
+  bool expects_files_ = false;    // the directory held an open store
+  bool has_write_error_ = false;  // in this attempt
+  bool has_read_error_ = false;   // likewise
+  bool had_outage_ = false;       // since the process started
+  Instant refused_since_ = Instant::never();
+  Instant ready_since_ = Instant::never();
+  Instant retry_at_ = Instant::never();
+  Duration delay_;
+};
+
+}  // namespace rubus
