@@ -133,7 +133,7 @@ void Accounts::forget_answers(const Account& importer) const {
 void Accounts::log_left_imports() const {
   if (step.options->shard.index == 0) {
     for (const std::string& problem : problems_) {
-      step.log(LogLevel::error, "Import left out: " + problem);
+      step.log(LogLevel::error, "Import skipped: " + problem);
     }
   }
 }

@@ -75,7 +75,7 @@ void ClientSession::judge(LoginDecision decision) {
       break;
   }
   if (!context_.step.begin_job(std::move(decision.job), wire_.id())) {
-    log(LogLevel::error, "too many logins are being checked");
+    log(LogLevel::error, "too many concurrent authentication attempts");
     reject_login();
     return;
   }

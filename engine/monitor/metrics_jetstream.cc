@@ -132,8 +132,8 @@ void add_replicas(MetricsText& metrics, const JetStreamContext& context, const S
                                                 {"server_id", server_id},
                                                 {"stream_name", home.stream().config().name}}};
     metrics.add("rubus_jetstream_replica_current", MetricKind::gauge,
-                "1: this replica of a stream can be reached and has everything that is certain.",
-                labels, std::uint64_t{each.is_current ? 1U : 0U});
+                "1 if this stream replica is reachable and has all committed entries.", labels,
+                std::uint64_t{each.is_current ? 1U : 0U});
     metrics.add("rubus_jetstream_replica_lag", MetricKind::gauge,
                 "Entries that this replica of a stream has not confirmed to its leader.", labels,
                 each.lag);
@@ -197,17 +197,17 @@ void JetStreamMetrics::add_server(MetricsText& metrics, const MonitorFacts& fact
   const JetStreamContext& store = facts.jetstream.context();
   const std::array<MetricLabel, 1> labels = {{{"server_id", server_id_}}};
   metrics.add("rubus_jetstream_flushes_total", MetricKind::counter,
-              "Times that something of a stream has reached the disk.", labels, store.flushes);
+              "Completed flushes of stream data.", labels, store.flushes);
   metrics.add("rubus_jetstream_flush_seconds_total", MetricKind::counter,
-              "Time that these took, from the step that wrote it.", labels,
+              "Total time from append to completed flush.", labels,
               seconds_text(store.flushes_took));
-  metrics.add("rubus_jetstream_waiting_bytes", MetricKind::gauge,
-              "Bytes that are not on the disk yet.", labels, store.waiting_bytes);
+  metrics.add("rubus_jetstream_waiting_bytes", MetricKind::gauge, "Bytes waiting to be flushed.",
+              labels, store.waiting_bytes);
   metrics.add("rubus_jetstream_disk_full", MetricKind::gauge,
-              "1: streams can be read but take no messages.", labels,
+              "1 if the disk is full and publishes are refused.", labels,
               std::uint64_t{store.is_disk_full ? 1U : 0U});
   metrics.add("rubus_jetstream_lost_streams", MetricKind::gauge,
-              "Streams that are kept but cannot be served.", labels,
+              "Streams on disk that could not be recovered.", labels,
               std::uint64_t{facts.jetstream.streams().lost().size()});
 }
 

@@ -50,17 +50,17 @@ void add_configuration(MetricsText& metrics, std::string_view server_id,
   const std::array<MetricLabel, 2> digest = {
       {{"digest", monitor.config_digest}, {"server_id", server_id}}};
   metrics.add("rubus_config_info", MetricKind::gauge,
-              "1; the configuration in force is told by its digest, as rubus -t shows it.", digest,
+              "Always 1; the label is the active configuration's digest, as in rubus -t.", digest,
               std::uint64_t{1});
   const std::array<MetricLabel, 1> labels = {{{"server_id", server_id}}};
   const bool has_load_time = monitor.config_load_time.nanoseconds != 0;
   const WallTime loaded = has_load_time ? monitor.config_load_time : context.started;
   metrics.add("rubus_config_load_timestamp_seconds", MetricKind::gauge,
-              "When the configuration in force was read.", labels,
+              "When the active configuration was loaded.", labels,
               static_cast<std::uint64_t>(loaded.nanoseconds / seconds(1).nanoseconds));
   metrics.add("rubus_config_refused", MetricKind::gauge,
-              "1 from a refused reload to the next good one: an older configuration is in force.",
-              labels, std::uint64_t{facts.config_refused.nanoseconds != 0});
+              "1 if the last reload failed and an older configuration is active.", labels,
+              std::uint64_t{facts.config_refused.nanoseconds != 0});
 }
 
 }  // namespace
@@ -70,8 +70,8 @@ void add_own_metrics(MetricsText& metrics, const MonitorFacts& facts, std::strin
   const ServerIdentity& identity = context.options->identity;
   const std::array<MetricLabel, 3> build = {
       {{"commit", identity.git_commit}, {"server_id", server_id}, {"version", identity.version}}};
-  metrics.add("rubus_build_info", MetricKind::gauge, "1; what runs is told by the labels.", build,
-              std::uint64_t{1});
+  metrics.add("rubus_build_info", MetricKind::gauge, "Always 1; the labels identify the build.",
+              build, std::uint64_t{1});
   add_configuration(metrics, server_id, facts);
   add_shard(metrics, server_id, context.options->shard.index, context.counters);
   for (const std::shared_ptr<const ShardSnapshot>& other : facts.others) {
@@ -83,7 +83,7 @@ void add_own_metrics(MetricsText& metrics, const MonitorFacts& facts, std::strin
     }
     const std::array<MetricLabel, 2> labels = {{{"account", name}, {"server_id", server_id}}};
     metrics.add("rubus_account_interest_entries", MetricKind::gauge,
-                "Subjects and queues that peers are told of or want.", labels,
+                "Subject and queue interest exchanged with peers.", labels,
                 std::uint64_t{account->interest()->size()});
   }
   for (const RouteRecord& route : facts.peers.routes) {

@@ -96,22 +96,22 @@ void LeafSession::on_ending(PeerResult result) {
   if (result == PeerResult::payload_exceeded) {
     reason_ = CloseReason::maximum_payload;
     link_.send_error("Maximum Payload Violation");
-    close("a message of the peer is larger than max_payload", true);
+    close("the peer sent a message larger than max_payload", true);
   } else if (result == PeerResult::control_line_exceeded) {
     reason_ = CloseReason::maximum_control_line;
     link_.send_error("Maximum Control Line Exceeded");
-    close("a line of the peer is too long", true);
+    close("the peer sent a control line that is too long", true);
   } else {
     close(result == PeerResult::argument_error
               ? "the peer sent a malformed line"
-              : "the peer does not speak the protocol of leaf nodes",
+              : "unknown leafnode protocol operation; check the port",
           true);
   }
 }
 
 void LeafSession::on_interest(const PeerInterest& said) {
   if (!is_joined()) {
-    close("the peer spoke of interest before its time", true);
+    close("the peer sent a subscription before the handshake completed", true);
     return;
   }
   if (!is_valid_subject(said.subject)) {
@@ -161,7 +161,7 @@ bool LeafSession::closes_loop(std::string_view subject) {
 
 void LeafSession::on_message(const PeerMessage& message) {
   if (!is_joined()) {
-    close("the peer sent a message before its time", true);
+    close("the peer sent a message before the handshake completed", true);
     return;
   }
   const std::string_view subject = message.message.subject;

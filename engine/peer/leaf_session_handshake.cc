@@ -35,7 +35,7 @@ void LeafSession::open() {
   if (is_dialed()) {
     const LeafRemote* remote = table_.remote_of(dial_);
     if (remote == nullptr) {
-      close("the configuration has no such remote any more", false);
+      close("the remote was removed from the configuration", false);
     } else if (remote->tls.handshake_first) {
       begin_tls(TlsStart::dial);
     } else {
@@ -149,7 +149,7 @@ void LeafSession::join() {
   ++link_.account->leafnodes;
   is_counted_ = true;
   link_.log(LogLevel::info, "Leafnode connection bound to account " +
-                                in_quotes(link_.account->name()) + ", the other end is " +
+                                in_quotes(link_.account->name()) + ", remote server " +
                                 in_quotes(link_.remote_name));
   link_.join();
   link_.send("LS+ " + table_.loop_subject(*link_.account) + "\r\n");
@@ -167,7 +167,7 @@ void LeafSession::on_options() {
     apply_account_limits();
   }
   if (is_dialed() && table_.remote_of(dial_) == nullptr) {
-    close("the configuration has no such remote any more", true);
+    close("the remote was removed from the configuration", true);
     return;
   }
   if (is_dialed() || !is_joined() || user_name_.empty()) {
@@ -217,7 +217,7 @@ void LeafSession::judge(LoginDecision decision) {
       break;
   }
   if (!context_.step.begin_job(std::move(decision.job), id())) {
-    link_.log(LogLevel::error, "too many logins are being checked");
+    link_.log(LogLevel::error, "too many concurrent authentication attempts");
     reject_login();
     return;
   }
@@ -328,7 +328,7 @@ void LeafSession::on_hub_info(LeafInfo info) {
   const LeafRemote* remote = table_.remote_of(dial_);
   const RemoteUrl* url = table_.url_of(dial_);
   if (remote == nullptr || url == nullptr) {
-    close("the configuration has no such remote any more", true);
+    close("the remote was removed from the configuration", true);
     return;
   }
   link_.wire.disarm(TimerKind::first_info);
@@ -343,10 +343,10 @@ void LeafSession::on_hub_info(LeafInfo info) {
   const bool wants_tls = remote->tls.enabled || url->tls;
   if (tls_facts_ == nullptr && (wants_tls || info_.tls_required)) {
     if (!info_.tls_required) {
-      close("TLS is wanted, the hub has none", true);
+      close("this remote requires TLS, but the hub does not offer it", true);
     } else if (!link_.parser.is_between_lines()) {
       // What came in clear must not be taken for what TLS protects.
-      close("bytes in clear behind an INFO that asks for TLS", false);
+      close("plaintext received after an INFO that requires TLS", false);
     } else {
       begin_tls(TlsStart::dial);
     }
@@ -381,7 +381,7 @@ void LeafSession::send_connect() {
   link_.send(leaf_connect_line(connect));
   remote_cluster_ = origin_of(info_.cluster, info_.server_name, info_.server_id);
   if (!is_peer_word(remote_cluster_)) {
-    close("the hub has a name that no line can carry", false);
+    close("the hub's name contains invalid characters", false);
     return;
   }
   link_.is_spoke = !remote->is_hub;
@@ -397,7 +397,7 @@ void LeafSession::send_connect() {
 void LeafSession::on_answer(const LeafInfo& info) {
   const LeafRemote* remote = table_.remote_of(dial_);
   if (remote == nullptr) {
-    close("the configuration has no such remote any more", true);
+    close("the remote was removed from the configuration", true);
     return;
   }
   remote_account_ = info.remote_account;

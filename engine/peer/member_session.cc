@@ -47,14 +47,14 @@ void MemberSession::on_bytes(Slice bytes) {
   Slice frame;
   while (splitter_.next(bytes, frame)) {
     if (frame.size() > sign_of_life.size() - 4 && !context_.members.on_frame(node_.id, frame)) {
-      close("a frame makes no sense");
+      close("invalid frame");
     }
     if (carrier_.is_closing()) {
       return;
     }
   }
   if (splitter_.is_broken()) {
-    close("a frame is larger than may be");
+    close("frame exceeds the size limit");
   }
 }
 
@@ -69,7 +69,7 @@ void MemberSession::on_timer(const Timer& timer, bool has_route) {
     return;
   }
   if (now - routed_at_ > routeless_max) {
-    close("no route leads to that server any more");
+    close("the route to that server was closed");
     return;
   }
   Wire& wire = carrier_.link().wire;

@@ -43,7 +43,7 @@ void MemberTable::introduce() {
     outdated.push_back(session);
   }
   for (MemberSession* const session : outdated) {
-    session->close("this server is no such member any more");
+    session->close("this server's JetStream member ID changed or was withdrawn");
   }
 }
 
@@ -140,19 +140,19 @@ std::string MemberTable::twin_trouble(const MemberNode& node) const {
              route_to(present->server_id) != nullptr) {
     other = "server " + in_quotes(present->server_name);
   }
-  return other.empty()
-             ? other
-             : "The store of server " + in_quotes(node.server_name) + " is a copy of that of " +
-                   other + ": it takes no part in streams of several servers";
+  return other.empty() ? other
+                       : "The store of server " + in_quotes(node.server_name) +
+                             " is a copy of the store of " + other +
+                             ": it is excluded from replication; give it an empty store_dir";
 }
 
 std::string MemberTable::admit(const MemberNode& node, bool is_dialed) {
   if (introduced_.value == 0) {
-    return "this server keeps no streams with others";
+    return "clustered JetStream is not running on this server";
   }
   const RouteSession* const route = route_to(node.server_id);
   if (route == nullptr || route->is_dialed() != is_dialed) {
-    return "the link belongs to the side that dialed the route";
+    return "only the server that dialed the route may open it";
   }
   std::string trouble = twin_trouble(node);
   if (!trouble.empty()) {
@@ -160,7 +160,7 @@ std::string MemberTable::admit(const MemberNode& node, bool is_dialed) {
     return trouble;
   }
   if (const auto present = links_.all().find(node.id); present != links_.all().end()) {
-    present->second->close("the other end has made a new link");
+    present->second->close("replaced by a new connection from the peer");
   }
   return {};
 }

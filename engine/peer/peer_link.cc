@@ -127,7 +127,7 @@ Account* PeerLink::account_named(std::string_view name) {
     unknown_account_.assign(name);
     context_.step.reached.mark(Reached::account_unknown);
     log(LogLevel::debug,
-        "the peer speaks of an account that is not known here: " + in_quotes(name));
+        "the peer uses an account that is not configured here: " + in_quotes(name));
   }
   return nullptr;
 }
@@ -153,7 +153,7 @@ bool PeerLink::on_interest(const PeerInterest& said) {
   }
   if (!is_valid_subject(said.subject)) {
     // An -ERR would make a nats-server close a route that is otherwise sound.
-    log(LogLevel::error, "the peer asks for an invalid subject " + in_quotes(said.subject));
+    log(LogLevel::error, "the peer subscribed to an invalid subject " + in_quotes(said.subject));
     return true;
   }
   // Of a leaf node's wildcard each message is held against the rights by itself.

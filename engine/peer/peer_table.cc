@@ -78,7 +78,7 @@ Admission PeerTable::admit(RouteSession& session) {
     return Admission::refused;
   }
   if (info.server_id.empty()) {
-    return refuse(session, "the peer does not say its server id");
+    return refuse(session, "the peer sent no server id");
   }
   constexpr std::int64_t protocol_min = 2;  // below, interest names no accounts
   if (info.proto < protocol_min) {
@@ -302,7 +302,7 @@ void PeerTable::on_gossip(RouteSession& from, const RouteInfo& info) {
   RemoteUrl url;
   if (!split_route_url(info.ip, url)) {
     if (info.host.empty() || info.port <= 0 || info.port > 65'535) {
-      from.link().log(LogLevel::error, "the peer tells of a server without an address");
+      from.link().log(LogLevel::error, "the peer announced a server without an address");
       return;
     }
     url.host = info.host;

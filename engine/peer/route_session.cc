@@ -155,7 +155,7 @@ bool RouteSession::run_command(PeerResult result) {
     case PeerResult::no_interest:
     case PeerResult::message:
       if (phase_ != Phase::joined) {
-        close("it spoke of subjects before it said who it is", true);
+        close("the peer sent subscriptions or messages before its INFO", true);
         return false;
       }
       if (result == PeerResult::interest) {
@@ -191,11 +191,11 @@ bool RouteSession::run_command(PeerResult result) {
 }
 
 void RouteSession::on_ending(PeerResult result) {
-  std::string_view why = "the peer does not speak the protocol of routes";
+  std::string_view why = "unknown route protocol operation; check the port";
   if (result == PeerResult::control_line_exceeded) {
-    why = "a line of the peer is too long";
+    why = "the peer sent a control line that is too long";
   } else if (result == PeerResult::payload_exceeded) {
-    why = "a message of the peer is larger than max_payload";
+    why = "the peer sent a message larger than max_payload";
     link_.send_error("Maximum Payload Violation");
   } else if (result == PeerResult::argument_error) {
     why = "the peer sent a malformed line";
@@ -303,9 +303,9 @@ void RouteSession::close(std::string_view why, bool after_flush) {
   }
   const bool was_member = phase_ == Phase::member;
   phase_ = Phase::closing;
-  link_.log(LogLevel::info,
-            std::string(was_member ? "Link for streams closed: " : "Router connection closed: ")
-                .append(why));
+  link_.log(LogLevel::info, std::string(was_member ? "Replication connection closed: "
+                                                   : "Router connection closed: ")
+                                .append(why));
   link_.end(after_flush);
   table_.on_closed(*this);
   if (was_member) {

@@ -117,7 +117,7 @@ void RouteSession::accept_login() {
 void RouteSession::greet_member(RouteInfo info) {
   const RouteSession* const beside = members_.route_beside(dial_);
   if (beside == nullptr || beside->info().server_id != info.server_id || info.member.value == 0) {
-    close("it leads to another server than the route beside it", false);
+    close("the replication connection and the route reach different servers", false);
     return;
   }
   info_ = std::move(info);
@@ -145,7 +145,7 @@ void RouteSession::begin_member(MemberNode node) {
   link_.remote_id = node.server_id;
   link_.remote_name = node.server_name;
   link_.carries_logs = true;
-  link_.log(LogLevel::info, "Link for streams to server " + in_quotes(node.server_name));
+  link_.log(LogLevel::info, "Replication connection to server " + in_quotes(node.server_name));
   phase_ = Phase::member;
   joined_at_ = context_.step.now;
   member_ = std::make_unique<MemberSession>(context_, *this, std::move(node));

@@ -16,8 +16,8 @@ std::string help(const ClientCommand& command, const std::vector<CommandFlag>& l
          (command.flags.empty() ? "" : "\nOptions:\n") +
          (command.flags.empty() ? "" : flags_help(command.flags)) + "\nServer:\n" +
          flags_help(login) + std::string(help_line) +
-         "\nExit code: 0 done, 1 no server or it refused, 2 wrong arguments, 3 no answer, or there "
-         "is\nno such thing.\n";
+         "\nExit codes: 0 success, 1 connection failed or request refused, 2 invalid arguments,\n3 "
+         "no reply or not found.\n";
 }
 
 }  // namespace
@@ -36,9 +36,9 @@ CommandStart start_command(const ClientCommand& command, const std::vector<std::
     read.error = complete_login(login);
   }
   if (!read.error && read.words.size() < command.words_min) {
-    read.error = "something is missing";
+    read.error = "missing argument";
   } else if (!read.error && read.words.size() > command.words_max) {
-    read.error = "unexpected word \"" + read.words[command.words_max] + "\"";
+    read.error = "unexpected argument \"" + read.words[command.words_max] + "\"";
   }
   if (read.error) {
     return {{}, refuse_arguments(command, *read.error)};
@@ -58,8 +58,9 @@ void remark(std::string_view command, std::string_view what) {
 
 int refuse_arguments(const ClientCommand& command, std::string_view why) {
   complain(command.name, why, exit_misused);
-  std::fputs((usage_line(command) + "'rubus " + command.name + " --help' tells more.\n").c_str(),
-             stderr);
+  std::fputs(
+      (usage_line(command) + "Run 'rubus " + command.name + " --help' for details.\n").c_str(),
+      stderr);
   return exit_misused;
 }
 

@@ -92,7 +92,7 @@ FlagTaker duration_into(Duration& into) {
   return [&into](const std::string& value) -> std::optional<std::string> {
     const DurationReading reading = parse_duration(value);
     if (reading.error || reading.value <= Duration{} || reading.value > duration_max) {
-      return "not a time up to 24h, like 5s or 500ms";
+      return "not a duration up to 24h, like 5s or 500ms";
     }
     into = reading.value;
     return std::nullopt;

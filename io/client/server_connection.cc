@@ -94,7 +94,7 @@ void ServerConnection::open(const ParsedUrl& server, const ServerLogin& login) {
   while (!is_greeted_ && take_word(until)) {
   }
   if (!is_greeted_) {
-    fail("it does not greet as a NATS server does");
+    fail("not a NATS server: it sent no valid INFO");
   } else if (!login.tls_first && (facts_.wants_tls || server.scheme == "tls")) {
     begin_tls(server, login);
   }
@@ -194,7 +194,7 @@ std::optional<Duration> ServerConnection::sync() {
   while (pongs_ < wanted && take_word(begin + patience_)) {
   }
   if (pongs_ < wanted) {
-    fail("no answer in time");
+    fail("timed out waiting for a reply");
     return std::nullopt;
   }
   return is_well() ? std::optional<Duration>(now_monotonic() - begin) : std::nullopt;
@@ -291,7 +291,7 @@ void ServerConnection::heed(const ServerWord& word) {
       fail(visible_text(word.text));
       break;
     case ServerWordKind::fault:
-      fail("the server says " + std::string(word.text));
+      fail("the server sent " + std::string(word.text));
       break;
     case ServerWordKind::ok:
     case ServerWordKind::partial:
@@ -302,7 +302,7 @@ void ServerConnection::heed(const ServerWord& word) {
 void ServerConnection::keep(const ServerWord& word) {
   kept_bytes_ += word.headers.size() + word.body.size();
   if (kept_bytes_ > kept_bytes_max && !kept_.empty()) {
-    fail("messages come faster than they are taken");
+    fail("slow consumer: messages arrive faster than they are processed");
     return;
   }
   kept_.push_back({std::string(word.subject), std::string(word.reply), std::string(word.headers),

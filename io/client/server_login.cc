@@ -41,28 +41,26 @@ std::vector<CommandFlag> login_flags(ServerLogin& login) {
   return {
       {"-s", "--server", "URL", "Default: $NATS_URL, or nats://127.0.0.1:4222; several: a,b",
        [&login](const std::string& value) { return read_servers(value, login.servers); }, true},
-      {"", "--user", "NAME", "Default: that of the URL, or $NATS_USER",
+      {"", "--user", "NAME", "Default: from the URL, or $NATS_USER",
        text_into(login.credentials.user)},
-      {"", "--password", "TEXT", "Default: that of the URL, or $NATS_PASSWORD",
+      {"", "--password", "TEXT", "Default: from the URL, or $NATS_PASSWORD",
        text_into(login.credentials.password)},
-      {"", "--token", "TEXT", "Default: that of the URL, or $NATS_TOKEN",
+      {"", "--token", "TEXT", "Default: from the URL, or $NATS_TOKEN",
        text_into(login.credentials.token)},
-      {"", "--creds", "FILE", "Credentials of a user; default: $NATS_CREDS", take_key},
-      {"", "--nkey", "FILE", "The seed of a user's nkey; default: $NATS_NKEY", take_key},
-      {"", "--tlsca", "FILE", "Who may have signed the server's certificate",
-       text_into(login.ca_file)},
-      {"", "--tlscert", "FILE", "Our own certificate", text_into(login.certificate_file)},
-      {"", "--tlskey", "FILE", "Its private key", text_into(login.key_file)},
-      {"", "--tlsfirst", "", "The server expects TLS before anything else",
-       truth_into(login.tls_first)},
-      {"", "--timeout", "TIME", "For each answer of the server (default 5s)",
+      {"", "--creds", "FILE", "User credentials file; default: $NATS_CREDS", take_key},
+      {"", "--nkey", "FILE", "User NKey seed file; default: $NATS_NKEY", take_key},
+      {"", "--tlsca", "FILE", "CA certificate to verify the server with", text_into(login.ca_file)},
+      {"", "--tlscert", "FILE", "Client certificate", text_into(login.certificate_file)},
+      {"", "--tlskey", "FILE", "Client private key", text_into(login.key_file)},
+      {"", "--tlsfirst", "", "Perform the TLS handshake before INFO", truth_into(login.tls_first)},
+      {"", "--timeout", "TIME", "Timeout for each reply (default 5s)",
        duration_into(login.patience)},
   };
 }
 
 std::optional<std::string> complete_login(ServerLogin& login) {
   if (login.certificate_file.empty() != login.key_file.empty()) {
-    return "--tlscert and --tlskey need each other";
+    return "--tlscert and --tlskey must be given together";
   }
   if (login.credentials.user.empty() && !login.credentials.password.empty()) {
     return "--password needs --user";

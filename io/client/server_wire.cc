@@ -83,7 +83,7 @@ void ServerWire::connect(const std::string& host, std::uint16_t port, Instant un
     socket_.close(ignored);
     socket_.async_connect(endpoint, [&refusal](const error_code& result) { refusal = result; });
     if (!finish(until)) {
-      fail("no connection in time");
+      fail("connection timed out");
       return;
     }
     if (!refusal) {
@@ -110,7 +110,7 @@ void ServerWire::begin_tls(std::shared_ptr<const TlsContext> context, const std:
     }
     const std::size_t size = receive_plain(ciphertext_.data(), ciphertext_.size(), until);
     if (size == 0) {
-      fail("no TLS handshake in time");
+      fail("TLS handshake timed out");
     }
     stream->feed({ciphertext_.data(), size});
     char text[4096];
@@ -149,7 +149,7 @@ void ServerWire::send_plain(std::string_view bytes, Instant until) {
   asio::async_write(socket_, asio::buffer(bytes.data(), bytes.size()),
                     [&problem](const error_code& result, std::size_t) { problem = result; });
   if (!finish(until)) {
-    fail("the server takes nothing in");
+    fail("write timed out: the server is not reading");
   }
   is_cut_ = static_cast<bool>(problem);
 }

@@ -56,7 +56,7 @@ ServerWord read_message(std::string_view bytes, std::string_view line, std::size
   const auto header_size = has_headers ? parse_size(found.words[found.count - 2]) : 0;
   const auto subscription = parse_unsigned(found.words[1]);
   if (!size || !header_size || !subscription || *header_size > *size) {
-    return fault("a message with arguments that make no sense");
+    return fault("a message with invalid arguments");
   }
   if (*size > server_message_bytes_max) {
     return fault("a message of more than 64 MiB");
@@ -67,7 +67,7 @@ ServerWord read_message(std::string_view bytes, std::string_view line, std::size
     return word;
   }
   if (bytes.substr(begin + *size, line_end.size()) != line_end) {
-    return fault("a message that does not end where it should");
+    return fault("a message whose payload does not match its size");
   }
   word.kind = ServerWordKind::message;
   word.subject = found.words[0];
@@ -93,7 +93,8 @@ ServerWord read_server_word(std::string_view bytes) {
   if (end == std::string_view::npos) {
     ServerWord partial;
     partial.size = bytes.size() + 1;
-    return bytes.size() < server_line_bytes_max ? partial : fault("a line without an end");
+    return bytes.size() < server_line_bytes_max ? partial
+                                                : fault("a control line that is too long");
   }
   const std::string_view line = bytes.substr(0, end);
   const std::string_view verb = line.substr(0, line.find_first_of(" \t"));
@@ -116,7 +117,7 @@ ServerWord read_server_word(std::string_view bytes) {
     word.kind = ServerWordKind::error;
     word.text = unquoted(rest);
   } else {
-    return fault("what no NATS server says");
+    return fault("an unknown protocol operation");
   }
   return word;
 }

@@ -21,14 +21,14 @@ StreamAnswer StreamApi::read(std::optional<ClientMessage> message) const {
   }
   answer.is_missing = !message || message->status() != 0;
   if (answer.is_missing) {
-    answer.problem = message ? "there are no streams here (JetStream is not enabled)"
-                             : "JetStream does not answer";
+    answer.problem = message ? "JetStream is not enabled for this server or account"
+                             : "JetStream request timed out";
     return answer;
   }
   answer.text = std::move(message->body);
   std::optional<boost::json::object> value = object_in(answer.text);
   if (!value) {
-    answer.problem = "JetStream answers with something else than JSON";
+    answer.problem = "the JetStream response is not valid JSON";
     return answer;
   }
   answer.value = std::move(*value);

@@ -42,7 +42,7 @@ std::optional<std::string> UserKey::read(const std::string& path) {
       has_heading ? part_behind(file.text, seed_begin) : trim_copy(file.text);
   const std::optional<PublicKey> seed = decode_user_seed(seed_text);
   if (!seed) {
-    return "holds neither the seed of a user (\"SU...\") nor credentials";
+    return "contains neither a user seed (\"SU...\") nor credentials";
   }
   seed_ = *seed;
   public_key_ = encode_nkey(NkeyKind::user, public_key_of(EVP_PKEY_ED25519, seed_));

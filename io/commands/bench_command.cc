@@ -21,15 +21,14 @@ constexpr Duration disk_patience = seconds(1);  // for each size of a write
 
 std::string about() {
   std::string text =
-      "Measures a server with messages of 128 bytes, and says what the numbers mean here.\n"
-      "Scenarios, all unless some are named:\n";
+      "Benchmarks a server with 128-byte messages and explains the results.\nScenarios (default: "
+      "all):\n";
   for (const BenchScenario& scenario : bench_scenarios()) {
     std::string key(scenario.key);
     key.resize(10, ' ');
     text += "    " + key + std::string(scenario.name) + "\n";
   }
-  return text +
-         "Streams are made for it and removed again. One per scenario: some 100 MB of disk.\n";
+  return text + "Each stream scenario creates and deletes one stream of a few hundred MB.\n";
 }
 
 // The named ones in the order of the report; an unknown name is left in `unknown`.
@@ -97,8 +96,8 @@ int run_bench(const std::vector<std::string>& arguments) {
       "bench",
       "[SCENARIO]...",
       about(),
-      {{"", "--time", "TIME", "For each scenario (default 3s)", duration_into(time)},
-       {"", "--disk", "DIR", "Measure this directory too: one on the disk of the server's streams",
+      {{"", "--time", "TIME", "Duration of each scenario (default 3s)", duration_into(time)},
+       {"", "--disk", "DIR", "Also measure fsync in DIR, on the disk of the server's store",
         text_into(here.directory)},
        {"", "--json", "", "As JSON", truth_into(as_json)}},
       0,
@@ -110,7 +109,7 @@ int run_bench(const std::vector<std::string>& arguments) {
   std::string unknown;
   const std::vector<BenchScenario> scenarios = chosen(start.words, unknown);
   if (!unknown.empty()) {
-    return refuse_arguments(command, "there is no scenario " + go_quoted(unknown));
+    return refuse_arguments(command, "unknown scenario " + go_quoted(unknown));
   }
   if (!look_around(login, here)) {
     return exit_failed;

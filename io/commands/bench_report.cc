@@ -32,25 +32,23 @@ std::string publisher_meaning(const BenchFigure& figure, const BenchScenario& sc
   const auto share = static_cast<std::int64_t>(100 * std::min(clients, surroundings.processors) /
                                                std::max<std::size_t>(clients, 1));
   if (figure.busy * 100 >= busy_least * share) {
-    return clients > 1
-               ? "The clients had no processor time left: they are the limit, not the server."
-               : "The client had no processor time left: it is the limit, not the server.";
+    return clients > 1 ? "The clients were CPU-bound: they are the bottleneck, not the server."
+                       : "The client was CPU-bound: it is the bottleneck, not the server.";
   }
-  return "The server, or the way to it, is the limit: " +
+  return "The server or the network is the bottleneck: " +
          std::string(clients > 1 ? "each " : "the ") + "client used " +
-         std::to_string(figure.busy) + " % of a processor.";
+         std::to_string(figure.busy) + " % of a CPU.";
 }
 
 std::string stream_meaning(const BenchFigure& figure, const BenchScenario& scenario,
                            const BenchSurroundings& surroundings) {
-  std::string text = "Acknowledged after " + milliseconds_text(figure.acknowledged) +
-                     ", 99 of 100 within " + milliseconds_text(figure.acknowledged_slow) +
-                     "; the way there and back takes " +
+  std::string text = "Ack latency: p50 " + milliseconds_text(figure.acknowledged) + ", p99 " +
+                     milliseconds_text(figure.acknowledged_slow) + "; network round trip " +
                      milliseconds_text(surroundings.trip.median) + ".";
   if (surroundings.disk) {
     const DiskVerdict verdict = judge_disk(*surroundings.disk);
     const StreamRates& rates = scenario.replicas > 1 ? verdict.three_replicas : verdict.one_replica;
-    text += "\n    A disk like that of " + surroundings.directory + " lets one expect about " +
+    text += "\n    Expected rate for the disk of " + surroundings.directory + ": about " +
             grouped_digits(scenario.under_way > 1 ? rates.many : rates.one_by_one) + ".";
   }
   return text;
@@ -63,27 +61,26 @@ std::string surroundings_text(const BenchSurroundings& surroundings) {
   std::string text = "Server:        " + server.name + " at " + surroundings.address +
                      (is_rubus(server) ? ", Rubus, as NATS " : ", NATS ") + server.version +
                      (server.cluster.empty() ? "" : ", cluster " + server.cluster) + "\n";
-  text += "Round trip:    " + milliseconds_text(surroundings.trip.median) + ", 99 of 100 within " +
+  text += "Round trip:    " + milliseconds_text(surroundings.trip.median) + ", p99 " +
           milliseconds_text(surroundings.trip.slow) + "\n";
-  text += "This machine:  " + std::to_string(surroundings.processors) + " processors; ";
+  text += "This machine:  " + std::to_string(surroundings.processors) + " CPUs; ";
   if (!surroundings.slowdown.empty()) {
     text += "SLOWED DOWN: " + surroundings.slowdown;
   } else {
-    text += surroundings.pace_is_told ? "not throttled" : "does not tell whether it is throttled";
+    text += surroundings.pace_is_told ? "not throttled" : "throttling status unavailable";
   }
   text += "\n";
   if (surroundings.disk) {
     text += "Disk:          a write of 4 KiB to " + surroundings.directory + " is durable after " +
-            milliseconds_text(surroundings.disk->small.median) + ", 99 of 100 within " +
+            milliseconds_text(surroundings.disk->small.median) + ", p99 " +
             milliseconds_text(surroundings.disk->small.slow) + "\n";
   }
   if (server.has_streams) {
-    text += is_rubus(server)
-                ? "Streams:       what is acknowledged is on the disk (of most replicas)\n"
-                : "Streams:       acknowledged before they are on a disk, unless this server's "
-                  "'sync_interval'\n               is 'always'\n";
+    text += is_rubus(server) ? "Streams:       acknowledged after fsync on a quorum of replicas\n"
+                             : "Streams:       acknowledged before fsync, unless this server's "
+                               "'sync_interval'\n               is 'always'\n";
   }
-  return text + "\nMessages of 128 bytes a second\n";
+  return text + "\nMessages per second (128 bytes each)\n";
 }
 
 std::string result_text(const BenchResult& result, const BenchSurroundings& surroundings) {
@@ -98,7 +95,7 @@ std::string result_text(const BenchResult& result, const BenchSurroundings& surr
   text += result.scenario.clients > 0 ? publisher_meaning(figure, result.scenario, surroundings)
                                       : stream_meaning(figure, result.scenario, surroundings);
   if (!result.slowdown.empty()) {
-    text += "\n    Meanwhile this machine was SLOWED DOWN: " + result.slowdown;
+    text += "\n    This machine was THROTTLED during the run: " + result.slowdown;
   }
   return text + "\n";
 }

@@ -163,8 +163,7 @@ class StreamRun {
       std::optional<ClientMessage> answer = server_.next(now + patience);
       now = now_monotonic();
       if (!answer) {
-        figure_.problem =
-            server_.is_well() ? "an acknowledgement does not come" : server_.trouble();
+        figure_.problem = server_.is_well() ? "timed out waiting for an ack" : server_.trouble();
       }
       for (; answer; answer = server_.next_received()) {
         note(*answer, now);
@@ -186,8 +185,8 @@ class StreamRun {
   // They come in the order of the messages: one stream has one order.
   void note(const ClientMessage& answer, Instant now) {
     if (!is_acknowledgement(answer)) {
-      figure_.problem = "a message was not taken: " +
-                        (answer.body.empty() ? "nobody listens" : visible_text(answer.body));
+      figure_.problem =
+          "publish refused: " + (answer.body.empty() ? "no responders" : visible_text(answer.body));
     } else if (!is_all_acknowledged()) {
       took_.push_back(now - sent_[took_.size()]);
     }
@@ -209,7 +208,7 @@ BenchFigure run_stream_scenario(const ServerLogin& login, const BenchScenario& s
   const BenchStream stream(server, scenario.replicas);
   figure.problem = stream.problem();
   if (figure.problem.empty() && !wait_until_taken(server, stream.subject(), login.patience)) {
-    figure.problem = server.is_well() ? "the stream takes nothing" : server.trouble();
+    figure.problem = server.is_well() ? "the stream accepts no messages" : server.trouble();
   }
   return figure.problem.empty()
              ? StreamRun(server, stream.subject(), scenario.under_way).run(time, login.patience)
@@ -222,9 +221,9 @@ const std::vector<BenchScenario>& bench_scenarios() {
   static const std::vector<BenchScenario> scenarios = {
       {"pub1", "publish, 1 client", 1, 0, 0},
       {"pub4", "publish, 4 clients", 4, 0, 0},
-      {"async1", "stream, 1 replica, 256 under way", 0, 1, 256},
-      {"async3", "stream, 3 replicas, 256 under way", 0, 3, 256},
-      {"sync3", "stream, 3 replicas, one by one", 0, 3, 1},
+      {"async1", "stream, 1 replica, 256 in flight", 0, 1, 256},
+      {"async3", "stream, 3 replicas, 256 in flight", 0, 3, 256},
+      {"sync3", "stream, 3 replicas, synchronous", 0, 3, 1},
   };
   return scenarios;
 }

@@ -35,11 +35,11 @@ CommandFlag header_flag(Letter& letter) {
 std::optional<std::string> fault_of(const ServerConnection& server, const std::string& body,
                                     const Letter& letter) {
   if (!letter.headers.empty() && !server.server().has_headers) {
-    return "this server takes no headers";
+    return "this server does not support headers";
   }
   const std::uint64_t size = letter.headers.size() + body.size();
   if (server.server().max_payload > 0 && size > server.server().max_payload) {
-    return "the message has " + std::to_string(size) + " bytes, the server takes " +
+    return "the message has " + std::to_string(size) + " bytes, the server's max_payload is " +
            std::to_string(server.server().max_payload);
   }
   return std::nullopt;
@@ -102,7 +102,7 @@ class Listener {
     return message;
   }
   bool come_back() {
-    remark("sub", trouble() + "; what is published until it listens again does not arrive");
+    remark("sub", trouble() + "; reconnecting, messages published meanwhile are missed");
     while (!server_->is_unwanted() && now_monotonic() < until_) {
       if (begin()) {
         remark("sub", "listening again, on " + server_->address());
@@ -129,11 +129,9 @@ int run_pub(const std::vector<std::string>& arguments) {
   const ClientCommand command{
       "pub",
       "SUBJECT BODY",
-      "Publishes one message and waits until the server has taken it. Whether a stream keeps it "
-      "is\n"
-      "what 'rubus request' tells: the answer is the stream's acknowledgement.\n",
-      {header_flag(letter),
-       {"", "--reply", "SUBJECT", "Where answers are to go", text_into(letter.reply)}},
+      "Publishes one message and waits until the server has received it. To get a "
+      "stream's\nacknowledgement, use 'rubus request'.\n",
+      {header_flag(letter), {"", "--reply", "SUBJECT", "Reply subject", text_into(letter.reply)}},
       2,
       2};
   const CommandStart start = start_command(command, arguments, login);
@@ -142,9 +140,8 @@ int run_pub(const std::vector<std::string>& arguments) {
   }
   if (!is_valid_literal(start.words[0]) ||
       (!letter.reply.empty() && !is_valid_literal(letter.reply))) {
-    return refuse_arguments(command,
-                            "a message goes to one subject: words joined by dots, without "
-                            "blanks and wildcards");
+    return refuse_arguments(
+        command, "invalid subject: use tokens separated by dots, without spaces or wildcards");
   }
   ServerConnection server(login);
   const std::string& body = start.words[1];
@@ -165,16 +162,14 @@ int run_sub(const std::vector<std::string>& arguments) {
   const ClientCommand command{
       "sub",
       "SUBJECT",
-      "Prints what is published to a subject until you end it. '*' stands for one word, '>' at "
-      "the\n"
-      "end for the rest. When the server goes, it listens again as soon as one answers.\n",
-      {{"-q", "--queue", "NAME", "Share the messages with all who give the same name",
-        text_into(wish.queue)},
-       {"-n", "--count", "COUNT", "Leave after so many messages",
+      "Prints the messages on a subject until interrupted. '*' matches one token, a final "
+      "'>'\nmatches the rest. Reconnects when the connection is lost.\n",
+      {{"-q", "--queue", "NAME", "Join this queue group", text_into(wish.queue)},
+       {"-n", "--count", "COUNT", "Exit after this many messages",
         number_into(wish.count, 1, count_max - 1)},
-       {"", "--for", "TIME", "Leave after this time; 3 if --count was not reached",
+       {"", "--for", "TIME", "Exit after this time, with code 3 if --count was not reached",
         duration_into(wish.time)},
-       {"", "--raw", "", "Only the messages, as they are, a line end behind each",
+       {"", "--raw", "", "Print only the payloads, each followed by a newline",
         truth_into(wish.raw)}},
       1,
       1};
@@ -183,10 +178,10 @@ int run_sub(const std::vector<std::string>& arguments) {
     return *start.exit_code;
   }
   if (!is_valid_subject(start.words[0])) {
-    return refuse_arguments(command, go_quoted(start.words[0]) + " is no subject");
+    return refuse_arguments(command, go_quoted(start.words[0]) + " is not a valid subject");
   }
   if (wish.queue.find_first_of(" \t\r\n") != std::string::npos) {
-    return refuse_arguments(command, "the name of a queue group has no blanks");
+    return refuse_arguments(command, "a queue group name cannot contain spaces");
   }
   wish.subject = start.words[0];
   Listener listener(login, wish);
@@ -204,9 +199,9 @@ int run_request(const std::vector<std::string>& arguments) {
   const ClientCommand command{
       "request",
       "SUBJECT BODY",
-      "Publishes one message and prints the first answer to it.\n",
+      "Sends a request and prints the first reply.\n",
       {header_flag(letter),
-       {"", "--raw", "", "The answer as it is, a line end behind it", truth_into(raw)}},
+       {"", "--raw", "", "Print only the payload, followed by a newline", truth_into(raw)}},
       2,
       2};
   const CommandStart start = start_command(command, arguments, login);
@@ -215,7 +210,7 @@ int run_request(const std::vector<std::string>& arguments) {
   }
   const std::string& subject = start.words[0];
   if (!is_valid_literal(subject)) {
-    return refuse_arguments(command, go_quoted(subject) + " is no subject to ask at");
+    return refuse_arguments(command, go_quoted(subject) + " is not a valid request subject");
   }
   ServerConnection server(login);
   if (const auto fault = fault_of(server, start.words[1], letter); fault && server.is_well()) {
@@ -227,10 +222,10 @@ int run_request(const std::vector<std::string>& arguments) {
     return complain("request", server.trouble(), exit_failed);
   }
   if (!answer) {
-    return complain("request", "no answer within " + duration_text(login.patience), exit_nothing);
+    return complain("request", "no reply within " + duration_text(login.patience), exit_nothing);
   }
   if (answer->status() == 503 && answer->body.empty()) {
-    return complain("request", "nobody listens on " + go_quoted(subject), exit_nothing);
+    return complain("request", "no responders on " + go_quoted(subject), exit_nothing);
   }
   remark("request", "answered in " + milliseconds_text(now_monotonic() - begin));
   return print(raw ? answer->body + "\n" : message_text(*answer));

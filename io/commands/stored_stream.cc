@@ -75,7 +75,7 @@ void StoredStream::choose(const std::string& name) {
   const Found& chosen = found_.back();
   if (std::any_of(found_.begin(), found_.end(),
                   [&chosen](const Found& each) { return each.account != chosen.account; })) {
-    problem_ = "several accounts have a stream " + name + ": say which with --account";
+    problem_ = "several accounts have a stream " + name + ": select one with --account";
     return;
   }
   // Numbers between others that nobody is known to have deleted had messages, too.

@@ -35,7 +35,8 @@ int complain_of(const ClientCommand& command, const StreamAnswer& answer) {
 std::optional<std::string> fault_in_name(const std::string& name) {
   return is_asset_name(name)
              ? std::nullopt
-             : std::optional(go_quoted(name) + " is no name: no dots, blanks, slashes, '*', '>'");
+             : std::optional(go_quoted(name) +
+                             " is not a valid name: no dots, spaces, slashes, '*', '>'");
 }
 
 int run_list(const std::vector<std::string>& arguments) {
@@ -72,12 +73,13 @@ int run_list(const std::vector<std::string>& arguments) {
 int run_info(const std::vector<std::string>& arguments) {
   bool as_json = false;
   ServerLogin login;
-  const ClientCommand command{"stream info",
-                              "STREAM",
-                              "Shows a stream and who reads it.\n",
-                              {{"", "--json", "", "The server's own answer", truth_into(as_json)}},
-                              1,
-                              1};
+  const ClientCommand command{
+      "stream info",
+      "STREAM",
+      "Shows a stream and its consumers.\n",
+      {{"", "--json", "", "Print the server's JSON response", truth_into(as_json)}},
+      1,
+      1};
   const CommandStart start = start_command(command, arguments, login);
   if (start.exit_code) {
     return *start.exit_code;
@@ -116,19 +118,19 @@ struct NewStream {
 
 std::vector<CommandFlag> flags_of(NewStream& stream) {
   return {
-      {"", "--subjects", "A,B", "What it keeps (default: its own name)",
+      {"", "--subjects", "A,B", "Subjects to store (default: the stream name)",
        [&stream](const std::string& list) -> std::optional<std::string> {
          for (std::size_t begin = 0; begin <= list.size();) {
            const std::size_t end = std::min(list.find(',', begin), list.size());
            stream.subjects.push_back(list.substr(begin, end - begin));
            begin = end + 1;
            if (!is_valid_subject(stream.subjects.back())) {
-             return "not subjects joined by commas";
+             return "not a comma-separated list of subjects";
            }
          }
          return std::nullopt;
        }},
-      {"", "--replicas", "COUNT", "On so many servers (default 1)",
+      {"", "--replicas", "COUNT", "Number of replicas (default 1)",
        number_into(stream.replicas, 1, 5)},
       {"", "--storage", "KIND", "file or memory (default file)",
        [&stream](const std::string& kind) {
@@ -136,8 +138,8 @@ std::vector<CommandFlag> flags_of(NewStream& stream) {
          return kind == "file" || kind == "memory" ? std::nullopt
                                                    : std::optional<std::string>("file or memory");
        }},
-      {"", "--max-age", "TIME", "Forget what is older", duration_into(stream.max_age)},
-      {"", "--max-bytes", "SIZE", "Forget the oldest beyond it: 500M, 2G",
+      {"", "--max-age", "TIME", "Maximum message age", duration_into(stream.max_age)},
+      {"", "--max-bytes", "SIZE", "Maximum stream size, such as 500M, 2G",
        [&stream](const std::string& size) {
          const IntegerReading reading = parse_storage_size(size);
          stream.max_bytes = reading.value;
@@ -167,12 +169,8 @@ int run_add(const std::vector<std::string>& arguments) {
   NewStream stream;
   ServerLogin login;
   const ClientCommand command{
-      "stream add",
-      "STREAM",
-      "Adds a stream. One that is there already and is the same stays as it is.\n",
-      flags_of(stream),
-      1,
-      1};
+      "stream add",     "STREAM", "Adds a stream. Succeeds if an identical stream exists.\n",
+      flags_of(stream), 1,        1};
   const CommandStart start = start_command(command, arguments, login);
   if (start.exit_code) {
     return *start.exit_code;
@@ -197,7 +195,7 @@ int run_remove(const std::vector<std::string>& arguments) {
       "stream rm",
       "STREAM",
       "Removes a stream with all its messages.\n",
-      {{"-f", "--force", "", "Without it nothing is removed", truth_into(is_sure)}},
+      {{"-f", "--force", "", "Required to confirm the removal", truth_into(is_sure)}},
       1,
       1};
   const CommandStart start = start_command(command, arguments, login);
@@ -231,10 +229,10 @@ int run_get(const std::vector<std::string>& arguments) {
   const ClientCommand command{
       "stream get",
       "STREAM [NUMBER]",
-      "Prints one message of a stream: that with the number, or the last.\n",
-      {{"", "--subject", "SUBJECT", "The last of this subject, which may have wildcards",
+      "Prints the message with this sequence number, or the last message.\n",
+      {{"", "--subject", "SUBJECT", "Last message on this subject (wildcards allowed)",
         text_into(subject)},
-       {"", "--raw", "", "The message as it is, a line end behind it", truth_into(raw)}},
+       {"", "--raw", "", "Print only the payload, followed by a newline", truth_into(raw)}},
       1,
       2};
   const CommandStart start = start_command(command, arguments, login);
@@ -246,9 +244,9 @@ int run_get(const std::vector<std::string>& arguments) {
       has_number ? parse_unsigned(start.words[1]).value_or(0) : std::uint64_t{0};
   std::optional<std::string> fault = fault_in_name(start.words[0]);
   if (!fault && has_number && number == 0) {
-    fault = go_quoted(start.words[1]) + " is no number of a message: they count from 1";
+    fault = go_quoted(start.words[1]) + " is not a sequence number (1 or higher)";
   } else if (!fault && has_number && subject != ">") {
-    fault = "a number or --subject, not both";
+    fault = "give a sequence number or --subject, not both";
   }
   if (fault) {
     return refuse_arguments(command, *fault);
@@ -302,11 +300,12 @@ int take_next(ServerConnection& server, const ClientCommand& command, const std:
               bool raw) {
   const std::optional<ClientMessage> message = server.ask(subject, R"({"batch":1,"no_wait":true})");
   if (!message) {
-    return complain(command.name, server.is_well() ? "no answer in time" : server.trouble(),
+    return complain(command.name,
+                    server.is_well() ? "timed out waiting for a reply" : server.trouble(),
                     server.is_well() ? exit_nothing : exit_failed);
   }
   if (message->status() == 503) {
-    return complain(command.name, "there is no such consumer; --create makes it", exit_nothing);
+    return complain(command.name, "consumer not found; use --create to create it", exit_nothing);
   }
   if (message->status() != 0) {
     return complain(command.name, visible_text(message->status_text()), exit_nothing);
@@ -328,12 +327,12 @@ int run_next(const std::vector<std::string>& arguments) {
   const ClientCommand command{
       "stream next",
       "STREAM CONSUMER",
-      "Takes the next message for a pull consumer, prints it and acknowledges it.\n",
-      {{"-n", "--count", "COUNT", "So many, one after the other (default 1)",
+      "Fetches the next message for a pull consumer, prints it and acknowledges it.\n",
+      {{"-n", "--count", "COUNT", "Number of messages (default 1)",
         number_into(wish.count, 1, count_max)},
-       {"", "--create", "", "Make the consumer if there is none; it begins with the first message",
+       {"", "--create", "", "Create the consumer if needed, starting at the first message",
         truth_into(wish.create)},
-       {"", "--raw", "", "Only the messages, as they are, a line end behind each",
+       {"", "--raw", "", "Print only the payloads, each followed by a newline",
         truth_into(wish.raw)}},
       2,
       2};
@@ -370,11 +369,11 @@ struct Verb {
 
 constexpr Verb verbs[] = {
     {"ls", run_list, "ls                    Lists the streams"},
-    {"info", run_info, "info STREAM           Shows a stream and who reads it"},
+    {"info", run_info, "info STREAM           Shows a stream and its consumers"},
     {"add", run_add, "add STREAM            Adds a stream"},
     {"rm", run_remove, "rm STREAM             Removes a stream"},
-    {"get", run_get, "get STREAM [NUMBER]   Prints a message: that with the number, or the last"},
-    {"next", run_next, "next STREAM CONSUMER  Takes the next message for a consumer"},
+    {"get", run_get, "get STREAM [NUMBER]   Prints a message by sequence number, or the last one"},
+    {"next", run_next, "next STREAM CONSUMER  Fetches the next message for a consumer"},
     {"copy", run_stream_copy, "copy STREAM           Copies a stream from another server"},
 };
 
@@ -391,11 +390,11 @@ int run_stream(const std::vector<std::string>& arguments) {
   for (const Verb& verb : verbs) {
     help += "    " + std::string(verb.help) + "\n";
   }
-  help += "\n'rubus stream COMMAND --help' tells more.\n";
+  help += "\nRun 'rubus stream COMMAND --help' for details.\n";
   if (asked == "-h" || asked == "--help") {
     return print(help);
   }
-  complain("stream", asked.empty() ? "what about streams?" : "unknown command " + go_quoted(asked),
+  complain("stream", asked.empty() ? "missing command" : "unknown command " + go_quoted(asked),
            exit_misused);
   std::fputs(help.c_str(), stderr);
   return exit_misused;

@@ -72,7 +72,7 @@ class ServedStream : public MessageSource {
       problem_ = answer.problem;
     } else if (number < next_ || !is_valid_literal(message.subject) ||
                !(message.headers.empty() || has_headers)) {
-      problem_ = "message " + std::to_string(number) + " is none that could be published";
+      problem_ = "message " + std::to_string(number) + " is malformed and cannot be published";
     } else if (number <= last_) {
       found.emplace(number, std::move(message));
     }
@@ -133,18 +133,18 @@ class StreamTarget {
   void take(const std::optional<ClientMessage>& answer) {
     --unanswered_;
     if (!answer) {
-      problem_ = server_.is_well() ? "no acknowledgement in time" : server_.trouble();
+      problem_ = server_.is_well() ? "timed out waiting for an ack" : server_.trouble();
       return;
     }
     const json::object said = object_in(answer->body).value_or(json::object());
     const json::object& error = object_of(said, "error");
     if (answer->status() != 0 || !error.empty()) {
-      problem_ = answer->status() != 0 ? "no stream there keeps one of the subjects"
+      problem_ = answer->status() != 0 ? "the target stream does not cover the subject of a message"
                                        : visible_text(string_of(error, "description"));
     } else if (string_of(said, "stream") != stream_) {
-      problem_ = "another stream took a message: " + visible_text(string_of(said, "stream"));
+      problem_ = "another stream stored a message: " + visible_text(string_of(said, "stream"));
     } else if (truth_of(said, "duplicate")) {
-      problem_ = "a message was taken for one that is there already";
+      problem_ = "the target stream discarded a message as a duplicate";
     }
   }
 
@@ -209,10 +209,10 @@ StreamAnswer prepare(StreamApi& api, const std::string& name, const std::string&
   const std::uint64_t messages = number_of(state, "messages");
   if (known.problem.empty() && messages > 0) {
     known.problem = name + " holds " + std::to_string(messages) +
-                    " messages already: it has to be empty, or not to be there";
+                    " messages already: the target stream must be empty or not exist";
   } else if (known.problem.empty() && number_of(state, "consumer_count") == 0 &&
              string_of(object_of(known.value, "config"), "retention") == "interest") {
-    known.problem = name + " keeps messages only for its consumers: make them there first";
+    known.problem = name + " has interest retention: create its consumers on the target first";
   }
   return known;
 }
@@ -231,11 +231,9 @@ bool are_joined(ServerConnection& there, ServerConnection& here) {
 // What cannot be copied, and why; empty: it can.
 std::string fault_in(const json::object& config) {
   if (config.contains("mirror")) {
-    return "it is a mirror: copy the stream that it shows";
+    return "it is a mirror: copy its origin stream";
   }
-  return truth_of(config, "no_ack")
-             ? "it acknowledges nothing (no_ack): nobody would know what came"
-             : "";
+  return truth_of(config, "no_ack") ? "it has no_ack set, so the copy cannot be confirmed" : "";
 }
 
 std::vector<Reader> readers_of(StreamApi& api, const std::string& stream) {
@@ -250,7 +248,8 @@ std::vector<Reader> readers_of(StreamApi& api, const std::string& stream) {
 }
 
 std::string readers_text(const std::vector<Reader>& readers, std::uint64_t before) {
-  std::string text = readers.empty() ? "" : "Consumers are not copied. They would go on with\n";
+  std::string text =
+      readers.empty() ? "" : "Consumers are not copied. Recreate them at these start sequences:\n";
   for (const Reader& reader : readers) {
     text += "    " + visible_text(reader.name) + ": message " +
             std::to_string(before + reader.copied + 1) + "\n";
@@ -299,7 +298,7 @@ int copy_from(Origin& origin, const Copy& wish, ServerConnection& here) {
     const bool is_source = !origin.messages.problem().empty();
     return fail(is_source ? origin.place : target_place,
                 (is_source ? origin.messages.problem() : target.problem()) +
-                    ". What was copied stays: remove that stream before you try again");
+                    ". The partial copy remains: remove the target stream before you try again");
   }
   const std::uint64_t before = number_of(object_of(made.value, "state"), "last_seq");
   if (const int code = print("Copied " + std::to_string(copied) + " messages of " + wish.stream +
@@ -311,7 +310,7 @@ int copy_from(Origin& origin, const Copy& wish, ServerConnection& here) {
              ? exit_done
              : fail(origin.place, std::to_string(origin.expected - copied) + " of " +
                                       std::to_string(origin.expected) +
-                                      " messages did not come: " + origin.excuse);
+                                      " messages were not copied: " + origin.excuse);
 }
 
 int copy_from_server(const Copy& wish, ServerConnection& there, ServerConnection& here) {
@@ -323,8 +322,8 @@ int copy_from_server(const Copy& wish, ServerConnection& there, ServerConnection
                     known.is_missing ? exit_nothing : exit_failed);
   }
   if (are_joined(there, here)) {
-    return fail(place, "what is published at " + here.address() +
-                           " arrives there, too: the stream would take its own copies");
+    return fail(place, "messages published at " + here.address() +
+                           " also reach the source: the stream would store its own copies");
   }
   const json::object& state = object_of(known.value, "state");
   ServedStream messages(there, wish.stream, number_of(state, "last_seq"));
@@ -333,7 +332,7 @@ int copy_from_server(const Copy& wish, ServerConnection& there, ServerConnection
                 object_of(known.value, "config"),
                 number_of(state, "messages"),
                 readers_of(api, wish.stream),
-                "they have left the stream meanwhile, or cannot be read there"};
+                "they were removed during the copy or are unreadable at the source"};
   return copy_from(origin, wish, here);
 }
 
@@ -343,13 +342,12 @@ int copy_from_store(const Copy& wish, ServerConnection& here) {
     return fail(wish.from_store, messages.problem());
   }
   if (messages.is_in_use()) {
-    remark("stream copy",
-           "a server uses " + wish.from_store + ": what it writes from now on does not come along");
+    remark("stream copy", "a server uses " + wish.from_store +
+                              ": messages that it stores from now on are not copied");
   }
-  remark(
-      "stream copy",
-      "messages that were deleted, expired or acknowledged since the last checkpoint, which may be "
-      "long ago, come back");
+  remark("stream copy",
+         "messages that were deleted, expired or acknowledged since the last checkpoint, which may "
+         "be old, reappear in the copy");
   Origin origin{
       wish.from_store,     messages, object_in(messages.config()).value_or(json::object()),
       messages.expected(), {},       "they cannot be read, or were deleted"};
@@ -365,16 +363,16 @@ int run_stream_copy(const std::vector<std::string>& arguments) {
   const ClientCommand command{
       "stream copy",
       "STREAM",
-      "Copies a stream with all its messages from another server, of Rubus or NATS. They keep\n"
-      "order, subjects and headers, and get new numbers and times. Where the stream is not there\n"
-      "yet it is made as it was.\n",
-      {{"", "--from", "URL", "Where it is: nats://[USER:PASSWORD@]HOST[:PORT]",
+      "Copies a stream's messages from another Rubus or NATS server. Order, subjects and "
+      "headers\nare kept; sequence numbers and timestamps are new. Consumers are not copied. A "
+      "missing\ntarget stream is created with the source's configuration.\n",
+      {{"", "--from", "URL", "Source server: nats://[USER:PASSWORD@]HOST[:PORT]",
         [&from](const std::string& url) { return read_servers(url, from); }, true},
        {"", "--from-store", "DIR",
-        "Or: the directory of a server that does not run; messages that can be read come",
+        "Copy readable messages from this store; its server may be running",
         text_into(wish.from_store)},
-       {"", "--account", "NAME", "Whose stream it is in that directory", text_into(wish.account)},
-       {"", "--replicas", "COUNT", "On so many servers (default: as there)",
+       {"", "--account", "NAME", "Account of the stream in that store", text_into(wish.account)},
+       {"", "--replicas", "COUNT", "Number of replicas (default: as the source)",
         number_into(wish.replicas, 1, 5)}},
       1,
       1};
@@ -384,13 +382,13 @@ int run_stream_copy(const std::vector<std::string>& arguments) {
   }
   wish.stream = start.words[0];
   if (!is_asset_name(wish.stream)) {
-    return refuse_arguments(command, go_quoted(wish.stream) + " is no name");
+    return refuse_arguments(command, go_quoted(wish.stream) + " is not a valid name");
   }
   if (from.empty() == wish.from_store.empty()) {
-    return refuse_arguments(command, "say either --from or --from-store");
+    return refuse_arguments(command, "give either --from or --from-store");
   }
   if (!wish.account.empty() && wish.from_store.empty()) {
-    return refuse_arguments(command, "--account goes with --from-store");
+    return refuse_arguments(command, "--account requires --from-store");
   }
   ServerConnection here(login);
   if (!here.is_well()) {

@@ -47,7 +47,7 @@ std::string replicas_text(const json::object& stream) {
     return text;
   }
   const std::string leader = shown(cluster, "leader");
-  text += leader.empty() ? ": NONE LEADS" : ": " + leader + " leads";
+  text += leader.empty() ? ": NO LEADER" : ": " + leader + " leads";
   each_object(cluster, "replicas", [&text](const json::object& replica) {
     text += ", " + shown(replica, "name");
     if (truth_of(replica, "offline")) {
@@ -74,7 +74,7 @@ std::string limits_text(const json::object& config) {
     add(count(config, "max_msgs") + " messages");
   }
   if (number_of(config, "max_msgs_per_subject") > 0) {
-    add(count(config, "max_msgs_per_subject") + " messages of a subject");
+    add(count(config, "max_msgs_per_subject") + " messages per subject");
   }
   return text.empty() ? "none" : text;
 }
@@ -118,7 +118,7 @@ std::vector<std::string> stream_row(const json::object& stream) {
 }
 
 std::vector<std::string> consumer_heading() {
-  return {"CONSUMER", "TO COME", "UNACKNOWLEDGED", "REPEATED"};
+  return {"CONSUMER", "PENDING", "UNACKNOWLEDGED", "REDELIVERED"};
 }
 
 std::vector<std::string> consumer_row(const json::object& consumer) {
@@ -140,7 +140,7 @@ std::string stream_text(const json::object& stream) {
   add("Storage", shown(config, "storage") + ", " + replicas_text(stream));
   add("Limits", limits_text(config));
   add("Messages", count(state, "messages") + ", " + bytes(state, "bytes"));
-  add("Numbers", count(state, "first_seq") + " to " + count(state, "last_seq"));
+  add("Sequences", count(state, "first_seq") + " to " + count(state, "last_seq"));
   if (number_of(state, "messages") > 0) {
     add("First", shown(state, "first_ts"));
     add("Last", shown(state, "last_ts"));

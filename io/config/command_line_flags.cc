@@ -46,14 +46,14 @@ std::vector<FlagRow> server_flags() {
       {"c config", FlagKind::text, [](R& r, const V& v) { r.config_file = v.text; }, server_section,
        "FILE", "Read this configuration file"},
       {"t", FlagKind::boolean, [](R& r, const V& v) { r.check_config = v.boolean; }, server_section,
-       "", "Check the configuration file and leave"},
+       "", "Check the configuration file and exit"},
       {"sl signal", FlagKind::text, [](R& r, const V& v) { r.signal = v.text; }, server_section,
        "COMMAND[=PID]",
        "Send a command to a running server: stop, quit, term, reopen, reload, ldm;\n"
        "PID is a process id or a pid file"},
       {"client_advertise", FlagKind::text,
        [](R& r, const V& v) { r.config.client_advertise = v.text; }, server_section, "HOST[:PORT]",
-       "Address that other servers tell clients"},
+       "Client address to advertise"},
       {"ports_file_dir", FlagKind::text, [](R& r, const V& v) { r.config.ports_file_dir = v.text; },
        server_section, "DIR", "Write a file with the ports in use to this directory"},
       {"prometheus", FlagKind::text, [](R& r, const V& v) { r.prometheus = v.text; },
@@ -62,9 +62,9 @@ std::vector<FlagRow> server_flags() {
        server_section, "FILE", "Record every input batch to this file, for replay"},
       {"js jetstream", FlagKind::boolean,
        [](R& r, const V& v) { r.config.engine.jetstream.enabled |= v.boolean; }, server_section, "",
-       "Enable JetStream: streams that are kept"},
+       "Enable JetStream"},
       {"sd store_dir", FlagKind::text, [](R& r, const V& v) { r.config.store_dir = v.text; },
-       server_section, "DIR", "Directory in which JetStream keeps them"},
+       server_section, "DIR", "JetStream storage directory"},
   };
 }
 
@@ -74,9 +74,9 @@ std::vector<FlagRow> logging_flags() {
        logging_section, "FILE", "Log to this file"},
       {"T logtime", FlagKind::boolean,
        [](R& r, const V& v) { r.config.log.timestamps = v.boolean; }, logging_section, "",
-       "Put the time on each log line (default true)"},
+       "Timestamp log lines (default true)"},
       {"logtime_utc", FlagKind::boolean, [](R& r, const V& v) { r.config.log.utc = v.boolean; },
-       logging_section, "", "That time is UTC, not local"},
+       logging_section, "", "Use UTC timestamps"},
       {"s syslog", FlagKind::boolean, [](R& r, const V& v) { r.config.log.syslog = v.boolean; },
        logging_section, "", "Log to the system log"},
       {"r remote_syslog", FlagKind::text,
@@ -84,12 +84,12 @@ std::vector<FlagRow> logging_flags() {
        "Log to a remote system log (udp://localhost:514)"},
       {"D debug", FlagKind::boolean,
        [](R& r, const V& v) { r.config.engine.trace.debug = v.boolean; }, logging_section, "",
-       "Log debugging lines"},
+       "Enable debug logging"},
       {"V trace", FlagKind::boolean,
        [](R& r, const V& v) { r.config.engine.trace.trace = v.boolean; }, logging_section, "",
-       "Log the protocol of every client"},
+       "Trace the client protocol"},
       {"VV", FlagKind::boolean, [](R& r, const V& v) { r.config.engine.trace.trace = v.boolean; },
-       logging_section, "", "As -V, and of the system account too"},
+       logging_section, "", "Like -V, including the system account"},
       {"DV", FlagKind::boolean,
        [](R& r, const V& v) {
          r.config.engine.trace.debug = v.boolean;
@@ -104,7 +104,7 @@ std::vector<FlagRow> logging_flags() {
        logging_section, "", "Both -D and -VV"},
       {"log_size_limit", FlagKind::integer,
        [](R& r, const V& v) { r.config.log.size_limit = v.integer; }, logging_section, "BYTES",
-       "Begin a new log file at this size (default 0: never)"},
+       "Rotate the log file at this size (default 0: never)"},
       {"max_traced_msg_len", FlagKind::integer,
        [](R& r, const V& v) { r.config.engine.trace.message_bytes_max = v.integer; },
        logging_section, "BYTES", "Trace at most this much of a message (default 0: all)"},
@@ -115,19 +115,19 @@ std::vector<FlagRow> security_flags() {
   return {
       {"user", FlagKind::text,
        [](R& r, const V& v) { r.config.engine.authorization.username = v.text; }, security_section,
-       "NAME", "User name that clients must give"},
+       "NAME", "User name required from clients"},
       {"pass", FlagKind::text,
        [](R& r, const V& v) { r.config.engine.authorization.password = v.text; }, security_section,
-       "PASSWORD", "Password that clients must give"},
+       "PASSWORD", "Password required from clients"},
       {"auth", FlagKind::text,
        [](R& r, const V& v) { r.config.engine.authorization.token = v.text; }, security_section,
-       "TOKEN", "Token that clients must give"},
+       "TOKEN", "Token required from clients"},
       {"tls", FlagKind::boolean,
        [](R& r, const V& v) {
          r.tls_disabled = !v.boolean;
          r.tls_asked = v.boolean;
        },
-       security_section, "", "Require TLS of clients"},
+       security_section, "", "Require TLS for clients"},
       {"tlscert", FlagKind::text,
        [](R& r, const V& v) {
          r.tls_certificate = v.text;
@@ -145,37 +145,37 @@ std::vector<FlagRow> security_flags() {
          r.tls_verify = v.boolean;
          r.tls_asked = !r.tls_disabled;
        },
-       security_section, "", "Require TLS and a certificate of each client"},
+       security_section, "", "Require TLS and client certificates"},
       {"tlscacert", FlagKind::text,
        [](R& r, const V& v) {
          r.tls_authority = v.text;
          r.tls_asked = !r.tls_disabled;
        },
-       security_section, "FILE", "Authority by which client certificates are verified"},
+       security_section, "FILE", "CA certificate to verify clients with"},
   };
 }
 
 std::vector<FlagRow> other_flags() {
   return {
       {"routes", FlagKind::text, [](R& r, const V& v) { r.routes = v.text; }, cluster_section,
-       "URL,URL", "Servers to connect to"},
+       "URL,URL", "Routes to connect to"},
       {"cluster cluster_listen", FlagKind::text, [](R& r, const V& v) { r.cluster = v.text; },
-       cluster_section, "URL", "Where to listen for other servers (nats://0.0.0.0:6222)"},
+       cluster_section, "URL", "URL to listen on for routes (nats://0.0.0.0:6222)"},
       {"cluster_name", FlagKind::text,
        [](R& r, const V& v) { r.config.engine.cluster.name = v.text; }, cluster_section, "NAME",
-       "Name of the cluster (default: a random one, or that of a server it meets)"},
+       "Cluster name (default: generated, or adopted from a peer)"},
       {"no_advertise", FlagKind::boolean,
        [](R& r, const V& v) { r.config.engine.cluster.no_advertise = v.boolean; }, cluster_section,
-       "", "Do not tell clients about the cluster's servers"},
+       "", "Do not advertise cluster addresses to clients"},
       {"cluster_advertise", FlagKind::text,
        [](R& r, const V& v) { r.config.cluster_advertise = v.text; }, cluster_section,
-       "HOST[:PORT]", "Address that other servers are told"},
+       "HOST[:PORT]", "Route address to advertise to other servers"},
       {"connect_retries", FlagKind::integer,
        [](R& r, const V& v) {
          r.config.engine.cluster.connect_retries =
              static_cast<std::uint32_t>(std::clamp<std::int64_t>(v.integer, 0, UINT32_MAX));
        },
-       cluster_section, "COUNT", "How often to try again to connect to a server that others named"},
+       cluster_section, "COUNT", "Connection retries for discovered routes"},
       {"profile", FlagKind::integer, [](R& r, const V& v) { r.profile_port = v.integer; },
        other_section, "PORT", "Profiling port (not supported)"},
       {"h help", FlagKind::boolean, [](R& r, const V& v) { r.show_help = v.boolean; },
@@ -183,7 +183,7 @@ std::vector<FlagRow> other_flags() {
       {"v version", FlagKind::boolean, [](R& r, const V& v) { r.show_version = v.boolean; },
        other_section, "", "Show the version"},
       {"help_tls", FlagKind::boolean, [](R& r, const V& v) { r.show_tls_help = v.boolean; },
-       other_section, "", "Show what there is to know about TLS"},
+       other_section, "", "Show TLS help"},
   };
 }
 

@@ -45,12 +45,17 @@ void append_row(std::string& text, const FlagRow& row) {
 }  // namespace
 
 std::string help_text(std::string_view program) {
-  std::string text =
-      "\nUsage: " + std::string(program) + " [options]\n       " + std::string(program) +
-      " top [options]    (watches a running server)\n       " + std::string(program) +
-      " doctor --help    (examines disk, machine, cluster)\n       " + std::string(program) +
-      " inspect DIR      (reads and verifies a store)\n       " + std::string(program) +
-      " pub | sub | request | stream | bench --help  (clients of any NATS server)\n";
+  std::string text = "\nUsage: " + std::string(program) +
+                     " [options]\n"
+                     "       rubus [options]            (the same server under its own name)\n"
+                     "       rubus COMMAND [options]\n"
+                     "\nCommands (see 'rubus COMMAND --help'):\n"
+                     "    top                 Show live statistics of a running server\n"
+                     "    doctor              Check a disk, machine or cluster\n"
+                     "    inspect             Verify a store and list its contents\n"
+                     "    pub, sub, request   Send and receive messages\n"
+                     "    stream              Manage, read and copy streams\n"
+                     "    bench               Benchmark a server\n";
   std::string_view section;
   for (const FlagRow& row : flag_table()) {
     if (row.section != section) {
@@ -60,8 +65,8 @@ std::string help_text(std::string_view program) {
     append_row(text, row);
   }
   text +=
-      "\nA flag may be written with one dash or two, its value after a blank or \"=\".\n"
-      "What flags say goes before what the configuration file says.\n";
+      "\nFlags take one or two dashes. A value follows a space or \"=\".\n"
+      "Flags override the configuration file.\n";
   return text;
 }
 
@@ -72,15 +77,15 @@ std::string tls_help_text() {
     tls {
       cert_file: "./server-cert.pem"   # certificate of the server
       key_file:  "./server-key.pem"    # its private key
-      ca_file:   "./ca.pem"            # who may sign client certificates
-      verify:    true                  # clients must show a certificate
+      ca_file:   "./ca.pem"            # CA for client certificates
+      verify:    true                  # clients must present a certificate
       timeout:   2                     # seconds for the handshake
       min_version: "1.2"               # or "1.3"
     }
 
 verify_and_map takes the client's user name from its certificate. handshake_first begins TLS before
-the server's first line. cipher_suites and curve_preferences name what may be negotiated, in order
-of preference; without them the library's defaults hold.
+the server sends INFO. cipher_suites and curve_preferences list what may be negotiated, in order
+of preference; without them OpenSSL's defaults apply.
 
 Cipher suites: TLS_AES_128_GCM_SHA256, TLS_AES_256_GCM_SHA384, TLS_CHACHA20_POLY1305_SHA256 (TLS
 1.3) and TLS_ECDHE_{RSA,ECDSA}_WITH_{AES_128_GCM_SHA256,AES_256_GCM_SHA384,CHACHA20_POLY1305_SHA256,

@@ -131,10 +131,11 @@ Finding judge_names(const std::vector<ServerReport>& servers) {
   std::vector<std::string> twice;
   for (std::size_t at = 1; at < servers.size(); ++at) {  // in the order of names
     if (servers[at].name == servers[at - 1].name) {
-      twice.push_back("several servers are called " + go_quoted(servers[at].name));
+      twice.push_back("several servers are named " + go_quoted(servers[at].name) +
+                      ": set a unique server_name");
     }
   }
-  return finding_of("names", twice, FindingLevel::wrong, "each server has its own");
+  return finding_of("names", twice, FindingLevel::wrong, "unique");
 }
 
 bool has_route(const ServerReport& from, const std::string& id) {
@@ -162,8 +163,7 @@ Finding judge_mesh(const std::vector<ServerReport>& servers) {
     }
   }
   return finding_of("routes", amiss, FindingLevel::wrong,
-                    servers.size() > 1 ? "every server of a cluster has one to every other"
-                                       : "a server alone needs none");
+                    servers.size() > 1 ? "full mesh" : "none (standalone server)");
 }
 
 // Of all pairs the two that are certainly furthest apart; this machine is one of them.
@@ -180,9 +180,8 @@ Finding judge_clocks(const std::vector<ServerReport>& servers) {
           nanoseconds(fast.ahead_least.nanoseconds - slow.ahead_most.nanoseconds);
       if (least > apart) {
         apart = least;
-        text = "that of " + fast.name + " is " +
-               go_duration_text(milliseconds(apart.nanoseconds / 1'000'000)) +
-               " ahead of that of " + slow.name;
+        text = fast.name + " is " + go_duration_text(milliseconds(apart.nanoseconds / 1'000'000)) +
+               " ahead of " + slow.name + ": check NTP";
       }
     }
   }
@@ -212,12 +211,12 @@ Finding judge_certificates(const std::vector<ServerReport>& servers, WallTime no
     has_any = has_any || end != WallTime{};
     if (end != WallTime{} && end < now + certificate_soon) {
       has_ended = has_ended || end < now;
-      amiss.push_back("that of " + server.name + (end < now ? " ended at " : " ends at ") +
+      amiss.push_back(server.name + (end < now ? ": expired at " : ": expires at ") +
                       go_time_text(end));
     }
   }
   return finding_of("certificates", amiss, has_ended ? FindingLevel::wrong : FindingLevel::note,
-                    has_any ? "good for two weeks and more" : "none");
+                    has_any ? "valid for at least two weeks" : "none");
 }
 
 }  // namespace
@@ -235,7 +234,7 @@ std::vector<ServerReport> ask_cluster(ServerConnection& server, std::uint64_t wa
       break;
     }
     if (!gathering.add(answer->body)) {
-      trouble = "only the system account may ask: log in as one of its users";
+      trouble = "this check requires the system account: log in as one of its users";
       return {};
     }
   }
@@ -243,7 +242,7 @@ std::vector<ServerReport> ask_cluster(ServerConnection& server, std::uint64_t wa
   if (!server.is_well()) {
     trouble = server.trouble();
   } else if (reports.empty()) {
-    trouble = "no server answers; is this user one of the system account?";
+    trouble = "no server responded; check that this user is in the system account";
   }
   return reports;
 }
@@ -261,9 +260,9 @@ int run_cluster_check(const std::vector<std::string>& arguments) {
   const ClientCommand command{
       "doctor cluster",
       "",
-      "Asks all servers of a cluster whether they know each other, what time it is, and what they\n"
-      "are. Needs a user of the system account. Exit code 1 also if something is wrong.\n",
-      {{"", "--servers", "COUNT", "So many must answer (default: all that are known to any)",
+      "Checks the routes, clocks, names, versions and certificates of all servers in a "
+      "cluster.\nRequires a system account user. Exits with code 1 if a check fails.\n",
+      {{"", "--servers", "COUNT", "Expected number of servers (default: all known servers)",
         number_into(wanted, 1, servers_max)},
        {"", "--json", "", "As JSON", truth_into(as_json)}},
       0,

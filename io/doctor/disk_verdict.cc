@@ -72,15 +72,13 @@ DiskVerdict judge_disk(const DiskProbe& probe) {
   verdict.three_replicas = rates(probe, client_trip + server_trip);
   if (probe.small.median < too_fast) {
     verdict.remarks.emplace_back(
-        "Faster than a disk can be: this is memory, or a disk (or the host of this machine) that "
-        "says "
-        "'written' before it is. What was acknowledged may be gone after a power failure.");
+        "fsync is too fast for a disk: this is memory, or the device or hypervisor ignores "
+        "flushes. A power failure may lose acknowledged messages.");
   }
   if (probe.small.slow > felt) {
-    verdict.remarks.push_back("One write in a hundred takes " +
-                              milliseconds_text(probe.small.slow) +
-                              " or more: publishers notice that as a pause. Are others writing to "
-                              "this disk?");
+    verdict.remarks.push_back(
+        "The p99 fsync latency is " + milliseconds_text(probe.small.slow) +
+        ": publishers will see pauses. Check for other writers on this disk.");
   }
   return verdict;
 }
@@ -102,22 +100,22 @@ std::string grouped_digits(std::uint64_t number) {
 std::string disk_report(const std::string& directory, const DiskProbe& probe) {
   const DiskVerdict verdict = judge_disk(probe);
   std::string text = directory + ": " + size_text(static_cast<std::int64_t>(probe.free_bytes)) +
-                     " free\n\nUntil a write is on the disk\n";
-  append_row(text, "", {"half within", "99 of 100 within", "slowest"});
+                     " free\n\nWrite and fsync latency\n";
+  append_row(text, "", {"p50", "p99", "max"});
   for (const SyncTimes* const times : {&probe.small, &probe.large}) {
     append_row(text, std::to_string(times->bytes / 1024) + " KiB",
                {milliseconds_text(times->median), milliseconds_text(times->slow),
                 milliseconds_text(times->slowest)});
   }
-  text += "\nWhat a stream can take here, about, in messages of 128 bytes a second\n";
+  text += "\nEstimated stream throughput in messages per second (128 bytes each)\n";
   append_row(text, "", {"one replica", "three replicas"});
   const auto add = [&](const char* name, std::uint64_t StreamRates::*which) {
     append_row(text, name,
                {rate_text(verdict.one_replica.*which), rate_text(verdict.three_replicas.*which)});
   };
   add("waiting for each acknowledgement", &StreamRates::one_by_one);
-  add("256 messages under way", &StreamRates::many);
-  text += "Three replicas: if the other servers have such disks and are 0.2 ms away.\n";
+  add("256 messages in flight", &StreamRates::many);
+  text += "Three replicas: assumes equal disks and servers that are 0.2 ms apart.\n";
   for (const std::string& remark : verdict.remarks) {
     text += "\n" + remark + "\n";
   }

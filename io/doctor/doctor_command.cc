@@ -23,17 +23,16 @@ constexpr const char* doctor_help =
     "Usage: rubus doctor disk DIR [--json]\n"
     "       rubus doctor machine [DIR] [--json]\n"
     "       rubus doctor cluster [options]\n\n"
-    "disk     Writes to DIR for some seconds, as JetStream would, and says how fast that is and\n"
-    "         what streams can be expected to take there. Leaves nothing behind; needs 16 MiB.\n"
-    "machine  Looks at limits, throttling, clock and page size, and whether DIR is a place where\n"
-    "         streams can stay.\n"
-    "cluster  Asks the servers: routes, clocks, names, versions, certificates. See its --help.\n\n"
-    "Exit code: 0 all is well, 1 something is wrong or cannot be looked at, 2 wrong arguments.\n";
+    "disk     Measures fsync latency in DIR for a few seconds and estimates stream throughput.\n"
+    "         Needs 16 MiB and removes its files afterwards.\n"
+    "machine  Checks limits, throttling, clock and page size, and whether DIR is suitable\n"
+    "         as a store_dir.\n"
+    "cluster  Checks routes, clocks, names, versions and certificates. See its --help.\n\n"
+    "Exit codes: 0 all checks passed, 1 a check failed or could not run, 2 invalid arguments.\n";
 constexpr const char* inspect_help =
     "Usage: rubus inspect DIR [--json]\n\n"
-    "Reads the store in DIR (a 'store_dir', or its folder 'jetstream') without changing it and "
-    "says\n"
-    "what it holds and what is damaged. No server may be using it.\n";
+    "Verifies the store in DIR (a 'store_dir' or its 'jetstream' folder) without changing it.\n"
+    "Lists its files, logs and any corruption. Stop the server first.\n";
 
 struct Asked {
   std::vector<std::string> words;
@@ -92,7 +91,8 @@ int run_doctor(const std::vector<std::string>& arguments) {
     return is_healthy(findings) ? printed : 1;
   }
   if (asked.error || what != "disk" || asked.words.size() != 2) {
-    return refuse("doctor", asked.error.value_or("what is to be examined?"), doctor_help);
+    return refuse("doctor", asked.error.value_or("expected 'disk DIR', 'machine' or 'cluster'"),
+                  doctor_help);
   }
   return examine_disk(asked.words[1], asked.as_json);
 }
@@ -103,7 +103,7 @@ int run_inspect(const std::vector<std::string>& arguments) {
     return print(inspect_help);
   }
   if (asked.error || asked.words.size() != 1) {
-    return refuse("inspect", asked.error.value_or("which directory?"), inspect_help);
+    return refuse("inspect", asked.error.value_or("expected one directory"), inspect_help);
   }
   DataDirectory data;
   if (const auto trouble = data.open_to_read(asked.words[0])) {

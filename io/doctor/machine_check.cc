@@ -51,19 +51,17 @@ Finding check_pace() {
   }
   if (pace.held_up > held_up_most) {
     return {FindingLevel::note, "throttling",
-            "the CPU limit of this container has held it up for " + go_duration_text(pace.held_up) +
-                " since it began"};
+            "the container's CPU limit has throttled it for " + go_duration_text(pace.held_up) +
+                " since it started"};
   }
-  return {FindingLevel::well, "throttling",
-          pace.is_told ? "none" : "this machine does not tell of any"};
+  return {FindingLevel::well, "throttling", pace.is_told ? "none" : "not reported by this machine"};
 }
 
 Finding check_clock() {
   timex state{};
   const bool is_set = ::adjtimex(&state) != TIME_ERROR;
   return {is_set ? FindingLevel::well : FindingLevel::note, "clock",
-          is_set ? "kept right by a time server"
-                 : "no time server keeps it right, as far as the kernel knows"};
+          is_set ? "synchronized" : "not synchronized according to the kernel: enable NTP"};
 }
 
 Finding check_pages() {
@@ -73,20 +71,20 @@ Finding check_pages() {
 Finding check_place(const std::string& directory, const struct statfs& system) {
   if (::access(directory.c_str(), W_OK | X_OK) != 0) {
     return {FindingLevel::wrong, "directory",
-            go_quoted(directory) + " may not be written to by user " + std::to_string(::geteuid()) +
+            go_quoted(directory) + " is not writable by user " + std::to_string(::geteuid()) +
                 ": " + std::generic_category().message(errno)};
   }
   switch (static_cast<std::uint64_t>(system.f_type)) {
     case TMPFS_MAGIC:
     case RAMFS_MAGIC:
       return {FindingLevel::wrong, "directory",
-              "this is memory: streams are gone when the machine or container ends"};
+              "in-memory file system: streams are lost at restart; use a disk or volume"};
     case OVERLAYFS_SUPER_MAGIC:
       return {FindingLevel::wrong, "directory",
-              "this is the container's own layer, no volume: streams are gone when it ends"};
+              "container overlay file system: streams are lost at restart; mount a volume"};
     case NFS_SUPER_MAGIC:
       return {FindingLevel::note, "directory",
-              "on another machine (NFS): every acknowledgement waits for the network"};
+              "network file system (NFS): every acknowledgement waits for the network"};
     default:
       return {FindingLevel::well, "directory", "on a disk or volume, and writable"};
   }

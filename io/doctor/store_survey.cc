@@ -26,7 +26,7 @@ void note(StoreSurvey& survey, const StoreEvent& event) {
 void append_line(std::string& text, const LogSurvey& log) {
   text += "  log " + std::to_string(log.log) + ": entries up to " + std::to_string(log.last_index);
   if (log.checkpoint > 0) {
-    text += ", " + std::to_string(log.entries) + " of them behind the checkpoint";
+    text += ", " + std::to_string(log.entries) + " of them after the checkpoint";
   }
   if (log.last_sequence > 0) {
     text += "; messages up to " + std::to_string(log.last_sequence);
@@ -74,18 +74,16 @@ std::string survey_text(const std::vector<StoreSurvey>& surveys) {
       text += "  " + name + ": " + size_text(static_cast<std::int64_t>(size)) + "\n";
     }
     for (const std::string& name : survey.strange) {
-      text += "  " + name + ": not written by Rubus, left alone\n";
+      text += "  " + name + ": not written by Rubus, ignored\n";
     }
     for (const LogSurvey& log : survey.logs) {
       append_line(text, log);
     }
     if (survey.torn_bytes > 0) {
-      text +=
-          "  a crash interrupted the last write, which nobody was told had succeeded: the next "
-          "start clears " +
-          std::to_string(survey.torn_bytes) + " bytes\n";
+      text += "  torn write after a crash (never acknowledged): the next start discards " +
+              std::to_string(survey.torn_bytes) + " bytes\n";
     }
-    text += survey.damage.empty() ? "  whole: every byte was read and is as it was written\n"
+    text += survey.damage.empty() ? "  intact: all checksums match\n"
                                   : "  DAMAGED: " + survey.damage + "\n";
   }
   return text;

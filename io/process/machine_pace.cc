@@ -21,10 +21,10 @@ struct FirmwareBit {
 
 // As `vcgencmd get_throttled` has them; the upper half tells of the past.
 constexpr FirmwareBit firmware_bits[] = {
-    {1U << 0U, "too little voltage: the power supply or its cable is too weak"},
+    {1U << 0U, "undervoltage: the power supply or its cable is too weak"},
     {1U << 1U, "the processor's frequency is capped"},
     {1U << 2U, "the processor is throttled"},
-    {1U << 3U, "close to the highest temperature"},
+    {1U << 3U, "the soft temperature limit is active"},
 };
 
 std::vector<fs::path> entries_of(const fs::path& folder) {
@@ -69,7 +69,7 @@ void ask_cooling(const fs::path& sys, MachinePace& pace) {
     }
   }
   if (is_hot) {
-    pace.reasons.emplace_back("the processor is slowed down because it is hot");
+    pace.reasons.emplace_back("thermal throttling: improve the cooling");
   }
 }
 
@@ -128,7 +128,7 @@ std::string slowdown_text(const MachinePace& before, const MachinePace& after) {
   }
   if (after.held_up > before.held_up) {
     reasons.push_back(
-        "the CPU limit of this container held it up for " +
+        "the container's CPU limit throttled it for " +
         go_duration_text(nanoseconds(after.held_up.nanoseconds - before.held_up.nanoseconds)));
   }
   std::string text;

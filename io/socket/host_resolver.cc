@@ -111,7 +111,8 @@ void HostResolver::resolve(ResolveHost wish) {
     if (shared_->threads == 0) {
       const ResolveHost last = std::move(shared_->waiting.back());
       shared_->waiting.pop_back();
-      shared_->on_found(answer(last.ticket, {{}, "lookup " + last.host + ": no thread for it"}));
+      shared_->on_found(
+          answer(last.ticket, {{}, "lookup " + last.host + ": cannot start a resolver thread"}));
     }
   }
 }

@@ -91,7 +91,7 @@ class Top {
       if (sample) {
         earlier_ = std::exchange(sample_, std::move(sample));
       } else {
-        trouble_ = options_.monitor.url + " is no monitoring port of a NATS server";
+        trouble_ = options_.monitor.url + " is not a NATS monitoring port";
       }
     }
     if (options_.once) {

@@ -94,7 +94,7 @@ std::vector<CommandFlag> flags_for(TopOptions& options, std::uint64_t& rows) {
   return {
       {"-m", "--monitor", "URL", "The monitoring port (default http://127.0.0.1:8222)",
        [&options](const std::string& url) { return read_monitor(url, options.monitor); }},
-      {"-d", "--delay", "SECONDS", "Between two looks (default 2)",
+      {"-d", "--delay", "SECONDS", "Refresh interval (default 2)",
        [&options](const std::string& text) { return read_delay(text, options); }},
       {"-n", "--rows", "COUNT", "At most this many connections (default: the screen; else 20)",
        [&options, read = number_into(rows, 0, rows_max), &rows](const std::string& text) {
@@ -104,7 +104,7 @@ std::vector<CommandFlag> flags_for(TopOptions& options, std::uint64_t& rows) {
        }},
       {"", "--sort", "KEY", "Order of the connections (default traffic)",
        [&options](const std::string& text) { return read_sort(text, options); }},
-      {"-o", "--once", "", "Print one sample, with rates over one delay, and leave",
+      {"-o", "--once", "", "Print one sample, with rates over one delay, and exit",
        truth_into(options.once)},
   };
 }
@@ -137,7 +137,7 @@ TopReading read_top_options(const std::vector<std::string>& arguments) {
   options.show_help = found.wants_help;
   reading.error = found.error;
   if (!reading.error && !found.words.empty()) {
-    reading.error = "unexpected word " + go_quote(found.words.front());
+    reading.error = "unexpected argument " + go_quote(found.words.front());
   }
   return reading;
 }
@@ -147,9 +147,8 @@ std::string top_help() {
   std::uint64_t rows = 0;
   std::string text =
       "Usage: rubus top [options]\n\n"
-      "Shows a running server by what its monitoring port tells, and goes on until 'q'.\n\n" +
-      flags_help(flags_for(unused, rows)) + std::string(help_line) +
-      "\nKeys, and the orders they stand for:\n";
+      "Shows live statistics from a server's monitoring port. Press 'q' to quit.\n\n" +
+      flags_help(flags_for(unused, rows)) + std::string(help_line) + "\nSort keys:\n";
   for (const TopSortKey& row : top_sort_keys()) {
     text += std::string("    ") + row.key + "  " + std::string(row.name) + "\n";
   }

@@ -129,7 +129,7 @@ class Walls(Release):
         self.upgrade(changed(STREAMS, "config.jetstream.fileStore.pvc.storageClassName", "slow"))
         before = self.what_pods_read()
         for path, value, words in (("size", "4Gi", "has 5Gi and cannot shrink to 4Gi"),
-                                   ("storageClassName", "fast", 'of class "slow" and cannot')):
+                                   ("storageClassName", "fast", 'class "slow", which cannot')):
             with self.subTest(path):
                 self.upgrade_is_refused(
                     changed(STREAMS, f"config.jetstream.fileStore.pvc.{path}", value), words)
@@ -196,7 +196,7 @@ class Walls(Release):
     def test_another_name_does_not_leave_streams_behind_unnoticed(self):
         self.upgrade(STREAMS)
         for name in ("nameOverride", "fullnameOverride"):
-            self.upgrade_is_refused(STREAMS | {name: "other"}, "other-disk would begin without")
+            self.upgrade_is_refused(STREAMS | {name: "other"}, "other-disk would start empty")
         meant = changed(STREAMS, "config.jetstream.leaveStreamsBehind", True)
         self.upgrade(meant | {"fullnameOverride": "other"})
         self.assertEqual((self.sets(), len(self.volumes())), (["other-disk"], 6))
@@ -286,13 +286,13 @@ class TakenOver(Release):
         # Its streams must not answer for ours.
         self.assertIn("app.kubernetes.io/part-of",
                       self.api.objects["Service", "nats-headless"]["spec"]["selector"])
-        self.assertNotIn("left as they were", notes)
+        self.assertNotIn("are unchanged", notes)
         for place in range(3):  # those that the controller made for the old set
             self.api.add({"apiVersion": "v1", "kind": "PersistentVolumeClaim",
                           "metadata": {"name": f"nats-js-nats-{place}", "namespace": "messaging"},
                           "spec": {"resources": {"requests": {"storage": "5Gi"}}}})
         notes = self.upgrade(STREAMS)
-        self.assertIn("left as they were: nats-js-nats-0, nats-js-nats-1, nats-js-nats-2", notes)
+        self.assertIn("are unchanged: nats-js-nats-0, nats-js-nats-1, nats-js-nats-2", notes)
         self.assertEqual(len(self.volumes()), 6)
 
 
@@ -301,9 +301,9 @@ class Notes(Release):
         single = {"authorization": {"user": "me", "password": "p"}}
         users = {"authorization": {"users": [single["authorization"]]}}
         sys = "--context sys server list"
-        for merge, there, missing in (({}, ("nats rtt", sys), "user of yours"),
-                                      (users, (sys, "user of yours"), "nats rtt"),
-                                      (single, ("no context `sys`", "user of yours"), sys)):
+        for merge, there, missing in (({}, ("nats rtt", sys), "no credentials"),
+                                      (users, (sys, "no credentials"), "nats rtt"),
+                                      (single, ("no `sys` context", "no credentials"), sys)):
             with self.subTest(merge):
                 notes = self.upgrade({"config": {"merge": merge}})
                 for words in there:

@@ -157,7 +157,7 @@ class Values(unittest.TestCase):
         with self.assertRaises(Refused) as refused:
             template(values)
         for wrong, right in table.items():
-            self.assertIn(f"{wrong} has no meaning there; write {right} instead",
+            self.assertIn(f"{wrong} is not a value of this chart; use {right} instead",
                           str(refused.exception))
 
     def test_the_values_file_of_the_former_chart_is_taken_as_it_is(self):
@@ -176,7 +176,7 @@ class Values(unittest.TestCase):
         with self.assertRaises(Refused) as refused:
             template(values)
         for path in paths:
-            self.assertIn(f"{path} is of the former chart and has no place", str(refused.exception))
+            self.assertIn(f"{path} belongs to the nats chart", str(refused.exception))
         self.assertIn("natsBox.contexts.mine takes only merge", str(refused.exception))
 
     def test_resources_of_the_box_work_where_the_old_documentation_puts_them(self):
@@ -185,7 +185,7 @@ class Values(unittest.TestCase):
         container = objects["Deployment", "nats-box"]["spec"]["template"]["spec"]["containers"][0]
         self.assertEqual(container["resources"], limits)
         both = {"natsBox": {"container": {"resources": limits, "image": {"resources": limits}}}}
-        with self.assertRaisesRegex(Refused, "are both there: keep the first"):
+        with self.assertRaisesRegex(Refused, "are both set: keep only the first"):
             template(both)
 
     def test_nats_is_the_server_of_this_chart_and_any_other_image_is_literal(self):
@@ -218,7 +218,7 @@ class Values(unittest.TestCase):
         values = yaml.safe_load(ALL_ON)
         for path, value, words in (
                 (("config", "jetstream", "fileStore", "pvc", "size"), "5GB", "is not a size"),
-                (("config", "cluster", "routeURLs", "password"), "", "belong together"),
+                (("config", "cluster", "routeURLs", "password"), "", "or neither"),
                 (("config", "nats", "tls", "secretName"), "", "config.nats.tls.secretName")):
             with self.subTest(path):
                 wrong = copy.deepcopy(values)

@@ -83,7 +83,7 @@ class Streams(StreamCase):
         take = ("stream", "next", "S", "me", "--raw")
         code, complaint = self.refused(server, *take)
         self.assertEqual(code, NOTHING)
-        self.assertIn("--create makes it", complaint)
+        self.assertIn("use --create", complaint)
         self.assertEqual(self.ask(server, *take, "--create"), "one\n")
         self.assertEqual(self.ask(server, *take, "--create", "--count", "2"), "two\nthree\n")
         code, complaint = self.refused(server, *take)
@@ -98,11 +98,11 @@ class Streams(StreamCase):
                 (("rm", "S", "-f"), NOTHING, "stream not found"),
                 (("add", "S", "--replicas", "3"), FAILED, "replicas > 1"),
                 (("add", "S", "--storage", "paper"), MISUSED, "file or memory"),
-                (("add", "S", "--subjects", "a,,b"), MISUSED, "not subjects"),
-                (("add", "a.b"), MISUSED, '"a.b" is no name'),
-                (("get", "S", "first"), MISUSED, '"first" is no number'),
+                (("add", "S", "--subjects", "a,,b"), MISUSED, "comma-separated"),
+                (("add", "a.b"), MISUSED, '"a.b" is not a valid name'),
+                (("get", "S", "first"), MISUSED, '"first" is not a sequence number'),
                 (("remove", "S"), MISUSED, 'unknown command "remove"'),
-                ((), MISUSED, "what about streams?")):
+                ((), MISUSED, "missing command")):
             code, complaint = self.refused(server, "stream", *arguments) if arguments else (
                 self.run_tool("stream")[::2])
             self.assertEqual(code, wanted, complaint)
@@ -111,7 +111,7 @@ class Streams(StreamCase):
     def test_a_server_without_streams_is_told_apart(self):
         code, complaint = self.refused(self.start(), "stream", "ls")
         self.assertEqual(code, NOTHING)
-        self.assertIn("there are no streams here", complaint)
+        self.assertIn("JetStream is not enabled", complaint)
 
 
 class Copy(StreamCase):
@@ -172,10 +172,10 @@ class Copy(StreamCase):
                 (("S", *source), FAILED, "holds 1 messages already"),
                 (("T", *source), FAILED, "subjects overlap"),
                 (("X", *source), NOTHING, "stream not found"),
-                (("S", "--from", self.url(server)), FAILED, "would take its own copies"),
-                (("I", *source), FAILED, "only for its consumers"),
-                (("S",), MISUSED, "say either --from or --from-store"),
-                (("a.b", *source), MISUSED, '"a.b" is no name')):
+                (("S", "--from", self.url(server)), FAILED, "would store its own copies"),
+                (("I", *source), FAILED, "has interest retention"),
+                (("S",), MISUSED, "give either --from or --from-store"),
+                (("a.b", *source), MISUSED, '"a.b" is not a valid name')):
             code, complaint = self.refused(server, "stream", "copy", *arguments)
             self.assertEqual(code, wanted, complaint)
             self.assertIn(named, complaint)
@@ -209,7 +209,7 @@ class Rescue(StreamCase):
         refusing.kill()
         code, text, complaint = self.copy(server, "S")
         self.assertEqual((code, text), (FAILED, "Copied 19 messages of S\n"))
-        self.assertIn("1 of 20 messages did not come: they cannot be read", complaint)
+        self.assertIn("1 of 20 messages were not copied: they cannot be read", complaint)
         found = self.ask(server, "stream", "next", "S", "you", "--create", "--raw", "-n", "19")
         self.assertEqual(found.split("\n")[5:7], ["text 6", "text 8"])
         self.assertIn("\nA: b\n", self.ask(server, "stream", "get", "S", "1"))
@@ -232,7 +232,7 @@ class Rescue(StreamCase):
             file.write(b"TEXT")
         code, text, complaint = self.copy(server, "S")
         self.assertEqual((code, text), (FAILED, "Copied 1999 messages of S\n"), complaint)
-        self.assertIn("1 of 2000 messages did not come", complaint)
+        self.assertIn("1 of 2000 messages were not copied", complaint)
 
 
 class Bench(StreamCase):
@@ -243,8 +243,8 @@ class Bench(StreamCase):
         self.assertRegex(text, r"\nRound trip: +\d+\.\d\d ms, ")
         self.assertRegex(text, r"\nDisk: +a write of 4 KiB ")
         self.assertRegex(text, r"\npublish, 4 clients +[\d,]+\n    The ")
-        self.assertRegex(text, r"\nstream, 1 replica, .* [\d,]+\n    Acknowledged .*\n    A disk")
-        self.assertRegex(text, r"\nstream, 3 replicas, one by one +not measured: replicas > 1")
+        self.assertRegex(text, r"\nstream, 1 replica, .* [\d,]+\n    Ack latency.*\n    Expected")
+        self.assertRegex(text, r"\nstream, 3 replicas, synchronous +not measured: replicas > 1")
         self.assertEqual(self.streams(server), [])
         self.assertEqual(os.listdir(os.path.dirname(place)), ["x"])
 
@@ -262,7 +262,7 @@ class Bench(StreamCase):
         self.assertIn("not measured", out)
         code, complaint = self.refused(server, "bench", "sync4")
         self.assertEqual(code, MISUSED)
-        self.assertIn('there is no scenario "sync4"', complaint)
+        self.assertIn('unknown scenario "sync4"', complaint)
 
     def test_an_interrupted_run_removes_its_stream(self):
         server = self.serve()

@@ -81,7 +81,7 @@ class Messages(ClientCase):
         self.ask(server, "pub", "s", "before")
         listener.wait_for("before")
         server.kill()
-        listener.wait_for("what is published until it listens again does not arrive")
+        listener.wait_for("messages published meanwhile are missed")
         server = self.launch("-a", "127.0.0.1", "-p", server.port).wait_ready()
         listener.wait_for("listening again, on 127.0.0.1:")
         self.ask(server, "pub", "s", "after")
@@ -122,39 +122,39 @@ class Messages(ClientCase):
         server = self.start()
         code, complaint = self.refused(server, "request", "ask", "who")
         self.assertEqual(code, NOTHING)
-        self.assertIn('nobody listens on "ask"', complaint)
+        self.assertIn('no responders on "ask"', complaint)
         self.listen(server, "ask")
         code, complaint = self.refused(server, "request", "ask", "who", "--timeout", "50ms")
         self.assertEqual(code, NOTHING)
-        self.assertIn("no answer within 50ms", complaint)
+        self.assertIn("no reply within 50ms", complaint)
 
     def test_what_the_server_would_refuse_is_said_before(self):
         server, _ = self.start_with("max_payload: 10\n")
         code, complaint = self.refused(server, "pub", "s", "12345678901")
         self.assertEqual(code, FAILED)
-        self.assertIn("has 11 bytes, the server takes 10", complaint)
+        self.assertIn("has 11 bytes, the server's max_payload is 10", complaint)
 
 
 class Arguments(ClientCase):
     def test_mistakes_are_named_without_a_server(self):
         for arguments, named in (
-                (("pub", "s"), "something is missing"),
-                (("pub", "s", "two", "words"), 'unexpected word "words"'),
+                (("pub", "s"), "missing argument"),
+                (("pub", "s", "two", "words"), 'unexpected argument "words"'),
                 (("pub", "s", "-5"), 'unknown option "-5"'),
-                (("pub", "a b", "x"), "one subject"),
-                (("pub", "a.*", "x"), "one subject"),
-                (("pub", "s\r\nPUB t 0\r\n", "x"), "one subject"),
-                (("pub", "s", "x", "--reply", "a b"), "one subject"),
+                (("pub", "a b", "x"), "invalid subject"),
+                (("pub", "a.*", "x"), "invalid subject"),
+                (("pub", "s\r\nPUB t 0\r\n", "x"), "invalid subject"),
+                (("pub", "s", "x", "--reply", "a b"), "invalid subject"),
                 (("pub", "s", "x", "-H", "no colon"), "not of the form 'Name: value'"),
                 (("pub", "s", "x", "-H", "A: b\r\nC: d"), "not of the form 'Name: value'"),
-                (("sub", "a..b"), '"a..b" is no subject'),
-                (("sub", "s", "--queue", "a b"), "no blanks"),
+                (("sub", "a..b"), '"a..b" is not a valid subject'),
+                (("sub", "s", "--queue", "a b"), "cannot contain spaces"),
                 (("sub", "s", "--qeue", "a"), 'unknown option "--qeue"'),
                 (("sub", "s", "--count", "0"), '--count "0": not a number'),
-                (("sub", "s", "--for", "5"), '--for "5": not a time'),
+                (("sub", "s", "--for", "5"), '--for "5": not a duration'),
                 (("sub", "s", "-s", "http://me:secret@x"), "--server: not of the form"),
-                (("sub", "s", "--tlscert", "x"), "--tlscert and --tlskey need each other"),
-                (("request", ">", ""), "no subject to ask at")):
+                (("sub", "s", "--tlscert", "x"), "--tlscert and --tlskey must be given together"),
+                (("request", ">", ""), "not a valid request subject")):
             code, out, complaint = self.run_tool(*arguments)
             self.assertEqual((code, out), (MISUSED, ""), arguments)
             self.assertIn(named, complaint)
@@ -194,7 +194,7 @@ class Login(ClientCase):
         wrong = self.workspace.file("wrong.nk", public)
         code, complaint = self.refused(server, "pub", "a", "b", "--nkey", wrong)
         self.assertEqual(code, MISUSED)
-        self.assertIn("neither the seed of a user", complaint)
+        self.assertIn("neither a user seed", complaint)
 
     def test_a_token_is_a_name_without_a_password(self):
         server, _ = self.start_with("authorization { token: sesame }\n")
@@ -239,10 +239,10 @@ class Login(ClientCase):
 class Lies(ClientCase):
     def test_nothing_is_believed_that_no_server_says(self):
         greeting = b'INFO {"server_name":"x","max_payload":1000}\r\nPONG\r\n'
-        for text, named in ((b"HTTP/1.1 400 Bad Request\r\n\r\n", "what no NATS server says"),
-                            (b"INFO [1]\r\nINFO {\r\nPING\r\n", "does not greet"),
+        for text, named in ((b"HTTP/1.1 400 Bad Request\r\n\r\n", "unknown protocol"),
+                            (b"INFO [1]\r\nINFO {\r\nPING\r\n", "no valid INFO"),
                             (greeting + b"MSG s 1 999999999\r\n", "more than 64 MiB"),
-                            (greeting + b"MSG s 1 2\r\nhello\r\n", "does not end where"),
+                            (greeting + b"MSG s 1 2\r\nhello\r\n", "not match its size"),
                             (greeting + b"-ERR '\x1b[2Jgone'\r\n", "\\x1b[2Jgone")):
             with Liar(text) as liar:
                 code, out, complaint = self.run_tool(

@@ -38,7 +38,7 @@ class Machine(ClientCase):
     def test_memory_is_no_place_for_streams(self):
         code, out, _ = self.run_tool("doctor", "machine", "/dev/shm")
         self.assertEqual(code, FAILED)
-        self.assertRegex(out, r"\nWRONG +directory +this is memory")
+        self.assertRegex(out, r"\nWRONG +directory +in-memory file system")
 
     def test_it_says_what_it_can_examine(self):
         for arguments in ((), ("moon",), ("machine", "a", "b"), ("machine", "--jsn")):

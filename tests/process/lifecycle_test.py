@@ -57,6 +57,7 @@ class Start(ProcessCase):
         info = self.connect(server).info
         server.wait_for(r"\[INF\] Starting (Rubus|nats-server)$")
         server.wait_for(rf"\[INF\]   Version:  {re.escape(info['version'])}$")
+        server.wait_for(rf"\[INF\]   Git:      \[{info.get('git_commit', 'not set')}\]$")
         server.wait_for(r"\[INF\]   Name:     called-so$")
         server.wait_for(rf"\[INF\]   ID:       {info['server_id']}$")
         server.wait_for(rf"\[INF\] Using configuration file: {re.escape(file)} "

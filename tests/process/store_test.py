@@ -186,7 +186,7 @@ class Inspect(StoreCase):
         code, text, _ = self.inspect()
         self.assertEqual(code, 0, text)
         self.assertIn("messages up to 50", text)
-        self.assertIn("whole: every byte was read", text)
+        self.assertIn("intact: all checksums match", text)
         self.assertTrue(json.loads(self.inspect("--json")[1])[0]["whole"])
         with open(segment, "rb") as file:
             self.assertEqual(file.read(), before)

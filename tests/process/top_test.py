@@ -145,7 +145,7 @@ class Top(ProcessCase):
         for arguments, words in (
                 (("--frequency", "2"), 'unknown option "--frequency"'),
                 (("-x",), 'unknown option "-x"'), (("--once=yes",), "--once takes no value"),
-                (("now",), 'unexpected word "now"'), (("--sort",), "--sort needs a value"),
+                (("now",), 'unexpected argument "now"'), (("--sort",), "--sort needs a value"),
                 (("--sort", "size"), '--sort "size": not one of traffic, in, out, pending, subs, '
                                      "rtt, idle, cid, name"),
                 (("--rows", "-1"), '--rows "-1"'), (("-n", "1e3"), '--rows "1e3"'),
@@ -188,14 +188,14 @@ class Top(ProcessCase):
             self.assertEqual(self.top("-m", self.url + "/nats" + slash, "-o", "-d", "0.1")[0], 0)
         code, _, err = self.top("-m", self.url, "-o")
         self.assertEqual(code, 1)
-        self.assertIn("no monitoring port", err)
+        self.assertIn("not a NATS monitoring port", err)
 
     def test_odd_documents_are_survived(self):
         for documents in ({}, {"/varz": "[]"}, {"/varz": "{"}, {"/varz": "{}", "/connz": "null"}):
             with MonitorStub(documents) as url:
                 code, _, err = self.top("-m", url, "-o", "-d", "0.1")
             self.assertEqual(code, 1, documents)
-            self.assertIn("no monitoring port", err)
+            self.assertIn("not a NATS monitoring port", err)
         odd = '{"ip": 7, "rtt": "nans", "idle": "1e999s", "in_msgs": -1, "subscriptions": 1e300}'
         with MonitorStub({
                 "/varz": '{"cpu": 1e308, "mem": -5, "server_name": ["x"], "cluster": 1}',

@@ -81,13 +81,13 @@ reloader.merge: container.resources (there is no such container)
 {{- $wrong := list -}}
 {{- range $path, $right := include "rubus.elsewhere" . | fromYaml -}}
 {{- if include "rubus.at" (dict "values" $.Values "path" $path) -}}
-{{- $wrong = append $wrong (printf "%s has no meaning there; write %s instead" $path $right) -}}
+{{- $wrong = append $wrong (printf "%s is not a value of this chart; use %s instead" $path $right) -}}
 {{- end -}}
 {{- end -}}
-{{- $own := "config.merge, podTemplate.merge and service.merge are there for what is one's own" -}}
+{{- $own := "use config.merge, podTemplate.merge or service.merge for custom settings" -}}
 {{- range $path := include "rubus.former" . | fromYamlArray -}}
 {{- if include "rubus.isSet" (include "rubus.at" (dict "values" $.Values "path" $path)) -}}
-{{- $wrong = append $wrong (printf "%s is of the former chart and has no place here; %s" $path $own) -}}
+{{- $wrong = append $wrong (printf "%s belongs to the nats chart and is not supported; %s" $path $own) -}}
 {{- end -}}
 {{- end -}}
 {{- range $name, $context := .Values.natsBox.contexts -}}
@@ -99,23 +99,23 @@ reloader.merge: container.resources (there is no such container)
 {{- if $wrong }}{{ fail (join "\n" $wrong) }}{{ end -}}
 {{- range $name := list "websocket" "mqtt" "gateway" "resolver" "profiling" -}}
 {{- if dig $name "enabled" false $.Values.config -}}
-{{- fail (printf "config.%s.enabled: Rubus does not have this yet" $name) -}}
+{{- fail (printf "config.%s.enabled: Rubus does not support this feature; disable it" $name) -}}
 {{- end -}}
 {{- end -}}
 {{- with .Values.natsBox.container -}}
 {{- if and .resources .image.resources -}}
-{{- fail "natsBox.container.resources and natsBox.container.image.resources are both there: keep the first" -}}
+{{- fail "natsBox.container.resources and natsBox.container.image.resources are both set: keep only the first" -}}
 {{- end -}}
 {{- end -}}
 {{- with .Values.config.cluster.routeURLs -}}
 {{- if ne (empty .user) (empty .password) -}}
-{{- fail "config.cluster.routeURLs: user and password belong together" -}}
+{{- fail "config.cluster.routeURLs: set both user and password, or neither" -}}
 {{- end -}}
 {{- end -}}
 {{- range $name := list "nats" "leafnodes" "cluster" -}}
 {{- with (get $.Values.config $name).tls -}}
 {{- if and .enabled (not .secretName) -}}
-{{- fail (printf "config.%s.tls.secretName: the secret with the certificate is needed" $name) -}}
+{{- fail (printf "config.%s.tls.secretName: required with TLS; name the Secret that holds the certificate" $name) -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}

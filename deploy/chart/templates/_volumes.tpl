@@ -40,10 +40,10 @@ resources:
 {{- with include "rubus.liveDiskSet" . | default "{}" | fromJson -}}
 {{- if not $.Values.config.jetstream.leaveStreamsBehind -}}
 {{- if not (include "rubus.hasVolumes" $) -}}
-{{- fail (printf "%s serves streams from its volumes, and without config.jetstream and its fileStore.pvc nobody would. The volumes stay. If that is meant, set config.jetstream.leaveStreamsBehind: true"
+{{- fail (printf "%s serves streams from its volumes, and disabling config.jetstream or its fileStore.pvc would take them offline. The volumes are kept. To proceed anyway, set config.jetstream.leaveStreamsBehind: true"
       .name) -}}
 {{- else if ne .name (include "rubus.diskSet" $) -}}
-{{- fail (printf "%s serves streams from its volumes, and %s would begin without any: keep nameOverride and fullnameOverride as they were. The volumes stay. If that is meant, set config.jetstream.leaveStreamsBehind: true"
+{{- fail (printf "%s serves streams from its volumes, and %s would start empty: leave nameOverride and fullnameOverride unchanged. The volumes are kept. To proceed anyway, set config.jetstream.leaveStreamsBehind: true"
       .name (include "rubus.diskSet" $)) -}}
 {{- end -}}
 {{- end -}}
@@ -60,7 +60,7 @@ resources:
 {{- define "rubus.checkKept" -}}
 {{- range (lookup "v1" "PersistentVolumeClaim" .ctx.Release.Namespace "").items -}}
 {{- if and (hasPrefix $.prefix .metadata.name) (ne (dig "annotations" "helm.sh/resource-policy" "" .metadata) "keep") -}}
-{{- fail (printf "volume %s would be deleted; first: kubectl -n %s annotate pvc %s helm.sh/resource-policy=keep"
+{{- fail (printf "volume %s would be deleted; to keep it, first run: kubectl -n %s annotate pvc %s helm.sh/resource-policy=keep"
       .metadata.name .metadata.namespace .metadata.name) -}}
 {{- end -}}
 {{- end -}}
@@ -77,7 +77,7 @@ resources:
 {{- $server := printf "%s%s-%d" $.ctx.Values.config.serverNamePrefix $.live.name $place -}}
 {{- $steps = append $steps (include "rubus.farewell" $server) -}}
 {{- end -}}
-{{- fail (printf "config.cluster.replicas: %d servers keep streams, and %d of them would go. Take them out first, in the box:\n  export NATS_URL=nats://%s-0.%s-headless:%v%s\nThen set config.cluster.lowerReplicasTo: %d. See \"Fewer servers\" in deploy/README.md"
+{{- fail (printf "config.cluster.replicas: %d servers hold streams, and %d of them would be removed. First remove them from the JetStream cluster, in nats-box:\n  export NATS_URL=nats://%s-0.%s-headless:%v%s\nThen set config.cluster.lowerReplicasTo: %d. See docs/kubernetes.md"
       $there (sub $there $wanted) .live.name (include "rubus.fullname" .ctx) .ctx.Values.config.nats.port
       (join "" $steps) $wanted) -}}
 {{- end -}}
@@ -100,7 +100,7 @@ resources:
       $name $size $pvc.size) -}}
 {{- end -}}
 {{- if and $pvc.storageClassName (ne $pvc.storageClassName (.spec.storageClassName | default "")) -}}
-{{- fail (printf "config.jetstream.fileStore.pvc.storageClassName: volume %s is of class %q and cannot move to %q"
+{{- fail (printf "config.jetstream.fileStore.pvc.storageClassName: volume %s has storage class %q, which cannot be changed to %q"
       $name (.spec.storageClassName | default "") $pvc.storageClassName) -}}
 {{- end -}}
 {{- end -}}

@@ -40,7 +40,7 @@ void read_room(const Field& field, std::string_view name, std::int64_t& target) 
 }
 
 void remark_tuning(const Field& field) {
-  field.remark("has no effect: it tunes what this server does otherwise");
+  field.remark("has no effect: it tunes nats-server internals that Rubus does not have");
 }
 
 void check_named_size(JetStreamBlock&, const Field& field) {
@@ -105,8 +105,7 @@ void read_sync(JetStreamBlock& block, const Field& field) {
   if (!options.sync_always) {
     field.into(options.sync_interval, field.key);
   }
-  field.remark(
-      "has no effect: a message is acknowledged once it is on the disk, whatever this says");
+  field.remark("has no effect: Rubus always calls fsync before it acknowledges a message");
 }
 
 // ---- limits -------------------------------------------------------------------------------------
@@ -276,7 +275,7 @@ constexpr Directive<A> account_jetstream_table[] = {
          return field.error("Expected 'system' or 'owner' string value for " + go_quote(field.key) +
                             ", got " + go_print(field.value));
        }
-       field.remark("has no effect: what servers say to each other of streams is in no account");
+       field.remark("has no effect: replication uses its own connection, outside any account");
      }},
 };
 

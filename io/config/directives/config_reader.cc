@@ -147,7 +147,7 @@ void check_feature_flags(const Field& field) {
                                                 std::string(go_type_name(entry.value.kind)));
     }
   }
-  field.remark("has no effect: the flags of the reference concern what is done otherwise here");
+  field.remark("has no effect: nats-server feature flags do not apply to Rubus");
 }
 
 void read_write_timeout(ConfigReading& reading, const Field& field) {

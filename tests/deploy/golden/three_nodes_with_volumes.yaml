@@ -575,14 +575,14 @@ spec:
       labels:
         severity: warning
       annotations:
-        summary: Only {{ $value }} of 3 NATS servers answer.
+        summary: Only {{ $value }} of 3 NATS servers are up.
     - alert: NatsMajorityMissing
       expr: (sum(up{job="messaging/nats"}) or vector(0)) * 2 <= 3
       for: 1m
       labels:
         severity: critical
       annotations:
-        summary: Half of 3 NATS servers or more do not answer; streams take no messages.
+        summary: At least half of 3 NATS servers are down; streams have no quorum.
     - alert: NatsMeshIncomplete
       expr: |
         (count by (server_id) (count by (server_id, remote_name) (rubus_route_round_trip_seconds{job="messaging/nats"}))
@@ -592,20 +592,20 @@ spec:
       labels:
         severity: warning
       annotations:
-        summary: "{{ $labels.server_id }} is linked to {{ $value }} servers only, and others answer: look at port 6222 between them."
+        summary: "{{ $labels.server_id }} has routes to only {{ $value }} servers although more are up: check port 6222 between them."
     - alert: NatsSlowConsumers
       expr: increase(nats_varz_slow_consumers{job="messaging/nats"}[10m]) > 0
       labels:
         severity: warning
       annotations:
-        summary: "{{ $labels.server_id }} cut off clients that read too slowly."
+        summary: "{{ $labels.server_id }} disconnected slow consumers."
     - alert: NatsUnhealthy
       expr: nats_healthz_status{job="messaging/nats"} > 0
       for: 5m
       labels:
         severity: warning
       annotations:
-        summary: "{{ $labels.server_id }} is not well: /healthz?details=true on its monitoring port says why."
+        summary: "{{ $labels.server_id }} is unhealthy: /healthz?details=true on its monitoring port says why."
     - alert: NatsConfigurationRefused
       # A rollout takes as long as this: its servers refuse, until their turn, what needs a restart.
       expr: rubus_config_refused{job="messaging/nats"} > 0
@@ -622,19 +622,19 @@ spec:
       labels:
         severity: warning
       annotations:
-        summary: "{{ $labels.server_id }} has used more than 85 % of its room for streams."
+        summary: "{{ $labels.server_id }} has used more than 85 % of its JetStream storage."
     - alert: NatsDiskFull
       expr: rubus_jetstream_disk_full{job="messaging/nats"} > 0
       labels:
         severity: critical
       annotations:
-        summary: "The disk of {{ $labels.server_id }} is full: its streams take no messages."
+        summary: "The disk of {{ $labels.server_id }} is full: free space, or purge or delete streams."
     - alert: NatsStreamsLost
       expr: rubus_jetstream_lost_streams{job="messaging/nats"} > 0
       labels:
         severity: critical
       annotations:
-        summary: "{{ $labels.server_id }} keeps {{ $value }} streams that it cannot serve; its log says why."
+        summary: "{{ $labels.server_id }} could not recover {{ $value }} streams; its log says why."
     - alert: NatsDiskSlow
       expr: |
         rate(rubus_jetstream_flush_seconds_total{job="messaging/nats"}[10m])
@@ -643,4 +643,4 @@ spec:
       labels:
         severity: warning
       annotations:
-        summary: "{{ $labels.server_id }} waits {{ $value | humanizeDuration }} until something is on its disk."
+        summary: "{{ $labels.server_id }} takes {{ $value | humanizeDuration }} per flush: check its disk."

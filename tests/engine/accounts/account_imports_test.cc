@@ -316,7 +316,7 @@ TEST(ServiceImport, that_the_configuration_does_not_allow_is_left_out_with_a_wor
   bool is_told = false;
   for (const LogLine& line : stage.shard.logs()) {
     is_told = is_told || line.text ==
-                             "Import left out: Account \"B\": Error adding service import "
+                             "Import skipped: Account \"B\": Error adding service import "
                              "\"q.x\": service import not authorized";
   }
   EXPECT_TRUE(is_told);

@@ -167,7 +167,7 @@ TEST(MemberLinks, end_with_a_frame_that_makes_no_sense) {
   Pair stage;
   stage.act(1, [](MemberServer& server) { server.say(100, "nonsense"); });
   EXPECT_TRUE(has(stage[0].events, "-s1"));
-  EXPECT_TRUE(has(stage[0].logs, "a frame makes no sense"));
+  EXPECT_TRUE(has(stage[0].logs, "invalid frame"));
 }
 
 TEST(MemberLinks, go_to_a_server_that_was_started_again) {
@@ -203,8 +203,8 @@ TEST(MemberLinks, are_refused_to_the_copy_of_a_directory_and_both_are_named) {
   stage.advance(seconds(5));
   EXPECT_EQ(stage[0].linked(101), "s1");
   EXPECT_EQ(stage[0].members.all().size(), 1U);
-  EXPECT_TRUE(has(stage[0].logs, "\"s2\" is a copy of that of server \"s1\""));
-  EXPECT_TRUE(has(stage[2].logs, "is a copy of that of this server"));
+  EXPECT_TRUE(has(stage[0].logs, "\"s2\" is a copy of the store of server \"s1\""));
+  EXPECT_TRUE(has(stage[2].logs, "is a copy of the store of this server"));
   EXPECT_TRUE(stage[1].members.find({101}) == nullptr);
 }
 
@@ -240,7 +240,7 @@ TEST(MemberLinks, are_no_routes_in_documents_and_end_behind_them) {
     }
   }
   EXPECT_EQ(ends, (std::vector<std::string>{"Router connection closed: Server Shutdown",
-                                            "Link for streams closed: Server Shutdown"}));
+                                            "Replication connection closed: Server Shutdown"}));
 }
 
 // ---- strangers ----------------------------------------------------------------------------------
@@ -249,7 +249,7 @@ TEST(MemberLinks, are_refused_to_who_has_no_route) {
   Pair stage;
   MemberStage::Wire& stranger = stage.knock(0);
   EXPECT_EQ(stage.say(stranger, member_line),
-            "-ERR 'the link belongs to the side that dialed the route'\r\n");
+            "-ERR 'only the server that dialed the route may open it'\r\n");
   EXPECT_FALSE(stranger.ends[1].is_open);
 }
 

@@ -341,7 +341,7 @@ TEST(RouteSession, interest_before_the_own_info_ends_the_route_with_a_reason) {
   const int peer = harness.open_peer(ConnectionKind::route, {});
   harness.send(peer, connect_line("NB") + "RS+ $G foo\r\n");
   EXPECT_TRUE(harness.is_closed(peer));
-  EXPECT_TRUE(has_log(harness, "before it said who it is"));
+  EXPECT_TRUE(has_log(harness, "before its INFO"));
 }
 
 TEST(RouteSession, an_invalid_subscription_that_a_member_complains_of_costs_no_route) {

@@ -84,7 +84,7 @@ TEST(ConfigJetStream, a_sync_interval_is_taken_and_called_without_effect) {
   const ConfigOutcome outcome = read_text("jetstream { sync_interval: \"1h\" }\n");
   EXPECT_EQ(outcome.config.engine.jetstream.sync_interval, seconds(3600));
   ASSERT_EQ(outcome.remarks.size(), 1U);
-  EXPECT_NE(outcome.remarks[0].find("acknowledged once it is on the disk"), std::string::npos);
+  EXPECT_NE(outcome.remarks[0].find("fsync before it acknowledges"), std::string::npos);
 }
 
 TEST(ConfigJetStream, flags_turn_it_on_and_name_the_place) {

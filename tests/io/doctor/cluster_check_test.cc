@@ -60,7 +60,7 @@ TEST(ClusterCheck, clocks_are_apart_only_if_they_certainly_are) {
   servers[1].ahead_most = milliseconds(2000);  // its answer took four seconds
   EXPECT_EQ(fault_of(servers, 3), "");
   servers[1].ahead_least = milliseconds(1999);
-  EXPECT_EQ(fault_of(servers, 3), "clocks: that of two is 1.999s ahead of that of this machine");
+  EXPECT_EQ(fault_of(servers, 3), "clocks: two is 1.999s ahead of this machine: check NTP");
 }
 
 TEST(ClusterCheck, a_certificate_is_named_before_it_ends) {
@@ -68,7 +68,7 @@ TEST(ClusterCheck, a_certificate_is_named_before_it_ends) {
   servers[2].certificate_end = now + seconds(15 * 24 * 3600);
   EXPECT_EQ(fault_of(servers, 3), "");
   servers[2].certificate_end = now + seconds(3600);
-  EXPECT_EQ(fault_of(servers, 3), "certificates: that of three ends at 2027-01-15T09:00:00Z");
+  EXPECT_EQ(fault_of(servers, 3), "certificates: three: expires at 2027-01-15T09:00:00Z");
   EXPECT_TRUE(is_healthy(judge_cluster(servers, 3, now)));
   servers[2].certificate_end = now - seconds(3600);
   EXPECT_FALSE(is_healthy(judge_cluster(servers, 3, now)));
@@ -80,7 +80,8 @@ TEST(ClusterCheck, two_of_one_name_and_two_versions_are_named) {
   EXPECT_EQ(fault_of(servers, 3), "versions: one is 2.12.0, two is 2.15.1, three is 2.12.0");
   servers = mesh();
   servers[1].name = "one";
-  EXPECT_EQ(fault_of(servers, 3), "names: several servers are called \"one\"");
+  EXPECT_EQ(fault_of(servers, 3),
+            "names: several servers are named \"one\": set a unique server_name");
 }
 
 }  // namespace

@@ -34,7 +34,7 @@ TEST(MachinePace, a_raspberry_pi_tells_of_its_power_supply_but_not_of_the_past) 
   EXPECT_EQ(slowdown_text(machine.pace(), machine.pace()), "");
   machine.tell(file, "50005");
   EXPECT_EQ(slowdown_text(machine.pace(), machine.pace()),
-            "too little voltage: the power supply or its cable is too weak; the processor is "
+            "undervoltage: the power supply or its cable is too weak; the processor is "
             "throttled");
 }
 
@@ -73,7 +73,7 @@ TEST(MachinePace, the_limit_of_a_container_counts_from_look_to_look) {
     EXPECT_EQ(slowdown_text(before, before), "") << "what was before is not now";
     machine.tell(groups.file, groups.after);
     EXPECT_EQ(slowdown_text(before, machine.pace()),
-              "the CPU limit of this container held it up for 1.5s");
+              "the container's CPU limit throttled it for 1.5s");
   }
 }
 
