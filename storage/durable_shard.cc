@@ -3,9 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "engine/base/random.h"
 #include "engine/engine.h"
-#include "storage/store.h"
+#include "storage/store_supervisor.h"
 
 namespace rubus {
 
@@ -27,9 +26,8 @@ std::uint32_t segment_bytes_of(std::int64_t room) {
 DurableShard::DurableShard(const Options& options, std::uint64_t seed, WallTime started) {
   if (options.jetstream.enabled && options.shard.index == 0) {
     StoreSettings settings;
-    settings.identity = RandomStream(seed, "store identity").next();
     settings.segment_bytes = segment_bytes_of(options.jetstream.max_file_bytes);
-    store_ = std::make_unique<Store>(blocks_, settings);
+    store_ = std::make_unique<StoreSupervisor>(blocks_, settings, seed);
   }
   engine_ = std::make_unique<Engine>(options, seed, started, blocks_);
 }
@@ -46,11 +44,8 @@ void DurableShard::step(const InputBatch& batch, Output& output) {
     engine_->end_step();
     return;
   }
-  store_->begin_step(batch.now);
-  const bool was_ready = store_->is_ready();
-  if (!std::exchange(has_begun_, true)) {
-    store_->start(output.disk);
-  }
+  store_->begin_step(batch.now, output);
+  const bool was_ready = store_->store().is_ready();
   for (const Input& input : batch.inputs) {
     if (const DiskDone* const done = std::get_if<DiskDone>(&input)) {
       store_->on(*done, events_);
@@ -71,10 +66,10 @@ void DurableShard::step(const InputBatch& batch, Output& output) {
   store_->perform(wishes_, events_);
   wishes_.clear();
   engine_->end_step();
-  store_->finish_step(batch.now, output.disk);
-  output.store_read = !was_ready && store_->is_ready();
+  store_->finish_step();
+  output.store_read = !was_ready && store_->store().is_ready();
   is_ending_ = is_ending_ || output.finished;
-  output.finished = is_ending_ && !store_->has_unwritten();
+  output.finished = is_ending_ && !store_->store().has_unwritten();
   is_ending_ = is_ending_ && !output.finished;
   // What the store has said last is for a step of its own.
   output.wake_at =

@@ -26,7 +26,7 @@
 namespace rubus {
 
 class Engine;
-class Store;
+class StoreSupervisor;
 
 class DurableShard {
  public:
@@ -56,11 +56,10 @@ class DurableShard {
 
   BlockPool blocks_;  // first: outlives every queue that holds a block
   // By pointer, so that who drives a shard need not know all that it is made of.
-  std::unique_ptr<Store> store_;  // null: nothing is kept
+  std::unique_ptr<StoreSupervisor> store_;  // null: nothing is kept
   std::unique_ptr<Engine> engine_;
   StoreWishes wishes_;
   std::vector<StoreEvent> events_;
-  bool has_begun_ = false;
   bool is_ending_ = false;  // the engine has finished, the store not yet
 };
 

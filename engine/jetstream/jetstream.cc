@@ -7,6 +7,7 @@
 #include "engine/consumer/ack.h"
 #include "engine/jetstream/api/direct_get.h"
 #include "engine/jetstream/host/advisories.h"
+#include "engine/jetstream/quarantine.h"
 #include "engine/jetstream/replication/replication.h"
 #include "engine/routing/subject.h"
 
@@ -24,14 +25,18 @@ std::string_view payload_of(const PublishCommand& publish) {
   return payload;
 }
 
+// While the store is closed, the server knows only its memory streams. A new configuration could
+// take the name or the subjects of a file stream.
+bool needs_store(const ApiCall& call, std::string_view subject) {
+  return call.streams.find(call.name(0)) == nullptr || subject.starts_with("STREAM.CREATE.") ||
+         subject.starts_with("STREAM.UPDATE.");
+}
+
 }  // namespace
 
 JetStream::JetStream(StepContext& step, Accounts& accounts, Delivery& delivery,
                      MemberLinks& members)
-    : context_(step, accounts, delivery),
-      members_(members),
-      streams_(context_),
-      scrub_(context_, streams_) {}
+    : context_(step, accounts, delivery), members_(members), streams_(context_) {}
 
 JetStream::~JetStream() = default;
 
@@ -148,13 +153,16 @@ void JetStream::on_timer(const Timer& timer) {
     return;
   }
   StreamHost* const home = streams_.find(timer.connection.generation);
-  if (home != nullptr && state_ == State::serving) {
+  if (home == nullptr) {
+    return;
+  }
+  if (state_ == State::serving || (is_running() && StreamTable::is_in_memory(*home))) {
     home->on_timer();
   }
 }
 
 void JetStream::end_round() {
-  if (state_ != State::serving) {
+  if (!is_running()) {
     return;
   }
   for (ConsumerHost* const host : context_.unheard) {
@@ -163,8 +171,12 @@ void JetStream::end_round() {
   if (!own_.empty()) {
     hear_own();
   }
-  if (scrub_.wake_at() <= context_.step.now) {
-    scrub_.go_on();
+  if (state_ == State::store_closed) {
+    streams_.write_touched_in_memory();
+    return;
+  }
+  if (scrub_->wake_at() <= context_.step.now) {
+    scrub_->go_on();
   }
   streams_.write_touched();
   if (wants_checkpoints_) {
@@ -181,6 +193,7 @@ void JetStream::end_round() {
   }
   if (replication_ != nullptr) {
     replication_->end_round();
+    discard_quarantine_if_redundant();
   }
 }
 
@@ -205,8 +218,8 @@ Instant JetStream::wake_at() const {
   if (state_ != State::serving) {
     return Instant::never();
   }
-  return replication_ == nullptr ? scrub_.wake_at()
-                                 : std::min(scrub_.wake_at(), replication_->wake_at());
+  return replication_ == nullptr ? scrub_->wake_at()
+                                 : std::min(scrub_->wake_at(), replication_->wake_at());
 }
 
 // ---- messages -----------------------------------------------------------------------------------
@@ -276,6 +289,9 @@ bool JetStream::serve(const Service& service, const MessageSource& source,
 bool JetStream::on_api(AccountStreams& streams, std::string_view subject,
                        const MessageSource& source, const PublishCommand& publish) {
   constexpr std::string_view next = "CONSUMER.MSG.NEXT.";
+  if (state_ == State::store_closed && replication_ != nullptr) {
+    return false;  // other servers answer
+  }
   ApiCall call(context_, streams_, streams);
   call.body = payload_of(publish);
   call.reply = publish.reply;
@@ -331,7 +347,7 @@ void JetStream::put_off(ApiCall& call, std::string_view subject) {
 }
 
 void JetStream::take_up() {
-  if (state_ != State::serving) {
+  if (!is_running()) {
     return;  // StoreReady comes back to them
   }
   while (!put_off_.empty() && context_.work <= JetStreamContext::work_max) {
@@ -422,7 +438,11 @@ void JetStream::on_request(ApiCall& call, std::string_view subject) {
       if (call.is_for(endpoint, subject)) {
         ++call.streams.requests;
         context_.work += 100;
-        call.serve();
+        if (state_ == State::store_closed && needs_store(call, subject)) {
+          call.refuse(api_errors::cluster_not_available);
+        } else {
+          call.serve();
+        }
         return;
       }
     }

@@ -2,14 +2,15 @@
 //
 // Messages come as subscriptions of the engine itself: those of streams, requests to the API,
 // acknowledgements. Bytes come and go by wishes to the store and its events. At start the store
-// tells what there is; only then does anything of this listen. If the disk fails, nothing is
-// acknowledged any more, and core messaging goes on.
+// tells what there is; only then does anything of this listen. If the store closes, the streams on
+// it are unloaded until it is open again, and core messaging goes on.
 // Shard 0 serves; others reach it like any peer. Source: architecture.md sections 6, 7 and 11.
 #pragma once
 
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -27,10 +28,12 @@
 namespace rubus {
 
 class MemberLinks;
+class QuarantineGuard;
 
 class JetStream {
  public:
-  enum class State : std::uint8_t { off, starting, serving, failed };
+  // `failed` is final; `store_closed` ends with the next StoreReady.
+  enum class State : std::uint8_t { off, starting, serving, failed, store_closed };
 
   JetStream(StepContext& step, Accounts& accounts, Delivery& delivery, MemberLinks& members);
   ~JetStream();
@@ -39,6 +42,8 @@ class JetStream {
 
   State state() const { return state_; }
   const std::string& trouble() const { return trouble_; }  // of a failed store
+  StoreFault store_fault() const { return store_fault_; }  // while the store is closed
+  std::uint64_t store_outages() const { return store_outages_; }
   const StreamTable& streams() const { return streams_; }
   // Nothing is wrong with them, but this server may not serve them as it is configured.
   const SortedMap<LogId, std::string>& set_aside() const { return set_aside_; }
@@ -107,6 +112,10 @@ class JetStream {
   template <class Event>
   void pass_on(Event& event);
   bool is_for_others(LogId log);
+  void unload_store();
+  void log_store_fault(const StoreFailed& failed);
+  void discard_quarantine_if_redundant();
+  bool is_running() const { return state_ == State::serving || state_ == State::store_closed; }
   void listen(AccountStreams& streams);
   void stop_listening();
   void go_on();
@@ -146,7 +155,14 @@ class JetStream {
   std::vector<std::unique_ptr<Service>> services_;
   std::vector<Subscription*> subscriptions_;
   std::unique_ptr<Replication> replication_;
-  Scrub scrub_;
+  std::optional<Scrub> scrub_;  // from StoreReady on
+
+  StoreFault store_fault_ = StoreFault::damaged;
+  std::uint64_t store_outages_ = 0;
+  std::uint64_t unloads_ = 0;
+  Instant fault_logged_at_;
+  Instant discard_at_;
+  std::unique_ptr<QuarantineGuard> quarantine_guard_;
 };
 
 }  // namespace rubus

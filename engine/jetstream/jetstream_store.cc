@@ -7,6 +7,7 @@
 #include "engine/base/text_number.h"
 #include "engine/jetstream/host/stream_label.h"
 #include "engine/jetstream/passed_over.h"
+#include "engine/jetstream/quarantine.h"
 #include "engine/jetstream/replication/replication.h"
 #include "engine/member_links.h"
 #include "engine/meta/shared_log.h"
@@ -31,7 +32,9 @@ void JetStream::on(EntriesFound& found) { pass_on(found); }
 void JetStream::on(EntriesDurable& durable) { pass_on(durable); }
 
 void JetStream::on_event(StoreEvent& event) {
-  std::visit([this](auto& each) { on(each); }, event);
+  if (state_ != State::failed) {
+    std::visit([this](auto& each) { on(each); }, event);
+  }
 }
 
 // False: it is read here. Streams that were kept alone wait for a server without a cluster, and the
@@ -53,9 +56,16 @@ bool JetStream::is_for_others(LogId log) {
 }
 
 void JetStream::on(StoreReady& ready) {
+  quarantine_guard_.reset();
+  if (state_ == State::store_closed && replication_ != nullptr) {
+    stop_listening();
+    for (const auto& [name, account] : streams_.accounts()) {
+      listen(*account);
+    }
+  }
   state_ = State::serving;
   context_.serving_since = context_.step.now;
-  scrub_.begin();
+  scrub_.emplace(context_, streams_).begin();
   if (!ready.damage.empty()) {
     context_.step.log(LogLevel::error,
                       "JetStream found corrupt data in its store: " + ready.damage);
@@ -100,6 +110,9 @@ void JetStream::on(CheckpointRead& read) {
 
 void JetStream::on(MessagesRead& read) {
   const auto found = context_.reads.find(read.ticket);
+  if (found == context_.reads.end() && state_ == State::store_closed) {
+    return;  // of a memory stream that was deleted just before the store closed
+  }
   ensure(found != context_.reads.end(), "what was read was asked for");
   const JetStreamContext::Reading reading = std::move(found->second);
   context_.reads.erase(found);
@@ -123,17 +136,62 @@ void JetStream::on(SpaceChanged& changed) {
                                     : "JetStream has storage again, publishes are accepted");
 }
 
+// Comes after each failed attempt to reopen the store, too.
 void JetStream::on(StoreFailed& failed) {
-  state_ = State::failed;
-  trouble_ = failed.text;
-  context_.step.log(LogLevel::error, "JetStream stopped: " + failed.text);
-  stop_listening();
-  for (const auto& [number, home] : streams_.all()) {
-    home->stop_listening();
+  log_store_fault(failed);
+  if (state_ != State::store_closed &&
+      (failed.fault == StoreFault::outage || failed.fault == StoreFault::mount_lost)) {
+    ++store_outages_;
   }
+  state_ = State::store_closed;
+  store_fault_ = failed.fault;
+  trouble_ = failed.text;
+  unload_store();
+  if (replication_ != nullptr && failed.fault == StoreFault::damaged) {
+    quarantine_guard_ = std::make_unique<QuarantineGuard>(context_, members_);
+  }
+  take_up();
+}
+
+void JetStream::log_store_fault(const StoreFailed& failed) {
+  constexpr Duration repeat_after = seconds(30);
+  if (state_ == State::store_closed && failed.fault == store_fault_ &&
+      context_.step.now - fault_logged_at_ < repeat_after) {
+    return;
+  }
+  fault_logged_at_ = context_.step.now;
+  std::string text = "JetStream stopped: " + failed.text;
+  if (failed.fault == StoreFault::outage) {
+    text = "JetStream storage is unavailable: " + failed.text +
+           "; the server reopens the store as soon as the storage works";
+  } else if (failed.fault == StoreFault::mount_lost) {
+    text = "JetStream lost its store directory: " + failed.text +
+           "; mount the volume again and restart the server";
+  }
+  context_.step.log(LogLevel::error, text);
+}
+
+// State in memory may be ahead of the disk, so it is discarded as in a crash.
+void JetStream::unload_store() {
+  quarantine_guard_.reset();
+  streams_.unload_stored();
+  erase_if(context_.reads,
+                [this](const auto& each) { return streams_.find(each.second.log) == nullptr; });
+  context_.is_disk_full = false;
   if (replication_ != nullptr) {
-    replication_->on(failed);
+    stop_listening();
+    put_off_.clear();
+    put_off_bytes_ = 0;
     members_.introduce({});
+    replication_.reset();
+    replication_ = std::make_unique<Replication>(context_, streams_, members_, ++unloads_);
+  }
+}
+
+void JetStream::discard_quarantine_if_redundant() {
+  if (context_.is_disk_full && context_.step.now >= discard_at_) {
+    discard_at_ = context_.step.now + seconds(2);
+    context_.step.store->discard_quarantine = is_quarantine_redundant(context_);
   }
 }
 

@@ -11,6 +11,8 @@ namespace rubus::health_reasons {
 
 inline constexpr std::string_view recovering = "JetStream is recovering its store";
 inline constexpr std::string_view stopped = "JetStream has stopped";
+inline constexpr std::string_view storage_outage = "JetStream storage is unavailable";
+inline constexpr std::string_view mount_lost = "JetStream lost its store directory";
 inline constexpr std::string_view disk_full = "JetStream is out of disk space";
 
 inline constexpr std::string_view no_quorum = "JetStream meta group has no quorum";

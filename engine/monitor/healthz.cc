@@ -71,6 +71,22 @@ bool is_consistent(const Asked& asked, Problems& problems) {
   return problems.empty();
 }
 
+std::string why_store_is_closed(const JetStream& jetstream) {
+  const std::string details = ": " + jetstream.trouble();
+  switch (jetstream.store_fault()) {
+    case StoreFault::outage:
+      return with_details(health_reasons::storage_outage,
+                          details + "; the server reopens the store as soon as the storage works");
+    case StoreFault::mount_lost:
+      return with_details(health_reasons::mount_lost,
+                          details + "; mount the volume again and restart the server");
+    case StoreFault::damaged:
+    case StoreFault::newer_format:
+      break;
+  }
+  return with_details(health_reasons::stopped, details);
+}
+
 // Of JetStream as a whole. False: there is nothing more to look at.
 bool check_state(const MonitorFacts& facts, Problems& problems) {
   const JetStream& jetstream = facts.jetstream;
@@ -84,6 +100,9 @@ bool check_state(const MonitorFacts& facts, Problems& problems) {
     case JetStream::State::failed:
       problems.push_back(
           {503, "JETSTREAM", with_details(health_reasons::stopped, ": " + jetstream.trouble())});
+      return false;
+    case JetStream::State::store_closed:
+      problems.push_back({503, "JETSTREAM", why_store_is_closed(jetstream)});
       return false;
     case JetStream::State::serving:
       break;
@@ -313,7 +332,18 @@ void check_consumers(const MonitorFacts& facts, const Asked& asked, Problems& pr
 
 Problems find_problems(const MonitorFacts& facts, const Asked& asked) {
   Problems problems;
-  if (!is_consistent(asked, problems) || asked.scope == Scope::server) {
+  if (!is_consistent(asked, problems)) {
+    return problems;
+  }
+  const bool is_closed = facts.jetstream.state() == JetStream::State::store_closed;
+  if (asked.scope == Scope::server) {  // liveness: fails only if a restart helps
+    if (is_closed && facts.jetstream.store_fault() == StoreFault::mount_lost) {
+      check_state(facts, problems);
+    }
+    return problems;
+  }
+  // Readiness: shared storage fails on all nodes at once, and core clients need the Service.
+  if (asked.scope == Scope::state && is_closed && facts.jetstream.store_outages() > 0) {
     return problems;
   }
   if (asked.scope == Scope::rollout) {

@@ -69,7 +69,7 @@ void StreamCheck::on_said(const Wire& wire, const ClientOperation& what, Instant
 }
 
 void StreamCheck::on_node_gone(std::uint32_t /*node*/, Instant /*now*/) {
-  is_serving_ = false;
+  is_serving_ = is_refusing_ = false;
   early_.clear();
   heard_.on_node_gone();
 }
@@ -88,7 +88,7 @@ void StreamCheck::on_step(std::uint32_t /*node*/, const ShardStep& step) {
     }
     if (is_serving_) {
       take_told(what, step.batch);
-    } else if (what.step.subject.starts_with(api_prefix)) {
+    } else if (!is_refusing_ && what.step.subject.starts_with(api_prefix)) {
       early_.push_back(what);
     }
   }
@@ -107,9 +107,11 @@ void StreamCheck::read_logs(const ShardStep& step) {
   for (const LogLine& line : step.output.logs) {
     if (line.text.starts_with("JetStream is ready")) {
       begin_again(step.batch);
-    } else if (line.text.starts_with("JetStream stopped") &&
-               line.text.find(" written") != line.text.npos) {
+    } else if (line.text.starts_with("JetStream storage is unavailable") ||
+               line.text.starts_with("JetStream lost its store directory")) {
       is_serving_ = false;
+      is_refusing_ = true;
+      early_.clear();
       pulls_.clear();
     } else if (line.level == LogLevel::error && line.text.find("JetStream") != line.text.npos) {
       violations.push_back("the server complains: " + line.text);

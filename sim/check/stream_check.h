@@ -74,6 +74,7 @@ class StreamCheck : public Check {
   std::map<std::string, std::pair<std::string, std::string>> makes_;  // of consumers, likewise
   std::vector<ClientOperation> early_;  // requests that wait until it serves
   bool is_serving_ = false;
+  bool is_refusing_ = false;  // after an outage, requests no longer wait for the store
   bool has_served_ = false;
   bool is_wiped_ = false;
 };

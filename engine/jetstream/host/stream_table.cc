@@ -133,6 +133,23 @@ void StreamTable::drop(LogId log) {
   all_.erase(number);
 }
 
+void StreamTable::unload_stored() {
+  std::vector<LogId> stored;
+  for (const auto& [number, home] : all_) {
+    if (is_in_memory(*home)) {
+      continue;
+    }
+    stored.push_back(home->log_id());
+    for (const auto& [name, consumer] : home->consumers()) {
+      consumer->end_serving();  // waiting clients pull again
+    }
+  }
+  for (const LogId log : stored) {
+    drop(log);
+  }
+  lost_.clear();
+}
+
 void StreamTable::lose(LogId log, std::string_view why, std::string_view root) {
   if (lost_.contains(log)) {
     drop(log);
@@ -199,6 +216,9 @@ void StreamTable::begin(const StoreReady& ready) {
   // The newest first: an older one was set aside when somebody took its name, and has come back.
   for (auto each = all_.rbegin(); each != all_.rend(); ++each) {
     const std::unique_ptr<StreamHost>& home = each->second;
+    if (is_in_memory(*home)) {
+      continue;  // it was served while the store was closed
+    }
     // Only now: a name may have been that of a deleted stream before.
     const std::string& name = home->stream().config().name;
     if (home->is_ended()) {
@@ -243,6 +263,17 @@ void StreamTable::write_touched() {
   for (const std::uint32_t number : std::exchange(context_.touched, {})) {
     if (StreamHost* const home = find(number)) {
       home->end_round();
+    }
+  }
+}
+
+void StreamTable::write_touched_in_memory() {
+  for (const std::uint32_t number : std::exchange(context_.touched, {})) {
+    StreamHost* const home = find(number);
+    if (home != nullptr && is_in_memory(*home)) {
+      home->end_round();
+    } else if (home != nullptr) {
+      context_.touched.push_back(number);
     }
   }
 }

@@ -61,6 +61,11 @@ class StreamTable {
   StreamHost& install(std::unique_ptr<StreamHost> home);
   void drop(LogId log);
   void clear() { all_.clear(); }
+  // The store has closed. Only the memory streams of a standalone server remain.
+  void unload_stored();
+  static bool is_in_memory(const StreamHost& home) {
+    return home.group() == nullptr && home.stream().config().storage == StorageKind::memory;
+  }
   // Kept as it is on the disk, but not served. `root`: what is known of it, if it has no home.
   void lose(LogId log, std::string_view why, std::string_view root = {});
   // Of this node alone: whether one of this name was lost.
@@ -81,6 +86,8 @@ class StreamTable {
   // At the end of a round, and before somebody else may come to lead.
   void write_touched();
   void write_progress();
+  // Streams that are being recovered stay touched until the store is ready.
+  void write_touched_in_memory();
 
  private:
   SortedMap<LogId, Lost>::const_iterator find_lost(const AccountStreams& streams,

@@ -44,12 +44,13 @@ std::string take_raft_state(std::vector<CheckpointPart>& parts) {
 
 }  // namespace
 
-Replication::Replication(JetStreamContext& context, StreamTable& streams, MemberLinks& links)
+Replication::Replication(JetStreamContext& context, StreamTable& streams, MemberLinks& links,
+                         std::uint64_t generation)
     : context_(context),
       streams_(streams),
       links_(links),
       groups_(RaftSettings(), context.step.pool, {},
-              RandomStream(context.step.table_seed, "groups").next()),
+              RandomStream(context.step.table_seed + generation, "groups").next()),
       catalogue_(context, groups_, links),
       snapshots_(context, streams, groups_),
       roll_call_(context, streams, groups_, links),

@@ -34,7 +34,9 @@ class StreamTable;
 
 class Replication {
  public:
-  Replication(JetStreamContext& context, StreamTable& streams, MemberLinks& links);
+  // `generation` counts the earlier instances in this process; each draws its own random numbers.
+  Replication(JetStreamContext& context, StreamTable& streams, MemberLinks& links,
+              std::uint64_t generation = 0);
   ~Replication();
   Replication(const Replication&) = delete;
   Replication& operator=(const Replication&) = delete;
