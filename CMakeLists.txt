@@ -31,6 +31,7 @@ option(RUBUS_TESTS "build the tests (needs GoogleTest and RapidCheck)" ON)
 option(RUBUS_BENCH "build the benchmarks (needs Google Benchmark)" ON)
 option(RUBUS_COVERAGE "instrument for gcov" OFF)
 option(RUBUS_LTO "link-time optimisation" OFF)
+option(RUBUS_UNITY "compile the sources of a folder together, which is faster" ON)
 
 # One cache for all clones of the tree, however the build is started: paths are relative to the
 # clone. The sloppiness is what ccache asks for before it keeps precompiled headers; nothing here
@@ -126,6 +127,12 @@ foreach(folder IN LISTS folders)
   endif()
 endforeach()
 
+# ---- unity build --------------------------------------------------------------------------------
+include(tests/unity/unity.cmake)
+if(RUBUS_UNITY)
+  rubus_group_sources()
+endif()
+
 # ---- precompiled headers ------------------------------------------------------------------------
 # Parsing the standard library, Abseil, Asio and GoogleTest anew for each of 400 files was most of
 # the build. Own headers are in none of the sets, so that a change rebuilds only what includes it.
@@ -141,14 +148,9 @@ set(precompiled_asio ${precompiled_std}
 set(precompiled_test ${precompiled_std} <gtest/gtest.h>)
 file(CONFIGURE OUTPUT precompiled.cc CONTENT "")
 function(rubus_precompile folder)  # each target there and below takes the set that fits it
-  get_property(below DIRECTORY ${folder} PROPERTY SUBDIRECTORIES)
-  foreach(each IN LISTS below)
-    rubus_precompile(${each})
-  endforeach()
-  get_property(targets DIRECTORY ${folder} PROPERTY BUILDSYSTEM_TARGETS)
+  rubus_compiled_targets(${folder} targets)
   foreach(target IN LISTS targets)
-    get_target_property(kind ${target} TYPE)
-    if(NOT kind MATCHES "EXECUTABLE|(STATIC|OBJECT)_LIBRARY" OR target MATCHES "^precompiled_")
+    if(target MATCHES "_files$")
       continue()
     endif()
     get_target_property(linked ${target} LINK_LIBRARIES)

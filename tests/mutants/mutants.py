@@ -152,7 +152,8 @@ def link(build, folder, program, objects):
     told = subprocess.run(["ninja", "-C", build, "-t", "commands", program], check=True,
                           capture_output=True, text=True).stdout.splitlines()[-1]
     made = os.path.join(folder, program)
-    command, count = re.subn(r" -o \S+ ", f" -o {made} {' '.join(objects)} ", told)
+    # A unity object still holds the unchanged file; the first definition wins.
+    command, count = re.subn(r" -o \S+ ", f" -o {made} -Wl,-z,muldefs {' '.join(objects)} ", told)
     if count != 1:
         sys.exit(f"nobody knows how {program} is linked: {told}")
     subprocess.run(command, shell=True, cwd=build, check=True)

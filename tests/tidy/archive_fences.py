@@ -132,6 +132,11 @@ def check_cover(tree, archives, prefix=""):
     members = set()
     for archive in archives:
         members |= set(_run([prefix + "ar", "t", archive]).split())
+        unity = os.path.join(os.path.dirname(archive), "..", "unity")
+        for group in [os.path.join(unity, member[:-2]) for member in members]:
+            if os.path.exists(group):
+                with open(group, encoding="utf-8") as file:
+                    members |= {name + ".o" for name in re.findall(r'(\w+\.cc)"', file.read())}
     for path in tree.select(PURE_FOLDERS, (".cc",)):
         if os.path.basename(path) + ".o" not in members:
             yield Finding(path, 1, "cover", "is in none of the archives that the fences look at")

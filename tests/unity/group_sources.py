@@ -1,0 +1,135 @@
+"""Groups the sources of each CMake target into unity translation units.
+
+    group_sources.py TARGETS_FILE OUTPUT_FOLDER
+
+Each line of TARGETS_FILE is "target;source;source...". The output is one source per group, and
+groups.cmake, which sets unity_sources_<target>.
+
+Instantiating the templates of shared headers takes most of a file's compile time, and a group pays
+for it once. A file joins a group only if it mentions no file-local name of the files before it,
+so grouping cannot change which declaration a name refers to.
+"""
+
+import os
+import re
+import sys
+from dataclasses import dataclass
+from pathlib import Path
+
+GROUP_LINES_MAX = 3500  # keeps the compiler under about 1 GiB
+
+TEXT = re.compile(
+    r"""R"(\w*)\(.*?\)\1"|//[^\n]*|/\*.*?\*/|"(?:\\.|[^"\\\n])*"|(?<!\w)'(?:\\.[^']*|[^'\\])'""",
+    re.S,
+)
+TYPE = re.compile(r"(?:struct|class|enum class|enum|concept|namespace) (\w+)")
+DECLARATOR = re.compile(r"(?<![\w:])(\w+) ?[(={;\[]")
+
+
+@dataclass
+class Source:
+    path: Path
+    lines: int
+    includes: list[str]
+    local_names: set[str]
+    mentioned: set[str]
+    stands_alone: bool
+
+
+def declared_name(statement: str) -> str | None:
+    if found := re.match(r"using [\w:]+::(\w+);", statement) or TYPE.match(statement):
+        return found[1]
+    count = 1
+    while count:
+        statement, count = re.subn(r"<[^<>;{]*>", " ", statement)
+    found = DECLARATOR.search(statement)
+    if not found or "(" in statement[: found.start()]:
+        return None  # the definition of a member function
+    return None if found[1].isupper() or found[1] == "static_assert" else found[1]
+
+
+def local_names(original: list[str], code: list[str]) -> set[str]:
+    """Relies on the tree's format: declarations at namespace scope start in the first column."""
+    names, is_anonymous = set(), False
+    for number, line in enumerate(code):
+        line = re.sub(r"^\[\[.*?\]\] ", "", line)
+        if original[number] in ("namespace {", "}  // namespace"):
+            is_anonymous = original[number] == "namespace {"
+        elif line[:1].isalpha() and not line.startswith("template"):
+            is_local = re.match(r"(static|constexpr|const|using|struct|class|enum) ", line)
+            if is_anonymous or is_local:
+                names.add(declared_name(line + " ".join(code[number + 1 : number + 3])))
+    return {name for name in names if name}
+
+
+def read_source(path: Path) -> Source:
+    text = path.read_text(encoding="utf-8")
+    code = TEXT.sub(lambda found: " " + "\n" * found[0].count("\n"), text)
+    return Source(
+        path=path,
+        lines=text.count("\n"),
+        includes=re.findall(r'^#include [<"][^>"]+[>"]', text, re.M),
+        local_names=local_names(text.split("\n"), code.split("\n")),
+        mentioned=set(re.findall(r"(?<![\w.])(?<!->)(?<!std::)[A-Za-z_]\w*", code)),
+        # A function that a program may replace at link time needs its own archive member.
+        stands_alone=bool(re.search(r"^(#define|#if|#pragma|.*void ensure_failed)", code, re.M)),
+    )
+
+
+def insert(group: list[Source], source: Source) -> bool:
+    """Puts the source at a position where it hides no name, if the group has one."""
+    if source.stands_alone or group[0].stands_alone:
+        return False
+    if source.lines + sum(each.lines for each in group) > GROUP_LINES_MAX:
+        return False
+    for at in range(len(group), -1, -1):
+        if not any(each.local_names & source.mentioned for each in group[:at]) and not any(
+            source.local_names & each.mentioned for each in group[at:]
+        ):
+            group.insert(at, source)
+            return True
+    return False
+
+
+def make_groups(paths: list[Path]) -> list[list[Source]]:
+    """Large targets are grouped per folder, so that an edit regroups only its own folder."""
+    by_folder: dict[Path, list[list[Source]]] = {}
+    for path in sorted(paths):
+        source = read_source(path)
+        groups = by_folder.setdefault(path.parent if len(paths) > 16 else Path(), [])
+        if not any(insert(group, source) for group in groups):
+            groups.append([source])
+    return [group for groups in by_folder.values() for group in groups]
+
+
+def write_if_changed(path: Path, lines: list[str]) -> None:
+    text = "\n".join(lines) + "\n"
+    if not path.exists() or path.read_text(encoding="utf-8") != text:
+        path.write_text(text, encoding="utf-8")
+
+
+def write_group(folder: Path, target: str, group: list[Source]) -> Path:
+    first = min(each.path for each in group)
+    if len(group) == 1:
+        return first
+    # All headers come first, so that no file-local name is visible in one.
+    lines = list(dict.fromkeys(line for each in group for line in each.includes))
+    lines += [f'#include "{os.path.relpath(each.path)}"' for each in group]
+    path = folder / f"{target}-{first.parent.name}-{first.name}"
+    write_if_changed(path, lines)
+    return path
+
+
+def main() -> None:
+    targets, folder = Path(sys.argv[1]), Path(sys.argv[2])
+    settings = []
+    for line in targets.read_text(encoding="utf-8").splitlines():
+        target, *sources = line.split(";")
+        groups = make_groups([Path(each) for each in sources])
+        units = ";".join(str(write_group(folder, target, group)) for group in groups)
+        settings.append(f'set(unity_sources_{target} "{units}")')
+    write_if_changed(folder / "groups.cmake", settings)
+
+
+if __name__ == "__main__":
+    main()
