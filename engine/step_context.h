@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "engine/base/block.h"
+#include "engine/base/memory_budget.h"
 #include "engine/base/random.h"
 #include "engine/base/reached.h"
 #include "engine/base/sorted.h"
@@ -25,6 +26,8 @@
 #include "engine/text/go_text.h"
 
 namespace rubus {
+
+class FlowControl;
 
 struct StepContext {
   StepContext(const Options& first, std::uint64_t seed, WallTime started_at, BlockPool& blocks)
@@ -40,6 +43,8 @@ struct StepContext {
 
   std::shared_ptr<const Options> options;
   BlockPool& pool;
+  MemoryBudget memory{pool};
+  FlowControl* flow = nullptr;  // owned by the engine
   WallTime started;
   Instant now;
   WallTime wall;

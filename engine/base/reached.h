@@ -39,7 +39,6 @@ enum class Reached : std::uint8_t {
   relayed_to_sibling,     // a message from a route or leaf goes on to another shard
   relayed_from_sibling,   // a sibling's message goes on to a route or leaf
   no_responders_told,     // 503
-  no_responders_kept,     // remote interest alone held a 503 back
   connect_urls_told,      // clients are told of changed connect_urls
   lame_duck_told,         // a peer's lame duck reaches own clients
   account_unknown,        // a peer speaks of an account that does not exist here
@@ -49,7 +48,7 @@ struct ReachedName {
   Reached mark;
   std::string_view name;
 };
-inline constexpr std::array<ReachedName, 29> reached_names = {{
+inline constexpr std::array<ReachedName, 28> reached_names = {{
     {Reached::route_registered, "route registered"},
     {Reached::route_duplicate, "duplicate route"},
     {Reached::route_to_self, "route to self"},
@@ -75,7 +74,6 @@ inline constexpr std::array<ReachedName, 29> reached_names = {{
     {Reached::relayed_to_sibling, "relayed to a sibling"},
     {Reached::relayed_from_sibling, "relayed from a sibling"},
     {Reached::no_responders_told, "no responders told"},
-    {Reached::no_responders_kept, "no responders kept by remote interest"},
     {Reached::connect_urls_told, "connect_urls told"},
     {Reached::lame_duck_told, "lame duck of a peer told"},
     {Reached::account_unknown, "unknown account of a peer"},

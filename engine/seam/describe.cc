@@ -9,6 +9,7 @@
 
 #include "engine/base/text_number.h"
 #include "engine/seam/disk_fields.h"
+#include "engine/seam/option_fields.h"
 #include "engine/seam/snapshot_fields.h"
 
 namespace rubus {

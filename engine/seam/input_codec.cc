@@ -14,6 +14,7 @@
 #include "engine/base/ensure.h"
 #include "engine/base/packed.h"
 #include "engine/seam/disk_fields.h"
+#include "engine/seam/option_fields.h"
 #include "engine/seam/snapshot_fields.h"
 
 namespace rubus {
@@ -97,7 +98,10 @@ class Encoder {
 
 class Decoder {
  public:
-  Decoder(std::string_view bytes, BlockPool* pool) : reader_(bytes), pool_(pool) {}
+  Decoder(std::string_view bytes, BlockPool* pool, unsigned version)
+      : reader_(bytes), pool_(pool), version_(version) {}
+
+  unsigned format_version() const { return version_; }
 
   template <class T>
   void operator()(std::string_view /*name*/, T& value) {
@@ -187,6 +191,7 @@ class Decoder {
  private:
   PackReader reader_;
   BlockPool* pool_;
+  unsigned version_;
 };
 
 // What was left out of a read is at most this long; a shell reads at most 1 MiB at a time.
@@ -267,8 +272,8 @@ bool is_whole(const Input& input) {
 
 void encode_options(const Options& options, std::string& out) { Encoder(out).put(options); }
 
-bool decode_options(std::string_view bytes, Options& options) {
-  Decoder decoder(bytes, nullptr);
+bool decode_options(std::string_view bytes, Options& options, unsigned version) {
+  Decoder decoder(bytes, nullptr, version);
   decoder.take(options);
   return decoder.is_done();
 }
@@ -338,8 +343,8 @@ void BatchEncoder::encode_bytes(const BytesReceived& input, std::string& out) {
   }
 }
 
-bool decode_batch(std::string_view bytes, BlockPool& pool, OwnedBatch& batch) {
-  Decoder decoder(bytes, &pool);
+bool decode_batch(std::string_view bytes, BlockPool& pool, OwnedBatch& batch, unsigned version) {
+  Decoder decoder(bytes, &pool, version);
   batch.inputs.clear();
   decoder.take(batch.now);
   decoder.take(batch.wall);

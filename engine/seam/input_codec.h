@@ -26,6 +26,9 @@
 namespace rubus {
 
 inline constexpr char payload_filler = '.';
+// Of the encoding. It changes whenever a field is added; see field_since().
+inline constexpr unsigned recording_version = 3;
+inline constexpr unsigned recording_version_oldest = 2;
 
 // The inputs are owned here; view() gives them the shape that step() wants.
 struct OwnedBatch {
@@ -38,7 +41,8 @@ struct OwnedBatch {
 
 void encode_options(const Options& options, std::string& out);
 // False if the bytes are not exactly one Options value; `options` is then unspecified.
-[[nodiscard]] bool decode_options(std::string_view bytes, Options& options);
+[[nodiscard]] bool decode_options(std::string_view bytes, Options& options,
+                                  unsigned version = recording_version);
 
 class BatchEncoder {
  public:
@@ -56,6 +60,7 @@ class BatchEncoder {
 };
 
 // False if the bytes are not exactly one batch; `batch` is then unspecified but destructible.
-[[nodiscard]] bool decode_batch(std::string_view bytes, BlockPool& pool, OwnedBatch& batch);
+[[nodiscard]] bool decode_batch(std::string_view bytes, BlockPool& pool, OwnedBatch& batch,
+                                unsigned version = recording_version);
 
 }  // namespace rubus

@@ -276,6 +276,8 @@ struct JetstreamOptions {
   Duration sync_interval = seconds(120);  // likewise: every acknowledged message is synced
   bool sync_always = false;
   JetstreamLimits limits;
+  bool append_only = false;             // the journal never overwrites bytes
+  std::int64_t max_feature_level = -1;  // -1: the highest that this build supports
 };
 
 // What clients and monitoring are told about this server; decides nothing.
@@ -334,6 +336,7 @@ struct Options {
   bool headers = true;              // false: no_header_support
   bool fast_producer_stall = true;  // false: no_fast_producer_stall
   bool match_cache = true;          // false: disable_sublist_cache
+  std::uint64_t memory_budget = 0;  // of all shards together; 0: no limit
 };
 
 }  // namespace rubus

@@ -9,7 +9,6 @@ namespace rubus {
 namespace {
 
 constexpr std::string_view magic = "RUBUSREC";
-constexpr std::uint32_t version = 2;
 constexpr std::size_t frame_bytes = 8;  // length and checksum
 constexpr char kind_batch = 'B';
 constexpr char kind_digest = 'D';
@@ -70,7 +69,7 @@ void encode_header(const RecordingHeader& header, std::string& out) {
   body.append(header.build);
   encode_options(header.options, body);
   out.append(magic);
-  put_fixed(out, version, 4);
+  put_fixed(out, recording_version, 4);
   put_framed(out, body);
 }
 
@@ -101,11 +100,12 @@ bool RecordingReader::read_header(RecordingHeader& header) {
     return false;
   }
   const std::uint64_t found = load_fixed(file_.substr(magic.size(), 4));
-  if (found != version) {
-    why_ = "recording version " + number_text(found) + " is not the version " +
-           number_text(version) + " that this build reads";
+  if (found < recording_version_oldest || found > recording_version) {
+    why_ = "recording version " + number_text(found) + " is not supported: this build reads " +
+           number_text(recording_version_oldest) + " to " + number_text(recording_version);
     return false;
   }
+  version_ = static_cast<unsigned>(found);
   offset_ = magic.size() + 4;
   std::string_view body;
   if (take_framed(file_, offset_, body) != Framing::whole || body.size() < 21) {
@@ -121,7 +121,7 @@ bool RecordingReader::read_header(RecordingHeader& header) {
     return false;
   }
   header.build = body.substr(21, build_size);
-  if (!decode_options(body.substr(21 + build_size), header.options)) {
+  if (!decode_options(body.substr(21 + build_size), header.options, version_)) {
     why_ = "the options in the recording are those of another build";
     return false;
   }
@@ -153,7 +153,7 @@ RecordingReader::Kind RecordingReader::read_body(std::string_view body, BlockPoo
   const char kind = body.front();
   body.remove_prefix(1);
   if (kind == kind_batch) {
-    if (!decode_batch(body, pool, batch_)) {
+    if (!decode_batch(body, pool, batch_, version_)) {
       return fail("a batch of another build ends");
     }
     ++steps_;

@@ -85,6 +85,7 @@ class RecordingReader {
   Kind read_body(std::string_view body, BlockPool& pool);
 
   std::string_view file_;
+  unsigned version_ = recording_version;
   std::size_t offset_ = 0;
   std::uint64_t steps_ = 0;
   OwnedBatch batch_;

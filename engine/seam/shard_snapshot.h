@@ -80,6 +80,13 @@ struct Counters {
   std::uint64_t stalled_clients = 0;
   std::uint64_t steps = 0;
   std::uint64_t inputs = 0;
+  std::uint64_t memory_buffers = 0;  // bytes charged to the budget at the end of the last step
+  std::uint64_t memory_clients = 0;
+  std::uint64_t memory_streams = 0;
+  std::uint64_t memory_disconnects = 0;  // connections closed to stay within the budget
+  std::uint64_t memory_refusals = 0;     // connections, subscriptions and requests refused for it
+  std::uint64_t publisher_pauses = 0;
+  std::uint64_t dropped_messages = 0;  // discarded without a reply to their publisher
 
   void add(const Counters& other) {
     traffic.add(other.traffic);
@@ -97,6 +104,13 @@ struct Counters {
     stalled_clients += other.stalled_clients;
     steps += other.steps;
     inputs += other.inputs;
+    memory_buffers += other.memory_buffers;
+    memory_clients += other.memory_clients;
+    memory_streams += other.memory_streams;
+    memory_disconnects += other.memory_disconnects;
+    memory_refusals += other.memory_refusals;
+    publisher_pauses += other.publisher_pauses;
+    dropped_messages += other.dropped_messages;
   }
 
   template <class V>

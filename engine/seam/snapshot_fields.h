@@ -34,7 +34,8 @@ template <class V, Of<Counters> S>
 void fields(V& visit, S& value) {
   auto& [traffic, route_traffic, leaf_traffic, connections, connections_total, subscriptions,
          slow_consumers, slow_routes, slow_leafs, stale_connections, stale_routes, stale_leafs,
-         stalled_clients, steps, inputs] = value;
+         stalled_clients, steps, inputs, memory_buffers, memory_clients, memory_streams,
+         memory_disconnects, memory_refusals, publisher_pauses, dropped_messages] = value;
   visit("traffic", traffic);
   visit("route_traffic", route_traffic);
   visit("leaf_traffic", leaf_traffic);
@@ -50,6 +51,13 @@ void fields(V& visit, S& value) {
   visit("stalled_clients", stalled_clients);
   visit("steps", steps);
   visit("inputs", inputs);
+  field_since(3, visit, "memory_buffers", memory_buffers);
+  field_since(3, visit, "memory_clients", memory_clients);
+  field_since(3, visit, "memory_streams", memory_streams);
+  field_since(3, visit, "memory_disconnects", memory_disconnects);
+  field_since(3, visit, "memory_refusals", memory_refusals);
+  field_since(3, visit, "publisher_pauses", publisher_pauses);
+  field_since(3, visit, "dropped_messages", dropped_messages);
 }
 
 template <class V, Of<SubscriptionRecord> S>

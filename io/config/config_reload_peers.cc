@@ -4,6 +4,7 @@
 #include <concepts>
 
 #include "engine/seam/fields.h"
+#include "engine/seam/option_fields.h"
 #include "io/config/language/config_text.h"
 #include "io/config/language/config_url.h"
 #include "io/config/language/config_value.h"

@@ -9,10 +9,8 @@ namespace rubus::sim {
 namespace {
 
 // Branches that no world of Rubus servers alone can reach: a nats-server asks for routes of single
-// accounts (tests/interop), and that remote interest alone holds a 503 back is what the model sees.
-bool is_out_of_reach(Reached mark) {
-  return mark == Reached::route_dedicated || mark == Reached::no_responders_kept;
-}
+// accounts (tests/interop).
+bool is_out_of_reach(Reached mark) { return mark == Reached::route_dedicated; }
 
 std::string row(std::string_view name, std::uint64_t count) {
   return "| " + std::string(name) + " | " + number_text(count) + " |\n";
