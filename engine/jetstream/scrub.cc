@@ -42,7 +42,8 @@ void Scrub::go_on() {
     }
     const std::uint64_t last = home->committed();
     next_ = home->stream().messages().next(next_);
-    if (next_ <= last) {
+    // A follower may have dropped the messages that an incoming snapshot no longer has.
+    if (next_ <= last && (home->group() == nullptr || !home->group()->is_receiving_snapshot())) {
       next_at_ = Instant::never();  // until it is there
       context_.read(home->log_id(), next_, last, piece_bytes,
                     [this, last](const MessagesRead& read) { on_read(read, last); });

@@ -96,6 +96,8 @@ class Catalogue {
   const Streams& streams() const { return streams_; }
   const Names& names() const { return names_; }
   std::uint64_t applied() const { return applied_; }
+  // The entries after applied(), up to `index`, hold no commands.
+  void skip_to(std::uint64_t index) { applied_ = index > applied_ ? index : applied_; }
   // Null: there is none.
   const CatalogueStream* find(GroupId group) const;
   GroupId find(std::string_view account, std::string_view stream) const;  // 0: there is none

@@ -284,7 +284,7 @@ void GroupTable::on(EntriesRead& event) {
 
 // Who may not campaign has no deadline: with room again they need one.
 void GroupTable::on(const SpaceChanged& event) {
-  context_.is_disk_full = event.is_full;
+  context_.space_left = event.is_full ? event.left : SpaceLeft::for_replication;
   for (auto& [id, row] : rows_) {
     touch(*row);
   }

@@ -72,6 +72,9 @@ class GroupTable {
   void on(EntriesRead& event);
   void on(const SpaceChanged& event);
   void on(const StoreFailed& event);
+  void set_without_space(SortedSet<MemberId> members) {
+    context_.without_space = std::move(members);
+  }
   // What groups have to say to the application since the last round.
   std::vector<RaftNews> end_round();
   void end_step();

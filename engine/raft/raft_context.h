@@ -56,7 +56,9 @@ class RaftContext {
 
   Instant now;
   StoreWishes* store = nullptr;
-  bool is_disk_full = false;  // entries find no room
+  SpaceLeft space_left = SpaceLeft::for_replication;
+  // Members that are full or unreachable, this one included. Empty while none is full.
+  SortedSet<MemberId> without_space;
   SortedMap<MemberId, Instant> answers;
   std::vector<RaftLetter> letters;
   std::vector<RaftNews> news;

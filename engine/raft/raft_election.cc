@@ -38,7 +38,7 @@ bool RaftGroup::hears_leader() const {
 // Also a member that is on its way out: until its removal is committed, only it may have a log that
 // is new enough to lead (4.2.2).
 bool RaftGroup::may_campaign() const {
-  return is_whole_ && !has_failed_ && !context_.is_disk_full && term_ < term_max &&
+  return is_whole_ && !has_failed_ && context_.space_left != SpaceLeft::none && term_ < term_max &&
          (membership().is_voter(context_.self) ||
           (memberships_.last_index() > commit_ &&
            memberships_.at(memberships_.last_index() - 1).is_voter(context_.self)));

@@ -33,7 +33,7 @@ void RaftGroup::on(MemberId from, AppendRequest& request) {
     return;
   }
   LogPosition before = request.before;
-  const std::uint64_t last = before.index + request.entries.size();
+  std::uint64_t last = before.index + request.entries.size();
   // Whatever is committed is in the log of every later leader: it needs no second look.
   if (before.index < commit_) {
     const std::uint64_t known =
@@ -49,12 +49,33 @@ void RaftGroup::on(MemberId from, AppendRequest& request) {
     refuse(before);
     return;
   }
-  if (context_.is_disk_full && last > log_.last().index) {
-    return;
+  if (const std::size_t storable = count_storable(request); storable < request.entries.size()) {
+    request.entries.resize(storable);
+    last = before.index + storable;
+    if (storable == 0) {
+      // No reply: it would make the leader send the same entries again at once.
+      matched_ = std::max(matched_, last);
+      learn_commit(request.commit);
+      return;
+    }
   }
   take(request.entries);
   matched_ = std::max({matched_, before.index, last});
   learn_commit(request.commit);
+}
+
+// A full follower stops at the first message, unless the group cannot commit without it. Then the
+// leader admits no more messages, and a purge may be waiting after the uncommitted ones.
+std::size_t RaftGroup::count_storable(const AppendRequest& request) const {
+  if (can_store_messages()) {
+    return request.entries.size();
+  }
+  const bool is_needed = request.commit <= log_.last().index && !has_quorum_with_space();
+  const auto end = std::ranges::find_if(request.entries, [&](const RaftEntry& entry) {
+    return !log_.has(entry.at) &&
+           (context_.space_left == SpaceLeft::none || (entry.sequence != 0 && !is_needed));
+  });
+  return static_cast<std::size_t>(end - request.entries.begin());
 }
 
 bool RaftGroup::is_sound(const AppendRequest& request) const {

@@ -115,6 +115,9 @@ class RaftGroup {
   // The last piece has arrived and makes sense: right behind this comes the SaveCheckpoint. False:
   // it is not needed any more.
   bool install_snapshot();
+  // The remaining pieces bring messages, so they wait while the disk has no space for any.
+  void expect_snapshot_messages() { incoming_.has_messages = true; }
+  bool is_receiving_snapshot() const { return incoming_.snapshot.at.index > commit_; }
 
   // A Beat to everybody; otherwise pulses stand for it.
   void beat();
@@ -132,6 +135,10 @@ class RaftGroup {
   const Membership& membership() const { return memberships_.in_force(); }
   const std::vector<FollowerProgress>& followers() const { return followers_; }
   bool is_whole() const { return is_whole_; }
+  // Whether this member can store a new message, and a quorum has the disk space to commit it.
+  bool has_space() const { return can_store_messages() && has_quorum_with_space(); }
+  bool can_store_messages() const { return context_.space_left == SpaceLeft::for_replication; }
+  bool has_quorum_with_space() const;
   // Everybody has everything: until somebody speaks of this group, or others fall silent, on_time()
   // has nothing to do.
   bool is_idle() const;
@@ -191,6 +198,7 @@ class RaftGroup {
     Snapshot snapshot;  // index 0: none
     std::uint64_t offset = 0;
     bool is_whole = false;
+    bool has_messages = false;
   };
 
   // raft_group.cc
@@ -237,6 +245,7 @@ class RaftGroup {
   void on(MemberId from, AppendRequest& request);
   void refuse(LogPosition before);
   bool is_sound(const AppendRequest& request) const;
+  std::size_t count_storable(const AppendRequest& request) const;
   void take(std::vector<RaftEntry>& entries);
   void on(MemberId from, const Beat& beat);
   void answer_leader();

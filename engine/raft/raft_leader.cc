@@ -26,8 +26,18 @@ void erase(std::vector<MemberId>& members, MemberId member) {
 // ---- wishes -------------------------------------------------------------------------------------
 
 bool RaftGroup::may_propose() const {
-  return is_leading() && !context_.is_disk_full &&
+  return is_leading() && context_.space_left != SpaceLeft::none &&
          uncommitted_before_ + uncommitted_behind_ < context_.settings.uncommitted_bytes_max;
+}
+
+bool RaftGroup::has_quorum_with_space() const {
+  if (context_.without_space.empty()) {
+    return true;
+  }
+  const auto with_space = std::ranges::count_if(membership().voters, [this](MemberId voter) {
+    return !context_.without_space.contains(voter);
+  });
+  return static_cast<std::size_t>(with_space) >= membership().quorum();
 }
 
 std::uint64_t RaftGroup::propose(std::string_view text, Slice body, std::uint64_t sequence,
@@ -291,6 +301,12 @@ bool RaftGroup::send_entries(FollowerProgress& to) {
 // No answer: a question without entries tells what was lost on the way.
 void RaftGroup::ask_again(FollowerProgress& to) {
   to.sent = context_.now;
+  // A full follower cannot reach a purge that comes after messages. A snapshot skips them.
+  if (to.state == FollowerProgress::State::probing && to.next <= checkpoint_.at.index &&
+      context_.without_space.contains(to.id) && is_there(to)) {
+    begin_snapshot(to);
+    return;
+  }
   if (to.state == FollowerProgress::State::probing) {
     to.is_asked = false;
   } else if (to.state == FollowerProgress::State::snapshot) {

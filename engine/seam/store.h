@@ -237,9 +237,13 @@ struct MessagesRead {
 // The journal has grown: logs that changed since their checkpoint are to save another.
 struct CheckpointWanted {};
 
-// Entries find no room: nothing may be appended until there is some again.
+// What a full disk still has space for. Control entries are all that bring no message.
+enum class SpaceLeft : std::uint8_t { none, for_control, for_replication };
+
+// The disk has no space for new messages, or has some again.
 struct SpaceChanged {
   bool is_full = false;
+  SpaceLeft left = SpaceLeft::none;  // if it is full
 };
 
 enum class StoreFault : std::uint8_t {

@@ -78,6 +78,12 @@ class CatalogueKeeper {
   void on(const LeaderChanged& news);
   void undo();
   void save_checkpoint();
+  // Entries up to `index` are committed and applied; the next checkpoint covers Raft's own, too.
+  void skip_to(std::uint64_t index) {
+    if (proposed_.empty()) {
+      certain_.skip_to(index);
+    }
+  }
   // What the log no longer holds, for a member that needs it; and at the other end.
   std::string_view saved() const { return saved_; }
   bool install(std::string_view bytes, std::uint64_t index);

@@ -24,6 +24,8 @@ enum class NodeFrame : std::uint8_t {
   list_answer = 63,
   message_question = 64,  // of a message that the disk gives back damaged (message_repair.h)
   message_answer = 65,
+  disk_full = 66,  // this and the next have no content (cluster_space.h)
+  disk_has_space = 67,
 };
 
 // Version and kind; the rest is packed behind them.

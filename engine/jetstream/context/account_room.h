@@ -1,7 +1,8 @@
-// Whether the disk, an account and this server take some more bytes of messages: what no stream can
-// decide alone.
+// Whether an account and this server take some more bytes of messages: what no stream can decide
+// alone.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 
@@ -12,13 +13,20 @@
 
 namespace rubus {
 
+// By how much `added` bytes can grow a stream. At `max_bytes` old messages make way for new ones.
+inline std::uint64_t growth_of(const StreamConfig& config, std::uint64_t stored,
+                               std::uint64_t added) {
+  if (config.max_bytes <= 0) {
+    return added;
+  }
+  const auto limit = static_cast<std::uint64_t>(config.max_bytes);
+  return std::min(added, limit - std::min(limit, stored));
+}
+
 inline std::optional<ApiError> judge_room(const JetStreamContext& context,
                                           const AccountStreams& streams, StorageKind kind,
                                           std::uint64_t bytes) {
   const bool is_file = kind == StorageKind::file;
-  if (is_file && context.is_disk_full) {
-    return api_errors::insufficient_resources;
-  }
   if (context.waiting_bytes > JetStreamContext::waiting_bytes_max) {
     return api_errors::too_many_requests;
   }

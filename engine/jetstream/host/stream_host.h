@@ -131,6 +131,12 @@ class StreamHost {
   bool restore(std::uint64_t checkpoint, std::vector<CheckpointPart>& parts);
   bool apply(const StoredEntry& entry);
   void save_checkpoint();
+  // Entries up to `index` are committed and applied; the next checkpoint covers Raft's own, too.
+  void skip_to(std::uint64_t index) {
+    if (log_.is_settled()) {
+      log_.take(index);
+    }
+  }
   // Not in the middle of a batch: its beginning would be in neither the checkpoint nor behind it.
   bool has_news_for_checkpoint() const { return log_.last() != saved_ && batch_left_ == 0; }
 

@@ -150,6 +150,11 @@ std::uint64_t StreamHost::write_message(const MessageView& message, const Publis
 
 // What no stream can decide alone.
 std::optional<ApiError> StreamHost::judge_account(std::uint64_t bytes) const {
+  const bool is_file = stream_.config().storage == StorageKind::file;
+  if (group() != nullptr ? !group()->has_space() : is_file && context_.is_disk_full) {
+    return api_errors::insufficient_resources;
+  }
+  bytes = growth_of(stream_.config(), stream_.bytes(), bytes);
   if (!log_.has_room()) {
     return api_errors::too_many_requests;
   }

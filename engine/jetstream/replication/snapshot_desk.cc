@@ -38,6 +38,37 @@ std::uint64_t size_in(std::string_view head) {
   return size;
 }
 
+// Drops every message before `end` that is not in `kept`.
+void drop_all_but(const MessageTable& kept, std::uint64_t end, LogId log, StoreWishes& store) {
+  for (std::uint64_t at = 1; at < end;) {
+    const std::uint64_t next = std::min(kept.next(at), end);
+    if (next > at) {
+      store.list.emplace_back(DropMessages{log, at, next - 1});
+    }
+    for (at = next; at < end && kept.has(at); ++at) {
+    }
+  }
+}
+
+// What the snapshot lacks was deleted by committed entries. The follower frees that space first,
+// because its disk may not hold the old and the new messages together.
+void make_space(const StreamHost* before, const StreamHost& incoming, RaftGroup& group,
+                StoreWishes& store) {
+  const MessageTable& kept = incoming.stream().messages();
+  const std::uint64_t first_new = before == nullptr ? 1 : before->committed() + 1;
+  if (first_new < kept.end() && kept.next(first_new) < kept.end()) {
+    group.expect_snapshot_messages();
+  }
+  if (!group.is_whole() && group.can_store_messages()) {
+    return;  // a damaged log stays untouched as long as possible
+  }
+  drop_all_but(kept, kept.end(), group.log_id(), store);
+  // Drops take effect with a checkpoint. This one repeats the current state.
+  SaveCheckpoint unchanged{group.log_id(), group.checkpoint().at.index, {}};
+  unchanged.is_compressed = incoming.stream().config().compression != Compression::none;
+  store.list.emplace_back(std::move(unchanged));
+}
+
 }  // namespace
 
 void SnapshotDesk::forget(GroupId group) {
@@ -197,7 +228,12 @@ bool SnapshotDesk::take_head(GroupId group, Receiving& receiving) {
   }
   receiving.head = {};
   receiving.stream = streams_.build(groups_.log_of(group), receiving.at.index, receiving.parts);
-  return receiving.stream != nullptr;
+  if (receiving.stream == nullptr) {
+    return false;
+  }
+  make_space(streams_.find(groups_.log_of(group)), *receiving.stream, *groups_.use(group),
+             *context_.step.store);
+  return true;
 }
 
 // What the stream has here already, and is certain, need not be written again.
@@ -227,20 +263,10 @@ void SnapshotDesk::install(GroupId group, Receiving& receiving) {
   SaveCheckpoint checkpoint{log, receiving.at.index, std::move(receiving.parts), true};
   groups_.find(group)->write_state(
       checkpoint.parts.emplace_back(CheckpointPart{raft_state_key, {}}).bytes, receiving.at.index);
+  // Before the checkpoint, which makes the drops permanent.
+  const MessageTable& kept = receiving.stream->stream().messages();
+  drop_all_but(kept, kept.end(), log, *context_.step.store);
   context_.step.store->list.emplace_back(std::move(checkpoint));
-  // Messages that were here and are not in the snapshot.
-  if (const StreamHost* const before = streams_.find(log); before != nullptr) {
-    const MessageTable& now = receiving.stream->stream().messages();
-    const std::uint64_t end = before->stream().messages().end();
-    for (std::uint64_t at = before->stream().messages().first(); at < end;) {
-      const std::uint64_t next = std::min(now.next(at), end);
-      if (next > at) {
-        context_.step.store->list.emplace_back(DropMessages{log, at, next - 1});
-      }
-      for (at = next; at < end && now.has(at); ++at) {
-      }
-    }
-  }
   streams_.install(std::move(receiving.stream));
 }
 
