@@ -47,6 +47,7 @@ add_library(rubus_sim_world STATIC
   world/replicas.cc
   world/shard_shell.cc
   world/stage.cc
+  world/storage_faults.cc
   world/stream_users.cc
   world/trace.cc
   world/world.cc

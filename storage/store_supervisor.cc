@@ -72,7 +72,8 @@ void StoreSupervisor::begin_step(Instant now, Output& output) {
 
 void StoreSupervisor::start_store() {
   state_ = State::running;
-  has_write_error_ = has_read_error_ = wants_quarantine_ = false;
+  wants_quarantine_ = false;
+  listing_ = measurement_ = {};
   const std::size_t from = output_->disk.size();
   store_->start(output_->disk);
   track_operations(from);
@@ -85,6 +86,8 @@ void StoreSupervisor::track_operations(std::size_t from) {
     reads_.track(op);
     if (op.action == DiskAction::list) {
       listing_ = op.ticket;
+    } else if (op.action == DiskAction::measure) {
+      measurement_ = op.ticket;
     }
   }
 }
@@ -115,9 +118,16 @@ void StoreSupervisor::on_store_answer(const DiskDone& done, Events& events) {
   if (verdict == ReadRetry::Verdict::held) {
     return;
   }
-  if (done.status != DiskStatus::done) {
-    (verdict == ReadRetry::Verdict::not_a_read ? has_write_error_ : has_read_error_) = true;
-  } else if (expects_files_ && done.ticket == listing_ && done.report->listing.files.empty()) {
+  const bool is_error = done.status != DiskStatus::done;
+  has_write_error_ = is_error && verdict == ReadRetry::Verdict::not_a_read;
+  has_read_error_ = is_error && !has_write_error_;
+  // An idle server notices a dead mount by its free-space polling.
+  if (done.ticket == measurement_ && std::exchange(is_measurable_, !is_error) && is_error &&
+      !is_control_pending_) {
+    submit_control(DiskAction::probe);
+  }
+  if (!is_error && expects_files_ && done.ticket == listing_ &&
+      done.report->listing.files.empty()) {
     // Recovery would take this listing for a new directory.
     close({"all files of the store are missing. Restore the store directory"}, events);
     return;
@@ -146,11 +156,11 @@ void StoreSupervisor::on_control_answer(const DiskDone& done, Events& events) {
     start_store();
     return;
   }
-  StoreFailed failure{(is_quarantine ? "the damaged store cannot be moved aside"
-                                     : "the store directory cannot be written") +
-                          reason_of(done),
-                      done.status == DiskStatus::not_found ? StoreFault::mount_lost
-                                                           : StoreFault::outage};
+  StoreFailed failure{
+      (is_quarantine ? "the damaged store cannot be moved aside"
+                     : "the store directory cannot be written") +
+          reason_of(done),
+      done.status == DiskStatus::not_found ? StoreFault::mount_lost : StoreFault::outage};
   close(std::move(failure), events);
 }
 

@@ -63,12 +63,14 @@ class StoreSupervisor {
 
   std::size_t pending_ = 0;  // disk operations of the Store
   DiskTicket listing_;
+  DiskTicket measurement_;
+  bool is_measurable_ = true;
   bool is_control_pending_ = false;
   bool is_discarding_ = false;
   bool wants_quarantine_ = false;
 
   bool expects_files_ = false;    // the directory held an open store
-  bool has_write_error_ = false;  // in this attempt
+  bool has_write_error_ = false;  // in the latest answer
   bool has_read_error_ = false;   // likewise
   bool had_outage_ = false;       // since the process started
   Instant refused_since_ = Instant::never();

@@ -158,6 +158,8 @@ void JetStream::on_timer(const Timer& timer) {
   }
   if (state_ == State::serving || (is_running() && StreamTable::is_in_memory(*home))) {
     home->on_timer();
+  } else if (is_running()) {  // the stream is still being recovered
+    context_.step.timers.arm({context_.step.now + milliseconds(10), timer.connection, timer.kind});
   }
 }
 

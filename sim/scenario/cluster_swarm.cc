@@ -322,6 +322,9 @@ void Drawer::fill_fault(RandomStream& stream, Fault& fault) {
     case FaultKind::rot:
     case FaultKind::bad_write:
     case FaultKind::full:
+    case FaultKind::outage:
+    case FaultKind::dead_mount:
+    case FaultKind::lost_segment:
       if (stream.below(100) < 10) {
         fault.nodes.clear();  // all at once
         for (std::uint32_t node = 0; node < nodes; ++node) {

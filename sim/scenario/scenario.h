@@ -159,8 +159,12 @@ enum class FaultKind : std::uint8_t {
   flip,      // some bits of them are others
   rewind,    // `us` later some of their pages are again what they are now
   truncate,  // one of them loses its end
+  // With checks of the health probes (world/storage_faults.h).
+  outage,        // every disk operation fails
+  dead_mount,    // the same, and the directory is gone; `us` later the node is restarted
+  lost_segment,  // like power_off, and one segment file is missing afterwards
 };
-inline constexpr std::size_t fault_kinds = 24;
+inline constexpr std::size_t fault_kinds = 27;
 inline constexpr std::array<std::string_view, 6> damage_places = {
     "superblocks", "oldest", "newest", "heads", "ends", "anywhere"};  // segments, but for two
 

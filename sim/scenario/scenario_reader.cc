@@ -287,7 +287,7 @@ bool Reader::read_fault(const Words& words, Scenario& scenario) {
       return false;
     }
   }
-  const bool is_damage = *kind >= FaultKind::flip;
+  const bool is_damage = *kind >= FaultKind::flip && *kind <= FaultKind::truncate;
   if (is_damage && !value_of<std::size_t>(damage_places, step.fault.name)) {
     return fail("no such place in a directory:", step.fault.name);
   }

@@ -76,6 +76,7 @@ class Drawer : private SwarmDrawer {
   void add_cluster_fault(RandomStream& random);
   void add_coup(RandomStream& random);
   void add_misfortune();
+  void add_outage(std::uint64_t round);
   void add_move(RandomStream& random, std::uint32_t client, const Stream& stream);
   std::uint32_t replicas() const { return std::min<std::uint32_t>(3, size_.nodes); }
   void fill_store(RandomStream& random, const Stream& stream, ScenarioStep& step);
@@ -372,8 +373,29 @@ void Drawer::add_misfortune() {
   ScenarioStep step;
   step.kind = StepKind::fault;
   step.fault.kind = one_of(random, misfortunes);
+  if (chance("loses a segment", 20)) {
+    step.fault.kind = FaultKind::lost_segment;
+  }
   step.fault.nodes = {static_cast<std::uint32_t>(random.below(size_.nodes))};
   step.fault.us = static_cast<std::int64_t>(1'000 + random.below(2'000'000));
+  add(std::move(step));
+}
+
+// Shared storage fails for all nodes at once.
+void Drawer::add_outage(std::uint64_t round) {
+  RandomStream random(seed_, "outage " + number_text(round));
+  if (!chance("has outages", 25) || random.below(2) == 0) {
+    return;
+  }
+  ScenarioStep step;
+  step.kind = StepKind::fault;
+  step.fault.kind = random.below(5) == 0 ? FaultKind::dead_mount : FaultKind::outage;
+  const std::uint64_t first = random.below(size_.nodes);
+  for (std::uint64_t left = random.below(2) == 0 ? 1 : size_.nodes; left > 0; --left) {
+    step.fault.nodes.push_back(static_cast<std::uint32_t>((first + left) % size_.nodes));
+  }
+  step.fault.us =
+      static_cast<std::int64_t>(1'000 + random.below(random.below(2) == 0 ? 100'000 : 3'000'000));
   add(std::move(step));
 }
 
@@ -444,6 +466,7 @@ Scenario Drawer::draw() {
   const std::uint64_t unlucky =
       size_.nodes > 2 && chance("is unlucky", 50) ? number("unlucky round", 1, rounds) : 0;
   for (std::uint64_t round = 0; round < rounds; ++round) {
+    add_outage(round);
     draw_round(round);
     if (round + 1 == unlucky) {
       add_misfortune();

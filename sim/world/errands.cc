@@ -161,7 +161,17 @@ void Errands::ask(Node& node, const std::string& path) {
   });
 }
 
+void Errands::probe(Node& node, const std::string& path, OnReply then) {
+  if (node.is_up() && !node.is_leaving()) {
+    ask(node, path);
+    probes_.emplace(questions_, std::move(then));
+  }
+}
+
 void Errands::take_reply(Node& node, const MonitorReply& reply) {
+  if (const auto probe = probes_.extract(reply.ticket.value)) {
+    probe.mapped()(reply);
+  }
   answered_[node.number()] = std::max(answered_[node.number()], reply.ticket.value);
   ++stage_.result.answers;
   if (reply.status == 200 && reply.is_json && !is_well_formed_json(reply.body)) {

@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <string>
 #include <utility>
@@ -24,6 +25,9 @@ class Errands {
   void run(Node& node, std::uint32_t shard, const Output& output);
   // A monitoring question; an undisturbed node has to answer it.
   void ask(Node& node, const std::string& path);
+  // The same with a callback, which is dropped if the node is down or ends first.
+  using OnReply = std::function<void(const MonitorReply&)>;
+  void probe(Node& node, const std::string& path, OnReply then);
 
  private:
   void resolve(Node& node, std::uint32_t shard, const ResolveHost& wish);
@@ -39,7 +43,8 @@ class Errands {
   RandomStream checks_;
   std::map<std::pair<std::uint32_t, std::string>, std::deque<Instant>> dials_;  // by node and host
   std::uint64_t questions_ = 0;
-  std::vector<std::uint64_t> answered_;  // by node: the newest question that was
+  std::map<std::uint64_t, OnReply> probes_;  // by ticket
+  std::vector<std::uint64_t> answered_;      // by node: the newest question that was
 };
 
 }  // namespace rubus::sim

@@ -34,6 +34,9 @@ void Faults::play(const Fault& fault) {
     case FaultKind::flip:
     case FaultKind::rewind:
     case FaultKind::truncate:
+    case FaultKind::outage:
+    case FaultKind::dead_mount:
+    case FaultKind::lost_segment:
       play_on_nodes(fault);
       break;
     case FaultKind::partition:
@@ -67,7 +70,12 @@ void Faults::play_on_nodes(Fault fault) {
   for (const std::uint32_t node : fault.nodes) {
     if (nodes_[node].is_up() && !nodes_[node].is_leaving()) {
       count(fault.kind);
-      play_on_node(fault, nodes_[node]);
+      if (fault.kind >= FaultKind::outage && fault.kind <= FaultKind::lost_segment) {
+        storage_.play(fault, nodes_[node]);
+      } else {
+        storage_.excuse(nodes_[node], stage_.now + microseconds(fault.us));
+        play_on_node(fault, nodes_[node]);
+      }
     }
     fault.us += fault.extra_us;
   }
@@ -80,10 +88,7 @@ void Faults::play_on_node(const Fault& fault, Node& node) {
     case FaultKind::crash:
     case FaultKind::wipe:
       stage_.calm.disturb_node(node.number(), now, end);
-      node.end(false);
-      if (fault.kind == FaultKind::wipe) {
-        wipe(node);
-      }
+      fault.kind == FaultKind::wipe ? wipe(node) : node.end(false);
       node.start_later(fault.us);
       break;
     case FaultKind::power_off:
@@ -139,18 +144,22 @@ void Faults::play_on_node(const Fault& fault, Node& node) {
     case FaultKind::cut:
     case FaultKind::forget:
     case FaultKind::stale:
+    case FaultKind::outage:
+    case FaultKind::dead_mount:
+    case FaultKind::lost_segment:
       break;
   }
 }
 
 void Faults::wipe(Node& node) {
+  node.end(false);
   node.lose_files();
   for (Check* check : stage_.checks) {
     check->on_wiped(node.number());
   }
 }
 
-// Who was told that its disk has failed writes no more until it is started again.
+// The power cut shows whether the reopened store relied on the page cache.
 void Faults::spoil_disk(const Fault& fault, Node& node) {
   const bool is_full = fault.kind == FaultKind::full;
   const Duration restart = is_full ? Duration() : milliseconds(100);

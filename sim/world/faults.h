@@ -7,6 +7,7 @@
 #include "sim/world/errands.h"
 #include "sim/world/node.h"
 #include "sim/world/stage.h"
+#include "sim/world/storage_faults.h"
 
 namespace rubus::sim {
 
@@ -31,6 +32,7 @@ class Faults {
   Stage& stage_;
   Nodes& nodes_;
   Errands& errands_;
+  StorageFaults storage_{stage_, errands_};
 };
 
 }  // namespace rubus::sim
