@@ -1,0 +1,126 @@
+# shellcheck shell=bash
+# Sourced by ./dev: the linters, and the long checks that the nightly workflow runs.
+: "${root:?}" "${tools:?}" "${log:?}"
+
+number_option() {  # flag, default, arguments; prints the flag's value and refuses anything else
+  local flag=$1 default=$2
+  shift 2
+  [ $# -gt 0 ] || set -- "$flag" "$default"
+  [[ $# -eq 2 && $1 == "$flag" && $2 =~ ^[1-9][0-9]*$ ]] ||
+    refuse "expected '$flag N' with a positive number, got '$*'"
+  echo "$2"
+}
+
+with_tools_as_root() { as_root env "RUBUS_TOOLS=$tools" "PATH=$PATH" "$@"; }
+
+command_lint() {
+  setup_build
+  setup_linters
+  [[ " $* " == *" --build"[\ =]* ]] || cmake --preset dev >"$log"
+  exec python3 tests/tidy/lint.py "$@"
+}
+
+# Batch B starts at seed B million. Standalone core scenarios are cheap and get 20 times as many.
+command_seeds() {
+  [[ ${1:-} =~ ^[0-9]+$ ]] || refuse "seeds: needs a batch number"
+  local first=$((10#$1 * 1000000)) count name factor flags arguments failed=""
+  count=$(number_option --count 5000 "${@:2}")
+  setup_build
+  build release rubus-sim
+  mkdir -p build/simulation
+  cd build/simulation || return  # the simulator writes failing scenarios to its working directory
+  while read -r name factor flags; do
+    read -ra arguments <<<"$flags --seeds $first..$((first + count * factor))"
+    say "rubus-sim run ${arguments[*]}"
+    ../release/rubus-sim run "${arguments[@]}" </dev/null 2>&1 | tee "$name.txt" || failed+=" $name"
+  done <<'KINDS'
+servers 20
+clusters 1 --clusters
+streams 1 --streams
+replication 1 --streams --nodes 3
+KINDS
+  [ -z "$failed" ] || { say "seeds: failed:$failed; see build/simulation" && return 1; }
+}
+
+# Reports go to files, because a test may kill a server without looking at its output.
+sanitized_ctest() {  # preset, ctest arguments
+  local reports=$root/build/sanitizer-reports/$1 failed=0 fixed=(setarch -R)
+  rm -rf "$reports"
+  mkdir -p "$reports"
+  # The runtimes of g++ 12 crash under the address randomization of recent kernels.
+  "${fixed[@]}" true 2>/dev/null || fixed=()
+  ASAN_OPTIONS=log_path=$reports/asan TSAN_OPTIONS=log_path=$reports/tsan \
+    UBSAN_OPTIONS=log_path=$reports/ubsan:print_stacktrace=1 \
+    "${fixed[@]}" ctest --test-dir "build/$1" -j 2 --output-on-failure --no-tests=error \
+    "${@:2}" || failed=1
+  if [ -n "$(ls "$reports")" ]; then
+    head -n 60 "$reports"/* >&2
+    say "sanitize: reports are in $reports"
+    failed=1
+  fi
+  return $failed
+}
+
+command_sanitize() {
+  [[ $* == address || $* == thread ]] || refuse "sanitize: needs 'address' or 'thread'"
+  setup_build
+  setup_test_packages
+  if [ "$1" = thread ]; then  # only io/ starts threads
+    build tsan io_test rubus
+    sanitized_ctest tsan -R '^(io_test|process_shards|process_client_streams|cluster_streams)$'
+  else  # the long seed ranges would exceed their time limits
+    build asan-ubsan
+    sanitized_ctest asan-ubsan -L '^(unit|prop|sim|fuzz)$' -E '_seeds$|^sim_jepsen$'
+  fi
+}
+
+command_upheaval() {
+  local seconds
+  seconds=$(number_option --seconds 30 "$@")
+  setup_build
+  build release rubus
+  RUBUS_SECONDS=$seconds python3 tests/cluster/upheaval_test.py \
+    --servers "$root/build/release/rubus"
+}
+
+previous_release=7ccc37e6ff98b30dbbed0b7db6f05e2e24276b13
+
+build_previous_release() {  # path of the binary to make
+  local tree=$root/build/previous-release
+  git cat-file -e "$previous_release" 2>/dev/null ||
+    git fetch -q --depth 1 origin "$previous_release" ||
+    refuse "upgrade: this clone lacks commit $previous_release; pass its server as --old BINARY"
+  mkdir -p "$tree"
+  git archive "$previous_release" | tar -x -C "$tree"
+  "$tree/dev" build release rubus
+  install -D "$tree/build/release/rubus" "$1"
+  rm -rf "$tree"
+}
+
+command_upgrade() {
+  local old=$tools/releases/$previous_release/rubus
+  setup_build
+  if [ "${1:-}" = --old ]; then
+    [ -x "${2:-}" ] || refuse "upgrade: --old needs a server binary"
+    old=$(readlink -f "$2")
+    shift 2
+  fi
+  [ -x "$old" ] || build_previous_release "$old"
+  build release rubus
+  exec python3 tests/upgrade/rolling_upgrade.py --old "$old" --new "$root/build/release/rubus" "$@"
+}
+
+command_artifacts() {
+  [ $# -eq 0 ] || refuse "artifacts: takes no arguments, got '$1'"
+  local version=0.0.1 release
+  command_package $version
+  command_image $version
+  need_packages debootstrap
+  setup_control
+  tests/deploy/setup.sh
+  for release in 12 13; do
+    as_root tests/deploy/package_life.sh $release \
+      "build/rubus_${version}_$(dpkg --print-architecture).deb" build/life
+  done
+  with_tools_as_root python3 tests/deploy/image_life.py build/rubus-$version.tar
+}
