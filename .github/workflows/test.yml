@@ -3,6 +3,7 @@ on:
   push:
     branches: [main]
   pull_request:
+  workflow_call:
 
 permissions:
   contents: read
@@ -12,7 +13,7 @@ jobs:
     runs-on: ubuntu-latest
     container:
       image: debian:12
-      options: --privileged  # tests make network namespaces
+      options: --privileged --cgroupns=host  # tests create namespaces, mounts and cgroups
     timeout-minutes: 120
     steps:
       - name: Install git, which checkout needs for the history
