@@ -33,7 +33,7 @@ std::uint16_t checksum_of(std::string_view bytes) {
     sum = static_cast<std::uint16_t>(sum ^ (static_cast<unsigned char>(byte) << 8U));
     for (int bit = 0; bit < 8; ++bit) {
       const bool is_high = (sum & 0x8000U) != 0;
-      sum = static_cast<std::uint16_t>((sum << 1U) ^ (is_high ? 0x1021U : 0U));
+      sum = static_cast<std::uint16_t>((unsigned{sum} << 1U) ^ (is_high ? 0x1021U : 0U));
     }
   }
   return sum;
