@@ -195,8 +195,25 @@ void JetStream::end_round() {
   }
   if (replication_ != nullptr) {
     replication_->end_round();
+    if (const std::string& reason = replication_->catalogue().halt_reason(); !reason.empty()) {
+      halt(reason);
+    }
     discard_quarantine_if_redundant();
   }
+}
+
+// Final, and the store stays untouched. Streams stop too: a leader that acted on outdated metadata
+// would revert configurations and memberships.
+void JetStream::halt(const std::string& reason) {
+  state_ = State::failed;
+  trouble_ = reason;
+  context_.step.log(LogLevel::error, "JetStream stopped: " + reason);
+  stop_listening();
+  for (const auto& [number, home] : streams_.all()) {
+    home->stop_listening();
+  }
+  replication_->groups().on(StoreFailed{reason});
+  members_.introduce({});
 }
 
 void JetStream::begin_step() {

@@ -118,6 +118,7 @@ class JetStream {
   bool is_running() const { return state_ == State::serving || state_ == State::store_closed; }
   void listen(AccountStreams& streams);
   void stop_listening();
+  void halt(const std::string& reason);
   void go_on();
   void set_up_accounts();
 

@@ -1,6 +1,7 @@
 #include "engine/meta/catalogue.h"
 
 #include <algorithm>
+#include <limits>
 
 #include "engine/base/ensure.h"
 #include "engine/raft/membership.h"
@@ -16,7 +17,16 @@ enum class CommandKind : std::uint8_t {
   node_gone = 2,
   stream_wanted = 3,
   stream_unwanted = 4,
+  feature_level_raised = 5,
 };
+
+FeatureLevel read_feature_level(PackReader& reader) {
+  const std::uint64_t level = reader.number();
+  if (level == 0 || level > std::numeric_limits<FeatureLevel>::max()) {
+    reader.fail();
+  }
+  return static_cast<FeatureLevel>(level);
+}
 
 void write_members(PackWriter& writer, const std::vector<MemberId>& members) {
   writer.number(members.size());
@@ -71,6 +81,10 @@ void write_one(PackWriter& writer, const StreamUnwanted& command) {
   writer.number(command.group.value);
   writer.text(command.account);
   writer.text(command.reply);
+}
+void write_one(PackWriter& writer, const FeatureLevelRaised& command) {
+  writer.byte(static_cast<std::uint8_t>(CommandKind::feature_level_raised));
+  writer.number(command.level);
 }
 
 }  // namespace
@@ -128,6 +142,9 @@ bool read_catalogue_entry(std::string_view bytes, CatalogueCommand& command) {
       command = std::move(unwanted);
       break;
     }
+    case CommandKind::feature_level_raised:
+      command = FeatureLevelRaised{read_feature_level(reader)};
+      break;
     default:
       return false;
   }
@@ -218,6 +235,11 @@ GroupId Catalogue::apply_one(std::uint64_t /*index*/, const StreamUnwanted& comm
   return command.group;
 }
 
+GroupId Catalogue::apply_one(std::uint64_t /*index*/, const FeatureLevelRaised& command) {
+  feature_level_ = std::max(feature_level_, command.level);
+  return {};
+}
+
 void Catalogue::write(PackWriter& writer) const {
   writer.number(applied_);
   writer.number(nodes_.size());
@@ -251,6 +273,11 @@ void Catalogue::write(PackWriter& writer) const {
       writer.number(node.tags.size());
       write_tags(writer, node.tags);
     }
+  }
+  // No member has the id 0. At level 0 the checkpoint stays readable for servers without levels.
+  if (feature_level_ > 0) {
+    writer.number(0);
+    writer.number(feature_level_);
   }
 }
 
@@ -286,7 +313,12 @@ bool Catalogue::read(PackReader& reader) {
     streams_.emplace(group, std::move(stream));
   }
   while (!reader.rest().empty()) {
-    const auto node = nodes_.find({reader.number()});
+    const MemberId member{reader.number()};
+    if (member == MemberId()) {
+      feature_level_ = read_feature_level(reader);
+      break;
+    }
+    const auto node = nodes_.find(member);
     if (node == nodes_.end()) {
       return false;
     }

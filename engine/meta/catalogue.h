@@ -18,6 +18,7 @@
 #include "engine/base/packed.h"
 #include "engine/base/sorted.h"
 #include "engine/base/time.h"
+#include "engine/meta/feature_level.h"
 #include "engine/raft/raft_types.h"
 #include "engine/stream/stream_config.h"
 
@@ -55,8 +56,13 @@ struct StreamUnwanted {
   std::string account;
   std::string reply;  // for the answer, by the one who leads the catalogue
 };
+// Every member has announced this level. The committed level never decreases.
+struct FeatureLevelRaised {
+  FeatureLevel level = 0;
+};
 
-using CatalogueCommand = std::variant<NodeKnown, NodeGone, StreamWanted, StreamUnwanted>;
+using CatalogueCommand =
+    std::variant<NodeKnown, NodeGone, StreamWanted, StreamUnwanted, FeatureLevelRaised>;
 
 // An entry of the group's log.
 std::string catalogue_entry(const CatalogueCommand& command);
@@ -96,6 +102,7 @@ class Catalogue {
   const Streams& streams() const { return streams_; }
   const Names& names() const { return names_; }
   std::uint64_t applied() const { return applied_; }
+  FeatureLevel feature_level() const { return feature_level_; }
   // The entries after applied(), up to `index`, hold no commands.
   void skip_to(std::uint64_t index) { applied_ = index > applied_ ? index : applied_; }
   // Null: there is none.
@@ -117,12 +124,14 @@ class Catalogue {
   GroupId apply_one(std::uint64_t index, const NodeGone& command);
   GroupId apply_one(std::uint64_t index, const StreamWanted& command);
   GroupId apply_one(std::uint64_t index, const StreamUnwanted& command);
+  GroupId apply_one(std::uint64_t index, const FeatureLevelRaised& command);
 
   Nodes nodes_;
   SortedMap<MemberId, std::string> dismissed_;  // and which process of each
   Streams streams_;
   Names names_;
   std::uint64_t applied_ = 0;
+  FeatureLevel feature_level_ = 0;
 };
 
 }  // namespace rubus

@@ -62,6 +62,10 @@ void write_meta_group(JsonWriter& json, std::string_view key, const JetStream& j
   json.begin_object("snapshot");
   json.number("pending_entries", group->log().last().index - group->checkpoint().at.index);
   json.end_object();
+  if (key == "meta_cluster") {
+    json.number_if_set("feature_level",
+                       std::uint64_t{context.catalogue->certain().feature_level()});
+  }
   json.end_object();
 }
 

@@ -6,22 +6,25 @@
 #include "engine/base/digest.h"
 #include "engine/base/ensure.h"
 #include "engine/base/text_number.h"
+#include "engine/jetstream/catalogue/feature_gate.h"
 #include "engine/jetstream/catalogue/node_frames.h"
 #include "engine/meta/placement.h"
+#include "engine/text/quoted.h"
 
 namespace rubus {
 
 // ---- start --------------------------------------------------------------------------------------
 
-bool CatalogueKeeper::restore(std::string_view checkpoint) {
+void CatalogueKeeper::restore(std::string_view checkpoint) {
   PackReader reader(checkpoint);
   if (!certain_.read(reader)) {
-    return false;
+    certain_ = {};
+    halt_at_unreadable("the checkpoint");
   }
+  require_level(certain_.feature_level());
   latest_ = certain_;
   saved_ = checkpoint;
   saved_at_ = certain_.applied();
-  return true;
 }
 
 void CatalogueKeeper::begin() {
@@ -31,6 +34,53 @@ void CatalogueKeeper::begin() {
     groups_.add(catalogue_group, log).begin();
   }
   found_if_complete();
+}
+
+// ---- feature levels -----------------------------------------------------------------------------
+
+void CatalogueKeeper::halt_at_unreadable(const std::string& what) {
+  halt_reason_ = "this server cannot read " + what +
+                 " of the cluster metadata and applies nothing after it; a newer release probably "
+                 "wrote it: upgrade this server";
+}
+
+bool CatalogueKeeper::require_level(FeatureLevel level) {
+  const FeatureLevel supported = supported_feature_level(context_);
+  if (level > supported) {
+    halt_reason_ = "the cluster uses feature level " + number_text(level) +
+                   " and this server supports level " + number_text(supported) +
+                   ": upgrade this server";
+  }
+  return level <= supported;
+}
+
+FeatureLevel CatalogueKeeper::peer_level(MemberId member) const {
+  const auto found = greetings_.find(member);
+  return found == greetings_.end() ? 0 : found->second.supported_level;
+}
+
+bool CatalogueKeeper::refuses(MemberId member) const {
+  const auto found = greetings_.find(member);
+  return found != greetings_.end() && found->second.supported_level < certain_.feature_level();
+}
+
+// An offline member counts as level 0, so the level waits until it returns or is removed.
+void CatalogueKeeper::raise_feature_level() {
+  FeatureLevel level = supported_feature_level(context_);
+  if (level <= latest_.feature_level()) {
+    return;
+  }
+  const Membership& members = group().membership();
+  for (const std::vector<MemberId>& some : {members.voters, members.learners, present()}) {
+    for (const MemberId member : some) {
+      level = member == self() ? level : std::min(level, peer_level(member));
+    }
+  }
+  if (level > latest_.feature_level()) {
+    context_.step.log(LogLevel::info, "JetStream cluster moves to feature level " +
+                                          number_text(level) + "; servers below it cannot join");
+    propose(FeatureLevelRaised{level});
+  }
 }
 
 // ---- who is there -------------------------------------------------------------------------------
@@ -45,7 +95,9 @@ Greeting CatalogueKeeper::own_greeting() const {
                     chosen_,
                     options.identity.node_hash,
                     {options.jetstream.max_memory_bytes, options.jetstream.max_file_bytes},
-                    options.monitor.tags};
+                    options.monitor.tags,
+                    supported_feature_level(context_),
+                    certain_.feature_level()};
   if (greeting.nodes == 0) {
     Digest digest;
     for (const std::string& id : links_.named_servers()) {
@@ -66,7 +118,21 @@ bool CatalogueKeeper::on_greeting(MemberId from, std::string_view text) {
   if (!greeting.has_value()) {
     return false;
   }
+  if (!require_level(greeting->committed_level)) {
+    return true;
+  }
   greetings_[from] = *std::move(greeting);
+  if (refuses(from)) {
+    if (context_.step.now >= next_refusal_log_) {
+      next_refusal_log_ = context_.step.now + seconds(30);
+      context_.step.log(LogLevel::error,
+                        "JetStream refuses server " + in_quotes(name_of(from)) +
+                            ": it supports feature level " + number_text(peer_level(from)) +
+                            " and the cluster uses level " + number_text(certain_.feature_level()) +
+                            "; upgrade that server");
+    }
+    return false;
+  }
   found_if_complete();
   tell_greeting();
   return true;
@@ -113,7 +179,7 @@ std::string_view CatalogueKeeper::known_name(MemberId member) const {
 std::vector<MemberId> CatalogueKeeper::present() const {
   std::vector<MemberId> members{groups_.self()};
   for (const auto& [member, greeting] : greetings_) {
-    if (links_.find(member) != nullptr) {
+    if (links_.find(member) != nullptr && greeting.supported_level >= latest_.feature_level()) {
       members.push_back(member);
     }
   }
@@ -181,8 +247,8 @@ void CatalogueKeeper::found_if_complete() {
 
 bool CatalogueKeeper::is_current() const {
   const RaftGroup& own = group();
-  return leader_.value != 0 && own.commit() > 0 && own.applied() >= own.commit() &&
-         own.log().term_at(own.commit()) == own.term();
+  return halt_reason_.empty() && leader_.value != 0 && own.commit() > 0 &&
+         own.applied() >= own.commit() && own.log().term_at(own.commit()) == own.term();
 }
 
 // By what is certain: a leader that nobody follows any more may have written off the others.
@@ -248,10 +314,12 @@ std::vector<CatalogueKeeper::Change> CatalogueKeeper::on(const EntriesCommitted&
     CatalogueCommand command;
     const Slice& bytes = entry.text.empty() ? entry.body : entry.text;
     if (!read_catalogue_entry(bytes.view(), command)) {
-      context_.step.log(LogLevel::error, "JetStream catalogue: entry " +
-                                             number_text(entry.at.index) +
-                                             " cannot be read; a newer server may have written it");
-      continue;
+      halt_at_unreadable("committed entry " + number_text(entry.at.index));
+    } else if (const auto* const raised = std::get_if<FeatureLevelRaised>(&command)) {
+      require_level(raised->level);
+    }
+    if (!halt_reason_.empty()) {
+      break;
     }
     const GroupId group = certain_.apply(entry.at.index, command);
     latest_.apply(entry.at.index, command);
@@ -304,7 +372,7 @@ void CatalogueKeeper::save_checkpoint() {
 bool CatalogueKeeper::install(std::string_view bytes, std::uint64_t index) {
   Catalogue next;
   PackReader reader(bytes);
-  if (!next.read(reader) || next.applied() != index ||
+  if (!next.read(reader) || next.applied() != index || !require_level(next.feature_level()) ||
       !groups_.use(catalogue_group)->install_snapshot()) {
     return false;
   }
@@ -327,6 +395,7 @@ void CatalogueKeeper::look() {
   found_if_complete();
   warn_if_untold();
   if (leads() && proposed_.empty()) {
+    raise_feature_level();
     know_nodes();
     forget_replaced();
     RaftGroup& group = *groups_.use(catalogue_group);

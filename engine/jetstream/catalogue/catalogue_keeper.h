@@ -31,8 +31,8 @@ class CatalogueKeeper {
       : context_(context), groups_(groups), links_(links) {}
 
   // ---- start ------------------------------------------------------------------------------------
-  // False: the bytes are wrong.
-  bool restore(std::string_view checkpoint);
+  // Sets halt_reason() if the checkpoint cannot be read.
+  void restore(std::string_view checkpoint);
   // Everything was found that there is; the group exists from here on.
   void begin();
 
@@ -57,6 +57,12 @@ class CatalogueKeeper {
   SortedMap<MemberId, StorageRoom> rooms() const;  // of these
   MemberId self() const { return groups_.self(); }
   bool is_connected(MemberId member) const { return links_.find(member) != nullptr; }
+  // The level that a connected peer has announced; 0 until its greeting has arrived.
+  FeatureLevel peer_level(MemberId member) const;
+  // True if the peer has announced less than the committed level; its link must be closed.
+  bool refuses(MemberId member) const;
+  // Why this server has stopped applying the metadata log for good; empty while it applies.
+  const std::string& halt_reason() const { return halt_reason_; }
   // Of a server, here or not; empty: nobody knows it.
   std::string_view known_name(MemberId member) const;
   // Who leads a group, by the name of its server; empty: nobody.
@@ -125,6 +131,10 @@ class CatalogueKeeper {
   void let_go(RaftGroup& group);
   void forget_replaced();
   void replace_gone();
+  void raise_feature_level();
+  // Sets halt_reason() and returns false if this server does not support the level.
+  bool require_level(FeatureLevel level);
+  void halt_at_unreadable(const std::string& what);
 
   JetStreamContext& context_;
   GroupTable& groups_;
@@ -138,9 +148,11 @@ class CatalogueKeeper {
   std::uint64_t saved_at_ = 0;
   std::uint64_t whole_at_ = 0;  // entry of latest_ at which every stream had all its members
   SortedMap<MemberId, Greeting> greetings_;
-  MemberId chosen_;    // who is to begin
-  Greeting told_;      // as others know it
-  Instant warned_at_;  // that nobody says how many servers there are; 0: not yet
+  std::string halt_reason_;
+  Instant next_refusal_log_;  // a refused peer reconnects again and again
+  MemberId chosen_;           // who is to begin
+  Greeting told_;             // as others know it
+  Instant warned_at_;         // that nobody says how many servers there are; 0: not yet
 };
 
 }  // namespace rubus

@@ -1,9 +1,23 @@
 #include "engine/jetstream/catalogue/greeting.h"
 
+#include <utility>
+
 #include "engine/base/packed.h"
 #include "engine/jetstream/catalogue/node_frames.h"
 
 namespace rubus {
+
+namespace {
+
+void write_pair(PackWriter& writer, std::int64_t first, std::int64_t second) {
+  std::string text(1, '\0');
+  PackWriter inner(text);
+  inner.signed_number(first);
+  inner.signed_number(second);
+  writer.text(text);
+}
+
+}  // namespace
 
 std::string greeting_frame(const Greeting& greeting) {
   std::string frame = begin_node_frame(NodeFrame::greeting);
@@ -16,11 +30,10 @@ std::string greeting_frame(const Greeting& greeting) {
   for (const std::string& tag : greeting.tags) {
     writer.text(tag);
   }
-  std::string room(1, '\0');
-  PackWriter room_writer(room);
-  room_writer.signed_number(greeting.room.memory);
-  room_writer.signed_number(greeting.room.file);
-  writer.text(room);
+  if (greeting.supported_level > 0) {
+    write_pair(writer, greeting.supported_level, greeting.committed_level);
+  }
+  write_pair(writer, greeting.room.memory, greeting.room.file);
   return frame;
 }
 
@@ -34,11 +47,20 @@ std::optional<Greeting> read_greeting(std::string_view frame) {
   greeting.is_founded = reader.truth();
   greeting.chosen = {reader.number()};
   greeting.hash = reader.text();
+  std::size_t pairs = 0;
   while (!reader.rest().empty()) {
     const std::string_view text = reader.text();
     if (!text.starts_with('\0')) {
       greeting.tags.emplace_back(text);
       continue;
+    }
+    if (++pairs == 2) {  // so the first pair held the levels
+      if (!std::in_range<FeatureLevel>(greeting.room.memory) ||
+          !std::in_range<FeatureLevel>(greeting.room.file)) {
+        return std::nullopt;
+      }
+      greeting.supported_level = static_cast<FeatureLevel>(greeting.room.memory);
+      greeting.committed_level = static_cast<FeatureLevel>(greeting.room.file);
     }
     PackReader room(text.substr(1));
     greeting.room.memory = room.signed_number();

@@ -5,6 +5,9 @@
 //
 // Earlier versions know no room: they read all texts as tags, and theirs are taken for greetings of
 // nodes that have as much as anybody wants.
+//
+// The feature levels travel in another such text before the last one. A server without levels
+// reads it as a capacity and then overwrites it with the real one, so it accepts the frame.
 #pragma once
 
 #include <cstdint>
@@ -13,6 +16,7 @@
 #include <string_view>
 #include <vector>
 
+#include "engine/meta/feature_level.h"
 #include "engine/raft/raft_types.h"
 #include "engine/stream/storage_room.h"
 
@@ -26,6 +30,8 @@ struct Greeting {
   std::string hash;  // of its name
   StorageRoom room;
   std::vector<std::string> tags;
+  FeatureLevel supported_level = 0;
+  FeatureLevel committed_level = 0;  // as far as the sender has applied the metadata log
 
   friend bool operator==(const Greeting&, const Greeting&) = default;
 };

@@ -80,7 +80,7 @@ void Replication::on(LogFound& found) {
   bool is_right = group.restore(found, state);
   if (is_right && !found.parts.empty()) {
     if (group.id() == catalogue_group) {
-      is_right = catalogue_.restore(found.parts.front().bytes);
+      catalogue_.restore(found.parts.front().bytes);  // halts if it cannot be read
     } else {
       is_right = streams_.restore(found.log, found.checkpoint, found.parts);
     }
@@ -127,6 +127,9 @@ bool Replication::on_frame(MemberId from, const Slice& frame) {
   if (!is_begun_) {
     return true;
   }
+  if (catalogue_.refuses(from)) {
+    return false;
+  }
   const std::string_view text = frame.view();
   switch (NodeFrame{text.size() < 2 ? std::uint8_t{0} : static_cast<std::uint8_t>(text[1])}) {
     case NodeFrame::greeting:
@@ -150,6 +153,9 @@ bool Replication::on_frame(MemberId from, const Slice& frame) {
 }
 
 void Replication::end_round() {
+  if (!catalogue_.halt_reason().empty()) {
+    return;
+  }
   if (context_.step.now >= look_at_) {
     look_at_ = context_.step.now + look_interval;
     look();
@@ -162,7 +168,7 @@ void Replication::end_round() {
       // One that the news before has ended has nothing more to say.
       std::visit(
           [this](auto& each) {
-            if (groups_.find(each.group) != nullptr) {
+            if (groups_.find(each.group) != nullptr && catalogue_.halt_reason().empty()) {
               on_news(each);
             }
           },

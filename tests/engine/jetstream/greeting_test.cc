@@ -22,10 +22,21 @@ TEST(Greeting, is_read_as_it_was_written) {
   }
 }
 
+TEST(Greeting, carries_feature_levels_before_the_capacity) {
+  Greeting newer = whole;
+  newer.supported_level = 3;
+  newer.committed_level = 2;
+  const std::string frame = greeting_frame(newer);
+  EXPECT_EQ(read_greeting(frame), newer);
+  // A server without levels takes the last pair for the capacity.
+  const std::string plain = greeting_frame(whole);
+  EXPECT_TRUE(frame.ends_with(plain.substr(plain.find("az:1") + 4)));
+}
+
 TEST(Greeting, that_has_no_room_is_of_the_version_before) {
   std::string frame = begin_node_frame(NodeFrame::greeting);
   PackWriter writer(frame);
-  for (const std::uint64_t number : {3, 7, 1, 42}) {
+  for (const std::uint64_t number : {3U, 7U, 1U, 42U}) {
     writer.number(number);
   }
   writer.text("HASH");

@@ -1,0 +1,22 @@
+// Feature levels: which log entries and node frames every member of a cluster understands.
+//
+// A server reads everything up to its own level, and writes only what the committed level allows.
+// A release that adds an entry kind, a field or a way of applying an entry adds a level. The
+// meaning of an existing entry never changes. See engine/decisions/0020-feature-levels.md.
+#pragma once
+
+#include <cstdint>
+
+namespace rubus {
+
+// A server that announces no level has level 0.
+using FeatureLevel = std::uint32_t;
+
+inline constexpr FeatureLevel newest_feature_level = 1;
+
+// The level that each feature needs.
+namespace feature {
+inline constexpr FeatureLevel clock_corrections = 1;  // EntryKind::clock_set_back
+}  // namespace feature
+
+}  // namespace rubus

@@ -1,0 +1,44 @@
+// Node announcements, metadata entries and metadata checkpoints: any bytes are either rejected or
+// give a value that survives being written and read again.
+#include <optional>
+#include <string>
+
+#include "engine/jetstream/catalogue/greeting.h"
+#include "engine/meta/catalogue.h"
+#include "fuzz/target.h"
+
+namespace rubus::fuzz {
+
+namespace {
+
+void check_checkpoint(const Catalogue& catalogue) {
+  std::string bytes;
+  PackWriter writer(bytes);
+  catalogue.write(writer);
+  PackReader reader(bytes);
+  Catalogue again;
+  law(again.read(reader) && again.feature_level() == catalogue.feature_level(),
+      "a checkpoint keeps the feature level");
+}
+
+}  // namespace
+
+void run_target(std::string_view input) {
+  if (const std::optional<Greeting> greeting = read_greeting(input)) {
+    const std::optional<Greeting> again = read_greeting(greeting_frame(*greeting));
+    law(again.has_value() && again->supported_level == greeting->supported_level &&
+            again->room == greeting->room && again->tags == greeting->tags,
+        "an announcement keeps its level, capacity and tags");
+  }
+  Catalogue catalogue;
+  if (CatalogueCommand command; read_catalogue_entry(input, command)) {
+    CatalogueCommand again;
+    law(read_catalogue_entry(catalogue_entry(command), again) && again.index() == command.index(),
+        "an entry can be read after it was written");
+  }
+  if (PackReader reader(input); catalogue.read(reader)) {
+    check_checkpoint(catalogue);
+  }
+}
+
+}  // namespace rubus::fuzz
