@@ -245,6 +245,14 @@ std::optional<NextMessage> Consumer::next_new(const Stream& stream, std::uint64_
   return ahead_ <= last ? std::optional(NextMessage{ahead_, 1}) : std::nullopt;
 }
 
+void Consumer::pass_over(const Stream& stream, std::uint64_t sequence) {
+  const MessageTable& messages = stream.messages();
+  for (std::uint64_t at = messages.next(next_); at < sequence; at = messages.next(at + 1)) {
+    left_ -= left_ > 0 && wanted_.wants(messages.at(at).subject) ? 1 : 0;
+    next_ = at + 1;
+  }
+}
+
 std::uint64_t Consumer::deliver(const NextMessage& message, Instant now, WallTime wall) {
   const std::uint64_t consumer_sequence = ++delivered_.consumer;
   const Instant due = now + patience(message.deliveries);

@@ -103,6 +103,9 @@ class Consumer {
     return left_ > 0 || pending_.find(sequence) != pending_.end();
   }
 
+  // During replay: undelivered messages below `sequence` no longer count as left.
+  void pass_over(const Stream& stream, std::uint64_t sequence);
+
   // Acknowledgements. Sequences of the stream that were settled by it are appended to `settled`.
   void acknowledge(std::uint64_t sequence, WallTime wall, std::vector<std::uint64_t>& settled);
   // True: it was pending, and comes again after `delay`.

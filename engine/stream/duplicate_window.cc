@@ -1,46 +1,153 @@
 #include "engine/stream/duplicate_window.h"
 
+#include <algorithm>
+#include <cstring>
 #include <limits>
+#include <utility>
 
 #include "engine/base/ensure.h"
 
 namespace rubus {
 
+namespace {
+
+constexpr std::size_t sequence_at = 8;
+constexpr std::size_t id_size_at = 16;
+constexpr std::size_t id_at = 20;
+
+template <class Number>
+Number load(const char* from) {
+  Number value = 0;
+  std::memcpy(&value, from, sizeof value);
+  return value;
+}
+
+template <class Number>
+void put(char* to, Number value) {
+  std::memcpy(to, &value, sizeof value);
+}
+
+}  // namespace
+
+WallTime DuplicateWindow::Record::time() const { return {load<std::int64_t>(bytes)}; }
+
+std::uint64_t DuplicateWindow::Record::sequence() const {
+  return load<std::uint64_t>(bytes + sequence_at);
+}
+
+std::string_view DuplicateWindow::Record::id() const {
+  return {bytes + id_at, load<std::uint32_t>(bytes + id_size_at)};
+}
+
+std::size_t DuplicateWindow::Record::size() const { return id_at + id().size(); }
+
+template <class Use>
+void DuplicateWindow::for_each(const Use& use) const {
+  for (const Chunk& chunk : chunks_) {
+    for (Record record{chunk.begin}; record.bytes != chunk.end; record.bytes += record.size()) {
+      if (!use(record)) {
+        return;
+      }
+    }
+  }
+}
+
 std::uint64_t DuplicateWindow::find(std::string_view id, WallTime now, Duration window) const {
-  const Known* const known = by_id_.find(id);
-  return known == nullptr || now - known->time >= window ? 0 : known->sequence;
+  const Record* const known = by_id_.find(id);
+  return known == nullptr || now - known->time() >= window ? 0 : known->sequence();
+}
+
+// Chunks grow with the table, so that a stream with few ids stays small.
+DuplicateWindow::Record DuplicateWindow::allocate(std::size_t size) {
+  const auto spare = [](const Chunk& chunk) {
+    return chunk.storage.size() - static_cast<std::size_t>(chunk.end - chunk.storage.data());
+  };
+  if (chunks_.empty() || spare(chunks_.back()) < size) {
+    const std::size_t usual = std::clamp<std::size_t>(bytes_ / 8, 256, 32'768);
+    Chunk chunk;
+    chunk.storage.resize(std::max(size, usual / size * size));
+    chunk.begin = chunk.end = chunk.storage.data();
+    chunks_.push_back(std::move(chunk));
+  }
+  return {std::exchange(chunks_.back().end, chunks_.back().end + size)};
+}
+
+// An earlier record with the same id stays in its chunk until its time has come.
+void DuplicateWindow::index(Record record) {
+  if (!by_id_.insert(record)) {
+    by_id_.erase(record.id());
+    by_id_.insert(record);
+  }
 }
 
 void DuplicateWindow::add(std::string_view id, std::uint64_t sequence, WallTime time) {
   ensure(sequence > 0, "a remembered message has a sequence");
-  ensure(entries_.empty() || entries_.back().time <= time, "ids are remembered in order");
-  const auto [known, is_new] = by_id_.insert(std::string(id), Known{sequence, time});
-  if (!is_new) {
-    *known = {sequence, time};  // the earlier entry finds out when its time has come
-  }
-  entries_.push_back({std::string(id), time, sequence});
+  ensure(size_ == 0 || last_time_ <= time, "ids are remembered in order");
+  const Record record = allocate(id_at + id.size());
+  put(record.bytes, time.nanoseconds);
+  put(record.bytes + sequence_at, sequence);
+  put(record.bytes + id_size_at, static_cast<std::uint32_t>(id.size()));
+  std::copy(id.begin(), id.end(), record.bytes + id_at);
+  index(record);
   bytes_ += cost_of(id);
+  peak_size_ = std::max(peak_size_, ++size_);
+  last_sequence_ = sequence;
+  last_time_ = time;
 }
 
 void DuplicateWindow::forget_before(WallTime time) {
-  while (!entries_.empty() && entries_.front().time <= time) {
-    const Entry& oldest = entries_.front();
-    const Known* const known = by_id_.find(oldest.id);
-    if (known != nullptr && known->sequence == oldest.sequence) {
-      by_id_.erase(oldest.id);
+  if (size_ > 0 && last_time_ <= time) {
+    clear();
+  }
+  while (size_ > 0 && Record{chunks_.front().begin}.time() <= time) {
+    Chunk& chunk = chunks_.front();
+    const Record oldest{chunk.begin};
+    const Record* const known = by_id_.find(oldest.id());
+    if (known != nullptr && known->bytes == oldest.bytes) {
+      by_id_.erase(oldest.id());
     }
-    bytes_ -= cost_of(oldest.id);
-    entries_.pop_front();
+    bytes_ -= cost_of(oldest.id());
+    --size_;
+    chunk.begin += oldest.size();
+    if (chunk.begin == chunk.end) {
+      chunks_.pop_front();
+    }
+  }
+  if (size_ < peak_size_ / 4) {  // a hash table never shrinks by itself
+    peak_size_ = size_;
+    by_id_ = LookupSet<Record, Hash, Equal>(Hash{seed_});
+    for_each([this](Record record) {
+      index(record);
+      return true;
+    });
   }
 }
 
+bool DuplicateWindow::would_free(WallTime time, std::size_t bytes) const {
+  std::size_t freed = 0;
+  for_each([&](Record record) {
+    freed += record.time() <= time ? cost_of(record.id()) : 0;
+    return record.time() <= time && freed < bytes;
+  });
+  return freed >= bytes;
+}
+
+void DuplicateWindow::limit_times_to(WallTime time) {
+  last_time_ = std::min(last_time_, time);
+  for_each([time](Record record) {
+    put(record.bytes, std::min(record.time(), time).nanoseconds);
+    return true;
+  });
+}
+
 void DuplicateWindow::write(PackWriter& writer) const {
-  writer.number(entries_.size());
-  for (const Entry& entry : entries_) {
-    writer.signed_number(entry.time.nanoseconds);
-    writer.number(entry.sequence);
-    writer.text(entry.id);
-  }
+  writer.number(size_);
+  for_each([&writer](Record record) {
+    writer.signed_number(record.time().nanoseconds);
+    writer.number(record.sequence());
+    writer.text(record.id());
+    return true;
+  });
 }
 
 bool DuplicateWindow::read(PackReader& reader) {

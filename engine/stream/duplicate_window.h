@@ -2,13 +2,14 @@
 // them.
 //
 // An id is remembered until the window has passed since its message. Time is that of the messages,
-// so every replica forgets alike. Ids are as long and as many as publishers like: whoever adds one
-// looks at has_room_for() first. Source: jetstream_api.md section 10.
+// so every replica forgets alike. Each id is stored once, packed into chunks in order of arrival,
+// and the index points into them. add() never refuses: the leader checks its quota first.
+// Source: jetstream_api.md section 10.
 #pragma once
 
 #include <cstdint>
-#include <string>
 #include <string_view>
+#include <vector>
 
 #include "engine/base/lookup.h"
 #include "engine/base/packed.h"
@@ -19,37 +20,69 @@ namespace rubus {
 
 class DuplicateWindow {
  public:
-  explicit DuplicateWindow(std::uint64_t seed) : by_id_(SeededHash{seed}) {}
+  explicit DuplicateWindow(std::uint64_t seed) : seed_(seed), by_id_(Hash{seed}) {}
 
-  static constexpr std::size_t bytes_max = std::size_t{64} << 20U;
+  // The text, its record header and its share of the index; 0 for a message without an id.
+  static std::size_t cost_of(std::string_view id) { return id.empty() ? 0 : id.size() + 36; }
 
-  bool has_room_for(std::string_view id) const { return bytes_ + cost_of(id) <= bytes_max; }
   // The sequence of the message with this id; 0: none within `window`.
   std::uint64_t find(std::string_view id, WallTime now, Duration window) const;
   void add(std::string_view id, std::uint64_t sequence, WallTime time);
   void forget_before(WallTime time);
-  std::size_t size() const { return entries_.size(); }
+  // Whether forget_before(time) would lower bytes() by at least `bytes`.
+  bool would_free(WallTime time, std::size_t bytes) const;
+  // Ids with a later time count from `time` on.
+  void limit_times_to(WallTime time);
+  void clear() { *this = DuplicateWindow(seed_); }
+  std::size_t size() const { return size_; }
+  std::size_t bytes() const { return bytes_; }                    // the sum of cost_of()
+  std::uint64_t last_sequence() const { return last_sequence_; }  // of the id added last
 
   void write(PackWriter& writer) const;
   bool read(PackReader& reader);
 
  private:
-  struct Entry {
-    std::string id;
-    WallTime time;
-    std::uint64_t sequence = 0;
+  // Points at a record in a chunk: time (8 bytes), sequence (8), size of the id (4), the id.
+  struct Record {
+    char* bytes = nullptr;
+
+    WallTime time() const;
+    std::uint64_t sequence() const;
+    std::string_view id() const;
+    std::size_t size() const;
   };
-  struct Known {
-    std::uint64_t sequence = 0;
-    WallTime time;
+  struct Hash {
+    using is_transparent = void;
+    std::uint64_t seed = 0;
+    std::size_t operator()(std::string_view id) const { return hash_of(id, seed); }
+    std::size_t operator()(Record record) const { return hash_of(record.id(), seed); }
+  };
+  struct Equal {
+    using is_transparent = void;
+    bool operator()(Record a, Record b) const { return a.id() == b.id(); }
+    bool operator()(Record a, std::string_view b) const { return a.id() == b; }
+    bool operator()(std::string_view a, Record b) const { return a == b.id(); }
+  };
+  struct Chunk {
+    std::vector<char> storage;  // never resized, so records do not move
+    char* begin = nullptr;      // of the records that are still remembered
+    char* end = nullptr;
   };
 
-  // Two copies of the text, and what the tables add.
-  static std::size_t cost_of(std::string_view id) { return 2 * id.size() + 128; }
+  // Oldest first, until `use` returns false.
+  template <class Use>
+  void for_each(const Use& use) const;
+  Record allocate(std::size_t size);
+  void index(Record record);
 
+  std::uint64_t seed_;
+  std::size_t size_ = 0;
   std::size_t bytes_ = 0;
-  SlimDeque<Entry> entries_;  // oldest first
-  LookupMap<std::string, Known, SeededHash> by_id_;
+  std::size_t peak_size_ = 0;  // since the index was built
+  std::uint64_t last_sequence_ = 0;
+  WallTime last_time_;
+  SlimDeque<Chunk> chunks_;  // oldest first, none empty
+  LookupSet<Record, Hash, Equal> by_id_;
 };
 
 }  // namespace rubus

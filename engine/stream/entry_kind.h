@@ -19,6 +19,9 @@ enum class EntryKind : std::uint8_t {
   stream_deleted = 10,   // the last entry of a log
   batch = 11,            // so many messages follow that count only together
   batch_dropped = 12,    // they did not all follow
+  // From feature level 1 on.
+  clock_set_back = 13,         // later messages may have timestamps from this earlier time on
+  memory_consumers_lost = 14,  // a standalone server restarted; their messages stay
 };
 
 }  // namespace rubus

@@ -23,17 +23,18 @@ MessageTable::Pages::const_iterator MessageTable::find(std::uint64_t sequence) c
 }
 
 // The page that the next row may join; null: a new one begins with it.
-MessageTable::Place* MessageTable::open_place() {
+MessageTable::Place* MessageTable::open_place(WallTime time) {
   if (pages_.empty()) {
     return nullptr;
   }
   const auto last = std::prev(pages_.end());
   const MessagePage& page = *last->second.page;
-  return page.is_full() || last->first + page.rows() != end_ ? nullptr : &last->second;
+  const bool is_next = last->first + page.rows() == end_ && page.time_at(page.rows() - 1) <= time;
+  return page.is_full() || !is_next ? nullptr : &last->second;
 }
 
-MessageTable::Place& MessageTable::place_for_next() {
-  if (Place* const place = open_place(); place != nullptr) {
+MessageTable::Place& MessageTable::place_for_next(WallTime time) {
+  if (Place* const place = open_place(time); place != nullptr) {
     place->has_new_rows = true;
     return *place;
   }
@@ -44,7 +45,7 @@ MessageTable::Place& MessageTable::place_for_next() {
 
 const StreamSubject& MessageTable::push(std::string_view name, std::uint32_t size, WallTime time) {
   StreamSubject& subject = subjects_.make(name);
-  place_for_next().page->push({time, size, subject.number});
+  place_for_next(time).page->push({time, size, subject.number});
   if (empty()) {
     first_ = end_;
   }
@@ -55,7 +56,7 @@ const StreamSubject& MessageTable::push(std::string_view name, std::uint32_t siz
 
 void MessageTable::push_absent(WallTime time) {
   // No page begins without a message: between two of them is room for a gap.
-  if (Place* const place = open_place(); place != nullptr) {
+  if (Place* const place = open_place(time); place != nullptr) {
     place->page->push_absent(time);
     place->has_new_rows = place->has_new_gone = true;
   }
@@ -225,6 +226,31 @@ std::uint64_t MessageTable::first_since(WallTime time) const {
     }
   }
   return end_;
+}
+
+std::uint64_t MessageTable::last_before(WallTime time) const {
+  for (auto at = pages_.rbegin(); at != pages_.rend(); ++at) {
+    const MessagePage& page = *at->second.page;
+    for (std::uint32_t rows = page.time_at(0) < time ? page.rows() : 0; rows > 0; --rows) {
+      if (page.has(rows - 1) && page.time_at(rows - 1) < time) {
+        return at->first + rows - 1;
+      }
+    }
+  }
+  return 0;
+}
+
+std::vector<std::uint64_t> MessageTable::time_decreases(WallTime next) const {
+  std::vector<std::uint64_t> sequences;
+  for (auto at = pages_.rbegin(); at != pages_.rend(); ++at) {
+    const MessagePage& page = *at->second.page;
+    if (page.time_at(page.rows() - 1) > next) {
+      sequences.push_back(at->first + page.rows());
+    }
+    next = page.time_at(0);
+  }
+  std::reverse(sequences.begin(), sequences.end());
+  return sequences;
 }
 
 std::vector<MessageTable::Change> MessageTable::changes() const {

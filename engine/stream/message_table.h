@@ -53,6 +53,10 @@ class MessageTable {
   std::uint64_t messages_from(std::uint64_t sequence) const;
   // The first message that is not older; end() if all are.
   std::uint64_t first_since(WallTime time) const;
+  // The last message that is older; 0 if there is none. Timestamps may decrease between pages.
+  std::uint64_t last_before(WallTime time) const;
+  // The sequences at which timestamps decrease, if the next message were stamped `next`.
+  std::vector<std::uint64_t> time_decreases(WallTime next) const;
 
   // For checkpoints: what became of pages since the last forget_changes().
   struct Change {
@@ -78,8 +82,8 @@ class MessageTable {
   Pages::const_iterator find(std::uint64_t sequence) const;
   template <class NextIn>
   std::uint64_t walk(std::uint64_t sequence, const NextIn& next_in) const;
-  Place* open_place();
-  Place& place_for_next();
+  Place* open_place(WallTime time);
+  Place& place_for_next(WallTime time);
   bool restore_subject(SubjectNumber number, const std::vector<MessagePage::Name>& names);
   void count(SubjectNumber number, std::uint64_t first, std::uint64_t last, std::uint64_t messages);
   void uncount(SubjectNumber number, std::uint64_t sequence);

@@ -93,6 +93,26 @@ void Stream::skip(WallTime time) {
   last_time_ = time;
 }
 
+void Stream::set_clock_back(WallTime time) {
+  ensure(time < last_time_, "a clock correction lowers the time of the stream");
+  last_time_ = time;
+  duplicates_.limit_times_to(time);
+  runs_.push_back({messages_.end(), messages_.end()});
+  advance_runs();
+}
+
+std::vector<std::pair<std::uint64_t, Duration>> Stream::times_to_live(std::uint64_t first,
+                                                                      std::uint64_t end) const {
+  std::vector<std::pair<std::uint64_t, Duration>> found;
+  for (auto at = own_expiries_.lower_bound(first); at != own_expiries_.end() && at->first < end;
+       ++at) {
+    if (at->second != far && messages_.has(at->first)) {
+      found.emplace_back(at->first, at->second - messages_.at(at->first).time);
+    }
+  }
+  return found;
+}
+
 void Stream::note_time_to_live(std::uint64_t sequence, WallTime time, std::string_view value) {
   if (const std::optional<Duration> length = read_time_to_live(value)) {
     const WallTime at = later(time, *length);
@@ -232,28 +252,38 @@ bool Stream::stays_for_ever(std::uint64_t sequence) const {
   return own != own_expiries_.end() && own->second == far;
 }
 
-// The first message that max_age may take. Those before it stay for ever, and are passed only once.
-std::uint64_t Stream::first_aging() {
-  std::uint64_t at = messages_.next(aging_from_);
-  while (stays_for_ever(at)) {
-    at = messages_.next(at + 1);
+// Passes each message that stays for ever only once, and drops runs with nothing left to expire.
+void Stream::advance_runs() {
+  std::size_t kept = 0;
+  for (std::size_t at = 0; at < runs_.size(); ++at) {
+    Run run = runs_[at];
+    run.aging = messages_.next(run.aging);
+    while (stays_for_ever(run.aging)) {
+      run.aging = messages_.next(run.aging + 1);
+    }
+    if (at + 1 == runs_.size() || run.aging < runs_[at + 1].start) {
+      runs_[kept++] = run;
+    }
   }
-  ensure(at >= aging_from_, "messages that may expire come after those that never do");
-  aging_from_ = at;
-  return at;
+  runs_.resize(kept);
 }
 
-std::vector<std::uint64_t> Stream::expired(WallTime now, std::size_t count_max) {
+std::vector<std::uint64_t> Stream::expired(WallTime now, std::size_t count_max,
+                                           std::uint64_t aged_end) {
   std::vector<std::uint64_t> sequences;
   if (config_.max_age.nanoseconds > 0) {
     const WallTime limit = now - config_.max_age;
-    for (std::uint64_t at = first_aging(); at < messages_.end() && sequences.size() < count_max;
-         at = messages_.next(at + 1)) {
-      if (messages_.at(at).time > limit) {
-        break;
-      }
-      if (!stays_for_ever(at)) {
-        sequences.push_back(at);
+    advance_runs();
+    for (std::size_t run = 0; run < runs_.size(); ++run) {
+      const std::uint64_t end = run + 1 < runs_.size() ? runs_[run + 1].start : messages_.end();
+      for (std::uint64_t at = runs_[run].aging; at < end && sequences.size() < count_max;
+           at = messages_.next(at + 1)) {
+        if (at >= aged_end && messages_.at(at).time > limit) {
+          break;
+        }
+        if (!stays_for_ever(at)) {
+          sequences.push_back(at);
+        }
       }
     }
   }
@@ -274,9 +304,12 @@ std::optional<WallTime> Stream::next_expiry() {
     next = expiries_.begin()->at;
   }
   if (config_.max_age.nanoseconds > 0) {
-    if (const std::uint64_t at = first_aging(); at < messages_.end()) {
-      const WallTime due = later(messages_.at(at).time, config_.max_age);
-      next = next.has_value() ? std::min(*next, due) : due;
+    advance_runs();
+    for (const Run& run : runs_) {
+      if (run.aging < messages_.end()) {
+        const WallTime due = later(messages_.at(run.aging).time, config_.max_age);
+        next = next.has_value() ? std::min(*next, due) : due;
+      }
     }
   }
   return next;
@@ -308,6 +341,9 @@ bool Stream::read(PackReader& reader) {
   last_message_id_ = reader.text();
   if (!duplicates_.read(reader) || !messages_.restore_end(end)) {
     return false;
+  }
+  for (const std::uint64_t start : messages_.time_decreases(last_time_)) {
+    runs_.push_back({start, start});
   }
   const std::uint64_t count = reader.count();
   for (std::uint64_t i = 0; i < count && !reader.failed(); ++i) {

@@ -5,7 +5,7 @@
 // same state. Nothing here knows who asks, or where the bytes are. What leaves the stream is listed
 // in removed(), for consumers and for the store; whoever reads the list clears it.
 // Invariants: after each operation the stream is within its limits; bytes() is the sum over its
-// messages; time never runs backwards from message to message.
+// messages; timestamps decrease only across set_clock_back().
 // Source: jetstream_api.md sections 3 and 10.
 #pragma once
 
@@ -60,6 +60,14 @@ class Stream {
 
   // What the next message would be stamped with.
   WallTime stamp(WallTime wall) const { return wall < last_time_ ? last_time_ : wall; }
+  // True if the stream's time is further ahead than ordinary skew between leaders explains.
+  bool is_ahead_of(WallTime wall) const { return wall + seconds(1) < last_time_; }
+  // No timestamp decreases from this sequence on; 0 if none ever did.
+  std::uint64_t last_run_start() const { return runs_.back().start; }
+  // Sequence and TTL of the messages in [first, end) that have a finite TTL of their own.
+  std::vector<std::pair<std::uint64_t, Duration>> times_to_live(std::uint64_t first,
+                                                                std::uint64_t end) const;
+  DuplicateWindow& message_ids() { return duplicates_; }
   PublishVerdict judge(const MessageView& message, const PublishHeaders& headers) const;
   // Of messages that are stored together: what is wrong with one of them.
   std::optional<ApiError> judge_batch(const std::deque<BatchMember>& members) const;
@@ -67,12 +75,16 @@ class Stream {
   // Returns the sequence that the message has now.
   std::uint64_t store(const MessageView& message, const PublishHeaders& headers);
   void skip(WallTime time);
+  // Stored messages keep their timestamps; message ids stay known for at most one more window.
+  void set_clock_back(WallTime time);
   void configure(StreamConfig config);
   // How many messages went.
   std::uint64_t purge(const PurgeCommand& command);
   bool remove(std::uint64_t sequence);
-  // Whose time is up: at most `count_max`, oldest first.
-  std::vector<std::uint64_t> expired(WallTime now, std::size_t count_max);
+  // Whose time is up: at most `count_max`, oldest first. Messages below `aged_end` have reached
+  // max_age whatever their timestamps say.
+  std::vector<std::uint64_t> expired(WallTime now, std::size_t count_max,
+                                     std::uint64_t aged_end = 0);
   // When that changes; nothing: never, as things are.
   std::optional<WallTime> next_expiry();
 
@@ -117,10 +129,15 @@ class Stream {
   void keep_limits();
   void empty_at_once();
   bool stays_for_ever(std::uint64_t sequence) const;
-  std::uint64_t first_aging();
+  void advance_runs();
   void note_time_to_live(std::uint64_t sequence, WallTime time, std::string_view value);
   std::uint64_t purge_subject(const StreamSubject& subject, const PurgeCommand& command);
 
+  // Consecutive sequences whose timestamps do not decrease.
+  struct Run {
+    std::uint64_t start = 0;
+    std::uint64_t aging = 0;  // its first message that max_age may take, after advance_runs()
+  };
   struct Expiry {
     WallTime at;
     std::uint64_t sequence = 0;
@@ -135,7 +152,7 @@ class Stream {
   SortedSet<Expiry> expiries_;  // of messages with a time to live of their own
   SortedMap<std::uint64_t, WallTime>
       own_expiries_;              // the same by sequence; far(): it never expires
-  std::uint64_t aging_from_ = 0;  // what first_aging() found last
+  std::vector<Run> runs_{Run()};  // ascending, never empty
   SortedSet<std::uint64_t> markers_;
   std::uint64_t bytes_ = 0;
   WallTime last_time_;

@@ -51,9 +51,6 @@ PublishVerdict Stream::judge(const MessageView& message, const PublishHeaders& h
       if (earlier != 0) {
         return {PublishVerdict::Kind::duplicate, earlier, {}};
       }
-      if (!duplicates_.has_room_for(headers.message_id)) {
-        return refuse(api_errors::too_many_requests);
-      }
     }
   }
   if (std::optional<ApiError> error = judge_form(message, headers)) {

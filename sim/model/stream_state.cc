@@ -98,7 +98,17 @@ std::string StreamState::judge_room(const StreamOperation& operation) const {
   return "";
 }
 
+void StreamState::follow_clock(const StreamOperation& operation) {
+  if (operation.kind == StreamOperation::Kind::publish && operation.at + seconds(1) < last_time_) {
+    last_time_ = operation.at;
+    for (auto& [id, known] : ids_) {
+      known.at = std::min(known.at, last_time_);
+    }
+  }
+}
+
 std::string StreamState::publish(const StreamOperation& operation) {
+  follow_clock(operation);
   const WallTime now = std::max(operation.at, last_time_);
   if (const std::uint64_t last = last_on(operation.subject);
       operation.expected.has_value() && *operation.expected != last) {
@@ -113,6 +123,7 @@ std::string StreamState::publish(const StreamOperation& operation) {
   }
   messages_[++last_] = {operation.subject, operation.mark};
   last_time_ = now;
+  std::erase_if(ids_, [&](const auto& each) { return now - each.second.at >= window_; });
   if (!operation.id.empty()) {
     ids_[operation.id] = {last_, now};
   }

@@ -43,6 +43,8 @@ class StreamState {
 
   // "": no answer is owed.
   std::string apply(const StreamOperation& operation);
+  // The first part of a publish after the clock was set back; a crash may leave only this part.
+  void follow_clock(const StreamOperation& operation);
 
   bool exists() const { return exists_; }
   const Messages& messages() const { return messages_; }

@@ -92,6 +92,8 @@ void StreamWorlds::on_crash() {
   for (StreamState& state : states_) {
     add_new(possible, state);
     for (const StreamOperation& operation : told_) {
+      state.follow_clock(operation);
+      add_new(possible, state);
       state.apply(operation);
       add_new(possible, state);
     }

@@ -125,7 +125,7 @@ void ShardHarness::flush(int client, std::vector<Input>& follow_up) {
 
 void ShardHarness::step(std::vector<Input> inputs) {
   for (;;) {
-    shard_->step({now_, WallTime{now_.nanoseconds + wall_offset}, inputs}, output_);
+    shard_->step({now_, WallTime{now_.nanoseconds + wall_offset} + clock_error_, inputs}, output_);
     const Instant wake_at = output_.wake_at;
     std::vector<Input> follow_up;
     for (const ReadAppetite& appetite : output_.appetite) {

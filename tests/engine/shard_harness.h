@@ -38,6 +38,8 @@ class ShardHarness {
   void stop_reading(int client) { not_reading_.insert(client); }
   // Lets time pass in steps of the engine's own wake-ups.
   void advance(Duration length);
+  // From the next step on the wall clock is wrong by this much.
+  void set_clock_error(Duration error) { clock_error_ = error; }
   void reload(const Options& options);
   // What the monitoring port answers, however many steps it takes.
   MonitorReply ask_monitor(std::string_view path, std::string_view query);
@@ -67,6 +69,7 @@ class ShardHarness {
   std::shared_ptr<SimDisk> disk_;
   std::unique_ptr<DurableShard> shard_;
   Instant now_{1'000'000'000};
+  Duration clock_error_;
   Output output_;
   int opened_ = 0;
   std::map<int, std::string> received_;

@@ -148,13 +148,18 @@ std::vector<std::uint64_t> last_of_each(const Stream& stream, const MessageGetRe
   const MessageTable& messages = stream.messages();
   std::uint64_t up_to = request.up_to_sequence == 0 ? messages.end() - 1 : request.up_to_sequence;
   if (request.up_to_time.has_value()) {
-    up_to = messages.first_since(*request.up_to_time) - 1;
+    up_to = messages.last_before(*request.up_to_time);
   }
   std::vector<std::uint64_t> sequences;
   const auto take = [&](const StreamSubject& subject) {
     if (subject.not_before <= up_to) {
-      const std::uint64_t last =
+      std::uint64_t last =
           subject.last <= up_to ? subject.last : messages.previous_of(subject, up_to + 1);
+      // After a clock correction an earlier message may have a later timestamp.
+      while (last != 0 && request.up_to_time.has_value() &&
+             messages.at(last).time >= *request.up_to_time) {
+        last = messages.previous_of(subject, last);
+      }
       if (last != 0 && last >= request.sequence) {
         sequences.push_back(last);
       }

@@ -467,7 +467,9 @@ bool ConsumerHost::is_its_time(const MessageView& message) {
     return true;
   }
   if (hold_until_ == Instant() && last_time_.nanoseconds != 0) {
-    hold_until_ = now() + (message.time - last_time_);
+    // A timestamp from a clock that was ahead must not hold the consumer until that date.
+    const bool is_future = message.time > context_.step.wall + seconds(1);
+    hold_until_ = now() + (is_future ? Duration() : message.time - last_time_);
   }
   if (now() < hold_until_) {
     return false;

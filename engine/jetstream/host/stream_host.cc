@@ -4,6 +4,7 @@
 
 #include "engine/base/ensure.h"
 #include "engine/base/text_number.h"
+#include "engine/jetstream/catalogue/feature_gate.h"
 #include "engine/stream/stream_config_json.h"
 #include "engine/text/go_text.h"
 #include "engine/text/json_writer.h"
@@ -124,6 +125,13 @@ void StreamHost::answer(std::string_view reply, std::string_view text) {
   }
 }
 
+void StreamHost::flush_lazy_entries() {
+  if (leads() && (!progress_.empty() || !log_.is_hurried())) {
+    touch();
+    write_steps(true);
+  }
+}
+
 bool StreamHost::when_committed(std::uint64_t sequence, std::function<void()> action) {
   constexpr std::size_t waiting_max = 256;  // sequences, and for one of them
   if (!awaited_.contains(sequence) && awaited_.size() >= waiting_max) {
@@ -162,6 +170,7 @@ void StreamHost::count_bytes() {
   streams_.stored.of(stream_.config().storage) += more;
   context_.stored.of(stream_.config().storage) += more;
   counted_bytes_ = stream_.bytes();
+  id_quota_.update();
 }
 
 // The store is told of runs, not of messages, and not before it has told all that it knows.
@@ -203,6 +212,7 @@ bool StreamHost::remove_message(std::uint64_t sequence, bool is_erased) {
 
 void StreamHost::configure(StreamConfig config) {
   const bool has_new_subjects = config.subjects != stream_.config().subjects;
+  const bool has_new_retention = config.retention != stream_.config().retention;
   append(EntryKind::stream_config, [&](PackWriter& writer) {
     writer.text(account().name());
     writer.signed_number(stream_.created().nanoseconds);
@@ -210,6 +220,9 @@ void StreamHost::configure(StreamConfig config) {
   });
   stream_.configure(std::move(config));
   settle_removed();
+  if (has_new_retention && group() == nullptr && stream_.config().storage == StorageKind::file) {
+    save_checkpoint();  // is_logged() has changed for consumers in memory
+  }
   if (has_new_subjects && leads()) {
     stop_listening();
     listen();
@@ -218,19 +231,21 @@ void StreamHost::configure(StreamConfig config) {
 }
 
 void StreamHost::expire() {
-  const std::vector<std::uint64_t> sequences = stream_.expired(context_.step.wall, expired_max);
+  const std::vector<std::uint64_t> sequences =
+      future_messages_.take_expired(stream_, context_.step.wall, context_.step.now, expired_max);
   if (sequences.empty()) {
     return;
   }
   std::vector<std::string> emptied;
-  append(EntryKind::expired, [&sequences](PackWriter& writer) {
+  const auto write = [&sequences](PackWriter& writer) {
     writer.number(sequences.size());
     std::uint64_t before = 0;
     for (const std::uint64_t sequence : sequences) {
       writer.number(sequence - before);
       before = sequence;
     }
-  });
+  };
+  append(EntryKind::expired, write, false);  // if a crash loses it, they expire again
   const MessageTable& messages = stream_.messages();
   for (const std::uint64_t sequence : sequences) {
     const StreamSubject& subject = messages.subjects().at(messages.at(sequence).subject);
@@ -246,6 +261,21 @@ void StreamHost::expire() {
 
 // ---- time ---------------------------------------------------------------------------------------
 
+WallTime StreamHost::stamp() {
+  const WallTime wall = context_.step.wall;
+  if (stream_.is_ahead_of(wall) && feature_level(context_) >= feature::clock_corrections) {
+    context_.step.log(LogLevel::warning,
+                      "JetStream stream '" + account().name() + " > " + stream_.config().name +
+                          "' has a timestamp " + go_duration_text(stream_.last_time() - wall) +
+                          " ahead of this server's clock; new messages get the current time. "
+                          "Check time synchronization on all servers");
+    append(EntryKind::clock_set_back,
+           [wall](PackWriter& writer) { writer.signed_number(wall.nanoseconds); });
+    stream_.set_clock_back(wall);
+  }
+  return stream_.stamp(wall);
+}
+
 void StreamHost::on_durable(std::uint64_t index) {
   log_.on_durable(index);
   while (!marks_.empty() && marks_.front().index <= index) {
@@ -253,7 +283,7 @@ void StreamHost::on_durable(std::uint64_t index) {
     committed_ = marks_.front().sequence;
     context_.waiting_bytes -= marks_.front().bytes - durable_bytes_;
     durable_bytes_ = marks_.front().bytes;
-    if (stream_.config().storage == StorageKind::file) {
+    if (stream_.config().storage == StorageKind::file && marks_.front().is_awaited) {
       ++context_.flushes;
       context_.flushes_took = context_.flushes_took + (context_.step.now - marks_.front().at);
     }
@@ -329,6 +359,8 @@ void StreamHost::on_timer() {
 }
 
 void StreamHost::wake_for_expiry() {
+  future_messages_.observe(stream_, context_.step.wall, context_.step.now);
+  wake_at(future_messages_.next_due(stream_));
   if (const std::optional<WallTime> due = stream_.next_expiry()) {
     // Not later than in an hour: the wall clock may be set.
     constexpr Duration longest = seconds(3600);
@@ -355,8 +387,10 @@ void StreamHost::write_round() {
   if (!log_.is_settled() && (marks_.empty() || marks_.back().index != log_.last())) {
     const std::uint64_t before = marks_.empty() ? durable_bytes_ : marks_.back().bytes;
     context_.waiting_bytes += log_.written_bytes() - before;
-    marks_.push_back(
-        {log_.last(), stream_.last_sequence(), log_.written_bytes(), context_.step.now});
+    const bool has_messages =
+        stream_.last_sequence() > (marks_.empty() ? committed_ : marks_.back().sequence);
+    marks_.push_back({log_.last(), stream_.last_sequence(), log_.written_bytes(), context_.step.now,
+                      has_messages || log_.is_hurried()});
   }
   if (serves()) {
     wake_for_expiry();

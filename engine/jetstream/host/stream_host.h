@@ -33,8 +33,10 @@
 #include "engine/jetstream/host/damaged_messages.h"
 #include "engine/jetstream/host/fast_batches.h"
 #include "engine/jetstream/host/held_answers.h"
+#include "engine/jetstream/host/message_id_quota.h"
 #include "engine/jetstream/host/stream_log.h"
 #include "engine/routing/service.h"
+#include "engine/stream/future_messages.h"
 #include "engine/stream/stream.h"
 
 namespace rubus {
@@ -103,6 +105,10 @@ class StreamHost {
   void answer(std::string_view reply, std::string_view text);
   // Does it once the message is durable; never, if somebody else leads first. False: too many wait.
   bool when_committed(std::uint64_t sequence, std::function<void()> action);
+
+  // Has consumer progress and other lazy entries flushed now. Only the leader does anything.
+  void flush_lazy_entries();
+  void release_idle_ids() { id_quota_.release_if_idle(); }
 
   void configure(StreamConfig config);
   std::uint64_t purge(const PurgeCommand& command);
@@ -181,6 +187,7 @@ class StreamHost {
     std::uint64_t sequence = 0;
     std::uint64_t bytes = 0;  // written up to there
     Instant at;
+    bool is_awaited = true;  // false: flushed lazily, so its delay says nothing about the disk
   };
   struct Put {
     PublishVerdict::Kind kind = PublishVerdict::Kind::store;
@@ -201,11 +208,13 @@ class StreamHost {
   std::string with_raised_ttl(const MessageView& message, const PublishHeaders& headers) const;
   void arm(Instant at);
   void wake_for_expiry();
+  // The timestamp of a new message. Logs a clock correction first if one is due.
+  WallTime stamp();
   template <class Write>
-  std::uint64_t append(EntryKind kind, const Write& write) {
+  std::uint64_t append(EntryKind kind, const Write& write, bool is_urgent = true) {
     touch();
     write_progress();
-    return log_.append(kind, true, write);
+    return log_.append(kind, is_urgent, write);
   }
   std::uint64_t write_message(const MessageView& message, const PublishHeaders& headers,
                               const Slice* source);
@@ -239,6 +248,13 @@ class StreamHost {
   void forget_kept();
   void write_steps(bool is_urgent);
   bool apply_progress(PackReader& reader);
+  bool apply_delivery(Consumer& consumer, std::uint64_t sequence, WallTime wall);
+  bool is_standalone_interest() const {
+    return group() == nullptr && stream_.config().retention == Retention::interest;
+  }
+  bool is_needed(std::uint64_t sequence) const;  // by any consumer
+  void evict_unneeded_for(const MessageView& message);
+  bool forget_memory_consumers();  // true if that changed anything
   void expire();
   void write_markers(const std::vector<std::string>& subjects);
   bool apply_one(const StoredEntry& entry);
@@ -246,8 +262,9 @@ class StreamHost {
   bool apply_consumer(PackReader& reader, EntryKind kind);
   bool restore_consumer(PackReader& reader);
   // Of a stream that others keep, too, all consumers are: what leaves by them leaves everywhere.
+  // Under interest retention too: replay must know every consumer that kept a message.
   bool is_logged(const ConsumerConfig& config) const {
-    return !config.in_memory || group() != nullptr;
+    return !config.in_memory || group() != nullptr || is_standalone_interest();
   }
   bool is_logged(const ConsumerHost& host) const { return is_logged(host.state().config()); }
   void write_root(std::string& bytes) const;
@@ -259,6 +276,9 @@ class StreamHost {
   Stream stream_;
   Consumers consumers_;
   std::uint32_t consumers_made_ = 0;
+  std::uint64_t unneeded_from_ = 0;  // where evict_unneeded_for() resumes; 0: it is not active
+  FutureMessages future_messages_;
+  MessageIdQuota id_quota_{context_, account(), stream_};
 
   AtomicBatches atomic_batches_;
   FastBatches fast_batches_;

@@ -51,11 +51,16 @@ void StreamHost::publish_atomic(const MessageView& message, const PublishHeaders
   }
   std::deque<BatchMember> members = atomic_batches_.take(headers.batch_id);
   std::uint64_t size = 0;
+  std::size_t id_bytes = 0;
   for (BatchMember& member : members) {
     member.view.time = stream_.stamp(context_.step.wall);
     size += stream_.size_of(member.view);
+    id_bytes += DuplicateWindow::cost_of(member.headers.message_id);
   }
   std::optional<ApiError> error = stream_.judge_batch(members);
+  if (!error.has_value() && !id_quota_.admits(id_bytes, message.time)) {
+    error = api_errors::too_many_requests;
+  }
   if (!error.has_value()) {
     error = judge_account(size);
   }

@@ -110,14 +110,49 @@ void StreamHost::settle(std::uint64_t sequence) {
   if (stream_.config().retention == Retention::limits || !messages.has(sequence)) {
     return;
   }
-  const SubjectNumber subject = messages.at(sequence).subject;
-  const bool is_done = stream_.config().retention == Retention::workqueue ||
-                       std::all_of(consumers_.begin(), consumers_.end(), [&](const auto& each) {
-                         return each.second->state().is_done_with(sequence, subject);
-                       });
+  const bool is_done = stream_.config().retention == Retention::workqueue || !is_needed(sequence);
   if (is_done) {
     stream_.remove(sequence);
   }
+}
+
+bool StreamHost::is_needed(std::uint64_t sequence) const {
+  const SubjectNumber subject = stream_.messages().at(sequence).subject;
+  return !std::all_of(consumers_.begin(), consumers_.end(), [&](const auto& each) {
+    return each.second->state().is_done_with(sequence, subject);
+  });
+}
+
+// Releases before feature level 1 did not log the memory consumers of a standalone interest stream,
+// nor the removals that their deletion caused. A logged message that no consumer wants reveals such
+// a log. Messages kept for those consumers must then not push needed ones over the stream's limits.
+void StreamHost::evict_unneeded_for(const MessageView& message) {
+  if (unneeded_from_ == 0 && is_wanted(message.subject)) {
+    return;
+  }
+  const MessageTable& messages = stream_.messages();
+  const auto exceeds = [](std::uint64_t value, std::int64_t limit) {
+    return limit > 0 && value > static_cast<std::uint64_t>(limit);
+  };
+  unneeded_from_ = messages.next(unneeded_from_);
+  while (unneeded_from_ < messages.end() &&
+         (exceeds(messages.messages() + 1, stream_.config().max_messages) ||
+          exceeds(stream_.bytes() + stream_.size_of(message), stream_.config().max_bytes))) {
+    if (!is_needed(unneeded_from_)) {
+      stream_.remove(unneeded_from_);
+    }
+    unneeded_from_ = messages.next(unneeded_from_ + 1);
+  }
+  settle_removed();
+}
+
+// Their messages stay, so a client that creates its consumer again misses none.
+bool StreamHost::forget_memory_consumers() {
+  const std::size_t before = consumers_.size();
+  for (auto at = consumers_.begin(); at != consumers_.end();) {
+    at = at->second->state().config().in_memory ? consumers_.erase(at) : std::next(at);
+  }
+  return std::exchange(unneeded_from_, 0) != 0 || consumers_.size() != before;
 }
 
 // ---- what they do -------------------------------------------------------------------------------
@@ -180,10 +215,11 @@ void StreamHost::acknowledge(ConsumerHost& host, std::uint64_t sequence) {
 void StreamHost::settle_for(ConsumerHost& host) {
   if (!is_logged(host)) {
     for (const Stream::Removed& removed : stream_.removed()) {
-      append(EntryKind::deleted, [&removed](PackWriter& writer) {
+      const auto write = [&removed](PackWriter& writer) {
         writer.number(removed.sequence);
         writer.truth(false);
-      });
+      };
+      append(EntryKind::deleted, write, false);  // a confirmed ack flushes it in answer()
     }
   }
   settle_removed();
@@ -225,6 +261,30 @@ void StreamHost::on_ack(ConsumerHost& host, std::uint64_t sequence, const Ack& a
   host.pump();
 }
 
+bool StreamHost::apply_delivery(Consumer& consumer, std::uint64_t sequence, WallTime wall) {
+  const std::optional<PendingMessage> before = consumer.find_pending(sequence);
+  if (!before.has_value() && is_standalone_interest()) {
+    // In a log without its memory consumers (see evict_unneeded_for), replay may lack the message
+    // or still hold earlier ones that were gone at the time.
+    const MessageTable& messages = stream_.messages();
+    if (!messages.has(sequence) || (consumer.wants(messages.at(sequence).subject) &&
+                                    !is_to_come(stream_, consumer, sequence))) {
+      return sequence < messages.end();
+    }
+    consumer.pass_over(stream_, sequence);
+  }
+  if (!consumer.may_have_delivered(sequence)) {
+    return false;
+  }
+  consumer.deliver({sequence, before.has_value() ? before->deliveries + 1 : 1}, context_.step.now,
+                   wall);
+  if (consumer.config().ack_policy == AckPolicy::none) {
+    settle(sequence);
+    settle_removed();
+  }
+  return true;
+}
+
 bool StreamHost::apply_progress(PackReader& reader) {
   const WallTime wall{reader.signed_number()};
   PackReader steps(reader.text());
@@ -237,21 +297,12 @@ bool StreamHost::apply_progress(PackReader& reader) {
       case StepMark::consumer:
         host = find_consumer(static_cast<std::uint32_t>(value));
         break;
-      case StepMark::delivered: {
+      case StepMark::delivered:
         sequence = unfolded(value, sequence);
-        const std::optional<PendingMessage> before =
-            host == nullptr ? std::nullopt : host->state().find_pending(sequence);
-        if (host == nullptr || !host->state().may_have_delivered(sequence)) {
+        if (host == nullptr || !apply_delivery(host->state(), sequence, wall)) {
           return false;
         }
-        host->state().deliver({sequence, before.has_value() ? before->deliveries + 1 : 1},
-                              context_.step.now, wall);
-        if (host->state().config().ack_policy == AckPolicy::none) {
-          settle(sequence);
-          settle_removed();
-        }
         break;
-      }
       case StepMark::acknowledged:
         sequence = unfolded(value, sequence);
         if (host == nullptr) {

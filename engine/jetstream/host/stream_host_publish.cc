@@ -17,7 +17,7 @@ constexpr std::string_view header_start = "NATS/1.0\r\n";
 
 void StreamHost::publish_now(const PublishCommand& publish) {
   MessageView message;
-  message.time = stream_.stamp(context_.step.wall);
+  message.time = stamp();
   message.subject = publish.subject;
   message.body = publish.body;
   message.header_size = publish.header_size;
@@ -93,6 +93,10 @@ StreamHost::Put StreamHost::store(const MessageView& message, const PublishHeade
   PublishVerdict verdict = stream_.judge(message, headers);
   if (verdict.kind != PublishVerdict::Kind::store) {
     return {verdict.kind, verdict.duplicate_of, std::move(verdict.error)};
+  }
+  if (!headers.message_id.empty() &&
+      !id_quota_.admits(DuplicateWindow::cost_of(headers.message_id), message.time)) {
+    return {PublishVerdict::Kind::refuse, 0, api_errors::too_many_requests};
   }
   if (std::optional<ApiError> error = judge_account(stream_.size_of(message))) {
     return {PublishVerdict::Kind::refuse, 0, std::move(*error)};
@@ -195,7 +199,7 @@ void StreamHost::write_markers(const std::vector<std::string>& subjects) {
   body.append("\r\nNats-Rollup: sub\r\n\r\n\r\n");
   for (const std::string& subject : subjects) {
     MessageView marker;
-    marker.time = stream_.stamp(context_.step.wall);
+    marker.time = stamp();
     marker.subject = subject;
     marker.body = body;
     marker.header_size = static_cast<std::uint32_t>(body.size() - 2);

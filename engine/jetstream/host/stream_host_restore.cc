@@ -3,6 +3,7 @@
 
 #include "engine/base/ensure.h"
 #include "engine/consumer/consumer_config_json.h"
+#include "engine/jetstream/catalogue/feature_gate.h"
 #include "engine/jetstream/host/stream_host.h"
 #include "engine/stream/stream_config_json.h"
 
@@ -27,6 +28,17 @@ std::string page_gone(const MessagePage& page) {
   PackWriter writer(bytes);
   page.write_gone(writer);
   return bytes;
+}
+
+// Of the two entries that hold only a time, exactly the clock correction lowers it.
+bool apply_time(Stream& stream, PackReader& reader, EntryKind kind) {
+  const WallTime time{reader.signed_number()};
+  const bool is_earlier = time < stream.last_time();
+  if (reader.failed() || is_earlier != (kind == EntryKind::clock_set_back)) {
+    return false;
+  }
+  is_earlier ? stream.set_clock_back(time) : stream.skip(time);
+  return true;
 }
 
 }  // namespace
@@ -74,6 +86,9 @@ void StreamHost::write_root(std::string& bytes) const {
 
 void StreamHost::save_checkpoint() {
   ensure(batch_left_ == 0, "a checkpoint has whole batches");
+  if (group() != nullptr) {
+    flush_lazy_entries();  // publishers wait until the log is committed
+  }
   if (group() != nullptr && !log_.is_settled()) {
     is_settling_ = is_leading_;
     return;
@@ -201,12 +216,15 @@ bool StreamHost::apply_one(const StoredEntry& entry) {
     const std::optional<MessageView> message = read_message(bytes);
     is_right = message.has_value() && entry.sequence == stream_.last_sequence() + 1 &&
                message->time >= stream_.last_time();
+    if (is_right && is_standalone_interest()) {
+      evict_unneeded_for(*message);
+    }
     if (is_right) {
       enter(*message, message->header_size == 0 ? PublishHeaders()
                                                 : read_publish_headers(message->headers()));
     }
   } else {
-    is_right = apply_other(reader, kind);
+    is_right = apply_other(reader, kind) && reader.is_done();  // no unknown field is ignored
   }
   committed_ = stream_.last_sequence();
   return is_right;
@@ -228,20 +246,23 @@ void StreamHost::end_restore() {
     append(EntryKind::batch_dropped, [](PackWriter& /*writer*/) {});
     drop_batch();
   }
+  if (group() == nullptr && forget_memory_consumers()) {
+    append(EntryKind::memory_consumers_lost, [](PackWriter& /*writer*/) {});
+  }
 }
 
 bool StreamHost::apply_other(PackReader& reader, EntryKind kind) {
   switch (kind) {
     case EntryKind::message:
       return false;
-    case EntryKind::skipped: {
-      const WallTime time{reader.signed_number()};
-      if (time < stream_.last_time()) {
-        return false;
-      }
-      stream_.skip(time);
-      break;
-    }
+    case EntryKind::skipped:
+      return apply_time(stream_, reader, kind);
+    case EntryKind::clock_set_back:
+      return supported_feature_level(context_) >= feature::clock_corrections &&
+             apply_time(stream_, reader, kind);
+    case EntryKind::memory_consumers_lost:
+      forget_memory_consumers();
+      return true;
     case EntryKind::stream_config: {
       reader.text();
       reader.signed_number();

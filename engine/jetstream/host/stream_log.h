@@ -56,6 +56,10 @@ class StreamLog {
   template <class Write>
   std::uint64_t append(std::uint64_t sequence, Slice body, bool is_urgent, const Write& write) {
     if (groups_ != nullptr) {
+      // Followers acknowledge after a flush. Lazy entries must not fill the replication window
+      // (RaftSettings::in_flight_messages_max), or an urgent one would wait behind them.
+      constexpr std::uint64_t lazy_entries_max = 48;
+      is_urgent = is_urgent || last_ - std::max(urgent_, durable_) >= lazy_entries_max;
       text_.clear();
       write(text_);
       written_bytes_ += text_.size() + body.size();

@@ -99,7 +99,8 @@ bool StreamTable::apply(LogId log, const StoredEntry& entry) {
     home->on_durable(entry.index - 1);  // written here while this node led
   }
   if (!home->apply(entry)) {
-    lose(log, "entry " + number_text(entry.index) + " cannot be read");
+    lose(log, "entry " + number_text(entry.index) +
+                  " cannot be read (if a newer release wrote it, upgrade this server)");
     return false;
   }
   return true;
@@ -260,6 +261,13 @@ void StreamTable::finish(StreamHost& home) {
 // ---- a step -------------------------------------------------------------------------------------
 
 void StreamTable::write_touched() {
+  if (context_.step.now >= next_id_sweep_ &&
+      context_.step.memory.used(MemoryUse::message_ids) > 0) {
+    next_id_sweep_ = context_.step.now + seconds(1);
+    for (const auto& [number, home] : all_) {
+      home->release_idle_ids();
+    }
+  }
   for (const std::uint32_t number : std::exchange(context_.touched, {})) {
     if (StreamHost* const home = find(number)) {
       home->end_round();

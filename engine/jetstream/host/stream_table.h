@@ -102,6 +102,7 @@ class StreamTable {
   SortedMap<LogId, StreamHost*> by_log_;
   SortedMap<LogId, Lost> lost_;
   std::uint32_t made_ = 0;
+  Instant next_id_sweep_;
   std::uint64_t newest_log_ = 0;
 };
 

@@ -436,6 +436,9 @@ void Replication::leave_now() {
     const auto [id, leaving] = *at;
     at = leaving_.erase(at);
     streams_.write_progress();
+    if (StreamHost* const home = home_of(id)) {
+      home->flush_lazy_entries();  // the transferee must have the whole log on its disk
+    }
     if (RaftGroup* const group = groups_.use(id)) {
       group->hand_over(leaving.to);
     }

@@ -1,0 +1,50 @@
+#include "engine/jetstream/host/message_id_quota.h"
+
+#include "engine/base/text_number.h"
+
+namespace rubus {
+
+namespace {
+
+// Every checkpoint of a stream holds all its ids.
+constexpr std::uint64_t stream_id_bytes_max = std::uint64_t{64} << 20U;
+// A stream may use this much even if others have taken the shared quota: enough for ten UUIDs a
+// second in the default window.
+constexpr std::uint64_t stream_id_bytes_min = std::uint64_t{96} << 10U;
+
+}  // namespace
+
+std::uint64_t MessageIdQuota::shared_limit() const { return step_.memory.limit() / 5; }
+
+bool MessageIdQuota::admits(std::size_t bytes, WallTime time) {
+  const DuplicateWindow& ids = stream_.message_ids();
+  const std::uint64_t own = ids.bytes() + bytes;
+  const std::uint64_t all = step_.memory.used(MemoryUse::message_ids) + bytes;
+  const bool fits = (own <= stream_id_bytes_min || all <= shared_limit()) &&
+                    own <= stream_id_bytes_max && step_.memory.admits_stream_state(bytes);
+  if (fits || ids.would_free(time - stream_.config().duplicate_window, bytes)) {
+    return true;
+  }
+  ++refused_;
+  if (step_.now >= next_log_) {
+    next_log_ = step_.now + seconds(10);
+    step_.log(LogLevel::warning,
+              "JetStream stream '" + account_.name() + " > " + stream_.config().name +
+                  "' has no memory for more message ids (" + number_text(ids.size()) + " held, " +
+                  number_text(refused_) +
+                  " publishes refused): shorten duplicate_window or raise the memory limit");
+  }
+  return false;
+}
+
+// Monotonic time decides, so no id goes early whatever this replica's wall clock says.
+void MessageIdQuota::release_if_idle() {
+  const bool is_worth_it = charge_.bytes() > stream_id_bytes_min ||
+                           step_.memory.used(MemoryUse::message_ids) > shared_limit() / 2;
+  if (is_worth_it && step_.now >= added_at_ + stream_.config().duplicate_window) {
+    stream_.message_ids().clear();
+    update();
+  }
+}
+
+}  // namespace rubus
