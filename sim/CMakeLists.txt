@@ -30,18 +30,23 @@ add_library(rubus_sim_world STATIC
   scenario/cluster_swarm.cc
   scenario/deadlines.cc
   scenario/jepsen.cc
+  scenario/load_swarm.cc
   scenario/scenario_reader.cc
   scenario/scenario_writer.cc
   scenario/shrink.cc
   scenario/stand_ins.cc
   scenario/stream_swarm.cc
   scenario/swarm.cc
+  scenario/workload.cc
   world/canary.cc
   world/clients.cc
+  world/cpu_quota.cc
   world/damage.cc
   world/ensure_throw.cc
   world/errands.cc
   world/faults.cc
+  world/load_client.cc
+  world/load_connection.cc
   world/node.cc
   world/node_options.cc
   world/replicas.cc
@@ -50,6 +55,7 @@ add_library(rubus_sim_world STATIC
   world/storage_faults.cc
   world/stream_users.cc
   world/trace.cc
+  world/workloads.cc
   world/world.cc
   commands/describe_difference.cc
   commands/replay.cc)
@@ -70,7 +76,7 @@ endif()
 add_executable(rubus_sim
   commands/sim_main.cc commands/command_line.cc commands/command_run.cc
   commands/command_replay.cc commands/command_diverge.cc commands/command_speed.cc
-  commands/command_jepsen.cc
+  commands/command_jepsen.cc commands/help.cc
   commands/failure.cc commands/totals.cc)
 set_target_properties(rubus_sim PROPERTIES OUTPUT_NAME rubus-sim)
 target_compile_definitions(rubus_sim PRIVATE RUBUS_GIT_HASH="${RUBUS_GIT_HASH}")

@@ -32,7 +32,7 @@ std::string read_plan(Flags& flags, Plan& plan) {
   }
   plan.is_quick = flags.find("quick") != nullptr;
   if (plan.is_quick && flags.find("report") != nullptr) {
-    return "a report tells of scenarios that were played twice: leave --quick out";
+    return "--report cannot be combined with --quick";
   }
   plan.seed = flags.number("seed", plan.seed).value_or(0);
   const std::uint64_t seconds = flags.number("seconds", 300).value_or(seconds_min);
@@ -68,8 +68,8 @@ bool play(std::uint32_t run, const Plan& plan, Totals& totals) {
   std::ofstream(name + ".scn", std::ios::binary) << scenario_text(scenario);
   options.has_trace = true;
   std::ofstream(name + ".log", std::ios::binary) << run_scenario(scenario, options).trace;
-  std::cerr << "what happened is told in " << name << ".log; shrink it with ./dev sim --scenario "
-            << name << ".scn\n";
+  std::cerr << "the trace is in " << name << ".log; shrink it with ./dev sim --scenario " << name
+            << ".scn\n";
   return false;
 }
 

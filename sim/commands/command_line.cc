@@ -60,16 +60,7 @@ std::optional<std::uint64_t> Flags::number(std::string_view name, std::uint64_t 
 }
 
 int wrong_usage(const std::string& why) {
-  std::cerr << "rubus-sim: " << why << "\n"
-            << "usage:\n"
-               "  rubus-sim run [--seed N | --seeds A..B | --scenario FILE | --minutes M]\n"
-               "                [--clients N] [--steps N] [--canary KIND] [--record FILE]\n"
-               "                [--clusters | --streams] [--nodes N] [--shards N] [--rounds N]\n"
-               "                [--survey] [--quick] [--report FILE] [--all-marks]\n"
-               "  rubus-sim digest [--seeds N]\n"
-               "  rubus-sim replay FILE [--story] [--stop-after STEP]\n"
-               "  rubus-sim diverge FILE [FILE]     recordings, or scenarios (*.scn)\n"
-               "  rubus-sim speed [--seconds N]\n";
+  std::cerr << "rubus-sim: " << why << "\nRun 'rubus-sim --help' for usage.\n";
   return 2;
 }
 

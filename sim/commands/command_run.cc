@@ -8,6 +8,7 @@
 #include "sim/commands/commands.h"
 #include "sim/commands/totals.h"
 #include "sim/scenario/cluster_swarm.h"
+#include "sim/scenario/load_swarm.h"
 #include "sim/scenario/stream_swarm.h"
 #include "sim/scenario/swarm.h"
 #include "sim/world/hostile_heap.h"
@@ -24,12 +25,16 @@ struct Plan {
   StreamSize stream_size;
   bool draws_clusters = false;
   bool draws_streams = false;
+  std::uint32_t load_nodes = 0;  // nonzero with --load
   bool goes_on = false;
   bool is_quick = false;  // each once, and a failure is told in a line
   std::uint64_t first = 1;
   std::uint64_t last = 0;
 
   Scenario draw(std::uint64_t seed) const {
+    if (load_nodes > 0) {
+      return load_scenario(seed, load_nodes);
+    }
     return draws_streams    ? stream_scenario(seed, stream_size)
            : draws_clusters ? cluster_scenario(seed, cluster_size)
                             : swarm_scenario(seed, size);
@@ -68,7 +73,7 @@ std::string read_plan(Flags& flags, Plan& plan) {
   plan.goes_on = flags.find("survey") != nullptr;
   plan.is_quick = flags.find("quick") != nullptr;
   if (plan.is_quick && flags.find("report") != nullptr) {
-    return "a report tells of scenarios that were played twice: leave --quick out";
+    return "--report cannot be combined with --quick";
   }
   if (const std::string* name = flags.find("canary")) {
     const std::optional<CanaryKind> kind = canary_named(*name);
@@ -82,7 +87,8 @@ std::string read_plan(Flags& flags, Plan& plan) {
       !read_size(flags, "nodes", 7, plan.cluster_size.nodes_max) ||
       !read_size(flags, "shards", 8, plan.cluster_size.shards_max) ||
       !read_size(flags, "rounds", 50, plan.cluster_size.rounds_max)) {
-    return "1 to 64 clients, 5 steps at least; 1 to 7 nodes, 1 to 8 shards, 1 to 50 rounds";
+    return "allowed are 1 to 64 clients, at least 5 steps, 1 to 7 nodes, 1 to 8 shards, 1 to 50 "
+           "rounds";
   }
   const auto bounded = [&flags](std::string_view name, std::uint32_t given, std::uint32_t usual) {
     return flags.find(name) != nullptr ? given : usual;
@@ -93,6 +99,15 @@ std::string read_plan(Flags& flags, Plan& plan) {
                       bounded("rounds", plan.cluster_size.rounds_max, usual.rounds_max),
                       bounded("nodes", plan.cluster_size.nodes_max, usual.nodes)};
   plan.last = plan.draws_clusters ? 200 : 1000;
+  if (flags.find("load") != nullptr) {
+    for (const char* other : {"clusters", "streams", "clients", "steps", "shards", "rounds"}) {
+      if (flags.find(other) != nullptr) {
+        return std::string("--load cannot be combined with --") + other;
+      }
+    }
+    plan.load_nodes = bounded("nodes", plan.cluster_size.nodes_max, 3);
+    plan.last = 30;
+  }
   const std::string* range = flags.find("seeds");
   if (range != nullptr && !read_range(*range, plan.first, plan.last)) {
     return "--seeds needs A..B, not " + *range;
@@ -167,13 +182,15 @@ RunResult run_twice(const Scenario& scenario, RunOptions options) {
   return first;
 }
 
-int command_run(const std::vector<std::string>& words) {
+namespace {
+
+int run_with(const std::vector<std::string>& words, bool prints_report) {
   Flags flags;
   Plan plan;
   if (!flags.read(words,
                   {"seed", "seeds", "scenario", "minutes", "clients", "steps", "nodes", "shards",
                    "rounds", "canary", "record", "report"},
-                  {"clusters", "streams", "survey", "quick", "all-marks"}) ||
+                  {"clusters", "streams", "load", "survey", "quick", "all-marks"}) ||
       !flags.operands().empty()) {
     return wrong_usage(flags.why().empty() ? "run takes flags only" : flags.why());
   }
@@ -191,13 +208,23 @@ int command_run(const std::vector<std::string>& words) {
          seed <= plan.last && run_one(plan.draw(seed), plan, totals); ++seed) {
     }
   }
-  std::cout << totals.line();
+  std::cout << (prints_report ? totals.report("run", words) : totals.line());
   if (const std::string* path = flags.find("report")) {
     std::ofstream(*path, std::ios::binary) << totals.report("run", words);
   }
   const bool misses_a_mark = flags.find("all-marks") != nullptr && !totals.has_reached_all();
   std::cout << (misses_a_mark ? "a rare branch was never reached\n" : "");
   return totals.failures() == 0 && !misses_a_mark ? 0 : 1;
+}
+
+}  // namespace
+
+int command_run(const std::vector<std::string>& words) { return run_with(words, false); }
+
+int command_cluster(const std::vector<std::string>& words) {
+  std::vector<std::string> all = {"--clusters"};
+  all.insert(all.end(), words.begin(), words.end());
+  return run_with(all, true);
 }
 
 int command_digest(const std::vector<std::string>& words) {

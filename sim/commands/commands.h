@@ -30,6 +30,7 @@ class Flags {
   std::string why_;
 };
 
+std::string_view help_text();
 int wrong_usage(const std::string& why);
 bool read_file(const std::string& path, std::string& bytes);
 
@@ -42,6 +43,7 @@ void print_failure(const Scenario& scenario, RunOptions options);
 bool read_range(const std::string& text, std::uint64_t& first, std::uint64_t& last);
 
 int command_run(const std::vector<std::string>& words);
+int command_cluster(const std::vector<std::string>& words);
 int command_digest(const std::vector<std::string>& words);
 int command_replay(const std::vector<std::string>& words);
 int command_diverge(const std::vector<std::string>& words);

@@ -13,6 +13,7 @@ namespace {
 
 constexpr std::uint64_t shrink_questions_max = 3000;
 constexpr std::uint64_t cluster_questions_max = 600;  // each takes far longer
+constexpr std::uint64_t load_questions_max = 20;      // each takes seconds
 constexpr std::size_t trace_lines = 30;
 
 // The first violation without its numbers: a smaller scenario must fail in the same way.
@@ -29,7 +30,9 @@ void print_failure(const Scenario& scenario, RunOptions options) {
   const Scenario small = shrunk(
       scenario,
       [&](const Scenario& simpler) { return kind_of(run_twice(simpler, options)) == kind; },
-      is_cluster(scenario) ? cluster_questions_max : shrink_questions_max);
+      !scenario.workloads.empty() ? load_questions_max
+      : is_cluster(scenario)      ? cluster_questions_max
+                                  : shrink_questions_max);
   options.has_trace = true;
   const RunResult result = run_twice(small, options);
   const std::string path = "sim-failure-" + number_text(scenario.seed) + ".scn";

@@ -35,6 +35,8 @@ void Totals::add(const Scenario& scenario, const RunResult& result) {
   sum_.operations += result.operations;
   sum_.messages_read += result.messages_read;
   sum_.answers += result.answers;
+  sum_.peak_memory = std::max(sum_.peak_memory, result.peak_memory);
+  sum_.longest_wait = std::max(sum_.longest_wait, result.longest_wait);
   sum_.virtual_time = sum_.virtual_time + result.virtual_time;
   sum_.cluster.published += result.cluster.published;
   sum_.cluster.across += result.cluster.across;
@@ -57,9 +59,17 @@ bool Totals::has_reached_all() const {
 }
 
 std::string Totals::line() const {
+  std::string load;
+  if (sum_.peak_memory > 0) {
+    load += ", peak memory " + number_text(sum_.peak_memory >> 20U) + " MiB";
+  }
+  if (sum_.longest_wait > Duration{}) {
+    load += ", longest ack wait " + number_text(whole_seconds(sum_.longest_wait * 1000)) + " ms";
+  }
   return number_text(runs_) + " scenarios: " + number_text(sum_.steps) + " steps, " +
          number_text(sum_.operations) + " operations, " + number_text(sum_.messages_read) +
-         " messages, " + number_text(whole_seconds(sum_.virtual_time)) + " virtual seconds\n";
+         " messages, " + number_text(whole_seconds(sum_.virtual_time)) + " virtual seconds" + load +
+         "\n";
 }
 
 std::string Totals::report(std::string command, const std::vector<std::string>& words) const {
@@ -68,8 +78,8 @@ std::string Totals::report(std::string command, const std::vector<std::string>& 
   }
   std::string text = "# Runs of the simulator\n\nCommand: `rubus-sim " + command + "`, build " +
                      RUBUS_GIT_HASH +
-                     ".\nEach scenario was played twice, on heaps of opposite moods, with equal "
-                     "digests of all shards.\n\n| what | count |\n|---|---:|\n";
+                     ".\nEach scenario ran twice, with different heap layouts, and the digests of "
+                     "all shards were compared.\n\n| what | count |\n|---|---:|\n";
   text += row("scenarios", runs_) + row("failures", failures_) + row("nodes", nodes_) +
           row("shards", shards_) + row("clients", clients_) +
           row("virtual hours", whole_seconds(sum_.virtual_time) / 3600) +
@@ -78,10 +88,10 @@ std::string Totals::report(std::string command, const std::vector<std::string>& 
           row("monitoring answers", sum_.answers) +
           row("messages published, as the cluster model counts", sum_.cluster.published) +
           row("read on another node than published", sum_.cluster.across) +
-          row("deliveries that had to be, and were", sum_.cluster.owed) +
-          row("groups that had to be served once, and were", sum_.cluster.group_owed) +
+          row("required deliveries verified", sum_.cluster.owed) +
+          row("required queue group deliveries verified", sum_.cluster.group_owed) +
           row("503 read", sum_.cluster.no_responders) +
-          row("503 that had to be told", sum_.cluster.silence_owed);
+          row("required 503 responses verified", sum_.cluster.silence_owed);
   text += "\n| fault | count |\n|---|---:|\n";
   for (std::size_t at = 0; at < sum_.faults.size(); ++at) {
     text += row(fault_name(static_cast<FaultKind>(at)), sum_.faults[at]);

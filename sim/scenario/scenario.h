@@ -14,6 +14,8 @@
 #include <string_view>
 #include <vector>
 
+#include "sim/scenario/workload.h"
+
 namespace rubus::sim {
 
 // Numbers of the server and of the world around it; knob_names has the names of the text form.
@@ -33,6 +35,12 @@ struct Knobs {
   std::int64_t turn_us = 20;        // how long the shell collects inputs, at most
   std::int64_t job_us = 50'000;     // how long a password check takes, at most
   std::int64_t batch_inputs = 256;  // inputs per batch, at most
+  // Resource limits of each node; 0 means none.
+  std::int64_t cpu_millicores = 0;  // 0: computing takes no time
+  std::int64_t memory_mb = 0;       // also determines the engine's memory budget
+  std::int64_t read_bytes = 0;      // one read of this size per connection and turn; 0: by segment
+  std::int64_t write_bytes = 65'536;  // per connection and turn
+  std::int64_t write_pieces = 0;      // iovecs per write
   // Of clusters: pings, links between servers, and what surrounds them.
   std::int64_t peer_ping_ms = 1'000;
   std::int64_t peer_ping_max = 2;
@@ -55,7 +63,7 @@ struct KnobName {
   std::string_view name;
   std::int64_t Knobs::*value;
 };
-inline constexpr std::array<KnobName, 29> knob_names = {{
+inline constexpr auto knob_names = std::to_array<KnobName>({
     {"max_payload", &Knobs::max_payload},
     {"max_pending", &Knobs::max_pending},
     {"max_control_line", &Knobs::max_control_line},
@@ -71,6 +79,11 @@ inline constexpr std::array<KnobName, 29> knob_names = {{
     {"turn_us", &Knobs::turn_us},
     {"job_us", &Knobs::job_us},
     {"batch_inputs", &Knobs::batch_inputs},
+    {"cpu_millicores", &Knobs::cpu_millicores},
+    {"memory_mb", &Knobs::memory_mb},
+    {"read_bytes", &Knobs::read_bytes},
+    {"write_bytes", &Knobs::write_bytes},
+    {"write_pieces", &Knobs::write_pieces},
     {"peer_ping_ms", &Knobs::peer_ping_ms},
     {"peer_ping_max", &Knobs::peer_ping_max},
     {"peer_write_deadline_ms", &Knobs::peer_write_deadline_ms},
@@ -85,7 +98,7 @@ inline constexpr std::array<KnobName, 29> knob_names = {{
     {"streams", &Knobs::streams},
     {"disk_us", &Knobs::disk_us},
     {"store_mb", &Knobs::store_mb},
-}};
+});
 
 struct ScenarioUser {
   std::string name;  // a public nkey (stand_ins.h): its logins take a job, too
@@ -257,6 +270,7 @@ struct Scenario {
   std::vector<ScenarioNode> nodes = std::vector<ScenarioNode>(1);  // never empty
   std::vector<ScenarioService> services;
   std::vector<LinkShape> links;     // one per client
+  std::vector<Workload> workloads;  // if there are any, the only steps are faults
   std::vector<ScenarioStep> steps;  // by time; ties in this order
 };
 

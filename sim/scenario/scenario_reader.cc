@@ -75,6 +75,7 @@ class Reader {
   bool read_client(const Words& words, Scenario& scenario);
   bool read_node(const Words& words, Scenario& scenario);
   bool read_service(const Words& words, Scenario& scenario);
+  bool read_workload(const Words& words, Scenario& scenario);
   bool read_fault(const Words& words, Scenario& scenario);
   bool read_nodes(std::string_view value, const Scenario& scenario,
                   std::vector<std::uint32_t>& nodes);
@@ -257,6 +258,17 @@ bool Reader::read_service(const Words& words, Scenario& scenario) {
   return true;
 }
 
+bool Reader::read_workload(const Words& words, Scenario& scenario) {
+  if (scenario.links.empty() || !scenario.steps.empty()) {
+    return fail("this line belongs after a client line and before the steps:", words[0]);
+  }
+  const std::optional<Workload> workload = parse_workload(words, why_);
+  if (workload) {
+    scenario.workloads.push_back(*workload);
+  }
+  return workload.has_value();
+}
+
 bool Reader::read_fault(const Words& words, Scenario& scenario) {
   ScenarioStep step;
   step.kind = StepKind::fault;
@@ -373,6 +385,9 @@ bool Reader::read_step(const Words& words, Scenario& scenario) {
   if (words[1] == "net") {
     return read_fault(words, scenario);
   }
+  if (!scenario.workloads.empty()) {
+    return fail("a scenario with workloads has no client steps:", words[2]);
+  }
   if (!read_number(words[0], 0, time_us_max, step.at_us) ||
       !read_number(words[1], 0, static_cast<std::int64_t>(scenario.links.size()) - 1, client)) {
     return false;
@@ -432,6 +447,9 @@ bool Reader::read_line(std::string_view line, Scenario& scenario) {
   }
   if (words[0] == "node") {
     return read_node(words, scenario);
+  }
+  if (words[0] == "workload") {
+    return read_workload(words, scenario);
   }
   if (words[0] == "service") {
     return read_service(words, scenario);

@@ -229,6 +229,9 @@ std::string scenario_text(const Scenario& scenario) {
     }
     text.append(link.returns ? " returns\n" : "\n");
   }
+  for (const Workload& workload : scenario.workloads) {
+    text.append(workload_text(workload)).push_back('\n');
+  }
   for (const ScenarioStep& step : scenario.steps) {
     text.append(step_text(step)).push_back('\n');
   }

@@ -28,6 +28,16 @@ void add_fewer_steps(const Scenario& scenario, std::vector<Scenario>& simpler) {
   }
 }
 
+void add_lighter_workloads(const Scenario& scenario, std::vector<Scenario>& simpler) {
+  for (std::size_t at = 0; at < scenario.workloads.size(); ++at) {
+    std::vector<Workload>& fewer = simpler.emplace_back(scenario).workloads;
+    fewer.erase(fewer.begin() + static_cast<std::ptrdiff_t>(at));
+    if (scenario.workloads[at].is_flood() && scenario.workloads[at].count > 1) {
+      simpler.emplace_back(scenario).workloads[at].count /= 2;
+    }
+  }
+}
+
 void add_plainer_world(const Scenario& scenario, std::vector<Scenario>& simpler) {
   const Knobs defaults;
   for (const KnobName& knob : knob_names) {
@@ -149,6 +159,7 @@ void add_plainer_steps(const Scenario& scenario, std::vector<Scenario>& simpler)
 std::vector<Scenario> simpler_scenarios(const Scenario& scenario) {
   std::vector<Scenario> simpler;
   add_fewer_steps(scenario, simpler);
+  add_lighter_workloads(scenario, simpler);
   add_plainer_world(scenario, simpler);
   add_smaller_cluster(scenario, simpler);
   add_plainer_steps(scenario, simpler);

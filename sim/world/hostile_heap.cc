@@ -6,6 +6,8 @@
 #include <cstring>
 #include <new>
 
+#include "sim/world/heap_meter.h"
+
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
 #define RUBUS_SANITIZED 1
 #elif defined(__has_feature)
@@ -49,12 +51,19 @@ Arena arenas[2];
 int fill_of(HeapMood wanted) { return wanted == HeapMood::climbing ? 0xAA : 0x55; }
 
 struct Header {
-  std::uint32_t size_class;  // 0: malloc
-  std::uint32_t arena;
+  std::uint16_t size_class;  // 0: malloc
+  std::uint16_t arena;
+  std::uint32_t charged;
+  HeapMeter* meter;  // null: allocated by the simulator itself
 };
+static_assert(sizeof(Header) <= header_bytes);
 
-void* with_header(char* piece, std::size_t size_class, std::size_t arena) {
-  const Header header{static_cast<std::uint32_t>(size_class), static_cast<std::uint32_t>(arena)};
+void* with_header(char* piece, std::size_t bytes, std::size_t size_class, std::size_t arena) {
+  const Header header{static_cast<std::uint16_t>(size_class), static_cast<std::uint16_t>(arena),
+                      static_cast<std::uint32_t>(bytes + header_bytes), HeapMeter::active()};
+  if (header.meter != nullptr) {
+    header.meter->charge(header.charged);
+  }
   std::memcpy(piece, &header, sizeof header);
   return piece + header_bytes;
 }
@@ -67,7 +76,7 @@ void* plain_piece(std::size_t bytes, bool is_filled) {
   if (is_filled) {
     std::memset(piece, fill_of(mood), bytes + header_bytes);
   }
-  return with_header(piece, 0, 0);
+  return with_header(piece, bytes, 0, 0);
 }
 
 void* take(std::size_t bytes) {
@@ -96,7 +105,7 @@ void* take(std::size_t bytes) {
     piece = number == 0 ? arena.begin + arena.used - size : arena.begin + arena_bytes - arena.used;
   }
   std::memset(piece, fill_of(mood), size);
-  return with_header(piece, size_class, number);
+  return with_header(piece, bytes, size_class, number);
 }
 
 void give_back(void* memory) {
@@ -106,6 +115,9 @@ void give_back(void* memory) {
   char* piece = static_cast<char*>(memory) - header_bytes;
   Header header;
   std::memcpy(&header, piece, sizeof header);
+  if (header.meter != nullptr) {
+    header.meter->credit(header.charged);
+  }
   if (header.size_class == 0) {
     std::free(piece);
     return;

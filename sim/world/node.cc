@@ -101,6 +101,12 @@ void Node::start() {
   finished_ = 0;
   frozen_until_ = stage_.now;
   started_ = wall();
+  HeapMeter::of_node(number_).restart();
+  if (const std::int64_t millicores = stage_.scenario.knobs.cpu_millicores; millicores > 0) {
+    // The periods of different hosts are not aligned.
+    const auto phase = static_cast<std::int64_t>(turns_.below(CpuQuota::period.nanoseconds));
+    cpu_.emplace(millicores, stage_.now - nanoseconds(phase));
+  }
   stage_.network.host_is_up(number_);
   if (stage_.trace.is_on) {
     stage_.note("node " + number_text(number_) + " is started");
@@ -121,10 +127,10 @@ void Node::start() {
 }
 
 void Node::start_shard(std::uint32_t shard) {
-  const std::size_t batch_inputs = static_cast<std::size_t>(stage_.scenario.knobs.batch_inputs);
   Run run;
   run.shell = std::make_unique<ShardShell>(stage_.network, options(shard), seed(shard), started_,
-                                           stage_.options.habits, batch_inputs);
+                                           stage_.options.habits, stage_.scenario.knobs,
+                                           HeapMeter::of_node(number_));
   run.shell->on_step = [this, shard](const ShardStep& step) { after_step(shard, step); };
   if (stage_.options.keeps_bytes) {
     run.shell->on_written = [&all = stage_.result.bytes](const Wire& wire, std::string_view bytes) {
@@ -349,13 +355,51 @@ void Node::poke(std::uint32_t shard) {
   }
 }
 
+// The output of a turn leaves when its CPU time has been spent. Writes are charged to the next
+// turn.
+void Node::throttled_turn(std::uint32_t shard, CpuQuota& cpu) {
+  shell(shard).read_and_step(stage_.now, wall());
+  freeze_until(cpu.run(stage_.now, shell(shard).take_work().cpu_time()));
+  stage_.agenda.add(frozen_until_, [this, shard, epoch = epoch_] {
+    if (is_up(epoch)) {
+      shell(shard).flush_all(stage_.now);
+      poke(shard);
+    }
+  });
+}
+
+void Node::check_memory_limit() {
+  constexpr std::uint64_t idle_process_bytes = std::uint64_t{8} << 20U;  // code and stacks
+  if (stage_.scenario.knobs.memory_mb <= 0) {
+    return;
+  }
+  std::uint64_t buffers = 0;  // all that can be measured under a sanitizer
+  for (const Run& run : runs_) {
+    buffers += run.shell->shard().blocks().bytes_in_use();
+  }
+  const std::uint64_t used =
+      idle_process_bytes + std::max(buffers, HeapMeter::of_node(number_).peak_bytes());
+  const auto limit_mb = static_cast<std::uint64_t>(stage_.scenario.knobs.memory_mb);
+  stage_.result.peak_memory = std::max(stage_.result.peak_memory, used);
+  if (used > limit_mb << 20U) {
+    stage_.violate("node " + number_text(number_) + " exceeds its memory limit of " +
+                   number_text(limit_mb) + " MiB, with " + number_text(buffers >> 20U) +
+                   " MiB in buffers");
+  }
+}
+
 void Node::turn(std::uint32_t shard) {
   if (is_frozen()) {
     runs_[shard].wake_scheduled = Instant::never();
     return poke(shard);
   }
   ShardShell& shell = *runs_[shard].shell;
-  shell.turn(stage_.now, wall());
+  if (cpu_) {
+    throttled_turn(shard, *cpu_);
+  } else {
+    shell.turn(stage_.now, wall());
+  }
+  check_memory_limit();
   for (const std::string& what : shell.violations) {
     stage_.violate("node " + number_text(number_) + "." + number_text(shard) + ": " + what);
   }

@@ -11,6 +11,7 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -97,6 +98,8 @@ class Node {
   void join_siblings();
   void poke(std::uint32_t shard);
   void turn(std::uint32_t shard);
+  void throttled_turn(std::uint32_t shard, CpuQuota& cpu);
+  void check_memory_limit();
   void after_step(std::uint32_t shard, const ShardStep& step);
   void lose_sockets(bool is_host_down);
   void finish();
@@ -114,7 +117,8 @@ class Node {
   std::vector<Run> runs_;  // by shard; none: the process is down
   WallTime started_;
   RandomStream turns_;
-  Instant frozen_until_;
+  std::optional<CpuQuota> cpu_;  // shared by the shards
+  Instant frozen_until_;         // also while it computes or is throttled
   bool is_listening_ = false;
   bool is_leaving_ = false;
   std::int64_t down_us_ = 0;  // after leaving

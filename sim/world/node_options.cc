@@ -83,6 +83,9 @@ void set_limits(const Scenario& scenario, const ScenarioNode& node, Options& opt
   options.limits.ping_max = static_cast<std::uint32_t>(knobs.ping_max);
   options.limits.write_deadline = milliseconds(knobs.write_deadline_ms);
   options.authorization.timeout = milliseconds(knobs.auth_timeout_ms);
+  if (knobs.memory_mb > 0) {
+    options.memory_budget = (static_cast<std::uint64_t>(knobs.memory_mb) << 20U) / 2;
+  }
   options.match_cache = knobs.match_cache != 0;
   options.headers = knobs.headers != 0;
   options.fast_producer_stall = knobs.fast_producer_stall != 0;

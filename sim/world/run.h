@@ -49,6 +49,8 @@ struct RunResult {
   std::uint64_t messages_read = 0;  // by clients
   std::uint64_t answers = 0;        // to monitoring questions
   std::uint64_t acknowledged = 0;   // messages to streams
+  std::uint64_t peak_memory = 0;    // of the largest node, if memory is limited
+  Duration longest_wait;            // of a trickle workload for an ack
   Duration virtual_time;
   ClusterCounts cluster;  // of scenarios that the cluster model judges
   FaultCounts faults{};   // by FaultKind: those that had somebody to hit

@@ -10,15 +10,18 @@ namespace {
 
 constexpr Duration linger = seconds(2);
 constexpr std::size_t batch_bytes_of_connection_max = 65536;
-constexpr std::size_t write_bytes_max = 65536;
+constexpr std::size_t turn_bytes_max = std::size_t{1} << 20U;  // applies with Knobs::read_bytes
 
 }  // namespace
 
 ShardShell::ShardShell(Network& network, const Options& options, std::uint64_t seed,
-                       WallTime started, const ShellHabits& habits, std::size_t batch_inputs)
+                       WallTime started, const ShellHabits& habits, const Knobs& knobs,
+                       HeapMeter& heap)
     : network_(network),
       habits_(habits),
-      batch_inputs_(habits.one_input_per_batch ? 1 : batch_inputs),
+      knobs_(knobs),
+      heap_(heap),
+      batch_inputs_(habits.one_input_per_batch ? 1 : static_cast<std::size_t>(knobs.batch_inputs)),
       shard_(options, seed, started),
       views_(16),
       nonces_(seed, "nonces") {}
@@ -93,7 +96,11 @@ void ShardShell::on_arrival(Wire& wire, std::size_t end) {
 
 void ShardShell::on_space(Wire& wire, std::size_t end, Instant now) {
   if (Socket* socket = socket_of({wire.number, end}); socket != nullptr && socket->is_open) {
-    flush(*socket, now);
+    if (knobs_.cpu_millicores > 0) {
+      is_writable_ = is_writable_ || !socket->outbox.empty();
+    } else {
+      flush(*socket, now);
+    }
   }
 }
 
@@ -118,23 +125,39 @@ void ShardShell::close(Socket& socket, CloseCause cause) {
   }
 }
 
-void ShardShell::collect_reads(Socket& socket) {
+std::size_t ShardShell::collect_reads(Socket& socket) {
   Pipe& pipe = socket.wire->to(socket.end);
   std::size_t taken = 0;
   while (!socket.is_paused && pipe.has_arrived() && taken < batch_bytes_of_connection_max) {
-    const std::string bytes = pipe.take(habits_.read_bytes_max);
+    const auto wanted = static_cast<std::size_t>(std::max<std::int64_t>(knobs_.read_bytes, 0));
+    std::string bytes = pipe.take(wanted > 0 ? wanted : habits_.read_bytes_max);
+    while (bytes.size() < wanted && pipe.has_arrived()) {
+      bytes += pipe.take(wanted - bytes.size());
+    }
     taken += bytes.size();
+    work_.add_read(bytes);
+    const HeapMeter::Scope metered(heap_);
     inputs_.push_back(BytesReceived{socket.id, Slice::copy_of(shard_.blocks(), bytes)});
+    if (wanted > 0) {
+      break;
+    }
   }
   if (taken > 0) {
     network_.on_space(*socket.wire, 1 - socket.end);
   }
+  return taken;
 }
 
 void ShardShell::collect() {
   std::vector<Place> readable;
   std::swap(readable, readable_);
+  std::size_t taken = 0;
+  std::ptrdiff_t deferred = 0;
   for (const Place& place : readable) {
+    if (knobs_.read_bytes > 0 && taken >= turn_bytes_max) {
+      readable_.insert(readable_.begin() + deferred++, place);  // first in the next turn
+      continue;
+    }
     Socket* socket = socket_of(place);
     if (socket == nullptr || !socket->is_open) {
       continue;
@@ -142,7 +165,7 @@ void ShardShell::collect() {
     // The connection's own opening must come first.
     std::move(controls_.begin(), controls_.end(), std::back_inserter(inputs_));
     controls_.clear();
-    collect_reads(*socket);
+    taken += collect_reads(*socket);
     const Pipe& pipe = socket->wire->to(socket->end);
     if (pipe.is_at_end()) {
       close(*socket, CloseCause::peer_closed);
@@ -155,6 +178,12 @@ void ShardShell::collect() {
 }
 
 void ShardShell::turn(Instant now, WallTime wall) {
+  read_and_step(now, wall);
+  flush_all(now);
+}
+
+void ShardShell::read_and_step(Instant now, WallTime wall) {
+  ++work_.system_calls;
   for (Socket& socket : sockets_) {
     if (socket.is_open && socket.linger_until <= now) {
       close(socket, CloseCause::write_error);
@@ -169,7 +198,6 @@ void ShardShell::turn(Instant now, WallTime wall) {
     first += count;
   } while (first < inputs_.size());
   inputs_.clear();
-  flush_all(now);
 }
 
 void ShardShell::step(Instant now, WallTime wall, std::span<Input> inputs) {
@@ -184,7 +212,16 @@ void ShardShell::step(Instant now, WallTime wall, std::span<Input> inputs) {
     }
   }
   const InputBatch batch{now, wall, inputs};
-  shard_.step(batch, output_);
+  {
+    const HeapMeter::Scope metered(heap_);
+    shard_.step(batch, output_);
+  }
+  for (const DiskOp& operation : output_.disk) {
+    ++work_.system_calls;
+    for (const std::string_view piece : operation.pieces) {
+      work_.bytes += piece.size();
+    }
+  }
   ++steps_;
   fresh_.clear();
   for (const ConnectionId id : output_.sendable) {
@@ -268,12 +305,30 @@ void ShardShell::check_stability(const Socket& socket, std::size_t bytes) {
   violations.push_back("bytes that waited to be sent are gone");
 }
 
+// What one write can carry, given the socket buffer and the limits on bytes and iovecs.
+std::size_t ShardShell::write_size(const Socket& socket) {
+  std::size_t size = std::min(socket.outbox.size(), socket.wire->from(socket.end).space());
+  if (knobs_.write_bytes > 0) {
+    size = std::min(size, static_cast<std::size_t>(knobs_.write_bytes));
+  }
+  if (knobs_.write_pieces <= 0 || size == 0 || tamper) {
+    return size;
+  }
+  const std::span<const ByteView> views = gather(socket.id);
+  const auto pieces = std::min(views.size(), static_cast<std::size_t>(knobs_.write_pieces));
+  std::size_t gathered = 0;
+  for (const ByteView& view : views.first(pieces)) {
+    gathered += view.size;
+  }
+  return std::min(size, gathered);
+}
+
 void ShardShell::flush(Socket& socket, Instant now) {
   if (socket.is_unreported || (socket.outbox.empty() && !(tamper && socket.queued > 0))) {
     return;
   }
   Pipe& pipe = socket.wire->from(socket.end);
-  const std::size_t size = std::min({socket.outbox.size(), pipe.space(), write_bytes_max});
+  const std::size_t size = write_size(socket);
   if (size == 0 && !socket.outbox.empty()) {
     return;
   }
@@ -282,6 +337,8 @@ void ShardShell::flush(Socket& socket, Instant now) {
   }
   const std::string_view written = std::string_view(socket.outbox).substr(0, size);
   pipe.send(now, written);
+  ++work_.system_calls;
+  work_.bytes += size;
   if (on_written) {
     on_written(*socket.wire, written);
   }
@@ -321,6 +378,7 @@ void ShardShell::obey(Instant now) {
 
 // Once per turn, so that what the wire carries does not depend on how a turn is cut into batches.
 void ShardShell::flush_all(Instant now) {
+  is_writable_ = false;
   for (Socket& socket : sockets_) {
     if (!socket.is_open) {
       continue;

@@ -17,6 +17,8 @@
 #include "engine/base/random.h"
 #include "sim/check/check.h"
 #include "sim/network/network.h"
+#include "sim/world/cpu_quota.h"
+#include "sim/world/heap_meter.h"
 #include "sim/world/run.h"
 #include "storage/durable_shard.h"
 
@@ -25,7 +27,7 @@ namespace rubus::sim {
 class ShardShell {
  public:
   ShardShell(Network& network, const Options& options, std::uint64_t seed, WallTime started,
-             const ShellHabits& habits, std::size_t batch_inputs);
+             const ShellHabits& habits, const Knobs& knobs, HeapMeter& heap);
 
   void attach(Wire& wire, std::size_t end, std::uint32_t sibling);
   void on_arrival(Wire& wire, std::size_t end);  // bytes or an end are there to be read
@@ -33,8 +35,12 @@ class ShardShell {
   void on_reset(Wire& wire, std::size_t end);
   void tell(Input input) { controls_.push_back(std::move(input)); }
 
-  bool has_work() const { return !controls_.empty() || !readable_.empty(); }
+  bool has_work() const { return !controls_.empty() || !readable_.empty() || is_writable_; }
   void turn(Instant now, WallTime wall);
+  // The two halves of a turn, for a node on which computing takes time.
+  void read_and_step(Instant now, WallTime wall);
+  void flush_all(Instant now);
+  ShellWork take_work() { return std::exchange(work_, {}); }  // since the last call
   // When to turn even if nothing happens: the shard's wish, or a linger limit.
   Instant wake_at() const;
 
@@ -68,17 +74,21 @@ class ShardShell {
   Socket* known_socket(ConnectionId id);
   std::span<const ByteView> gather(ConnectionId id);
   void collect();
-  void collect_reads(Socket& socket);
+  std::size_t collect_reads(Socket& socket);
+  std::size_t write_size(const Socket& socket);
   void step(Instant now, WallTime wall, std::span<Input> inputs);
   void take_fresh(ConnectionId id);
   void check_stability(const Socket& socket, std::size_t bytes);
   void obey(Instant now);
   void flush(Socket& socket, Instant now);
-  void flush_all(Instant now);
   void close(Socket& socket, CloseCause cause);
 
   Network& network_;
   ShellHabits habits_;
+  const Knobs& knobs_;
+  HeapMeter& heap_;
+  ShellWork work_;
+  bool is_writable_ = false;  // a blocked write can continue in the next turn
   std::size_t batch_inputs_;
   DurableShard shard_;
   Output output_;

@@ -14,7 +14,13 @@ namespace {
 constexpr std::uint64_t events_max = 20'000'000;
 constexpr std::uint64_t digest_interval = 16;  // of many shards: each step would cost too much
 
+constexpr std::uint64_t load_digest_interval = 512;  // each hashes large queues
+
 RunOptions with_affordable_digests(const Scenario& scenario, RunOptions options) {
+  if (!scenario.workloads.empty() && options.habits.digest_interval == 1 &&
+      !options.keeps_digests && !options.keeps_recording) {
+    options.habits.digest_interval = load_digest_interval;
+  }
   const bool is_many = scenario.nodes.size() > 1 || scenario.nodes.front().shards > 1;
   if (is_many && options.habits.digest_interval == 1 && !options.keeps_digests) {
     options.habits.digest_interval = digest_interval;
@@ -43,14 +49,20 @@ World::World(const Scenario& scenario, const RunOptions& options)
     return nodes_[wire.ends[end].who];
   };
   stage_.network.on_arrival = [this, is_node, node_at](Wire& wire, std::size_t end) {
-    is_node(wire, end) ? node_at(wire, end).on_arrival(wire, end) : clients_.on_arrival(wire);
+    is_node(wire, end) ? node_at(wire, end).on_arrival(wire, end)
+    : workloads_       ? workloads_->on_readable(wire)
+                       : clients_.on_arrival(wire);
   };
   stage_.network.on_space = [this, is_node, node_at](Wire& wire, std::size_t end) {
-    is_node(wire, end) ? node_at(wire, end).on_space(wire, end) : clients_.on_space(wire);
+    is_node(wire, end) ? node_at(wire, end).on_space(wire, end)
+    : workloads_       ? workloads_->on_writable(wire)
+                       : clients_.on_space(wire);
   };
   stage_.network.on_reset = [this, is_node, node_at](Wire& wire, std::size_t end) {
     wire.ends[end].has_socket = false;
-    is_node(wire, end) ? node_at(wire, end).on_reset(wire, end) : clients_.on_reset(wire);
+    is_node(wire, end) ? node_at(wire, end).on_reset(wire, end)
+    : workloads_       ? workloads_->on_readable(wire)
+                       : clients_.on_reset(wire);
   };
   clients_.on_message = [this](std::uint32_t client, const Frame& frame) {
     stream_users_.on_message(client, frame);
@@ -61,7 +73,9 @@ World::World(const Scenario& scenario, const RunOptions& options)
 
 // A model that can judge a scenario is attached here.
 void World::attach_checks() {
-  if (has_streams(stage_.scenario)) {
+  if (!stage_.scenario.workloads.empty()) {
+    stage_.checks.push_back(&workloads_.emplace(stage_, nodes_));
+  } else if (has_streams(stage_.scenario)) {
     stage_.checks.push_back(&stream_sets_.emplace(stage_.scenario));
     if (StreamCheck::applies_to(stage_.scenario)) {
       stage_.checks.push_back(&streams_.emplace());
@@ -238,6 +252,12 @@ void World::settle() {
 
 // Everybody is there and reads; everybody asks.
 void World::probe() {
+  if (workloads_) {
+    while (!stage_.has_failed() && !workloads_->is_done()) {
+      happen();
+    }
+    return rest(seconds(2));
+  }
   for (std::uint32_t client = 0; client < clients_.size(); ++client) {
     clients_.play(plain_step(client, StepKind::resume));
   }
@@ -329,7 +349,7 @@ void World::judge() {
   if (!stage_.has_failed()) {
     check_memory();
   }
-  if (!stage_.has_failed() && has_streams(stage_.scenario) && nodes_.size() > 1) {
+  if (!stage_.has_failed() && (has_streams(stage_.scenario) || workloads_) && nodes_.size() > 1) {
     if (const std::string what = compare_replicas(nodes_); !what.empty()) {
       stage_.violate(what);
     }

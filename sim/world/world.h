@@ -23,6 +23,7 @@
 #include "sim/world/node.h"
 #include "sim/world/stage.h"
 #include "sim/world/stream_users.h"
+#include "sim/world/workloads.h"
 
 namespace rubus::sim {
 
@@ -64,6 +65,7 @@ class World {
   std::optional<ClusterCheck> cluster_;
   std::optional<StreamCheck> streams_;
   std::optional<StreamSetCheck> stream_sets_;
+  std::optional<Workloads> workloads_;
   std::optional<RecordingWriter> recorder_;
   std::uint32_t recorded_epoch_ = 0;
   Digest chain_;

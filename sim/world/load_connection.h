@@ -1,0 +1,42 @@
+// LoadConnection: a minimal client connection for workloads. It keeps no history, so it can carry
+// millions of messages, and it never reconnects. It uses the link of the scenario's first client.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <string_view>
+
+#include "sim/client/server_frames.h"
+#include "sim/world/node.h"
+#include "sim/world/stage.h"
+
+namespace rubus::sim {
+
+class LoadConnection {
+ public:
+  // Connects and subscribes to `subject`. `name` identifies the connection in violations.
+  LoadConnection(Stage& stage, Node& node, std::string name, std::string_view subject);
+
+  // Buffers a message until the next flush(). `reply` may be empty.
+  void publish(std::string_view subject, std::string_view reply, std::string_view payload);
+  // Whether the socket would accept more than is buffered.
+  bool has_capacity() const { return unsent_.size() < wire_.from(0).space(); }
+  void flush();
+  // Reads all that has arrived. An error or a disconnect is a violation.
+  void read(const std::function<void(const Frame&)>& on_message);
+  // Whether the server has read every byte.
+  bool is_drained() const;
+  void close();
+  void fail(const std::string& what);
+
+  const Wire& wire() const { return wire_; }
+
+ private:
+  Stage& stage_;
+  Wire& wire_;
+  std::string name_;
+  std::string unsent_;
+  ServerFrames frames_;
+};
+
+}  // namespace rubus::sim
