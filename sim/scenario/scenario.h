@@ -54,9 +54,10 @@ struct Knobs {
   std::int64_t resolve_us = 2'000;       // how long a resolver takes, at most
   std::int64_t lame_duck_ms = 300;
   // Of servers that keep streams.
-  std::int64_t streams = 0;    // 1: JetStream is on
-  std::int64_t disk_us = 200;  // how long an operation of a disk takes, on average
-  std::int64_t store_mb = -1;  // room for streams; the less, the sooner the journal is cleaned
+  std::int64_t streams = 0;      // 1: JetStream is on
+  std::int64_t disk_us = 200;    // how long an operation of a disk takes, on average
+  std::int64_t append_only = 0;  // 1: a chunked disk like SeaweedFS, and the journal mode for it
+  std::int64_t store_mb = -1;    // room for streams; the less, the sooner the journal is cleaned
 };
 
 struct KnobName {
@@ -97,6 +98,7 @@ inline constexpr auto knob_names = std::to_array<KnobName>({
     {"lame_duck_ms", &Knobs::lame_duck_ms},
     {"streams", &Knobs::streams},
     {"disk_us", &Knobs::disk_us},
+    {"append_only", &Knobs::append_only},
     {"store_mb", &Knobs::store_mb},
 });
 

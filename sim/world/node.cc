@@ -48,6 +48,7 @@ void Node::lose_files() {
   for (Directory& directory : directories_) {
     const std::uint64_t made = 1000 * std::uint64_t{number_} + ++disks_made_;
     directory.disk = std::make_unique<SimDisk>(stage_.scenario.seed + 1'000'000 * made);
+    directory.disk->set_chunked(stage_.scenario.knobs.append_only != 0);
   }
 }
 
@@ -254,7 +255,9 @@ void Node::carry_out_later(std::uint32_t shard) {
   const std::int64_t usual_us = stage_.scenario.knobs.disk_us;
   const std::uint64_t jitter =
       directories_[shard].delays.below(static_cast<std::uint64_t>(usual_us) + 1);
-  const Duration delay = microseconds(usual_us / 2 + static_cast<std::int64_t>(jitter));
+  const auto chunks = static_cast<std::int64_t>(disk(shard).chunks_of_next());
+  const Duration delay =
+      microseconds(usual_us / 2 + usual_us * chunks / 64 + static_cast<std::int64_t>(jitter));
   stage_.agenda.add(stage_.now + delay, [this, shard, epoch = epoch_] {
     if (!is_up(epoch)) {
       return;
