@@ -1,34 +1,33 @@
-# The keys are those of the chart "nats": a release of it moves here by changing the chart's source.
-# An unknown or misplaced key is refused, with its path. Strings of the form "<< $NAME >>" in
-# config.merge go unquoted into the server's configuration.
+# Keys follow the upstream "nats" chart; see docs/kubernetes.md. Unknown or misplaced keys are
+# rejected. In config.merge, a string "<< $NAME >>" is written to the configuration unquoted.
 
 global:
   image:
-    registry:              # goes before every image but that of this chart's own server
+    registry:              # prefix for every image except the default Rubus image
     pullPolicy:
     pullSecretNames: []
-  labels: {}               # on every object
+  labels: {}               # added to every object
 
 nameOverride:
 fullnameOverride:
 
-# Any secret that holds the certificate of an authority; used by every tls block below.
+# Secret with the CA certificate for all tls blocks below.
 tlsCA:
   enabled: false
   secretName:
   dir: /etc/nats-ca-cert
   key: ca.crt
 
-# ---- what the server is told ------------------------------------------------------------------
+# Server configuration.
 config:
   cluster:
     enabled: false
     port: 6222
     replicas: 3
-    # With volumes, fewer servers than before are refused until this says the new number: those that
-    # go have to be taken out first. The refusal says how.
+    # To scale down with volumes, remove the departing servers from JetStream, then set this to the
+    # new replica count. Until then the upgrade fails and prints the commands to run.
     lowerReplicasTo:
-    routeURLs:             # both or none: servers must know them to join
+    routeURLs:             # route credentials; set both or neither
       user:
       password:
     tls:
@@ -45,15 +44,14 @@ config:
       dir: /data
       pvc:
         enabled: true
-        size: 10Gi         # may grow later; the volumes follow
-        storageClassName:  # the cluster's default, if empty
-      # Three quarters of the volume, if empty: cleaning up needs the rest.
+        size: 10Gi         # an upgrade can increase this
+        storageClassName:  # empty uses the default class; prefer local volumes
+      # Defaults to 75% of the volume. Compaction needs the rest.
       maxSize:
     memoryStore:
       enabled: false
-      maxSize: 1Gi         # needs a memory limit above it
-    # Volumes stay when they are switched off, but nobody serves their streams then. That has to be
-    # meant: switching off is refused until this is true.
+      maxSize: 1Gi         # must be below the container's memory limit
+    # Set to true to confirm disabling volumes. The claims are kept, but their streams go offline.
     leaveStreamsBehind: false
 
   nats:
@@ -81,42 +79,41 @@ config:
 
   serverNamePrefix: ""
 
-  # Any directives of the server's configuration, such as authorization and accounts. Running
-  # servers take changed users, accounts, limits and logging within two minutes; any other change,
-  # and the very first user, restarts them one by one.
+  # Additional server directives (docs/configuration.md). Servers reload users, accounts, limits and
+  # logging within two minutes. Other changes, and adding the first user, cause a rolling restart.
   merge: {}
 
-# ---- the server's container -------------------------------------------------------------------
+# Server container.
 container:
   image:
-    repository: nats       # "nats" is the server of this chart, whatever the tag; others are literal
+    repository: nats       # "nats" selects the Rubus image and ignores the tag
     tag:
     digest:
     registry:
     pullPolicy:
     fullImageName:
   env: {}                  # NAME: text, or NAME: {valueFrom: ...}
-  # If empty: 50m of a processor and 64Mi requested, 256Mi of memory allowed (512Mi with JetStream).
-  # A limit on the processor makes every round trip wait for the next slice of 100 ms.
+  # Default: requests of 50m CPU and 64Mi, and a memory limit of 256Mi (512Mi with JetStream).
+  # A server that reaches a CPU limit is throttled for up to 100 ms at a time.
   resources: {}
 
-# ---- metrics: the server itself speaks to Prometheus ------------------------------------------
+# Prometheus metrics, served by Rubus without a sidecar.
 promExporter:
   enabled: false
   port: 7777
   podMonitor:
     enabled: false
     interval: 30s
-    # What the cluster's Prometheus selects by. If empty it is looked up there; kube-prometheus-stack
-    # wants `release: NAME-OF-ITS-RELEASE`.
+    # Labels that Prometheus selects on. If empty, the chart looks them up in the cluster.
+    # kube-prometheus-stack expects `release: NAME-OF-ITS-RELEASE`.
     labels: {}
-  # Both come with the podMonitor.
+  # Alert rules and the Grafana dashboard are installed only with the podMonitor.
   rules:
     enabled: true
   dashboard:
     enabled: true
 
-# ---- who reaches it ---------------------------------------------------------------------------
+# Network access.
 service:
   enabled: true
   ports:
@@ -124,27 +121,27 @@ service:
     leafnodes: {enabled: true}
     cluster: {enabled: false}
     monitor: {enabled: false}
-  merge: {}                # into the Service, such as spec.type
+  merge: {}                # merged into the Service, such as spec.type
 
 networkPolicy:
   enabled: false
-  # Both are lists of peers as a NetworkPolicy has them; empty: everybody. Servers reach each other.
+  # Lists of NetworkPolicy peers; empty allows all. Traffic between servers is always allowed.
   clientsFrom: []
   monitoringFrom: []
 
-# ---- where it runs ----------------------------------------------------------------------------
+# Scheduling.
 podTemplate:
-  # topologyKey: constraint. If empty: one server per node, as a wish; as a rule with volumes.
+  # Maps a topologyKey to a constraint. Default: spread over nodes, strictly if volumes are enabled.
   topologySpreadConstraints: {}
-  merge: {}                # into the pod, such as spec.nodeSelector
+  merge: {}                # merged into the pod, such as spec.nodeSelector
 
 podDisruptionBudget:
   enabled: true
 
-# ---- a pod with the `nats` tool ---------------------------------------------------------------
+# A pod with the `nats` CLI.
 natsBox:
   enabled: true
-  # Beside `default` and `sys` (the system account). `merge` takes the fields of the tool's contexts.
+  # CLI contexts; the chart adds `sys` for the system account. `merge` takes context fields.
   contexts:
     default:
       merge: {}
@@ -158,4 +155,4 @@ natsBox:
       pullPolicy:
       fullImageName:
     env: {}
-    resources: {}          # if empty: 10m of a processor and 32Mi requested, no limits
+    resources: {}          # default: requests of 10m CPU and 32Mi, no limits

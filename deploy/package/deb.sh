@@ -18,8 +18,9 @@ install -D -m 755 "$binary" "$root/usr/bin/rubus"
 install -D -m 644 "$here/rubus.service" "$root/usr/lib/systemd/system/rubus.service"
 install -D -m 644 "$here/rubus.conf" "$root/etc/rubus/rubus.conf"
 doc=$root/usr/share/doc/rubus
-install -D -m 644 -t "$doc" "$here/../../README.md" "$here/../example.conf" \
-  "$here/../raspberry-pi.md"
+install -D -m 644 -t "$doc" "$here/../../README.md" "$here/../example.conf"
+install -D -m 644 -t "$doc/docs" "$here"/../../docs/*.md
+install -D -m 644 -t "$doc/docs/charts" "$here"/../../docs/charts/*.svg
 {
   echo "The server holds code of these packages of Debian, whose notices follow."
   while read -r package; do
