@@ -69,10 +69,14 @@ class References(unittest.TestCase):
                          "monitoring.md")
 
     def test_no_health_error_bypasses_the_list_of_reasons(self):
-        errors = re.findall(r'\{503,\s*"\w+",(.*?)\}\);', sources("engine/monitor/*.cc"), re.S)
+        text = sources("engine/monitor/*.cc")
+        errors = re.findall(r'\{503,\s*"\w+",(.*?)\}\);', text, re.S)
         self.assertTrue(errors)
-        # The others take their reason from a helper function or its result.
-        listed = r"health_reasons::|why_leaderless\(|advice_on\(|\+ trouble,"
+        # An error names its reason directly, or through a function that does, or its result.
+        functions = re.findall(r"^std::string (\w+)\((.*?)^\}", text, re.S | re.M)
+        helpers = "|".join(name for name, body in functions if "health_reasons::" in body)
+        results = re.findall(rf"(\w+) = (?:{helpers})\(", text)
+        listed = "|".join(["health_reasons::", helpers, *(rf" {name}," for name in results)])
         self.assertEqual([error for error in errors if not re.search(listed, error)], [])
 
     def test_the_health_parameters_are_those_in_the_code(self):
