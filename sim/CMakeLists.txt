@@ -7,6 +7,7 @@ add_library(rubus_sim_world STATIC
   check/cluster_check.cc
   check/exact_check.cc
   check/json_form.cc
+  check/lifetime_check.cc
   check/overheard.cc
   check/stream_check.cc
   check/stream_set_check.cc
@@ -30,6 +31,7 @@ add_library(rubus_sim_world STATIC
   scenario/cluster_swarm.cc
   scenario/deadlines.cc
   scenario/jepsen.cc
+  scenario/lifetime_swarm.cc
   scenario/load_swarm.cc
   scenario/scenario_reader.cc
   scenario/scenario_writer.cc

@@ -8,6 +8,7 @@
 #include "sim/commands/commands.h"
 #include "sim/commands/totals.h"
 #include "sim/scenario/cluster_swarm.h"
+#include "sim/scenario/lifetime_swarm.h"
 #include "sim/scenario/load_swarm.h"
 #include "sim/scenario/stream_swarm.h"
 #include "sim/scenario/swarm.h"
@@ -25,6 +26,7 @@ struct Plan {
   StreamSize stream_size;
   bool draws_clusters = false;
   bool draws_streams = false;
+  bool draws_lifetimes = false;
   std::uint32_t load_nodes = 0;  // nonzero with --load
   bool goes_on = false;
   bool is_quick = false;  // each once, and a failure is told in a line
@@ -32,6 +34,9 @@ struct Plan {
   std::uint64_t last = 0;
 
   Scenario draw(std::uint64_t seed) const {
+    if (draws_lifetimes) {
+      return lifetime_scenario(seed, stream_size.nodes);
+    }
     if (load_nodes > 0) {
       return load_scenario(seed, load_nodes);
     }
@@ -99,6 +104,13 @@ std::string read_plan(Flags& flags, Plan& plan) {
                       bounded("rounds", plan.cluster_size.rounds_max, usual.rounds_max),
                       bounded("nodes", plan.cluster_size.nodes_max, usual.nodes)};
   plan.last = plan.draws_clusters ? 200 : 1000;
+  plan.draws_lifetimes = flags.find("lifetimes") != nullptr;
+  for (const char* other :
+       {"load", "clusters", "streams", "clients", "steps", "shards", "rounds"}) {
+    if (plan.draws_lifetimes && flags.find(other) != nullptr) {
+      return std::string("--lifetimes cannot be combined with --") + other;
+    }
+  }
   if (flags.find("load") != nullptr) {
     for (const char* other : {"clusters", "streams", "clients", "steps", "shards", "rounds"}) {
       if (flags.find(other) != nullptr) {
@@ -190,7 +202,7 @@ int run_with(const std::vector<std::string>& words, bool prints_report) {
   if (!flags.read(words,
                   {"seed", "seeds", "scenario", "minutes", "clients", "steps", "nodes", "shards",
                    "rounds", "canary", "record", "report"},
-                  {"clusters", "streams", "load", "survey", "quick", "all-marks"}) ||
+                  {"clusters", "streams", "load", "lifetimes", "survey", "quick", "all-marks"}) ||
       !flags.operands().empty()) {
     return wrong_usage(flags.why().empty() ? "run takes flags only" : flags.why());
   }

@@ -58,6 +58,12 @@ struct Knobs {
   std::int64_t disk_us = 200;    // how long an operation of a disk takes, on average
   std::int64_t append_only = 0;  // 1: a chunked disk like SeaweedFS, and the journal mode for it
   std::int64_t store_mb = -1;    // room for streams; the less, the sooner the journal is cleaned
+  std::int64_t lifetimes = 0;    // 1: LifetimeCheck replaces the exact stream model
+  std::int64_t old_starts = 0;   // bit N - 1: the Nth process of each node has feature level 0
+
+  bool is_old_start(std::uint32_t nth) const {
+    return nth >= 1 && nth < 64 && ((old_starts >> (nth - 1)) & 1) != 0;
+  }
 };
 
 struct KnobName {
@@ -100,6 +106,8 @@ inline constexpr auto knob_names = std::to_array<KnobName>({
     {"disk_us", &Knobs::disk_us},
     {"append_only", &Knobs::append_only},
     {"store_mb", &Knobs::store_mb},
+    {"lifetimes", &Knobs::lifetimes},
+    {"old_starts", &Knobs::old_starts},
 });
 
 struct ScenarioUser {

@@ -143,6 +143,7 @@ Options node_options(const Scenario& scenario, const NodeStart& start) {
   }
   set_limits(scenario, node, options);
   set_users(scenario, node, options);
+  options.jetstream.max_feature_level = scenario.knobs.is_old_start(start.epoch) ? 0 : -1;
   options.shard = {start.shard, static_cast<std::uint32_t>(node.shards)};
   // Alone a server has no cluster port.
   if (scenario.nodes.size() > 1 || !node.routes.empty()) {

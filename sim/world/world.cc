@@ -77,7 +77,9 @@ void World::attach_checks() {
     stage_.checks.push_back(&workloads_.emplace(stage_, nodes_));
   } else if (has_streams(stage_.scenario)) {
     stage_.checks.push_back(&stream_sets_.emplace(stage_.scenario));
-    if (StreamCheck::applies_to(stage_.scenario)) {
+    if (stage_.scenario.knobs.lifetimes != 0) {
+      stage_.checks.push_back(&lifetimes_.emplace(stage_.scenario));
+    } else if (StreamCheck::applies_to(stage_.scenario)) {
       stage_.checks.push_back(&streams_.emplace());
     }
   } else if (ExactCheck::applies_to(stage_.scenario)) {

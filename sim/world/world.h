@@ -15,6 +15,7 @@
 #include "engine/seam/recording.h"
 #include "sim/check/cluster_check.h"
 #include "sim/check/exact_check.h"
+#include "sim/check/lifetime_check.h"
 #include "sim/check/stream_check.h"
 #include "sim/check/stream_set_check.h"
 #include "sim/world/clients.h"
@@ -63,6 +64,7 @@ class World {
   Faults faults_;
   std::optional<ExactCheck> exact_;
   std::optional<ClusterCheck> cluster_;
+  std::optional<LifetimeCheck> lifetimes_;
   std::optional<StreamCheck> streams_;
   std::optional<StreamSetCheck> stream_sets_;
   std::optional<Workloads> workloads_;

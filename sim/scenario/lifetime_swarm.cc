@@ -1,0 +1,249 @@
+#include "sim/scenario/lifetime_swarm.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "engine/base/random.h"
+#include "engine/base/text_number.h"
+
+namespace rubus::sim {
+
+namespace {
+
+class LifetimeDrawer {
+ public:
+  LifetimeDrawer(std::uint64_t seed, std::uint32_t nodes);
+  Scenario draw();
+
+ private:
+  ScenarioStep& add(StepKind kind, std::string subject = {});
+  void wait(std::uint64_t ms) { at_us_ += static_cast<std::int64_t>(ms) * 1000; }
+  void request(std::string name, std::string body = {});
+  void store(std::string subject, std::string id = {}, std::int64_t bytes = 20);
+  void pull(std::string consumer, std::uint64_t batch, std::int64_t expires_ms);
+  void fault(FaultKind kind, std::vector<std::uint32_t> nodes, std::int64_t us);
+  void restart(std::vector<std::uint32_t> nodes);
+  void configure(const std::string& verb, const std::string& stream, const std::string& members);
+  void add_consumer(const std::string& stream, const std::string& name, const std::string& members);
+
+  void clock_episode();
+  void id_episode();
+  void interest_episode();
+  void interest_step();
+  void sensor_episode();
+  void upgrade_episode();
+
+  Scenario scenario_;
+  RandomStream random_;
+  std::vector<std::uint32_t> all_;
+  std::int64_t at_us_ = 0;
+};
+
+LifetimeDrawer::LifetimeDrawer(std::uint64_t seed, std::uint32_t nodes)
+    : random_(seed, "lifetimes") {
+  scenario_.seed = seed;
+  scenario_.knobs.streams = scenario_.knobs.lifetimes = 1;
+  scenario_.knobs.disk_us = static_cast<std::int64_t>(50 + random_.below(3000));
+  scenario_.knobs.store_mb = 32;
+  scenario_.knobs.memory_mb = 40;
+  scenario_.nodes.resize(nodes);
+  for (std::uint32_t node = 0; node < nodes; ++node) {
+    for (const std::uint32_t other : all_) {
+      scenario_.nodes[node].routes.push_back("node" + number_text(other));
+    }
+    all_.push_back(node);
+  }
+  scenario_.links.emplace_back().returns = true;
+}
+
+ScenarioStep& LifetimeDrawer::add(StepKind kind, std::string subject) {
+  ScenarioStep& step = scenario_.steps.emplace_back();
+  step.at_us = at_us_;
+  step.kind = kind;
+  step.subject = std::move(subject);
+  wait(20);
+  return step;
+}
+
+void LifetimeDrawer::request(std::string name, std::string body) {
+  add(StepKind::api, std::move(name)).body = std::move(body);
+}
+
+void LifetimeDrawer::store(std::string subject, std::string id, std::int64_t bytes) {
+  ScenarioStep& step = add(StepKind::store, std::move(subject));
+  step.message_id = std::move(id);
+  step.number = bytes;
+}
+
+void LifetimeDrawer::pull(std::string consumer, std::uint64_t batch, std::int64_t expires_ms) {
+  ScenarioStep& step = add(StepKind::pull, std::move(consumer));
+  step.number = static_cast<std::int64_t>(batch);
+  step.expires_ms = expires_ms;
+  step.ack = AckWish::plain;
+}
+
+void LifetimeDrawer::fault(FaultKind kind, std::vector<std::uint32_t> nodes, std::int64_t us) {
+  add(StepKind::fault).fault = {kind, std::move(nodes), {}, us, 0};
+}
+
+void LifetimeDrawer::restart(std::vector<std::uint32_t> nodes) {
+  fault(random_.below(2) == 0 ? FaultKind::crash : FaultKind::stop, std::move(nodes), 100'000);
+  wait(5000);
+}
+
+void LifetimeDrawer::configure(const std::string& verb, const std::string& stream,
+                               const std::string& members) {
+  request("STREAM." + verb + "." + stream,
+          R"({"name":")" + stream + R"(","subjects":[")" + stream +
+              R"(.>"],"duplicate_window":1000000000,"num_replicas":)" +
+              number_text(std::min<std::uint64_t>(3, all_.size())) + "," + members + "}");
+}
+
+void LifetimeDrawer::add_consumer(const std::string& stream, const std::string& name,
+                                  const std::string& members) {
+  request("CONSUMER.CREATE." + stream + "." + name,
+          R"({"stream_name":")" + stream + R"(","config":{"durable_name":")" + name +
+              R"(","ack_policy":"explicit","ack_wait":1000000000)" + members + "}}");
+}
+
+// Clocks are wrong for a few publishes, by seconds or by years, and are then corrected.
+void LifetimeDrawer::clock_episode() {
+  const std::int64_t sign = random_.below(4) == 0 ? -1 : 1;
+  const std::int64_t error_us = sign * (std::int64_t{4'000'000} << random_.below(24));
+  const std::vector<std::uint32_t> nodes =
+      random_.below(3) > 0 ? all_ : std::vector{all_[random_.below(all_.size())]};
+  for (const std::int64_t jump_us : {error_us, -error_us}) {
+    fault(FaultKind::clock, nodes, jump_us);
+    for (std::uint64_t left = random_.below(4); left > 0; --left) {
+      store("AGED.a", "id" + number_text(random_.below(3)));
+    }
+  }
+  if (scenario_.knobs.old_starts == 0 && random_.below(3) == 0) {
+    store("IDS.large", {}, 1'000'000);  // fills a segment, which causes checkpoints
+    wait(300);
+    restart(all_);
+  }
+  const std::string id = "after" + number_text(std::uint64_t{scenario_.steps.size()});
+  store("AGED.a", id);
+  wait(4000);
+  request("STREAM.INFO.AGED");
+  wait(100);
+  store("AGED.a", id);
+}
+
+// More ids than a small memory budget holds, and another one after the window.
+void LifetimeDrawer::id_episode() {
+  const auto long_id = [this] {
+    return number_text(std::uint64_t{scenario_.steps.size()}) + std::string(60'000, 'i');
+  };
+  for (int count = 0; count < 80; ++count) {
+    store("IDS.a", long_id());
+    at_us_ -= 15'000;
+  }
+  wait(4000);
+  store("IDS.a", long_id());
+}
+
+void LifetimeDrawer::interest_step() {
+  const std::uint64_t consumer = random_.below(4);
+  const std::string name = "C" + number_text(consumer);
+  const std::uint64_t action = random_.below(20);
+  if (action < 4) {
+    const std::string filter = consumer == 0 ? "a" : consumer == 1 ? "b" : "*";
+    add_consumer("KEPT", name,
+                 R"(,"filter_subject":"KEPT.)" + filter +
+                     (consumer % 2 == 1 ? R"(","mem_storage":true)" : "\""));
+  } else if (action < 6) {
+    request("CONSUMER.DELETE.KEPT." + name);
+  } else if (action < 7) {
+    configure("UPDATE", "KEPT",
+              std::string(R"("max_msgs":8,"retention":)") +
+                  (random_.below(2) == 0 ? R"("limits")" : R"("interest")"));
+  } else if (action < 12) {
+    pull("KEPT." + name, 1 + random_.below(4), 0);
+  } else {
+    store(random_.below(2) == 0 ? "KEPT.a" : "KEPT.b");
+  }
+}
+
+// Consumers in memory and on disk come and go; a restart must not change what the stream holds.
+void LifetimeDrawer::interest_episode() {
+  for (std::uint64_t left = 10 + random_.below(50); left > 0; --left) {
+    interest_step();
+  }
+  wait(500);
+  request("STREAM.INFO.KEPT");
+  wait(500);
+  restart(all_);
+  request("STREAM.INFO.KEPT");
+}
+
+// About ten messages a second that expire, and a consumer that acknowledges without confirmation.
+void LifetimeDrawer::sensor_episode() {
+  wait(3000);
+  pull("SENSOR.C", 100, 10'000);
+  const std::uint64_t gap_ms = 80 + random_.below(30);
+  for (int count = 0; count < 70; ++count) {
+    store("SENSOR.a");
+    wait(gap_ms);
+  }
+}
+
+// Each node starts as the old release, then as the new one, then perhaps once more as the old one.
+void LifetimeDrawer::upgrade_episode() {
+  const bool rolls_back = random_.below(2) == 0;
+  scenario_.knobs.old_starts = rolls_back ? 0b101 : 0b1;
+  for (const std::uint32_t node : all_) {
+    if (node > 0 && random_.below(2) == 0) {
+      fault(FaultKind::partition, {all_.back()}, 4'000'000);  // an old member is out of reach
+      wait(8000);
+    }
+    request("STREAM.LEADER.STEPDOWN.AGED");
+    wait(1000);
+    clock_episode();
+    restart({node});
+  }
+  wait(6000);
+  if (rolls_back) {
+    restart(all_);
+    wait(7000);
+    restart(all_);
+  }
+}
+
+Scenario LifetimeDrawer::draw() {
+  add(StepKind::open);
+  wait(2000);
+  configure("CREATE", "AGED", R"("max_age":1000000000)");
+  configure("CREATE", "IDS", R"("max_msgs":1)");
+  configure("CREATE", "KEPT", R"("max_msgs":8,"retention":"interest")");
+  configure("CREATE", "SENSOR", R"("max_age":1050000000)");
+  add_consumer("SENSOR", "C", "");
+  wait(2000);
+  if (all_.size() > 1 && random_.below(2) == 0) {
+    upgrade_episode();
+  }
+  for (std::uint64_t left = 1 + random_.below(3); left > 0; --left) {
+    const std::uint64_t kind = random_.below(10);
+    if (kind < 4) {
+      interest_episode();
+    } else if (kind < 8) {
+      clock_episode();
+    } else if (kind < 9) {
+      sensor_episode();
+    } else {
+      id_episode();
+    }
+  }
+  return std::move(scenario_);
+}
+
+}  // namespace
+
+Scenario lifetime_scenario(std::uint64_t seed, std::uint32_t nodes) {
+  return LifetimeDrawer(seed, nodes).draw();
+}
+
+}  // namespace rubus::sim
