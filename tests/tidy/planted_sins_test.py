@@ -161,8 +161,14 @@ TEXT_SINS = [
     ("a test that nobody builds", "unbuilt", "tests/engine/sin_test.cc", "names it", "int sin;"),
     ("a test left out of the list of parts", "unbuilt", "tests/io/sin_test.py", "names it", "x = 1",
      ("tests/io/CMakeLists.txt", "foreach(part other)\n  add_test(x ${part}_test.py)\n")),
-    ("a mark that nobody reaches", "marks", "engine/base/sin.cc", "sinful_corner",
-     'void f() { reached("sinful_corner"); }'),
+    ("a mark that is never set", "marks", "engine/base/sin.cc", "no code sets 'route_stale'",
+     "// step.reached.mark(Reached::route_stale);"),
+    ("a mark without a name", "marks", "engine/base/reached.h", "'rare' is not at its position",
+     "enum class Reached { rare };"),
+    ("an exempt mark without a test", "marks", "sim/sin.cc", "nor a test checks 'route_stale'",
+     "bool is_out_of_reach(Reached mark) { return mark == Reached::route_stale; }"),
+    ("marks that the rule cannot find", "marks", "engine/base/reached.h", "no enum",
+     "enum class Renamed { rare };"),
     ("a stray file", "top-level", "sin.txt", "top level", "x"),
     ("a folder without README", "top-level", "io/sin.cc", "README", "int sin;"),
     ("a room that knows a later one", "rooms", "io/socket/sin.cc", "after io/socket/",
@@ -241,6 +247,9 @@ class PlantedSins(unittest.TestCase):
     def test_a_clean_copy_passes_every_text_fence(self):
         with Scratch() as scratch:
             scratch.write("engine/base/innocent.h", INNOCENT)
+            scratch.write("engine/base/reached.h", "// Marks.\n#pragma once\n"
+                          "enum class Reached { rare };\nconstexpr auto names = Reached::rare;\n")
+            scratch.write("engine/base/rare.cc", "void f() { reached.mark(Reached::rare); }\n")
             scratch.write("tests/io/named_test.py", "x = 1\n")
             scratch.write("tests/io/CMakeLists.txt", "foreach(part named)\n ${part}_test.py\n")
             scratch.write("tests/innocent.py", "await asyncio.sleep(0)  # lets others run\n")

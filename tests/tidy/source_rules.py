@@ -1,5 +1,5 @@
-"""Rules on the text: banned words, format, header shape, tests that nobody runs, marks that nobody
-reaches, the fixed top level."""
+"""Rules on the text: banned words, format, header shape, tests that nobody runs, the fixed top
+level."""
 
 import os
 import re
@@ -18,7 +18,8 @@ _BANNED = [
     (r"not implemented|unimplemented", None, (), False, "finish it, or say what is refused"),
     (r"\b(?:sleep_for|sleep_until|usleep|nanosleep)\b|\btime\.sleep\b"
      r"|\bsleep\s*\((?!0\))|^\s*sleep\s+\d",
-     _TIMED, (), True, "wait for a condition with a deadline, not for time"),
+     _TIMED, ("tests/soak/harness.py",),  # paces workloads and faults
+     True, "wait for a condition with a deadline, not for time"),
     (r"\bGTEST_SKIP\b|\bDISABLED_\w+", None, (), True, "a test that is skipped cannot fail"),
     (r"\b__(?:DATE|TIME|TIMESTAMP)__\b", None, (), True, "the build would depend on its time"),
     (r"\bstd::unordered_\w+", PURE_FOLDERS, (), True, "hash order; use LookupMap or SortedMap"),
@@ -92,19 +93,6 @@ def check_tests_are_built(tree):
             folder = os.path.dirname(folder)
         if not mentioned:
             yield Finding(path, 1, "unbuilt", "no CMakeLists.txt above it names it")
-
-
-def check_marks(tree):
-    """Each reached("name") of the pure folders is looked for by a test or a scenario."""
-    seen = "\n".join(tree.text(path) for path in tree.select(
-        ("tests", "sim"), (".cc", ".h", ".py", ".scn", ".txt")) if "tests/tidy/" not in path)
-    for path in tree.cpp(PURE_FOLDERS):
-        text, code = tree.text(path), tree.code(path)
-        for match in re.finditer(r"\breached\s*\(", code):
-            name = re.search(r'"([^"]+)"', text[match.start():match.start() + 200])
-            if name and not re.search(r"\b" + re.escape(name.group(1)) + r"\b", seen):
-                yield Finding(path, line_of(code, match.start()), "mark",
-                              f"no test or scenario reaches '{name.group(1)}'")
 
 
 def check_top_level(tree):

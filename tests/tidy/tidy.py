@@ -12,6 +12,7 @@ import sys
 import archive_fences
 import headers_alone
 import include_fence
+import marks
 import rooms
 import sizes
 import source_rules
@@ -40,7 +41,7 @@ def runners(tree, options, notes):
         "banned": lambda: source_rules.check_banned_words(tree),
         "headers": lambda: source_rules.check_headers(tree),
         "unbuilt": lambda: source_rules.check_tests_are_built(tree),
-        "marks": lambda: source_rules.check_marks(tree),
+        "marks": lambda: marks.check(tree),
         "top-level": lambda: source_rules.check_top_level(tree),
         "symbols": lambda: archive_fences.check_symbols(
             archives, list_file("allowed_symbols.txt"), prefix),

@@ -212,6 +212,7 @@ TEST(RouteSession, a_route_for_one_account_is_refused_and_not_taken_for_the_rout
             "-ERR 'Not possible to have a dedicated route for account \"$SYS\" between those "
             "servers'\r\n");
   EXPECT_TRUE(harness.is_closed(dedicated));
+  EXPECT_EQ(harness.shard().reached().count(Reached::route_dedicated), 1U);
   EXPECT_FALSE(harness.is_closed(join(harness, "NB", "b")));
 }
 
