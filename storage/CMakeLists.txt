@@ -8,10 +8,10 @@ add_library(rubus_store STATIC
   checkpoint_reader.cc cleaner.cc entry_reader.cc eraser.cc memory_log.cc message_reader.cc
   packer.cc scribe.cc store.cc store_shared.cc
   journal/dropped_chunk.cc journal/flipped_bit.cc journal/frame_scan.cc journal/journal.cc
-  journal/tape.cc journal/trouble.cc journal/turned_bit.cc
+  journal/read_patches.cc journal/tape.cc journal/trouble.cc journal/turned_bit.cc
   ledger/contents.cc ledger/entry_index.cc ledger/ledger.cc ledger/ledger_shared.cc
   ledger/message_index.cc ledger/record.cc ledger/segment_table.cc
-  start/recovery.cc start/superblock.cc start/survey.cc)
+  start/append_only_tail.cc start/recovery.cc start/superblock.cc start/survey.cc)
 target_link_libraries(rubus_store PUBLIC rubus_base PRIVATE rubus_compression)
 
 # DurableShard: engine and store as the one object that both shells drive.

@@ -31,7 +31,7 @@ bool Cleaner::choose() {
     if (use.uses == 0 || use.held > 0 || use.is_stuck) {
       continue;
     }
-    if (use.live_bytes < use.file_bytes / 2 && use.live_bytes < least) {
+    if ((use.must_compact || use.live_bytes < use.file_bytes / 2) && use.live_bytes < least) {
       least = use.live_bytes;
       segment_ = segment;
     }

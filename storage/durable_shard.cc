@@ -21,12 +21,23 @@ std::uint32_t segment_bytes_of(std::int64_t room) {
   return static_cast<std::uint32_t>(room < 0 ? usual : std::clamp(room / 256, least, usual));
 }
 
+void set_journal_mode(StoreSettings& settings, bool append_only) {
+  constexpr std::uint32_t page_bytes = 4096;
+  constexpr std::uint32_t padded_flushes_min = 64;  // per segment; fewer would roll too often
+  settings.append_only = append_only;
+  if (!append_only && settings.segment_bytes >= padded_flushes_min * page_bytes) {
+    settings.flush_alignment = page_bytes;
+    settings.segment_bytes -= settings.segment_bytes % page_bytes;
+  }
+}
+
 }  // namespace
 
 DurableShard::DurableShard(const Options& options, std::uint64_t seed, WallTime started) {
   if (options.jetstream.enabled && options.shard.index == 0) {
     StoreSettings settings;
     settings.segment_bytes = segment_bytes_of(options.jetstream.max_file_bytes);
+    set_journal_mode(settings, options.jetstream.append_only);
     store_ = std::make_unique<StoreSupervisor>(blocks_, settings, seed);
   }
   engine_ = std::make_unique<Engine>(options, seed, started, blocks_);

@@ -21,7 +21,28 @@ bool is_in(const RecordWalk& walk, const Run& run) {
 
 }  // namespace
 
+void Eraser::prepare_compaction() {
+  if (journal_.has_failed() || looked_at_ == journal_.durable_end()) {
+    return;
+  }
+  looked_at_ = journal_.durable_end();
+  for (const auto& [word, erasure] : ledger_.erasures()) {
+    const std::uint32_t segment = erasure.place.segment;
+    needs_checkpoint_ = needs_checkpoint_ || ledger_.segments().at(segment).held > 0;
+    if (segment == journal_.end().place.segment) {
+      journal_.roll();
+      word_ = word;
+      say_again(erasure);  // the new segment needs a first record
+      return;
+    }
+  }
+}
+
 void Eraser::finish_step() {
+  if (journal_.settings().append_only) {
+    prepare_compaction();
+    return;
+  }
   if (ticket_.value != 0 || journal_.has_failed() || !choose()) {
     return;
   }

@@ -11,9 +11,13 @@
 //
 // An erased record is neither damaged nor a message: readers pass over it. Older copies
 // go with their segment; format.md says when.
+//
+// An append-only journal overwrites nothing. There the ledger marks the segment for compaction, and
+// the eraser only makes that possible: it rolls the journal and asks for checkpoints.
 #pragma once
 
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "engine/base/sorted.h"
@@ -37,10 +41,13 @@ class Eraser {
         repair_(pool) {}
 
   void finish_step();
+  // Whether a segment with an erased message waits for a checkpoint before it can be compacted.
+  bool take_checkpoint_request() { return std::exchange(needs_checkpoint_, false); }
   // Whether it was an answer to the eraser.
   bool on(const DiskDone& done, std::vector<StoreEvent>& events);
 
  private:
+  void prepare_compaction();
   bool choose();
   void look_for_message(Slice bytes, Erasure& erasure);
   static bool holds_others(const RecordWalk& walk, const Log& log);
@@ -61,6 +68,7 @@ class Eraser {
   // By this process, and durably. Several words may speak of one record.
   SortedSet<Place> overwritten_;
   std::string bytes_;
+  bool needs_checkpoint_ = false;
 };
 
 }  // namespace rubus

@@ -22,9 +22,33 @@ void Scribe::turn(std::uint32_t segment) {
     if (contents.is_ordered) {
       full_.push_back({std::move(contents), journal_.turn().place.offset});
     }
-    has_turned_ = true;
+    count_turn();
   }
   ledger_.begin_segment(segment, journal_.turn().chain);
+}
+
+// Every turn costs a checkpoint of all logs, so small append-only segments share one.
+void Scribe::count_turn() {
+  constexpr std::uint32_t small_segments_per_turn = 32;
+  const StoreSettings& settings = journal_.settings();
+  const std::uint32_t bytes =
+      std::max(journal_.turn().place.offset, settings.segment_bytes / small_segments_per_turn);
+  if (settings.append_only && bytes < bytes_until_turn_) {
+    bytes_until_turn_ -= bytes;
+    return;
+  }
+  has_turned_ = true;
+  bytes_until_turn_ = settings.segment_bytes;
+}
+
+// The lowest offset for the contents: after all that was written, and in a page of their own.
+std::uint32_t Scribe::contents_offset(std::uint32_t frames_end, std::uint64_t file_bytes) const {
+  const StoreSettings& settings = journal_.settings();
+  if (settings.append_only) {
+    return std::max(frames_end, static_cast<std::uint32_t>(file_bytes));
+  }
+  const std::uint32_t page = std::max<std::uint32_t>(settings.flush_alignment, 1);
+  return (frames_end + page - 1) / page * page;
 }
 
 void Scribe::append_entry(Log& log, Record& record, std::string_view text, std::string_view body,
@@ -209,10 +233,14 @@ void Scribe::finish_step() {
   if (journal_.durable_end() < Place{segment, full.end}) {
     return;
   }
-  std::uint64_t& file_bytes = ledger_.segments().at(segment).file_bytes;
-  writing_ = full.contents.write(full.end, file_bytes, journal_.identity());
+  std::uint64_t file_bytes = ledger_.segments().at(segment).file_bytes;
+  // A header of zeros comes first: it tells a scan that the frames end, and that none is damaged.
+  writing_.assign(head_bytes, '\0');
+  writing_ += full.contents.write(contents_offset(full.end, file_bytes) + head_bytes, file_bytes,
+                                  journal_.identity());
+  ledger_.segments().add_file(segment, file_bytes);
   ticket_ = disk_.write({DiskFileKind::segment, segment}, file_bytes - writing_.size(), {writing_},
-                        false);
+                        journal_.settings().append_only);
   full_.pop_front();
 }
 

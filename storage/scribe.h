@@ -48,7 +48,7 @@ class Scribe {
   // The parts of the save count from now on; 0: there are none.
   void commit(std::uint64_t id, std::uint64_t index, std::uint64_t save);
 
-  // Whether a segment was filled since the last question.
+  // Whether a segment was filled since the last question, or many small ones were.
   bool take_turn();
   void finish_step();
   // Whether it was an answer to the scribe.
@@ -61,6 +61,8 @@ class Scribe {
   };
 
   void turn(std::uint32_t segment);
+  void count_turn();
+  std::uint32_t contents_offset(std::uint32_t frames_end, std::uint64_t file_bytes) const;
   std::uint64_t next_save() const;
   void say_cut(std::uint64_t id, std::uint64_t after, const SequenceSet& numbers);
   void make_way(Log& log, const Record& record, std::size_t bytes);
@@ -72,6 +74,7 @@ class Scribe {
   std::string writing_;
   DiskTicket ticket_;  // 0: nothing is being written
   bool has_turned_ = false;
+  std::uint64_t bytes_until_turn_ = 0;
 };
 
 }  // namespace rubus

@@ -31,11 +31,15 @@ Store::Store(BlockPool& blocks, const StoreSettings& settings)
 
 void Store::start(std::vector<DiskOp>& disk) {
   ensure(recovery_ != nullptr, "a store starts once");
+  if (settings_.append_only) {
+    ledger_.erase_by_compaction();
+  }
   recovery_->start();
   disk_.take(disk);
 }
 
-void Store::on(const DiskDone& done, Events& events) {
+void Store::on(const DiskDone& answer, Events& events) {
+  const DiskDone done = patches_.apply(answer, blocks_);
   if (recovery_ != nullptr) {
     recovery_->on(done, events);
     if (recovery_->is_done()) {
@@ -47,9 +51,7 @@ void Store::on(const DiskDone& done, Events& events) {
     return;  // the start went another way than it had thought
   }
   if (journal_.on(done, events)) {
-    while (known_segments_ < journal_.end().segments) {
-      ledger_.segments().add_file(++known_segments_, settings_.segment_bytes);
-    }
+    note_journal_progress();
   } else if (superblocks_.on(done, journal_, ledger_, events)) {
     if (!is_ready_ && superblocks_.is_written()) {
       is_ready_ = true;
@@ -65,6 +67,23 @@ void Store::on(const DiskDone& done, Events& events) {
   }
 }
 
+void Store::note_journal_progress() {
+  SegmentTable& segments = ledger_.segments();
+  while (known_segments_ < journal_.end().segments) {
+    segments.add_file(++known_segments_, journal_.new_segment_bytes());
+  }
+  const Place end = journal_.durable_end();
+  if (end.offset == 0) {
+    return;
+  }
+  if (end.offset > segments.at(end.segment).file_bytes) {
+    segments.add_file(end.segment, end.offset);
+  }
+  if (std::exchange(durable_segment_, end.segment) != end.segment) {
+    cleaner_.look_again();
+  }
+}
+
 // Ready is the store only with a superblock of this start: it names the identity, without which
 // nothing could be read after the next one.
 void Store::open() {
@@ -77,6 +96,9 @@ void Store::open() {
   known_segments_ = survey.end().segments;
   damage_ = recovery_->damage();
   lost_ = recovery_->take_lost();
+  if (settings_.append_only) {
+    patches_.set(recovery_->repairs());
+  }
   cleaner_.look_again();
   recovery_.reset();
 }
@@ -113,12 +135,16 @@ void Store::finish_step(Instant now, std::vector<DiskOp>& disk) {
   now_ = now;
   if (recovery_ == nullptr) {
     eraser_.finish_step();
+    if (eraser_.take_checkpoint_request()) {
+      erase_at_ = std::min(erase_at_, now + erase_wait);
+    }
     cleaner_.finish_step();
     journal_.finish_step(now);
     scribe_.finish_step();
     superblocks_.finish_step(now, journal_, ledger_);
   }
   disk_.take(disk);
+  patches_.watch(disk);
 }
 
 Instant Store::wake_at() const {

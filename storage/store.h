@@ -41,6 +41,7 @@
 #include "storage/eraser.h"
 #include "storage/journal/disk_requests.h"
 #include "storage/journal/journal.h"
+#include "storage/journal/read_patches.h"
 #include "storage/journal/store_settings.h"
 #include "storage/ledger/ledger.h"
 #include "storage/memory_log.h"
@@ -59,7 +60,7 @@ class Store {
 
   void start(std::vector<DiskOp>& disk);
   void begin_step(Instant now) { now_ = now; }
-  void on(const DiskDone& done, std::vector<StoreEvent>& events);
+  void on(const DiskDone& answer, std::vector<StoreEvent>& events);
   // Some answers are there at once. Does not clear the wishes.
   void perform(const StoreWishes& wishes, std::vector<StoreEvent>& events);
   void finish_step(Instant now, std::vector<DiskOp>& disk);
@@ -75,6 +76,7 @@ class Store {
   // Some entries wait for company on their way to the disk: not the moment to end the process.
   bool has_unwritten() const { return is_ready_ && journal_.has_unwritten(); }
   std::uint64_t file_bytes() const { return ledger_.segments().file_bytes(); }
+  const SegmentTable& segments() const { return ledger_.segments(); }
 
   template <class V>
   void visit(V& v) const {
@@ -103,6 +105,7 @@ class Store {
   void carry_out(const AdoptMessage& wish, const StoreWishes& all, Events& events);
 
   void open();
+  void note_journal_progress();
   Log& log_of(LogId id);
   Log& shared_log_of(LogId id);
   void repair_if_damaged(Log& log, LogId id);
@@ -112,6 +115,7 @@ class Store {
   const StoreSettings settings_;
   DiskRequests disk_;
   Ledger ledger_;
+  ReadPatches patches_;
   Journal journal_;
   Scribe scribe_;
   MessageReader reader_;
@@ -123,6 +127,7 @@ class Store {
   std::unique_ptr<Recovery> recovery_;  // null: done
   bool is_ready_ = false;
   std::uint32_t known_segments_ = 0;     // in the ledger, the last
+  std::uint32_t durable_segment_ = 0;    // that holds the newest durable frame
   Instant now_;                          // of the step
   Instant erase_at_ = Instant::never();  // when a checkpoint is wanted for messages to be erased
   std::string damage_;                   // until StoreReady tells it

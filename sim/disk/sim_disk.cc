@@ -329,7 +329,22 @@ void SimDisk::do_in_part(const Asked& asked) {
   }
 }
 
+void SimDisk::tear_unit() {
+  const DiskOp& op = queue_.front().op;
+  if (op.action != DiskAction::write || op.file.kind != DiskFileKind::segment ||
+      op.pieces.empty() || op.offset >= size_of(op.file) ||
+      read(op.file, op.offset, size_of(op.file)).find_first_not_of('\0') != std::string::npos) {
+    return;
+  }
+  const char filler = random_.below(2) == 0 ? '\0' : '\xFF';
+  overwrite(op.file, op.offset / torn_unit_ * torn_unit_, std::string(torn_unit_, filler));
+  queue_.clear();
+}
+
 void SimDisk::lose_power() {
+  if (torn_unit_ != 0 && !queue_.empty() && random_.below(2) == 0) {
+    tear_unit();
+  }
   end_process();
   const std::uint64_t unit = random_.below(2) == 0 ? sector_bytes : page_bytes;
   for (auto& [name, file] : files_) {

@@ -40,6 +40,9 @@ class SimDisk {
   // The oldest operation that was asked for, or one that may pass it.
   DiskDone carry_out(BlockPool& pool);
 
+  // A power cut during a write to a segment then destroys the whole unit in which the write began,
+  // as flash without power-loss protection can. Only writes after all earlier data are affected.
+  void tear_whole_units(std::uint64_t bytes) { torn_unit_ = bytes; }
   void set_chunked(bool is_chunked) { is_chunked_ = is_chunked; }
   // The length of the chunk list that the oldest waiting operation sends; 0 unless chunked.
   std::uint64_t chunks_of_next() const;
@@ -110,6 +113,7 @@ class SimDisk {
   static void reload(File& file);
   Asked take_next();
   std::uint64_t used_bytes() const;
+  void tear_unit();
   void end_process();
   void do_in_part(const Asked& asked);
   static void write(File& file, std::uint64_t offset, std::string_view bytes);
@@ -123,6 +127,7 @@ class SimDisk {
   bool is_mount_lost_ = false;
   std::uint64_t quarantines_ = 0;
   std::uint64_t quarantined_bytes_ = 0;
+  std::uint64_t torn_unit_ = 0;
   bool is_chunked_ = false;
   std::uint64_t longest_chunk_list_ = 0;
   std::uint64_t overlapping_writes_ = 0;

@@ -14,8 +14,12 @@ namespace {
 
 // Whoever reads what was just written does so by then; a silent server needs no cache.
 constexpr Duration cache_time = seconds(10);
-constexpr Duration lazy_wait = milliseconds(100);
+constexpr Duration lazy_wait = milliseconds(250);
 constexpr Duration room_retry = seconds(1);
+// From this size on, zeroing a flush's blocks beforehand takes longer than it saves in the sync.
+constexpr std::uint32_t large_flush_bytes = std::uint32_t{64} << 10U;
+constexpr std::uint32_t unused_share_max = 32;  // a full segment wastes at most 1/32 of its size
+constexpr char padding_byte = '.';              // zeros mean "never written"
 
 }  // namespace
 
@@ -25,6 +29,14 @@ void Journal::open(const JournalEnd& end, std::uint64_t identity) {
   identity_ = identity;
   durable_ = end.number;
   durable_end_ = end.place;
+  must_roll_ = settings_.append_only;
+}
+
+void Journal::roll() {
+  if (has_open_) {
+    seal_frame();
+  }
+  must_roll_ = true;
 }
 
 Place Journal::append(Record& record, std::string_view text, std::string_view body,
@@ -72,11 +84,24 @@ void Journal::note_index(const EntriesDurable& reached, std::uint64_t& frame, st
   open_.newest[mark] = reached;
 }
 
+bool Journal::needs_new_segment(std::uint32_t bytes) const {
+  if (must_roll_ || (settings_.append_only && segment_frames_ >= settings_.flushes_per_segment)) {
+    return true;
+  }
+  const std::uint32_t needed =
+      head_bytes + std::min(bytes, settings_.segment_bytes / unused_share_max);
+  return end_.place.offset + needed > settings_.segment_bytes;
+}
+
 void Journal::open_frame(std::uint32_t bytes) {
-  if (end_.place.offset > 0 && end_.place.offset + head_bytes + bytes > settings_.segment_bytes) {
+  if (end_.place.offset > 0 && needs_new_segment(bytes)) {
+    const std::uint32_t frames = std::exchange(segment_frames_, 0);
+    has_large_flushes_ = frames > 0 && end_.place.offset / frames >= large_flush_bytes;
     turn_ = end_;
     end_.place = {end_.place.segment + 1, 0};
   }
+  must_roll_ = false;
+  ++segment_frames_;
   open_.from = end_.place;
   if (end_.place.offset == 0) {
     begin_segment();
@@ -102,7 +127,27 @@ void Journal::begin_segment() {
   end_.place = end_.place + head_bytes;
 }
 
+// The next flush then touches no page that holds acknowledged data.
+void Journal::pad_frame() {
+  const std::uint32_t page = settings_.flush_alignment;
+  if (page == 0 || end_.place.offset % page == 0) {
+    return;
+  }
+  const std::uint32_t end = (end_.place.offset + head_bytes + page - 1) / page * page;
+  if (end > settings_.segment_bytes) {
+    return;  // the segment is full: see needs_new_segment()
+  }
+  Record padding;
+  padding.kind = RecordKind::padding;
+  padding.size = end - end_.place.offset - head_bytes;
+  char* const to = tape_.reserve(end_.place, head_bytes + padding.size);
+  write_head(to, padding, end_.place, identity_);
+  std::memset(to + head_bytes, padding_byte, padding.size);
+  end_.place.offset = end;
+}
+
 void Journal::seal_frame() {
+  pad_frame();
   Record record;
   record.kind = RecordKind::frame;
   record.size = end_.place.offset - open_.head.offset - head_bytes;
@@ -134,16 +179,17 @@ void Journal::finish_step(Instant now) {
   if (!has_unwritten() && now >= flushed_at_ + cache_time) {
     tape_.trim(durable_end_, 0);
   }
-  if (retry_at_ <= now) {
-    retry_at_ = Instant::never();
+  for (Instant* const retry_at : {&create_retry_at_, &flush_retry_at_}) {
+    *retry_at = *retry_at <= now ? Instant::never() : *retry_at;
   }
-  if (retry_at_ == Instant::never()) {
-    if (creating_.value == 0 && end_.segments <= end_.place.segment) {
-      creating_ = disk_.create({DiskFileKind::segment, end_.segments + 1}, settings_.segment_bytes);
-    }
-    if (flushing_.value == 0 && !sealed_.empty() && sealed_.front().end.segment <= end_.segments) {
-      flush();
-    }
+  if (create_retry_at_ == Instant::never() && creating_.value == 0 &&
+      end_.segments <= end_.place.segment) {
+    creating_ = disk_.create({DiskFileKind::segment, end_.segments + 1}, new_segment_bytes(),
+                             has_large_flushes_);
+  }
+  if (flush_retry_at_ == Instant::never() && flushing_.value == 0 && !sealed_.empty() &&
+      sealed_.front().end.segment <= end_.segments) {
+    flush();
   }
 }
 
@@ -159,8 +205,9 @@ Instant Journal::wake_at() const {
   if (has_failed_) {
     return Instant::never();
   }
-  // While frames wait, an answer of the disk or retry_at_ comes first.
-  return std::min(retry_at_, has_open_ && sealed_.empty() ? open_.leaves_at : Instant::never());
+  // While frames wait, an answer of the disk or a retry comes first.
+  return std::min({create_retry_at_, flush_retry_at_,
+                   has_open_ && sealed_.empty() ? open_.leaves_at : Instant::never()});
 }
 
 bool Journal::on(const DiskDone& done, std::vector<StoreEvent>& events) {
@@ -168,9 +215,10 @@ bool Journal::on(const DiskDone& done, std::vector<StoreEvent>& events) {
     creating_ = {};
     if (done.status == DiskStatus::done) {
       ++end_.segments;
-      set_full(false, events);
+      set_lacks_space(create_lacks_space_, false, events);
     } else if (done.status == DiskStatus::no_space) {
-      set_full(true, events);
+      create_retry_at_ = now_ + room_retry;
+      set_lacks_space(create_lacks_space_, true, events);
     } else {
       fail({DiskFileKind::segment, end_.segments + 1}, "cannot be created", done, events);
     }
@@ -188,21 +236,21 @@ bool Journal::on(const DiskDone& done, std::vector<StoreEvent>& events) {
     events.insert(events.end(), sealed_.front().votes.begin(), sealed_.front().votes.end());
     tape_.trim(sealed_.front().end, settings_.cache_bytes);
     sealed_.pop_front();
+    set_lacks_space(flush_lacks_space_, false, events);
   } else if (done.status == DiskStatus::no_space) {
-    set_full(true, events);
+    flush_retry_at_ = now_ + room_retry;
+    set_lacks_space(flush_lacks_space_, true, events);
   } else {
     fail({DiskFileKind::segment, sealed_.front().end.segment}, "cannot be written", done, events);
   }
   return true;
 }
 
-void Journal::set_full(bool is_full, std::vector<StoreEvent>& events) {
-  if (is_full) {
-    retry_at_ = now_ + room_retry;
-  }
-  if (is_full != is_full_) {
-    is_full_ = is_full;
-    events.push_back(SpaceChanged{is_full});
+void Journal::set_lacks_space(bool& flag, bool lacks_space, std::vector<StoreEvent>& events) {
+  const bool was_full = is_full();
+  flag = lacks_space;
+  if (is_full() != was_full) {
+    events.push_back(SpaceChanged{is_full()});
   }
 }
 

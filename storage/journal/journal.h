@@ -5,6 +5,9 @@
 // crash can tear none but the last. The place of a record is known when it is appended. Segments
 // are created one ahead, so that no flush waits for one.
 //
+// In-place mode writes into preallocated segments and can pad each flush to a page boundary.
+// Append-only mode creates segments empty and rolls after a number of flushes and at every start.
+//
 // A sync that failed is final. A write that found no room is repeated, with the same bytes.
 #pragma once
 
@@ -51,6 +54,10 @@ class Journal {
   void note_vote(const VoteDurable& vote) { open_.votes.push_back(vote); }
   // Somebody waits for what was appended last.
   void hurry() { open_.is_urgent = true; }
+  // The next record starts a new segment. Not between records that are kept together.
+  void roll();
+  // Space was freed: what failed for lack of it is repeated without the usual delay.
+  void retry_now() { flush_retry_at_ = create_retry_at_ = Instant::never(); }
 
   // Whether it was an answer to the journal.
   bool on(const DiskDone& done, std::vector<StoreEvent>& events);
@@ -65,11 +72,22 @@ class Journal {
   // Everything before is on the disk; the last frame of it has this number.
   Place durable_end() const { return durable_end_; }
   std::uint64_t durable_number() const { return durable_; }
-  bool is_full() const { return is_full_; }
+  const StoreSettings& settings() const { return settings_; }
+  // The size with which a segment is created.
+  std::uint32_t new_segment_bytes() const {
+    return settings_.append_only ? 0 : settings_.segment_bytes;
+  }
+  // The last flush or the last creation of a segment failed for lack of space.
+  bool is_full() const { return flush_lacks_space_ || create_lacks_space_; }
+  // The next frame cannot be written for lack of space.
+  bool is_blocked() const {
+    return flush_lacks_space_ ||
+           (create_lacks_space_ && !sealed_.empty() && sealed_.front().end.segment > end_.segments);
+  }
   bool has_failed() const { return has_failed_; }
   // Something waits that the disk would take.
   bool has_unwritten() const {
-    return (has_open_ || !sealed_.empty()) && !is_full_ && !has_failed_;
+    return (has_open_ || !sealed_.empty()) && !is_full() && !has_failed_;
   }
   bool is_busy() const { return !sealed_.empty(); }  // a flush is under way, or waits for room
   // For all writes of the store: the first that fails is the last.
@@ -90,11 +108,13 @@ class Journal {
   };
 
   void make_room(std::uint32_t bytes);
+  bool needs_new_segment(std::uint32_t bytes) const;
   void open_frame(std::uint32_t bytes);
   void begin_segment();
+  void pad_frame();
   void seal_frame();
   void flush();
-  void set_full(bool is_full, std::vector<StoreEvent>& events);
+  void set_lacks_space(bool& flag, bool lacks_space, std::vector<StoreEvent>& events);
 
   const StoreSettings& settings_;
   DiskRequests& disk_;
@@ -111,11 +131,16 @@ class Journal {
   std::uint64_t durable_ = 0;     // number of the last durable frame
   Place durable_end_;
   JournalEnd turn_;
-  bool is_full_ = false;
+  std::uint32_t segment_frames_ = 0;  // opened in the current segment by this process
+  bool must_roll_ = false;
+  bool has_large_flushes_ = false;  // on average, in the previous segment
+  bool flush_lacks_space_ = false;
+  bool create_lacks_space_ = false;
   bool has_failed_ = false;
   Instant now_;
-  Instant flushed_at_;                   // the last time
-  Instant retry_at_ = Instant::never();  // after a want of room
+  Instant flushed_at_;                         // the last time
+  Instant flush_retry_at_ = Instant::never();  // after a lack of space
+  Instant create_retry_at_ = Instant::never();
 };
 
 }  // namespace rubus

@@ -180,6 +180,7 @@ bool Ledger::note(const Record& record, Place place, Place window) {
     case RecordKind::frame:
     case RecordKind::contents:
     case RecordKind::superblock:
+    case RecordKind::padding:
       break;
   }
   return false;
@@ -301,7 +302,11 @@ bool Ledger::note_erase(const Record& record, Place place) {
       (is_starting_ && std::uint64_t{at.offset} + bytes > segment->second.file_bytes)) {
     return true;
   }
-  segments_.use(at.segment, 1, 0);
+  if (erases_by_compaction_) {
+    segment->second.must_compact = true;
+  } else {
+    segments_.use(at.segment, 1, 0);
+  }
   segments_.use(place.segment, 1, head_bytes);
   erasures_.insert_or_assign(place, Erasure{record.log, record.sequence, at, bytes});
   return true;
@@ -313,6 +318,9 @@ void Ledger::forget_erasure(Place word) {
   const std::uint32_t segment = found->second.place.segment;
   erasures_.erase(found);
   segments_.release(word.segment, 1, head_bytes);
+  if (erases_by_compaction_) {
+    return;
+  }
   segments_.release(segment, 1, 0);
   segments_.at(segment).is_stuck = false;  // whoever found a half written body may look again
 }
@@ -387,6 +395,15 @@ void Ledger::forget_chunks(Log& log, std::uint64_t first, std::uint64_t end) {
 }
 
 void Ledger::remove_segment(std::uint32_t segment) {
+  std::vector<Place> finished;
+  for (const auto& [word, erasure] : erasures_) {
+    if (erasure.place.segment == segment) {
+      finished.push_back(word);
+    }
+  }
+  for (const Place word : finished) {
+    forget_erasure(word);
+  }
   segments_.remove(segment);
   forget_tombstones();
 }

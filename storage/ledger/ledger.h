@@ -98,6 +98,9 @@ class Ledger {
   // By the place of the word that asks for it.
   SortedMap<Place, Erasure>& erasures() { return erasures_; }
   void forget_erasure(Place word);  // it is done, or was said again
+  // Call before the first record. An erasure then marks the segment of its message for compaction
+  // and ends when that segment is removed.
+  void erase_by_compaction() { erases_by_compaction_ = true; }
   // Whether this message may be half overwritten.
   bool is_being_erased(const Record& message, Place place) const;
   // The highest name that a log ever had.
@@ -161,6 +164,7 @@ class Ledger {
   Contents contents_;
   std::uint64_t newest_log_ = 0;
   bool is_starting_ = true;
+  bool erases_by_compaction_ = false;
 };
 
 }  // namespace rubus

@@ -63,7 +63,7 @@ bool read_head(const char* from, Record& record, Place place, std::uint64_t iden
   record.hash = hash_head(raw, place, identity);
   take_fields(raw, record);
   return raw.check == static_cast<std::uint32_t>(record.hash) &&
-         record.kind >= RecordKind::segment && record.kind <= RecordKind::pack;
+         record.kind >= RecordKind::segment && record.kind <= RecordKind::padding;
 }
 
 bool RecordWalk::next() {
@@ -88,7 +88,9 @@ bool RecordWalk::next() {
     if (record_.kind != RecordKind::frame && record_.kind != RecordKind::segment) {
       is_broken_ = record_.size > rest - head_bytes;
       next_ += is_broken_ ? 0 : record_.size;
-      return !is_broken_;
+      if (record_.kind != RecordKind::padding) {
+        return !is_broken_;
+      }
     }
   }
 }

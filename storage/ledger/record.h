@@ -55,13 +55,14 @@ enum class RecordKind : std::uint8_t {
   vote = 12,  // as SaveVote says. index: for whom, sequence: 1 if the log is whole
   // The two that follow speak of what lies before them; or, if they were said again while a segment
   // was cleaned, of what lies before that one: it is named.
-  cut = 13,    // the entries above `index` are no more. sequence: 0, or that segment
-  freed = 14,  // nothing is known any more of the messages from `index` to `sequence`, not even
-               // that they were dropped. term: 0, or that segment
-  erase = 15,  // the bytes of the message `sequence` are to be overwritten. It lies in the `term`
-               // bytes from the place `index` on: see packed()
-  pack = 16    // messages from an older segment, compressed; see message_pack.h. Of those from
-               // `index` to `sequence` no others are wanted. term: how many
+  cut = 13,     // the entries above `index` are no more. sequence: 0, or that segment
+  freed = 14,   // nothing is known any more of the messages from `index` to `sequence`, not even
+                // that they were dropped. term: 0, or that segment
+  erase = 15,   // the bytes of the message `sequence` are to be overwritten. It lies in the `term`
+                // bytes from the place `index` on: see packed()
+  pack = 16,    // messages from an older segment, compressed; see message_pack.h. Of those from
+                // `index` to `sequence` no others are wanted. term: how many
+  padding = 17  // last in a frame, up to the end of a page. Its body is not checked
 };
 
 struct Record {
@@ -94,7 +95,7 @@ constexpr std::uint32_t held_by(const Record& record) {
 inline constexpr std::uint32_t head_bytes = 48;
 inline constexpr std::size_t kind_at =
     15;  // in a head: tells most places where none is at a glance
-inline constexpr std::uint64_t format_version = 4;
+inline constexpr std::uint64_t format_version = 5;
 inline constexpr std::uint64_t term_mask = (std::uint64_t{1} << 56U) - 1;
 
 void write_head(char* to, Record& record, Place place, std::uint64_t identity);
@@ -106,7 +107,7 @@ constexpr std::uint64_t fold(std::uint64_t before, std::uint64_t hash) {
   return (before ^ hash) * 0x9E3779B97F4A7C15ULL + 1;
 }
 
-// Goes from record to record, across the heads of frames.
+// Goes from record to record, across the heads of frames and across padding.
 class RecordWalk {
  public:
   RecordWalk(std::string_view bytes, Place place, std::uint64_t identity)

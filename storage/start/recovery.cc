@@ -7,6 +7,7 @@
 #include "storage/journal/dropped_chunk.h"
 #include "storage/journal/flipped_bit.h"
 #include "storage/journal/trouble.h"
+#include "storage/start/append_only_tail.h"
 
 namespace rubus {
 
@@ -104,9 +105,15 @@ void Recovery::begin_survey(std::vector<StoreEvent>& events) {
   if (known_.version > format_version) {
     fail("the store was written by a newer version of the server: run that version or a later one",
          events);
+    std::get<StoreFailed>(events.back()).fault = StoreFault::newer_format;
     return;
   }
-  for (const Superblock::Range& range : known_.segments) {
+  std::vector<Superblock::Range> required = known_.segments;
+  if (const std::uint32_t missing = missing_tail_segment(ledger_.segments(), known_);
+      missing != 0 && settings_.append_only) {
+    required.push_back({missing, missing, 0});
+  }
+  for (const Superblock::Range& range : required) {
     for (std::uint64_t number = range.first; number <= range.last; ++number) {
       const auto segment = static_cast<std::uint32_t>(number);
       if (!ledger_.segments().all().contains(segment) && !settings_.passes_over_damage) {
@@ -122,7 +129,7 @@ void Recovery::begin_survey(std::vector<StoreEvent>& events) {
     known_.identity = settings_.identity;
   }
   state_ = State::surveying;
-  survey_.start(std::exchange(segments_, {}), known_, settings_.passes_over_damage);
+  survey_.start(std::exchange(segments_, {}), known_, settings_);
   end_survey(events);
 }
 
@@ -493,13 +500,17 @@ void Recovery::repair() {
   repairs_.insert(scan_.repairs().begin(), scan_.repairs().end());
   // What a crash left of the last write was taken for a frame at first, and is gone by now.
   repairs_.erase(repairs_.lower_bound(survey_.end().place), repairs_.end());
-  state_ = repairs_.empty() ? State::done : State::repairing;
-  repairing_ = repairs_.size();
+  repairing_ = settings_.append_only ? 0 : repairs_.size();
+  state_ = repairing_ == 0 ? State::done : State::repairing;
   for (const auto& [place, repair] : repairs_) {
     if (!repair.is_unwritten || place < survey_.last_frame()) {
       survey_.name_damage(place, 1, "one flipped bit, which the server repairs at startup");
     }
-    disk_.write(segment_file(place.segment), place.offset, {{&repair.byte, 1}}, true);
+    if (settings_.append_only) {
+      ledger_.segments().at(place.segment).must_compact = true;
+    } else {
+      disk_.write(segment_file(place.segment), place.offset, {{&repair.byte, 1}}, true);
+    }
   }
 }
 

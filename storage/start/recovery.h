@@ -38,6 +38,7 @@ class Recovery {
   const Survey& survey() const { return survey_; }
   std::string damage() const;  // what is left as it is, or to other nodes
   std::vector<LostLog> take_lost();
+  const FrameScan::Repairs& repairs() const { return repairs_; }
   bool is_repairing() const { return state_ == State::repairing; }
   std::uint64_t generation() const { return known_.generation; }  // of the newest superblock
   bool has_superblock(std::size_t number) const { return has_superblock_[number]; }

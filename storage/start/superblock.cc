@@ -98,8 +98,13 @@ void SuperblockPair::finish_step(Instant now, const Journal& journal, Ledger& le
     return;
   }
   look_at_unused(journal, ledger);
-  if (!is_written() || has_waiting_ || journal.durable_end().segment != segment_) {
+  const StoreSettings& settings = journal.settings();
+  const bool can_wait =
+      settings.append_only && waiting_bytes_ < settings.segment_bytes / 2 && !journal.is_full();
+  if (!is_written() || (!can_wait && (has_waiting_ || journal.durable_end().segment != segment_))) {
     due_at_ = now;
+  } else if (has_waiting_) {
+    due_at_ = std::min(due_at_, written_at_ + quiet_time);
   }
   if (wake_at() <= now) {
     write(journal, ledger);
@@ -110,10 +115,11 @@ void SuperblockPair::finish_step(Instant now, const Journal& journal, Ledger& le
 // go in any order, and what a younger one says may be about an older one.
 void SuperblockPair::look_at_unused(const Journal& journal, Ledger& ledger) {
   has_waiting_ = false;
+  waiting_bytes_ = 0;
   SegmentTable& segments = ledger.segments();
   for (const std::uint32_t segment : segments.unused()) {
-    if (segment >= journal.durable_end().segment) {
-      break;
+    if (Place{segment + 1, 0} >= journal.durable_end()) {
+      break;  // the segment with the newest frame stays
     }
     SegmentUse& use = segments.all().find(segment)->second;
     if (use.is_leaving) {
@@ -125,8 +131,9 @@ void SuperblockPair::look_at_unused(const Journal& journal, Ledger& ledger) {
     if (use.unlisted_in != 0 && use.unlisted_in < generation_) {
       use.is_leaving = true;
       removing_[disk_.remove({DiskFileKind::segment, segment}).value] = segment;
-    } else {
-      has_waiting_ = has_waiting_ || is_gone(use, journal);
+    } else if (is_gone(use, journal)) {
+      has_waiting_ = true;
+      waiting_bytes_ += use.file_bytes;
     }
   }
 }
@@ -152,15 +159,26 @@ void SuperblockPair::write(const Journal& journal, Ledger& ledger) {
     }
   }
   const DiskFile file = file_of(next.generation);
-  if (!std::exchange(exists_[file.number], true)) {
-    disk_.create(file, file_bytes);
-  }
+  const bool append_only = journal.settings().append_only;
   bytes_ = next.write();
-  writing_ = disk_.write(file, 0, {bytes_}, true);
+  if (append_only && std::exchange(exists_[file.number], false)) {
+    disk_.remove(file);
+  }
+  is_creating_ = !exists_[file.number];
+  if (is_creating_) {
+    writing_ = disk_.create(file, append_only ? 0 : file_bytes);
+  } else {
+    write_bytes();
+  }
   number_ = next.number;
   segment_ = journal.durable_end().segment;
   due_at_ = Instant::never();
   written_at_ = now_;
+}
+
+void SuperblockPair::write_bytes() {
+  const DiskFile file = file_of(generation_ + 1);
+  writing_ = disk_.write(file, 0, {bytes_}, true);
 }
 
 bool SuperblockPair::on(const DiskDone& done, Journal& journal, Ledger& ledger,
@@ -177,7 +195,10 @@ bool SuperblockPair::on(const DiskDone& done, Journal& journal, Ledger& ledger,
   }
   const DiskFile file = file_of(generation_ + 1);
   writing_ = {};
-  if (done.status == DiskStatus::done) {
+  if (std::exchange(is_creating_, false) && done.status == DiskStatus::done) {
+    exists_[file.number] = true;
+    write_bytes();
+  } else if (done.status == DiskStatus::done) {
     ++generation_;
   } else if (done.status == DiskStatus::failed) {
     journal.fail(file, "cannot be written", done, events);

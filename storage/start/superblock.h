@@ -4,6 +4,9 @@
 // segments there must be; so an end that was lost is told from one that was never written. One is
 // written a second after the last flush, when a segment is full, and before files are removed: a
 // segment goes only once neither of the two names it.
+//
+// An append-only journal unlinks the older file and creates it anew. That is expensive and its
+// segments can be tiny, so it writes none for a full segment, and removes small files in batches.
 #pragma once
 
 #include <algorithm>
@@ -57,6 +60,7 @@ class SuperblockPair {
  private:
   void look_at_unused(const Journal& journal, Ledger& ledger);
   void write(const Journal& journal, Ledger& ledger);
+  void write_bytes();
 
   DiskRequests& disk_;
   bool exists_[2] = {false, false};
@@ -70,6 +74,8 @@ class SuperblockPair {
   Instant retry_at_;  // after a want of room
   Instant now_;
   bool has_waiting_ = false;                          // unused segments wait for being left out
+  std::uint64_t waiting_bytes_ = 0;                   // their size
+  bool is_creating_ = false;                          // `writing_` creates the file
   DiskTicket writing_;                                // 0: none
   SortedMap<std::uint64_t, std::uint32_t> removing_;  // segments by ticket
   std::string bytes_;

@@ -6,6 +6,7 @@
 
 #include "engine/base/checksum.h"
 #include "storage/journal/trouble.h"
+#include "storage/start/append_only_tail.h"
 
 namespace rubus {
 
@@ -26,8 +27,10 @@ constexpr DiskFile segment_file(std::uint32_t number) { return {DiskFileKind::se
 }  // namespace
 
 void Survey::start(std::vector<DiskListing::File> segments, const Superblock& known,
-                   bool passes_over) {
-  passes_over_ = passes_over;
+                   const StoreSettings& settings) {
+  passes_over_ = settings.passes_over_damage;
+  append_only_ = settings.append_only;
+  has_superblock_ = known.generation != 0;
   segments_ = std::move(segments);
   identity_ = known.identity;
   known_number_ = known.number;
@@ -35,9 +38,18 @@ void Survey::start(std::vector<DiskListing::File> segments, const Superblock& kn
   scan_.set_identity(identity_);
   end_.segments = segments_.empty() ? 0 : segments_.back().file.number;
   end_.place = {segments_.empty() ? 1 : segments_.front().file.number, 0};
+  state_ = State::reloading;
+  reloading_ = append_only_ ? reload_tail(ledger_.segments(), known, disk_) : 0;
+  if (reloading_ == 0) {
+    begin_reading();
+  }
+}
+
+void Survey::begin_reading() {
   if (segments_.empty()) {
     state_ = State::done;
-  } else if (known.generation == 0) {
+  } else if (!has_superblock_) {
+    state_ = State::naming;
     read({segment(), 0}, zero_bytes);
   } else {
     begin_segment();
@@ -79,6 +91,11 @@ void Survey::on(const DiskDone& done) {
   }
   const std::string_view bytes = done.bytes.view();
   switch (state_) {
+    case State::reloading:
+      if (--reloading_ == 0) {
+        begin_reading();
+      }
+      break;
     case State::naming:
       on_name(bytes);
       break;
@@ -414,7 +431,7 @@ void Survey::decide(const Evidence& evidence) {
     case Verdict::refuse:
       if (passes_over_) {
         name_damage(stop_, 0, row.reason);
-        write_zeros();
+        end_journal();
         break;
       }
       refuse(trouble_at(segment_file(stop_.segment), stop_.offset, 0, row.reason) +
@@ -422,7 +439,7 @@ void Survey::decide(const Evidence& evidence) {
       break;
     case Verdict::cut:
     case Verdict::end:
-      write_zeros();
+      end_journal();
       break;
   }
 }
@@ -498,10 +515,7 @@ void Survey::go_on_behind_damage() {
   scan();
 }
 
-// Why the last frame is written again, unless a superblock knows it: the process before may have
-// left it in the page cache only; and where its sync had failed, no other one would ever bring it
-// to the disk. With the same bytes nothing can be torn that was whole.
-void Survey::write_zeros() {
+void Survey::end_journal() {
   name_hurt();
   disk_.forget_early();
   // Of those that were made ahead one may be missing: the others are made anew.
@@ -509,7 +523,21 @@ void Survey::write_zeros() {
   while (ledger_.segments().all().contains(end_.segments + 1)) {
     ++end_.segments;
   }
-  state_ = State::zeros;
+  append_only_ ? truncate() : write_zeros();
+  state_ = zeroing_ == 0 ? State::done : State::zeros;
+}
+
+// A last segment that ends in zeros keeps them: the journal appends no frame to it.
+void Survey::truncate() {
+  const bool is_torn = !dirt_.empty() && dirt_.front().place.segment == end_.place.segment;
+  const Place end = is_torn ? stop_ : Place{end_.place.segment + 1, 0};
+  zeroing_ = truncate_tail(ledger_.segments(), end_.place.offset == 0 ? end_.place : end, disk_);
+}
+
+// Why the last frame is written again, unless a superblock knows it: the process before may have
+// left it in the page cache only; and where its sync had failed, no other one would ever bring it
+// to the disk. With the same bytes nothing can be torn that was whole.
+void Survey::write_zeros() {
   Block* const block = pool_.take(zero_bytes);
   std::memset(block->bytes(), 0, zero_bytes);
   zeros_ = Slice::adopt(block, 0, zero_bytes);
@@ -530,9 +558,6 @@ void Survey::write_zeros() {
     }
     disk_.write(segment_file(dirt.place.segment), dirt.place.offset, std::move(pieces), true);
     ++zeroing_;
-  }
-  if (zeroing_ == 0) {
-    state_ = State::done;
   }
 }
 

@@ -3,7 +3,8 @@
 // Of a full segment it reads the contents, of others every frame. Where frames end, the recovery
 // table decides what that means. What a torn flush left behind the end is overwritten with zeros,
 // durably, so that a place is written only once; and the last frame is written again, because a
-// process that died may have left its last flush in the page cache only.
+// process that died may have left its last flush in the page cache only. For an append-only
+// journal see append_only_tail.h.
 #pragma once
 
 #include <cstdint>
@@ -30,9 +31,9 @@ class Survey {
         piece_bytes_(piece_bytes),
         scan_(pool, disk, piece_bytes, &ledger.segments()) {}
 
-  // `known`: the newest superblock; without one the heads of the segments must do. `passes_over`:
-  // what cannot be proven is left out, for who only reads.
-  void start(std::vector<DiskListing::File> segments, const Superblock& known, bool passes_over);
+  // `known`: the newest superblock; without one the heads of the segments must do.
+  void start(std::vector<DiskListing::File> segments, const Superblock& known,
+             const StoreSettings& settings);
   void on(const DiskDone& done);
 
   bool is_done() const { return state_ == State::done; }
@@ -55,6 +56,7 @@ class Survey {
 
  private:
   enum class State : std::uint8_t {
+    reloading,
     naming,    // looks for a segment that tells the identity
     contents,  // of a full segment
     frames,
@@ -84,6 +86,7 @@ class Survey {
   void refuse(const std::string& text);
   void read(Place place, std::uint64_t bytes);
 
+  void begin_reading();
   void on_name(std::string_view bytes);
   void begin_segment();
   std::uint32_t bytes_for_contents(std::size_t at) const;
@@ -108,6 +111,8 @@ class Survey {
   void on_salvage(std::string_view bytes);
   void name_hurt();
   void go_on_behind_damage();
+  void end_journal();
+  void truncate();
   void write_zeros();
 
   BlockPool& pool_;
@@ -132,7 +137,10 @@ class Survey {
   bool is_next_linked_ = false;  // it names the last whole frame: none is lost
   std::vector<Dirt> dirt_;
   Slice zeros_;
-  std::size_t zeroing_ = 0;  // writes under way
+  std::size_t zeroing_ = 0;    // writes under way
+  std::size_t reloading_ = 0;  // requests under way
+  bool has_superblock_ = false;
+  bool append_only_ = false;
   bool passes_over_ = false;
   std::string refusal_;
   std::string damage_;

@@ -28,6 +28,7 @@ SEEDS_AT_ONCE = {"sim": 10, "raft": 250, "store": 250}
 # Who looks for what, and which of the changed files it is linked with (all, or those of a folder).
 PROGRAMS = {"sim": ("rubus-sim", ""), "raft": ("raft_simulation", "engine-raft-"),
             "store": ("store_simulation", "storage-")}
+BOTH_JOURNAL_MODES = ["store in_place", "store append_only"]  # what "seek: store" stands for
 STUCK_AFTER = 300  # seconds, for that many seeds
 CHOICE = """#include <cstdlib>
 namespace rubus {
@@ -176,7 +177,7 @@ class Search:
             self.seeds += SEEDS_AT_ONCE[kind]
             command = ([programs[kind], "run", *words, "--quick", "--seeds",
                         f"{first}..{self.seeds}"] if kind == "sim" else
-                       [programs[kind], str(SEEDS_AT_ONCE[kind]), str(first)])
+                       [programs[kind], str(SEEDS_AT_ONCE[kind]), str(first), *words])
             self.take(run(command, number), first)
             self.seconds = processor_time() - began
 
@@ -238,11 +239,13 @@ def play(options, mutants):
             programs[kind] = link(build, folder, program, [
                 each for each in objects if f"/{folder_name}" in each or "/choice" in each])
         for mutant in chosen:
-            for search in map(Search, mutant.seekers):
-                search.play(programs, mutant.number, options.seconds)
-                rows.append(row(mutant, search))
-                print(rows[-1], flush=True)
-                if search.told:
+            for seeker in mutant.seekers:
+                searches = list(map(Search, BOTH_JOURNAL_MODES if seeker == "store" else [seeker]))
+                for search in searches:
+                    search.play(programs, mutant.number, options.seconds)
+                    rows.append(row(mutant, search))
+                    print(rows[-1], flush=True)
+                if all(search.told for search in searches):
                     break
             else:
                 missed.append(mutant.name)

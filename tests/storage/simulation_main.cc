@@ -1,6 +1,7 @@
 // store_simulation [COUNT [FIRST]]: the store alone, on a disk that fails in every way that one
 // may; thousands of crashes a second. Runs that many seeds; the history of the first that fails is
-// made short and told. store_simulation --seed N: one seed, with its story.
+// made short and told. store_simulation --seed N: one seed, with its story. A last argument
+// `in_place`, `append_only` or `switching` fixes the journal mode, which the seed picks otherwise.
 #include <algorithm>
 #include <array>
 #include <cstdio>
@@ -17,10 +18,22 @@ namespace {
 
 using rubus::RandomStream;
 using rubus::test::Ending;
+using rubus::test::JournalModes;
 using rubus::test::Move;
 using rubus::test::StoreWorld;
 
 using Moves = std::vector<Move>;
+
+JournalModes journal_modes = JournalModes::by_seed;
+
+// False: there is no mode of that name.
+bool choose_modes(const std::string& name) {
+  journal_modes = name == "in_place"      ? JournalModes::in_place
+                  : name == "append_only" ? JournalModes::append_only
+                  : name == "switching"   ? JournalModes::switching
+                                          : JournalModes::by_seed;
+  return journal_modes != JournalModes::by_seed;
+}
 
 // Each history has a few kinds of moves that it prefers.
 Moves moves_of(std::uint64_t seed) {
@@ -40,7 +53,9 @@ Moves moves_of(std::uint64_t seed) {
 
 std::string play(std::uint64_t seed, const Moves& moves, const StoreWorld::Listener& listener) {
   try {
-    return rubus::test::play(seed, static_cast<Ending>(seed / 2 % 3), moves, listener).trouble;
+    return rubus::test::play(seed, static_cast<Ending>(seed / 2 % 3), moves, listener,
+                             journal_modes)
+        .trouble;
   } catch (const std::logic_error& broken) {
     return std::string("broken ensure: ") + broken.what();
   }
@@ -74,7 +89,11 @@ void tell(std::uint64_t seed, const Moves& moves) {
 }  // namespace
 
 int main(int count, char** arguments) {
-  if (count == 3 && std::strcmp(arguments[1], "--seed") == 0) {
+  if (count > 3 && !choose_modes(arguments[3])) {
+    std::puts("the journal mode is in_place, append_only or switching");
+    return 2;
+  }
+  if (count >= 3 && std::strcmp(arguments[1], "--seed") == 0) {
     const std::uint64_t seed = std::strtoull(arguments[2], nullptr, 10);
     tell(seed, moves_of(seed));
     return 0;

@@ -7,12 +7,18 @@ namespace rubus::test {
 namespace {
 
 // Segments so small that they are cleaned and given back all the time.
-StoreSettings tiny_store(std::uint64_t seed) {
+StoreSettings tiny_store(std::uint64_t seed, JournalModes modes) {
   StoreSettings settings;
   settings.identity = seed;
   settings.segment_bytes = 16384;
   settings.frame_bytes = 4096;
   settings.cache_bytes = RandomStream(seed, "cache").below(3) * 65536;
+  RandomStream random(seed, "journal");
+  settings.append_only = modes == JournalModes::append_only;
+  settings.flushes_per_segment = 4U << random.below(3);
+  if (!settings.append_only && random.below(2) == 0) {
+    settings.flush_alignment = 512;
+  }
   return settings;
 }
 
@@ -169,10 +175,17 @@ void end_with_flaw(StoreWorld& world, std::uint64_t seed, Outcome& outcome) {
 }  // namespace
 
 Outcome play(std::uint64_t seed, Ending ending, const std::vector<Move>& moves,
-             const StoreWorld::Listener& listener) {
+             const StoreWorld::Listener& listener, JournalModes modes) {
+  RandomStream switches(seed, "journal modes");
+  if (modes == JournalModes::by_seed) {
+    modes = static_cast<JournalModes>(1 + switches.below(3));
+  }
   RandomStream options(seed, "options");
-  StoreWorld world(seed, tiny_store(seed));
+  StoreWorld world(seed, tiny_store(seed, modes));
   world.listener = listener;
+  if (modes == JournalModes::in_place) {
+    world.disk().tear_whole_units(tiny_store(seed, modes).flush_alignment);
+  }
   if (options.below(4) != 0 || ending != Ending::plain) {
     world.save_when_wanted();
   }
@@ -187,6 +200,9 @@ Outcome play(std::uint64_t seed, Ending ending, const std::vector<Move>& moves,
   for (const Move& move : moves) {
     if (world.logs().empty()) {
       seed % 2 == 0 ? world.open() : world.open_shared();
+    }
+    if (modes == JournalModes::switching && switches.below(8) == 0) {
+      world.switch_mode();
     }
     play(world, move);
     if (!world.trouble().empty()) {

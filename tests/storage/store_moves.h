@@ -13,6 +13,9 @@ namespace rubus::test {
 
 using Move = std::tuple<std::uint8_t, std::uint32_t>;
 
+// How the journal writes. `switching`: a crash may change between the two modes.
+enum class JournalModes : std::uint8_t { by_seed, in_place, append_only, switching };
+
 // What a history comes to, behind its moves and a crash.
 enum class Ending : std::uint8_t {
   plain,      // all that was told durable is there, and nothing that was never appended
@@ -28,6 +31,6 @@ struct Outcome {
 };
 
 Outcome play(std::uint64_t seed, Ending ending, const std::vector<Move>& moves,
-             const StoreWorld::Listener& listener = {});
+             const StoreWorld::Listener& listener = {}, JournalModes modes = JournalModes::by_seed);
 
 }  // namespace rubus::test

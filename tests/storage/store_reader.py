@@ -26,7 +26,7 @@ _MASK = (1 << 64) - 1
 
 SEGMENT, FRAME, ENTRY, MOVED, PART, DROPPED, COMMIT, DROP_LOG, SKIPPED = range(1, 10)
 VOTE, CUT, FREED = range(12, 15)
-PACK = 16
+PACK, PADDING = 16, 17
 
 
 def xxh3(data, seed=0):
@@ -88,7 +88,7 @@ def packed_messages(head, body):
 
 def frames(segment, data):
     """(head, records) of each frame of a segment; a record is (offset, head, body)."""
-    first = Head(data[:48], 0, segment, 0)
+    first = Head(data[:48].ljust(48, b"\0"), 0, segment, 0)
     if not first.is_whole or first.kind != SEGMENT:
         return
     at, identity = 48, first.log
@@ -101,6 +101,9 @@ def frames(segment, data):
         while at < end:
             head = Head(data[at:at + 48], identity, segment, at)
             body = data[at + 48:at + 48 + head.size]
+            if head.is_whole and head.kind == PADDING:
+                at += 48 + head.size
+                continue
             if not head.is_whole or xxh3(body) != head.check and not is_erased(head, body):
                 return
             fold = ((fold ^ head.hash) * 0x9E3779B97F4A7C15 + 1) & _MASK

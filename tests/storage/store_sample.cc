@@ -12,6 +12,7 @@ int main(int count, char** words) {
   settings.identity = 0x1234'5678'9ABC'DEF0;
   settings.segment_bytes = 65536;
   settings.frame_bytes = 16384;
+  settings.flush_alignment = 512;
   test::StoreWorld world(7, settings);
   world.save_when_wanted();
   world.skip_numbers();
@@ -34,6 +35,9 @@ int main(int count, char** words) {
     world.let_disk_work(3);
   }
   world.drop_log(4);
+  world.settle();
+  world.switch_mode();  // the reader sees segments of both journal modes
+  world.crash(false, 0);
   // A log that several nodes share: its end is cut off and written anew, messages come from others.
   world.open_shared();
   for (std::uint64_t round = 1; round <= 40; ++round) {

@@ -32,14 +32,14 @@ TEST(Store, what_came_during_a_flush_leaves_with_one_more) {
   EXPECT_EQ(world.trouble(), "");
 }
 
-TEST(Store, an_entry_that_nobody_waits_for_leaves_after_a_tenth_of_a_second) {
+TEST(Store, an_entry_that_nobody_waits_for_leaves_after_a_quarter_of_a_second) {
   StoreWorld world(1, settings());
   world.open();
   world.settle();
   world.append(1, 100, true, false);
   world.finish_step({});
   EXPECT_TRUE(world.disk().is_idle());
-  world.finish_step(milliseconds(100));
+  world.finish_step(milliseconds(250));
   world.let_disk_work(1);
   EXPECT_EQ(world.durable_index(1), 1U);
 }

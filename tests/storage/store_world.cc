@@ -309,6 +309,7 @@ void StoreWorld::settle() {
       break;
     }
   }
+  check_chunks();
   if (is_full_ || is_refused_) {
     return;
   }
@@ -321,7 +322,19 @@ void StoreWorld::settle() {
   }
 }
 
+void StoreWorld::check_chunks() {
+  if (disk_.overlapping_writes() > 0) {
+    complain("an append-only journal overwrites bytes");
+  }
+  // The index footer is one more, and a crash can make the store write it again.
+  if (disk_.longest_chunk_list() > 2 * std::uint64_t{settings_.flushes_per_segment} + 2) {
+    complain("the cost of a flush keeps growing");
+  }
+}
+
 void StoreWorld::start() {
+  settings_.append_only = settings_.append_only != std::exchange(switches_mode_, false);
+  disk_.set_chunked(settings_.append_only);
   pool_ = std::make_unique<BlockPool>();
   store_ = std::make_unique<Store>(*pool_, settings_);
   store_->start(ops_);

@@ -61,6 +61,8 @@ class StoreWorld {
   // The process ends, with or without the power; `operations` of the disk later the next one, too;
   // then the store starts for good.
   void crash(bool with_power, std::size_t operations);
+  // The next start is in the other journal mode.
+  void switch_mode() { switches_mode_ = true; }
   // Flaws were put into the files: what is named is no trouble, wrong data is.
   void expect_damage() {
     is_flawed_ = has_flaws_ = true;
@@ -138,6 +140,7 @@ class StoreWorld {
   void reach(std::uint64_t moment);
 
   void start();
+  void check_chunks();
   void take_events();
   void on(const LogFound& event);
   void on(const EntriesFound& event);
@@ -153,6 +156,7 @@ class StoreWorld {
   void complain(const std::string& text);
 
   // What was erased, and is to be on no disk any more (store_world_erased.cc).
+  bool is_erasure_held_up() const;
   void note_erased();
   void look_for_erased();
 
@@ -168,7 +172,8 @@ class StoreWorld {
   void judge_flawed(std::uint64_t id, History& log);
   void repair(std::uint64_t id, const LogModel& truth);
 
-  const StoreSettings settings_;
+  StoreSettings settings_;
+  bool switches_mode_ = false;
   SimDisk disk_;
   std::unique_ptr<BlockPool> pool_;
   std::unique_ptr<Store> store_;

@@ -39,7 +39,18 @@ std::string expanded(std::string bytes, std::uint32_t segment, std::uint64_t ide
 
 }  // namespace
 
+// An append-only store erases by compaction, which needs checkpoints of all logs in the segment.
+bool StoreWorld::is_erasure_held_up() const {
+  const auto& all = store_->segments().all();
+  return std::any_of(all.begin(), all.end(), [](const auto& each) {
+    return each.second.must_compact && each.second.held > 0;
+  });
+}
+
 void StoreWorld::note_erased() {
+  if (is_erasure_held_up()) {
+    return;
+  }
   for (auto& [id, log] : logs_) {
     if (!is_flawed_) {
       erased_.insert(erased_.end(), log.now.erased.begin(), log.now.erased.end());

@@ -1,0 +1,182 @@
+// The append-only journal, and page-aligned flushes of the in-place journal.
+#include <gtest/gtest.h>
+
+#include <string>
+
+#include "tests/storage/store_world.h"
+
+namespace rubus::test {
+namespace {
+
+constexpr DiskFile first_segment{DiskFileKind::segment, 1};
+
+StoreSettings append_only() {
+  StoreSettings settings = small_store();
+  settings.segment_bytes = std::uint32_t{1} << 20U;
+  settings.append_only = true;
+  return settings;
+}
+
+// Each message gets a flush of its own.
+void publish(StoreWorld& world, int messages) {
+  for (; messages > 0; --messages) {
+    world.append(1, 128, true, true);
+    world.finish_step(milliseconds(10));
+    for (int left = 1000; left > 0 && world.durable_index(1) < world.last_index(1); --left) {
+      world.let_disk_work(1);
+    }
+  }
+}
+
+void expect_after_restart(StoreWorld& world, std::uint64_t messages) {
+  world.crash(true, 0);
+  ASSERT_FALSE(world.is_refused());
+  world.read_all();
+  EXPECT_EQ(world.trouble(), "");
+  EXPECT_EQ(world.last_sequence(1), messages);
+  EXPECT_EQ(world.damaged_messages(), 0U);
+}
+
+TEST(AppendOnly, a_file_takes_64_flushes_and_its_footer) {
+  StoreWorld world(1, append_only());
+  world.open();
+  publish(world, 300);
+  EXPECT_EQ(world.newest_segment(), 5U);
+  EXPECT_EQ(world.disk().longest_chunk_list(), 65U);
+  expect_after_restart(world, 300);
+}
+
+TEST(AppendOnly, the_in_place_journal_loses_data_on_the_same_disk) {
+  StoreWorld world(1, small_store());
+  world.disk().set_chunked(true);
+  world.open();
+  publish(world, 50);
+  ASSERT_EQ(world.trouble(), "");
+  world.crash(false, 0);
+  EXPECT_TRUE(world.is_refused());
+}
+
+TEST(AppendOnly, a_torn_flush_is_truncated_and_the_journal_continues_in_a_new_file) {
+  StoreWorld world(1, append_only());
+  world.open();
+  publish(world, 3);
+  const std::uint64_t size = world.disk().size_of(first_segment);
+  world.disk().overwrite(first_segment, size, "half a frame");
+  world.crash(false, 0);
+  EXPECT_EQ(world.disk().size_of(first_segment), size);
+  publish(world, 1);
+  EXPECT_EQ(world.newest_segment(), 2U);
+  expect_after_restart(world, 4);
+}
+
+TEST(AppendOnly, what_a_failed_sync_left_in_the_page_cache_is_discarded) {
+  StoreWorld world(1, append_only());
+  world.open();
+  publish(world, 1);
+  world.fail_next_write();
+  publish(world, 1);
+  world.crash(false, 0);
+  EXPECT_EQ(world.last_sequence(1), 1U);
+  publish(world, 1);
+  expect_after_restart(world, 2);
+}
+
+TEST(AppendOnly, a_missing_segment_that_no_superblock_lists_yet_is_noticed) {
+  StoreWorld world(1, append_only());
+  world.open();
+  publish(world, 200);
+  world.disk().lose_file({DiskFileKind::segment, 2});
+  world.expect_damage();
+  world.crash(false, 0);
+  EXPECT_TRUE(world.is_refused());
+}
+
+TEST(AppendOnly, a_flipped_bit_is_corrected_in_reads_and_then_by_compaction) {
+  StoreWorld world(1, append_only());
+  world.save_when_wanted();
+  world.open();
+  world.append(1, 40'000, true, true);  // too large for a reader to correct by itself
+  world.settle();
+  const std::string text = *world.message(1, 1);
+  world.disk().flip_bit(first_segment, 8000);
+  world.expect_damage();
+  expect_after_restart(world, 1);
+  EXPECT_FALSE(world.is_on_disk(text));
+  publish(world, 1);
+  world.settle();
+  EXPECT_EQ(world.disk().size_of(first_segment), 0U);
+  expect_after_restart(world, 2);
+}
+
+TEST(AppendOnly, an_erased_message_goes_with_its_file_whenever_the_power_fails) {
+  for (std::size_t operations = 0; operations < 20; ++operations) {
+    StoreWorld world(operations, append_only());
+    world.save_when_wanted();
+    world.open();
+    world.open();
+    world.append(2, 9000, true, true);  // needs a checkpoint, too
+    publish(world, 10);
+    const std::string text = *world.message(1, 5);
+    world.erase(1, 5);
+    world.save(1, 0, 0);
+    publish(world, 1);
+    for (std::size_t left = operations; left > 0; --left) {
+      world.finish_step(seconds(1));
+      world.let_disk_work(1);
+    }
+    world.crash(true, 0);
+    world.save(2, 0, 0);  // the model forgets in a crash that this log has changed
+    world.save(1, 0, 0);
+    world.settle();
+    EXPECT_FALSE(world.is_on_disk(text)) << operations;
+    expect_after_restart(world, 11);
+  }
+}
+
+TEST(AppendOnly, an_erasure_asks_for_the_checkpoints_that_it_needs) {
+  StoreWorld world(1, append_only());
+  world.save_when_wanted();
+  world.open();
+  world.open();
+  publish(world, 70);
+  const std::string text = *world.message(1, 68);
+  world.erase(1, 68);
+  world.finish_step(seconds(1));
+  world.finish_step({});
+  world.append(2, 9000, true, true);  // after the first round of checkpoints
+  world.settle();
+  EXPECT_FALSE(world.is_on_disk(text));
+  expect_after_restart(world, 70);
+}
+
+TEST(AppendOnly, a_store_changes_its_mode_at_any_start) {
+  StoreWorld world(1, small_store());
+  world.open();
+  for (std::uint64_t round = 1; round <= 4; ++round) {
+    publish(world, 70);
+    world.switch_mode();
+    expect_after_restart(world, round * 70);
+  }
+}
+
+TEST(AlignedFlushes, a_flush_that_destroys_its_page_loses_nothing_acknowledged) {
+  constexpr std::uint64_t page = SimDisk::page_bytes;
+  StoreSettings settings = small_store();
+  settings.flush_alignment = page;
+  for (const char filler : {'\0', '\xFF'}) {
+    for (const std::size_t bytes : {10U, 3900U, 3970U, 3995U, 5000U}) {  // around the end of a page
+      StoreWorld world(1, settings);
+      world.open();
+      publish(world, 3);
+      world.append(1, bytes, true, true);
+      world.settle();
+      const std::size_t end =
+          world.disk().read(first_segment, 0, settings.segment_bytes).find_last_not_of('\0') + 1;
+      world.disk().overwrite(first_segment, end / page * page, std::string(page, filler));
+      expect_after_restart(world, 4);
+    }
+  }
+}
+
+}  // namespace
+}  // namespace rubus::test
