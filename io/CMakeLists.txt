@@ -55,6 +55,7 @@ add_library(rubus_io STATIC
   disk/data_directory.cc
   disk/disk_files.cc
   disk/disk_threads.cc
+  disk/file_system.cc
   disk/shard_folder.cc
   disk/stored_logs.cc
   shard/flight_recorder.cc

@@ -57,6 +57,7 @@ class ServerProcess {
 
   // server_process_streams.cc
   bool open_streams();
+  void choose_journal_mode();
   void print_streams();
   std::optional<std::string> reservation_error() const;
   JetstreamOptions told_jetstream() const;
@@ -110,6 +111,7 @@ class ServerProcess {
   std::string streams_path_;
   std::int64_t memory_room_ = 0;
   std::int64_t file_room_ = 0;
+  bool is_append_only_ = false;
   int start_failure_ = 1;  // the exit code
   WallTime config_load_time_;
   std::string ports_file_;

@@ -5,6 +5,7 @@
 
 #include "engine/jetstream/context/jetstream_context.h"
 #include "io/config/language/config_text.h"
+#include "io/disk/file_system.h"
 #include "io/process/process_facts.h"
 #include "io/server_process.h"
 
@@ -52,11 +53,28 @@ bool ServerProcess::open_streams() {
   memory_room_ = most_of(memory_bytes());
   file_room_ = most_of(data_.room_bytes());
   print_streams();
+  choose_journal_mode();
   if (const auto error = reservation_error()) {
     log_.fatal("Can't start JetStream: Error enabling jetstream on configured accounts: " + *error);
     return false;
   }
   return true;
+}
+
+void ServerProcess::choose_journal_mode() {
+  const FileSystem system = file_system_of(streams_path_);
+  const bool is_automatic = config_.journal_mode == JournalMode::automatic;
+  is_append_only_ =
+      is_automatic ? system.is_remote : config_.journal_mode == JournalMode::append_only;
+  log_.info(std::string("JetStream journal mode: ") +
+            (is_append_only_ ? "append_only" : "in_place") +
+            (is_automatic ? " (automatic" : " (configured") + ", file system " + system.type + ")");
+  if (system.is_seaweedfs()) {
+    log_.warning(std::string(seaweedfs_warning));
+  }
+  if (system.is_seaweedfs() && !is_append_only_) {
+    log_.warning(std::string(seaweedfs_in_place_warning));
+  }
 }
 
 void ServerProcess::print_streams() {
@@ -98,6 +116,7 @@ std::optional<std::string> ServerProcess::reservation_error() const {
 JetstreamOptions ServerProcess::told_jetstream() const {
   JetstreamOptions options = config_.engine.jetstream;
   options.store_dir = streams_path_;
+  options.append_only = is_append_only_;
   if (options.max_memory_bytes < 0) {
     options.max_memory_bytes = memory_room_;
   }

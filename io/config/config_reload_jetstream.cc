@@ -36,6 +36,9 @@ std::optional<std::string> jetstream_reload_refusal(const ServerConfig& old,
   if (old.store_dir != fresh.store_dir) {
     return refused + "jetstream storage directory";
   }
+  if (old.journal_mode != fresh.journal_mode) {
+    return refused + "jetstream journal_mode";
+  }
   if (was.domain != now.domain) {
     return changed("JetStreamDomain", was.domain, now.domain);
   }

@@ -11,6 +11,7 @@
 #include "io/disk/disk_files.h"
 #include "io/process/clock_source.h"
 #include "io/process/signals_blocked.h"
+#include "storage/journal/store_settings.h"
 
 namespace rubus::io {
 
@@ -31,8 +32,17 @@ bool perform(DiskFiles& files, const DiskOp& op, std::string& trouble) {
   return done.status == DiskStatus::done;
 }
 
-std::optional<SyncTimes> measure(DiskFiles& files, std::size_t bytes, Duration patience,
-                                 std::string& trouble) {
+bool replace_with_empty_file(DiskFiles& files, std::string& trouble) {
+  DiskOp remove;
+  remove.action = DiskAction::remove;
+  remove.file = probe_file;
+  DiskOp create = remove;
+  create.action = DiskAction::create;
+  return perform(files, remove, trouble) && perform(files, create, trouble);
+}
+
+std::optional<SyncTimes> measure(DiskFiles& files, std::size_t bytes, bool append_only,
+                                 Duration patience, std::string& trouble) {
   const std::string text(bytes, 'x');
   DiskOp write;
   write.action = DiskAction::write;
@@ -42,6 +52,13 @@ std::optional<SyncTimes> measure(DiskFiles& files, std::size_t bytes, Duration p
   std::vector<Duration> took;
   const Instant end = now_monotonic() + patience;
   for (Instant before = now_monotonic(); took.size() < samples_max && before < end;) {
+    if (append_only && took.size() % StoreSettings().flushes_per_segment == 0) {
+      if (!replace_with_empty_file(files, trouble)) {
+        return std::nullopt;
+      }
+      write.offset = 0;
+      before = now_monotonic();
+    }
     if (!perform(files, write, trouble)) {
       return std::nullopt;
     }
@@ -56,19 +73,22 @@ std::optional<SyncTimes> measure(DiskFiles& files, std::size_t bytes, Duration p
 std::optional<DiskProbe> probe_folder(const std::string& folder, Duration patience,
                                       std::string& trouble) {
   DiskFiles files(folder);
+  DiskProbe probe;
+  probe.file_system = file_system_of(folder);
+  const bool append_only = probe.file_system.is_remote;
   DiskOp create;
   create.action = DiskAction::create;
   create.file = probe_file;
-  create.size = file_bytes;
+  create.size = append_only ? 0 : file_bytes;
   if (!perform(files, create, trouble)) {
     return std::nullopt;
   }
-  DiskProbe probe;
   DiskOp other;
   other.action = DiskAction::list;
-  probe.free_bytes = files.perform(other, {}).report->listing.free_bytes + file_bytes;
-  const auto small = measure(files, small_bytes, patience, trouble);
-  const auto large = small ? measure(files, large_bytes, patience, trouble) : std::nullopt;
+  probe.free_bytes = files.perform(other, {}).report->listing.free_bytes + create.size;
+  const auto small = measure(files, small_bytes, append_only, patience, trouble);
+  const auto large =
+      small ? measure(files, large_bytes, append_only, patience, trouble) : std::nullopt;
   other.action = DiskAction::remove;
   other.file = probe_file;
   files.perform(other, {});

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "engine/base/time.h"
+#include "io/disk/file_system.h"
 
 namespace rubus::io {
 
@@ -27,6 +28,7 @@ struct DiskProbe {
   SyncTimes small;  // 4 KiB: one message that somebody waits for
   SyncTimes large;  // 64 KiB: what gathers while the write before is under way
   std::uint64_t free_bytes = 0;
+  FileSystem file_system = {};
 };
 
 // `patience`: for each of the two sizes. Nothing, and why in `trouble`, if it cannot be measured.

@@ -70,6 +70,9 @@ DiskVerdict judge_disk(const DiskProbe& probe) {
   DiskVerdict verdict;
   verdict.one_replica = rates(probe, client_trip);
   verdict.three_replicas = rates(probe, client_trip + server_trip);
+  if (probe.file_system.is_seaweedfs()) {
+    verdict.remarks.push_back(std::string(seaweedfs_warning) + ".");
+  }
   if (probe.small.median < too_fast) {
     verdict.remarks.emplace_back(
         "fsync is too fast for a disk: this is memory, or the device or hypervisor ignores "

@@ -13,6 +13,7 @@
 
 #include "engine/text/go_text.h"
 #include "io/config/language/config_text.h"
+#include "io/disk/file_system.h"
 #include "io/process/machine_pace.h"
 #include "io/process/process_facts.h"
 
@@ -98,6 +99,13 @@ void check_directory(const std::string& directory, std::vector<Finding>& finding
     return;
   }
   findings.push_back(check_place(directory, system));
+  const FileSystem kind = file_system_of(directory);
+  if (kind.is_remote) {
+    findings.push_back({FindingLevel::well, "journal", "append_only by default on " + kind.type});
+  }
+  if (kind.is_seaweedfs()) {
+    findings.push_back({FindingLevel::note, "durability", std::string(seaweedfs_warning)});
+  }
   const auto block = static_cast<std::uint64_t>(system.f_bsize);
   const std::uint64_t free = system.f_bavail * block;
   const std::uint64_t all = system.f_blocks * block;

@@ -19,6 +19,7 @@ add_executable(io_test
   disk/data_directory_test.cc
   disk/disk_files_test.cc
   disk/disk_threads_test.cc
+  disk/file_system_test.cc
   shard/job_pool_test.cc
   shard/shard_group_test.cc
   shard/shard_loop_test.cc

@@ -6,7 +6,9 @@ Usage: store_test.py [--server PATH] [TEST]...
 
 import json
 import os
+import pathlib
 import signal
+import time
 
 import process_case
 import server_process as sp
@@ -46,6 +48,65 @@ class StoreCase(ProcessCase):
             self.assertEqual(self.ask(server, "s", f"text {number}")["seq"], number + 1)
         server.signal(end)
         self.assertEqual(server.wait_exit(), 0 if end == signal.SIGTERM else -end)
+
+
+class JournalModes(StoreCase):
+    def configuration(self, mode):
+        return f'jetstream {{ store_dir: "{self.place}", journal_mode: {mode} }}\n'
+
+    def serve_in(self, mode):
+        server, self.file = self.start_with(self.configuration(mode))
+        server.wait_for(rf"journal mode: {mode} \(configured")
+        server.wait_for(r"JetStream is ready")
+        return server
+
+    def is_on_disk(self, text):
+        try:
+            return any(text in path.read_bytes()
+                       for path in pathlib.Path(self.data).glob("shard.0/segment.*"))
+        except FileNotFoundError:
+            return self.is_on_disk(text)
+
+    def test_the_mode_can_change_at_any_start(self):
+        self.fill(count=1)
+        for number, mode in enumerate(["append_only", "append_only", "in_place", "append_only"]):
+            server = self.serve_in(mode)
+            first = self.ask(server, "$JS.API.STREAM.MSG.GET.S", '{"seq":1}')
+            self.assertEqual(first["message"]["data"], "dGV4dCAw")
+            for count in range(70):
+                self.assertEqual(self.ask(server, "s", "x")["seq"], 2 + number * 70 + count)
+            server.kill()
+            self.assertEqual(self.run_binary("inspect", self.place)[0], 0)
+        self.assertLess(os.path.getsize(f"{self.data}/shard.0/segment.5"), 65536)
+
+    def test_append_only_erases_by_removing_the_file(self):
+        self.fill(count=3)
+        server = self.serve_in("append_only")
+        self.ask(server, "s", "a secret")
+        self.assertTrue(self.is_on_disk(b"a secret"))
+        self.assertTrue(self.ask(server, "$JS.API.STREAM.MSG.DELETE.S", '{"seq":4}')["success"])
+        deadline = time.monotonic() + 60
+        while self.is_on_disk(b"a secret"):
+            self.assertLess(time.monotonic(), deadline)
+            time.sleep(0.2)
+        self.assertEqual(self.ask(server, "$JS.API.STREAM.INFO.S")["state"]["messages"], 3)
+
+    def test_a_reload_cannot_change_the_mode_and_an_unknown_mode_is_refused(self):
+        server = self.serve_in("append_only")
+        self.rewrite(self.file, self.configuration("in_place"))
+        server.signal(signal.SIGHUP)
+        server.wait_for(r"reload not supported for jetstream journal_mode")
+        self.rewrite(self.file, self.configuration("fast"))
+        code, _, errors = self.run_binary("-t", "-c", self.file)
+        self.assertEqual(code, 1)
+        self.assertIn("journal_mode must be auto, in_place or append_only", errors)
+
+    def test_losing_the_page_of_the_next_flush_loses_no_message(self):
+        self.fill(end=signal.SIGKILL)
+        with open(f"{self.data}/shard.0/segment.1", "r+b") as file:
+            file.seek(len(file.read().rstrip(b"\0")) // 4096 * 4096)
+            file.write(b"\xff" * 4096)
+        self.assertEqual(self.ask(self.serve(), "$JS.API.STREAM.INFO.S")["state"]["messages"], 50)
 
 
 class Place(StoreCase):

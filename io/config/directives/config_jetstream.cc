@@ -108,6 +108,20 @@ void read_sync(JetStreamBlock& block, const Field& field) {
   field.remark("has no effect: Rubus always calls fsync before it acknowledges a message");
 }
 
+void read_journal_mode(JetStreamBlock& block, const Field& field) {
+  const std::string name = field.value.kind == ConfigKind::text ? lower_case(field.value.text) : "";
+  if (name == "auto") {
+    block.config.journal_mode = JournalMode::automatic;
+  } else if (name == "in_place") {
+    block.config.journal_mode = JournalMode::in_place;
+  } else if (name == "append_only") {
+    block.config.journal_mode = JournalMode::append_only;
+  } else {
+    field.error("journal_mode must be auto, in_place or append_only, got " +
+                go_quote(go_print(field.value)));
+  }
+}
+
 // ---- limits -------------------------------------------------------------------------------------
 
 using L = JetstreamLimits;
@@ -188,6 +202,7 @@ constexpr Directive<JetStreamBlock> jetstream_table[] = {
     {"store_dir store storedir",
      [](JetStreamBlock& block, const Field& field) { read_store_dir(block.config, field); }},
     {"sync_interval sync", read_sync},
+    {"journal_mode", read_journal_mode},
     {"max_memory_store max_mem_store max_mem",
      [](JetStreamBlock& block, const Field& field) {
        read_room(field, "max_mem_store", block.config.engine.jetstream.max_memory_bytes);

@@ -65,6 +65,8 @@ struct ConfigFile {
   std::uint64_t content = 0;  // hash of what stood there; 0: it could not be read
 };
 
+enum class JournalMode : std::uint8_t { automatic, in_place, append_only };
+
 struct ServerConfig {
   Options engine;
   ListenAddress client;
@@ -83,6 +85,7 @@ struct ServerConfig {
   std::vector<TlsFiles> leaf_remote_tls;  // one per engine.leaf.remotes
   std::string store_dir;                  // as configured; streams are in its folder "jetstream"
   std::uint32_t shards = 1;               // engines, each on a thread of its own
+  JournalMode journal_mode = JournalMode::automatic;
   LogTarget log;
   MonitorListen monitor;
   std::optional<ListenAddress> metrics;  // Prometheus alone; none: only the monitoring port
