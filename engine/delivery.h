@@ -34,6 +34,7 @@ struct FanOutState {
   };
 
   std::uint64_t asked = 0;               // receivers, in this step
+  std::uint64_t check_at = 0;            // of `asked`: when load and memory are looked at again
   std::uint64_t stamp = 0;               // counts fan-outs that reach a link
   std::vector<PeerLink*> links;          // that get the message
   std::vector<std::string_view> queues;  // those that a peer lists, sorted if they are many
@@ -68,7 +69,10 @@ class Delivery {
 
   // A client that publishes goes on in the next step once this one has asked `asked_max` receivers:
   // others are not to wait for one that reaches thousands with each message.
-  void begin_step() { state_.asked = 0; }
+  void begin_step() {
+    state_.asked = 0;
+    state_.check_at = check_interval;
+  }
 
   // The subscription had its last message: it is dropped when the present fan-out is over.
   void expire(Subscription& subscription) { state_.expired.push_back(&subscription); }
@@ -85,6 +89,10 @@ class Delivery {
   std::function<bool(const Service&, const MessageSource&, const PublishCommand&)> ask_jetstream;
 
  private:
+  static constexpr std::uint64_t check_interval = 256;
+
+  void check_load(const MessageSource& source);
+  void pause_if_closed(const MessageSource& source, std::uint64_t gate);
   bool fan_out_as(Account& account, const MessageSource& source, const PublishCommand& publish,
                   const PublishCommand& shown, const MatchResult& wanted);
   bool call_services(const MessageSource& source, const PublishCommand& publish,

@@ -42,6 +42,7 @@ void Engine::update_accounts() {
   for (Account* const changed : accounts_.set_up()) {
     renew_shadows(*changed);
   }
+  memory_guard_.on_options();
   if (accounts_.all().size() > known) {
     peer_table_.on_new_accounts();
   }
@@ -106,7 +107,26 @@ void Engine::take_inputs(std::span<const Input> inputs) {
     settle();
   }
   fire_timers();
+  resume_publishers();
+  if (memory_guard_.enforce()) {
+    settle();
+  }
   if (departure_.go_on()) {
+    settle();
+  }
+}
+
+void Engine::resume_publishers() {
+  while (!flow_.is_idle()) {
+    const std::optional<FlowControl::Waiter> waiter = flow_.take_ready();
+    if (!waiter.has_value()) {
+      return;
+    }
+    connections_.with(
+        waiter->connection, [](ClientSession& session) { session.resume(); },
+        [&credit = waiter->credit](auto& peer) {
+          credit.empty() ? peer.link().resume() : peer.link().send(credit);
+        });
     settle();
   }
 }
@@ -124,13 +144,22 @@ void Engine::end_step() {
   Output& output = *context_.output;
   jetstream_.end_step();
   departure_.close_links_last();
-  for (const ConnectionId connection : output.sendable) {
+  // Replication is written first: followers then flush while the shell writes to clients.
+  auto first_other = output.sendable.begin();
+  for (ConnectionId& connection : output.sendable) {
     connections_.with(
         connection, [](ClientSession& session) { session.after_step(); },
-        [](auto& peer) { peer.link().wire.after_step(); });
+        [&](auto& peer) {
+          peer.link().wire.after_step();
+          if (peer.link().carries_logs) {
+            std::swap(*first_other++, connection);
+          }
+        });
   }
+  memory_guard_.end_step();
   departure_.finish();
-  output.wake_at = std::min({context_.timers.next(), jetstream_.wake_at(), departure_.wake_at()});
+  output.wake_at = std::min(
+      {context_.timers.next(), jetstream_.wake_at(), departure_.wake_at(), flow_.wake_at()});
   context_.output = nullptr;
   context_.store = nullptr;
 }

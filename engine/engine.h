@@ -22,6 +22,7 @@
 #include "engine/departure.h"
 #include "engine/jetstream/jetstream.h"
 #include "engine/member_links.h"
+#include "engine/memory_guard.h"
 #include "engine/monitor/monitor_desk.h"
 #include "engine/peer/leaf_table.h"
 #include "engine/peer/member_table.h"
@@ -32,6 +33,7 @@
 #include "engine/session_context.h"
 #include "engine/step_context.h"
 #include "engine/system/system_services.h"
+#include "engine/wire/flow_control.h"
 
 namespace rubus {
 
@@ -51,6 +53,7 @@ class Engine {
   std::size_t gather(ConnectionId connection, std::span<ByteView> views) const;
   std::uint64_t digest() const;
   void describe(std::string& text) const;
+  const MemoryBudget& memory() const { return context_.memory; }
   const ReachedMarks& reached() const { return context_.reached; }
 
  private:
@@ -75,6 +78,7 @@ class Engine {
   void begin();
   void open_peer(const ConnectionOpened& opened);
   void fire_timers();
+  void resume_publishers();
   void settle();
   void pass_news();
   void drop_leaving();
@@ -88,6 +92,7 @@ class Engine {
   void visit_context(V& v) const;
 
   StepContext context_;
+  FlowControl flow_{context_};
   PeerLinks links_;
   Delivery delivery_{context_};
   Accounts accounts_{context_, links_, delivery_};
@@ -97,6 +102,7 @@ class Engine {
   MemberTable member_table_{context_, peer_table_, member_links_};
   LeafTable leaf_table_;
   Connections connections_;
+  MemoryGuard memory_guard_{context_, accounts_, connections_};
   JetStream jetstream_{context_, accounts_, delivery_, member_links_};
   MonitorDesk desk_{context_, accounts_, jetstream_, connections_, peer_table_};
   SystemServices system_{context_, accounts_, delivery_, desk_, connections_};

@@ -45,6 +45,7 @@ add_library(rubus_io STATIC
   process/config_watch.cc
   process/entropy_source.cc
   process/machine_pace.cc
+  process/memory_limit.cc
   process/process_facts.cc
   process/process_files.cc
   process/process_signal.cc

@@ -43,6 +43,7 @@ class DurableShard {
   std::size_t gather(ConnectionId connection, std::span<ByteView> views) const;
 
   BlockPool& blocks() { return blocks_; }
+  bool is_memory_short() const;
 
   // Hash of all state that can influence a later decision.
   std::uint64_t digest() const;

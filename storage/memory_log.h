@@ -1,9 +1,10 @@
 // MemoryLog: the messages of a log of which nothing outlives the process.
 //
-// Messages share blocks; a block is given back when none of its messages is left.
+// Each message is its own allocation, so that the memory in use follows the messages that are left.
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <string_view>
 
 #include "engine/base/block.h"
@@ -19,12 +20,8 @@ class MemoryLog {
   void read(const ReadMessages& wish, MessagesRead& answer) const;
 
  private:
-  static constexpr std::size_t shared_bytes = std::size_t{16} << 10U;
-
-  SortedMap<std::uint64_t, Slice> messages_;
-  Slice shared_;           // the block that takes the next ones
-  char* bytes_ = nullptr;  // its
-  std::size_t used_ = 0;
+  SortedMap<std::uint64_t, std::string> messages_;
+  BlockPool* pool_ = nullptr;  // for the copies that readers get
 };
 
 }  // namespace rubus

@@ -14,11 +14,10 @@
 namespace rubus {
 
 enum class MemoryUse : std::uint8_t {
-  clients,         // connections and subscriptions
-  streams,         // message indexes, subjects, consumer state
-  message_ids,     // duplicate windows
-  memory_streams,  // their messages; these bytes are part of the block pool
-  queues,          // requests and replies that wait, outside the block pool
+  clients,      // connections and subscriptions
+  streams,      // message indexes, subjects, consumer state, memory streams
+  message_ids,  // duplicate windows
+  queues,       // requests and replies that wait, outside the block pool
 };
 
 class MemoryBudget {
@@ -42,14 +41,10 @@ class MemoryBudget {
 
   std::uint64_t used(MemoryUse use) const { return used_[static_cast<std::size_t>(use)]; }
   // Memory that drains by itself: messages on their way to a socket, a disk or a follower.
-  std::uint64_t buffers() const {
-    const std::uint64_t blocks = pool_.bytes_in_use();
-    return blocks - std::min(blocks, used(MemoryUse::memory_streams)) + used(MemoryUse::queues);
-  }
+  std::uint64_t buffers() const { return pool_.bytes_in_use() + used(MemoryUse::queues); }
   // Memory that stays until a client or a retention limit removes something.
   std::uint64_t state() const {
-    return used(MemoryUse::clients) + used(MemoryUse::streams) + used(MemoryUse::message_ids) +
-           used(MemoryUse::memory_streams);
+    return used(MemoryUse::clients) + used(MemoryUse::streams) + used(MemoryUse::message_ids);
   }
   std::uint64_t used() const { return state() + buffers(); }
 
@@ -57,15 +52,18 @@ class MemoryBudget {
   // first, so that an operator can still connect and purge them.
   bool admits_stream_state(std::uint64_t bytes) const { return state() + bytes <= limit_ / 3 * 2; }
   bool admits_client_state(std::uint64_t bytes) const { return state() + bytes <= limit_ / 4 * 3; }
+  // Buffers fill half of what state leaves them: caches and read-ahead shrink.
+  bool is_loaded() const { return buffers() > limit_ / 16 && used() + buffers() > limit_; }
   // Senders are slowed down.
-  bool is_tight() const { return used() > limit_ / 8 * 7; }
+  std::uint64_t tight_limit() const { return limit_ / 8 * 7; }
+  bool is_tight() const { return buffers() > limit_ / 16 && used() > tight_limit(); }
   // The connections with the largest backlog are closed.
   bool is_exceeded() const { return used() > limit_; }
 
  private:
   const BlockPool& pool_;
   std::uint64_t limit_ = unlimited;
-  std::array<std::uint64_t, 5> used_{};
+  std::array<std::uint64_t, 4> used_{};
 };
 
 // What one owner has charged; released with it.
@@ -77,6 +75,7 @@ class MemoryCharge {
   MemoryCharge& operator=(const MemoryCharge&) = delete;
 
   std::uint64_t bytes() const { return bytes_; }
+  void add(std::uint64_t bytes) { set(bytes_ + bytes); }
   void set(std::uint64_t bytes) {
     budget_.release(use_, bytes_);
     budget_.charge(use_, bytes);

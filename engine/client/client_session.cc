@@ -2,10 +2,12 @@
 #include "engine/client/client_session.h"
 
 #include <algorithm>
+#include <bit>
 
 #include "engine/base/ensure.h"
 #include "engine/base/text_number.h"
 #include "engine/routing/subscription_record.h"
+#include "engine/wire/flow_control.h"
 
 namespace rubus {
 
@@ -20,6 +22,10 @@ std::uint64_t connections_max(const Options& options) {
 }
 
 constexpr Duration stall_length = milliseconds(5);
+// Estimates for the session, its socket in the shell, and a TLS library's buffers.
+constexpr std::uint64_t connection_bytes = 3072;
+constexpr std::uint64_t tls_connection_bytes = 49'152;
+constexpr std::size_t large_payload_bytes = 32'768;
 
 }  // namespace
 
@@ -42,7 +48,17 @@ void ClientSession::open() {
   log(LogLevel::debug, "Client connection created");
   account_ = nullptr;
   apply_limits();
-  if (options.tls.policy == TlsPolicy::off) {
+  const bool is_plain = options.tls.policy == TlsPolicy::off;
+  memory_.set(is_plain ? connection_bytes : tls_connection_bytes);
+  if (!has_memory_for(0, "connection")) {
+    if (is_plain) {
+      send_info(info_facts());
+      send_error("maximum connections exceeded");
+    }
+    close(CloseReason::maximum_connections, true);
+    return;
+  }
+  if (is_plain) {
     begin_plain();
     return;
   }
@@ -157,7 +173,7 @@ void ClientSession::on_timer(const Timer& timer) {
       on_write_timer();
       return;
     case TimerKind::stall:
-      if (phase_ == Phase::checking) {
+      if (phase_ == Phase::checking || is_throttled_) {
         settle_reading();
       } else {
         run();
@@ -179,6 +195,9 @@ void ClientSession::on_timer(const Timer& timer) {
 
 void ClientSession::on_ping_timer() {
   const Limits& limits = context_.step.options->limits;
+  if (is_throttled_) {
+    wire_.keepalive.on_input(context_.step.now);  // its PONG could not be read
+  }
   switch (wire_.keepalive.on_timer(context_.step.now, limits.ping_interval, limits.ping_max)) {
     case KeepaliveVerdict::wait:
       break;
@@ -210,7 +229,7 @@ void ClientSession::on_write_timer() {
 void ClientSession::on_sent(std::uint64_t count) { wire_.on_sent(count); }
 
 void ClientSession::on_gone(CloseCause cause) {
-  if (parser_.has_input() && !is_closing() && phase_ != Phase::checking) {
+  if ((parser_.has_input() || intake_.is_holding()) && !is_closing() && phase_ != Phase::checking) {
     // What was sent before the end counts.
     is_last_run_ = true;
     run();
@@ -266,6 +285,7 @@ void ClientSession::remove_subscription(Subscription* subscription) {
   ensure(account_ != nullptr, "a subscription lives in an account");
   account_->remove(subscription);
   --context_.step.counters.subscriptions;
+  memory_.set(memory_.bytes() - subscription->memory_bytes());
   by_sid_.erase(subscription->sid());
   owned_.unlink(subscription);
   Subscription::destroy(subscription);
@@ -285,7 +305,12 @@ void ClientSession::settle_reading() {
   }
   stall_requested_ = false;
   awaits_sibling_ = awaits_sibling_ && is_stalled();
-  const bool pause = phase_ == Phase::checking || is_stalled();
+  if (parser_.missing_payload() < large_payload_bytes) {
+    context_.step.flow->end_large(id());
+  } else if (!is_stalled() && !context_.step.flow->may_receive_large(id())) {
+    wire_.arm(TimerKind::stall, stall_length * 4);
+  }
+  const bool pause = phase_ == Phase::checking || is_stalled() || is_throttled_;
   intake_.settle(context_.step, wire_.id(), pause, parser_.missing_payload());
 }
 
@@ -306,12 +331,45 @@ void ClientSession::count_slow() {
 
 void ClientSession::check_pending() {
   if (wire_.is_overfull()) [[unlikely]] {
-    count_slow();
-    log(LogLevel::info,
+    close_as_slow(
         "Slow Consumer Detected: MaxPending of " +
-            number_text(static_cast<std::uint64_t>(context_.step.options->limits.max_pending)) +
-            " Exceeded");
-    close(CloseReason::slow_consumer_pending_bytes, false);
+        number_text(static_cast<std::uint64_t>(context_.step.options->limits.max_pending)) +
+        " Exceeded");
+  }
+}
+
+void ClientSession::close_as_slow(std::string_view reason) {
+  count_slow();
+  log(LogLevel::info, reason);
+  close(CloseReason::slow_consumer_pending_bytes, false);
+}
+
+// The last part of the clients' share is for small clients, so that one with very many
+// subscriptions does not lock out all others.
+bool ClientSession::has_memory_for(std::uint64_t bytes, std::string_view what) {
+  const MemoryBudget& budget = context_.step.memory;
+  const std::uint64_t own = memory_.bytes() + bytes;
+  const bool is_small = own < 2 * tls_connection_bytes;
+  if (is_small ? budget.admits_client_state(bytes) ||
+                     budget.used(MemoryUse::clients) < budget.limit() / 16
+               : budget.admits_stream_state(bytes + own / 4)) {
+    return true;
+  }
+  // Logged at powers of two: a client may retry without end.
+  if (const std::uint64_t refusals = ++context_.step.counters.memory_refusals;
+      std::has_single_bit(refusals)) {
+    log(LogLevel::error,
+        "Refused a " + std::string(what) + ": the memory budget is used up (" +
+            number_text(refusals) +
+            " refusals so far); raise the memory limit or reduce connections and subscriptions");
+  }
+  return false;
+}
+
+void ClientSession::resume() {
+  is_throttled_ = false;
+  if (!is_closing() && phase_ != Phase::checking) {
+    run();
   }
 }
 

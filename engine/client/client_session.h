@@ -62,6 +62,7 @@ class ClientSession {
   void count_interest() const;
   void leave_after(Duration delay) { wire_.arm(TimerKind::lame_duck, delay); }
   void close(CloseReason reason, bool after_flush);
+  void close_as_slow(std::string_view reason);
   void drop_subscriptions();
   void remove_subscription(Subscription* subscription);
   void after_step() { wire_.after_step(); }
@@ -89,6 +90,15 @@ class ClientSession {
 
   // Its messages reached so many in this step that the next are for the step behind it.
   void request_rest() { rest_requested_ = true; }
+
+  // Back-pressure: no input is parsed or read until resume(). False if it is paused already.
+  bool throttle() {
+    rest_requested_ = true;
+    return !std::exchange(is_throttled_, true);
+  }
+  void resume();
+  // What closing the connection would free.
+  std::uint64_t backlog_bytes() const { return outbound().held_bytes() + parser_.kept_bytes(); }
 
   template <class V>
   void visit(V& v) const;
@@ -165,6 +175,7 @@ class ClientSession {
   void send_error(std::string_view text);
   void send_ok();
   void count_slow();
+  bool has_memory_for(std::uint64_t bytes, std::string_view what);
   void check_pending();
   void log(LogLevel level, std::string_view text) const;
   std::string label() const;
@@ -192,6 +203,7 @@ class ClientSession {
   bool awaits_sibling_ = false;
   bool rest_requested_ = false;
   bool is_last_run_ = false;
+  bool is_throttled_ = false;
   bool tls_first_ = false;
   bool headers_ = false;  // negotiated
 
@@ -209,6 +221,7 @@ class ClientSession {
   LastRoute last_route_;
   std::unique_ptr<MappedPublish> mapped_;  // used within on_publish() alone
   Intake intake_;
+  MemoryCharge memory_{context_.step.memory, MemoryUse::clients};
 
   LookupSet<Subscription*, SidHash, SidEqual> by_sid_;
   OwnedSubscriptions owned_;

@@ -72,7 +72,7 @@ void ClientSession::on_bytes(const Slice& bytes) {
     return;
   }
   last_activity_ = context_.step.wall;
-  if (phase_ == Phase::checking || intake_.is_holding() || parser_.has_input()) {
+  if (phase_ == Phase::checking || is_throttled_ || intake_.is_holding() || parser_.has_input()) {
     intake_.hold(bytes);
     return;
   }
@@ -88,7 +88,7 @@ void ClientSession::run() {
       if (rest_requested_ && !is_last_run_) [[unlikely]] {
         rest_requested_ = false;
         // The rest in the next step, which is to come at once; others are heard in between.
-        if (!stall_requested_ && !wire_.is_armed(TimerKind::stall)) {
+        if (!stall_requested_ && !is_throttled_ && !wire_.is_armed(TimerKind::stall)) {
           wire_.arm(TimerKind::stall, nanoseconds(1));
         }
         break;
@@ -328,6 +328,13 @@ void ClientSession::on_subscribe(const SubscribeCommand& command) {
       send_error("Invalid Subject");
       return;
     }
+    const std::uint64_t bytes =
+        Subscription::memory_bytes(command.subject, command.queue, command.sid);
+    if (!has_memory_for(bytes, "subscription")) {
+      send_error("maximum subscriptions exceeded");
+      return;
+    }
+    memory_.add(bytes);
     Subscription* made = Subscription::create(this, command.subject, command.queue, command.sid);
     made->filters_denied =
         permissions_ != nullptr && permissions_->needs_filter(command.subject, command.queue);

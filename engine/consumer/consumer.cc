@@ -376,6 +376,18 @@ std::optional<PendingMessage> Consumer::find_pending(std::uint64_t sequence) con
   return PendingMessage{sequence, found->second.consumer_sequence, found->second.deliveries};
 }
 
+std::uint64_t Consumer::memory_bytes() const {
+  std::uint64_t bytes = pending_.size() * 56 + again_.size() * 16 + first_round_.size() * 8 +
+                        config_.description.size();
+  for (const auto& [key, value] : config_.metadata) {
+    bytes += 64 + key.size() + value.size();
+  }
+  for (const std::string& filter : config_.filter_subjects) {
+    bytes += 64 + 2 * filter.size();
+  }
+  return bytes;
+}
+
 std::size_t Consumer::redelivered() const {
   return static_cast<std::size_t>(
       std::count_if(pending_.begin(), pending_.end(),

@@ -67,6 +67,7 @@ class Consumer {
   bool has_next() const { return left_ > 0 || !again_.empty(); }
   std::size_t unacknowledged() const { return pending_.size() - exhausted_; }
   std::size_t redelivered() const;
+  std::uint64_t memory_bytes() const;  // an estimate
   bool wants(SubjectNumber subject) const { return wanted_.wants(subject); }
   const WantedSubjects& wanted() const { return wanted_; }
 

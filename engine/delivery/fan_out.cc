@@ -281,6 +281,9 @@ bool Delivery::fan_out_as(Account& account, const MessageSource& source,
     for (Subscription* remote : wanted.peers) {
       if (remote->peer->may_take(source, *remote, publish.subject)) {
         choose_link(fan, *remote->peer);
+        if (const std::optional<GateId> gate = remote->peer->windows.count(*remote, publish)) {
+          pause_if_closed(source, *gate);
+        }
       }
     }
     std::size_t served = 0;
@@ -308,10 +311,42 @@ bool Delivery::fan_out_as(Account& account, const MessageSource& source,
     state_.asked += wanted.services.size();
     taken = call_services(source, publish, wanted.services) || taken;
   }
-  if (state_.asked > asked_max && source.client != nullptr) [[unlikely]] {
-    source.client->request_rest();
+  if (state_.asked > state_.check_at) [[unlikely]] {
+    check_load(source);
   }
   return taken;
+}
+
+// One read can fan out into far more bytes than it has. With memory tight the sender waits until
+// the receivers' sockets have taken what is queued.
+void Delivery::check_load(const MessageSource& source) {
+  const bool is_tight = step_.memory.is_tight();
+  if (!is_tight && state_.asked <= asked_max) {
+    state_.check_at = std::min(state_.asked + check_interval, asked_max);
+  } else if (source.client != nullptr) {
+    source.client->request_rest();
+    if (is_tight && step_.options->fast_producer_stall) {
+      source.client->request_stall(false);
+    }
+  } else if (source.peer != nullptr && is_tight) {
+    source.peer->must_yield = true;
+  }
+}
+
+void Delivery::pause_if_closed(const MessageSource& source, std::uint64_t gate) {
+  FlowControl& flow = *step_.flow;
+  if (!flow.is_closed(gate)) {
+    return;
+  }
+  if (source.client != nullptr) {
+    if (source.client->throttle()) {
+      flow.wait(gate, {source.client->id(), {}});
+    }
+  } else if (source.peer != nullptr &&
+             (source.peer->kind() != ConnectionKind::route || flow.pauses_routes(gate)) &&
+             !std::exchange(source.peer->is_throttled, true)) {
+    flow.wait(gate, {source.peer->wire.id(), {}});
+  }
 }
 
 // A route carries the subject that finds the reader; the one that the message was published on
@@ -351,15 +386,24 @@ bool Delivery::pass_on(Account& account, const MessageSource& source, const Publ
 bool Delivery::is_filling(const MatchResult& wanted) const {
   constexpr std::size_t waiting_max = std::size_t{8} << 20U;
   const std::size_t most =
-      std::min(waiting_max, static_cast<std::size_t>(step_.options->limits.max_pending) / 4);
+      step_.memory.is_loaded()
+          ? std::size_t{16} << 10U
+          : std::min<std::size_t>(step_.memory.share(96, waiting_max),
+                                  static_cast<std::size_t>(step_.options->limits.max_pending) / 4);
   const auto is_behind = [most](const Subscription* subscription) {
-    return subscription->session != nullptr && subscription->session->outbound().size() > most;
+    return subscription->kind == SubscriptionKind::peer
+               ? subscription->peer->wire.outbound().size() > most
+               : subscription->session != nullptr &&
+                     subscription->session->outbound().size() > most;
+  };
+  const auto are_all_behind = [&is_behind](const QueueMatch& queue) {
+    return queue.imported.empty() &&
+           std::all_of(queue.members.begin(), queue.members.end(), is_behind) &&
+           std::all_of(queue.remotes.begin(), queue.remotes.end(), is_behind);
   };
   return std::any_of(wanted.plain.begin(), wanted.plain.end(), is_behind) ||
-         std::any_of(wanted.peers.begin(), wanted.peers.end(),
-                     [most](const Subscription* subscription) {
-                       return subscription->peer->wire.outbound().size() > most;
-                     });
+         std::any_of(wanted.peers.begin(), wanted.peers.end(), is_behind) ||
+         std::any_of(wanted.queues.begin(), wanted.queues.end(), are_all_behind);
 }
 
 }  // namespace rubus

@@ -3,6 +3,7 @@
 #include "engine/accounts/account_imports.h"
 #include "engine/accounts/service_responses.h"
 #include "engine/delivery.h"
+#include "engine/wire/flow_control.h"
 
 namespace rubus {
 
@@ -16,8 +17,15 @@ bool Delivery::call(const Service& service, const MessageSource& source,
     case ServiceKind::system_request:
       return ask_system(service, source, publish);
     case ServiceKind::stream:
-    case ServiceKind::jetstream:
-      return ask_jetstream(service, source, publish);
+    case ServiceKind::jetstream: {
+      // Read first: the request may delete the service.
+      const GateId gate = service.kind == ServiceKind::stream ? service.number : api_gate;
+      const bool is_taken = ask_jetstream(service, source, publish);
+      if (!step_.flow->is_idle()) {
+        pause_if_closed(source, gate);
+      }
+      return is_taken;
+    }
   }
   return false;
 }

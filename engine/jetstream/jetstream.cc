@@ -10,6 +10,7 @@
 #include "engine/jetstream/quarantine.h"
 #include "engine/jetstream/replication/replication.h"
 #include "engine/routing/subject.h"
+#include "engine/wire/flow_control.h"
 
 namespace rubus {
 
@@ -200,6 +201,7 @@ void JetStream::end_round() {
     }
     discard_quarantine_if_redundant();
   }
+  census_.end_round();
 }
 
 // Final, and the store stays untouched. Streams stop too: a leader that acted on outdated metadata
@@ -224,6 +226,8 @@ void JetStream::begin_step() {
 }
 
 void JetStream::end_step() {
+  context_.drops.flush_if_due();
+  queue_memory_.set(put_off_bytes_ + context_.kept_bytes);
   if (replication_ != nullptr && state_ == State::serving) {
     replication_->end_step();
   }
@@ -235,10 +239,10 @@ bool JetStream::hand_over() {
 
 Instant JetStream::wake_at() const {
   if (state_ != State::serving) {
-    return Instant::never();
+    return context_.drops.wake_at();
   }
-  return replication_ == nullptr ? scrub_->wake_at()
-                                 : std::min(scrub_->wake_at(), replication_->wake_at());
+  return std::min({scrub_->wake_at(), census_.wake_at(), context_.drops.wake_at(),
+                   replication_ == nullptr ? Instant::never() : replication_->wake_at()});
 }
 
 // ---- messages -----------------------------------------------------------------------------------
@@ -255,10 +259,12 @@ bool JetStream::on_message(const Service& service, const MessageSource& source,
 // What JetStream itself says may be meant for JetStream: an answer, or a message out of a stream,
 // goes wherever a client wants it. Who says it is in the middle of something, so it is heard later.
 void JetStream::keep_own(const Service& service, const PublishCommand& publish) {
-  constexpr std::size_t bytes_max = std::size_t{64} << 20U;
+  const std::size_t bytes_max = context_.step.memory.share(8, std::size_t{64} << 20U);
   KeptMessage message = KeptMessage::copy_of(context_.step.pool, publish);
   if (own_bytes_ + message.size() > bytes_max) {
-    return;  // as it is for every listener that does not keep up
+    context_.drops.add(service.account->name(), {},
+                       "too many messages from JetStream to its own subjects");
+    return;
   }
   own_bytes_ += message.size();
   own_.push_back({service, std::move(message)});
@@ -326,13 +332,12 @@ bool JetStream::on_api(AccountStreams& streams, std::string_view subject,
   if (is_next) {
     return on_next(streams, subject.substr(next.size()), publish);
   }
-  if (is_direct && context_.work <= JetStreamContext::work_max) {
+  if (is_direct && context_.has_capacity_for_requests()) {
     return begin_direct_get(context_, streams, subject.substr(direct_prefix.size()), call.body,
                             publish.reply);
   }
   fill_asker(streams, source, call.asker);
-  if (context_.work > JetStreamContext::work_max || !put_off_.empty() ||
-      state_ == State::starting) {
+  if (!context_.has_capacity_for_requests() || !put_off_.empty() || state_ == State::starting) {
     put_off(call, subject);
   } else {
     on_request(call, subject);
@@ -353,15 +358,20 @@ void JetStream::fill_asker(const AccountStreams& streams, const MessageSource& s
 // Others are to be heard between requests that look at much; and who asks while the logs are still
 // being read waits a moment instead of hearing that nobody is there.
 void JetStream::put_off(ApiCall& call, std::string_view subject) {
-  constexpr std::size_t bytes_max = std::size_t{16} << 20U;
+  const std::size_t bytes_max = context_.step.memory.share(16, std::size_t{16} << 20U);
   PutOff request{call.streams.account.name(), std::string(subject),    std::string(call.headers),
                  std::string(call.body),      std::string(call.reply), std::move(call.asker),
                  call.is_from_client};
   if (put_off_bytes_ + request.size() > bytes_max) {
+    context_.drops.add(request.account, {}, "the API request queue is full");
     return;  // as nats-server does when its queue is full
   }
   put_off_bytes_ += request.size();
   put_off_.push_back(std::move(request));
+  if (put_off_bytes_ > bytes_max / 8 && state_ == State::serving) {
+    context_.step.flow->close(api_gate, context_.step.now + milliseconds(100),
+                              FlowControl::Scope::publishers);
+  }
   go_on();
 }
 
@@ -369,7 +379,7 @@ void JetStream::take_up() {
   if (!is_running()) {
     return;  // StoreReady comes back to them
   }
-  while (!put_off_.empty() && context_.work <= JetStreamContext::work_max) {
+  while (!put_off_.empty() && context_.has_capacity_for_requests()) {
     const PutOff request = std::move(put_off_.front());
     put_off_.pop_front();
     put_off_bytes_ -= request.size();
@@ -388,7 +398,9 @@ void JetStream::take_up() {
       on_request(call, request.subject);
     }
   }
-  if (!put_off_.empty()) {
+  if (put_off_.empty()) {
+    context_.step.flow->open(api_gate);
+  } else if (context_.may_read()) {
     go_on();
   }
 }

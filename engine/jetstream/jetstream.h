@@ -20,6 +20,7 @@
 #include "engine/jetstream/context/jetstream_context.h"
 #include "engine/jetstream/context/kept_message.h"
 #include "engine/jetstream/host/stream_table.h"
+#include "engine/jetstream/memory_census.h"
 #include "engine/jetstream/scrub.h"
 #include "engine/routing/message_source.h"
 #include "engine/routing/service.h"
@@ -151,6 +152,8 @@ class JetStream {
   };
   std::deque<OwnMessage> own_;
   std::size_t own_bytes_ = 0;
+  MemoryCharge queue_memory_{context_.step.memory, MemoryUse::queues};
+  MemoryCensus census_{context_, streams_};
   bool wants_checkpoints_ = false;
 
   std::vector<std::unique_ptr<Service>> services_;

@@ -116,6 +116,10 @@ void JetStream::on(MessagesRead& read) {
   ensure(found != context_.reads.end(), "what was read was asked for");
   const JetStreamContext::Reading reading = std::move(found->second);
   context_.reads.erase(found);
+  context_.reading_bytes -= reading.expected_bytes;
+  if (!put_off_.empty()) {
+    go_on();
+  }
   if (const StreamHost* const home = streams_.find(read.log)) {
     end_at_gap(home->stream().messages(), reading.first, std::min(reading.last, home->committed()),
                read);
@@ -175,8 +179,11 @@ void JetStream::log_store_fault(const StoreFailed& failed) {
 void JetStream::unload_store() {
   quarantine_guard_.reset();
   streams_.unload_stored();
-  erase_if(context_.reads,
-                [this](const auto& each) { return streams_.find(each.second.log) == nullptr; });
+  erase_if(context_.reads, [this](const auto& each) {
+    const bool is_void = streams_.find(each.second.log) == nullptr;
+    context_.reading_bytes -= is_void ? each.second.expected_bytes : 0;
+    return is_void;
+  });
   context_.is_disk_full = false;
   if (replication_ != nullptr) {
     stop_listening();

@@ -17,6 +17,8 @@ inline constexpr FeatureLevel newest_feature_level = 1;
 // The level that each feature needs.
 namespace feature {
 inline constexpr FeatureLevel clock_corrections = 1;  // EntryKind::clock_set_back
+// A stream leader answers flow control probes on routes.
+inline constexpr FeatureLevel publish_credit = 1;
 }  // namespace feature
 
 }  // namespace rubus

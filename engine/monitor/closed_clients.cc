@@ -4,16 +4,26 @@
 
 namespace rubus {
 
-void ClosedClients::add(ConnectionRecord record, std::size_t kept_max) {
+namespace {
+
+std::uint64_t closed_record_bytes(const ConnectionRecord& record) {
+  return 512 + record.name.size() + record.lang.size() + record.version.size() + record.user.size();
+}
+
+}  // namespace
+
+void ClosedClients::add(ConnectionRecord record, std::size_t kept_max, std::uint64_t bytes_max) {
+  record_bytes_ += closed_record_bytes(record);
   bytes_kept_ += bytes_of(record.subscription_records);
   records_.push_back(std::move(record));
   ++total_;
-  while (records_.size() > kept_max) {
+  while (records_.size() > kept_max || record_bytes_ > bytes_max) {
+    record_bytes_ -= closed_record_bytes(records_.front());
     strip(records_.front());
     records_.pop_front();
     stripped_ -= stripped_ > 0 ? 1 : 0;
   }
-  while (bytes_kept_ > closed_subscriptions_bytes_max) {
+  while (bytes_kept_ > closed_subscriptions_bytes_max || bytes() > bytes_max) {
     strip(records_[stripped_]);
     ++stripped_;
   }
@@ -21,7 +31,7 @@ void ClosedClients::add(ConnectionRecord record, std::size_t kept_max) {
 
 void ClosedClients::strip(ConnectionRecord& record) {
   bytes_kept_ -= bytes_of(record.subscription_records);
-  record.subscription_records = {};
+  record.subscription_records = std::vector<SubscriptionRecord>();
 }
 
 }  // namespace rubus

@@ -20,7 +20,9 @@ namespace rubus {
 
 class ClosedClients {
  public:
-  void add(ConnectionRecord record, std::size_t kept_max);
+  void add(ConnectionRecord record, std::size_t kept_max,
+           std::uint64_t bytes_max = ~std::uint64_t{0});
+  std::uint64_t bytes() const { return record_bytes_ + bytes_kept_; }
   const std::deque<ConnectionRecord>& records() const { return records_; }
   std::uint64_t total() const { return total_; }
 
@@ -30,7 +32,8 @@ class ClosedClients {
   std::deque<ConnectionRecord> records_;
   std::uint64_t total_ = 0;
   std::size_t bytes_kept_ = 0;
-  std::size_t stripped_ = 0;  // so many records at the front have no list any more
+  std::uint64_t record_bytes_ = 0;  // without their subscriptions
+  std::size_t stripped_ = 0;        // so many records at the front have no list any more
 };
 
 }  // namespace rubus

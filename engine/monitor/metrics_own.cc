@@ -63,6 +63,32 @@ void add_configuration(MetricsText& metrics, std::string_view server_id,
               std::uint64_t{facts.config_refused.nanoseconds != 0});
 }
 
+void add_memory(MetricsText& metrics, std::string_view server_id, std::uint64_t limit,
+                const Counters& all) {
+  const std::array<MetricLabel, 1> labels = {{{"server_id", server_id}}};
+  metrics.add("rubus_memory_budget_bytes", MetricKind::gauge, "The memory budget.", labels, limit);
+  const auto add_use = [&](std::string_view use, std::uint64_t bytes) {
+    const std::array<MetricLabel, 2> by_use = {{{"server_id", server_id}, {"use", use}}};
+    metrics.add("rubus_memory_used_bytes", MetricKind::gauge, "Memory charged to the budget.",
+                by_use, bytes);
+  };
+  add_use("buffers", all.memory_buffers);
+  add_use("clients", all.memory_clients);
+  add_use("streams", all.memory_streams);
+  metrics.add("rubus_memory_disconnects_total", MetricKind::counter,
+              "Slow consumers closed to stay within the memory budget.", labels,
+              all.memory_disconnects);
+  metrics.add("rubus_memory_refusals_total", MetricKind::counter,
+              "Connections, subscriptions, messages and requests refused for lack of memory.",
+              labels, all.memory_refusals);
+  metrics.add("rubus_publisher_pauses_total", MetricKind::counter,
+              "Times a publisher was paused because a stream was behind.", labels,
+              all.publisher_pauses);
+  metrics.add("rubus_dropped_messages_total", MetricKind::counter,
+              "Messages that JetStream discarded without a reply to their sender.", labels,
+              all.dropped_messages);
+}
+
 }  // namespace
 
 void add_own_metrics(MetricsText& metrics, const MonitorFacts& facts, std::string_view server_id) {
@@ -91,6 +117,7 @@ void add_own_metrics(MetricsText& metrics, const MonitorFacts& facts, std::strin
   }
   const std::array<MetricLabel, 1> labels = {{{"server_id", server_id}}};
   const Counters all = all_counters(facts);
+  add_memory(metrics, server_id, context.options->memory_budget, all);
   metrics.add("rubus_closed_connections_total", MetricKind::counter,
               "Client connections that ended since the start.", labels,
               all.connections_total - all.connections);

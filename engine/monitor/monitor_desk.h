@@ -55,7 +55,9 @@ class MonitorDesk {
   void on(const ReloadDone& done);
   // A connection has ended.
   void on_ended(ConnectionRecord connection) {
-    closed_.add(std::move(connection), context_.options->limits.max_closed_clients);
+    closed_.add(std::move(connection), context_.options->limits.max_closed_clients,
+                context_.memory.limit() / 32);
+    closed_memory_.set(closed_.bytes());
   }
   void on_timer();
 
@@ -106,6 +108,7 @@ class MonitorDesk {
   const Connections& connections_;
   const PeerTable& routes_;
   ClosedClients closed_;
+  MemoryCharge closed_memory_{context_.memory, MemoryUse::clients};
   ProcessFacts process_;
   RequestCounts requests_;
   WallTime config_refused_;  // 0: the newest configuration is in force

@@ -167,6 +167,20 @@ void write_counters(JsonWriter& json, const Counters& counters, const MonitorFac
               counters.stale_connections + counters.stale_routes + counters.stale_leafs);
   json.number("stalled_clients", counters.stalled_clients);
   json.number("subscriptions", all_subscriptions(facts));
+  if (const std::uint64_t limit = facts.context.options->memory_budget; limit != 0) {
+    json.begin_object("memory_budget");
+    json.number("limit", limit);
+    json.number("used",
+                counters.memory_buffers + counters.memory_clients + counters.memory_streams);
+    json.number("buffers", counters.memory_buffers);
+    json.number("clients", counters.memory_clients);
+    json.number("streams", counters.memory_streams);
+    json.number("disconnects", counters.memory_disconnects);
+    json.number("refusals", counters.memory_refusals);
+    json.number("publisher_pauses", counters.publisher_pauses);
+    json.number("dropped_messages", counters.dropped_messages);
+    json.end_object();
+  }
 }
 
 void write_requests(JsonWriter& json, RequestCounts requests) {

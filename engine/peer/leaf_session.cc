@@ -25,7 +25,7 @@ void LeafSession::on_bytes(const Slice& bytes) {
   }
   link_.last_activity = context_.step.wall;
   link_.wire.keepalive.on_input(context_.step.now);
-  if (phase_ == Phase::checking || link_.intake.is_holding()) {
+  if (phase_ == Phase::checking || link_.must_yield || link_.intake.is_holding()) {
     link_.intake.hold(bytes);
     return;
   }
@@ -34,7 +34,7 @@ void LeafSession::on_bytes(const Slice& bytes) {
 }
 
 void LeafSession::run() {
-  while (!is_closing() && phase_ != Phase::checking && phase_ != Phase::tls) {
+  while (!is_closing() && phase_ != Phase::checking && phase_ != Phase::tls && !link_.must_yield) {
     const PeerResult result = link_.parser.next();
     if (result == PeerResult::message) [[likely]] {
       on_message(link_.parser.message());
@@ -213,6 +213,9 @@ void LeafSession::on_timer(const Timer& timer) {
       close("Server Shutdown", true);
       return;
     case TimerKind::stall:
+      if (std::exchange(link_.must_yield, false)) {
+        run();
+      }
       settle_reading();
       return;
     case TimerKind::handshake_first:

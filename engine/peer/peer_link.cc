@@ -46,6 +46,7 @@ PeerLink::PeerLink(SessionContext& context, const ConnectionOpened& opened, Clie
     : wire(context.step, opened.connection),
       parser(context.step.pool, flavour_of(opened.kind)),
       last_activity(context.step.wall),
+      windows(context.step, wire, remote_id),
       context_(context),
       kind_(opened.kind),
       number_(number),
@@ -173,12 +174,17 @@ bool PeerLink::on_interest(const PeerInterest& said) {
   if (interest_max >= 0 && static_cast<std::int64_t>(subscriptions_.size()) >= interest_max) {
     return false;
   }
+  if (kind_ == ConnectionKind::leaf && !context_.step.memory.admits_client_state(0)) {
+    ++context_.step.counters.memory_refusals;
+    return false;
+  }
   Subscription* const made =
       Subscription::create_for_peer(this, said.subject, said.queue, wanted->name());
   made->origin =
       kind_ == ConnectionKind::leaf ? origin : context_.links.acquire_origin(said.origin);
   made->weight = weight;
   owned_.append(made);
+  context_.step.memory.charge(MemoryUse::clients, made->memory_bytes());
   subscriptions_.insert(made);
   wanted->insert(made);
   return true;
@@ -198,6 +204,8 @@ void PeerLink::remove(Subscription* subscription) {
   ensure(home != nullptr, "a peer's subscription lives in an account");
   subscriptions_.erase(key_of(subscription));
   owned_.unlink(subscription);
+  windows.forget(*subscription);
+  context_.step.memory.release(MemoryUse::clients, subscription->memory_bytes());
   home->remove(subscription);
   if (kind_ != ConnectionKind::leaf) {
     context_.links.release_origin(subscription->origin);
@@ -207,6 +215,14 @@ void PeerLink::remove(Subscription* subscription) {
 
 void PeerLink::on_message(const PeerMessage& message) {
   const PublishCommand& publish = message.message;
+  if (PublishWindows::is_control(publish.subject) && kind_ == ConnectionKind::route) [[unlikely]] {
+    last_route_ = {};
+    if (const Account* const home = account_named(message.account); home != nullptr && is_joined_) {
+      windows.on_control(*home, publish);
+      note_slow();
+    }
+    return;
+  }
   ++wire.traffic.in_messages;
   wire.traffic.in_bytes += publish.total_size;
   ++totals_.in_messages;

@@ -18,6 +18,7 @@
 #include "engine/base/lookup.h"
 #include "engine/peer/peer_lines.h"
 #include "engine/peer/peer_parser.h"
+#include "engine/peer/publish_windows.h"
 #include "engine/routing/message_source.h"
 #include "engine/seam/input.h"
 #include "engine/seam/shard_snapshot.h"
@@ -91,6 +92,11 @@ class PeerLink {
   bool stall_requested = false;
   // Renews the wait that was requested; whether there is one.
   bool settle_stall();
+  // Back-pressure: the connection is not read until resume().
+  bool is_throttled = false;
+  void resume();
+  // Memory is tight: the rest of the input is parsed when the stall timer fires.
+  bool must_yield = false;
   bool leads_to_first_shard = false;  // of this process
   bool carries_logs = false;          // and no messages (MemberSession)
   // Used by one fan-out at a time, so that each link gets a message once.
@@ -106,6 +112,7 @@ class PeerLink {
   std::string remote_id;    // server id of the other end
   std::string remote_name;  // server name
   WallTime last_activity;
+  PublishWindows windows;
 
   // Leaf nodes: whose messages and wishes cross, and the cluster at the other end.
   Account* account = nullptr;

@@ -197,11 +197,18 @@ bool PeerLink::settle_stall() {
   constexpr Duration stall_length = milliseconds(5);
   if (!wire.is_armed(TimerKind::stall)) {
     stall_requested = stall_requested && context_.links.has_full_sibling();
-    if (stall_requested) {
-      wire.arm(TimerKind::stall, stall_length);
+    if (stall_requested || must_yield) {
+      wire.arm(TimerKind::stall, stall_requested ? stall_length : nanoseconds(1));
     }
   }
-  return stall_requested;
+  return stall_requested || must_yield || is_throttled;
+}
+
+void PeerLink::resume() {
+  is_throttled = false;
+  if (!has_ended_) {
+    wire.arm(TimerKind::stall, nanoseconds(1));
+  }
 }
 
 // The session that owns the link closes it; not here, where somebody may be walking over links.

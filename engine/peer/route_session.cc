@@ -78,7 +78,8 @@ void RouteSession::on_bytes(const Slice& bytes) {
     member_->on_bytes(bytes);
     return;
   }
-  if (phase_ == Phase::checking || phase_ == Phase::spare || link_.intake.is_holding()) {
+  if (phase_ == Phase::checking || phase_ == Phase::spare || link_.must_yield ||
+      link_.intake.is_holding()) {
     link_.intake.hold(bytes);
     if (phase_ == Phase::spare) {
       table_.on_spare_spoke(*this);
@@ -91,7 +92,7 @@ void RouteSession::on_bytes(const Slice& bytes) {
 }
 
 void RouteSession::run() {
-  while (phase_ != Phase::member) {
+  while (phase_ != Phase::member && !link_.must_yield) {
     const PeerResult result = link_.parser.next();
     if (result == PeerResult::message && phase_ == Phase::joined) [[likely]] {
       link_.on_message(link_.parser.message());
@@ -129,8 +130,8 @@ void RouteSession::settle_reading() {
   }
   // A spare is read on, so that its end is noticed; but not for ever.
   constexpr std::size_t held_bytes_max = std::size_t{1} << 20U;
-  const bool pause = phase_ == Phase::checking || link_.intake.held_bytes() > held_bytes_max ||
-                     link_.settle_stall();
+  const bool pause = link_.settle_stall() || phase_ == Phase::checking ||
+                     link_.intake.held_bytes() > held_bytes_max;
   link_.intake.settle(context_.step, id(), pause, 0);
 }
 
@@ -236,6 +237,9 @@ void RouteSession::on_timer(const Timer& timer) {
       close("Server Shutdown", true);
       return;
     case TimerKind::stall:
+      if (std::exchange(link_.must_yield, false)) {
+        run();
+      }
       settle_reading();
       return;
     case TimerKind::handshake_first:

@@ -72,8 +72,21 @@ void SiblingSession::on_bytes(const Slice& bytes) {
   if (is_closing()) {
     return;
   }
+  if (link_.must_yield) {
+    link_.intake.hold(bytes);
+    return;
+  }
   link_.parser.feed(bytes);
-  for (;;) {
+  run();
+}
+
+void SiblingSession::run() {
+  parse();
+  link_.intake.settle(context_.step, id(), link_.settle_stall(), 0);
+}
+
+void SiblingSession::parse() {
+  while (!link_.must_yield) {
     switch (link_.parser.next()) {
       case PeerResult::message:
         link_.on_message(link_.parser.message());
@@ -85,7 +98,11 @@ void SiblingSession::on_bytes(const Slice& bytes) {
         link_.on_no_interest(link_.parser.interest());
         break;
       case PeerResult::need_more:
-        return;
+        if (!link_.intake.is_holding()) {
+          return;
+        }
+        link_.parser.feed(link_.intake.take());
+        break;
       case PeerResult::info:
         on_info(link_.parser.argument());
         break;
@@ -107,6 +124,11 @@ void SiblingSession::on_bytes(const Slice& bytes) {
 // A sibling that is busy for longer than a write deadline is still the same process.
 void SiblingSession::on_timer(const Timer& timer) {
   link_.wire.note_fired(timer);
+  if (timer.kind == TimerKind::stall) {
+    link_.must_yield = false;
+    run();
+    return;
+  }
   ensure(timer.kind == TimerKind::write_deadline, "a sibling has no other timer");
 }
 

@@ -54,6 +54,8 @@ class SiblingSession {
   }
 
  private:
+  void run();
+  void parse();
   void on_info(std::string_view json);
 
   SessionContext& context_;

@@ -14,6 +14,11 @@ namespace {
 constexpr Duration campaign_window = milliseconds(10);
 constexpr std::size_t campaigns_max = 32;
 
+// A frame of this size counts as bulk data. It is not queued behind `bulk_queue_bytes_max`, which
+// leaves the rest of the connection's queue to heartbeats, votes and small appends.
+constexpr std::size_t bulk_frame_bytes = std::size_t{16} << 10U;
+constexpr std::size_t bulk_queue_bytes_max = std::size_t{6} << 20U;
+
 // Groups wake the node together: a thousand idle ones would do so a thousand times a second.
 constexpr Duration tick = milliseconds(10);
 
@@ -109,8 +114,25 @@ void GroupTable::begin_step(Instant now, StoreWishes& store) {
   context_.now = now;
   context_.store = &store;
   outbox_.clear();
-  watch_silence();
-  look_at_clock();
+  if (!defers_timeouts()) {
+    watch_silence();
+    look_at_clock();
+  }
+}
+
+// A process that was throttled has not yet read what its peers sent meanwhile. It does that before
+// it takes their silence for a failure.
+bool GroupTable::defers_timeouts() {
+  const Duration grace = context_.settings.pulse_interval * 2;
+  if (timeouts_deferred_until_ == Instant() && pulse_at_ != Instant() &&
+      wake_at() != Instant::never() && context_.now > std::max(wake_at(), pulse_at_) + grace) {
+    timeouts_deferred_until_ = context_.now + grace;
+  }
+  if (context_.now < timeouts_deferred_until_) {
+    return true;
+  }
+  timeouts_deferred_until_ = Instant();
+  return false;
 }
 
 // What pulses said of the group since it was last looked at, as if it had been told then.
@@ -223,6 +245,14 @@ bool GroupTable::on_frame(MemberId from, const Slice& bytes) {
     return false;
   }
   if (auto* const letter = std::get_if<RaftLetter>(&frame)) {
+    // Heartbeats and their replies share the connection with entries, which prove the same.
+    const auto* const ack = std::get_if<AppendReply>(&letter->message.body);
+    if (bytes.size() >= bulk_frame_bytes) {
+      pulses_.on_bulk_data(from, context_.now);
+    }
+    if (bytes.size() >= bulk_frame_bytes || (ack != nullptr && !ack->is_refused)) {
+      context_.answers[from] = context_.now;
+    }
     const auto found = rows_.find(letter->group);
     if (found != rows_.end()) {
       if (std::holds_alternative<VoteRequest>(letter->message.body)) {
@@ -352,7 +382,7 @@ void GroupTable::end_step() {
 
 Instant GroupTable::wake_at() const {
   const Instant deadline = deadlines_.empty() ? Instant::never() : deadlines_.begin()->first;
-  const Instant at = std::min(deadline, silence_at_);
+  const Instant at = std::max(std::min(deadline, silence_at_), timeouts_deferred_until_);
   return unsaid_.empty() && !pulses_.speaks() ? at : std::min(at, pulse_at_);
 }
 
@@ -368,7 +398,9 @@ void GroupTable::write(MemberId peer, ByteQueue& queue) {
   const auto found = outbox_.find(peer);
   ensure(found != outbox_.end(), "there is something for this peer");
   for (const RaftFrame& frame : found->second) {
-    write_frame(frame, context_.blocks, queue);
+    if (queue.size() < bulk_queue_bytes_max || payload_bytes(frame) < bulk_frame_bytes) {
+      write_frame(frame, context_.blocks, queue);
+    }
   }
   outbox_.erase(found);
 }

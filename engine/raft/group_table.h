@@ -75,6 +75,7 @@ class GroupTable {
   void set_without_space(SortedSet<MemberId> members) {
     context_.without_space = std::move(members);
   }
+  void set_memory_short(bool is_short) { context_.is_memory_short = is_short; }
   // What groups have to say to the application since the last round.
   std::vector<RaftNews> end_round();
   void end_step();
@@ -108,6 +109,7 @@ class GroupTable {
   void touch(Row& row);
   Row* row_of(LogId log);
   void look_at_clock();
+  bool defers_timeouts();
   void hear(Row& row);
   bool let_rest(Row& row);
   void watch_silence();
@@ -130,6 +132,7 @@ class GroupTable {
   SortedMap<MemberId, std::vector<RaftFrame>> outbox_;
   std::vector<std::pair<MemberId, GroupId>> strangers_;
   Instant pulse_at_;
+  Instant timeouts_deferred_until_;  // zero: they are not deferred
   Instant campaigns_since_;
   std::size_t campaigns_ = 0;
 };

@@ -63,7 +63,9 @@ void LogTail::restart(LogPosition base) {
 }
 
 void LogTail::trim(std::uint64_t index, std::uint64_t bytes_max) {
-  while (!entries_.empty() && (entries_.front().at.index < index || bytes_ > bytes_max)) {
+  constexpr std::uint64_t cached_entry_bytes = 128;
+  while (!entries_.empty() && (entries_.front().at.index < index ||
+                               bytes_ + entries_.size() * cached_entry_bytes > bytes_max)) {
     bytes_ -= entries_.front().size();
     entries_.pop_front();
   }

@@ -111,10 +111,18 @@ bool PulseDesk::on(MemberId from, const Pulse& pulse, Instant now, PulseReply& r
   }
   const bool agrees = peer.heard_sum == pulse.sum;
   if (agrees) {
-    peer.heard_at = now;
+    peer.heard_at = peer.agreed_at = now;
   }
   reply = {pulse.number, !agrees};
   return true;
+}
+
+void PulseDesk::on_bulk_data(MemberId peer, Instant now) {
+  constexpr Duration queue_delay_max = seconds(5);
+  const auto known = peers_.find(peer);
+  if (known != peers_.end() && now < known->second.agreed_at + queue_delay_max) {
+    known->second.heard_at = now;
+  }
 }
 
 // The newest term wins: an older leader may not know yet.

@@ -37,6 +37,8 @@ class PulseDesk {
   // ---- towards leaders --------------------------------------------------------------------------
   // False: there is more than anybody leads.
   bool on(MemberId peer, const Pulse& pulse, Instant now, PulseReply& reply);
+  // Bulk data arrived from the peer. Its next heartbeat may be queued behind more of it.
+  void on_bulk_data(MemberId peer, Instant now);
   // Who says that it leads the group, and when it was last heard to.
   struct Heard {
     MemberId leader;  // 0: nobody
@@ -58,7 +60,8 @@ class PulseDesk {
 
     Claims heard;  // by it
     std::uint64_t heard_sum = 0;
-    Instant heard_at;  // when the sums agreed last
+    Instant heard_at;  // when the sums agreed last, or bulk data arrived soon after
+    Instant agreed_at;
   };
   static void put(Claims& claims, std::uint64_t& sum, const LeaderClaim& claim);
 

@@ -114,7 +114,7 @@ void RaftGroup::forget_needless() {
       needed = std::min(needed, each.match + 1);
     }
   }
-  log_.trim(needed, context_.settings.cached_bytes_max);
+  log_.trim(needed, context_.settings.cached_bytes_max / (context_.is_memory_short ? 64 : 1));
 }
 
 }  // namespace rubus

@@ -56,6 +56,7 @@ class RaftContext {
 
   Instant now;
   StoreWishes* store = nullptr;
+  bool is_memory_short = false;
   SpaceLeft space_left = SpaceLeft::for_replication;
   // Members that are full or unreachable, this one included. Empty while none is full.
   SortedSet<MemberId> without_space;

@@ -49,7 +49,10 @@ void RaftGroup::on(MemberId from, AppendRequest& request) {
     refuse(before);
     return;
   }
-  if (const std::size_t storable = count_storable(request); storable < request.entries.size()) {
+  // A follower with a slow disk must not buffer a full window for each of many groups.
+  const bool is_backlogged = context_.is_memory_short && log_.durable() < log_.last().index;
+  if (const std::size_t storable = is_backlogged ? 0 : count_storable(request);
+      storable < request.entries.size()) {
     request.entries.resize(storable);
     last = before.index + storable;
     if (storable == 0) {

@@ -16,6 +16,7 @@ constexpr std::uint8_t version = 1;
 // Kinds of letters are the places of their bodies in RaftBody, from 1 on.
 constexpr std::uint8_t pulse_kind = 40;
 constexpr std::uint8_t pulse_reply_kind = 41;
+constexpr std::size_t copied_bytes_max = 4096;
 
 // ---- writing ------------------------------------------------------------------------------------
 
@@ -150,7 +151,10 @@ void read(Reader& reader, AppendRequest& body) {
   body.commit = reader.head.number();
   std::vector<std::uint64_t> sizes;
   LogPosition at = body.before;
-  for (std::uint64_t left = reader.head.count(); left > 0 && !reader.head.failed(); --left) {
+  const std::uint64_t count = reader.head.count();
+  sizes.reserve(std::min<std::uint64_t>(count, RaftSettings().message_entries_max));
+  body.entries.reserve(sizes.capacity());
+  for (std::uint64_t left = count; left > 0 && !reader.head.failed(); --left) {
     ++at.index;
     at.term += reader.head.number();
     RaftEntry entry;
@@ -239,18 +243,26 @@ void write_frame(const RaftFrame& frame, BlockPool& blocks, ByteQueue& queue) {
   PackWriter writer(head);
   writer.byte(version);
   std::visit([&writer](const auto& each) { write(writer, each); }, frame);
-  std::size_t size = head.size() - 4;
-  for_each_payload(frame, [&size](const Slice& bytes) { size += bytes.size(); });
+  const std::size_t size = head.size() - 4 + payload_bytes(frame);
   ensure(size <= 0xFFFF'FFFFU, "entries are far smaller than a frame may be");
   for (std::size_t byte = 0; byte < 4; ++byte) {
     head[byte] = static_cast<char>(static_cast<unsigned char>(size >> (8 * byte)));
   }
   queue.append(blocks, head);
   for_each_payload(frame, [&](const Slice& bytes) {
-    if (!bytes.empty()) {
+    // A reference takes one of the few vectors of a write, so small entries are copied.
+    if (bytes.size() <= copied_bytes_max) {
+      queue.append(blocks, bytes.view());
+    } else {
       queue.append_slice(blocks, bytes);
     }
   });
+}
+
+std::size_t payload_bytes(const RaftFrame& frame) {
+  std::size_t size = 0;
+  for_each_payload(frame, [&size](const Slice& bytes) { size += bytes.size(); });
+  return size;
 }
 
 bool read_frame(const Slice& bytes, RaftFrame& frame) {

@@ -44,6 +44,8 @@ struct PulseReply {
 using RaftFrame = std::variant<RaftLetter, Pulse, PulseReply>;
 
 void write_frame(const RaftFrame& frame, BlockPool& blocks, ByteQueue& queue);
+// Of its entries or its piece of a snapshot.
+std::size_t payload_bytes(const RaftFrame& frame);
 // With the size before it: a frame of somebody else's, whose kind is none of those here.
 std::string framed(std::string_view text);
 // `bytes`: a frame without its size. False: it is none of ours.

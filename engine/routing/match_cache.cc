@@ -52,7 +52,7 @@ const MatchCache::Entry* MatchCache::find(const SubjectIndex& index, std::string
     entry = entry == &apart_ ? nullptr : entry;
     drop_apart();
   }
-  if (bytes_ > bytes_max) [[unlikely]] {
+  if (bytes_ > bytes_limit_) [[unlikely]] {
     begin_anew();
     entry = nullptr;
   }

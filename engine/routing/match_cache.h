@@ -60,6 +60,8 @@ class MatchCache {
   // To be told before a subscription enters or leaves the index.
   void on_change(std::string_view subject, bool is_wildcard);
 
+  std::size_t bytes() const { return bytes_ + apart_.bytes; }
+  void set_bytes_limit(std::size_t bytes) { bytes_limit_ = bytes; }
   std::uint64_t epoch() const { return epoch_; }
   std::size_t size() const { return size_; }
   std::uint64_t lookups() const { return lookups_; }
@@ -96,6 +98,7 @@ class MatchCache {
   std::uint64_t epoch_ = 1;
   std::size_t size_ = 0;
   std::size_t bytes_ = 0;
+  std::size_t bytes_limit_ = bytes_max;
   std::uint64_t lookups_ = 0;
   std::uint64_t hits_ = 0;
 };

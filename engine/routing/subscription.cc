@@ -3,6 +3,7 @@
 #include <limits>
 
 #include "engine/base/ensure.h"
+#include "engine/routing/subject.h"
 
 namespace rubus {
 
@@ -47,6 +48,15 @@ Subscription* Subscription::create_for_service(const Service* service, std::stri
   made->kind = SubscriptionKind::service;
   made->service = service;
   return made;
+}
+
+std::uint64_t Subscription::memory_bytes(std::string_view subject, std::string_view queue,
+                                         std::string_view sid) {
+  constexpr std::uint64_t fixed_bytes = 320;
+  constexpr std::uint64_t trie_node_bytes = 192;
+  const std::uint64_t trie_nodes = has_wildcard(subject) ? count_tokens(subject) : 0;
+  return fixed_bytes + 2 * (subject.size() + queue.size()) + sid.size() +
+         trie_nodes * trie_node_bytes;
 }
 
 void Subscription::destroy(Subscription* subscription) { destroy_with_text(subscription); }

@@ -44,7 +44,8 @@ struct Subscription {
   std::uint32_t weight = 1;  // of a peer's queue subscription: members behind it
   OriginNumber origin = 0;   // of a peer's: the leaf cluster it speaks for
   SubscriptionKind kind = SubscriptionKind::client;
-  bool filters_denied = false;  // wildcard wider than a deny: check each message
+  bool filters_denied = false;        // wildcard wider than a deny: check each message
+  std::uint16_t forwarded_units = 0;  // of kind peer: see PublishWindows
 
   // Allocate once; destroy() frees. The control line bounds the texts.
   static Subscription* create(ClientSession* session, std::string_view subject,
@@ -61,6 +62,10 @@ struct Subscription {
   std::string_view subject() const { return {text(), subject_size}; }
   std::string_view queue() const { return {text() + subject_size, queue_size}; }
   std::string_view sid() const { return {text() + subject_size + queue_size, sid_size}; }
+  // An estimate that includes its index and interest entries.
+  static std::uint64_t memory_bytes(std::string_view subject, std::string_view queue,
+                                    std::string_view sid);
+  std::uint64_t memory_bytes() const { return memory_bytes(subject(), queue(), sid()); }
   bool is_queue() const { return queue_size != 0; }
 
  private:

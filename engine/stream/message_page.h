@@ -31,6 +31,7 @@ class MessagePage {
 
   std::uint32_t rows() const { return rows_; }
   std::uint32_t live() const { return live_; }
+  std::uint64_t memory_bytes() const { return 320 + packed_.size() + open_.size() * 24; }
   bool is_full() const { return rows_ == rows_max; }
 
   void push(const MessageFacts& facts);

@@ -7,6 +7,14 @@
 
 namespace rubus {
 
+std::uint64_t MessageTable::memory_bytes() const {
+  std::uint64_t bytes = subjects_.memory_bytes();
+  for (const auto& [first, place] : pages_) {
+    bytes += place.page->memory_bytes();
+  }
+  return bytes;
+}
+
 void MessageTable::begin_at(std::uint64_t sequence) {
   ensure(empty() && sequence >= end_, "only an empty stream moves, and only forward");
   first_ = end_ = sequence;

@@ -26,6 +26,8 @@ class MessageTable {
   std::uint64_t first() const { return first_; }
   std::uint64_t end() const { return end_; }
   const SubjectTable& subjects() const { return subjects_; }
+  std::size_t page_count() const { return pages_.size(); }
+  std::uint64_t memory_bytes() const;  // an estimate; visits every page
 
   // The next sequence is this one, not below end(); the table is empty.
   void begin_at(std::uint64_t sequence);

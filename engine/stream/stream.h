@@ -55,6 +55,10 @@ class Stream {
   WallTime created() const { return created_; }
   const MessageTable& messages() const { return messages_; }
   std::uint64_t bytes() const { return bytes_; }
+  // An estimate, without payloads and message ids.
+  std::uint64_t memory_bytes() const {
+    return messages_.memory_bytes() + own_expiries_.size() * 56 + markers_.size() * 16;
+  }
   std::uint64_t last_sequence() const { return messages_.end() - 1; }
   WallTime last_time() const { return last_time_; }  // 0: nothing was ever stored
 

@@ -11,6 +11,7 @@ void SubjectTable::clear() {
     destroy_with_text(subject);
   }
   sorted_.clear();
+  name_bytes_ = 0;
   std::vector<StreamSubject*>().swap(by_number_);  // gives the memory back
   std::vector<SubjectNumber>().swap(free_);
   recent_ = nullptr;
@@ -36,6 +37,7 @@ StreamSubject& SubjectTable::make(std::string_view name) {
     by_number_[made->number] = made;
   }
   sorted_.insert(place, made);
+  name_bytes_ += name.size();
   recent_ = made;
   return *made;
 }
@@ -51,6 +53,7 @@ void SubjectTable::drop(StreamSubject& subject) {
   by_number_[subject.number] = nullptr;
   free_.push_back(subject.number);
   sorted_.erase(&subject);
+  name_bytes_ -= subject.size;
   if (recent_ == &subject) {
     recent_ = nullptr;
   }
@@ -70,6 +73,7 @@ bool SubjectTable::restore(SubjectNumber number, std::string_view name) {
   made->number = number;
   by_number_[number] = made;
   sorted_.insert(made);
+  name_bytes_ += name.size();
   return true;
 }
 

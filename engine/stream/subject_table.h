@@ -47,6 +47,7 @@ class SubjectTable {
   void clear();
 
   std::size_t size() const { return sorted_.size(); }
+  std::uint64_t memory_bytes() const { return name_bytes_ + size() * 64 + by_number_.size() * 16; }
 
   // From a checkpoint: subjects keep the numbers that messages know them by. False: the name has
   // another number already.
@@ -88,6 +89,7 @@ class SubjectTable {
   SortedSet<StreamSubject*, ByName> sorted_;
   std::vector<StreamSubject*> by_number_;
   std::vector<SubjectNumber> free_;
+  std::uint64_t name_bytes_ = 0;
   StreamSubject* recent_ = nullptr;  // the last one that was made or found by make()
 };
 

@@ -13,6 +13,7 @@
 #include <string_view>
 
 #include "io/process/clock_source.h"
+#include "io/process/memory_limit.h"
 
 namespace rubus::io {
 
@@ -80,16 +81,7 @@ ProcessFacts ProcessFactsReader::read() {
 std::uint64_t memory_bytes() {
   const std::uint64_t machine = static_cast<std::uint64_t>(::sysconf(_SC_PHYS_PAGES)) *
                                 static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
-  // "0::/system.slice/rubus.service"
-  std::string group;
-  std::ifstream groups("/proc/self/cgroup");
-  while (std::getline(groups, group) && group.substr(0, 3) != "0::") {
-  }
-  std::uint64_t allowed = 0;  // unread: "max"
-  if (group.size() > 3) {
-    std::ifstream("/sys/fs/cgroup" + group.substr(3) + "/memory.max") >> allowed;
-  }
-  return allowed > 0 ? std::min(machine, allowed) : machine;
+  return std::min(machine, cgroup_memory_limit("").value_or(machine));
 }
 
 }  // namespace rubus::io

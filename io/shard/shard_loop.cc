@@ -24,6 +24,7 @@ constexpr std::size_t read_bytes_max = std::size_t{1} << 20U;
 // A connection that fills its reads is read in larger ones: fewer turns, and larger writes to each
 // of many receivers. Bounded by what stays in a second-level cache.
 constexpr std::size_t read_bytes_busy = std::size_t{256} << 10U;
+constexpr std::uint32_t read_bytes_frugal = 8192;
 
 void adapt_read_bytes(TcpSocket::LoopState& state, std::size_t got, std::size_t wanted) {
   if (got == wanted) {
@@ -229,7 +230,7 @@ void ShardLoop::on_readable(TcpSocket& socket) {
     return;
   }
   // Who became readable now does not overtake those left over from an earlier turn.
-  if (!ready_.empty()) {
+  if (!ready_.empty() && socket.kind != ConnectionKind::route) {
     queue_ready(socket);
     return;
   }
@@ -238,7 +239,8 @@ void ShardLoop::on_readable(TcpSocket& socket) {
 
 void ShardLoop::read_in_turn(TcpSocket& socket) {
   // Why has_work(): a read that gave nothing brings no turn, so it may be tried again at once.
-  if (is_batch_full() || (socket.state.read_turn == turn_ && has_work())) {
+  if ((is_batch_full() && socket.kind != ConnectionKind::route) ||
+      (socket.state.read_turn == turn_ && has_work())) {
     queue_ready(socket);
     return;
   }
@@ -257,6 +259,14 @@ void ShardLoop::read_ready() {
     return;
   }
   ready_now_.swap(ready_);
+  // Routes carry replication and heartbeats: they are read in every turn, before any client.
+  auto first_client = ready_now_.begin();
+  for (auto at = ready_now_.begin(); at != ready_now_.end(); ++at) {
+    if (const TcpSocket* const socket = find(*at);
+        socket != nullptr && socket->kind == ConnectionKind::route) {
+      std::rotate(first_client++, at, at + 1);
+    }
+  }
   std::size_t served = 0;
   for (; served < ready_now_.size() && !is_batch_full(); ++served) {
     TcpSocket* const socket = find(ready_now_[served]);
@@ -316,8 +326,12 @@ void ShardLoop::read(TcpSocket& socket) {
 void ShardLoop::receive_plain(TcpSocket& socket) {
   // The engine's wish only ever enlarges: a busy connection is not read in smaller pieces because
   // little is missing of one payload.
-  const std::size_t wanted = std::min<std::size_t>(
-      std::max(socket.state.next_read_bytes, socket.state.read_bytes), read_bytes_max);
+  // A paused publisher keeps its last read, so reads are small while memory is short.
+  const bool is_frugal = socket.kind == ConnectionKind::client && shard_.is_memory_short();
+  const std::size_t wanted =
+      std::min<std::size_t>(std::max(socket.state.next_read_bytes,
+                                     is_frugal ? read_bytes_frugal : socket.state.read_bytes),
+                            read_bytes_max);
   Block* const block = take_read_block(wanted);
   const Transfer transfer = socket.receive(block->bytes(), wanted);
   if (transfer.status != TransferStatus::done) {
@@ -325,7 +339,7 @@ void ShardLoop::receive_plain(TcpSocket& socket) {
     on_no_bytes(socket, transfer.status);
     return;
   }
-  batch_bytes_ += transfer.bytes;
+  batch_bytes_ += socket.kind == ConnectionKind::route ? 0 : transfer.bytes;
   inputs_.emplace_back(BytesReceived{socket.connection(), fitting_slice(block, transfer.bytes)});
   adapt_read_bytes(socket.state, transfer.bytes, wanted);
   if (transfer.bytes == wanted) {

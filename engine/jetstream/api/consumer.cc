@@ -52,6 +52,11 @@ std::optional<ApiError> judge_room(const ApiCall& call, const StreamHost& home) 
   if (most > 0 && home.consumers().size() >= static_cast<std::uint64_t>(most)) {
     return api_errors::too_many_consumers;
   }
+  // Past the limit for messages: a consumer may be what empties a stream.
+  if (!call.context.step.memory.admits_client_state(call.context.step.memory.limit() / 32)) {
+    ++call.context.step.counters.memory_refusals;
+    return api_errors::insufficient_resources;
+  }
   return std::nullopt;
 }
 
@@ -135,6 +140,7 @@ void make(ApiCall& call, const ConsumerAddress& address) {
     return;
   }
   ConsumerHost& host = home->add_consumer(std::move(name), std::move(request.config));
+  call.context.state_memory.add(host.memory_bytes());
   tell(call, *home, host);
   home->advisories().consumer_action(host.state(), "create");
   host.pump();

@@ -90,8 +90,11 @@ class DirectGet {
 
   void read(const SharedGet& self, const StreamHost& home) {
     const std::uint64_t last = is_batch_ ? std::max(next_, home.committed()) : next_;
-    context_.read(home.log_id(), next_, last, is_batch_ ? piece_bytes : 1,
-                  [self](MessagesRead& read) { self->on_read(self, read); });
+    const MessageTable& messages = home.stream().messages();
+    context_.read(
+        home.log_id(), next_, last, is_batch_ ? piece_bytes : 1,
+        [self](MessagesRead& read) { self->on_read(self, read); },
+        messages.has(next_) ? messages.at(next_).size : 0);
   }
 
   void on_read(const SharedGet& self, const MessagesRead& read) {

@@ -72,6 +72,9 @@ std::optional<ApiError> judge_room(const ApiCall& call) {
   if (most >= 0 && call.streams.by_name.size() >= static_cast<std::uint64_t>(most)) {
     return api_errors::too_many_streams;
   }
+  if (!call.context.admits_new_stream()) {
+    return api_errors::insufficient_resources;
+  }
   return std::nullopt;
 }
 
@@ -306,31 +309,33 @@ void get_message(ApiCall& call) {
   // It may be on its way to the disk still, and be gone again when it is there: it is read now, and
   // the answer waits. The request is over by then: what the answer needs is kept.
   JetStreamContext& context = call.context;
-  context.read(home->log_id(), sequence, sequence, 1,
-               [&context, &table = call.table, &streams = call.streams, endpoint = call.endpoint,
-                reply = std::string(call.reply), sequence,
-                without_headers = request.no_headers](MessagesRead& read) {
-                 StreamHost* const now = table.find(read.log);
-                 if (now == nullptr || !now->leads()) {
-                   return;  // it is no more, or somebody else knows better
-                 }
-                 ApiCall later(context, table, streams);
-                 later.endpoint = endpoint;
-                 later.reply = reply;
-                 later.be_about(*now);
-                 const std::optional<MessageView> message =
-                     read.messages.empty() ? std::nullopt
-                                           : read_message(read.messages.front().bytes.view());
-                 if (!message.has_value() || read.messages.front().sequence != sequence) {
-                   const bool is_gone = read.damaged != sequence || now->give_up(sequence);
-                   later.refuse(is_gone ? ApiError(api_errors::no_message_found)
-                                        : ApiError(api_errors::cluster_not_available));
-                   return;
-                 }
-                 later.answer(now, [&](JsonWriter& json) {
-                   write_message(json, sequence, *message, without_headers);
-                 });
-               });
+  const MessageTable& messages = home->stream().messages();
+  context.read(
+      home->log_id(), sequence, sequence, 1,
+      [&context, &table = call.table, &streams = call.streams, endpoint = call.endpoint,
+       reply = std::string(call.reply), sequence,
+       without_headers = request.no_headers](MessagesRead& read) {
+        StreamHost* const now = table.find(read.log);
+        if (now == nullptr || !now->leads()) {
+          return;  // it is no more, or somebody else knows better
+        }
+        ApiCall later(context, table, streams);
+        later.endpoint = endpoint;
+        later.reply = reply;
+        later.be_about(*now);
+        const std::optional<MessageView> message =
+            read.messages.empty() ? std::nullopt : read_message(read.messages.front().bytes.view());
+        if (!message.has_value() || read.messages.front().sequence != sequence) {
+          const bool is_gone = read.damaged != sequence || now->give_up(sequence);
+          later.refuse(is_gone ? ApiError(api_errors::no_message_found)
+                               : ApiError(api_errors::cluster_not_available));
+          return;
+        }
+        later.answer(now, [&](JsonWriter& json) {
+          write_message(json, sequence, *message, without_headers);
+        });
+      },
+      messages.has(sequence) ? messages.at(sequence).size : 0);
 }
 
 // Of a later feature: said rather than left unanswered.

@@ -27,9 +27,6 @@ inline std::optional<ApiError> judge_room(const JetStreamContext& context,
                                           const AccountStreams& streams, StorageKind kind,
                                           std::uint64_t bytes) {
   const bool is_file = kind == StorageKind::file;
-  if (context.waiting_bytes > JetStreamContext::waiting_bytes_max) {
-    return api_errors::too_many_requests;
-  }
   const JetstreamOptions& server = context.step.options->jetstream;
   const auto exceeds = [is_file, bytes](const StoredBytes& stored, std::int64_t most_in_memory,
                                         std::int64_t most_in_files) {

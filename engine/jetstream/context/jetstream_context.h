@@ -1,6 +1,7 @@
 // JetStreamContext: what the parts of JetStream share during a step.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <string>
@@ -12,6 +13,7 @@
 #include "engine/base/sorted.h"
 #include "engine/delivery.h"
 #include "engine/jetstream/context/account_streams.h"
+#include "engine/jetstream/context/dropped_messages.h"
 #include "engine/jetstream/context/post.h"
 #include "engine/raft/raft_types.h"
 #include "engine/seam/store.h"
@@ -34,8 +36,6 @@ struct JetStreamContext {
   // Some milliseconds on a small machine; others are to be heard in between.
   static constexpr std::uint64_t handed_out_max = 20'000;
   static constexpr std::uint64_t work_max = 200'000;
-  // A disk that is slower than its publishers must not cost the memory of the machine.
-  static constexpr std::uint64_t waiting_bytes_max = std::uint64_t{32} << 20U;
 
   JetStreamContext(StepContext& step_context, Accounts& all_accounts, Delivery& hands)
       : step(step_context),
@@ -48,6 +48,8 @@ struct JetStreamContext {
   Accounts& accounts;
   Delivery& delivery;
   Post post;
+  DroppedMessages drops{step};
+  MemoryCharge state_memory{step.memory, MemoryUse::streams};  // see MemoryCensus
 
   // Messages of a log, from `first` on. `then` is called when they are there, in this step or a
   // later one; it looks up by number what it wants to use, which may be gone.
@@ -57,21 +59,36 @@ struct JetStreamContext {
     std::uint64_t first;
     std::uint64_t last;
     LogId log;
+    std::uint64_t expected_bytes;
   };
   void read(LogId log, std::uint64_t first, std::uint64_t last, std::uint32_t bytes_max,
-            Reader then) {
+            Reader then, std::uint64_t message_bytes = 0) {
+    const std::uint64_t expected = std::max<std::uint64_t>({bytes_max, message_bytes, 8192});
+    reading_bytes += expected;
     const ReadTicket ticket{++reads_made};
-    reads.emplace(ticket, Reading{std::move(then), first, last, log});
+    reads.emplace(ticket, Reading{std::move(then), first, last, log, expected});
     step.store->list.emplace_back(ReadMessages{ticket, log, first, last, bytes_max});
+  }
+
+  // Otherwise consumers and requests wait until some reads have completed.
+  bool may_read() const { return reading_bytes < step.memory.share(8, std::uint64_t{256} << 20U); }
+  bool has_capacity_for_requests() const { return work <= work_max && may_read(); }
+
+  bool admits_new_stream() {
+    const bool fits = step.memory.admits_stream_state(0);
+    step.counters.memory_refusals += fits ? 0U : 1U;
+    return fits;
   }
 
   ApiServer server() const { return {step.options->identity.version, api_level}; }
   RandomStream tokens;
   SortedMap<ReadTicket, Reading> reads;  // under way
   std::uint64_t reads_made = 0;
+  std::uint64_t reading_bytes = 0;
   std::uint64_t handed_out = 0;        // messages, in this step
   std::uint64_t work = 0;              // of requests in this step: messages and texts looked at
-  std::uint64_t kept_bytes = 0;        // of messages that wait until their stream takes them
+  std::uint64_t kept_bytes = 0;        // of atomic batches that wait for their last message
+  std::uint64_t queued_bytes = 0;      // of all publish queues
   StoredBytes stored;                  // by all accounts
   std::uint64_t waiting_bytes = 0;     // of all logs, that are not durable yet
   std::uint64_t flushes = 0;           // what one step wrote of one stream, once it was on the disk

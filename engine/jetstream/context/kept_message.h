@@ -19,9 +19,10 @@ struct KeptMessage {
     return {std::string(publish.subject), std::string(publish.reply),
             Slice::copy_of(pool, publish.body), publish.header_size};
   }
-  std::size_t size() const {
-    return subject.size() + reply.size() + body.size() + sizeof(KeptMessage);
+  std::size_t size_outside_pool() const {
+    return subject.size() + reply.size() + 2 * sizeof(KeptMessage);
   }
+  std::size_t size() const { return size_outside_pool() + body.block_capacity(); }
   // Views of this.
   PublishCommand command() const {
     PublishCommand publish;

@@ -14,6 +14,9 @@ namespace {
 constexpr std::uint32_t fetched_bytes_max = std::uint32_t{256} << 10U;
 constexpr std::uint32_t fetched_bytes_min = std::uint32_t{4} << 10U;
 
+// Pull requests and unacknowledged messages that a consumer may have with the budget used up.
+constexpr std::size_t outstanding_min = 64;
+
 std::string status_block(std::string_view status, std::string_view more) {
   std::string block = "NATS/1.0 ";
   return block.append(status).append("\r\n").append(more).append("\r\n");
@@ -38,6 +41,15 @@ ConsumerHost::ConsumerHost(JetStreamContext& context, StreamHost& home,
 }
 
 Account& ConsumerHost::account() const { return home_.account(); }
+
+std::uint64_t ConsumerHost::memory_bytes() const {
+  constexpr std::uint64_t fixed_bytes = 2560;
+  constexpr std::uint64_t pull_request_bytes = 384;
+  const std::uint64_t reply_bytes = waiting_.empty() ? 0 : 2 * waiting_.back().reply.size();
+  return fixed_bytes + consumer_->memory_bytes() + home_.stream().messages().subjects().size() / 8 +
+         waiting_.size() * (pull_request_bytes + reply_bytes) +
+         window_.size() * sizeof(StoredMessage);
+}
 
 void ConsumerHost::on_configured() {
   const ConsumerConfig& config = consumer_->config();
@@ -98,7 +110,8 @@ void ConsumerHost::ask(std::string_view body, std::string_view reply) {
   if (static_cast<std::int64_t>(waiting_.size()) >= consumer_->config().max_waiting) {
     prune();
   }
-  if (static_cast<std::int64_t>(waiting_.size()) >= consumer_->config().max_waiting) {
+  if (static_cast<std::int64_t>(waiting_.size()) >= consumer_->config().max_waiting ||
+      (waiting_.size() >= outstanding_min && !context_.step.memory.admits_stream_state(0))) {
     if (request.idle_heartbeat.nanoseconds == 0) {
       refuse(reply, "409 Exceeded MaxWaiting");
     }
@@ -294,6 +307,9 @@ void ConsumerHost::pump() {
   if (!is_fetching_ && !waits_for_others_) {
     end_hurried();
   }
+  if (!window_.empty() && context_.step.memory.is_loaded()) {
+    forget_fetched();
+  }
   home_.wake_at(next_due());
 }
 
@@ -316,6 +332,11 @@ void ConsumerHost::end_hurried() {
 
 void ConsumerHost::pump_pulls() {
   Ready ready;
+  // Checked before fetching: with memory short, what cannot be delivered would be read again.
+  if (!waiting_.empty() && context_.step.memory.is_loaded() &&
+      is_filling(waiting_.front().route->find(account(), waiting_.front().reply))) {
+    return;
+  }
   while (!waiting_.empty() && find_next(ready)) {
     Waiting& waiting = waiting_.front();
     const MatchResult& wanted = waiting.route->find(account(), waiting.reply);
@@ -440,6 +461,11 @@ bool ConsumerHost::find_next(Ready& ready) {
       forget_fetched();
       return false;
     }
+    if (next->deliveries == 1 && consumer_->unacknowledged() >= outstanding_min &&
+        !context_.step.memory.admits_client_state(0)) {
+      home_.wake_at(now() + milliseconds(100));
+      return false;
+    }
     ready.next = *next;
     ready.stored = find_stored(next->sequence);
     if (ready.stored == nullptr) {
@@ -507,19 +533,27 @@ void ConsumerHost::fetch(std::uint64_t sequence) {
   if (is_fetching_) {
     return;
   }
+  if (!context_.may_read()) {
+    waits_for_others_ = true;
+    home_.wake_at(now() + milliseconds(2));
+    return;
+  }
+  const MessageTable& messages = home_.stream().messages();
   is_fetching_ = true;
   forget_fetched();
-  context_.read(home_.log_id(), sequence, home_.committed(), bytes_wanted(),
-                [&context = context_, home = home_.number(),
-                 number = consumer_->number()](MessagesRead& read) {
-                  if (ConsumerHost* const host = context.find_consumer(home, number)) {
-                    host->on_fetched(read);
-                  }
-                });
+  context_.read(
+      home_.log_id(), sequence, home_.committed(), bytes_wanted(),
+      [&context = context_, home = home_.number(),
+       number = consumer_->number()](MessagesRead& read) {
+        if (ConsumerHost* const host = context.find_consumer(home, number)) {
+          host->on_fetched(read);
+        }
+      },
+      messages.has(sequence) ? messages.at(sequence).size : 0);
 }
 
 void ConsumerHost::forget_fetched() {
-  window_.clear();
+  window_ = std::vector<StoredMessage>();
   window_at_ = 0;
 }
 

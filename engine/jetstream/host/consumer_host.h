@@ -52,6 +52,7 @@ class ConsumerHost {
   void begin_serving();
   void end_serving();
 
+  std::uint64_t memory_bytes() const;
   std::size_t waiting();  // those whose inbox is still listened on
   bool is_bound();        // somebody listens on the deliver subject
   // Nobody has read for longer than an ephemeral consumer may be idle.
@@ -136,7 +137,7 @@ class ConsumerHost {
   std::vector<StoredMessage> window_;  // fetched, ascending
   std::size_t window_at_ = 0;
   bool is_fetching_ = false;
-  bool waits_for_others_ = false;  // what is next is damaged here, and they have been asked for it
+  bool waits_for_others_ = false;  // the next message awaits repair, or capacity to read it
   std::string reply_;              // subject of the acknowledgement, made anew for each message
   Instant hold_until_;             // of replay policy original
   WallTime last_time_;

@@ -26,6 +26,7 @@ class HeldAnswers {
   }
   bool empty() const { return entries_.empty(); }
   std::size_t size() const { return entries_.size(); }
+  std::size_t bytes() const { return text_.size() - first_ + entries_.size() * sizeof(Entry); }
   // Nobody will be told.
   void clear() {
     entries_.clear();

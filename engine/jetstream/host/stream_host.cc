@@ -104,6 +104,7 @@ void StreamHost::end() {
     host->end();
   }
   append(EntryKind::stream_deleted, [](PackWriter& /*writer*/) {});
+  forget_kept();
   stop_listening();
   is_ended_ = true;
 }
@@ -112,6 +113,11 @@ void StreamHost::end() {
 
 void StreamHost::answer(std::string_view reply, std::string_view text) {
   if (reply.empty()) {
+    return;
+  }
+  if (held_reply_bytes() > context_.step.memory.share(16, std::uint64_t{64} << 20U)) {
+    context_.drops.add(account().name(), stream_.config().name,
+                       "too many replies wait for a commit");
     return;
   }
   // What consumers did has time, but not when somebody waits for an answer that comes behind it.
@@ -169,6 +175,9 @@ void StreamHost::count_bytes() {
   const std::uint64_t more = stream_.bytes() - counted_bytes_;  // or less, modulo 2^64
   streams_.stored.of(stream_.config().storage) += more;
   context_.stored.of(stream_.config().storage) += more;
+  if (keeps_payloads_in_memory() && stream_.bytes() > counted_bytes_) {
+    context_.state_memory.add(more + memory_message_overhead);
+  }
   counted_bytes_ = stream_.bytes();
   id_quota_.update();
 }
@@ -305,9 +314,9 @@ void StreamHost::on_durable(std::uint64_t index) {
   }
   if (is_settling_ && log_.is_settled()) {
     save_checkpoint();
-    take_up_kept();
   }
   wake_readers();
+  take_up_kept();
 }
 
 void StreamHost::wake_readers() const {

@@ -26,7 +26,6 @@
 #include "engine/consumer/ack.h"
 #include "engine/jetstream/context/account_streams.h"
 #include "engine/jetstream/context/jetstream_context.h"
-#include "engine/jetstream/context/kept_message.h"
 #include "engine/jetstream/host/advisories.h"
 #include "engine/jetstream/host/atomic_batches.h"
 #include "engine/jetstream/host/consumer_host.h"
@@ -34,6 +33,7 @@
 #include "engine/jetstream/host/fast_batches.h"
 #include "engine/jetstream/host/held_answers.h"
 #include "engine/jetstream/host/message_id_quota.h"
+#include "engine/jetstream/host/publish_queue.h"
 #include "engine/jetstream/host/stream_log.h"
 #include "engine/routing/service.h"
 #include "engine/stream/future_messages.h"
@@ -77,6 +77,11 @@ class StreamHost {
   }
   // It may be asked and changed here; messages may have to wait a moment.
   bool leads() const { return log_.group() == nullptr || (is_leading_ && log_.may_append()); }
+  bool keeps_payloads_in_memory() const {
+    return group() == nullptr && stream_.config().storage == StorageKind::memory;
+  }
+  static constexpr std::uint64_t memory_message_overhead = 80;
+  std::uint64_t held_reply_bytes() const { return held_.bytes() + unconfirmed_.bytes(); }
   std::uint64_t last_index() const { return log_.last(); }
   std::uint64_t durable_index() const { return log_.durable(); }
   StreamAdvisories advisories() const { return {context_, account(), stream_}; }
@@ -242,6 +247,9 @@ class StreamHost {
   void note_step(ConsumerHost& host, std::uint64_t sequence, Step step);
   void tell_drops();
   void say(std::string_view reply, std::string_view text);
+  bool is_congested() const;
+  bool may_publish_now() const;
+  bool has_memory_for(const MessageView& message) const;
   bool keeps(const PublishCommand& publish);
   void publish_now(const PublishCommand& publish);
   void take_up_kept();
@@ -311,8 +319,8 @@ class StreamHost {
   bool is_settling_ = false;   // a checkpoint is wanted: nothing new until all is certain
   HeldAnswers unconfirmed_;    // by ticket: they rest on nothing but that this node leads
   std::uint64_t tickets_ = 0;
-  bool has_asked_ = false;       // in this round
-  SlimDeque<KeptMessage> kept_;  // published while nothing new could be written
+  bool has_asked_ = false;                // in this round
+  PublishQueue kept_{context_, number_};  // published while nothing new could be written
 
   std::vector<std::unique_ptr<Service>> services_;
   std::vector<Subscription*> subscriptions_;

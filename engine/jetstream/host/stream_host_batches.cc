@@ -61,6 +61,9 @@ void StreamHost::publish_atomic(const MessageView& message, const PublishHeaders
   if (!error.has_value() && !id_quota_.admits(id_bytes, message.time)) {
     error = api_errors::too_many_requests;
   }
+  if (!error.has_value() && !has_memory_for(members.front().view)) {
+    error = api_errors::insufficient_resources;
+  }
   if (!error.has_value()) {
     error = judge_account(size);
   }

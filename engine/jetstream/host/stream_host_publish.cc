@@ -57,6 +57,7 @@ void StreamHost::publish_now(const PublishCommand& publish) {
 
 void StreamHost::refuse(std::string_view reply, const ApiError& error) {
   if (reply.empty()) {
+    context_.drops.add(account().name(), stream_.config().name, error.description);
     return;
   }
   std::string text;
@@ -97,6 +98,9 @@ StreamHost::Put StreamHost::store(const MessageView& message, const PublishHeade
   if (!headers.message_id.empty() &&
       !id_quota_.admits(DuplicateWindow::cost_of(headers.message_id), message.time)) {
     return {PublishVerdict::Kind::refuse, 0, api_errors::too_many_requests};
+  }
+  if (!has_memory_for(message)) {
+    return {PublishVerdict::Kind::refuse, 0, api_errors::insufficient_resources};
   }
   if (std::optional<ApiError> error = judge_account(stream_.size_of(message))) {
     return {PublishVerdict::Kind::refuse, 0, std::move(*error)};
@@ -150,6 +154,31 @@ std::uint64_t StreamHost::write_message(const MessageView& message, const Publis
   });
   enter(message, headers);
   return sequence;
+}
+
+// With the budget used up, a stream still accepts a message that replaces another.
+bool StreamHost::has_memory_for(const MessageView& message) const {
+  const MemoryBudget& memory = context_.step.memory;
+  if (memory.admits_stream_state(0)) [[likely]] {
+    return true;
+  }
+  const StreamConfig& config = stream_.config();
+  const auto is_reached = [](std::int64_t limit, std::uint64_t count) {
+    return limit > 0 && count >= static_cast<std::uint64_t>(limit);
+  };
+  const StreamSubject* const subject = stream_.messages().subjects().find(message.subject);
+  const bool replaces =
+      is_reached(config.max_messages, stream_.messages().messages()) ||
+      is_reached(config.max_bytes, stream_.bytes() + stream_.size_of(message)) ||
+      (subject != nullptr && is_reached(config.max_messages_per_subject, subject->messages));
+  // A small stream is not the cause, and keeps working on the remaining margin.
+  const bool is_small = stream_.messages().page_count() * 8192 +
+                            stream_.messages().subjects().memory_bytes() +
+                            (keeps_payloads_in_memory() ? stream_.bytes() : 0) <
+                        memory.limit() / 64;
+  const bool fits = (replaces || is_small) && memory.admits_client_state(memory.limit() / 32);
+  context_.step.counters.memory_refusals += fits ? 0U : 1U;
+  return fits;
 }
 
 // What no stream can decide alone.

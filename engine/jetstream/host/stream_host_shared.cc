@@ -11,8 +11,12 @@ namespace rubus {
 
 namespace {
 
-// Of all streams. A checkpoint is saved sooner than publishers fill this.
-constexpr std::size_t kept_bytes_max = std::size_t{32} << 20U;
+// What one stream may have uncommitted. Enough to fill a flush, and little enough that a throttled
+// follower gets through it between two heartbeats.
+constexpr std::uint64_t uncommitted_entries_max = 4096;
+constexpr std::uint64_t uncommitted_window_max = std::uint64_t{6} << 20U;
+// So much it may have however busy the other streams are.
+constexpr std::uint64_t uncommitted_window_min = std::uint64_t{16} << 10U;
 constexpr Duration retry = milliseconds(10);
 
 }  // namespace
@@ -72,6 +76,7 @@ void StreamHost::close() {
     host->end();
   }
   stop_listening();
+  forget_kept();
   is_leading_ = false;
   is_ended_ = true;
 }
@@ -108,19 +113,32 @@ void StreamHost::on_confirmed(ReadTicket ticket, bool is_granted) {
 
 // ---- messages that come at the wrong moment -----------------------------------------------------
 
-// False: it can be dealt with now. After something that took long, others are heard first.
-bool StreamHost::keeps(const PublishCommand& publish) {
-  if (serves() && kept_.empty() && context_.work <= JetStreamContext::work_max) {
+// Only while a commit is outstanding, which takes up the queue again.
+bool StreamHost::is_congested() const {
+  if (log_.is_settled()) {
     return false;
   }
-  if (context_.kept_bytes > kept_bytes_max) {
-    refuse(publish.reply, api_errors::too_many_requests);
-    return true;
+  const std::uint64_t window = context_.step.memory.share(48, uncommitted_window_max);
+  const std::uint64_t bytes = log_.written_bytes() - durable_bytes_ + held_.bytes();
+  return log_.last() - log_.durable() >= uncommitted_entries_max || bytes >= window ||
+         (context_.waiting_bytes >= window && bytes >= uncommitted_window_min) || !log_.has_room();
+}
+
+bool StreamHost::may_publish_now() const {
+  return serves() && context_.work <= JetStreamContext::work_max && !is_congested();
+}
+
+// False: it can be dealt with now. After something that took long, others are heard first.
+bool StreamHost::keeps(const PublishCommand& publish) {
+  if (kept_.empty() && may_publish_now()) {
+    return false;
   }
-  kept_.push_back(KeptMessage::copy_of(context_.step.pool, publish));
-  context_.kept_bytes += kept_.back().size();
-  if (serves()) {
-    go_on();
+  if (!kept_.push(publish)) {
+    refuse(publish.reply, api_errors::too_many_requests);
+  } else if (serves()) {
+    if (!is_congested()) {
+      go_on();
+    }
   } else {
     wake_at(context_.step.now + retry);
   }
@@ -128,19 +146,16 @@ bool StreamHost::keeps(const PublishCommand& publish) {
 }
 
 void StreamHost::forget_kept() {
-  for (const KeptMessage& message : std::exchange(kept_, {})) {
-    context_.kept_bytes -= message.size();
-  }
+  context_.drops.add(account().name(), stream_.config().name,
+                     "this server no longer leads the stream", kept_.size());
+  kept_.clear();
 }
 
 void StreamHost::take_up_kept() {
-  while (!kept_.empty() && serves() && context_.work <= JetStreamContext::work_max) {
-    const KeptMessage message = std::move(kept_.front());
-    kept_.pop_front();
-    context_.kept_bytes -= message.size();
-    publish_now(message.command());
+  while (!kept_.empty() && may_publish_now()) {
+    publish_now(kept_.pop().command());
   }
-  if (!kept_.empty()) {
+  if (!kept_.empty() && !is_congested()) {
     go_on();
   }
 }

@@ -76,6 +76,9 @@ std::optional<ApiError> judge_room(const ApiCall& call, const Catalogue& catalog
   if (most >= 0 && count >= most) {
     return api_errors::too_many_streams;
   }
+  if (!call.context.admits_new_stream()) {
+    return api_errors::insufficient_resources;
+  }
   return std::nullopt;
 }
 

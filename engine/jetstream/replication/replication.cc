@@ -8,6 +8,7 @@
 #include "engine/base/text_number.h"
 #include "engine/jetstream/catalogue/node_frames.h"
 #include "engine/jetstream/host/stream_table.h"
+#include "engine/wire/flow_control.h"
 
 namespace rubus {
 
@@ -30,6 +31,22 @@ Slice whole(BlockPool& pool, const RaftEntry& entry) {
   return Slice::copy_of(pool, std::string(entry.text.view()).append(entry.body.view()));
 }
 
+bool has_stream_subject(const Catalogue& catalogue, std::string_view account,
+                        std::string_view subject) {
+  return std::any_of(catalogue.streams().begin(), catalogue.streams().end(), [&](const auto& each) {
+    const std::vector<std::string>& subjects = each.second.config.subjects;
+    return each.second.account == account &&
+           std::find(subjects.begin(), subjects.end(), subject) != subjects.end();
+  });
+}
+
+// The cache covers what may be uncommitted, so that a follower that keeps up never rereads entries.
+RaftSettings raft_settings(const MemoryBudget& memory) {
+  RaftSettings settings;
+  settings.cached_bytes_max = memory.share(24, std::uint64_t{8} << 20U);
+  return settings;
+}
+
 std::string take_raft_state(std::vector<CheckpointPart>& parts) {
   const auto found = std::find_if(parts.begin(), parts.end(), [](const CheckpointPart& part) {
     return part.key == raft_state_key;
@@ -49,7 +66,7 @@ Replication::Replication(JetStreamContext& context, StreamTable& streams, Member
     : context_(context),
       streams_(streams),
       links_(links),
-      groups_(RaftSettings(), context.step.pool, {},
+      groups_(raft_settings(context.step.memory), context.step.pool, {},
               RandomStream(context.step.table_seed + generation, "groups").next()),
       catalogue_(context, groups_, links),
       snapshots_(context, streams, groups_),
@@ -64,9 +81,22 @@ Replication::Replication(JetStreamContext& context, StreamTable& streams, Member
   links_.on_joined = [this](const MemberNode& node) { catalogue_.on_joined(node); };
   links_.on_left = [this](const MemberNode& node) { catalogue_.on_left(node); };
   links_.on_frame = [this](MemberId from, const Slice& frame) { return on_frame(from, frame); };
+  context_.step.flow->is_remote_stream =
+      [this](std::string_view server_id, std::string_view account, std::string_view subject) {
+        const auto& peers = links_.all();
+        return std::any_of(peers.begin(), peers.end(),
+                           [&](const auto& peer) {
+                             return links_.find(peer.first)->server_id == server_id &&
+                                    catalogue_.peer_level(peer.first) >= feature::publish_credit;
+                           }) &&
+               has_stream_subject(catalogue_.certain(), account, subject);
+      };
 }
 
-Replication::~Replication() { links_.on_joined = links_.on_left = nullptr; }
+Replication::~Replication() {
+  context_.step.flow->is_remote_stream = nullptr;
+  links_.on_joined = links_.on_left = nullptr;
+}
 
 StreamHost* Replication::home_of(GroupId group) const {
   return streams_.find(groups_.log_of(group));
@@ -121,7 +151,10 @@ void Replication::begin(const StoreReady& ready) {
 
 // ---- a step -------------------------------------------------------------------------------------
 
-void Replication::begin_step() { groups_.begin_step(context_.step.now, *context_.step.store); }
+void Replication::begin_step() {
+  groups_.set_memory_short(context_.step.memory.is_loaded());
+  groups_.begin_step(context_.step.now, *context_.step.store);
+}
 
 bool Replication::on_frame(MemberId from, const Slice& frame) {
   if (!is_begun_) {

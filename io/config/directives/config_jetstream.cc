@@ -303,6 +303,16 @@ void read_store_dir(ServerConfig& config, const Field& field) {
   field.into(config.store_dir);
 }
 
+void read_memory_budget(ConfigReading& reading, const Field& field) {
+  constexpr std::int64_t least = std::int64_t{16} << 20U;
+  const std::optional<std::int64_t> bytes = read_size(field, "memory_budget");
+  if (bytes.has_value() && *bytes < least) {
+    field.error("memory_budget must be at least 16MB");
+  } else if (bytes.has_value()) {
+    reading.config.engine.memory_budget = static_cast<std::uint64_t>(*bytes);
+  }
+}
+
 void read_jetstream(ConfigReading& reading, const Field& field) {
   bool& enabled = reading.config.engine.jetstream.enabled;
   if (field.value.kind == ConfigKind::boolean) {

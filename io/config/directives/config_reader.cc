@@ -327,6 +327,7 @@ constexpr Directive<ConfigReading> top_table[] = {
     {"gateway", read_gateway},
     {"leafnodes leaf", read_leafnodes},
     {"shards", read_shards},
+    {"memory_budget", read_memory_budget},
     {"reload_on_change", [](Reading& r, const Field& f) { f.into(r.config.reload_on_change); }},
     {"prometheus", read_prometheus},
     {"jetstream", read_jetstream},

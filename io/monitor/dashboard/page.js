@@ -139,7 +139,11 @@ function showVarz() {
     slowCount ? 'warn' : '');
   vitals.get('CPU')(number(varz.cpu).toFixed(number(varz.cpu) < 10 ? 1 : 0) + ' %',
     number(varz.cores) === 1 ? 'of one core' : '100 % is one of ' + number(varz.cores) + ' cores');
-  vitals.get('Memory')(bytes(number(varz.mem)), 'resident');
+  const budget = varz.memory_budget || {};
+  const share = number(budget.limit) ? number(budget.used) / number(budget.limit) : null;
+  vitals.get('Memory')(bytes(number(varz.mem)), share === null ? 'resident' :
+    'budget: ' + Math.round(100 * share) + ' % of ' + bytes(number(budget.limit)),
+    share > 0.66 ? 'warn' : '');
   const start = new Date(varz.start);
   vitals.get('Uptime')(lasting(now - start / 1000), isNaN(start) ? '' : 'since ' +
     start.toLocaleDateString([], {day: 'numeric', month: 'short'}) + ', ' +

@@ -211,7 +211,7 @@ constexpr std::string_view known_names =
     "resolver_pinned_accounts cluster gateway leafnodes leaf jetstream store_dir storedir "
     "websocket ws mqtt default_js_domain feature_flags no_header_support "
     "disable_sublist_cache no_sublist_cache connect_error_reports reconnect_error_reports "
-    "shards prometheus reload_on_change";
+    "shards prometheus reload_on_change memory_budget";
 
 TEST(ConfigReader, every_directive_of_the_reference_is_known_in_any_case) {
   std::istringstream names{std::string(known_names)};

@@ -1,0 +1,37 @@
+// PublishQueue: the messages that wait until their stream can append them, and the back-pressure
+// that keeps them few. While it holds more than a little, the stream's gate is closed. See ADR 28.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+
+#include "engine/base/slim_deque.h"
+#include "engine/jetstream/context/jetstream_context.h"
+#include "engine/jetstream/context/kept_message.h"
+
+namespace rubus {
+
+class PublishQueue {
+ public:
+  PublishQueue(JetStreamContext& context, std::uint32_t stream_number)
+      : context_(context), gate_(stream_number) {}
+  ~PublishQueue() { clear(); }
+  PublishQueue(const PublishQueue&) = delete;
+  PublishQueue& operator=(const PublishQueue&) = delete;
+
+  bool empty() const { return messages_.empty(); }
+  std::size_t size() const { return messages_.size(); }
+  // False: the stream has stopped making progress or memory is exhausted; refuse the message.
+  [[nodiscard]] bool push(const PublishCommand& publish);
+  KeptMessage pop();
+  void clear();
+
+ private:
+  JetStreamContext& context_;
+  const std::uint32_t gate_;
+  SlimDeque<KeptMessage> messages_;
+  std::uint64_t bytes_ = 0;
+  Instant progress_at_;
+};
+
+}  // namespace rubus

@@ -1,0 +1,100 @@
+#include "engine/memory_guard.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <vector>
+
+#include "engine/base/text_number.h"
+
+namespace rubus {
+
+namespace {
+
+struct Backlog {
+  std::uint64_t bytes = 0;
+  ConnectionId connection;
+};
+
+// The first shard also runs JetStream and the routes: it gets half, and all share the other half.
+std::uint64_t budget_of_shard(const Options& options) {
+  if (options.memory_budget == 0) {
+    return MemoryBudget::unlimited;
+  }
+  const std::uint64_t part = options.memory_budget / 2 / options.shard.count;
+  return options.shard.index == 0 ? options.memory_budget - part * (options.shard.count - 1) : part;
+}
+
+}  // namespace
+
+void MemoryGuard::on_options() {
+  step_.memory.set_limit(budget_of_shard(*step_.options));
+  for (const auto& [name, account] : accounts_.all()) {
+    account->cache().set_bytes_limit(
+        step_.memory.share(16 * accounts_.all().size(), MatchCache::bytes_max));
+  }
+}
+
+void MemoryGuard::end_step() {
+  if (step_.now >= count_caches_at_) {
+    count_caches_at_ = step_.now + seconds(1);
+    std::uint64_t bytes = 0;
+    for (const auto& [name, account] : accounts_.all()) {
+      bytes += account->cache().bytes();
+    }
+    caches_.set(bytes);
+  }
+  const MemoryBudget& memory = step_.memory;
+  step_.counters.memory_buffers = memory.buffers();
+  step_.counters.memory_clients = memory.used(MemoryUse::clients);
+  step_.counters.memory_streams = memory.state() - memory.used(MemoryUse::clients);
+}
+
+bool MemoryGuard::close_largest() {
+  if (step_.now < search_at_) {
+    return false;
+  }
+  std::vector<Backlog> backlogs;
+  std::uint64_t total = 0;
+  const auto add = [&](ConnectionId connection, std::uint64_t bytes) {
+    backlogs.push_back({bytes, connection});
+    total += bytes;
+  };
+  connections_.for_each_client([&add](const ClientSession& client) {
+    add(client.id(), client.is_closing() ? 0 : client.backlog_bytes());
+  });
+  connections_.for_each_peer([&add](const auto& peer) {
+    const PeerLink& link = peer.link();
+    if (!link.is_sibling() && !link.carries_logs && !link.has_ended()) {
+      add(peer.id(), link.wire.outbound().held_bytes());
+    }
+  });
+  // If something else fills the budget, closing connections that keep up would free nothing.
+  const MemoryBudget& memory = step_.memory;
+  const std::uint64_t tolerated = memory.limit() / 16;
+  if (total <= tolerated) {
+    search_at_ = step_.now + milliseconds(10);
+    return false;
+  }
+  std::sort(backlogs.begin(), backlogs.end(), [](const Backlog& a, const Backlog& b) {
+    return a.bytes != b.bytes ? a.bytes > b.bytes : a.connection < b.connection;
+  });
+  const std::uint64_t excess = std::min(memory.used() - memory.tight_limit(), total - tolerated);
+  std::uint64_t freed = 0;
+  for (auto worst = backlogs.begin(); freed < excess; ++worst) {
+    freed += worst->bytes;
+    ++step_.counters.memory_disconnects;
+    const std::string reason =
+        "Slow Consumer Detected: memory budget of " + number_text(memory.limit()) +
+        " bytes exceeded; closing the connection with the largest backlog (" +
+        number_text(worst->bytes) + " bytes)";
+    connections_.with(
+        worst->connection, [&reason](ClientSession& client) { client.close_as_slow(reason); },
+        [&reason](auto& peer) {
+          peer.link().log(LogLevel::warning, reason);
+          peer.on_slow();
+        });
+  }
+  return true;
+}
+
+}  // namespace rubus

@@ -1,0 +1,34 @@
+// MemoryGuard: keeps a shard within its memory budget when slowing the senders is not enough, by
+// closing the connections with the largest backlog. See ADR 27.
+#pragma once
+
+#include "engine/accounts/accounts.h"
+#include "engine/connections.h"
+#include "engine/step_context.h"
+
+namespace rubus {
+
+class MemoryGuard {
+ public:
+  MemoryGuard(StepContext& step, Accounts& accounts, Connections& connections)
+      : step_(step), accounts_(accounts), connections_(connections) {}
+
+  // Sets this shard's part of the budget, and the cache sizes that follow from it.
+  void on_options();
+  // True if it closed connections.
+  bool enforce() { return step_.memory.is_exceeded() && close_largest(); }
+  // Copies the budget's use into the counters that monitoring adds up over all shards.
+  void end_step();
+
+ private:
+  bool close_largest();
+
+  StepContext& step_;
+  Accounts& accounts_;
+  Connections& connections_;
+  MemoryCharge caches_{step_.memory, MemoryUse::clients};
+  Instant count_caches_at_;
+  Instant search_at_;
+};
+
+}  // namespace rubus

@@ -1,0 +1,80 @@
+// FlowControl: publishers that are paused until the destination of their messages has capacity.
+//
+// A destination that falls behind closes its gate. A connection that publishes to a closed gate is
+// not read until the gate opens; the message itself is still accepted. Connections resume one at a
+// time in arrival order, and the rest keep waiting if one of them closes the gate again. Every gate
+// has a deadline, so no connection stays paused for a destination that is stuck. See ADR 28.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "engine/base/ids.h"
+#include "engine/base/slim_deque.h"
+#include "engine/base/sorted.h"
+#include "engine/step_context.h"
+
+namespace rubus {
+
+// A stream's gate is its service number.
+using GateId = std::uint64_t;
+inline constexpr GateId api_gate = 0;
+
+class FlowControl {
+ public:
+  struct Waiter {
+    ConnectionId connection;
+    std::string credit;  // if set, the connection is not paused but is owed this protocol line
+  };
+  // A route carries the traffic of many clients, so it is paused only as a last resort.
+  enum class Scope : std::uint8_t { publishers, routes_too };
+
+  explicit FlowControl(StepContext& step) : step_(step) { step.flow = this; }
+  FlowControl(const FlowControl&) = delete;
+  FlowControl& operator=(const FlowControl&) = delete;
+
+  GateId make_gate() { return ++last_gate_; }
+  void close(GateId gate, Instant deadline, Scope scope);
+  void open(GateId gate);
+  bool is_idle() const { return gates_.empty(); }
+  bool is_closed(GateId gate) const;
+  bool pauses_routes(GateId gate) const;
+  // The gate must be closed.
+  void wait(GateId gate, Waiter waiter);
+  // The next waiter whose gate is open.
+  std::optional<Waiter> take_ready();
+  Instant wake_at() const;
+
+  // While memory is short, clients receive large payloads one at a time. Otherwise half-received
+  // messages of many clients could fill the budget.
+  bool may_receive_large(ConnectionId client);
+  void end_large(ConnectionId client) {
+    if (receiver_ == client) {
+      is_receiving_ = false;
+    }
+  }
+
+  // Whether a stream listens on this subject and that server returns credit. Set by JetStream.
+  std::function<bool(std::string_view server_id, std::string_view account,
+                     std::string_view subject)>
+      is_remote_stream;
+
+ private:
+  struct Gate {
+    Instant opens_at;
+    Scope scope = Scope::publishers;
+    SlimDeque<Waiter> waiters;
+  };
+
+  StepContext& step_;
+  SortedMap<GateId, Gate> gates_;  // closed, or open with waiters left
+  GateId last_gate_ = GateId{1} << 32U;
+  ConnectionId receiver_;
+  Instant receiving_since_;
+  bool is_receiving_ = false;
+};
+
+}  // namespace rubus
