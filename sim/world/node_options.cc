@@ -84,7 +84,9 @@ void set_limits(const Scenario& scenario, const ScenarioNode& node, Options& opt
   options.limits.write_deadline = milliseconds(knobs.write_deadline_ms);
   options.authorization.timeout = milliseconds(knobs.auth_timeout_ms);
   if (knobs.memory_mb > 0) {
-    options.memory_budget = (static_cast<std::uint64_t>(knobs.memory_mb) << 20U) / 2;
+    // As the server derives it from its cgroup limit.
+    const std::uint64_t limit = static_cast<std::uint64_t>(knobs.memory_mb) << 20U;
+    options.memory_budget = limit - limit / 8 - std::min(limit / 4, std::uint64_t{64} << 20U);
   }
   options.match_cache = knobs.match_cache != 0;
   options.headers = knobs.headers != 0;

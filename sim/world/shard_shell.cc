@@ -125,11 +125,23 @@ void ShardShell::close(Socket& socket, CloseCause cause) {
   }
 }
 
+// The size of a read as io/shard/shard_loop.cc chooses it for a busy connection; 0: by segment.
+std::size_t ShardShell::read_size(const Socket& socket) const {
+  constexpr std::size_t low_memory_bytes = 8192;
+  if (knobs_.read_bytes <= 0) {
+    return 0;
+  }
+  const std::size_t usual = socket.wire->kind == ConnectionKind::client && shard_.is_memory_short()
+                                ? low_memory_bytes
+                                : static_cast<std::size_t>(knobs_.read_bytes);
+  return std::min(std::max(usual, socket.next_read_bytes), turn_bytes_max);
+}
+
 std::size_t ShardShell::collect_reads(Socket& socket) {
   Pipe& pipe = socket.wire->to(socket.end);
   std::size_t taken = 0;
   while (!socket.is_paused && pipe.has_arrived() && taken < batch_bytes_of_connection_max) {
-    const auto wanted = static_cast<std::size_t>(std::max<std::int64_t>(knobs_.read_bytes, 0));
+    const std::size_t wanted = read_size(socket);
     std::string bytes = pipe.take(wanted > 0 ? wanted : habits_.read_bytes_max);
     while (bytes.size() < wanted && pipe.has_arrived()) {
       bytes += pipe.take(wanted - bytes.size());
@@ -151,10 +163,16 @@ std::size_t ShardShell::collect_reads(Socket& socket) {
 void ShardShell::collect() {
   std::vector<Place> readable;
   std::swap(readable, readable_);
+  // With production reads, routes come first and do not count towards the limit of a turn.
+  const auto has_priority = [this](const Place& place) {
+    return knobs_.read_bytes <= 0 ||
+           network_.wires()[place.first - 1]->kind == ConnectionKind::route;
+  };
+  std::stable_partition(readable.begin(), readable.end(), has_priority);
   std::size_t taken = 0;
   std::ptrdiff_t deferred = 0;
   for (const Place& place : readable) {
-    if (knobs_.read_bytes > 0 && taken >= turn_bytes_max) {
+    if (taken >= turn_bytes_max) {
       readable_.insert(readable_.begin() + deferred++, place);  // first in the next turn
       continue;
     }
@@ -165,7 +183,8 @@ void ShardShell::collect() {
     // The connection's own opening must come first.
     std::move(controls_.begin(), controls_.end(), std::back_inserter(inputs_));
     controls_.clear();
-    taken += collect_reads(*socket);
+    const std::size_t bytes = collect_reads(*socket);
+    taken += has_priority(place) ? 0 : bytes;
     const Pipe& pipe = socket->wire->to(socket->end);
     if (pipe.is_at_end()) {
       close(*socket, CloseCause::peer_closed);
@@ -357,6 +376,7 @@ void ShardShell::obey(Instant now) {
     Socket* socket = known_socket(appetite.connection);
     if (socket != nullptr && socket->is_open) {
       socket->is_paused = appetite.paused;
+      socket->next_read_bytes = appetite.next_read_bytes;
       if (!appetite.paused) {
         on_arrival(*socket->wire, socket->end);
       }

@@ -61,10 +61,11 @@ class ShardShell {
     ConnectionId id;
     bool is_open = false;
     bool is_paused = false;
-    bool is_closing = false;     // close after flush was asked for
-    bool is_unreported = false;  // a BytesSent is on its way to the shard
-    std::uint64_t queued = 0;    // waits in the shard, sent but unreported bytes included
-    std::string outbox;          // the same bytes, as they are to be sent
+    bool is_closing = false;          // close after flush was asked for
+    bool is_unreported = false;       // a BytesSent is on its way to the shard
+    std::uint64_t queued = 0;         // waits in the shard, sent but unreported bytes included
+    std::string outbox;               // the same bytes, as they are to be sent
+    std::size_t next_read_bytes = 0;  // as the engine requested
     Instant linger_until = Instant::never();
   };
 
@@ -75,6 +76,7 @@ class ShardShell {
   std::span<const ByteView> gather(ConnectionId id);
   void collect();
   std::size_t collect_reads(Socket& socket);
+  std::size_t read_size(const Socket& socket) const;
   std::size_t write_size(const Socket& socket);
   void step(Instant now, WallTime wall, std::span<Input> inputs);
   void take_fresh(ConnectionId id);

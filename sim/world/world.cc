@@ -238,6 +238,9 @@ void World::rest(Duration time) {
 
 // All steps, the end of every fault, and what it takes the servers to find each other again.
 void World::settle() {
+  if (workloads_ && stage_.scenario.steps.empty()) {
+    return;
+  }
   if (!stage_.scenario.steps.empty()) {
     run_until(stage_.began + microseconds(stage_.scenario.steps.back().at_us));
   }
