@@ -1,6 +1,7 @@
 #include "storage/cleaner.h"
 
 #include <string>
+#include <utility>
 
 #include "storage/journal/compression.h"
 #include "storage/journal/dropped_chunk.h"
@@ -8,40 +9,30 @@
 
 namespace rubus {
 
-void Cleaner::finish_step() {
-  if (is_idle_ || is_reading_ || packer_.is_busy() || journal_.is_busy() || journal_.has_failed()) {
-    return;
+void Cleaner::finish_step(const SpacePressure& pressure) {
+  if (std::exchange(pressure_, pressure) != pressure) {
+    look_again();
   }
-  if (segment_ == 0 && !choose()) {
-    is_idle_ = true;
-    return;
+  while (!is_idle_ && !is_reading_ && !packer_.is_busy() && may_append()) {
+    is_idle_ = segment_ == 0 && !choose();
+    if (!is_idle_) {
+      go_on();
+    }
   }
-  go_on();
 }
 
-// The one with the least that is wanted, if that is less than half of it; or else the oldest in
-// which much is to be compressed.
+// One piece at a time waits in a busy journal; several small files count as one piece.
+bool Cleaner::may_append() {
+  if (copied_bytes_ >= piece_bytes / 2) {
+    copied_bytes_ = 0;
+    copied_until_ = journal_.end().place;
+  }
+  return !journal_.has_failed() && !journal_.is_blocked() &&
+         (!journal_.is_busy() || journal_.durable_end() >= copied_until_);
+}
+
 bool Cleaner::choose() {
-  std::uint64_t least = UINT64_MAX;
-  std::uint32_t loose = 0;
-  for (const auto& [segment, use] : ledger_.segments().all()) {
-    if (segment >= journal_.durable_end().segment) {
-      break;
-    }
-    if (use.uses == 0 || use.held > 0 || use.is_stuck) {
-      continue;
-    }
-    if ((use.must_compact || use.live_bytes < use.file_bytes / 2) && use.live_bytes < least) {
-      least = use.live_bytes;
-      segment_ = segment;
-    }
-    if (loose == 0 && use.loose_bytes > use.file_bytes / 8) {
-      loose = segment;
-    }
-  }
-  if (segment_ == 0 && !journal_.is_full()) {
-    segment_ = loose;
-  }
+  segment_ = policy_.choose(journal_.durable_end().segment, pressure_);
   if (segment_ != 0) {
     scan_.set_identity(journal_.identity());
     scan_.go_to({segment_, 0});
@@ -80,13 +71,46 @@ bool Cleaner::gather() {
   while (keep_wanted()) {
     const FrameView view = scan_.next();
     is_reading_ = view.state == FrameState::cut;
-    if (view.state != FrameState::whole) {
+    if (view.state == FrameState::broken && is_damage_harmless(view)) {
+      scan_.go_to(scan_.frame_place() + view.size);
+    } else if (view.state != FrameState::whole) {
       return !is_reading_;
     }
     left_ = scan_.frame();
     left_at_ = scan_.frame_place();
   }
   return false;
+}
+
+// Whether only the bodies of dead messages are corrupt in the frame that was read last.
+bool Cleaner::is_damage_harmless(const FrameView& view) {
+  if (view.size == 0 || scan_.frame().size() != view.size) {
+    return false;
+  }
+  RecordWalk walk(scan_.frame().view(), scan_.frame_place(), journal_.identity());
+  bool has_found_damage = false;
+  while (walk.next()) {
+    const Record& record = walk.record();
+    if (walk.is_body_whole() || walk.is_body_erased()) {
+      continue;
+    }
+    has_found_damage = true;
+    const Log* const log = ledger_.find(record.log);
+    const bool is_single = record.kind == RecordKind::entry || record.kind == RecordKind::moved;
+    if (log != nullptr && (!is_single || is_live(*log, walk, record.sequence))) {
+      return false;
+    }
+  }
+  return has_found_damage && !walk.is_broken();
+}
+
+bool Cleaner::is_live(const Log& log, const RecordWalk& walk, std::uint64_t sequence) const {
+  if (sequence == 0 || log.is_given_up(sequence)) {
+    return false;
+  }
+  const auto* const run = log.messages.holder(sequence);
+  return run != nullptr && run->second.place.segment == segment_ &&
+         run->second.place <= walk.place();
 }
 
 // Of the frame that was read last, what is left of it. False: some still is.
@@ -147,12 +171,8 @@ void Cleaner::keep_pack(const Log& log, const RecordWalk& walk) {
 
 void Cleaner::keep_message(const Log& log, const RecordWalk& walk, std::uint64_t sequence,
                            std::string_view body) {
-  if (sequence == 0 || log.is_given_up(sequence)) {
-    return;
-  }
-  const auto* const run = log.messages.holder(sequence);
-  if (run != nullptr && run->second.place.segment == segment_ &&
-      run->second.place <= walk.place()) {
+  if (is_live(log, walk, sequence)) {
+    copied_bytes_ += head_bytes + body.size();
     packer_.add(walk.record().log, sequence, body);
   }
 }
@@ -177,6 +197,7 @@ void Cleaner::keep_part(Log& log, const RecordWalk& walk) {
 }
 
 void Cleaner::save_again(const Log& log, Record part, std::string_view body) {
+  copied_bytes_ += head_bytes + body.size();
   part.sequence = scribe_.begin_save(head_bytes + body.size());
   scribe_.append(part, body);
   scribe_.commit(part.log, log.checkpoint, part.sequence);

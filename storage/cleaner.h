@@ -15,28 +15,41 @@
 #include "storage/ledger/ledger.h"
 #include "storage/packer.h"
 #include "storage/scribe.h"
+#include "storage/space/compaction_policy.h"
 
 namespace rubus {
 
 class Cleaner {
  public:
   Cleaner(BlockPool& pool, const Journal& journal, Ledger& ledger, Scribe& scribe,
-          DiskRequests& disk)
+          DiskRequests& disk, const StoreSettings& settings)
       : pool_(pool),
         journal_(journal),
         ledger_(ledger),
         scribe_(scribe),
-        scan_(pool, disk, std::uint32_t{1} << 20U, nullptr),
-        packer_(journal, ledger, scribe, disk) {}
+        scan_(pool, disk, piece_bytes, nullptr),
+        packer_(journal, ledger, scribe, disk),
+        policy_(settings, ledger.segments()) {}
 
   // There may be something to clean: a segment was filled, or a checkpoint was saved.
   void look_again() { is_idle_ = false; }
-  void finish_step();
+  // A checkpoint or a deleted log has changed what is live.
+  void note_change() {
+    policy_.note_change(journal_.end().place.segment);
+    look_again();
+  }
+  bool is_working() const { return segment_ != 0; }
+  void finish_step(const SpacePressure& pressure);
   // Whether it was an answer to the cleaner.
   bool on(const DiskDone& done);
 
  private:
+  static constexpr std::uint32_t piece_bytes = std::uint32_t{1} << 20U;
+
+  bool may_append();
   bool choose();
+  bool is_damage_harmless(const FrameView& view);
+  bool is_live(const Log& log, const RecordWalk& walk, std::uint64_t sequence) const;
   void go_on();
   bool gather();
   bool keep_wanted();
@@ -55,6 +68,10 @@ class Cleaner {
   Scribe& scribe_;
   FrameScan scan_;
   Packer packer_;
+  CompactionPolicy policy_;
+  SpacePressure pressure_;
+  std::uint64_t copied_bytes_ = 0;  // since copied_until_ was set
+  Place copied_until_;
   std::uint32_t segment_ = 0;  // 0: none
   Slice left_;                 // of the frame that was read last
   Place left_at_;

@@ -38,6 +38,9 @@ DurableShard::DurableShard(const Options& options, std::uint64_t seed, WallTime 
     StoreSettings settings;
     settings.segment_bytes = segment_bytes_of(options.jetstream.max_file_bytes);
     set_journal_mode(settings, options.jetstream.append_only);
+    settings.keeps_reserve = true;
+    settings.max_file_bytes =
+        static_cast<std::uint64_t>(std::max<std::int64_t>(options.jetstream.max_file_bytes, 0));
     store_ = std::make_unique<StoreSupervisor>(blocks_, settings, seed);
   }
   engine_ = std::make_unique<Engine>(options, seed, started, blocks_);
@@ -95,6 +98,8 @@ void DurableShard::take_events() {
 std::size_t DurableShard::gather(ConnectionId connection, std::span<ByteView> views) const {
   return engine_->gather(connection, views);
 }
+
+bool DurableShard::is_memory_short() const { return engine_->memory().is_loaded(); }
 
 std::uint64_t DurableShard::digest() const { return engine_->digest(); }
 

@@ -39,6 +39,7 @@ void Packer::close(std::uint32_t segment) {
       drafts_.push_back({id, PackDraft(first)});
     }
     drafts_.back().pack.add(sequence, body);
+    ++drafts_.back().messages;
   }
   if (!drafts_.empty()) {
     compress_next();
@@ -48,7 +49,9 @@ void Packer::close(std::uint32_t segment) {
 // For a little less room nobody should have to expand it.
 void Packer::compress_next() {
   const std::string& text = drafts_.front().pack.text();
-  ticket_ = disk_.compress(text, text.size() / 16 * 15);
+  // Small messages gain from a pack even if they do not compress: each loses its header.
+  const std::size_t unpacked = text.size() + (drafts_.front().messages - 1) * head_bytes;
+  ticket_ = disk_.compress(text, unpacked / 16 * 15);
 }
 
 bool Packer::on(const DiskDone& done) {

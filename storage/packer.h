@@ -44,6 +44,7 @@ class Packer {
   struct Draft {
     std::uint64_t log;
     PackDraft pack;
+    std::size_t messages = 0;
   };
 
   void compress_next();

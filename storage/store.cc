@@ -24,9 +24,10 @@ Store::Store(BlockPool& blocks, const StoreSettings& settings)
       reader_(blocks, journal_, disk_),
       entry_reader_(blocks, journal_, disk_),
       checkpoint_reader_(journal_, disk_),
-      cleaner_(blocks, journal_, ledger_, scribe_, disk_),
+      cleaner_(blocks, journal_, ledger_, scribe_, disk_, settings_),
       eraser_(blocks, journal_, ledger_, scribe_, disk_),
       superblocks_(disk_),
+      space_(settings_, journal_, ledger_, disk_),
       recovery_(std::make_unique<Recovery>(blocks, settings_, disk_, ledger_)) {}
 
 void Store::start(std::vector<DiskOp>& disk) {
@@ -40,6 +41,9 @@ void Store::start(std::vector<DiskOp>& disk) {
 
 void Store::on(const DiskDone& answer, Events& events) {
   const DiskDone done = patches_.apply(answer, blocks_);
+  if (space_.on(done, now_)) {
+    return;
+  }
   if (recovery_ != nullptr) {
     recovery_->on(done, events);
     if (recovery_->is_done()) {
@@ -50,9 +54,13 @@ void Store::on(const DiskDone& answer, Events& events) {
   if (disk_.keeps_early(done)) {
     return;  // the start went another way than it had thought
   }
-  if (journal_.on(done, events)) {
+  if (const std::size_t first = events.size(); journal_.on(done, events)) {
+    throttle_.hold(events, first, now_, cleaner_.is_working() ? space_.delay() : Duration());
     note_journal_progress();
   } else if (superblocks_.on(done, journal_, ledger_, events)) {
+    if (space_.is_full()) {
+      cleaner_.look_again();  // it may have waited for a file to be removed
+    }
     if (!is_ready_ && superblocks_.is_written()) {
       is_ready_ = true;
       events.push_back(StoreReady{
@@ -99,7 +107,7 @@ void Store::open() {
   if (settings_.append_only) {
     patches_.set(recovery_->repairs());
   }
-  cleaner_.look_again();
+  cleaner_.note_change();
   recovery_.reset();
 }
 
@@ -107,6 +115,12 @@ void Store::perform(const StoreWishes& wishes, Events& events) {
   ensure(wishes.list.empty() || is_ready_, "wishes come after StoreReady");
   for (const StoreWish& wish : wishes.list) {
     std::visit([&](const auto& each) { carry_out(each, wishes, events); }, wish);
+  }
+  if (!cleaner_.is_working() || throttle_.wake_at() <= now_) {
+    throttle_.release(events);
+  }
+  if (is_ready_) {
+    space_.report(now_, events);
   }
   const bool is_erase_due = erase_at_ <= now_;
   if (is_erase_due) {
@@ -138,18 +152,23 @@ void Store::finish_step(Instant now, std::vector<DiskOp>& disk) {
     if (eraser_.take_checkpoint_request()) {
       erase_at_ = std::min(erase_at_, now + erase_wait);
     }
-    cleaner_.finish_step();
+    cleaner_.finish_step(space_.pressure());
+    if (space_.is_full()) {
+      journal_.hurry();  // space returns only after checkpoints and copies are durable
+    }
     journal_.finish_step(now);
     scribe_.finish_step();
     superblocks_.finish_step(now, journal_, ledger_);
   }
+  space_.finish_step(now, is_ready_);
   disk_.take(disk);
   patches_.watch(disk);
 }
 
 Instant Store::wake_at() const {
   return recovery_ != nullptr ? Instant::never()
-                              : std::min({journal_.wake_at(), superblocks_.wake_at(), erase_at_});
+                              : std::min({journal_.wake_at(), superblocks_.wake_at(), erase_at_,
+                                          space_.wake_at(), throttle_.wake_at()});
 }
 
 Log& Store::log_of(LogId id) {
@@ -215,18 +234,14 @@ void Store::carry_out(const ReadMessages& wish, const StoreWishes& /*all*/, Even
   reader_.read(wish, ledger_.find(wish.log.value), events);
 }
 
-// On a full disk only a checkpoint gives back what was dropped.
-void Store::carry_out(const DropMessages& wish, const StoreWishes& /*all*/, Events& events) {
+void Store::carry_out(const DropMessages& wish, const StoreWishes& /*all*/, Events& /*events*/) {
   const auto memory = memory_logs_.find(wish.log.value);
   if (memory != memory_logs_.end()) {
     memory->second.drop(wish.first, wish.last);
     return;
   }
   Ledger::drop(log_of(wish.log), wish.first, wish.last);
-  if (journal_.is_full() &&
-      (events.empty() || !std::holds_alternative<CheckpointWanted>(events.back()))) {
-    events.push_back(CheckpointWanted{});
-  }
+  space_.note_drop(now_);
 }
 
 void Store::carry_out(const EraseMessage& wish, const StoreWishes& all, Events& events) {
@@ -298,7 +313,7 @@ void Store::carry_out(const SaveCheckpoint& wish, const StoreWishes& /*all*/, Ev
   }
   ledger_.settle_drops(log);
   log.messages.compress(wish.is_compressed, ledger_.segments());
-  cleaner_.look_again();
+  cleaner_.note_change();
 }
 
 // What the set of dropped messages says anew since the checkpoint before. A range belongs to the
@@ -334,7 +349,7 @@ void Store::carry_out(const DropLog& wish, const StoreWishes& /*all*/, Events& /
     record.kind = RecordKind::drop_log;
     record.log = wish.log.value;
     scribe_.append(record, {});
-    cleaner_.look_again();
+    cleaner_.note_change();
   }
 }
 

@@ -47,6 +47,8 @@
 #include "storage/memory_log.h"
 #include "storage/message_reader.h"
 #include "storage/scribe.h"
+#include "storage/space/space_manager.h"
+#include "storage/space/write_throttle.h"
 #include "storage/start/recovery.h"
 #include "storage/start/superblock.h"
 
@@ -124,6 +126,8 @@ class Store {
   Cleaner cleaner_;
   Eraser eraser_;
   SuperblockPair superblocks_;
+  SpaceManager space_;
+  WriteThrottle throttle_;
   std::unique_ptr<Recovery> recovery_;  // null: done
   bool is_ready_ = false;
   std::uint32_t known_segments_ = 0;     // in the ledger, the last

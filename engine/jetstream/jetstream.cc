@@ -185,13 +185,12 @@ void JetStream::end_round() {
   if (wants_checkpoints_) {
     wants_checkpoints_ = false;
     for (const auto& [number, home] : streams_.all()) {
-      if (home->has_news_for_checkpoint() && !home->is_ended() &&
-          (replication_ == nullptr || replication_->may_save(home->log_id()))) {
+      if (home->has_news_for_checkpoint() && !home->is_ended() && home->group() == nullptr) {
         home->save_checkpoint();
       }
     }
     if (replication_ != nullptr) {
-      replication_->save_catalogue();
+      replication_->request_checkpoints();
     }
   }
   if (replication_ != nullptr) {

@@ -130,9 +130,12 @@ void JetStream::on(MessagesRead& read) {
 void JetStream::on(CheckpointWanted& /*wanted*/) { wants_checkpoints_ = true; }
 
 void JetStream::on(SpaceChanged& changed) {
-  context_.is_disk_full = changed.is_full;
+  const bool was_full = std::exchange(context_.is_disk_full, changed.is_full);
   if (replication_ != nullptr) {
     replication_->on(changed);
+  }
+  if (was_full == changed.is_full) {
+    return;
   }
   context_.step.log(changed.is_full ? LogLevel::error : LogLevel::info,
                     changed.is_full ? "JetStream out of storage, publishes are refused: free disk "

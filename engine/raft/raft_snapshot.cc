@@ -91,8 +91,8 @@ void RaftGroup::on(MemberId from, SnapshotPiece& piece) {
   if (incoming_.from != from || incoming_.snapshot.at != at) {
     incoming_ = {from, std::move(piece.snapshot), 0, false};
   }
-  const bool has_to_wait = context_.space_left == SpaceLeft::none ||
-                           (incoming_.has_messages && !can_store_messages());
+  const bool has_to_wait =
+      context_.space_left == SpaceLeft::none || (incoming_.has_messages && !can_store_messages());
   if (!has_to_wait && !incoming_.is_whole && piece.offset == incoming_.offset) {
     incoming_.offset += piece.bytes.size();
     incoming_.is_whole = piece.is_last;

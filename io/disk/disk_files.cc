@@ -3,6 +3,7 @@
 #include <dirent.h>
 #include <fcntl.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <sys/statvfs.h>
 #include <sys/uio.h>
 #include <unistd.h>
@@ -16,6 +17,7 @@
 #include <utility>
 
 #include "engine/base/ensure.h"
+#include "engine/base/random.h"
 #include "engine/base/text_number.h"
 #include "storage/journal/compression.h"
 
@@ -112,6 +114,33 @@ int fill_with_zeros(int descriptor, const DiskOp& op, bool in_pieces) {
       return error;
     }
     if (const int error = in_pieces ? write_out(descriptor, at, piece.front().size()) : 0) {
+      return error;
+    }
+  }
+  return ::fsync(descriptor) == 0 ? 0 : errno;
+}
+
+// A reserve file has to occupy its size. Without fallocate that takes real bytes, and not zeros,
+// which SeaweedFS would compress. FUSE file systems may accept fallocate and allocate nothing.
+int fill_reserve(int descriptor, const DiskOp& op) {
+  constexpr std::uint32_t fuse_type = 0x65735546;
+  struct statfs facts {};
+  if (::fstatfs(descriptor, &facts) != 0 || static_cast<std::uint32_t>(facts.f_type) != fuse_type) {
+    if (::fallocate(descriptor, 0, 0, static_cast<off_t>(op.size)) == 0) {
+      return 0;
+    }
+    if (!is_not_offered(errno)) {
+      return errno;
+    }
+  }
+  RandomStream random(op.file.number, "reserve");
+  std::vector<std::uint64_t> words(zeros_per_write / sizeof(std::uint64_t));
+  for (std::uint64_t at = 0; at < op.size; at += zeros_per_write) {
+    std::ranges::generate(words, [&random] { return random.next(); });
+    const std::array<std::string_view, 1> piece = {std::string_view(
+        reinterpret_cast<const char*>(words.data()),
+        static_cast<std::size_t>(std::min<std::uint64_t>(op.size - at, zeros_per_write)))};
+    if (const int error = write_all(descriptor, piece, at)) {
       return error;
     }
   }
@@ -300,7 +329,9 @@ int DiskFiles::create(const DiskOp& op) const {
   }
   // A server that starts with an empty folder waits for this one.
   const bool is_first_segment = op.file == DiskFile{DiskFileKind::segment, 1};
-  int error = fill_with_zeros(descriptor, op, !is_first_segment);
+  int error = op.file.kind == DiskFileKind::reserve
+                  ? fill_reserve(descriptor, op)
+                  : fill_with_zeros(descriptor, op, !is_first_segment);
   ::close(descriptor);
   if (error == 0) {
     error = sync_folder(folder_);

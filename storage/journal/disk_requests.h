@@ -29,6 +29,7 @@ class DiskRequests {
     return add(DiskAction::truncate, file, 0, size);
   }
   DiskTicket reload(DiskFile file) { return add(DiskAction::reload, file, 0, 0); }
+  DiskTicket measure() { return add(DiskAction::measure, {}, 0, 0); }
   DiskTicket remove(DiskFile file) { return add(DiskAction::remove, file, 0, 0); }
   DiskTicket read(DiskFile file, std::uint64_t offset, std::uint64_t size) {
     const auto early = find_early(file, offset, size);

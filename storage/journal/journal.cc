@@ -215,10 +215,10 @@ bool Journal::on(const DiskDone& done, std::vector<StoreEvent>& events) {
     creating_ = {};
     if (done.status == DiskStatus::done) {
       ++end_.segments;
-      set_lacks_space(create_lacks_space_, false, events);
+      create_lacks_space_ = false;
     } else if (done.status == DiskStatus::no_space) {
       create_retry_at_ = now_ + room_retry;
-      set_lacks_space(create_lacks_space_, true, events);
+      create_lacks_space_ = true;
     } else {
       fail({DiskFileKind::segment, end_.segments + 1}, "cannot be created", done, events);
     }
@@ -236,22 +236,14 @@ bool Journal::on(const DiskDone& done, std::vector<StoreEvent>& events) {
     events.insert(events.end(), sealed_.front().votes.begin(), sealed_.front().votes.end());
     tape_.trim(sealed_.front().end, settings_.cache_bytes);
     sealed_.pop_front();
-    set_lacks_space(flush_lacks_space_, false, events);
+    flush_lacks_space_ = false;
   } else if (done.status == DiskStatus::no_space) {
     flush_retry_at_ = now_ + room_retry;
-    set_lacks_space(flush_lacks_space_, true, events);
+    flush_lacks_space_ = true;
   } else {
     fail({DiskFileKind::segment, sealed_.front().end.segment}, "cannot be written", done, events);
   }
   return true;
-}
-
-void Journal::set_lacks_space(bool& flag, bool lacks_space, std::vector<StoreEvent>& events) {
-  const bool was_full = is_full();
-  flag = lacks_space;
-  if (is_full() != was_full) {
-    events.push_back(SpaceChanged{is_full()});
-  }
 }
 
 void Journal::fail(DiskFile file, const char* what, const DiskDone& done,

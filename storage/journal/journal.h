@@ -114,7 +114,6 @@ class Journal {
   void pad_frame();
   void seal_frame();
   void flush();
-  void set_lacks_space(bool& flag, bool lacks_space, std::vector<StoreEvent>& events);
 
   const StoreSettings& settings_;
   DiskRequests& disk_;

@@ -20,6 +20,8 @@ struct StoreSettings {
   std::uint32_t flushes_per_segment = 64;  // at most, if append_only
   // Every flush ends at a multiple of this (decision 23). 0: flushes are not padded.
   std::uint32_t flush_alignment = 0;
+  bool keeps_reserve = false;  // watches the free space, and keeps reserve files (decision 24)
+  std::uint64_t max_file_bytes = 0;  // max_file_store at the start; 0: no limit
 };
 
 }  // namespace rubus

@@ -7,11 +7,23 @@
 
 namespace rubus {
 
+namespace {
+
+// `run` has just lost `count` messages. The index does not know their individual sizes.
+void note_loss(const Run& run, std::uint64_t count, SegmentTable& segments) {
+  SegmentUse& use = segments.at(run.place.segment);
+  use.unpacked_messages -= run.held == 0 ? count : 0;
+  use.estimated_bytes += count > 0 ? run.own : 0;
+}
+
+}  // namespace
+
 std::pair<Run*, bool> MessageIndex::add(const Stretch& added, std::uint64_t live, Place window,
                                         SegmentTable& segments) {
   ensure(added.first <= added.last && live > 0, "a run holds a message");
   const auto next = last() < added.first ? runs_.end() : runs_.upper_bound(added.first);
   segments.use(added.place.segment, live, added.own);
+  segments.at(added.place.segment).unpacked_messages += added.held == 0 ? live : 0;
   if (is_loose(added.held)) {
     segments.at(added.place.segment).loose_bytes += added.own;
   }
@@ -45,6 +57,7 @@ void MessageIndex::give_up(Run& run, std::uint64_t count, SegmentTable& segments
   segments.release(run.place.segment, count, bytes);
   run.own -= bytes;
   run.live -= count;
+  note_loss(run, count, segments);
 }
 
 Place MessageIndex::remove(std::uint64_t first, std::uint64_t last, Place until,
@@ -109,6 +122,7 @@ void MessageIndex::end_start(const SettledDrops& given_up, SegmentTable& segment
     const auto own = static_cast<std::uint32_t>(each.own * std::min(wanted, held) / held);
     segments.release(each.place.segment, each.live - wanted, each.own - own);
     each.own = own;
+    note_loss(each, each.held == 0 ? each.live - wanted : held - std::min(wanted, held), segments);
     each.live = wanted;
     run = wanted == 0 ? runs_.erase(run) : std::next(run);
   }
@@ -125,6 +139,16 @@ void MessageIndex::compress(bool is_wanted, SegmentTable& segments) {
       loose = is_wanted ? loose + run.own : loose - run.own;
     }
   }
+}
+
+std::uint64_t MessageIndex::bytes_between(std::uint64_t first, std::uint64_t last) const {
+  std::uint64_t bytes = 0;
+  for (auto at = find(first); at != runs_.end() && at->first <= last; ++at) {
+    const Run& run = at->second;
+    const std::uint64_t count = std::min(last, run.last) - std::max(first, at->first) + 1;
+    bytes += count >= run.live ? run.own : run.own * count / run.live;
+  }
+  return bytes;
 }
 
 MessageIndex::Runs::const_iterator MessageIndex::find(std::uint64_t sequence) const {

@@ -76,6 +76,8 @@ class MessageIndex {
     const auto run = find(sequence);
     return run == runs_.end() || run->first > sequence ? nullptr : &*run;
   }
+  // An estimate of the bytes that the live messages in this range take.
+  std::uint64_t bytes_between(std::uint64_t first, std::uint64_t last) const;
   const Runs& runs() const { return runs_; }
   std::uint64_t last() const { return runs_.empty() ? 0 : std::prev(runs_.end())->second.last; }
 

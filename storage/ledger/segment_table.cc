@@ -26,12 +26,14 @@ void SegmentTable::use(std::uint32_t segment, std::uint64_t count, std::uint64_t
   }
   use.uses += count;
   use.live_bytes += bytes;
+  live_bytes_ += bytes;
 }
 
 void SegmentTable::release(std::uint32_t segment, std::uint64_t count, std::uint64_t bytes) {
   SegmentUse& use = at(segment);
   ensure(use.uses >= count, "a segment has no fewer uses than are given up");
   use.uses -= count;
+  live_bytes_ -= std::min(bytes, use.live_bytes);
   use.live_bytes -= std::min(bytes, use.live_bytes);
   if (use.uses == 0) {
     unused_.insert(segment);
@@ -52,6 +54,7 @@ void SegmentTable::let_go(std::uint32_t segment) {
 void SegmentTable::remove(std::uint32_t segment) {
   ensure(at(segment).uses == 0, "a segment in use stays");
   file_bytes_ -= at(segment).file_bytes;
+  live_bytes_ -= at(segment).live_bytes;
   recent_use_ = nullptr;
   segments_.erase(segment);
   unused_.erase(segment);

@@ -25,6 +25,8 @@ struct SegmentUse {
   std::uint64_t unlisted_in = 0;  // the first superblock that leaves it out; 0: none
   // It holds an erased message or a flipped bit that an append-only journal cannot overwrite.
   bool must_compact = false;
+  std::uint64_t unpacked_messages = 0;  // live ones that a pack would store without their header
+  std::uint64_t estimated_bytes = 0;  // about: live bytes in runs that lost some of their messages
 };
 
 class SegmentTable {
@@ -48,11 +50,13 @@ class SegmentTable {
   const Segments& all() const { return segments_; }
   const SortedSet<std::uint32_t>& unused() const { return unused_; }
   std::uint64_t file_bytes() const { return file_bytes_; }
+  std::uint64_t live_bytes() const { return live_bytes_; }
 
  private:
   Segments segments_;
   SortedSet<std::uint32_t> unused_;
   std::uint64_t file_bytes_ = 0;
+  std::uint64_t live_bytes_ = 0;
   std::uint32_t recent_ = 0;  // most questions are about one segment
   SegmentUse* recent_use_ = nullptr;
 };

@@ -381,7 +381,7 @@ TEST(Store, on_a_full_disk_dropping_messages_makes_room) {
   }
   world.drop(1, 1, world.last_sequence(1));
   world.settle();
-  EXPECT_EQ(world.count(space_changed), 2U);
+  EXPECT_FALSE(world.is_full());
   world.append(1, 1000, true, true);
   world.settle();
   EXPECT_EQ(world.durable_index(1), world.last_sequence(1));

@@ -69,6 +69,7 @@ class StoreWorld {
     erased_.clear();
     told_.clear();
   }
+  bool is_full() const { return is_full_; }
   bool is_refused() const { return is_refused_; }
   std::size_t lost_logs() const { return lost_.size(); }
   std::size_t damaged_messages() const { return damaged_; }

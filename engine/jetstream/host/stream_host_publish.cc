@@ -72,6 +72,12 @@ void StreamHost::refuse(std::string_view reply, const ApiError& error) {
     context_.post.send(account(), reply, {}, "NATS/1.0 429 Too Many Requests\r\n\r\n", text);
     return;
   }
+  if (error.error_code == api_errors::insufficient_resources.error_code &&
+      (group() != nullptr ? !group()->has_space() : context_.is_disk_full)) {
+    // Earlier entries may not commit for a long time, and this answer does not depend on them.
+    context_.post.send(account(), reply, text);
+    return;
+  }
   answer(reply, text);
 }
 

@@ -118,6 +118,9 @@ bool StreamHost::is_congested() const {
   if (log_.is_settled()) {
     return false;
   }
+  if (group() != nullptr && !group()->has_space()) {
+    return false;  // messages are refused, so they need not wait
+  }
   const std::uint64_t window = context_.step.memory.share(48, uncommitted_window_max);
   const std::uint64_t bytes = log_.written_bytes() - durable_bytes_ + held_.bytes();
   return log_.last() - log_.durable() >= uncommitted_entries_max || bytes >= window ||

@@ -71,7 +71,8 @@ Replication::Replication(JetStreamContext& context, StreamTable& streams, Member
       catalogue_(context, groups_, links),
       snapshots_(context, streams, groups_),
       roll_call_(context, streams, groups_, links),
-      repair_(context, streams, groups_, links) {
+      repair_(context, streams, groups_, links),
+      space_(context, groups_, links) {
   context_.catalogue = &catalogue_;
   context_.groups = &groups_;
   context_.want_message = [this](GroupId group, std::uint64_t sequence) {
@@ -177,6 +178,12 @@ bool Replication::on_frame(MemberId from, const Slice& frame) {
       return repair_.on_question(from, text);
     case NodeFrame::message_answer:
       return repair_.on_answer(from, frame);
+    case NodeFrame::disk_full:
+      space_.on_report(from, true);
+      return true;
+    case NodeFrame::disk_has_space:
+      space_.on_report(from, false);
+      return true;
     default:
       break;
   }
@@ -192,10 +199,19 @@ void Replication::end_round() {
   if (context_.step.now >= look_at_) {
     look_at_ = context_.step.now + look_interval;
     look();
+    watch_space();
   }
   if (!leaving_.empty()) {
     leave_now();
   }
+  take_news();
+  if (!checkpoints_due_.empty()) {
+    std::erase_if(checkpoints_due_, [this](GroupId id) { return try_checkpoint(id); });
+    take_news();
+  }
+}
+
+void Replication::take_news() {
   for (std::vector<RaftNews> all = groups_.end_round(); !all.empty(); all = groups_.end_round()) {
     for (RaftNews& news : all) {
       // One that the news before has ended has nothing more to say.
@@ -228,6 +244,50 @@ Instant Replication::wake_at() const {
     at = std::min(at, leaving.at);
   }
   return at;
+}
+
+// ---- disk space ---------------------------------------------------------------------------------
+
+void Replication::on(SpaceChanged& changed) {
+  groups_.on(changed);
+  watch_space();
+}
+
+void Replication::watch_space() {
+  space_.update();
+  for (const auto& [group, follower] : space_.transfers()) {
+    hand_over(group, follower);
+  }
+}
+
+void Replication::request_checkpoints() {
+  checkpoints_due_.clear();
+  std::as_const(groups_).for_each(
+      [this](const RaftGroup& group) { checkpoints_due_.push_back(group.id()); });
+}
+
+// False: a snapshot transfer still needs the current checkpoint. Runs after take_news(), when the
+// state machines have seen all that their groups count as applied.
+bool Replication::try_checkpoint(GroupId id) {
+  const RaftGroup* const group = groups_.find(id);
+  if (group == nullptr) {
+    return true;
+  }
+  // Without this, each election would pin a segment for as long as the group stays idle.
+  const std::uint64_t settled = std::min(group->applied(), group->commit());
+  if (id == catalogue_group) {
+    catalogue_.skip_to(settled);
+    catalogue_.save_checkpoint();
+  } else if (StreamHost* const home = home_of(id); home != nullptr && !home->is_ended()) {
+    if (!may_save(home->log_id())) {
+      return false;
+    }
+    home->skip_to(settled);
+    if (home->has_news_for_checkpoint()) {
+      home->save_checkpoint();
+    }
+  }
+  return true;
 }
 
 // ---- what groups tell ---------------------------------------------------------------------------

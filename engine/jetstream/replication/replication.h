@@ -21,6 +21,7 @@
 
 #include "engine/jetstream/catalogue/catalogue_keeper.h"
 #include "engine/jetstream/context/jetstream_context.h"
+#include "engine/jetstream/replication/cluster_space.h"
 #include "engine/jetstream/replication/message_repair.h"
 #include "engine/jetstream/replication/roll_call.h"
 #include "engine/jetstream/replication/snapshot_desk.h"
@@ -60,6 +61,7 @@ class Replication {
     groups_.on(event);
   }
   void on(CheckpointRead& read);
+  void on(SpaceChanged& changed);
   // What groups have to say is dealt with until they have said everything.
   void end_round();
   void end_step();
@@ -68,7 +70,8 @@ class Replication {
   bool may_save(LogId log) const {
     return context_.is_disk_full || !snapshots_.needs_checkpoint(group_of(log));
   }
-  void save_catalogue() { catalogue_.save_checkpoint(); }
+  // Every group that has changed saves a checkpoint as soon as it can.
+  void request_checkpoints();
 
   // ---- for requests -----------------------------------------------------------------------------
   // Somebody else shall lead in a moment: one of them, or whoever is nearest. False: there is
@@ -117,6 +120,9 @@ class Replication {
   void leave(GroupId group);
   void tell_former_members();
   bool on_dismissal(std::string_view text);
+  void take_news();
+  bool try_checkpoint(GroupId id);
+  void watch_space();
   void look();
   void leave_now();
   void show_kept();
@@ -129,6 +135,8 @@ class Replication {
   SnapshotDesk snapshots_;
   RollCall roll_call_;
   MessageRepair repair_;
+  ClusterSpace space_;
+  std::vector<GroupId> checkpoints_due_;
   struct Leaving {
     MemberId to;
     Instant at;  // until then messages that were sent here may still arrive

@@ -1,0 +1,49 @@
+// CompactionPolicy: chooses the segment that the Cleaner compacts next.
+//
+// In order: segments that must be rewritten, the segment that frees the largest share of its size,
+// small files to merge, and segments with messages to compress. The share that is worth the copying
+// falls from a half to a sixteenth as the disk fills.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "storage/journal/store_settings.h"
+#include "storage/ledger/segment_table.h"
+
+namespace rubus {
+
+struct SpacePressure {
+  static constexpr std::uint64_t relaxed = 2;
+  static constexpr std::uint64_t highest = 16;
+
+  std::uint64_t divisor = relaxed;      // compaction has to free a segment's size divided by this
+  std::uint64_t writable = UINT64_MAX;  // bytes that the disk still takes, with the reserve
+  bool is_full = false;
+
+  friend bool operator==(const SpacePressure&, const SpacePressure&) = default;
+};
+
+class CompactionPolicy {
+ public:
+  CompactionPolicy(const StoreSettings& settings, const SegmentTable& segments)
+      : settings_(settings), segments_(segments) {}
+
+  // The engine has changed the store while the journal was in `segment`. Later segments hold only
+  // the output of compaction; leaving them alone guarantees that compaction ends.
+  void note_change(std::uint32_t segment) { last_changed_ = segment; }
+  // A segment before `end`; 0: none.
+  std::uint32_t choose(std::uint32_t end, const SpacePressure& pressure);
+
+ private:
+  bool is_removal_pending(std::uint32_t end) const;
+  std::uint32_t next_to_merge(std::uint32_t end);
+  void plan_merge(std::uint32_t end);
+
+  const StoreSettings& settings_;
+  const SegmentTable& segments_;
+  std::uint32_t last_changed_ = 0;
+  std::vector<std::uint32_t> merging_;  // the next one last
+};
+
+}  // namespace rubus
