@@ -26,6 +26,8 @@ jobs:
           - {name: upgrade, command: ./dev upgrade}
           - {name: artifacts, command: ./dev artifacts}
           - {name: bramble, command: ./dev bramble}
+          # A hosted runner's disk is too small for three full 5 GiB volumes.
+          - {name: soak, command: ./dev soak --minutes 60 --volume 1024}
     runs-on: ubuntu-latest
     container:
       image: debian:12

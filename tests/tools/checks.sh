@@ -124,3 +124,13 @@ command_artifacts() {
   done
   with_tools_as_root python3 tests/deploy/image_life.py build/rubus-$version.tar
 }
+
+run_in_pods() {  # script of tests/soak, arguments
+  setup_build
+  setup_control
+  setup_soak
+  [[ " ${*:2} " =~ \ (--server|--help|-h)[\ =] ]] || build release rubus
+  with_tools_as_root /usr/bin/python3 "tests/soak/$1" "${@:2}"
+}
+
+command_soak() { run_in_pods soak.py "$@"; }

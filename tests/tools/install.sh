@@ -205,7 +205,8 @@ setup_micromamba() {
   ln -sf ../micromamba/bin/micromamba "$tools/bin/micromamba"
 }
 
-setup_seaweedfs() {
+setup_soak() {
+  need_packages python3-yaml iproute2 e2fsprogs mount || return 1
   command -v fusermount >/dev/null || need_packages fuse3 || return 1
   [ ! -x "$tools/seaweedfs/bin/weed" ] || return 0
   setup_micromamba || return 1

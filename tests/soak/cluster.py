@@ -1,0 +1,118 @@
+"""Three pods behind a Service, with the JetStream API and the nats CLI."""
+
+import collections
+import json
+import random
+import re
+import subprocess
+import time
+
+import volumes
+from client import Client, decode
+from harness import DEADLINE_S, LOOPBACK, TOOLS, pause, poll
+from pod import REPLICAS, Pod
+
+STREAM_NOT_FOUND = 10059
+CLI_DEADLINE_S = 1200
+
+
+class Cluster:
+    def __init__(self, sandbox, options):
+        self.folder, self.options = sandbox.folder, options
+        self.volumes = volumes.KINDS[options.disk](sandbox, options.capacity)
+        self.pods = [Pod(index, sandbox, self.volumes, options) for index in range(REPLICAS)]
+        self.restart(self.pods)
+
+    def service(self):
+        """A ready pod, or None."""
+        return random.choice([pod for pod in self.pods if pod.is_ready] or [None])
+
+    def client(self, pod=None, timeout=5):
+        return Client(lambda: pod or self.service(), timeout)
+
+    def restart(self, pods):
+        for pod in pods:
+            pod.kill()
+        for pod in pods:
+            pod.start()
+        self.wait_healthy()
+
+    def wait_healthy(self):
+        try:
+            poll(lambda: all(pod.is_ready and pod.get("/healthz")[0] == 200 for pod in self.pods),
+                 "all pods to be healthy")
+        except AssertionError as error:
+            states = [f"{pod.name}: {pod.get('/healthz')[1][:200]}" for pod in self.pods]
+            raise AssertionError("; ".join([str(error), *states])) from None
+
+    def api(self, subject, body=None, accepted_error=None):
+        """Retries until the request succeeds."""
+        end = time.monotonic() + DEADLINE_S
+        with self.client() as client:
+            while True:
+                response = decode(*client.request_all(f"$JS.API.{subject}",
+                                                      [json.dumps(body) if body else ""]))
+                error = response.get("error")
+                if not error or error.get("err_code", 0) == accepted_error:
+                    return response
+                assert time.monotonic() < end, f"{subject}: {error['description']}"
+                pause(0.5)
+
+    def create_stream(self, name, **config):
+        self.api(f"STREAM.CREATE.{name}", {
+            "name": name, "subjects": [f"{name}.>"], "storage": "file", "num_replicas": REPLICAS,
+            "discard": "new", "allow_direct": True, **config})
+
+    def delete_stream(self, name):
+        self.api(f"STREAM.DELETE.{name}", accepted_error=STREAM_NOT_FOUND)
+
+    def stored(self, stream):
+        return self.api(f"STREAM.INFO.{stream}")["state"]["messages"]
+
+    def leader(self, stream):
+        name = poll(lambda: self.api(f"STREAM.INFO.{stream}")["cluster"].get("leader"),
+                    f"a leader of {stream}")
+        return next(pod for pod in self.pods if pod.name == name)
+
+    def follower(self, stream):
+        return self.pods[self.pods.index(self.leader(stream)) - 1]
+
+    def make_leader(self, stream, pod):
+        def leads():
+            if self.leader(stream) is pod:
+                return True
+            self.api(f"STREAM.LEADER.STEPDOWN.{stream}", {"placement": {"preferred": pod.name}})
+            return False
+        poll(leads, f"{pod.name} to lead {stream}")
+
+    def meta_leader(self):
+        status, body = self.pods[0].get("/jsz")
+        return json.loads(body).get("meta_cluster", {}).get("leader") if status == 200 else None
+
+    def incidents(self):
+        """Totals since the start. A stream's first election is not a leader change."""
+        elections = re.findall(r"JetStream cluster new stream leader for '([^']*)'",
+                               "".join(pod.output() for pod in self.pods))
+        return collections.Counter({
+            "OOM kills": sum(pod.group.oom_kills() for pod in self.pods),
+            "crashes": sum(pod.crashes for pod in self.pods),
+            "liveness kills": sum(pod.liveness_kills for pod in self.pods),
+            "leader changes": len(elections) - len(set(elections))})
+
+    def nats(self, pod, arguments):
+        """Runs the CLI and returns its output. Without timing checks it gets a long timeout."""
+        timeout = [] if self.options.timing else [f"--timeout={DEADLINE_S}s"]
+        done = subprocess.run(
+            [TOOLS / "bin/nats", "--no-context", f"--server={LOOPBACK}:{pod.port}", *timeout,
+             *arguments.split(), "--no-progress"], cwd=self.folder, stdin=subprocess.DEVNULL,
+            capture_output=True, text=True, timeout=CLI_DEADLINE_S)
+        output = done.stdout + done.stderr
+        errors = [line for line in output.splitlines() if re.search("(?i)error|fatal", line)]
+        assert done.returncode == 0 and not errors, (
+            f"nats {arguments}: {errors[0] if errors else output[-300:]}")
+        return output
+
+    def bench(self, pod, arguments):
+        """Messages per second of `nats bench`, over all its clients."""
+        rates = re.findall(r"stats: ([\d,]+) msgs/sec", self.nats(pod, f"bench {arguments}"))
+        return int(rates[0].replace(",", ""))
