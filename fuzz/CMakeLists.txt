@@ -3,7 +3,7 @@
 # with any compiler.
 set(fuzz_targets client_parser_fuzz header_block_fuzz jetstream_fuzz json_fuzz leaf_protocol_fuzz
   nkey_fuzz peer_inputs_fuzz peer_json_fuzz raft_frame_fuzz route_protocol_fuzz server_words_fuzz
-  shard_inputs_fuzz store_fuzz subject_fuzz metadata_fuzz subject_mapping_fuzz)
+  repair_fuzz shard_inputs_fuzz store_fuzz subject_fuzz metadata_fuzz subject_mapping_fuzz)
 if(RUBUS_IO)
   list(APPEND fuzz_targets config_fuzz)
 endif()
@@ -63,6 +63,9 @@ foreach(target IN LISTS fuzz_targets)
   target_link_libraries(${program} PRIVATE rubus_fuzz_support)
   if(name STREQUAL "config")
     target_link_libraries(${program} PRIVATE rubus_config)
+  elseif(name STREQUAL "repair")
+    target_sources(${program} PRIVATE ../io/repair/journal_salvage.cc ../io/repair/offline_stream.cc
+                   ../io/repair/store_repair.cc ../io/repair/stream_salvage.cc)
   elseif(name STREQUAL "server_words")  # pure, though it stands in io/
     target_sources(${program} PRIVATE ../io/client/server_words.cc)
   endif()

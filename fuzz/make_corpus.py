@@ -382,6 +382,15 @@ def server_words_seeds():
     write("server_words", "too_large", b"MSG a 1 999999999\r\nhello")
 
 
+def repair_seeds():
+    """A count of damages, three bytes for each, a configuration, a workload: repair_fuzz.cc."""
+    workload = bytes((at * at // 7 + at * 37) % 256 for at in range(200))
+    for config in range(6):
+        write("repair", f"intact_{config}", bytes([0, config]) + workload)
+        write("repair", f"damaged_{config}",
+              bytes([2, 2 + config, 9, 200, 4, 90, 20 * config, config]) + workload)
+
+
 def store_seeds():
     """Deeds on the files of a small store: store_fuzz.cc, spoil()."""
     write("store", "untouched", b"\xc8")
@@ -397,6 +406,7 @@ def store_seeds():
 def main():
     remove_old_seeds()
     store_seeds()
+    repair_seeds()
     server_words_seeds()
     raft_frame_seeds()
     client_parser_seeds()

@@ -96,6 +96,11 @@ add_library(rubus_io STATIC
   doctor/findings.cc
   doctor/machine_check.cc
   doctor/store_survey.cc
+  repair/journal_salvage.cc
+  repair/offline_stream.cc
+  repair/repair_command.cc
+  repair/store_repair.cc
+  repair/stream_salvage.cc
   top/top_client.cc
   top/top_command.cc
   top/top_options.cc

@@ -425,6 +425,18 @@ void Consumer::write(PackWriter& writer) const {
   }
 }
 
+void Consumer::reconcile(const Stream& stream) {
+  const auto is_gone = [&stream](std::uint64_t each) { return !stream.messages().has(each); };
+  std::erase_if(first_round_, is_gone);
+  left_ = first_round_.size() + count_from(stream, next_);
+  for (const auto& [sequence, pending] : PendingMap(pending_)) {
+    if (is_gone(sequence)) {
+      drop_pending(pending_.find(sequence));
+      raise_floor(pending.consumer_sequence, sequence, {});
+    }
+  }
+}
+
 bool Consumer::read(PackReader& reader, Instant now) {
   for (SequencePair* const pair : {&delivered_, &ack_floor_}) {
     pair->consumer = reader.number();

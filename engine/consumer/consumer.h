@@ -124,6 +124,8 @@ class Consumer {
   // For checkpoints: everything but name, number and configuration.
   void write(PackWriter& writer) const;
   bool read(PackReader& reader, Instant now);
+  // After read(), if the stream has lost messages since the checkpoint (`rubus repair`).
+  void reconcile(const Stream& stream);
 
   template <class V>
   void visit(V& v) const {

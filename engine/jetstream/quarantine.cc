@@ -40,7 +40,8 @@ void QuarantineGuard::on_frame(MemberId from, std::string_view frame) {
     return;
   }
   intact_.insert(from);
-  cluster_size_ = std::max<std::uint64_t>({cluster_size_, greeting->nodes, links_.all().size() + 1});
+  cluster_size_ =
+      std::max<std::uint64_t>({cluster_size_, greeting->nodes, links_.all().size() + 1});
   if (2 * intact_.size() <= cluster_size_ || std::exchange(has_requested_, true)) {
     return;
   }

@@ -115,7 +115,7 @@ std::string advice_on(LogId log, const StreamTable::Lost& lost) {
   return "JetStream " + stream_label(log, lost.account, lost.name) + " " +
          with_details(health_reasons::stream_unavailable, ": " + lost.why) +
          "; its files are unchanged: restore the missing data or account and restart the server" +
-         (may_go ? ", or delete the stream" : "");
+         (may_go ? ", run 'rubus repair DIR' on the stopped server, or delete the stream" : "");
 }
 
 // New directories are the last way out: nobody is sent there who only misses a cable.

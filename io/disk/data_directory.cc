@@ -9,6 +9,7 @@
 #include <array>
 #include <bit>
 #include <cerrno>
+#include <cstdio>
 #include <filesystem>
 #include <string_view>
 #include <system_error>
@@ -207,6 +208,12 @@ std::optional<DataTrouble> DataDirectory::write_mark() {
 }
 
 std::optional<DataTrouble> DataDirectory::make_folders() {
+  // `rubus repair` moves the original aside only when the new store is complete.
+  if (!has_first_shard(path_) &&
+      ::rename((path_ + "/" + repair_staging_name).c_str(), shard_folder(0).c_str()) != 0 &&
+      errno != ENOENT) {
+    return trouble("write to");
+  }
   for (const std::string& name : names_in(path_)) {
     const auto index = name.substr(0, shard_begin.size()) == shard_begin
                            ? parse_unsigned(name.substr(shard_begin.size()))

@@ -125,6 +125,13 @@ int ShardFolder::probe() const {
 
 int ShardFolder::move_aside(fs::path& destination) const {
   std::error_code error;
+  // Reserve files hold no data, and the next store needs their space.
+  for (fs::directory_iterator each(path_, error), end; !error && each != end;
+       each.increment(error)) {
+    if (each->path().stem() == "reserve") {
+      ::unlink(each->path().c_str());
+    }
+  }
   std::uint64_t number = 0;
   do {
     destination = path_.parent_path() / (std::string(quarantine_prefix) + number_text(++number));

@@ -14,6 +14,9 @@
 
 namespace rubus::io {
 
+// Beside shard.0: the new store while `rubus repair` writes it.
+inline constexpr const char* repair_staging_name = "repair.tmp";
+
 class ShardFolder {
  public:
   explicit ShardFolder(const std::string& path);

@@ -249,9 +249,7 @@ bool Journal::on(const DiskDone& done, std::vector<StoreEvent>& events) {
 void Journal::fail(DiskFile file, const char* what, const DiskDone& done,
                    std::vector<StoreEvent>& events) {
   if (!has_failed_) {
-    events.push_back(StoreFailed{trouble_at(file, 0, 0, what) + reason_of(done) +
-                                 "; the store accepts no more writes. Acknowledged data is safe: "
-                                 "check the disk, then restart the server"});
+    events.push_back(StoreFailed{trouble_at(file, 0, 0, what) + reason_of(done)});
   }
   has_failed_ = true;
 }

@@ -15,18 +15,10 @@ std::string name_of(DiskFile file);
 std::string trouble_at(DiskFile file, std::uint64_t offset, std::uint64_t size,
                        std::string_view what);
 
-// What helps when something is gone for good. A server alone may also go on without it; one of
-// several must not: the others count on what it has acknowledged.
+// What to do when data is gone for good.
 inline constexpr std::string_view restore_advice =
-    "Restore the directory from a backup; or, if its streams have replicas on other servers, empty "
-    "it and this server will catch up from them";
-inline constexpr std::string_view go_on_advice =
-    "; or, on a standalone server, remove superblock.0 and superblock.1 to continue without the "
-    "missing data";
-
-inline constexpr std::string_view copy_advice =
-    "; or start with an empty directory and copy the readable messages with 'rubus stream copy "
-    "NAME --from-store DIR'";
+    "A cluster node recovers from the other servers once a majority is intact. On a standalone "
+    "server, restore a backup, or stop the server and run 'rubus repair DIR'";
 
 // What the shell said of it, in brackets; empty if it said nothing.
 std::string reason_of(const DiskDone& done);

@@ -117,8 +117,7 @@ void Recovery::begin_survey(std::vector<StoreEvent>& events) {
     for (std::uint64_t number = range.first; number <= range.last; ++number) {
       const auto segment = static_cast<std::uint32_t>(number);
       if (!ledger_.segments().all().contains(segment) && !settings_.passes_over_damage) {
-        fail(name_of(segment_file(segment)) +
-                 std::string(" is missing. ").append(restore_advice).append(go_on_advice),
+        fail(name_of(segment_file(segment)) + std::string(" is missing. ").append(restore_advice),
              events);
         return;
       }

@@ -435,7 +435,7 @@ void Survey::decide(const Evidence& evidence) {
         break;
       }
       refuse(trouble_at(segment_file(stop_.segment), stop_.offset, 0, row.reason) +
-             std::string(". ").append(restore_advice).append(go_on_advice));
+             std::string(". ").append(restore_advice));
       break;
     case Verdict::cut:
     case Verdict::end:
@@ -473,7 +473,7 @@ void Survey::on_salvage(std::string_view bytes) {
   if (!is_known && !passes_over_) {
     refuse(trouble_at(segment_file(stop_.segment), stop_.offset, bytes.size(),
                       "corrupt, and the affected streams cannot be identified. ") +
-           std::string(restore_advice).append(copy_advice));
+           std::string(restore_advice));
     return;
   }
   if (ledger_.contents().segment != stop_.segment) {

@@ -45,6 +45,7 @@ endfunction()
 if(TARGET rubus)
   add_stream_test(cluster_streams streams)
   add_stream_test(cluster_streams_trouble streams_trouble)
+  add_stream_test(cluster_healing healing)
   add_stream_test(cluster_registers registers)
   add_stream_test(cluster_stream_clients stream_clients)
   set_tests_properties(cluster_registers cluster_stream_clients PROPERTIES

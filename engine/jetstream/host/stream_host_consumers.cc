@@ -4,14 +4,12 @@
 #include "engine/base/ensure.h"
 #include "engine/base/text_number.h"
 #include "engine/consumer/consumer_config_json.h"
+#include "engine/consumer/progress_steps.h"
 #include "engine/jetstream/host/stream_host.h"
 
 namespace rubus {
 
 namespace {
-
-// A step of a consumer is a number whose lowest two bits say what the rest means.
-enum class StepMark : std::uint8_t { consumer, delivered, acknowledged };
 
 std::uint64_t marked(std::uint64_t value, StepMark mark) {
   return (value << 2U) | static_cast<std::uint64_t>(mark);
@@ -21,10 +19,6 @@ std::uint64_t marked(std::uint64_t value, StepMark mark) {
 std::uint64_t folded(std::uint64_t sequence, std::uint64_t before) {
   const std::uint64_t ahead = sequence - before;
   return sequence >= before ? ahead << 1U : ((before - sequence) << 1U) | 1U;
-}
-
-std::uint64_t unfolded(std::uint64_t value, std::uint64_t before) {
-  return (value & 1U) == 0 ? before + (value >> 1U) : before - (value >> 1U);
 }
 
 // The process that handed it out was lost, and the news of that with it. The message comes once

@@ -1,3 +1,4 @@
+rubus_engine_test(outage_test unit outage_test.cc)
 rubus_engine_test(jetstream_test unit
   bounds_test.cc greeting_test.cc passed_over_test.cc
   lifetimes_test.cc stream_time_test.cc streams_test.cc)

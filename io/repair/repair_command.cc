@@ -1,0 +1,237 @@
+#include "io/repair/repair_command.h"
+
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstdio>
+#include <filesystem>
+#include <fstream>
+#include <memory>
+#include <optional>
+#include <random>
+#include <system_error>
+
+#include "engine/base/text_number.h"
+#include "engine/text/go_text.h"
+#include "io/disk/data_directory.h"
+#include "io/disk/shard_folder.h"
+#include "io/disk/stored_logs.h"
+#include "io/repair/store_repair.h"
+#include "storage/journal/trouble.h"
+
+namespace rubus::io {
+
+namespace {
+
+namespace fs = std::filesystem;
+
+constexpr const char* repair_help =
+    "Usage: rubus repair DIR [--dry-run] [--to NEW_DIR]\n\n"
+    "Rebuilds the damaged store of a stopped standalone server and lists what is lost. DIR is its\n"
+    "'store_dir'. Messages keep their sequences and consumers keep their positions. The original\n"
+    "files move to jetstream/damaged.N, so the volume needs space for a copy of the messages.\n\n"
+    "  --dry-run     List what is lost and change nothing\n"
+    "  --to NEW_DIR  Write the repaired store to this new 'store_dir' and leave DIR unchanged\n\n"
+    "Exit code: 0 repaired or intact, 1 not repaired, 2 wrong arguments, 10 in use, 11 no store.\n";
+
+struct RepairRequest {
+  std::string directory;
+  std::string destination;
+  bool is_dry_run = false;
+};
+
+std::optional<RepairRequest> parse_repair_request(const std::vector<std::string>& arguments) {
+  RepairRequest request;
+  for (auto word = arguments.begin(); word != arguments.end(); ++word) {
+    if (*word == "--dry-run") {
+      request.is_dry_run = true;
+    } else if (*word == "--to" && word + 1 != arguments.end() && !word[1].empty()) {
+      request.destination = *++word;
+    } else if (word->starts_with('-') || !request.directory.empty()) {
+      return std::nullopt;
+    } else {
+      request.directory = *word;
+    }
+  }
+  return request.directory.empty() ? std::nullopt : std::optional(request);
+}
+
+int repair_failed(const std::string& why, int code = 1) {
+  std::fprintf(stderr, "rubus repair: %s\n", why.c_str());
+  return code;
+}
+
+BlockingDisk blocking_disk(BlockPool& blocks, const fs::path& folder) {
+  return [&blocks, files = std::make_shared<DiskFiles>(folder.string())](const DiskOp& op) {
+    const auto size = static_cast<std::size_t>(op.size);
+    const bool has_answer = op.action == DiskAction::read || op.action == DiskAction::compress;
+    return files->perform(op, has_answer ? Slice::adopt(blocks.take(size), 0, size) : Slice());
+  };
+}
+
+// What a server would report when it starts; empty: nothing.
+std::string recovery_complaint(const fs::path& folder) {
+  StoredLogs logs(folder.string());
+  std::string complaint;
+  logs.open([&complaint](const StoreEvent& event) {
+    if (const auto* const failed = std::get_if<StoreFailed>(&event)) {
+      complaint = failed->text.substr(0, failed->text.find(restore_advice));
+    }
+  });
+  complaint = complaint.empty() ? logs.damage() : complaint;
+  for (const LostLog& lost : logs.take_lost()) {
+    complaint = complaint.empty() ? lost.why : complaint;
+  }
+  return complaint;
+}
+
+std::string stream_report(const StreamRepair& stream) {
+  std::string text = "Stream '" + visible_text(stream.account + " > " + stream.name) + "': kept " +
+                     number_text(stream.messages) + " messages and " +
+                     number_text(stream.consumers) + " consumers, last sequence " +
+                     number_text(stream.last_sequence) + "\n";
+  for (const auto& [first, last] : stream.lost_messages.ranges()) {
+    text += first == last ? "  lost: message " + number_text(first)
+                          : "  lost: messages " + number_text(first) + " to " + number_text(last);
+    text += "\n";
+  }
+  if (stream.is_config_lost) {
+    text += "  lost: the stream's name, account and configuration\n";
+  }
+  if (stream.is_checkpoint_lost) {
+    text += "  lost: part of its checkpoint; the state was rebuilt from the remaining records\n";
+  }
+  if (stream.lost_consumers > 0) {
+    text += "  lost: " + number_text(stream.lost_consumers) + " consumers; create them again\n";
+  }
+  if (stream.lost_entries > 0) {
+    text += "  lost: " + number_text(stream.lost_entries) +
+            " log entries in all; any acks, deletions or updates among them are undone\n";
+  }
+  return text;
+}
+
+std::string store_report(const StoreRepair& repair, const std::string& complaint) {
+  std::string text = complaint.empty() ? "" : "Damage: " + complaint + "\n";
+  for (const StreamRepair& stream : repair.streams) {
+    text += stream_report(stream);
+  }
+  return text +
+         "If the damage hit a stream's newest records, messages after its last sequence are lost "
+         "too,\nand new messages reuse their sequences. A stream that is not listed is lost.\n";
+}
+
+// So that a repair by root leaves a store that the server's user can open. Returns 0 or errno.
+int copy_owner(const fs::path& from, const fs::path& folder) {
+  struct stat owner {};
+  if (::geteuid() != 0 || ::stat(from.c_str(), &owner) != 0 || owner.st_uid == 0) {
+    return 0;
+  }
+  std::error_code error;
+  for (fs::recursive_directory_iterator each(folder, error), end; !error && each != end;
+       each.increment(error)) {
+    if (::lchown(each->path().c_str(), owner.st_uid, owner.st_gid) != 0) {
+      return errno;
+    }
+  }
+  return ::lchown(folder.c_str(), owner.st_uid, owner.st_gid) != 0 ? errno : error.value();
+}
+
+// Writes and verifies the new store. On an error nothing of it remains.
+StoreRepair write_staging(BlockPool& blocks, JournalSalvage& journal, const fs::path& staging) {
+  std::error_code ignored;
+  fs::remove_all(staging, ignored);
+  if (::mkdir(staging.c_str(), 0750) != 0) {
+    return {{}, std::generic_category().message(errno)};
+  }
+  std::random_device entropy;
+  const std::uint64_t identity = std::uint64_t{entropy()} << 32U | entropy();
+  StoreRepair repair = repair_store(blocks, journal, blocking_disk(blocks, staging), identity);
+  repair.error = repair.error.empty() ? recovery_complaint(staging) : repair.error;
+  if (!repair.error.empty()) {
+    fs::remove_all(staging, ignored);
+  }
+  return repair;
+}
+
+int replace_store(BlockPool& blocks, JournalSalvage& journal, const fs::path& source,
+                  const RepairRequest& request, const std::string& complaint) {
+  DataDirectory destination;
+  fs::path target = source;
+  std::error_code ignored;
+  if (!request.destination.empty()) {
+    if (const auto trouble = destination.open(request.destination + "/jetstream", 1)) {
+      return repair_failed(trouble->text, static_cast<int>(trouble->kind));
+    }
+    target = destination.shard_folder(0);
+    if (!fs::is_empty(target, ignored)) {
+      return repair_failed("the directory given with --to already holds a store");
+    }
+  }
+  const fs::path staging = target.parent_path() / repair_staging_name;
+  const StoreRepair repair = write_staging(blocks, journal, staging);
+  if (!repair.error.empty()) {
+    return repair_failed("cannot write the repaired store: " + repair.error +
+                         ". The original is unchanged; --to NEW_DIR writes to another volume");
+  }
+  const std::string report = store_report(repair, complaint);
+  fs::path originals = source.parent_path();
+  int error = copy_owner(source, target == source ? staging : target.parent_path());
+  if (error == 0 && target == source) {
+    error = ShardFolder(source.string()).move_aside(originals);
+    std::ofstream(originals / "report.txt") << report;
+  }
+  if (error == 0) {
+    error = ::rename(staging.c_str(), target.c_str()) == 0 ? sync_directory(target.parent_path())
+                                                           : errno;
+  }
+  if (error != 0) {
+    return repair_failed("cannot move " + staging.string() +
+                         " into place: " + std::generic_category().message(error));
+  }
+  std::printf("%sRepaired. The original files are in %s.\n", report.c_str(), originals.c_str());
+  return 0;
+}
+
+}  // namespace
+
+int run_repair(const std::vector<std::string>& arguments) {
+  if (std::any_of(arguments.begin(), arguments.end(),
+                  [](const std::string& word) { return word == "-h" || word == "--help"; })) {
+    std::fputs(repair_help, stdout);
+    return 0;
+  }
+  const std::optional<RepairRequest> request = parse_repair_request(arguments);
+  if (!request.has_value()) {
+    return repair_failed(std::string("wrong arguments\n") + repair_help, 2);
+  }
+  DataDirectory data;
+  if (const auto trouble = data.open_to_read(request->directory)) {
+    return repair_failed(trouble->text, static_cast<int>(trouble->kind));
+  }
+  const fs::path source = data.shard_folder(0);
+  BlockPool blocks;
+  JournalSalvage journal(blocks, blocking_disk(blocks, source));
+  if (const std::optional<std::string> refusal = journal.scan()) {
+    return repair_failed(*refusal);
+  }
+  std::string complaint = recovery_complaint(source);
+  if (journal.unreadable_bytes() > 0) {
+    complaint = number_text(journal.unreadable_bytes()) + " bytes cannot be read. " + complaint;
+  }
+  const StoreRepair plan = repair_store(blocks, journal, nullptr, 1);
+  if (complaint.empty() && std::all_of(plan.streams.begin(), plan.streams.end(),
+                                       [](const StreamRepair& each) { return each.is_intact(); })) {
+    std::puts("The store is intact. Nothing was written.");
+    return 0;
+  }
+  if (request->is_dry_run) {
+    std::printf("%sDry run: nothing was written.\n", store_report(plan, complaint).c_str());
+    return 1;
+  }
+  return replace_store(blocks, journal, source, *request, complaint);
+}
+
+}  // namespace rubus::io

@@ -1,0 +1,93 @@
+"""A cluster node whose files are damaged heals from its peers without an operator."""
+
+import json
+import subprocess
+import time
+from pathlib import Path
+
+from cluster_case import main, sp
+from streams_test import StreamCase
+
+
+def flip(path):
+    data = bytearray(path.read_bytes())
+    for at in (3, 20, len(data.rstrip(b"\0")) // 2):
+        data[at % len(data)] ^= 0x11
+    path.write_bytes(data)
+
+
+def truncate(path):
+    data = path.read_bytes().rstrip(b"\0")
+    path.write_bytes(data[:len(data) // 2])
+
+
+def segments(node):
+    used = [path for path in Path(node.store).glob("jetstream/shard.0/segment.*")
+            if any(path.read_bytes())]
+    return sorted(used, key=lambda path: int(path.suffix[1:]))
+
+
+class Healing(StreamCase):
+    def setUp(self):
+        super().setUp()
+        self.stream_mesh(store="max_file_store: 16MB")  # small segments
+        self.client = self.nodes[0].connect()
+        self.create(self.client)
+        self.sent = {}
+        self.send(30)
+
+    def send(self, count):
+        for _ in range(count):
+            text = f"{len(self.sent)} " + "x" * 8000
+            self.sent[self.publish(self.client, "s.x", text, len(self.sent))[0]["seq"]] = text
+        self.wait_whole(self.client)
+
+    def wait_healed(self, node):
+        def is_healed():
+            held = json.loads(sp.http_get(node.monitor_port, "/jsz")[2]).get("messages")
+            return (held == len(self.sent) and node.rollout()[0] == 200
+                    and sp.http_get(node.monitor_port, "/healthz")[0] == 200)
+        sp.wait_until(is_healed, f"{node.name} to heal", 40)
+
+    def test_any_file_may_be_flipped_truncated_or_missing(self):
+        node = self.nodes[2]
+        for choose in (lambda: [*Path(node.store).glob("jetstream/shard.0/superblock.*"),
+                                Path(node.store, "jetstream/rubus.store")],
+                       lambda: segments(node)[:1], lambda: segments(node)[-1:]):
+            for damage in (flip, truncate, Path.unlink):
+                node.kill()
+                for path in choose():
+                    damage(path)
+                node.launch().server.wait_ready()
+                self.wait_healed(node)
+                self.send(1)
+        while self.leader(self.client) is not node:
+            self.ask(self.client, "STREAM.LEADER.STEPDOWN.S",
+                     json.dumps({"placement": {"preferred": node.name}}))
+        self.assertTrue(self.read_all(self.client) == self.sent)
+        self.assertTrue(any(Path(node.store).glob("jetstream/damaged.1/shard.0/segment.*")))
+
+    def test_a_damaged_majority_keeps_its_files_until_a_majority_is_intact(self):
+        saved = {}
+        for node in self.nodes[1:]:
+            node.kill()
+            path = segments(node)[0]
+            saved[node] = path, path.read_bytes()
+            path.unlink()
+        refused = subprocess.run([node.binary, "repair", node.store], capture_output=True,
+                                 text=True, check=False)
+        self.assertIn("belongs to a cluster node", refused.stderr)
+        for node in saved:
+            node.launch().server.wait_ready()
+            node.server.wait_for("JetStream stopped")
+        self.wait_mesh(self.nodes)
+        time.sleep(1)
+        self.assertEqual(list(Path(self.workspace.path).glob("*/jetstream/damaged.*")), [])
+        node.kill()
+        Path.write_bytes(*saved[node])
+        node.launch().server.wait_ready()
+        self.wait_healed(self.nodes[1])
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,127 @@
+// A standalone server whose storage fails and comes back.
+#include <gtest/gtest.h>
+
+#include <string>
+
+#include "tests/engine/has.h"
+#include "tests/engine/streams_stage.h"
+
+namespace rubus::test {
+
+namespace {
+
+class Outage : public testing::Test {
+ protected:
+  Outage() {
+    stage.add_stream("F");
+    stage.add_consumer("F", "C");
+    stage.ask("F.x", "first");
+  }
+
+  SimDisk& disk() { return *stage.shard.disk(); }
+  int health(std::string_view query) { return stage.shard.ask_monitor("/healthz", query).status; }
+  void wait(int whole_seconds) {
+    for (int tick = 0; tick < 4 * whole_seconds; ++tick) {
+      stage.shard.advance(milliseconds(250));
+    }
+  }
+  void begin_outage() {
+    disk().set_outage(true);
+    EXPECT_EQ(stage.ask("F.x", "unacknowledged"), "");
+    wait(1);
+  }
+  void end_outage() {
+    disk().set_outage(false);
+    wait(3);
+    EXPECT_EQ(health(""), 200);
+  }
+  std::string pull(const std::string& stream) {
+    return stage.ask("$JS.API.CONSUMER.MSG.NEXT." + stream + ".C", "");
+  }
+
+  StreamsStage stage;
+};
+
+}  // namespace
+
+TEST_F(Outage, core_messaging_and_the_probes_are_unaffected) {
+  begin_outage();
+  wait(60);
+  EXPECT_TRUE(has(stage.document("/healthz", ""), "JetStream storage is unavailable"));
+  EXPECT_EQ(health("js-server-only=true"), 200);
+  EXPECT_EQ(health("js-enabled-only=true"), 200);
+  EXPECT_TRUE(has(stage.publish("inbox.core", "r", "hello"), "hello"));
+  EXPECT_TRUE(has(stage.answer("$JS.API.STREAM.INFO.F", ""), "10008"));
+  end_outage();
+  EXPECT_TRUE(has(pull("F"), "first"));
+}
+
+TEST_F(Outage, a_later_power_cut_loses_nothing_acknowledged) {
+  begin_outage();
+  end_outage();
+  EXPECT_TRUE(has(stage.answer("F.later", "abc"), R"("seq":)"));
+  disk().lose_power();
+  StreamsStage next(StreamsStage::default_options(), stage.shard.disk());
+  EXPECT_TRUE(
+      has(next.answer("$JS.API.STREAM.MSG.GET.F", R"({"last_by_subj":"F.later"})"), "YWJj"));
+}
+
+TEST_F(Outage, memory_streams_are_served_throughout) {
+  stage.add_stream("M", R"(,"storage":"memory")");
+  stage.ask("M.x", "before");
+  begin_outage();
+  EXPECT_TRUE(has(stage.answer("M.x", "during"), R"("seq":2)"));
+  stage.add_consumer("M", "C");
+  EXPECT_TRUE(has(pull("M"), "before"));
+  end_outage();
+  EXPECT_TRUE(has(pull("M"), "during"));
+  EXPECT_TRUE(has(stage.answer("M.x", "after"), R"("seq":3)"));
+}
+
+TEST_F(Outage, a_new_stream_cannot_take_the_name_of_a_file_stream) {
+  begin_outage();
+  EXPECT_TRUE(
+      has(stage.answer("$JS.API.STREAM.CREATE.F", R"({"name":"F","storage":"memory"})"), "10008"));
+  end_outage();
+}
+
+TEST_F(Outage, a_consumer_does_not_skip_a_message_that_cannot_be_read_for_a_while) {
+  wait(15);  // the message leaves the cache
+  disk().set_outage(true);
+  EXPECT_FALSE(has(pull("F"), "first"));
+  wait(2);
+  end_outage();
+  EXPECT_TRUE(has(pull("F"), "first"));
+}
+
+TEST_F(Outage, a_single_read_error_is_retried) {
+  wait(15);
+  disk().fail_next(DiskAction::read, DiskStatus::failed);
+  EXPECT_EQ(pull("F"), "");
+  wait(1);
+  EXPECT_TRUE(has(stage.shard.take(stage.client), "first"));
+}
+
+TEST_F(Outage, a_dead_mount_fails_liveness) {
+  disk().set_mount_lost(true);
+  begin_outage();
+  EXPECT_TRUE(has(stage.document("/healthz", "js-server-only=true"), "lost its store directory"));
+}
+
+TEST_F(Outage, a_directory_that_comes_back_empty_is_not_taken_for_a_new_store) {
+  begin_outage();
+  const SimDisk complete = disk();
+  for (const DiskFile file : disk().files()) {
+    disk().lose_file(file);
+  }
+  disk().set_outage(false);
+  wait(15);
+  EXPECT_TRUE(has(stage.document("/healthz", ""), "files of the store are missing"));
+  EXPECT_TRUE(disk().files().empty());
+  disk() = complete;
+  wait(30);
+  end_outage();
+  EXPECT_TRUE(has(pull("F"), "first"));
+}
+
+}  // namespace rubus::test
