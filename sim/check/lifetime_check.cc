@@ -47,7 +47,10 @@ void LifetimeCheck::on_step(std::uint32_t node, const ShardStep& step) {
   for (const LogLine& line : step.output.logs) {
     read_log(state, line.text, now);
   }
-  if (state.is_old && is_level_raised_ && !state.has_stopped && now > started + stop_within) {
+  // Once one has stopped, the others may lack the quorum to learn the level.
+  const bool has_any_stopped = std::any_of(nodes_.begin(), nodes_.end(),
+                                           [](const NodeState& each) { return each.has_stopped; });
+  if (state.is_old && is_level_raised_ && !has_any_stopped && now > started + stop_within) {
     violations.push_back("node " + number_text(node) + " runs on below the feature level");
   }
 }

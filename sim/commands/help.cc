@@ -14,7 +14,8 @@ run                  Run random scenarios, each twice to check determinism. Shri
   --clusters         Core messaging in clusters with faults (default: one server)
   --streams          JetStream with faults
   --load             Floods and stalled subscribers under CPU and memory limits
-  --nodes N          Nodes with --streams (default 1) or --load (3); maximum with --clusters
+  --lifetimes        Expiry, wrong clocks, message ids, memory consumers and upgrades
+  --nodes N          Nodes with --streams, --lifetimes (1) or --load (3); maximum with --clusters
   --clients N, --steps N, --shards N, --rounds N
                      Upper bounds of a random scenario
   --canary KIND      Inject a bug: drop, duplicate, swap, corrupt, misdirect or unsynced

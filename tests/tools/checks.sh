@@ -38,6 +38,8 @@ servers 20
 clusters 1 --clusters
 streams 1 --streams
 replication 1 --streams --nodes 3
+lifetimes 1 --lifetimes
+upgrades 1 --lifetimes --nodes 3
 KINDS
   [ -z "$failed" ] || { say "seeds: failed:$failed; see build/simulation" && return 1; }
 }
