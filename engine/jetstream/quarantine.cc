@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "engine/base/text_number.h"
 #include "engine/jetstream/catalogue/catalogue_keeper.h"
 #include "engine/jetstream/catalogue/greeting.h"
 
@@ -39,9 +40,16 @@ void QuarantineGuard::on_frame(MemberId from, std::string_view frame) {
   if (!greeting.has_value() || !greeting->is_founded) {
     return;
   }
-  intact_.insert(from);
+  const bool is_new = intact_.insert(from).second;
   cluster_size_ =
       std::max<std::uint64_t>({cluster_size_, greeting->nodes, links_.all().size() + 1});
+  if (is_new) {
+    context_.step.log(LogLevel::info,
+                      "JetStream needs a majority of intact servers to replace its damaged store, "
+                      "and has found " +
+                          number_text(std::uint64_t{intact_.size()}) + " of " +
+                          number_text(cluster_size_));
+  }
   if (2 * intact_.size() <= cluster_size_ || std::exchange(has_requested_, true)) {
     return;
   }

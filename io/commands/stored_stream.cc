@@ -34,6 +34,9 @@ void StoredStream::look_into(const std::string& folder, const std::string& name,
   auto logs = std::make_unique<StoredLogs>(folder, settings);
   std::map<LogId, StreamIdentity> streams;
   const auto note = [&streams](LogId log, std::string_view bytes) {
+    if (log == log_of(catalogue_group)) {
+      return;  // a metadata entry can look like the first entry of a stream
+    }
     if (auto identity = read_stream_identity(bytes)) {
       streams.insert_or_assign(log, std::move(*identity));
     }

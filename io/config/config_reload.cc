@@ -225,7 +225,8 @@ std::vector<std::string> reload_lines(const ServerConfig& old, const ServerConfi
                    (now.fast_producer_stall ? "" : "not ") + "be stalled");
   lines.add(cluster_and_leaf_lines(old, fresh));
   lines.add(jetstream_reload_lines(old, fresh));
-  lines.changed("memory_budget", old.engine.memory_budget, fresh.engine.memory_budget);
+  lines.changed("memory_budget", static_cast<std::int64_t>(old.engine.memory_budget),
+                static_cast<std::int64_t>(fresh.engine.memory_budget));
   lines.changed("reload_on_change", old.reload_on_change, fresh.reload_on_change);
   lines.changed("pid_file", old.pid_file, fresh.pid_file);
   lines.changed("ports_file_dir", old.ports_file_dir, fresh.ports_file_dir);

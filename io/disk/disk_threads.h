@@ -69,8 +69,8 @@ class DiskThreads {
   const OnDone on_done_;
   std::mutex mutex_;
   std::array<std::condition_variable, lanes> changed_;
-  Orders orders_;          // waiting or under way, oldest first; guarded by mutex_
-  bool stopping_ = false;  // guarded by mutex_
+  Orders orders_;                          // waiting or under way, oldest first; guarded by mutex_
+  bool stopping_ = false;                  // guarded by mutex_
   std::array<bool, lanes> must_reopen_{};  // guarded by mutex_
   std::array<std::thread, lanes> threads_;
 };

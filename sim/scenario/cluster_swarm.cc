@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <numeric>
 #include <string_view>
 
 #include "engine/base/text_number.h"
@@ -326,10 +327,8 @@ void Drawer::fill_fault(RandomStream& stream, Fault& fault) {
     case FaultKind::dead_mount:
     case FaultKind::lost_segment:
       if (stream.below(100) < 10) {
-        fault.nodes.clear();  // all at once
-        for (std::uint32_t node = 0; node < nodes; ++node) {
-          fault.nodes.push_back(node);
-        }
+        fault.nodes.resize(nodes);  // all at once
+        std::iota(fault.nodes.begin(), fault.nodes.end(), 0U);
       }
       break;
     case FaultKind::reload:

@@ -2,7 +2,6 @@
 
 import json
 import subprocess
-import time
 from pathlib import Path
 
 from cluster_case import main, sp
@@ -79,9 +78,8 @@ class Healing(StreamCase):
         self.assertIn("belongs to a cluster node", refused.stderr)
         for node in saved:
             node.launch().server.wait_ready()
-            node.server.wait_for("JetStream stopped")
+            node.server.wait_for("majority of intact servers .* 1 of 3")
         self.wait_mesh(self.nodes)
-        time.sleep(1)
         self.assertEqual(list(Path(self.workspace.path).glob("*/jetstream/damaged.*")), [])
         node.kill()
         Path.write_bytes(*saved[node])

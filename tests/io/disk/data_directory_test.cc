@@ -67,8 +67,8 @@ TEST(DataDirectory, refuses_a_newer_layout_and_rewrites_a_damaged_mark) {
   };
   write_mark("rubus store 2\n");
   EXPECT_EQ(kind_of(place.path()), DataTroubleKind::newer);
-  for (const char* const text : {"", "rubus store \n", "rubus store 1", "rubus store 3\n",
-                                 "something that is longer"}) {
+  for (const char* const text :
+       {"", "rubus store \n", "rubus store 1", "rubus store 3\n", "something that is longer"}) {
     write_mark(text);
     EXPECT_EQ(trouble_of(place.path()), "") << text;
     std::ifstream mark(place.path() + "/rubus.store");
