@@ -28,8 +28,10 @@ constexpr std::uint64_t identity = 42;
 constexpr std::size_t operations_max = 20'000;
 constexpr std::size_t answers_max = 2'000;  // of one question after the other
 
-StoreSettings settings() {
+StoreSettings settings(bool append_only = false) {
   StoreSettings settings;
+  settings.append_only = append_only;
+  settings.flush_alignment = append_only ? 0 : 256;
   settings.identity = identity;
   settings.segment_bytes = 8192;
   settings.frame_bytes = 2048;
@@ -40,7 +42,8 @@ StoreSettings settings() {
 // A store with a disk that does at once what it is asked for.
 class Desk {
  public:
-  explicit Desk(SimDisk& disk) : disk_(disk), settings_(settings()), store_(pool_, settings_) {
+  explicit Desk(SimDisk& disk, bool append_only = false)
+      : disk_(disk), settings_(settings(append_only)), store_(pool_, settings_) {
     std::vector<DiskOp> ops;
     store_.start(ops);
     carry_out(ops);
@@ -219,7 +222,7 @@ void append_records(SimDisk& disk, ByteSource& source) {
   journal.open(end, identity);
   for (std::size_t count = source.below(4) + 1; count > 0; --count) {
     Record record;
-    record.kind = static_cast<RecordKind>(source.below(17));
+    record.kind = static_cast<RecordKind>(source.below(18));
     record.log = number(source);
     record.index = number(source);
     record.sequence = number(source);
@@ -291,7 +294,7 @@ void run_target(std::string_view input) {
     spoil(disk, source);
   }
   for (int start = 0; start < 2; ++start) {
-    Desk desk(disk);
+    Desk desk(disk, (input.size() >> start) % 2 == 1);  // every order of the two journal modes
     law(desk.is_ready() || desk.has_failed(), "a start comes to an end");
     if (!desk.is_ready() || desk.has_failed()) {
       return;

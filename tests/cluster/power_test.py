@@ -238,6 +238,7 @@ class Elsewhere(StreamCase):
         self.addCleanup(unmount, node.store)
         node.configure(cluster=None, top=f'jetstream {{ store_dir: "{node.store}" }}').start()
         node.server.wait_for(r"does not support preallocation")
+        node.server.wait_for(r"journal mode: append_only \(automatic, file system fuse")
         self.create(node.connect(), replicas=1)
         for number in range(20):
             self.publish(node.connect(), "s.x", f"m{number}")

@@ -297,6 +297,10 @@ class TakenOver(Release):
 
 
 class Notes(Release):
+    def test_they_warn_of_seaweedfs(self):
+        values = changed(STREAMS, "config.jetstream.fileStore.pvc.storageClassName", "seaweedfs")
+        self.assertIn("WARNING: storage class seaweedfs", self.upgrade(values))
+
     def test_they_name_only_commands_that_the_users_of_the_release_allow(self):
         single = {"authorization": {"user": "me", "password": "p"}}
         users = {"authorization": {"users": [single["authorization"]]}}

@@ -8,7 +8,6 @@ import json
 import os
 import pathlib
 import signal
-import time
 
 import process_case
 import server_process as sp
@@ -77,7 +76,8 @@ class JournalModes(StoreCase):
                 self.assertEqual(self.ask(server, "s", "x")["seq"], 2 + number * 70 + count)
             server.kill()
             self.assertEqual(self.run_binary("inspect", self.place)[0], 0)
-        self.assertLess(os.path.getsize(f"{self.data}/shard.0/segment.5"), 65536)
+        sizes = [path.stat().st_size for path in pathlib.Path(self.data).glob("shard.0/segment.*")]
+        self.assertTrue(any(0 < size < 65536 for size in sizes), sizes)
 
     def test_append_only_erases_by_removing_the_file(self):
         self.fill(count=3)
@@ -85,10 +85,7 @@ class JournalModes(StoreCase):
         self.ask(server, "s", "a secret")
         self.assertTrue(self.is_on_disk(b"a secret"))
         self.assertTrue(self.ask(server, "$JS.API.STREAM.MSG.DELETE.S", '{"seq":4}')["success"])
-        deadline = time.monotonic() + 60
-        while self.is_on_disk(b"a secret"):
-            self.assertLess(time.monotonic(), deadline)
-            time.sleep(0.2)
+        sp.wait_until(lambda: not self.is_on_disk(b"a secret"), "the file to be removed", 60)
         self.assertEqual(self.ask(server, "$JS.API.STREAM.INFO.S")["state"]["messages"], 3)
 
     def test_a_reload_cannot_change_the_mode_and_an_unknown_mode_is_refused(self):

@@ -46,6 +46,20 @@ TEST(AppendOnly, a_file_takes_64_flushes_and_its_footer) {
   expect_after_restart(world, 300);
 }
 
+TEST(AppendOnly, the_number_of_files_stays_bounded_under_constant_traffic) {
+  StoreSettings settings = append_only();
+  settings.segment_bytes = StoreSettings().segment_bytes;
+  settings.frame_bytes = StoreSettings().frame_bytes;
+  StoreWorld world(1, settings);
+  world.save_when_wanted();
+  world.open();
+  for (int round = 0; round < 400; ++round) {
+    publish(world, 64);
+    ASSERT_LT(world.disk().files().size(), 200U) << round;
+  }
+  expect_after_restart(world, 25'600);
+}
+
 TEST(AppendOnly, the_in_place_journal_loses_data_on_the_same_disk) {
   StoreWorld world(1, small_store());
   world.disk().set_chunked(true);

@@ -4,7 +4,6 @@
 
 #include "engine/base/checksum.h"
 #include "tests/storage/start_store.h"
-#include "tests/storage/store_moves.h"
 #include "tests/storage/store_world.h"
 
 namespace rubus::test {
@@ -128,13 +127,20 @@ TEST(Store, room_comes_back_when_few_of_many_messages_are_left) {
 // The head of a frame lacked one bit, which was all that its second sector had of it, while those
 // behind had arrived.
 TEST(Store, sectors_that_a_power_cut_let_through_in_another_order_are_no_flipped_bit) {
-  const std::vector<Move> moves{
-      {0, 0},           {0, 0},          {0, 3925169664},  {0, 9752160},     {0, 60291968},
-      {26, 0},          {9, 1905266929}, {0, 0},           {0, 723024625},   {217, 2908830064},
-      {0, 1174919137},  {76, 16},        {87, 3245660273}, {185, 104759969}, {49, 0},
-      {154, 16},        {0, 3479936144}, {3, 1911665936},  {0, 1205799660},  {0, 2997516047},
-      {99, 3359043874}, {172, 10928},    {124, 0}};
-  EXPECT_EQ(play(18'445'266'329'008'078'847U, Ending::brought_in, moves).trouble, "");
+  const DiskFile file{DiskFileKind::segment, 1};
+  constexpr std::uint64_t frame_at = 3 * head_bytes;
+  StoreWorld world(1, small_store());
+  world.open();
+  world.settle();
+  world.fail_next_write();
+  world.append(1, 5000, true, true);
+  world.settle();
+  ASSERT_EQ(world.disk().read(file, frame_at + kind_at, 1), "\2");
+  world.disk().flip_bit(file, frame_at * 8);
+  world.disk().overwrite(file, 4096, std::string(512, '\0'));
+  world.crash(false, 0);
+  EXPECT_EQ(world.last_sequence(1), 0U);
+  EXPECT_EQ(world.trouble(), "");
 }
 
 TEST(Store, a_write_that_the_disk_lost_or_put_elsewhere_is_missed_at_the_next_start) {
