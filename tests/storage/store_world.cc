@@ -326,8 +326,8 @@ void StoreWorld::check_chunks() {
   if (disk_.overlapping_writes() > 0) {
     complain("an append-only journal overwrites bytes");
   }
-  // The index footer is one more, and a crash can make the store write it again.
-  if (disk_.longest_chunk_list() > 2 * std::uint64_t{settings_.flushes_per_segment} + 2) {
+  // The index footer is one more.
+  if (disk_.longest_chunk_list() > std::uint64_t{settings_.flushes_per_segment} + 1) {
     complain("the cost of a flush keeps growing");
   }
 }
