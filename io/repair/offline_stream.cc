@@ -6,25 +6,15 @@
 
 namespace rubus::io {
 
-namespace {
-
-Options options_with_account(const std::string& name) {
-  Options options;
-  options.accounts.emplace_back().name = name;
-  return options;
-}
-
-}  // namespace
-
 OfflineStream::OfflineStream(BlockPool& blocks, const StreamIdentity& identity)
-    : step_(options_with_account(identity.account), 1, {}, blocks),
+    : step_(Options(), 1, {}, blocks),
       account_(attach(identity.account)),
       host_(context_, account_, 1, {1}, identity.config, identity.created) {}
 
 Account& OfflineStream::attach(const std::string& account) {
   step_.output = &output_;
   step_.store = &requests_;
-  return *accounts_.find(account);
+  return accounts_.make(account);
 }
 
 bool OfflineStream::restore(std::vector<CheckpointPart> parts) {

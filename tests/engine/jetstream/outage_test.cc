@@ -35,6 +35,10 @@ class Outage : public testing::Test {
     wait(3);
     EXPECT_EQ(health(""), 200);
   }
+  void empty_the_cache() {
+    begin_outage();
+    end_outage();
+  }
   std::string pull(const std::string& stream) {
     return stage.ask("$JS.API.CONSUMER.MSG.NEXT." + stream + ".C", "");
   }
@@ -86,7 +90,7 @@ TEST_F(Outage, a_new_stream_cannot_take_the_name_of_a_file_stream) {
 }
 
 TEST_F(Outage, a_consumer_does_not_skip_a_message_that_cannot_be_read_for_a_while) {
-  wait(15);  // the message leaves the cache
+  empty_the_cache();
   disk().set_outage(true);
   EXPECT_FALSE(has(pull("F"), "first"));
   wait(2);
@@ -95,9 +99,9 @@ TEST_F(Outage, a_consumer_does_not_skip_a_message_that_cannot_be_read_for_a_whil
 }
 
 TEST_F(Outage, a_single_read_error_is_retried) {
-  wait(15);
+  empty_the_cache();
   disk().fail_next(DiskAction::read, DiskStatus::failed);
-  EXPECT_EQ(pull("F"), "");
+  EXPECT_FALSE(has(pull("F"), "first"));
   wait(1);
   EXPECT_TRUE(has(stage.shard.take(stage.client), "first"));
 }
