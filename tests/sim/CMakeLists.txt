@@ -19,6 +19,11 @@ target_link_libraries(sim_prop PRIVATE rubus_sim_world rubus_hostile_heap GTest:
 add_test(NAME sim_prop COMMAND sim_prop)
 set_tests_properties(sim_prop PROPERTIES LABELS sim TIMEOUT 300)
 
+add_executable(space_simulation space_simulation.cc space_world.cc)
+target_link_libraries(space_simulation PRIVATE rubus_sim_world)
+add_test(NAME space_simulation COMMAND space_simulation 24)
+set_tests_properties(space_simulation PROPERTIES LABELS sim TIMEOUT 300)
+
 # A fixed range of seeds, so that a failure here is a failure everywhere.
 add_test(NAME sim_seeds COMMAND rubus_sim run --seeds 1..3000)
 set_tests_properties(sim_seeds PROPERTIES LABELS sim TIMEOUT 300)
