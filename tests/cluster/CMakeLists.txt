@@ -46,6 +46,7 @@ if(TARGET rubus)
   add_stream_test(cluster_streams streams)
   add_stream_test(cluster_streams_trouble streams_trouble)
   add_stream_test(cluster_healing healing)
+  add_stream_test(cluster_back_pressure back_pressure)
   add_stream_test(cluster_registers registers)
   add_stream_test(cluster_stream_clients stream_clients)
   set_tests_properties(cluster_registers cluster_stream_clients PROPERTIES

@@ -146,7 +146,7 @@ void ShardHarness::step(std::vector<Input> inputs) {
     for (const DiskOp& op : output_.disk) {
       disk_->ask(op);
     }
-    while (!disk_->is_idle()) {
+    while (!is_disk_stalled_ && !disk_->is_idle()) {
       follow_up.emplace_back(disk_->carry_out(shard_->blocks()));
     }
     jobs_.insert(jobs_.end(), output_.jobs.begin(), output_.jobs.end());

@@ -36,6 +36,7 @@ class ShardHarness {
   bool is_closed(int client) const { return closed_.count(client) != 0; }
   void hang_up(int client);
   void stop_reading(int client) { not_reading_.insert(client); }
+  void stall_disk(bool is_stalled) { is_disk_stalled_ = is_stalled; }
   // Lets time pass in steps of the engine's own wake-ups.
   void advance(Duration length);
   // From the next step on the wall clock is wrong by this much.
@@ -83,6 +84,7 @@ class ShardHarness {
   std::vector<DialPeer> dials_;
   std::vector<StartTls> tls_;
   bool finished_ = false;
+  bool is_disk_stalled_ = false;
 };
 
 }  // namespace rubus::test

@@ -2,10 +2,10 @@
 
 Only the shape is compared with nats-server, never the numbers. Left out: the members of
 feature_flags (they belong to a version) and git_commit and gomemlimit, which depend on how that
-server was built and started.
+server was built and started, and memory_budget, which only Rubus has.
 """
 
-LEFT_OUT = {"git_commit", "gomemlimit"}
+LEFT_OUT = {"git_commit", "gomemlimit", "memory_budget"}
 OPAQUE = {"feature_flags"}
 
 

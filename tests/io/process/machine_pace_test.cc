@@ -7,6 +7,7 @@
 #include <filesystem>
 #include <fstream>
 
+#include "io/process/memory_limit.h"
 #include "tests/io/disk/test_folder.h"
 
 namespace rubus::io {
@@ -19,6 +20,7 @@ class Machine {
     std::filesystem::create_directories(path.parent_path());
     std::ofstream(path) << text << "\n";
   }
+  std::optional<std::uint64_t> memory_limit() const { return cgroup_memory_limit(folder_.path()); }
   MachinePace pace() const { return read_machine_pace(folder_.path()); }
 
  private:
@@ -75,6 +77,22 @@ TEST(MachinePace, the_limit_of_a_container_counts_from_look_to_look) {
     EXPECT_EQ(slowdown_text(before, machine.pace()),
               "the container's CPU limit throttled it for 1.5s");
   }
+}
+
+TEST(MemoryLimit, the_lowest_limit_of_a_version_2_group_and_its_ancestors_counts) {
+  const Machine machine;
+  machine.tell("proc/self/cgroup", "0::/pod/container");
+  machine.tell("sys/fs/cgroup/pod/container/memory.max", "max");
+  EXPECT_EQ(machine.memory_limit(), std::nullopt);
+  machine.tell("sys/fs/cgroup/pod/memory.max", "268435456");
+  EXPECT_EQ(machine.memory_limit(), 268'435'456U);
+}
+
+TEST(MemoryLimit, a_version_1_container_sees_its_group_at_the_top_of_the_mount) {
+  const Machine machine;
+  machine.tell("proc/self/cgroup", "4:cpu,cpuacct:/a\n3:memory:/kubepods/pod1\n0::/");
+  machine.tell("sys/fs/cgroup/memory/memory.limit_in_bytes", "268435456");
+  EXPECT_EQ(machine.memory_limit(), 268'435'456U);
 }
 
 }  // namespace

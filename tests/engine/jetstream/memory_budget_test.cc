@@ -1,0 +1,161 @@
+// Goal: whatever clients do, a shard stays within its memory budget and keeps serving the others.
+// Method: one shard with a budget of 16 MiB and a simulated disk that can stall.
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <vector>
+
+#include "tests/engine/has.h"
+#include "tests/engine/streams_stage.h"
+
+namespace rubus::test {
+namespace {
+
+constexpr std::size_t budget = std::size_t{16} << 20U;
+
+class Budget : public testing::Test {
+ protected:
+  static Options options() {
+    Options result = StreamsStage::default_options();
+    result.memory_budget = budget;
+    return result;
+  }
+  static std::string publishes(const std::string& subject, int count, std::size_t size) {
+    const std::string one =
+        "PUB " + subject + " " + std::to_string(size) + "\r\n" + std::string(size, 'x') + "\r\n";
+    std::string all;
+    for (int i = 0; i < count; ++i) {
+      all += one;
+    }
+    return all;
+  }
+  // Sends as a shell would: only while the connection is read.
+  void send_paced(int client, const std::string& bytes) {
+    shard.send_only(client, bytes);
+    for (int i = 0; i < 1000 && shard.is_paused(client); ++i) {
+      shard.advance(milliseconds(5));
+    }
+  }
+  std::uint64_t varz(const std::string& key) {
+    const std::string text = stage.document("/varz", "");
+    const std::size_t at = text.find('"' + key + "\":", text.find("memory_budget"));
+    return std::stoull(text.substr(at + key.size() + 3));
+  }
+  bool has_logged(std::string_view text) const {
+    return std::any_of(shard.logs().begin(), shard.logs().end(),
+                       [text](const LogLine& line) { return has(line.text, text); });
+  }
+
+  StreamsStage stage{options()};
+  ShardHarness& shard = stage.shard;
+};
+
+TEST_F(Budget, stalled_subscribers_are_closed_and_a_reading_one_misses_nothing) {
+  std::vector<int> stalled;
+  for (int i = 0; i < 5; ++i) {
+    stalled.push_back(shard.connect());
+    shard.send(stalled.back(), "SUB s 1\r\n");
+    shard.stop_reading(stalled.back());
+  }
+  const int reader = shard.connect();
+  shard.send(reader, "SUB s 1\r\n");
+  std::size_t received = 0;
+  for (int i = 0; i < 400; ++i) {
+    send_paced(stage.client, publishes("s", 50, 1000));
+    received += shard.take(reader).size();
+    ASSERT_LE(shard.shard().blocks().bytes_in_use(), budget);
+  }
+  EXPECT_EQ(received,
+            std::size_t{20'000} * (1000 + std::string_view("MSG s 1 1000\r\n\r\n").size()));
+  EXPECT_TRUE(
+      std::all_of(stalled.begin(), stalled.end(), [&](int each) { return shard.is_closed(each); }));
+  EXPECT_EQ(varz("disconnects"), 5U);
+}
+
+TEST_F(Budget, one_read_that_fans_out_past_the_budget_closes_no_reading_subscriber) {
+  std::vector<int> readers;
+  for (int i = 0; i < 100; ++i) {
+    readers.push_back(shard.connect());
+    shard.send(readers.back(), "SUB s 1\r\n");
+  }
+  send_paced(stage.client, publishes("s", 250, 1000));
+  for (const int reader : readers) {
+    ASSERT_EQ(shard.take(reader).size(), 250U * 1016);
+  }
+  EXPECT_EQ(varz("disconnects"), 0U);
+}
+
+TEST_F(Budget, a_client_with_too_many_subscriptions_locks_nobody_out) {
+  const int greedy = shard.connect();
+  std::string subscriptions;
+  for (int i = 0; i < 10'000; ++i) {
+    subscriptions += "SUB " + std::string(1000, 's') + " " + std::to_string(i) + "\r\n";
+  }
+  EXPECT_TRUE(has(shard.send(greedy, subscriptions), "-ERR 'maximum subscriptions exceeded'"));
+  EXPECT_EQ(shard.send(shard.connect(), "SUB a 1\r\nPUB a 1\r\nx\r\n"), "MSG a 1 1\r\nx\r\n");
+  shard.hang_up(greedy);
+  EXPECT_LT(varz("clients"), budget / 16);
+}
+
+TEST_F(Budget, a_memory_stream_stops_growing_and_a_purge_frees_the_budget) {
+  stage.add_stream("M", R"(,"storage":"memory")");
+  stage.add_stream("SMALL");
+  for (int i = 0; i < 200; ++i) {
+    send_paced(stage.client, publishes("M.x", 1, 100'000));
+  }
+  EXPECT_TRUE(has(stage.answer("M.x", "x"), "insufficient resources"));
+  EXPECT_TRUE(has(stage.answer("SMALL.x", "x"), "\"seq\":1"));
+  EXPECT_LT(varz("streams"), budget * 3 / 4);
+  const std::string stored = "\"messages\":" + std::to_string(200 - varz("dropped_messages")) + ",";
+  EXPECT_TRUE(has(stage.answer("$JS.API.STREAM.INFO.M", ""), stored));
+  EXPECT_TRUE(has_logged("for '$G > M': insufficient resources"));
+  stage.answer("$JS.API.STREAM.PURGE.M", "");
+  shard.advance(seconds(2));
+  EXPECT_FALSE(has(stage.answer("M.x", "x"), "error"));
+}
+
+TEST_F(Budget, a_bucket_with_too_many_keys_refuses_new_keys_and_updates_old_ones) {
+  stage.add_stream("K", R"(,"max_msgs_per_subject":1)");
+  const std::string prefix = "K." + std::string(3000, 'k');
+  std::string answer;
+  for (int key = 0; key < 5000 && !has(answer, "error"); ++key) {
+    answer = stage.answer(prefix + std::to_string(key), "x");
+    shard.advance(milliseconds(1));
+  }
+  EXPECT_TRUE(has(answer, "insufficient resources")) << answer;
+  EXPECT_FALSE(has(stage.answer(prefix + "0", "y"), "error"));
+  EXPECT_TRUE(has_logged("the largest is '$G > K'"));
+}
+
+TEST_F(Budget, a_slow_disk_pauses_only_the_publisher_and_every_message_is_stored) {
+  stage.add_stream("S");
+  const int publisher = shard.connect();
+  shard.stall_disk(true);
+  shard.send_only(publisher, publishes("S.x", 2000, 1000));
+  shard.advance(seconds(5));
+  EXPECT_TRUE(shard.is_paused(publisher));
+  EXPECT_EQ(stage.send("PING\r\n"), "PONG\r\n");
+  shard.stall_disk(false);
+  shard.advance(seconds(1));
+  EXPECT_FALSE(shard.is_paused(publisher));
+  EXPECT_TRUE(has(stage.answer("S.x", "x"), "\"seq\":2001"));
+}
+
+TEST_F(Budget, a_stream_without_progress_refuses_and_counts_what_it_drops) {
+  stage.add_stream("S");
+  const int publisher = shard.connect();
+  shard.stall_disk(true);
+  shard.send_only(publisher, publishes("S.x", 2000, 1000));
+  shard.advance(seconds(11));
+  EXPECT_FALSE(shard.is_paused(publisher));
+  EXPECT_TRUE(has(stage.answer("S.x", "x"), "too many requests"));
+  const std::uint64_t dropped = varz("dropped_messages");
+  EXPECT_TRUE(
+      has_logged("JetStream dropped " + std::to_string(dropped) + " messages for '$G > S'"));
+  shard.stall_disk(false);
+  shard.advance(seconds(1));
+  EXPECT_TRUE(has(stage.answer("S.x", "x"), "\"seq\":" + std::to_string(2001 - dropped)));
+}
+
+}  // namespace
+}  // namespace rubus::test
