@@ -1,10 +1,11 @@
-// Node announcements, metadata entries and metadata checkpoints: any bytes are either rejected or
-// give a value that survives being written and read again.
+// Node announcements, metadata entries and checkpoints, and saved message ids: any bytes are either
+// rejected or give a value that survives being written and read again.
 #include <optional>
 #include <string>
 
 #include "engine/jetstream/catalogue/greeting.h"
 #include "engine/meta/catalogue.h"
+#include "engine/stream/duplicate_window.h"
 #include "fuzz/target.h"
 
 namespace rubus::fuzz {
@@ -29,6 +30,14 @@ void run_target(std::string_view input) {
     law(again.has_value() && again->supported_level == greeting->supported_level &&
             again->room == greeting->room && again->tags == greeting->tags,
         "an announcement keeps its level, capacity and tags");
+  }
+  if (DuplicateWindow ids(1); ids.restore_part(0, input)) {
+    ids.take_changed_parts(false);
+    std::string bytes;
+    PackWriter writer(bytes);
+    ids.write(writer);
+    DuplicateWindow again(2);
+    law(again.restore_part(0, bytes) && again.bytes() == ids.bytes(), "saved ids come back");
   }
   Catalogue catalogue;
   if (CatalogueCommand command; read_catalogue_entry(input, command)) {

@@ -19,7 +19,8 @@ namespace feature {
 inline constexpr FeatureLevel clock_corrections = 1;  // EntryKind::clock_set_back
 // A stream leader answers flow control probes on routes.
 inline constexpr FeatureLevel publish_credit = 1;
-inline constexpr FeatureLevel disk_reports = 1;  // NodeFrame::disk_full, disk_has_space
+inline constexpr FeatureLevel disk_reports = 1;      // NodeFrame::disk_full, disk_has_space
+inline constexpr FeatureLevel message_id_parts = 1;  // ids in checkpoint parts of their own
 }  // namespace feature
 
 }  // namespace rubus

@@ -57,6 +57,19 @@ std::uint64_t DuplicateWindow::find(std::string_view id, WallTime now, Duration 
   return known == nullptr || now - known->time() >= window ? 0 : known->sequence();
 }
 
+void DuplicateWindow::clear() {
+  first_number_ += chunks_.size();
+  chunks_ = std::vector<Chunk>();
+  by_id_ = LookupSet<Record, Hash, Equal>(Hash{seed_});
+  size_ = bytes_ = peak_size_ = 0;
+}
+
+void DuplicateWindow::add_chunk(std::size_t size) {
+  Chunk& chunk = chunks_.emplace_back();
+  chunk.storage.resize(size);
+  chunk.begin = chunk.end = chunk.storage.data();
+}
+
 // Chunks grow with the table, so that a stream with few ids stays small.
 DuplicateWindow::Record DuplicateWindow::allocate(std::size_t size) {
   const auto spare = [](const Chunk& chunk) {
@@ -64,11 +77,10 @@ DuplicateWindow::Record DuplicateWindow::allocate(std::size_t size) {
   };
   if (chunks_.empty() || spare(chunks_.back()) < size) {
     const std::size_t usual = std::clamp<std::size_t>(bytes_ / 8, 256, 32'768);
-    Chunk chunk;
-    chunk.storage.resize(std::max(size, usual / size * size));
-    chunk.begin = chunk.end = chunk.storage.data();
-    chunks_.push_back(std::move(chunk));
+    add_chunk(std::max(size, usual / size * size));
   }
+  ++chunks_.back().records;
+  chunks_.back().is_changed = true;
   return {std::exchange(chunks_.back().end, chunks_.back().end + size)};
 }
 
@@ -109,8 +121,10 @@ void DuplicateWindow::forget_before(WallTime time) {
     bytes_ -= cost_of(oldest.id());
     --size_;
     chunk.begin += oldest.size();
-    if (chunk.begin == chunk.end) {
-      chunks_.pop_front();
+    chunk.is_changed = true;
+    if (--chunk.records == 0) {
+      chunks_.erase(chunks_.begin());
+      ++first_number_;
     }
   }
   if (size_ < peak_size_ / 4) {  // a hash table never shrinks by itself
@@ -134,25 +148,80 @@ bool DuplicateWindow::would_free(WallTime time, std::size_t bytes) const {
 
 void DuplicateWindow::limit_times_to(WallTime time) {
   last_time_ = std::min(last_time_, time);
+  for (Chunk& chunk : chunks_) {
+    chunk.is_changed = true;
+  }
   for_each([time](Record record) {
     put(record.bytes, std::min(record.time(), time).nanoseconds);
     return true;
   });
 }
 
-void DuplicateWindow::write(PackWriter& writer) const {
-  writer.number(size_);
-  for_each([&writer](Record record) {
+void DuplicateWindow::write_chunk(PackWriter& writer, const Chunk& chunk) {
+  for (Record record{chunk.begin}; record.bytes != chunk.end; record.bytes += record.size()) {
     writer.signed_number(record.time().nanoseconds);
     writer.number(record.sequence());
     writer.text(record.id());
-    return true;
-  });
+  }
+}
+
+std::vector<DuplicateWindow::Part> DuplicateWindow::take_changed_parts(bool allows_parts) {
+  constexpr std::size_t whole_bytes_max = 1024;
+  const bool uses_parts = allows_parts && bytes_ > whole_bytes_max;
+  std::vector<Part> parts;
+  for (std::uint64_t number = saved_first_; number < saved_end_; ++number) {
+    if (!uses_parts || number < first_number_) {
+      parts.push_back({number, {}});
+    }
+  }
+  saved_first_ = saved_end_ = first_number_;
+  for (Chunk& chunk : chunks_) {
+    if (std::exchange(chunk.is_changed, !uses_parts) && uses_parts) {
+      PackWriter writer(parts.emplace_back(Part{saved_end_, {}}).bytes);
+      writer.number(chunk.records);
+      write_chunk(writer, chunk);
+    }
+    saved_end_ += uses_parts ? 1 : 0;
+  }
+  return parts;
+}
+
+void DuplicateWindow::write(PackWriter& writer) const {
+  if (saved_end_ > saved_first_) {
+    writer.number(0);
+    return;
+  }
+  writer.number(size_);
+  for (const Chunk& chunk : chunks_) {
+    write_chunk(writer, chunk);
+  }
+}
+
+bool DuplicateWindow::restore_part(std::uint64_t number, std::string_view bytes) {
+  if (chunks_.empty()) {
+    first_number_ = saved_first_ = saved_end_ = number;
+  }
+  PackReader sizes(bytes);
+  std::size_t size = 0;
+  for (std::uint64_t left = sizes.count(); left > 0; --left) {
+    sizes.signed_number();
+    sizes.number();
+    size += id_at + sizes.text().size();
+  }
+  if (!sizes.is_done() || size == 0 || number != saved_end_) {
+    return false;
+  }
+  ++saved_end_;
+  add_chunk(size);
+  PackReader reader(bytes);
+  const bool is_right = read(reader);
+  chunks_.back().is_changed = false;
+  return is_right;
 }
 
 bool DuplicateWindow::read(PackReader& reader) {
   const std::uint64_t count = reader.count();
-  WallTime newest{std::numeric_limits<std::int64_t>::min()};
+  WallTime newest = size_ > 0 ? last_time_ : WallTime{std::numeric_limits<std::int64_t>::min()};
   for (std::uint64_t i = 0; i < count; ++i) {
     const WallTime time{reader.signed_number()};
     const std::uint64_t sequence = reader.number();

@@ -8,12 +8,12 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <string_view>
 #include <vector>
 
 #include "engine/base/lookup.h"
 #include "engine/base/packed.h"
-#include "engine/base/slim_deque.h"
 #include "engine/base/time.h"
 
 namespace rubus {
@@ -33,12 +33,21 @@ class DuplicateWindow {
   bool would_free(WallTime time, std::size_t bytes) const;
   // Ids with a later time count from `time` on.
   void limit_times_to(WallTime time);
-  void clear() { *this = DuplicateWindow(seed_); }
+  void clear();
   std::size_t size() const { return size_; }
   std::size_t bytes() const { return bytes_; }                    // the sum of cost_of()
   std::uint64_t last_sequence() const { return last_sequence_; }  // of the id added last
 
-  void write(PackWriter& writer) const;
+  // For checkpoints. A large table saves each chunk as a part of its own, and only when it has
+  // changed. A small one, or any if parts are not allowed, is saved whole by write().
+  struct Part {
+    std::uint64_t number = 0;
+    std::string bytes;  // empty: the part is deleted
+  };
+  std::vector<Part> take_changed_parts(bool allows_parts);
+  void write(PackWriter& writer) const;  // after take_changed_parts()
+  // Parts come back in ascending order, before read(). False: the bytes are wrong.
+  bool restore_part(std::uint64_t number, std::string_view bytes);
   bool read(PackReader& reader);
 
  private:
@@ -67,11 +76,15 @@ class DuplicateWindow {
     std::vector<char> storage;  // never resized, so records do not move
     char* begin = nullptr;      // of the records that are still remembered
     char* end = nullptr;
+    std::size_t records = 0;
+    bool is_changed = true;  // since its part was saved
   };
 
   // Oldest first, until `use` returns false.
   template <class Use>
   void for_each(const Use& use) const;
+  static void write_chunk(PackWriter& writer, const Chunk& chunk);
+  void add_chunk(std::size_t size);
   Record allocate(std::size_t size);
   void index(Record record);
 
@@ -81,8 +94,11 @@ class DuplicateWindow {
   std::size_t peak_size_ = 0;  // since the index was built
   std::uint64_t last_sequence_ = 0;
   WallTime last_time_;
-  SlimDeque<Chunk> chunks_;  // oldest first, none empty
+  std::vector<Chunk> chunks_;  // oldest first, none empty
   LookupSet<Record, Hash, Equal> by_id_;
+  std::uint64_t first_number_ = 0;  // of the oldest chunk; the others follow without gaps
+  std::uint64_t saved_first_ = 0;   // the last checkpoint has the parts [saved_first_, saved_end_)
+  std::uint64_t saved_end_ = 0;
 };
 
 }  // namespace rubus

@@ -6,7 +6,7 @@ namespace rubus {
 
 namespace {
 
-// Every checkpoint of a stream holds all its ids.
+// A snapshot of a stream carries all its ids at once.
 constexpr std::uint64_t stream_id_bytes_max = std::uint64_t{64} << 20U;
 // A stream may use this much even if others have taken the shared quota: enough for ten UUIDs a
 // second in the default window.

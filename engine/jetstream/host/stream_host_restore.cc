@@ -15,6 +15,8 @@ namespace {
 constexpr std::uint64_t root_key = 0;
 constexpr std::uint64_t rows_key(std::uint64_t first) { return first << 1U; }
 constexpr std::uint64_t gone_key(std::uint64_t first) { return first << 1U | 1U; }
+// Parts of the duplicate window count up from here, above the key of any page.
+constexpr std::uint64_t first_ids_key = std::uint64_t{0xFF} << 56U;
 
 std::string page_rows(const MessagePage& page, const SubjectTable& subjects) {
   std::string bytes;
@@ -112,6 +114,10 @@ void StreamHost::save_checkpoint() {
     }
     checkpoint.parts.push_back({gone_key(change.first), page_gone(*change.page)});
   }
+  const bool allows_id_parts = feature_level(context_) >= feature::message_id_parts;
+  for (DuplicateWindow::Part& part : stream_.message_ids().take_changed_parts(allows_id_parts)) {
+    checkpoint.parts.push_back({first_ids_key + part.number, std::move(part.bytes)});
+  }
   write_root(checkpoint.parts.emplace_back().bytes);
   saved_bytes_ = 0;
   for (const CheckpointPart& part : checkpoint.parts) {
@@ -156,6 +162,12 @@ bool StreamHost::restore(std::uint64_t checkpoint, std::vector<CheckpointPart>& 
   ensure(!parts.empty() && parts.front().key == root_key,
          "a checkpoint was recognised by its root");
   for (std::size_t at = 1; at < parts.size(); ++at) {
+    if (parts[at].key >= first_ids_key) {
+      if (!stream_.message_ids().restore_part(parts[at].key - first_ids_key, parts[at].bytes)) {
+        return false;
+      }
+      continue;
+    }
     const std::uint64_t first = parts[at].key >> 1U;
     const bool has_gone = at + 1 < parts.size() && parts[at + 1].key == gone_key(first);
     const std::string_view gone = has_gone ? std::string_view(parts[at + 1].bytes) : "";

@@ -84,11 +84,44 @@ TEST(StreamTime, expiry_and_lookups_agree_with_a_scan) {
   }
 }
 
+// A table restored from a checkpoint; `parts` holds those of the earlier checkpoints.
+DuplicateWindow restored(DuplicateWindow& table, bool allows_parts,
+                         std::map<std::uint64_t, std::string>& parts) {
+  for (const DuplicateWindow::Part& part : table.take_changed_parts(allows_parts)) {
+    parts[part.number] = part.bytes;
+  }
+  std::erase_if(parts, [](const auto& each) { return each.second.empty(); });
+  EXPECT_TRUE(allows_parts || parts.empty());
+  DuplicateWindow copy(2);
+  for (const auto& [number, bytes] : parts) {
+    EXPECT_TRUE(copy.restore_part(number, bytes));
+  }
+  std::string root;
+  PackWriter writer(root);
+  table.write(writer);
+  PackReader reader(root);
+  EXPECT_TRUE(copy.read(reader));
+  EXPECT_EQ(copy.bytes(), table.bytes());
+  return copy;
+}
+
+TEST(StreamTime, a_checkpoint_saves_only_the_ids_that_changed) {
+  DuplicateWindow table(1);
+  for (std::uint64_t sequence = 1; sequence <= 10'000; ++sequence) {
+    table.add(std::to_string(sequence), sequence, {static_cast<std::int64_t>(sequence)});
+  }
+  EXPECT_GT(table.take_changed_parts(true).size(), 20U);
+  table.forget_before({1});
+  table.add("next", 10'001, {10'001});
+  EXPECT_EQ(table.take_changed_parts(true).size(), 2U);
+}
+
 TEST(StreamTime, the_id_table_agrees_with_a_map) {
   constexpr Duration window = nanoseconds(1000);
   RandomStream random(1, "ids");
   DuplicateWindow table(1);
   std::map<std::string, std::pair<std::uint64_t, WallTime>> model;
+  std::map<std::uint64_t, std::string> parts;
   WallTime now{1'000'000};
   for (std::uint64_t sequence = 1; sequence < 20'000; ++sequence) {
     now.nanoseconds += static_cast<std::int64_t>(random.below(sequence % 700 == 0 ? 1200 : 3));
@@ -100,6 +133,12 @@ TEST(StreamTime, the_id_table_agrees_with_a_map) {
     table.add(id, sequence, now);
     known = sequence;
     at = now;
+    if (random.below(100) == 0) {
+      DuplicateWindow copy = restored(table, random.below(4) > 0, parts);
+      if (random.below(2) == 0) {
+        table = std::move(copy);
+      }
+    }
   }
   EXPECT_TRUE(table.would_free(now, table.bytes()));
   EXPECT_FALSE(table.would_free(now - window, 1));

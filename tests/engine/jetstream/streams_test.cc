@@ -104,9 +104,12 @@ TEST(Streams, a_stream_with_many_message_ids_is_not_saved_more_often_than_is_wor
     StreamsStage stage(options);
     stage.answer("$JS.API.STREAM.CREATE.S", create);
     const int writer = stage.shard.connect(R"({"verbose":false,"headers":true})");
+    std::string batch;  // single flushes would fill segments with padding
     for (int i = 100'000; i < 134'000; ++i) {
-      stage.shard.send(writer, "HPUB s.x 33 34\r\nNATS/1.0\r\nNats-Msg-Id: " + std::to_string(i) +
-                                   "\r\n\r\nx\r\n");
+      batch += "HPUB s.x 33 34\r\nNATS/1.0\r\nNats-Msg-Id: " + std::to_string(i) + "\r\n\r\nx\r\n";
+      if (i % 100 == 99) {
+        stage.shard.send(writer, std::exchange(batch, {}));
+      }
     }
     const std::string info = stage.answer("$JS.API.STREAM.INFO.S", "");
     ASSERT_TRUE(has(info, R"("messages":34000)")) << info;
