@@ -1,0 +1,7 @@
+# Stores of earlier releases. rolling_upgrade.py needs an old binary: run it with ./dev upgrade.
+if(TARGET rubus)
+  add_test(NAME cluster_old_stores COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/old_stores_test.py
+                                           --servers $<TARGET_FILE:rubus>)
+  set_tests_properties(cluster_old_stores PROPERTIES
+    LABELS cluster TIMEOUT 180 RESOURCE_LOCK cluster_ports)
+endif()
