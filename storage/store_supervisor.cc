@@ -15,10 +15,12 @@ namespace {
 // A Store counts its tickets from 1.
 constexpr DiskTicket control_ticket{std::uint64_t{1} << 63U};
 constexpr DiskTicket discard_ticket{control_ticket.value + 1};
+constexpr DiskTicket mount_check_ticket{control_ticket.value + 2};
 
 constexpr Duration first_delay = milliseconds(100);
 constexpr Duration longest_delay = seconds(2);
 constexpr Duration stable_time = seconds(10);  // of service, after which the back-off starts over
+constexpr Duration mount_check_interval = seconds(10);
 constexpr Duration damaged_delay = seconds(30);
 // A network file system that is coming back can accept writes before it serves every old file.
 constexpr Duration wrong_content_time = seconds(5);
@@ -73,7 +75,7 @@ void StoreSupervisor::begin_step(Instant now, Output& output) {
 void StoreSupervisor::start_store() {
   state_ = State::running;
   wants_quarantine_ = false;
-  listing_ = measurement_ = {};
+  listing_ = {};
   const std::size_t from = output_->disk.size();
   store_->start(output_->disk);
   track_operations(from);
@@ -86,8 +88,6 @@ void StoreSupervisor::track_operations(std::size_t from) {
     reads_.track(op);
     if (op.action == DiskAction::list) {
       listing_ = op.ticket;
-    } else if (op.action == DiskAction::measure) {
-      measurement_ = op.ticket;
     }
   }
 }
@@ -105,6 +105,8 @@ void StoreSupervisor::on(const DiskDone& done, Events& events) {
     on_control_answer(done, events);
   } else if (done.ticket == discard_ticket) {
     on_discarded(done);
+  } else if (done.ticket == mount_check_ticket) {
+    on_mount_checked(done.status == DiskStatus::done);
   } else {
     pending_ -= std::min<std::size_t>(pending_, 1);
     if (state_ == State::running) {
@@ -121,11 +123,6 @@ void StoreSupervisor::on_store_answer(const DiskDone& done, Events& events) {
   const bool is_error = done.status != DiskStatus::done;
   has_write_error_ = is_error && verdict == ReadRetry::Verdict::not_a_read;
   has_read_error_ = is_error && !has_write_error_;
-  // An idle server notices a dead mount by its free-space polling.
-  if (done.ticket == measurement_ && std::exchange(is_measurable_, !is_error) && is_error &&
-      !is_control_pending_) {
-    submit_control(DiskAction::probe);
-  }
   if (!is_error && expects_files_ && done.ticket == listing_ &&
       done.report->listing.files.empty()) {
     // Recovery would take this listing for a new directory.
@@ -138,6 +135,7 @@ void StoreSupervisor::on_store_answer(const DiskDone& done, Events& events) {
     ready_since_ = now_;
     refused_since_ = Instant::never();
     expects_files_ = true;
+    mount_check_at_ = now_ + mount_check_interval;
   }
   close_if_failed(events, from);
 }
@@ -162,6 +160,16 @@ void StoreSupervisor::on_control_answer(const DiskDone& done, Events& events) {
           reason_of(done),
       done.status == DiskStatus::not_found ? StoreFault::mount_lost : StoreFault::outage};
   close(std::move(failure), events);
+}
+
+// An idle store would not notice a dead mount. Some file systems never report their free space, so
+// only a change leads to a probe.
+void StoreSupervisor::on_mount_checked(bool is_measurable) {
+  mount_check_at_ = now_ + mount_check_interval;
+  if (std::exchange(is_measurable_, is_measurable) && !is_measurable && state_ == State::running &&
+      !is_control_pending_) {
+    submit_control(DiskAction::probe);
+  }
 }
 
 void StoreSupervisor::on_discarded(const DiskDone& done) {
@@ -260,6 +268,10 @@ void StoreSupervisor::finish_step() {
     const std::size_t from = output_->disk.size();
     store_->finish_step(now_, output_->disk);
     track_operations(from);
+    if (mount_check_at_ <= now_) {  // needs no timer: a health probe causes a step
+      mount_check_at_ = Instant::never();
+      output_->disk.push_back(directory_operation(mount_check_ticket, DiskAction::measure));
+    }
     if (!is_control_pending_ && reads_.due_at() <= now_) {
       submit_control(DiskAction::probe);
     }

@@ -44,6 +44,7 @@ class StoreSupervisor {
   void track_operations(std::size_t from);
   void on_store_answer(const DiskDone& done, Events& events);
   void on_control_answer(const DiskDone& done, Events& events);
+  void on_mount_checked(bool is_measurable);
   void on_discarded(const DiskDone& done);
   void close_if_failed(Events& events, std::size_t from);
   void close(StoreFailed failure, Events& events);
@@ -63,7 +64,7 @@ class StoreSupervisor {
 
   std::size_t pending_ = 0;  // disk operations of the Store
   DiskTicket listing_;
-  DiskTicket measurement_;
+  Instant mount_check_at_ = Instant::never();
   bool is_measurable_ = true;
   bool is_control_pending_ = false;
   bool is_discarding_ = false;

@@ -46,6 +46,12 @@ GroupTable::GroupTable(const RaftSettings& settings, BlockPool& blocks, MemberId
 RaftGroup& GroupTable::add(GroupId id, LogId log) {
   const auto [row, is_new] = rows_.emplace(id, std::make_unique<Row>(context_, id, log));
   ensure(is_new && by_log_.emplace(log, row->second.get()).second, "groups and logs are new");
+  // An idle leader names a group only once. If it did so before the group existed here, the group
+  // needs a deadline at which it learns of that leader.
+  if (pulses_.heard(id).leader.value != 0) {
+    row->second->wakes_at = context_.now + context_.settings.retry_interval;
+    deadlines_.emplace(row->second->wakes_at, id);
+  }
   touch(*row->second);
   return row->second->group;
 }

@@ -66,6 +66,21 @@ class Healing(StreamCase):
         self.assertTrue(self.read_all(self.client) == self.sent)
         self.assertTrue(any(Path(node.store).glob("jetstream/damaged.1/shard.0/segment.*")))
 
+    def test_an_idle_stream_reaches_a_replacement_that_lost_its_log_without_a_trace(self):
+        node = self.nodes[2]
+        node.kill()
+        segments(node)[0].unlink()
+        node.launch().server.wait_ready()
+        self.wait_healed(node)
+        node.kill()
+        first = segments(node)[0]
+        header = first.read_bytes()[:48]  # holds the member id
+        for path in first.parent.iterdir():
+            path.unlink()
+        first.write_bytes(header)
+        node.launch().server.wait_ready()
+        self.wait_healed(node)
+
     def test_a_damaged_majority_keeps_its_files_until_a_majority_is_intact(self):
         saved = {}
         for node in self.nodes[1:]:

@@ -198,7 +198,8 @@ volumeMounts:
 {{/* Alive: it answers. Recovering: it answers that it still reads its streams, or catches up with the
      others, which may take long and is no reason to start again; the next pod is not touched meanwhile.
      Ready: it serves them. What is wrong with a single stream or consumer concerns none of the three;
-     the alerts tell of it. */}}
+     the alerts tell of it. During a storage outage the pod stays alive and ready, so that core
+     clients keep the Service; a dead mount fails liveness. */}}
 {{- define "rubus.probes" }}
 {{- $alive := dict "tcpSocket" (dict "port" "nats") }}
 {{- $ready := $alive }}

@@ -106,9 +106,18 @@ TEST_F(Outage, a_single_read_error_is_retried) {
   EXPECT_TRUE(has(stage.shard.take(stage.client), "first"));
 }
 
-TEST_F(Outage, a_dead_mount_fails_liveness) {
+TEST_F(Outage, the_store_reopens_after_an_fsync_fails_on_a_full_disk) {
+  disk().fill();
+  disk().fail_next(DiskAction::write, DiskStatus::failed);
+  stage.ask("F.x", "unacknowledged");
+  wait(5);
+  EXPECT_TRUE(has(stage.ask("$JS.API.STREAM.PURGE.F", ""), R"("success":true)"));
+}
+
+TEST_F(Outage, a_dead_mount_fails_liveness_on_an_idle_server) {
+  wait(30);
   disk().set_mount_lost(true);
-  begin_outage();
+  wait(11);
   EXPECT_TRUE(has(stage.document("/healthz", "js-server-only=true"), "lost its store directory"));
 }
 
