@@ -20,26 +20,34 @@ command_lint() {
   exec python3 tests/tidy/lint.py "$@"
 }
 
-# Batch B starts at seed B million. Standalone core scenarios are cheap and get 20 times as many.
+# Batch B starts at seed B million. Each kind runs a percentage of the count, according to its cost.
 command_seeds() {
   [[ ${1:-} =~ ^[0-9]+$ ]] || refuse "seeds: needs a batch number"
-  local first=$((10#$1 * 1000000)) count name factor flags arguments failed=""
+  local first=$((10#$1 * 1000000)) count seeds name percent program words failed=""
   count=$(number_option --count 5000 "${@:2}")
   setup_build
-  build release rubus-sim
+  build release rubus-sim raft_simulation store_simulation space_simulation
   mkdir -p build/simulation
   cd build/simulation || return  # the simulator writes failing scenarios to its working directory
-  while read -r name factor flags; do
-    read -ra arguments <<<"$flags --seeds $first..$((first + count * factor))"
-    say "rubus-sim run ${arguments[*]}"
-    ../release/rubus-sim run "${arguments[@]}" </dev/null 2>&1 | tee "$name.txt" || failed+=" $name"
+  while read -r name percent program; do
+    seeds=$(((count * percent + 99) / 100))
+    case $program in
+      rubus-sim*) read -ra words <<<"$program --seeds $first..$((first + seeds - 1))" ;;
+      *) words=("$program" "$seeds" "$first") ;;
+    esac
+    say "${words[*]}"
+    "../release/${words[0]}" "${words[@]:1}" </dev/null 2>&1 | tee "$name.txt" || failed+=" $name"
   done <<'KINDS'
-servers 20
-clusters 1 --clusters
-streams 1 --streams
-replication 1 --streams --nodes 3
-lifetimes 1 --lifetimes
-upgrades 1 --lifetimes --nodes 3
+servers 2000 rubus-sim run
+clusters 100 rubus-sim run --clusters
+streams 100 rubus-sim run --streams
+replication 100 rubus-sim run --streams --nodes 3
+lifetimes 20 rubus-sim run --lifetimes
+replicated-lifetimes 20 rubus-sim run --lifetimes --nodes 3
+load 4 rubus-sim run --load
+raft 400 raft_simulation
+store 400 store_simulation
+space 10 space_simulation
 KINDS
   [ -z "$failed" ] || { say "seeds: failed:$failed; see build/simulation" && return 1; }
 }
