@@ -55,21 +55,25 @@ bool MemoryGuard::close_largest() {
   }
   std::vector<Backlog> backlogs;
   std::uint64_t total = 0;
-  const auto add = [&](ConnectionId connection, std::uint64_t bytes) {
-    backlogs.push_back({bytes, connection});
+  // While slowing the senders still holds the budget, only receivers that have stopped are closed.
+  const MemoryBudget& memory = step_.memory;
+  const auto add = [&](const Wire& wire, std::uint64_t bytes) {
+    if (!memory.is_exceeded() && wire.stalled_for() < seconds(1)) {
+      return;
+    }
+    backlogs.push_back({bytes, wire.id()});
     total += bytes;
   };
   connections_.for_each_client([&add](const ClientSession& client) {
-    add(client.id(), client.is_closing() ? 0 : client.backlog_bytes());
+    add(client.wire(), client.is_closing() ? 0 : client.backlog_bytes());
   });
   connections_.for_each_peer([&add](const auto& peer) {
     const PeerLink& link = peer.link();
     if (!link.is_sibling() && !link.carries_logs && !link.has_ended()) {
-      add(peer.id(), link.wire.outbound().held_bytes());
+      add(link.wire, link.wire.outbound().held_bytes());
     }
   });
   // If something else fills the budget, closing connections that keep up would free nothing.
-  const MemoryBudget& memory = step_.memory;
   const std::uint64_t tolerated = memory.limit() / 16;
   if (total <= tolerated) {
     search_at_ = step_.now + milliseconds(10);
@@ -78,15 +82,15 @@ bool MemoryGuard::close_largest() {
   std::sort(backlogs.begin(), backlogs.end(), [](const Backlog& a, const Backlog& b) {
     return a.bytes != b.bytes ? a.bytes > b.bytes : a.connection < b.connection;
   });
-  const std::uint64_t excess = std::min(memory.used() - memory.tight_limit(), total - tolerated);
+  const std::uint64_t excess = std::min(memory.used() - memory.limit() / 4 * 3, total - tolerated);
   std::uint64_t freed = 0;
   for (auto worst = backlogs.begin(); freed < excess; ++worst) {
     freed += worst->bytes;
     ++step_.counters.memory_disconnects;
-    const std::string reason =
-        "Slow Consumer Detected: memory budget of " + number_text(memory.limit()) +
-        " bytes exceeded; closing the connection with the largest backlog (" +
-        number_text(worst->bytes) + " bytes)";
+    const std::string reason = "Slow Consumer Detected: memory budget of " +
+                               number_text(memory.limit()) +
+                               " bytes used up; closing the connection with the largest backlog (" +
+                               number_text(worst->bytes) + " bytes)";
     connections_.with(
         worst->connection, [&reason](ClientSession& client) { client.close_as_slow(reason); },
         [&reason](auto& peer) {

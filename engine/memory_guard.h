@@ -16,7 +16,7 @@ class MemoryGuard {
   // Sets this shard's part of the budget, and the cache sizes that follow from it.
   void on_options();
   // True if it closed connections.
-  bool enforce() { return step_.memory.is_exceeded() && close_largest(); }
+  bool enforce() { return step_.memory.is_tight() && close_largest(); }
   // Copies the budget's use into the counters that monitoring adds up over all shards.
   void end_step();
 

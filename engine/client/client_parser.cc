@@ -45,6 +45,13 @@ void ClientParser::feed(Slice bytes) {
   at_ = 0;
 }
 
+void ClientParser::release_message() {
+  payload_.let_go();
+  if (!has_input()) {
+    feed({});
+  }
+}
+
 std::size_t ClientParser::missing_payload() const {
   return state_ == State::payload ? payload_.missing() : 0;
 }

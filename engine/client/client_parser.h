@@ -79,6 +79,8 @@ class ClientParser {
   // Bytes of the payload begun that are still to come; the shell reads them in one go.
   std::size_t missing_payload() const;
   // Bytes kept between reads, for the memory bound.
+  // Frees the blocks of the last publish before a pause; its views become invalid.
+  void release_message();
   std::size_t kept_bytes() const { return lines_.kept_bytes() + payload_.kept_bytes(); }
 
   template <class V>

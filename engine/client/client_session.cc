@@ -307,7 +307,8 @@ void ClientSession::settle_reading() {
   awaits_sibling_ = awaits_sibling_ && is_stalled();
   if (parser_.missing_payload() < large_payload_bytes) {
     context_.step.flow->end_large(id());
-  } else if (!is_stalled() && !context_.step.flow->may_receive_large(id())) {
+  } else if (!is_stalled() &&
+             !context_.step.flow->may_receive_large(id(), parser_.missing_payload())) {
     wire_.arm(TimerKind::stall, stall_length * 4);
   }
   const bool pause = phase_ == Phase::checking || is_stalled() || is_throttled_;

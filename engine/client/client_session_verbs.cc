@@ -87,6 +87,7 @@ void ClientSession::run() {
       on_publish(parser_.publish());
       if (rest_requested_ && !is_last_run_) [[unlikely]] {
         rest_requested_ = false;
+        parser_.release_message();
         // The rest in the next step, which is to come at once; others are heard in between.
         if (!stall_requested_ && !is_throttled_ && !wire_.is_armed(TimerKind::stall)) {
           wire_.arm(TimerKind::stall, nanoseconds(1));

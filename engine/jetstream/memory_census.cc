@@ -38,7 +38,7 @@ void MemoryCensus::count() {
       bytes += consumer->memory_bytes();
     }
     total += bytes;
-    visited += 1 + host->consumers().size() + stream.messages().page_count();
+    visited += 4 * (1 + host->consumers().size()) + stream.messages().page_count();
     if (bytes > largest_bytes) {
       largest_bytes = bytes;
       largest = host.get();

@@ -60,20 +60,44 @@ Instant FlowControl::wake_at() const {
   return at;
 }
 
-bool FlowControl::may_receive_large(ConnectionId client) {
-  // After this time the turn passes on, so that neither a silent client nor a congested stream
-  // blocks all large messages.
-  constexpr Duration turn_length = milliseconds(250);
-  if (!step_.memory.is_loaded() || (is_receiving_ && receiver_ == client)) {
+// Those of clients that went silent or away. A slow client reserves again with its next read.
+void FlowControl::expire_reservations() {
+  constexpr Duration lifetime = seconds(2);
+  expire_at_ = step_.now + lifetime / 4;
+  erase_if(reservations_, [&](const auto& each) {
+    const bool is_expired = each.second.since + lifetime <= step_.now;
+    reserved_bytes_ -= is_expired ? each.second.bytes : 0;
+    return is_expired;
+  });
+}
+
+bool FlowControl::may_receive_large(ConnectionId client, std::uint64_t missing_bytes) {
+  if (step_.now >= expire_at_) {
+    expire_reservations();
+  }
+  if (reservations_.contains(client)) {
     return true;
   }
-  if ((is_receiving_ || !is_idle()) && step_.now < receiving_since_ + turn_length) {
+  const MemoryBudget& memory = step_.memory;
+  const std::uint64_t backlog = !is_idle() || memory.is_loaded() ? memory.buffers() : 0;
+  const bool fits = reserved_bytes_ + backlog + missing_bytes <= memory.limit() / 8;
+  // A trickle always gets through, so that one congested stream does not block all large messages.
+  const bool is_trickle =
+      (is_idle() && reservations_.empty()) || step_.now >= last_reserved_at_ + milliseconds(250);
+  if (!fits && !is_trickle) {
     return false;
   }
-  receiver_ = client;
-  receiving_since_ = step_.now;
-  is_receiving_ = true;
+  reservations_[client] = {missing_bytes, step_.now};
+  reserved_bytes_ += missing_bytes;
+  last_reserved_at_ = step_.now;
   return true;
+}
+
+void FlowControl::end_large(ConnectionId client) {
+  if (const auto found = reservations_.find(client); found != reservations_.end()) {
+    reserved_bytes_ -= found->second.bytes;
+    reservations_.erase(found);
+  }
 }
 
 }  // namespace rubus

@@ -48,14 +48,10 @@ class FlowControl {
   std::optional<Waiter> take_ready();
   Instant wake_at() const;
 
-  // While memory is short, clients receive large payloads one at a time. Otherwise half-received
-  // messages of many clients could fill the budget.
-  bool may_receive_large(ConnectionId client);
-  void end_large(ConnectionId client) {
-    if (receiver_ == client) {
-      is_receiving_ = false;
-    }
-  }
+  // A client needs a reservation to receive the rest of a large payload. Otherwise one message from
+  // each of many clients could fill the budget before any of them is paused.
+  bool may_receive_large(ConnectionId client, std::uint64_t missing_bytes);
+  void end_large(ConnectionId client);
 
   // Whether a stream listens on this subject and that server returns credit. Set by JetStream.
   std::function<bool(std::string_view server_id, std::string_view account,
@@ -68,13 +64,20 @@ class FlowControl {
     Scope scope = Scope::publishers;
     SlimDeque<Waiter> waiters;
   };
+  struct Reservation {
+    std::uint64_t bytes = 0;
+    Instant since;
+  };
+
+  void expire_reservations();
 
   StepContext& step_;
   SortedMap<GateId, Gate> gates_;  // closed, or open with waiters left
   GateId last_gate_ = GateId{1} << 32U;
-  ConnectionId receiver_;
-  Instant receiving_since_;
-  bool is_receiving_ = false;
+  SortedMap<ConnectionId, Reservation> reservations_;
+  std::uint64_t reserved_bytes_ = 0;
+  Instant last_reserved_at_;
+  Instant expire_at_;
 };
 
 }  // namespace rubus

@@ -70,6 +70,10 @@ class Wire {
   void clear() { outbound_.clear(); }
   const ByteQueue& outbound() const { return outbound_; }
 
+  // For how long the receiver has made no progress on what is queued.
+  Duration stalled_for() const {
+    return outbound_.empty() ? Duration() : step_.now - waiting_since_;
+  }
   // More than max_pending waits.
   bool is_overfull() const {
     return static_cast<std::int64_t>(outbound_.size()) > step_.options->limits.max_pending;

@@ -37,7 +37,13 @@ ConsumerHost::ConsumerHost(JetStreamContext& context, StreamHost& home,
       consumer_(std::move(consumer)),
       begins_at_(home.last_index()),
       active_at_(now()) {
+  home_.index_consumer(*this);
   on_configured();
+}
+
+ConsumerHost::~ConsumerHost() {
+  set_unheard(false);
+  home_.unindex_consumer(*this);
 }
 
 Account& ConsumerHost::account() const { return home_.account(); }

@@ -29,7 +29,7 @@ class StreamHost;
 class ConsumerHost {
  public:
   ConsumerHost(JetStreamContext& context, StreamHost& home, std::unique_ptr<Consumer> consumer);
-  ~ConsumerHost() { set_unheard(false); }
+  ~ConsumerHost();
   ConsumerHost(const ConsumerHost&) = delete;
   ConsumerHost& operator=(const ConsumerHost&) = delete;
 

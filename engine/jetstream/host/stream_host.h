@@ -88,6 +88,11 @@ class StreamHost {
   const Consumers& consumers() const { return consumers_; }
   ConsumerHost* find_consumer(std::string_view name) const;
   ConsumerHost* find_consumer(std::uint32_t number) const;
+  // Called by a consumer's constructor and destructor.
+  void index_consumer(ConsumerHost& host) { consumers_by_number_[host.state().number()] = &host; }
+  void unindex_consumer(const ConsumerHost& host) {
+    consumers_by_number_.erase(host.state().number());
+  }
 
   // ---- live (stream_host.cc) --------------------------------------------------------------------
   // The first entry, and the subscriptions.
@@ -282,6 +287,7 @@ class StreamHost {
   const std::uint32_t number_;
   StreamLog log_;
   Stream stream_;
+  SortedMap<std::uint32_t, ConsumerHost*> consumers_by_number_;
   Consumers consumers_;
   std::uint32_t consumers_made_ = 0;
   std::uint64_t unneeded_from_ = 0;  // where evict_unneeded_for() resumes; 0: it is not active

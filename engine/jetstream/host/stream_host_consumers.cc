@@ -36,10 +36,8 @@ ConsumerHost* StreamHost::find_consumer(std::string_view name) const {
 }
 
 ConsumerHost* StreamHost::find_consumer(std::uint32_t number) const {
-  const auto found = std::find_if(consumers_.begin(), consumers_.end(), [number](const auto& each) {
-    return each.second->state().number() == number;
-  });
-  return found == consumers_.end() ? nullptr : found->second.get();
+  const auto found = consumers_by_number_.find(number);
+  return found == consumers_by_number_.end() ? nullptr : found->second;
 }
 
 ConsumerHost& StreamHost::add_consumer(std::string name, ConsumerConfig config) {
