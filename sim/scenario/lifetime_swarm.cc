@@ -138,7 +138,7 @@ void LifetimeDrawer::id_episode() {
   const auto long_id = [this] {
     return number_text(std::uint64_t{scenario_.steps.size()}) + std::string(60'000, 'i');
   };
-  for (int count = 0; count < 80; ++count) {
+  for (int count = 0; count < 120; ++count) {
     store("IDS.a", long_id());
     at_us_ -= 15'000;
   }

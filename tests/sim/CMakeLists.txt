@@ -34,5 +34,8 @@ set_tests_properties(sim_stream_seeds PROPERTIES LABELS sim TIMEOUT 300)
 add_test(NAME sim_cluster_stream_seeds
          COMMAND rubus_sim run --streams --nodes 3 --seeds 1000..1080)
 set_tests_properties(sim_cluster_stream_seeds PROPERTIES LABELS sim TIMEOUT 300)
+add_test(NAME sim_lifetime_seeds COMMAND rubus_sim run --lifetimes --seeds 1..30)
+add_test(NAME sim_upgrade_seeds COMMAND rubus_sim run --lifetimes --nodes 3 --quick --seeds 1..12)
+set_tests_properties(sim_lifetime_seeds sim_upgrade_seeds PROPERTIES LABELS sim TIMEOUT 300)
 add_test(NAME sim_jepsen COMMAND rubus_sim jepsen --seconds 30 --rate 50 --quick)
 set_tests_properties(sim_jepsen PROPERTIES LABELS sim TIMEOUT 300)
