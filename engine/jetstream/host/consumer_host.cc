@@ -4,8 +4,8 @@
 
 #include "engine/base/ensure.h"
 #include "engine/base/text_number.h"
+#include "engine/consumer/pull_limits.h"
 #include "engine/jetstream/host/stream_host.h"
-#include "engine/text/go_text.h"
 
 namespace rubus {
 
@@ -80,17 +80,8 @@ void ConsumerHost::finish(const Waiting& waiting, std::string_view status) {
 }
 
 bool ConsumerHost::admit(const PullRequest& request, std::string_view reply) {
-  const ConsumerConfig& config = consumer_->config();
-  if (config.is_push()) {
-    refuse(reply, "409 Consumer is push based");
-  } else if (config.max_batch > 0 && request.batch > config.max_batch) {
-    refuse(reply, "409 Exceeded MaxRequestBatch of " +
-                      number_text(static_cast<std::uint64_t>(config.max_batch)));
-  } else if (config.max_expires.nanoseconds > 0 && request.expires > config.max_expires) {
-    refuse(reply, "409 Exceeded MaxRequestExpires of " + go_duration_text(config.max_expires));
-  } else if (config.max_bytes > 0 && request.max_bytes > config.max_bytes) {
-    refuse(reply, "409 Exceeded MaxRequestMaxBytes of " +
-                      number_text(static_cast<std::uint64_t>(config.max_bytes)));
+  if (const std::string status = pull_refusal(consumer_->config(), request); !status.empty()) {
+    refuse(reply, status);
   } else if (request.expires.nanoseconds < 0) {
     Waiting waiting;
     waiting.reply = reply;
