@@ -104,7 +104,7 @@ class References(unittest.TestCase):
 
     def test_quoted_log_messages_exist(self):
         self.assert_within(first_column(section("docs/troubleshooting.md", "Log messages")),
-                           sources("engine/**/*.cc", "storage/**/*.cc", "io/**/*.cc"),
+                           sources("engine/**/*.cc", "storage/**/*.cc", "io/**/*.cc", "io/**/*.h"),
                            "no such log message")
 
     def test_quoted_dev_commands_exist(self):
