@@ -339,6 +339,13 @@ std::size_t ShardShell::write_size(const Socket& socket) {
   for (const ByteView& view : views.first(pieces)) {
     gathered += view.size;
   }
+  constexpr std::size_t production_pieces = 64;
+  constexpr std::size_t fragmented_bytes = std::size_t{12} << 10U;
+  if (socket.wire->kind == ConnectionKind::route && pieces >= production_pieces &&
+      gathered < std::min(size, fragmented_bytes)) {
+    violations.push_back("a write to another server carries only " + number_text(gathered) +
+                         " bytes in " + number_text(pieces) + " iovecs while more are waiting");
+  }
   return std::min(size, gathered);
 }
 

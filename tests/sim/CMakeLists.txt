@@ -6,7 +6,7 @@ add_executable(sim_test
   canary_test.cc cluster_model_test.cc cluster_parts_test.cc cluster_world_test.cc
   describe_difference_test.cc disk_world_test.cc naive_subject_test.cc pipe_test.cc
   pubsub_model_test.cc scenario_test.cc scenarios_test.cc server_frames_test.cc
-  stream_model_test.cc stream_world_test.cc)
+  load_test.cc stream_model_test.cc stream_world_test.cc)
 target_link_libraries(sim_test PRIVATE rubus_sim_world rubus_hostile_heap GTest::gtest_main)
 target_compile_definitions(sim_test PRIVATE
   RUBUS_SCENARIOS="${CMAKE_SOURCE_DIR}/tests/scenarios")
@@ -37,5 +37,11 @@ set_tests_properties(sim_cluster_stream_seeds PROPERTIES LABELS sim TIMEOUT 300)
 add_test(NAME sim_lifetime_seeds COMMAND rubus_sim run --lifetimes --seeds 1..30)
 add_test(NAME sim_upgrade_seeds COMMAND rubus_sim run --lifetimes --nodes 3 --quick --seeds 1..12)
 set_tests_properties(sim_lifetime_seeds sim_upgrade_seeds PROPERTIES LABELS sim TIMEOUT 300)
+add_test(NAME sim_load_seeds COMMAND rubus_sim run --load --quick --seeds 1..6)
+set_tests_properties(sim_load_seeds PROPERTIES LABELS sim TIMEOUT 300)
+find_package(Python3 REQUIRED COMPONENTS Interpreter)
+add_test(NAME sim_command_line COMMAND ${Python3_EXECUTABLE}
+         ${CMAKE_CURRENT_SOURCE_DIR}/command_line_test.py $<TARGET_FILE:rubus_sim>)
+set_tests_properties(sim_command_line PROPERTIES LABELS sim TIMEOUT 120)
 add_test(NAME sim_jepsen COMMAND rubus_sim jepsen --seconds 30 --rate 50 --quick)
 set_tests_properties(sim_jepsen PROPERTIES LABELS sim TIMEOUT 300)

@@ -1,0 +1,48 @@
+"""The command line of rubus-sim. Usage: command_line_test.py PATH_TO_RUBUS_SIM"""
+
+import pathlib
+import subprocess
+import sys
+import tempfile
+import unittest
+
+
+def simulate(*arguments):
+    return subprocess.run([sys.argv[1], *arguments], capture_output=True, text=True, check=False)
+
+
+class CommandLine(unittest.TestCase):
+    def test_cluster_is_run_with_clusters_and_prints_the_report(self):
+        with tempfile.TemporaryDirectory() as folder:
+            report = pathlib.Path(folder, "report.md")
+            flags = ("--seeds", "1..2", "--nodes", "2", "--shards", "1", "--rounds", "1",
+                     "--survey", "--report", str(report))
+            alias = simulate("cluster", *flags)
+            self.assertEqual(alias.returncode, 0, alias.stderr)
+            self.assertIn("| scenarios | 2 |", alias.stdout)
+            self.assertEqual(report.read_text(), alias.stdout)
+            report.unlink()
+            simulate("run", "--clusters", *flags)
+            self.assertEqual(report.read_text(), alias.stdout)
+
+    def test_cluster_fails_when_a_mark_is_not_reached(self):
+        result = simulate("cluster", "--seed", "1", "--nodes", "1", "--all-marks")
+        self.assertEqual(result.returncode, 1)
+        self.assertIn("never reached", result.stdout)
+
+    def test_help_lists_every_command(self):
+        for arguments in (["--help"], ["cluster", "-h"]):
+            result = simulate(*arguments)
+            self.assertEqual(result.returncode, 0)
+            for command in ("run", "cluster", "jepsen", "digest", "replay", "diverge", "speed"):
+                self.assertIn(f"\n{command} ", result.stdout)
+
+    def test_invalid_arguments_are_refused(self):
+        for arguments in ([], ["cluster", "--nodes", "8"], ["run", "--load", "--streams"]):
+            result = simulate(*arguments)
+            self.assertEqual(result.returncode, 2, arguments)
+            self.assertIn("rubus-sim --help", result.stderr)
+
+
+if __name__ == "__main__":
+    unittest.main(argv=sys.argv[:1])
