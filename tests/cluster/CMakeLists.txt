@@ -47,6 +47,8 @@ if(TARGET rubus)
   add_stream_test(cluster_streams_trouble streams_trouble)
   add_stream_test(cluster_healing healing)
   add_stream_test(cluster_back_pressure back_pressure)
+  add_stream_test(cluster_full_disk full_disk)
+  set_tests_properties(cluster_full_disk PROPERTIES SKIP_RETURN_CODE 77)
   add_stream_test(cluster_registers registers)
   add_stream_test(cluster_stream_clients stream_clients)
   set_tests_properties(cluster_registers cluster_stream_clients PROPERTIES
