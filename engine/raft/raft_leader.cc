@@ -151,7 +151,9 @@ void RaftGroup::watch_learner(FollowerProgress& learner) const {
   if (learner.has_caught_up || learner.match < learner.round_end) {
     return;
   }
-  learner.has_caught_up = context_.now <= learner.round_began + context_.settings.election_timeout;
+  // In an idle group the next round is empty, and no reply would ever end it.
+  learner.has_caught_up = learner.match == log_.last().index ||
+                          context_.now <= learner.round_began + context_.settings.election_timeout;
   learner.round_end = log_.last().index;
   learner.round_began = context_.now;
 }

@@ -194,7 +194,7 @@ void RaftWorld::take_letters(Member& member) {
 bool RaftWorld::take_news(Member& member) {
   std::vector<RaftNews> all = std::exchange(member.context->news, {});
   for (RaftNews& news : all) {
-    std::visit([this, &member](auto& each) { on(member, each); }, news);
+    std::visit([this, &member](auto& each) { this->on(member, each); }, news);
   }
   return !all.empty();
 }

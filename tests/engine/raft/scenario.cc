@@ -128,7 +128,7 @@ std::optional<std::string> Scenario::act_on_member(const Words& words) {
   } else if (verb == "fail_disk") {
     step([](RaftGroup& group) { group.on_store_failed(); });
   } else if (verb == "fill_disk") {
-    member.context->is_disk_full = true;
+    member.context->space_left = SpaceLeft::none;
   } else if (verb == "beat") {
     step([](RaftGroup& group) { group.beat(); });
   } else if (verb == "checkpoint") {
