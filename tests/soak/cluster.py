@@ -91,10 +91,11 @@ class Cluster:
 
     def incidents(self):
         """Totals since the start. A stream's first election is not a leader change."""
-        elections = re.findall(r"JetStream cluster new stream leader for '([^']*)'",
-                               "".join(pod.output() for pod in self.pods))
+        output = "".join(pod.output() for pod in self.pods)
+        elections = re.findall(r"JetStream cluster new stream leader for '([^']*)'", output)
         return collections.Counter({
             "OOM kills": sum(pod.group.oom_kills() for pod in self.pods),
+            "corruption reports": output.count("is corrupt"),  # no phase damages a file
             "crashes": sum(pod.crashes for pod in self.pods),
             "liveness kills": sum(pod.liveness_kills for pod in self.pods),
             "leader changes": len(elections) - len(set(elections))})
