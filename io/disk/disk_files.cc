@@ -5,12 +5,15 @@
 #include <sys/stat.h>
 #include <sys/statfs.h>
 #include <sys/statvfs.h>
+#include <sys/syscall.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <mutex>
+#include <shared_mutex>
 #include <span>
 #include <string_view>
 #include <system_error>
@@ -120,12 +123,40 @@ int fill_with_zeros(int descriptor, const DiskOp& op, bool in_pieces) {
   return ::fsync(descriptor) == 0 ? 0 : errno;
 }
 
+bool is_on_fuse(int descriptor) {
+  constexpr std::uint32_t fuse_type = 0x65735546;
+  struct statfs facts {};
+  return ::fstatfs(descriptor, &facts) == 0 &&
+         static_cast<std::uint32_t>(facts.f_type) == fuse_type;
+}
+
+// Shared by changes to files, exclusive for refresh_listing(): a refresh could miss such a change.
+std::shared_mutex& listing_mutex() {
+  static std::shared_mutex mutex;
+  return mutex;
+}
+
+// Once its cached listing of a directory has expired, a SeaweedFS mount (4.09) stops updating the
+// entries but still opens files from them, so synced bytes seem to be missing. Reading the
+// directory reloads an expired listing.
+void refresh_listing(int folder) {
+  if (!is_on_fuse(folder)) {
+    return;
+  }
+  const std::unique_lock lock(listing_mutex());
+  const int descriptor = ::openat(folder, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  if (descriptor >= 0) {
+    // readdir() would fetch hundreds of entries. A failure here also fails the open that follows.
+    std::array<char, 512> entries{};
+    ::syscall(SYS_getdents64, descriptor, entries.data(), entries.size());
+    ::close(descriptor);
+  }
+}
+
 // A reserve file has to occupy its size. Without fallocate that takes real bytes, and not zeros,
 // which SeaweedFS would compress. FUSE file systems may accept fallocate and allocate nothing.
 int fill_reserve(int descriptor, const DiskOp& op) {
-  constexpr std::uint32_t fuse_type = 0x65735546;
-  struct statfs facts {};
-  if (::fstatfs(descriptor, &facts) != 0 || static_cast<std::uint32_t>(facts.f_type) != fuse_type) {
+  if (!is_on_fuse(descriptor)) {
     if (::fallocate(descriptor, 0, 0, static_cast<off_t>(op.size)) == 0) {
       return 0;
     }
@@ -263,6 +294,7 @@ int DiskFiles::open(DiskFile file) {
       return open.descriptor;
     }
   }
+  refresh_listing(folder_);
   // A folder that may not be written to can still be read (`rubus inspect`).
   int descriptor = ::openat(folder_, name_of(file).c_str(), O_RDWR | O_CLOEXEC);
   if (descriptor < 0 && (errno == EROFS || errno == EACCES)) {
@@ -321,6 +353,7 @@ int DiskFiles::list(DiskListing& listing) const {
 }
 
 int DiskFiles::create(const DiskOp& op) const {
+  const std::shared_lock lock(listing_mutex());
   const std::string name = name_of(op.file);
   const int descriptor =
       ::openat(folder_, name.c_str(), O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, file_mode);
@@ -347,6 +380,7 @@ int DiskFiles::write(const DiskOp& op, bool& is_sync) {
   if (descriptor < 0) {
     return errno;
   }
+  const std::shared_lock lock(listing_mutex());
   if (const int error = write_all(descriptor, op.pieces, op.offset)) {
     return error;
   }
@@ -390,6 +424,7 @@ int DiskFiles::reload(const DiskOp& op) {
 }
 
 int DiskFiles::remove(const DiskOp& op) {
+  const std::shared_lock lock(listing_mutex());
   forget(op.file);
   return ::unlinkat(folder_, name_of(op.file).c_str(), 0) == 0 ? sync_folder(folder_) : errno;
 }
