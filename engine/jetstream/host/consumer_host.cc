@@ -13,7 +13,6 @@ namespace {
 
 constexpr std::uint32_t fetched_bytes_max = std::uint32_t{256} << 10U;
 constexpr std::uint32_t fetched_bytes_min = std::uint32_t{4} << 10U;
-
 // Pull requests and unacknowledged messages that a consumer may have with the budget used up.
 constexpr std::size_t outstanding_min = 64;
 
