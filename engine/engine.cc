@@ -7,6 +7,7 @@
 #include "engine/base/ensure.h"
 #include "engine/base/visit.h"
 #include "engine/jetstream/replication/replication.h"
+#include "engine/peer/route_backlog.h"
 
 namespace rubus {
 
@@ -323,7 +324,12 @@ void Engine::on(const BytesReceived& received) {
 void Engine::on(const BytesSent& sent) {
   connections_.with(
       sent.connection, [&sent](ClientSession& session) { session.on_sent(sent.count); },
-      [&sent](auto& peer) { peer.on_sent(sent.count); });
+      [this, &sent](auto& peer) {
+        peer.on_sent(sent.count);
+        if (!is_route_behind(context_, peer.link())) {
+          flow_.open(gate_of_route(peer.link()));
+        }
+      });
 }
 
 void Engine::on(const ConnectionClosed& closed) {

@@ -5,6 +5,7 @@
 #include "engine/client/client_session.h"
 #include "engine/delivery.h"
 #include "engine/peer/peer_link.h"
+#include "engine/peer/route_backlog.h"
 
 namespace rubus {
 
@@ -230,12 +231,26 @@ void slow_down(const FanOut& fan, const PeerLink& link) {
   }
 }
 
+void wait_for_route(const FanOut& fan, const PeerLink& link) {
+  ClientSession* const client = fan.source.client;
+  if (client != nullptr && fan.step.options->fast_producer_stall && client->throttle()) {
+    const GateId gate = gate_of_route(link);
+    if (!fan.step.flow->is_closed(gate)) {
+      fan.step.flow->close(gate, fan.step.now + milliseconds(250), FlowControl::Scope::publishers);
+    }
+    fan.step.flow->wait(gate, {client->id(), {}});
+  }
+}
+
 bool send_over_links(const FanOut& fan) {
   const bool is_any = !fan.state.links.empty();
   for (PeerLink* link : fan.state.links) {
     if (link->is_sibling() ? link->is_full_sibling() : is_filling(fan.step, link->wire))
         [[unlikely]] {
       slow_down(fan, *link);
+    }
+    if (is_route_behind(fan.step, *link)) [[unlikely]] {
+      wait_for_route(fan, *link);
     }
     link->forward(fan.account, fan.publish, fan.source);
   }
