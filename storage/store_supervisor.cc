@@ -51,6 +51,7 @@ DiskOp directory_operation(DiskTicket ticket, DiskAction action) {
 StoreSupervisor::StoreSupervisor(BlockPool& blocks, const StoreSettings& settings,
                                  std::uint64_t seed)
     : blocks_(blocks), settings_(settings), identities_(seed, "store identity") {
+  had_outage_ = settings.append_only;  // on a network volume, one may have caused this start
   replace_store();
 }
 
@@ -227,6 +228,9 @@ bool StoreSupervisor::is_damage_confirmed() {
   if (store_->is_ready() || has_write_error_) {
     refused_since_ = Instant::never();
     return false;
+  }
+  if (std::exchange(was_read_error_, has_read_error_) != has_read_error_) {
+    refused_since_ = now_;
   }
   refused_since_ = std::min(refused_since_, now_);
   if (has_read_error_) {

@@ -75,7 +75,7 @@ bool is_quarantine_redundant(const JetStreamContext& context) {
     }
     // A leader has every committed entry. Of a stream placed elsewhere, only its size is known.
     if (std::find(members.begin(), members.end(), keeper.self()) == members.end()) {
-      return members.size() != 2;
+      return members.size() > 2 || (members.size() == 1 && members == stream.second.founders);
     }
     const RaftGroup* const group = context.groups->find(stream.first);
     return group != nullptr && group->leader().value != 0;

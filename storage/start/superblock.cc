@@ -185,8 +185,12 @@ bool SuperblockPair::on(const DiskDone& done, Journal& journal, Ledger& ledger,
                         std::vector<StoreEvent>& events) {
   const auto removed = removing_.find(done.ticket.value);
   if (removed != removing_.end()) {
-    // One that could not be removed is found again at the next start.
-    ledger.remove_segment(removed->second);
+    // Its tombstones and erasures must outlive the file. Recovery finds it again.
+    if (done.status == DiskStatus::failed) {
+      journal.fail({DiskFileKind::segment, removed->second}, "cannot be deleted", done, events);
+    } else {
+      ledger.remove_segment(removed->second);
+    }
     removing_.erase(removed);
     return true;
   }

@@ -205,7 +205,8 @@ void Replication::end_round() {
     leave_now();
   }
   take_news();
-  if (!checkpoints_due_.empty()) {
+  // After a halt, Raft counts entries as applied that the state does not contain.
+  if (!checkpoints_due_.empty() && catalogue_.halt_reason().empty()) {
     std::erase_if(checkpoints_due_, [this](GroupId id) { return try_checkpoint(id); });
     take_news();
   }
