@@ -353,7 +353,8 @@ bool ClientSession::has_memory_for(std::uint64_t bytes, std::string_view what) {
   const bool is_small = own < 2 * tls_connection_bytes;
   if (is_small ? budget.admits_client_state(bytes) ||
                      budget.used(MemoryUse::clients) < budget.limit() / 16
-               : budget.admits_stream_state(bytes + own / 4)) {
+               : budget.admits_stream_state(bytes + own / 4) ||
+                     budget.used(MemoryUse::clients) < budget.limit() / 32) {
     return true;
   }
   // Logged at powers of two: a client may retry without end.

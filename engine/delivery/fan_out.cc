@@ -40,6 +40,9 @@ bool has_room(const FanOut& fan, const ClientSession& to) {
     if (from != nullptr && &to != from) {
       from->request_stall(false);
     }
+  } else if (to.outbound().size() > fan.step.memory.limit() / 64 && fan.step.memory.is_tight() &&
+             fan.step.options->fast_producer_stall && from != nullptr && &to != from) [[unlikely]] {
+    from->request_stall(false);
   }
   return true;
 }

@@ -49,8 +49,13 @@ void RaftGroup::on(MemberId from, AppendRequest& request) {
     refuse(before);
     return;
   }
-  // A follower with a slow disk must not buffer a full window for each of many groups.
-  const bool is_backlogged = context_.is_memory_short && log_.durable() < log_.last().index;
+  // A follower with a slow disk must not buffer a full window for each of many groups. A trickle
+  // still gets through.
+  const bool is_backlogged =
+      context_.is_memory_short && log_.durable() < log_.last().index &&
+      (log_.last().index - log_.durable() > 64 || request.entries.size() > 16 ||
+       std::any_of(request.entries.begin(), request.entries.end(),
+                   [](const RaftEntry& entry) { return entry.size() > 4096; }));
   if (const std::size_t storable = is_backlogged ? 0 : count_storable(request);
       storable < request.entries.size()) {
     request.entries.resize(storable);

@@ -5,6 +5,7 @@
 #include "engine/base/ensure.h"
 #include "engine/base/text_number.h"
 #include "engine/consumer/pull_limits.h"
+#include "engine/jetstream/host/status_block.h"
 #include "engine/jetstream/host/stream_host.h"
 
 namespace rubus {
@@ -15,17 +16,6 @@ constexpr std::uint32_t fetched_bytes_max = std::uint32_t{256} << 10U;
 constexpr std::uint32_t fetched_bytes_min = std::uint32_t{4} << 10U;
 // Pull requests and unacknowledged messages that a consumer may have with the budget used up.
 constexpr std::size_t outstanding_min = 64;
-
-std::string status_block(std::string_view status, std::string_view more) {
-  std::string block = "NATS/1.0 ";
-  return block.append(status).append("\r\n").append(more).append("\r\n");
-}
-
-void append_header(std::string& block, std::string_view name, std::uint64_t value) {
-  block.append(name).append(": ");
-  append_number(block, value);
-  block.append("\r\n");
-}
 
 }  // namespace
 
@@ -378,6 +368,7 @@ bool ConsumerHost::is_filling(const MatchResult& wanted) {
   if (!context_.delivery.is_filling(wanted)) {
     return false;
   }
+  waits_for_others_ = true;
   home_.wake_at(now() + pause);
   return true;
 }
@@ -459,6 +450,7 @@ bool ConsumerHost::find_next(Ready& ready) {
     }
     if (next->deliveries == 1 && consumer_->unacknowledged() >= outstanding_min &&
         !context_.step.memory.admits_client_state(0)) {
+      waits_for_others_ = true;
       home_.wake_at(now() + milliseconds(100));
       return false;
     }
@@ -522,14 +514,16 @@ std::uint32_t ConsumerHost::bytes_wanted() const {
   const std::uint64_t messages = std::max<std::uint64_t>(1, home_.stream().messages().messages());
   const std::uint64_t average = home_.stream().bytes() / messages + 64;
   return static_cast<std::uint32_t>(std::clamp<std::uint64_t>(
-      average * std::min(count, consumer_->room()), fetched_bytes_min, fetched_bytes_max));
+      average * std::min(count, consumer_->room()), fetched_bytes_min,
+      context_.step.memory.is_loaded() ? 4 * fetched_bytes_min : fetched_bytes_max));
 }
 
 void ConsumerHost::fetch(std::uint64_t sequence) {
   if (is_fetching_) {
     return;
   }
-  if (!context_.may_read()) {
+  // Half of what may_read() allows: the rest is for API requests.
+  if (context_.reading_bytes >= context_.step.memory.share(16, std::uint64_t{128} << 20U)) {
     waits_for_others_ = true;
     home_.wake_at(now() + milliseconds(2));
     return;
