@@ -56,9 +56,11 @@ bool MemoryGuard::close_largest() {
   std::vector<Backlog> backlogs;
   std::uint64_t total = 0;
   // While slowing the senders still holds the budget, only receivers that have stopped are closed.
+  // A backlog that the shell has had no chance to write never counts.
   const MemoryBudget& memory = step_.memory;
   const auto add = [&](const Wire& wire, std::uint64_t bytes) {
-    if (!memory.is_exceeded() && wire.stalled_for() < seconds(1)) {
+    const bool is_fresh = !wire.outbound().empty() && wire.stalled_for() == Duration();
+    if (is_fresh || (!memory.is_exceeded() && wire.stalled_for() < seconds(1))) {
       return;
     }
     backlogs.push_back({bytes, wire.id()});
@@ -76,7 +78,7 @@ bool MemoryGuard::close_largest() {
   // If something else fills the budget, closing connections that keep up would free nothing.
   const std::uint64_t tolerated = memory.limit() / 16;
   if (total <= tolerated) {
-    search_at_ = step_.now + milliseconds(10);
+    search_at_ = step_.now + milliseconds(memory.is_exceeded() ? 1 : 10);
     return false;
   }
   std::sort(backlogs.begin(), backlogs.end(), [](const Backlog& a, const Backlog& b) {

@@ -1,4 +1,5 @@
 // ServerProcess, third part: its ports, and what others are told about them.
+#include "io/process/memory_limit.h"
 #include "io/process/process_files.h"
 #include "io/process/server_identity.h"
 #include "io/server_process.h"
@@ -41,11 +42,7 @@ Options ServerProcess::told_options() const {
     options.leaf.port = leaf_port_.port();
   }
   options.jetstream = told_jetstream();
-  if (options.memory_budget == 0) {
-    // The rest is for the program, socket buffers, the page cache and the allocator's overhead.
-    const std::uint64_t limit = memory_bytes();
-    options.memory_budget = limit - limit / 8 - std::min(limit / 4, std::uint64_t{64} << 20U);
-  }
+  options.memory_budget = memory_budget_of(options.memory_budget);
   MonitorOptions& monitor = options.monitor;
   monitor.config_digest = config_.config_digest;
   monitor.config_load_time = config_load_time_;

@@ -6,6 +6,7 @@
 #include "engine/jetstream/context/jetstream_context.h"
 #include "io/config/language/config_text.h"
 #include "io/disk/file_system.h"
+#include "io/process/memory_limit.h"
 #include "io/process/process_facts.h"
 #include "io/server_process.h"
 
@@ -84,6 +85,8 @@ void ServerProcess::print_streams() {
     log_.info("  Strict:          true");
   }
   log_.info("  Max Memory:      " + size_text(options.max_memory_bytes));
+  log_.info("  Memory Budget:   " +
+            size_text(static_cast<std::int64_t>(memory_budget_of(config_.engine.memory_budget))));
   log_.info("  Max Storage:     " + size_text(options.max_file_bytes));
   log_.info("  Store Directory: \"" + options.store_dir + "\"");
   if (!options.domain.empty()) {

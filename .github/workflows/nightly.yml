@@ -1,4 +1,4 @@
-# Checks that take too long for every commit. Each is one ./dev command that installs what it needs,
+# Checks that take too long for every commit. Each is one command of the dev script that installs what it needs,
 # so a failure can be reproduced locally with the same line.
 name: nightly
 on:

@@ -335,18 +335,19 @@ bool Delivery::fan_out_as(Account& account, const MessageSource& source,
   return taken;
 }
 
-// One read can fan out into far more bytes than it has. With memory tight the sender waits until
+// One read can fan out into far more bytes than it has. With memory short the sender waits until
 // the receivers' sockets have taken what is queued.
 void Delivery::check_load(const MessageSource& source) {
   const bool is_tight = step_.memory.is_tight();
-  if (!is_tight && state_.asked <= asked_max) {
+  const bool is_short = is_tight || step_.memory.is_loaded();
+  if (!is_short && state_.asked <= asked_max) {
     state_.check_at = std::min(state_.asked + check_interval, asked_max);
   } else if (source.client != nullptr) {
     source.client->request_rest();
     if (is_tight && step_.options->fast_producer_stall) {
       source.client->request_stall(false);
     }
-  } else if (source.peer != nullptr && is_tight) {
+  } else if (source.peer != nullptr && is_short) {
     source.peer->must_yield = true;
   }
 }

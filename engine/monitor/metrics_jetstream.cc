@@ -5,6 +5,7 @@
 
 #include "engine/base/text_number.h"
 #include "engine/jetstream/api/asset_info.h"
+#include "engine/jetstream/catalogue/catalogue_keeper.h"
 #include "engine/jetstream/catalogue/replicas.h"
 #include "engine/monitor/jetstream_stats.h"
 
@@ -168,6 +169,23 @@ void add_consumer(Samples& samples, ConsumerHost& host, WallTime now) {
   }
 }
 
+// Streams that cannot elect a leader again, because half or more of their replicas were on stores
+// that have been wiped, quarantined or removed.
+std::uint64_t streams_without_majority(const JetStreamContext& context) {
+  if (context.catalogue == nullptr) {
+    return 0;
+  }
+  const Catalogue& metadata = context.catalogue->certain();
+  std::uint64_t count = 0;
+  for (const auto& [group, stream] : metadata.streams()) {
+    const auto left =
+        std::count_if(stream.members.begin(), stream.members.end(),
+                      [&metadata](MemberId each) { return metadata.find(each) != nullptr; });
+    count += 2 * static_cast<std::size_t>(left) <= stream.members.size() ? 1U : 0U;
+  }
+  return count;
+}
+
 }  // namespace
 
 JetStreamMetrics::JetStreamMetrics(const MonitorFacts& facts, std::string server_id)
@@ -206,9 +224,10 @@ void JetStreamMetrics::add_server(MetricsText& metrics, const MonitorFacts& fact
   metrics.add("rubus_jetstream_disk_full", MetricKind::gauge,
               "1 if the disk is full and publishes are refused.", labels,
               std::uint64_t{store.is_disk_full ? 1U : 0U});
-  metrics.add("rubus_jetstream_lost_streams", MetricKind::gauge,
-              "Streams on disk that could not be recovered.", labels,
-              std::uint64_t{facts.jetstream.streams().lost().size()});
+  metrics.add(
+      "rubus_jetstream_lost_streams", MetricKind::gauge,
+      "Streams that could not be recovered from disk or from other replicas.", labels,
+      std::uint64_t{facts.jetstream.streams().lost().size()} + streams_without_majority(store));
 }
 
 bool JetStreamMetrics::add_next(MetricsText& metrics) {

@@ -45,6 +45,7 @@ StreamAnswer StreamApi::read(std::optional<ClientMessage> message) const {
 StreamAnswer StreamApi::list(std::string_view endpoint, std::string_view key,
                              const std::function<void(const boost::json::object&)>& visit) {
   std::uint64_t seen = 0;
+  boost::json::array missing;  // of all pages: offline, but counted in the offsets
   while (true) {
     StreamAnswer page = ask(endpoint, R"({"offset":)" + std::to_string(seen) + "}");
     const std::uint64_t before = seen;
@@ -52,7 +53,13 @@ StreamAnswer StreamApi::list(std::string_view endpoint, std::string_view key,
       ++seen;
       visit(element);
     });
+    if (const auto* const names = page.value.if_contains("missing");
+        names != nullptr && names->is_array()) {
+      seen += names->get_array().size();
+      missing.insert(missing.end(), names->get_array().begin(), names->get_array().end());
+    }
     if (seen == before || seen >= number_of(page.value, "total")) {
+      page.value["missing"] = std::move(missing);
       return page;
     }
   }

@@ -67,7 +67,11 @@ int run_list(const std::vector<std::string>& arguments) {
   if (as_json) {
     return print(json::serialize(streams) + "\n");
   }
-  return print(rows.size() > 1 ? table_text(rows) : "No streams.\n");
+  std::string text = rows.size() > 1 ? table_text(rows) : "";
+  for (const json::value& name : answer.value.at("missing").get_array()) {
+    text += "Offline: " + json::serialize(name) + "\n";
+  }
+  return print(text.empty() ? "No streams.\n" : text);
 }
 
 int run_info(const std::vector<std::string>& arguments) {

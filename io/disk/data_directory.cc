@@ -149,9 +149,10 @@ std::optional<DataTrouble> DataDirectory::lock_mark() {
     return std::nullopt;
   }
   if (errno == EWOULDBLOCK) {
-    return DataTrouble{DataTroubleKind::in_use, "the storage directory \"" + path_ +
-                                                    "\" is in use by another process: each server "
-                                                    "needs a 'store_dir' of its own"};
+    return DataTrouble{
+        DataTroubleKind::in_use,
+        "the storage directory \"" + path_ +
+            "\" is in use by another process: stop it, or give each server its own 'store_dir'"};
   }
   if (!is_not_offered(errno) && errno != ENOLCK) {
     return trouble("lock");

@@ -4,6 +4,8 @@
 #include <filesystem>
 #include <fstream>
 
+#include "io/process/process_facts.h"
+
 namespace rubus::io {
 
 std::optional<std::uint64_t> cgroup_memory_limit(const std::string& root) {
@@ -31,6 +33,15 @@ std::optional<std::uint64_t> cgroup_memory_limit(const std::string& root) {
     }
   }
   return lowest;
+}
+
+std::uint64_t memory_budget_of(std::uint64_t configured) {
+  if (configured != 0) {
+    return configured;
+  }
+  // The rest is for the program, socket buffers, the page cache and the allocator's overhead.
+  const std::uint64_t limit = memory_bytes();
+  return limit - limit / 8 - std::min(limit / 4, std::uint64_t{64} << 20U);
 }
 
 }  // namespace rubus::io

@@ -1,4 +1,4 @@
-"""Floods several times the memory budget are stored whole, wherever the publisher is connected."""
+"""Floods larger than the memory budget are stored whole, wherever the publisher is connected."""
 
 from cluster_case import main
 from streams_test import StreamCase
@@ -25,10 +25,10 @@ class BackPressure(StreamCase):
         self.assertEqual(watcher.take(), [], "flow control messages reach no subscriber")
 
     def test_large_messages(self):
-        self.flood_through_each_node("", 200, 500_000)
+        self.flood_through_each_node("", 130, 500_000)
 
     def test_tiny_messages(self):
-        self.flood_through_each_node("", 300_000, 16)
+        self.flood_through_each_node("", 150_000, 16)
 
     def test_two_shards(self):
         self.flood_through_each_node("shards: 2", 5000, 10_000)

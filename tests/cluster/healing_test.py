@@ -1,6 +1,7 @@
 """A cluster node whose files are damaged heals from its peers without an operator."""
 
 import json
+import re
 import subprocess
 from pathlib import Path
 
@@ -80,6 +81,20 @@ class Healing(StreamCase):
         first.write_bytes(header)
         node.launch().server.wait_ready()
         self.wait_healed(node)
+
+    def test_a_stream_whose_only_replica_is_quarantined_is_reported(self):
+        self.create(self.client, "ONLY", replicas=1)
+        node = self.leader(self.client, "ONLY")
+        node.kill()
+        segments(node)[0].unlink()
+        node.launch().server.wait_ready()
+        sp.wait_until(lambda: re.search(r"rubus_jetstream_lost_streams\S* 1",
+                                        str(sp.http_get(node.monitor_port, "/metrics")[2])),
+                      "the metric to count the stream", 40)
+        listed = subprocess.run([node.binary, "stream", "ls", "--server", f"127.0.0.1:{node.port}"],
+                                capture_output=True, text=True, check=True).stdout
+        self.assertEqual(listed.count('Offline: "ONLY"'), 1, listed)
+        self.assertEqual(len(listed.splitlines()), 3, listed)
 
     def test_a_damaged_majority_keeps_its_files_until_a_majority_is_intact(self):
         saved = {}

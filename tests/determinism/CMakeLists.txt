@@ -1,5 +1,5 @@
 # The same scenario gives the same decisions: on any heap, in any batching, in any chunking, from a
-# recording, and on another machine (two_machines.sh, run by ./dev cross).
+# recording, and on another machine (./dev cross, or two_machines.sh by hand).
 find_package(GTest REQUIRED)
 
 add_executable(determinism_test

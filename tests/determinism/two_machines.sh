@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Goal: the digest chains are equal on every machine and in every build.
 # Method: rubus-sim digest of each binary that is given, compared with the first one's output.
-# An aarch64 binary runs under qemu-aarch64. Called by ./dev cross, or by hand:
+# An aarch64 binary runs under qemu-aarch64. Run it by hand:
 #   tests/determinism/two_machines.sh build/release/rubus-sim build/dev/rubus-sim \
 #       build/aarch64/rubus-sim
 set -euo pipefail

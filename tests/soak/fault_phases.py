@@ -122,10 +122,12 @@ def full_store(run):
 
 def full_volume(run):
     """Other files take half of each volume, so it fills before max_file_store is reached."""
+    run.cluster.volumes.settle_usage()
     with contextlib.ExitStack() as cleanup:
         for pod in run.cluster.pods:
             cleanup.callback((pod.volume / "ballast").unlink, missing_ok=True)
             run.cluster.volumes.occupy(pod.volume / "ballast", run.options.volume // 2)
+        run.cluster.volumes.settle_usage()
         full_store(run)
 
 

@@ -6,7 +6,7 @@ import signal
 import subprocess
 from pathlib import Path
 
-from harness import LOOPBACK, MIB, TOOLS, Unsupported, http_get, poll
+from harness import LOOPBACK, MIB, TOOLS, Unsupported, http_get, pause, poll
 from sandbox import kill
 
 
@@ -37,6 +37,9 @@ class LocalVolumes:
 
     def attach(self, path):
         """Called before each start of the volume's pod."""
+
+    def settle_usage(self):
+        """Returns once the volumes account for everything written and deleted so far."""
 
     def occupy(self, file, mib):
         """Takes space away from the server. The bytes are random, since SeaweedFS compresses."""
@@ -119,6 +122,9 @@ class SeaweedVolumes(LocalVolumes):
                     f"-collectionQuotaMB={self.size_mib}", f"-cacheDir={path}-cache",
                     "-cacheCapacityMB=0", f"-localSocket={name}.socket")
         poll(lambda: os.path.ismount(path) and takes_synced_write(path), f"the mount of {name}")
+
+    def settle_usage(self):
+        pause(75)  # a mount checks its quota about once a minute
 
     def vacuum(self):
         """Returns the space of deleted files to the machine, as the master does periodically."""

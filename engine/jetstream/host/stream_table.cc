@@ -164,10 +164,10 @@ void StreamTable::lose(LogId log, std::string_view why, std::string_view root) {
     lost.account = identity->account;
     lost.name = identity->config.name;
   }
-  context_.step.log(LogLevel::error,
-                    "JetStream " + stream_label(log, lost.account, lost.name) +
-                        " is kept but not served: " + lost.why +
-                        "; restore the missing data or account and restart the server");
+  context_.step.log(LogLevel::error, "JetStream " + stream_label(log, lost.account, lost.name) +
+                                         " is kept but not served: " + lost.why +
+                                         "; restore the missing data or account and restart the "
+                                         "server, or see 'rubus repair --help'");
   lost_.emplace(log, std::move(lost));
   drop(log);
 }

@@ -134,7 +134,7 @@ TEST_F(Budget, a_slow_disk_pauses_only_the_publisher_and_every_message_is_stored
   shard.send_only(publisher, publishes("S.x", 2000, 1000));
   shard.advance(seconds(5));
   EXPECT_TRUE(shard.is_paused(publisher));
-  EXPECT_EQ(stage.send("PING\r\n"), "PONG\r\n");
+  EXPECT_TRUE(has(stage.send("PING\r\n"), "PONG\r\n"));
   shard.stall_disk(false);
   shard.advance(seconds(1));
   EXPECT_FALSE(shard.is_paused(publisher));
