@@ -25,6 +25,13 @@ std::uint64_t RaftGroup::quorum_of(std::uint64_t own, const Value& value) const 
 }
 
 void RaftGroup::advance_commit() {
+  // Followers can commit without the leader's disk, but under load only one batch ahead of it.
+  // Otherwise nothing would bound its write buffer, or slow publishers for its compaction.
+  const bool is_bulk =
+      commit_ > log_.durable() + 128 && uncommitted_before_ + uncommitted_behind_ >= (16U << 10U);
+  if (is_bulk || (context_.is_memory_short && commit_ > log_.durable())) {
+    return;
+  }
   const std::uint64_t reached =
       quorum_of(log_.durable(), [](const FollowerProgress& each) { return each.match; });
   // Of an earlier term a quorum is not enough: a later leader may still lack it (figure 3.7).

@@ -69,7 +69,8 @@ def families_of(text):
 
 def lines_of(families):
     return sorted(f"{name} {kind} {'|'.join(sorted(labels)) or '-'}"
-                  for name, (kind, labels) in families.items())
+                  for name, (kind, labels) in families.items()
+                  if "_varz_memory_budget_" not in name)  # nats-server has no budget
 
 
 def facts():

@@ -141,6 +141,7 @@ class System(ClusterCase):
             node = self.pair[name == "n2"]
             varz = node.server.get_json("/varz")
             self.assertEqual((data["server_name"], data["port"]), (name, node.client_port))
+            varz.pop("memory_budget", None)  # the CLI drops fields that nats-server lacks
             self.assertEqual(set(varz) ^ set(data), set())
 
     def test_request_connections_lists_clients_and_filters(self):

@@ -205,7 +205,7 @@ class Rescue(StreamCase):
             file.write(b"!" * 90)  # the head of its record, too
         refusing = self.start("-js", "-sd", os.path.join(self.workspace.path, "origin"),
                               binary=tool())
-        refusing.wait_for(r"rubus stream copy NAME --from-store DIR")
+        refusing.wait_for(r"rubus repair DIR")
         refusing.kill()
         code, text, complaint = self.copy(server, "S")
         self.assertEqual((code, text), (FAILED, "Copied 19 messages of S\n"))

@@ -17,7 +17,7 @@ import sys
 import certificates
 import process_case
 import server_process as sp
-from monitor_shapes import shape_lines
+from monitor_shapes import LEFT_OUT, shape_lines
 from process_case import ProcessCase
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -385,7 +385,7 @@ def answer(server, path):
     if content_type.startswith("text/html"):
         body = "(page)"
     elif body.startswith("{\n"):
-        body = "(document) " + " ".join(list(json.loads(body))[:6])
+        body = "(document) " + " ".join([key for key in json.loads(body) if key not in LEFT_OUT][:6])
     return str(status), content_type, escaped(body)
 
 

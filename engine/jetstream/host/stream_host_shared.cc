@@ -138,6 +138,10 @@ bool StreamHost::keeps(const PublishCommand& publish) {
   }
   if (!kept_.push(publish)) {
     refuse(publish.reply, api_errors::too_many_requests);
+    if (group() != nullptr && group()->commit() > group()->log().durable() &&
+        !context_.step.memory.is_exceeded()) {
+      context_.hand_over(group()->id());  // this server's disk is what holds the stream up
+    }
   } else if (serves()) {
     if (!is_congested()) {
       go_on();
