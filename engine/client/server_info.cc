@@ -11,7 +11,6 @@ std::string build_info(const Options& options, const InfoFacts& facts) {
   member.text("server_name", options.identity.server_name);
   member.text("version", options.identity.version);
   member.number("proto", 1);
-  member.text_if_set("git_commit", options.identity.git_commit);
   member.text("go", options.identity.toolchain);
   member.text("host", options.identity.host);
   member.number("port", options.identity.port);

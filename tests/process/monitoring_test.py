@@ -385,7 +385,7 @@ def answer(server, path):
     if content_type.startswith("text/html"):
         body = "(page)"
     elif body.startswith("{\n"):
-        body = "(document) " + " ".join([key for key in json.loads(body) if key not in LEFT_OUT][:6])
+        body = "(document) " + " ".join([k for k in json.loads(body) if k not in LEFT_OUT][:6])
     return str(status), content_type, escaped(body)
 
 

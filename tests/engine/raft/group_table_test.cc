@@ -117,7 +117,7 @@ TEST(GroupTable, of_many_groups_without_a_leader_only_some_campaign_at_once) {
   world.stop(1);
   world.suspend(seconds(10));
   world.run(200);  // a node that was suspended first reads what its peers sent
-  world.run(10);  // a tick
+  world.run(10);   // a tick
   std::size_t campaigning = 0;
   for (const std::size_t node : {0U, 2U}) {
     for (std::uint64_t id = 1; id <= groups; ++id) {
