@@ -31,7 +31,7 @@ class LoadDrawer : SwarmDrawer {
     Workload& bystander = add_workload(WorkloadKind::trickle, "SENSOR");
     bystander.via = chance("bystander on the same node", 60) ? via() : any_node("bystander");
     if (seed_ % 3 == 0 && bystander.via == Via::follower && via() == Via::follower) {
-      // Core messages have no flow control, so a flood delays everything else on its route.
+      // A core flood fills the socket buffers, which delays everything else on its route.
       bystander.via = Via::other_follower;
     }
     return scenario_;

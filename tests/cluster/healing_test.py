@@ -91,7 +91,9 @@ class Healing(StreamCase):
         sp.wait_until(lambda: re.search(r"rubus_jetstream_lost_streams\S* 1",
                                         str(sp.http_get(node.monitor_port, "/metrics")[2])),
                       "the metric to count the stream", 40)
-        listed = subprocess.run([node.binary, "stream", "ls", "--server", f"127.0.0.1:{node.port}"],
+        self.leader(node.connect())
+        listed = subprocess.run([node.binary, "stream", "ls", "--server",
+                                 f"127.0.0.1:{node.client_port}"],
                                 capture_output=True, text=True, check=True).stdout
         self.assertEqual(listed.count('Offline: "ONLY"'), 1, listed)
         self.assertEqual(len(listed.splitlines()), 3, listed)
