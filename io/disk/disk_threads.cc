@@ -80,20 +80,30 @@ void DiskThreads::submit(DiskOp&& op, BlockPool& blocks) {
   changed_[lane].notify_one();
 }
 
-// The first of the lane that need not wait for an earlier change of the same file.
+// The first of the lane that need not wait for an earlier change of the same file. Writes overtake
+// the deletion of segments: a purge deletes hundreds, which takes seconds on a network volume.
 DiskThreads::Orders::iterator DiskThreads::next_of(Lane lane) {
+  auto deletion = orders_.end();
   for (auto order = orders_.begin(); order != orders_.end(); ++order) {
     if (order->lane != lane || order->is_under_way) {
+      continue;
+    }
+    const bool is_deletion = lane == changes && order->op.action == DiskAction::remove &&
+                             order->op.file.kind == DiskFileKind::segment;
+    if (deletion != orders_.end() && order->op.action != DiskAction::write) {
       continue;
     }
     const auto stands_before = [order](const Order& earlier) {
       return earlier.lane != reads && earlier.op.file == order->op.file;
     };
     if (lane == reads || std::none_of(orders_.begin(), order, stands_before)) {
-      return order;
+      if (!is_deletion) {
+        return order;
+      }
+      deletion = order;
     }
   }
-  return orders_.end();
+  return deletion;
 }
 
 bool DiskThreads::has_any(Lane lane) const {
