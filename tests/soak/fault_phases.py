@@ -92,7 +92,7 @@ def store_mib(pod):
     return total / MIB
 
 
-def full_store(run):
+def full_store(run, space_return_s=SPACE_RETURN_S):
     """Publishes until the cluster refuses, reads everything back, and purges."""
     cluster, acks = run.cluster, AckLog(run.stream(), 64 * 1024)
     before = max(map(store_mib, cluster.pods))
@@ -113,7 +113,7 @@ def full_store(run):
         cluster.api(f"STREAM.PURGE.{acks.stream}")
         poll(lambda: max(map(store_mib, cluster.pods)) < before + accepted / 2,
              "the purged space to return")
-        run.figure("space returned after, s", time.monotonic() - start, SPACE_RETURN_S)
+        run.figure("space returned after, s", time.monotonic() - start, space_return_s)
         acks.checksums.clear()
         poll(lambda: not acks.publish_window(client), "the purged stream to accept messages")
         run.figure("accepting again after, s", time.monotonic() - start)
@@ -128,7 +128,8 @@ def full_volume(run):
             cleanup.callback((pod.volume / "ballast").unlink, missing_ok=True)
             run.cluster.volumes.occupy(pod.volume / "ballast", run.options.volume // 2)
         run.cluster.volumes.settle_usage()
-        full_store(run)
+        # Once a SeaweedFS quota is hit, every write fails until its next check, a purge included.
+        full_store(run, SPACE_RETURN_S + run.cluster.volumes.USAGE_LAG_S)
 
 
 def audit(run):

@@ -27,6 +27,8 @@ def takes_synced_write(folder):
 class LocalVolumes:
     """Only max_file_store limits their size."""
 
+    USAGE_LAG_S = 0
+
     def __init__(self, sandbox, size_mib):
         self.sandbox, self.size_mib = sandbox, size_mib
 
@@ -40,6 +42,7 @@ class LocalVolumes:
 
     def settle_usage(self):
         """Returns once the volumes account for everything written and deleted so far."""
+        pause(self.USAGE_LAG_S)
 
     def occupy(self, file, mib):
         """Takes space away from the server. The bytes are random, since SeaweedFS compresses."""
@@ -71,6 +74,7 @@ class SeaweedVolumes(LocalVolumes):
 
     PORTS = {"master": 9333, "volume": 8080, "filer": 8888}
     MILLICORES = 600  # for all of them together
+    USAGE_LAG_S = 75  # a mount checks its quota about once a minute
 
     def __init__(self, sandbox, size_mib):
         super().__init__(sandbox, size_mib)
@@ -122,9 +126,6 @@ class SeaweedVolumes(LocalVolumes):
                     f"-collectionQuotaMB={self.size_mib}", f"-cacheDir={path}-cache",
                     "-cacheCapacityMB=0", f"-localSocket={name}.socket")
         poll(lambda: os.path.ismount(path) and takes_synced_write(path), f"the mount of {name}")
-
-    def settle_usage(self):
-        pause(75)  # a mount checks its quota about once a minute
 
     def vacuum(self):
         """Returns the space of deleted files to the machine, as the master does periodically."""
