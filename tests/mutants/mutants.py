@@ -236,8 +236,13 @@ def play(options, mutants):
         programs = {}
         for kind in sorted({seeker.split()[0] for each in chosen for seeker in each.seekers}):
             program, folder_name = PROGRAMS[kind]
+            # Only the files of its own mutants: it may not link what the others depend on.
+            own = {name.replace("/", "-") + ".o" for each in chosen for name, _, _ in each.changes
+                   if any(seeker.split()[0] == kind for seeker in each.seekers)}
             programs[kind] = link(build, folder, program, [
-                each for each in objects if f"/{folder_name}" in each or "/choice" in each])
+                each for each in objects
+                if (f"/{folder_name}" in each and os.path.basename(each) in own)
+                or "/choice" in each])
         for mutant in chosen:
             for seeker in mutant.seekers:
                 searches = list(map(Search, BOTH_JOURNAL_MODES if seeker == "store" else [seeker]))
