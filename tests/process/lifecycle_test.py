@@ -53,11 +53,12 @@ class Start(ProcessCase):
                              r"\[INF\] \S|^\[\d+\] .* \[INF\]   \S")
 
     def test_the_log_names_the_version_the_server_and_the_configuration_file(self):
-        server, file = self.start_with('server_name: "called-so"\n')
+        server, file = self.start_with('server_name: "called-so"\n', "-m", sp.free_port())
         info = self.connect(server).info
+        commit = server.get_json("/varz").get("git_commit", "not set")
         server.wait_for(r"\[INF\] Starting (Rubus|nats-server)$")
         server.wait_for(rf"\[INF\]   Version:  {re.escape(info['version'])}$")
-        server.wait_for(rf"\[INF\]   Git:      \[{info.get('git_commit', 'not set')}\]$")
+        server.wait_for(rf"\[INF\]   Git:      \[{commit}\]$")
         server.wait_for(r"\[INF\]   Name:     called-so$")
         server.wait_for(rf"\[INF\]   ID:       {info['server_id']}$")
         server.wait_for(rf"\[INF\] Using configuration file: {re.escape(file)} "
