@@ -122,7 +122,9 @@ def check_data(archives, list_path, prefix=""):
                     yield Finding(_named(archive, member), 0, "data",
                                   f"{match.group(3)} can be written; state belongs to a shard")
             for index, (name, size) in sections.items():
-                if size > 0 and index not in named:
+                # On aarch64, GCC puts the unnamed initializers of local arrays there.
+                holds_initializers = name == ".data" and any(row.endswith(" $x") for row in rows)
+                if size > 0 and index not in named and not holds_initializers:
                     yield Finding(_named(archive, member), 0, "data",
                                   f"section {name} holds {size} writable bytes")
 
