@@ -77,7 +77,7 @@ command_sanitize() {
   setup_test_packages
   if [ "$1" = thread ]; then  # only io/ starts threads
     build tsan io_test rubus
-    sanitized_ctest tsan -R '^(io_test|process_shards|process_client_streams|cluster_streams)$'
+    sanitized_ctest tsan -R '^(io_test|accounts_2_shards|process_client_streams|cluster_streams)$'
   else  # the long seed ranges would exceed their time limits
     build asan-ubsan
     sanitized_ctest asan-ubsan -L '^(unit|prop|sim|fuzz)$' -E '_seeds$|^sim_jepsen$'
