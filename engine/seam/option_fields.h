@@ -36,13 +36,16 @@ void fields(V& visit, S& value) {
 
 template <class V, Of<Authorization> S>
 void fields(V& visit, S& value) {
-  auto& [token, username, password, users, no_auth_user, timeout] = value;
+  auto& [token, username, password, users, no_auth_user, timeout, admits_anonymous,
+         ignores_unknown_credentials] = value;
   visit("token", token);
   visit("username", username);
   visit("password", password);
   visit("users", users);
   visit("no_auth_user", no_auth_user);
   visit("timeout", timeout);
+  field_since(4, visit, "admits_anonymous", admits_anonymous);
+  field_since(4, visit, "ignores_unknown_credentials", ignores_unknown_credentials);
 }
 
 template <class V, Of<TlsOptions> S>

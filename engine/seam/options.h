@@ -57,6 +57,9 @@ struct Authorization {
   std::vector<User> users;
   std::string no_auth_user;
   Duration timeout = seconds(2);
+  bool admits_anonymous = false;  // to $G, although the system account has users
+  // A client whose credentials name no configured user counts as one without credentials.
+  bool ignores_unknown_credentials = false;
 
   bool is_required() const { return !token.empty() || !username.empty() || !users.empty(); }
 };
@@ -253,6 +256,9 @@ struct TraceOptions {
   bool headers_only = false;           // trace_headers
   std::int64_t message_bytes_max = 0;  // max_traced_msg_len; 0: all
 };
+
+// The JetStream API level that INFO and the API announce.
+inline constexpr int jetstream_api_level = 4;
 
 // What a request may ask for at most, whatever the account allows. 0: no limit.
 struct JetstreamLimits {

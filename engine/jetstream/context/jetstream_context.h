@@ -32,7 +32,7 @@ enum class Ear : std::uint32_t { api, domain_api, acknowledgement, flow };
 
 struct JetStreamContext {
   // Of the API: requests may say which one they need (Nats-Required-Api-Level).
-  static constexpr int api_level = 4;
+  static constexpr int api_level = jetstream_api_level;
   // Some milliseconds on a small machine; others are to be heard in between.
   static constexpr std::uint64_t handed_out_max = 20'000;
   static constexpr std::uint64_t work_max = 200'000;
