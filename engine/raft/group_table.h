@@ -42,6 +42,10 @@ class GroupTable {
   void remove(GroupId id);
   // For questions only. Null: there is none.
   const RaftGroup* find(GroupId id) const;
+  const RaftGroup* find_by_log(LogId log) const {
+    const auto found = by_log_.find(log);
+    return found == by_log_.end() ? nullptr : &found->second->group;
+  }
   LogId log_of(GroupId id) const;  // 0: there is none
   // As the group says, which exists; a pulse says so for those that rest.
   Instant kept_up_at(GroupId id) const;

@@ -27,11 +27,11 @@ class StreamLog {
   // `groups`: those of this node, if it shares logs with others.
   StreamLog(StepContext& step, GroupTable* groups, LogId id)
       : step_(step),
-        groups_(is_shared(id) ? groups : nullptr),
-        group_(groups_ == nullptr ? nullptr : groups_->find(group_of(id))),
+        groups_(groups != nullptr && groups->find_by_log(id) != nullptr ? groups : nullptr),
+        group_(groups_ == nullptr ? nullptr : groups_->find_by_log(id)),
         id_(id) {
     ensure(id.value != 0, "a log has a name");
-    ensure(is_shared(id) == (group_ != nullptr), "a shared log has a group, which outlives this");
+    ensure(!is_shared(id) || group_ != nullptr, "a shared log has a group, which outlives this");
   }
 
   LogId id() const { return id_; }
@@ -45,7 +45,7 @@ class StreamLog {
 
   // Null: no other node keeps it.
   const RaftGroup* group() const { return group_; }
-  RaftGroup& use_group() { return *groups_->use(group_of(id_)); }
+  RaftGroup& use_group() { return *groups_->use(group_->id()); }
   bool may_append() const { return group_ == nullptr || group_->is_leading(); }
   // More than the disks of the others take in time is refused.
   bool has_room() const { return group_ == nullptr || group_->may_propose(); }

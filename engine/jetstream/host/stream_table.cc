@@ -111,7 +111,7 @@ StreamHost& StreamTable::install(std::unique_ptr<StreamHost> home) {
   drop(log);
   StreamHost& made = *all_.emplace(home->number(), std::move(home)).first->second;
   by_log_.emplace(log, &made);
-  if (is_shared(log)) {
+  if (made.group() != nullptr) {
     made.streams().by_name.insert_or_assign(made.stream().config().name, &made);
   }
   return made;
