@@ -14,6 +14,7 @@ constexpr std::size_t word = sizeof(std::uint64_t);
 constexpr std::size_t times = 0;
 constexpr std::size_t sizes = 1;
 constexpr std::size_t subjects = 2;
+constexpr std::uint64_t gap_unit = 256;
 
 std::uint8_t width_of(std::uint64_t value) {
   return static_cast<std::uint8_t>((std::bit_width(value) + 7) / 8);
@@ -133,6 +134,20 @@ std::uint32_t MessagePage::next_of(SubjectNumber subject, std::uint32_t row) con
   if (has_one_subject()) {
     return columns_[subjects].base == subject ? next_live(row) : rows_;
   }
+  if (is_packed()) {  // searching for the low byte is many times faster than decoding each row
+    const Column& column = columns_[subjects];
+    const std::size_t width = column.width;
+    const std::string_view bytes = std::string_view(packed_).substr(column.begin, rows_ * width);
+    const char low = static_cast<char>(subject - column.base);
+    for (std::size_t at = bytes.find(low, row * width); at != std::string_view::npos;
+         at = bytes.find(low, (row + 1) * width)) {
+      row = static_cast<std::uint32_t>(at / width);
+      if (subject_at(row) == subject && has(row)) {
+        return row;
+      }
+    }
+    return rows_;
+  }
   for (row = next_live(row); row < rows_; row = next_live(row + 1)) {
     if (subject_at(row) == subject) {
       return row;
@@ -149,6 +164,17 @@ std::uint32_t MessagePage::previous_of(SubjectNumber subject, std::uint32_t row)
     }
   }
   return rows_;
+}
+
+std::uint64_t MessagePage::gap_after(std::uint32_t row) const {
+  return gaps_ == nullptr ? 1 : std::max<std::uint64_t>(1, (*gaps_)[row] * gap_unit);
+}
+
+void MessagePage::set_gap_after(std::uint32_t row, std::uint64_t gap) {
+  if (gaps_ == nullptr) {
+    gaps_ = std::make_unique<Gaps>();
+  }
+  (*gaps_)[row] = static_cast<std::uint16_t>(std::min<std::uint64_t>(gap / gap_unit, 0xffff));
 }
 
 MessagePage::Run MessagePage::run_from(std::uint32_t row) const {

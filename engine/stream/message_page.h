@@ -31,7 +31,9 @@ class MessagePage {
 
   std::uint32_t rows() const { return rows_; }
   std::uint32_t live() const { return live_; }
-  std::uint64_t memory_bytes() const { return 320 + packed_.size() + open_.size() * 24; }
+  std::uint64_t memory_bytes() const {
+    return 320 + packed_.size() + open_.size() * 24 + (gaps_ == nullptr ? 0 : sizeof(Gaps));
+  }
   bool is_full() const { return rows_ == rows_max; }
 
   void push(const MessageFacts& facts);
@@ -49,6 +51,10 @@ class MessagePage {
   // The same for one subject, and backwards: below `row`, or rows() if there is none.
   std::uint32_t next_of(SubjectNumber subject, std::uint32_t row) const;
   std::uint32_t previous_of(SubjectNumber subject, std::uint32_t row) const;
+  // A lower bound on the distance from a row to the next message of its subject. Not stored on
+  // disk.
+  std::uint64_t gap_after(std::uint32_t row) const;
+  void set_gap_after(std::uint32_t row, std::uint64_t gap);
   // Messages of one subject, with none of another between them. A full page of one subject is one,
   // at no cost for each message.
   struct Run {
@@ -76,6 +82,7 @@ class MessagePage {
     std::uint8_t width = 0;   // bytes
   };
   using Gone = std::array<std::uint64_t, rows_max / 64>;
+  using Gaps = std::array<std::uint16_t, rows_max>;
 
   bool is_packed() const { return !packed_.empty(); }
   bool has_one_subject() const;  // false: several, or nobody has looked
@@ -89,6 +96,7 @@ class MessagePage {
   std::string packed_;              // afterwards: the columns, and room to read whole words
   std::array<Column, 3> columns_;   // times, sizes, subjects
   std::unique_ptr<Gone> gone_;      // a bit for each row without a message; null: none
+  std::unique_ptr<Gaps> gaps_;      // null unless a subject has a long gap after one of the rows
   std::uint32_t rows_ = 0;
   std::uint32_t live_ = 0;
 };

@@ -7,6 +7,19 @@
 
 namespace rubus {
 
+namespace {
+
+// Shorter gaps are scanned in about a microsecond. Recording one costs a page two bytes per row.
+constexpr std::uint64_t recorded_gap_min = 8192;
+
+// True if following the subject's messages from its first is cheaper than scanning one gap.
+bool is_sparse(const StreamSubject& subject) {
+  constexpr std::uint64_t rows_per_hop = 256;
+  return subject.messages * rows_per_hop < (subject.last - subject.not_before) / subject.messages;
+}
+
+}  // namespace
+
 std::uint64_t MessageTable::memory_bytes() const {
   std::uint64_t bytes = subjects_.memory_bytes();
   for (const auto& [first, place] : pages_) {
@@ -81,6 +94,10 @@ void MessageTable::count(SubjectNumber number, std::uint64_t first, std::uint64_
   ensure(first >= subject.last, "messages come in order");
   if (subject.messages == 0) {
     subject.not_before = first;
+  } else if (first - subject.last >= recorded_gap_min) {
+    const auto previous = find(subject.last);
+    previous->second.page->set_gap_after(static_cast<std::uint32_t>(subject.last - previous->first),
+                                         first - subject.last);
   }
   subject.last = last;
   subject.messages += messages;
@@ -105,6 +122,7 @@ MessageFacts MessageTable::remove(std::uint64_t sequence) {
   Place& place = found->second;
   const std::uint32_t row = static_cast<std::uint32_t>(sequence - found->first);
   const MessageFacts facts = place.page->at(row);
+  const std::uint64_t gap = place.page->gap_after(row);
   place.page->remove(row);
   place.has_new_gone = true;
   --messages_;
@@ -115,13 +133,14 @@ MessageFacts MessageTable::remove(std::uint64_t sequence) {
     pages_.erase(found);
   }
   if (sequence == first_) {
+    subjects_.at(facts.subject).not_before = sequence;
     first_ = next(sequence + 1);
   }
-  uncount(facts.subject, sequence);
+  uncount(facts.subject, sequence, gap);
   return facts;
 }
 
-void MessageTable::uncount(SubjectNumber number, std::uint64_t sequence) {
+void MessageTable::uncount(SubjectNumber number, std::uint64_t sequence, std::uint64_t gap) {
   StreamSubject& subject = subjects_.at(number);
   ensure(subject.messages > 0, "a message that goes was counted");
   if (--subject.messages == 0) {
@@ -134,7 +153,7 @@ void MessageTable::uncount(SubjectNumber number, std::uint64_t sequence) {
   if (subject.messages == 1) {
     subject.not_before = subject.last;
   } else if (sequence == subject.not_before) {
-    subject.not_before = sequence + 1;
+    subject.not_before = sequence + gap;
   }
 }
 
@@ -175,16 +194,59 @@ std::uint64_t MessageTable::next(std::uint64_t sequence) const {
               [](const MessagePage& page, std::uint32_t row) { return page.next_live(row); });
 }
 
+std::uint64_t MessageTable::scan_for(const StreamSubject& subject, std::uint64_t sequence) const {
+  return walk(sequence, [&subject](const MessagePage& page, std::uint32_t row) {
+    return page.next_of(subject.number, row);
+  });
+}
+
+std::uint64_t MessageTable::first_of(const StreamSubject& subject) const {
+  if (subject.not_before != subject.last) {
+    subject.not_before = scan_for(subject, subject.not_before);
+  }
+  return subject.not_before;
+}
+
+std::uint64_t MessageTable::successor_of(const StreamSubject& subject,
+                                         std::uint64_t sequence) const {
+  if (sequence >= subject.last) {
+    return end_;
+  }
+  const auto found = find(sequence);
+  const std::uint32_t row = static_cast<std::uint32_t>(sequence - found->first);
+  return scan_for(subject, sequence + found->second.page->gap_after(row));
+}
+
 std::uint64_t MessageTable::next_of(const StreamSubject& subject, std::uint64_t sequence) const {
-  return sequence > subject.last
-             ? end_
-             : walk(sequence, [&subject](const MessagePage& page, std::uint32_t row) {
-                 return page.next_of(subject.number, row);
-               });
+  if (sequence > subject.last) {
+    return end_;
+  }
+  if (sequence > subject.not_before && !is_sparse(subject)) {
+    return scan_for(subject, sequence);
+  }
+  std::uint64_t found = first_of(subject);
+  while (found < sequence) {
+    found = successor_of(subject, found);
+  }
+  return found;
 }
 
 std::uint64_t MessageTable::previous_of(const StreamSubject& subject,
                                         std::uint64_t sequence) const {
+  std::uint64_t found = first_of(subject);
+  if (found >= sequence) {
+    return 0;
+  }
+  if (is_sparse(subject)) {
+    for (std::uint64_t left = subject.messages - 1; left > 0; --left) {
+      const std::uint64_t following = successor_of(subject, found);
+      if (following >= sequence) {
+        break;
+      }
+      found = following;
+    }
+    return found;
+  }
   auto at = pages_.lower_bound(sequence);
   while (at != pages_.begin()) {
     --at;

@@ -2,7 +2,7 @@
 //
 // It decides nothing; Stream keeps it in step with the limits. Pages are found by the sequence of
 // their first row; those whose messages have all gone are given back, so the cost is that of what
-// is there. Looking for the next message of a subject passes a page of another in one comparison.
+// is there. A search for the next message of a subject jumps over long gaps, which pages record.
 // Invariants: first() is a live message, or the table is empty; end() is one above the highest
 // sequence ever used and never goes down; the subjects' numbers agree with the rows.
 #pragma once
@@ -42,15 +42,17 @@ class MessageTable {
   void clear();
   // Returns what was known of it. A subject goes with its last message.
   MessageFacts remove(std::uint64_t sequence);
+  // Frees the names of those subjects. push() does so too.
+  void release_dropped_subjects() { subjects_.release_dropped(); }
 
   // The first message from `sequence` on; end() if there is none.
   std::uint64_t next(std::uint64_t sequence) const;
   // The same among those of one subject; and the last one below `sequence`, 0 if there is none.
   std::uint64_t next_of(const StreamSubject& subject, std::uint64_t sequence) const;
   std::uint64_t previous_of(const StreamSubject& subject, std::uint64_t sequence) const;
-  std::uint64_t first_of(const StreamSubject& subject) const {
-    return subject.messages == 1 ? subject.last : next_of(subject, subject.not_before);
-  }
+  std::uint64_t first_of(const StreamSubject& subject) const;
+  // The subject's message after `sequence`, which is one of its messages; end() if there is none.
+  std::uint64_t successor_of(const StreamSubject& subject, std::uint64_t sequence) const;
   // How many messages there are from `sequence` on.
   std::uint64_t messages_from(std::uint64_t sequence) const;
   // The first message that is not older; end() if all are.
@@ -84,11 +86,12 @@ class MessageTable {
   Pages::const_iterator find(std::uint64_t sequence) const;
   template <class NextIn>
   std::uint64_t walk(std::uint64_t sequence, const NextIn& next_in) const;
+  std::uint64_t scan_for(const StreamSubject& subject, std::uint64_t sequence) const;
   Place* open_place(WallTime time);
   Place& place_for_next(WallTime time);
   bool restore_subject(SubjectNumber number, const std::vector<MessagePage::Name>& names);
   void count(SubjectNumber number, std::uint64_t first, std::uint64_t last, std::uint64_t messages);
-  void uncount(SubjectNumber number, std::uint64_t sequence);
+  void uncount(SubjectNumber number, std::uint64_t sequence, std::uint64_t gap);
 
   SubjectTable subjects_;
   Pages pages_;                      // none without a message

@@ -7,6 +7,7 @@ namespace rubus {
 SubjectTable::~SubjectTable() { clear(); }
 
 void SubjectTable::clear() {
+  release_dropped();
   for (StreamSubject* const subject : sorted_) {
     destroy_with_text(subject);
   }
@@ -26,6 +27,7 @@ StreamSubject& SubjectTable::make(std::string_view name) {
     recent_ = *place;
     return *recent_;
   }
+  release_dropped();
   StreamSubject* const made = make_with_text<StreamSubject>({name});
   made->size = static_cast<std::uint32_t>(name.size());
   if (free_.empty()) {
@@ -50,14 +52,21 @@ const StreamSubject* SubjectTable::find(std::string_view name) const {
 void SubjectTable::drop(StreamSubject& subject) {
   ensure(subject.messages == 0, "a subject goes with its last message");
   ensure(by_number_[subject.number] == &subject, "a subject is known by its number");
-  by_number_[subject.number] = nullptr;
-  free_.push_back(subject.number);
+  dropped_.push_back(subject.number);
   sorted_.erase(&subject);
   name_bytes_ -= subject.size;
   if (recent_ == &subject) {
     recent_ = nullptr;
   }
-  destroy_with_text(&subject);
+}
+
+void SubjectTable::release_dropped() {
+  for (const SubjectNumber number : dropped_) {
+    destroy_with_text(by_number_[number]);
+    by_number_[number] = nullptr;
+    free_.push_back(number);
+  }
+  dropped_.clear();
 }
 
 bool SubjectTable::restore(SubjectNumber number, std::string_view name) {
@@ -97,6 +106,32 @@ std::string_view SubjectTable::literal_prefix(std::string_view pattern) {
           (cursor.is_last() ? 0 : 1);
   }
   return pattern;
+}
+
+std::string SubjectTable::next_candidate(std::string_view pattern, std::string_view mismatch) {
+  TokenCursor expected_tokens(pattern);
+  TokenCursor actual_tokens(mismatch);
+  std::string_view expected;
+  std::string_view actual;
+  while (actual_tokens.next(actual)) {
+    const bool is_too_long = !expected_tokens.next(expected);
+    if (!is_too_long && (expected == "*" || expected == actual)) {
+      continue;
+    }
+    std::string parent(mismatch.data(), actual.data());
+    if (!is_too_long) {
+      const std::string sibling = parent + std::string(expected);
+      if (mismatch < sibling + '.') {
+        return mismatch < sibling ? sibling : sibling + '.';
+      }
+    }
+    if (parent.empty()) {
+      break;
+    }
+    ++parent.back();  // past every subject under the parent
+    return parent;
+  }
+  return std::string(mismatch) + '\0';
 }
 
 }  // namespace rubus

@@ -9,6 +9,8 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <limits>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -22,8 +24,8 @@ using SubjectNumber = std::uint32_t;
 
 struct StreamSubject {
   std::uint64_t messages = 0;
-  std::uint64_t not_before = 0;  // sequence
-  std::uint64_t last = 0;        // sequence
+  mutable std::uint64_t not_before = 0;  // sequence; lookups raise it
+  std::uint64_t last = 0;                // sequence
   std::uint32_t size = 0;
   SubjectNumber number = 0;
 
@@ -42,8 +44,9 @@ class SubjectTable {
   const StreamSubject* find(std::string_view name) const;
   StreamSubject& at(SubjectNumber number) { return *by_number_[number]; }
   const StreamSubject& at(SubjectNumber number) const { return *by_number_[number]; }
-  // Its last message has gone.
+  // Its last message has gone. at() still gives its name until release_dropped() or make().
   void drop(StreamSubject& subject);
+  void release_dropped();
   void clear();
 
   std::size_t size() const { return sorted_.size(); }
@@ -58,18 +61,29 @@ class SubjectTable {
   void end_restore();
 
   // Calls visit(subject) for those that `pattern` matches, in order, until it returns false.
+  // Returns the number of subjects examined, and stops at `examined_max`.
   template <class Visit>
-  void for_each_matching(std::string_view pattern, const Visit& visit) const {
+  std::uint64_t for_each_matching(
+      std::string_view pattern, const Visit& visit,
+      std::uint64_t examined_max = std::numeric_limits<std::uint64_t>::max()) const {
+    constexpr unsigned misses_per_seek = 16;
     const std::string_view prefix = literal_prefix(pattern);
-    for (auto at = sorted_.lower_bound(prefix); at != sorted_.end(); ++at) {
-      const std::string_view name = (*at)->name();
-      if (name.substr(0, prefix.size()) != prefix) {
-        return;
+    std::uint64_t examined = 0;
+    unsigned misses = 0;
+    auto at = sorted_.lower_bound(prefix);
+    while (at != sorted_.end() && (*at)->name().starts_with(prefix) && examined < examined_max) {
+      ++examined;
+      const bool is_match = subject_matches(pattern, (*at)->name());
+      if ((is_match && !visit(**at)) || prefix.size() == pattern.size()) {
+        break;
       }
-      if (subject_matches(pattern, name) && !visit(**at)) {
-        return;
+      if (!is_match && ++misses % misses_per_seek == 0) {
+        at = sorted_.lower_bound(std::string_view(next_candidate(pattern, (*at)->name())));
+      } else {
+        ++at;
       }
     }
+    return examined;
   }
 
  private:
@@ -85,10 +99,13 @@ class SubjectTable {
 
   // What every match begins with.
   static std::string_view literal_prefix(std::string_view pattern);
+  // A text after `mismatch` such that nothing between the two matches.
+  static std::string next_candidate(std::string_view pattern, std::string_view mismatch);
 
   SortedSet<StreamSubject*, ByName> sorted_;
   std::vector<StreamSubject*> by_number_;
   std::vector<SubjectNumber> free_;
+  std::vector<SubjectNumber> dropped_;
   std::uint64_t name_bytes_ = 0;
   StreamSubject* recent_ = nullptr;  // the last one that was made or found by make()
 };

@@ -4,6 +4,7 @@
 #include <span>
 
 #include "engine/routing/pattern_set.h"
+#include "engine/stream/subject_filter.h"
 
 namespace rubus {
 
@@ -40,28 +41,6 @@ bool for_each_wanted(const SubjectTable& subjects, std::span<const std::string> 
   return is_done;
 }
 
-// Whether a pattern matches, asked once for messages in a row on one subject.
-class SubjectTest {
- public:
-  SubjectTest(const Stream& stream, std::string_view pattern)
-      : subjects_(stream.messages().subjects()), pattern_(pattern) {}
-  bool matches(SubjectNumber subject) {
-    if (!is_known_ || subject != known_) {
-      is_known_ = true;
-      known_ = subject;
-      matches_ = subject_matches(pattern_, subjects_.at(subject).name());
-    }
-    return matches_;
-  }
-
- private:
-  const SubjectTable& subjects_;
-  std::string_view pattern_;
-  bool is_known_ = false;
-  SubjectNumber known_ = 0;
-  bool matches_ = false;
-};
-
 }  // namespace
 
 std::uint64_t search_work(const Stream& stream, const MessageGetRequest& request) {
@@ -87,39 +66,21 @@ std::uint64_t next_matching(const Stream& stream, std::string_view pattern,
     const StreamSubject* const subject = messages.subjects().find(pattern);
     return subject == nullptr ? messages.end() : messages.next_of(*subject, sequence);
   }
-  bool is_any = false;
-  messages.subjects().for_each_matching(pattern, [&is_any](const StreamSubject& /*subject*/) {
-    is_any = true;
-    return false;
-  });
-  SubjectTest test(stream, pattern);
-  std::uint64_t at = is_any ? messages.next(sequence) : messages.end();
-  while (at < messages.end() && !test.matches(messages.at(at).subject)) {
-    at = messages.next(at + 1);
+  constexpr std::uint64_t short_scan = 1024;
+  const SubjectFilter filter(messages, {std::string(pattern)});
+  if (filter.scan(sequence, short_scan)) {
+    return sequence;
   }
-  return at;
+  if (const auto found = filter.collect(sequence, 1)) {
+    return found->empty() ? messages.end() : found->front();
+  }
+  filter.scan(sequence, messages.messages() + 1);
+  return sequence;
 }
 
 std::uint64_t count_matching(const Stream& stream, std::string_view pattern,
                              std::uint64_t sequence) {
-  const MessageTable& messages = stream.messages();
-  if (is_all(pattern)) {
-    return messages.messages_from(sequence);
-  }
-  std::uint64_t count = 0;
-  if (sequence <= messages.first()) {
-    messages.subjects().for_each_matching(pattern, [&count](const StreamSubject& subject) {
-      count += subject.messages;
-      return true;
-    });
-    return count;
-  }
-  SubjectTest test(stream, pattern);
-  for (std::uint64_t at = messages.next(sequence); at < messages.end();
-       at = messages.next(at + 1)) {
-    count += test.matches(messages.at(at).subject) ? 1 : 0;
-  }
-  return count;
+  return SubjectFilter(stream.messages(), {std::string(pattern)}).count_from(sequence);
 }
 
 std::uint64_t find_message(const Stream& stream, const MessageGetRequest& request) {
