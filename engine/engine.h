@@ -63,7 +63,8 @@ class Engine {
   void on(const ConnectionClosed& closed);
   void on(const TlsChanged& changed);
   void on(const JobDone& done);
-  void on(const DiskDone& /*done*/) {}  // the store has taken it
+  void on(const DiskDone& /*done*/) {}         // the store has taken it
+  void on(const HistoryLoaded& /*loaded*/) {}  // the observer takes it
   void on(const OptionsChanged& changed);
   void on(const ReloadDone& done);
   void on(const LameDuckRequested& requested);

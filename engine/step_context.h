@@ -28,6 +28,7 @@
 namespace rubus {
 
 class FlowControl;
+class Observer;
 
 struct StepContext {
   StepContext(const Options& first, std::uint64_t seed, WallTime started_at, BlockPool& blocks)
@@ -44,7 +45,8 @@ struct StepContext {
   std::shared_ptr<const Options> options;
   BlockPool& pool;
   MemoryBudget memory{pool};
-  FlowControl* flow = nullptr;  // owned by the engine
+  FlowControl* flow = nullptr;         // owned by the engine
+  const Observer* observer = nullptr;  // owned by the engine
   WallTime started;
   Instant now;
   WallTime wall;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/base/visit.h"
 #include "engine/engine.h"
 #include "storage/store_supervisor.h"
 
@@ -101,9 +102,30 @@ std::size_t DurableShard::gather(ConnectionId connection, std::span<ByteView> vi
 
 bool DurableShard::is_memory_short() const { return engine_->memory().is_loaded(); }
 
-std::uint64_t DurableShard::digest() const { return engine_->digest(); }
+// The store's part includes the checksum chain over every journal write.
+std::uint64_t DurableShard::digest() const {
+  if (store_ == nullptr || !store_->store().is_ready()) {
+    return engine_->digest();
+  }
+  Digest digest;
+  digest.add(engine_->digest());
+  DigestVisitor visitor(digest);
+  store_->store().visit(visitor);
+  return digest.value();
+}
 
-void DurableShard::describe(std::string& text) const { engine_->describe(text); }
+void DurableShard::describe(std::string& text) const {
+  engine_->describe(text);
+  if (store_ != nullptr && store_->store().is_ready()) {
+    Digest digest;
+    DigestVisitor digests(digest);
+    store_->store().visit(digests);
+    text.append("store ").append(number_text(digest.value())).append(" ");
+    TextVisitor texts(text);
+    store_->store().visit(texts);
+    text.append("\n");
+  }
+}
 
 const ReachedMarks& DurableShard::reached() const { return engine_->reached(); }
 

@@ -4,6 +4,7 @@
 #include "engine/base/ensure.h"
 #include "engine/peer/leaf_rules.h"
 #include "engine/peer/leaf_table.h"
+#include "engine/peer/link_event.h"
 #include "engine/routing/subject.h"
 #include "engine/text/quoted.h"
 
@@ -295,6 +296,7 @@ void LeafSession::close(std::string_view why, bool after_flush) {
   link_.end(after_flush);
   if (is_counted_) {
     is_counted_ = false;
+    record_link_event(context_.step, EventKind::leaf_down, link_, why);
     --link_.account->leafnodes;
     link_.account->left_leaf_traffic.add(link_.wire.traffic);
   }

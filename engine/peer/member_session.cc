@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "engine/peer/link_event.h"
 #include "engine/peer/route_session.h"
 
 namespace rubus {
@@ -43,6 +44,11 @@ void MemberSession::begin() {
 }
 
 void MemberSession::on_bytes(Slice bytes) {
+  // A healthy peer sends something in every second interval at the latest.
+  if (const Duration silence = context_.step.now - heard_at_; silence > life_interval * 5 / 2) {
+    record_link_event(context_.step, EventKind::peer_silent, carrier_.link()).duration_us =
+        silence.nanoseconds / 1000;
+  }
   heard_at_ = context_.step.now;
   Slice frame;
   while (splitter_.next(bytes, frame)) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "engine/base/ensure.h"
+#include "engine/peer/link_event.h"
 #include "engine/peer/member_table.h"
 #include "engine/peer/peer_table.h"
 #include "engine/peer/peer_tls.h"
@@ -306,6 +307,11 @@ void RouteSession::close(std::string_view why, bool after_flush) {
     return;
   }
   const bool was_member = phase_ == Phase::member;
+  if (was_member || is_joined()) {
+    record_link_event(context_.step, was_member ? EventKind::link_down : EventKind::route_down,
+                      link_, why)
+        .duration_us = (context_.step.now - heard_at_).nanoseconds / 1000;
+  }
   phase_ = Phase::closing;
   link_.log(LogLevel::info, std::string(was_member ? "Replication connection closed: "
                                                    : "Router connection closed: ")
@@ -324,6 +330,7 @@ void RouteSession::refuse(std::string_view log_text) {
 }
 
 void RouteSession::join() {
+  record_opening(EventKind::route_up);
   ensure(phase_ == Phase::awaiting_info || phase_ == Phase::spare, "only a known peer joins");
   const bool was_spare = phase_ == Phase::spare;
   phase_ = Phase::joined;

@@ -113,6 +113,7 @@ class RouteSession {
   void on_ping_timer();
   RouteConnect own_connect() const;
   void settle_reading();
+  HistoryEvent& record_opening(EventKind kind);
 
   SessionContext& context_;
   PeerTable& table_;

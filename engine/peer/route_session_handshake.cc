@@ -1,6 +1,7 @@
 // How two servers of a cluster come to know each other.
 #include "engine/auth/login.h"
 #include "engine/base/text_number.h"
+#include "engine/peer/link_event.h"
 #include "engine/peer/member_table.h"
 #include "engine/peer/peer_table.h"
 #include "engine/peer/route_session.h"
@@ -128,6 +129,13 @@ void RouteSession::greet_member(RouteInfo info) {
   phase_ = Phase::awaiting_member;
 }
 
+// Both ends know the nonce of the accepting server, so a timeline can match their events.
+HistoryEvent& RouteSession::record_opening(EventKind kind) {
+  HistoryEvent& event = record_link_event(context_.step, kind, link_);
+  event.link = short_id(is_dialed() ? info_.nonce : nonce_text(nonce_));
+  return event;
+}
+
 void RouteSession::begin_member(MemberNode node) {
   if (const std::string trouble = members_.admit(node, is_dialed()); !trouble.empty()) {
     link_.send_error(trouble);
@@ -146,6 +154,7 @@ void RouteSession::begin_member(MemberNode node) {
   link_.remote_name = node.server_name;
   link_.carries_logs = true;
   link_.log(LogLevel::info, "Replication connection to server " + in_quotes(node.server_name));
+  record_opening(EventKind::link_up).peer_store = short_id(number_text(node.id.value));
   phase_ = Phase::member;
   joined_at_ = context_.step.now;
   member_ = std::make_unique<MemberSession>(context_, *this, std::move(node));

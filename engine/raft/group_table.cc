@@ -62,6 +62,7 @@ void GroupTable::remove(GroupId id) {
   Row& row = *found->second;
   deadlines_.erase({row.wakes_at, id});
   by_log_.erase(row.group.log_id());
+  context_.events.push_back({RaftEventKind::group_removed, id, row.group.term(), {}, 0, {}});
   pulses_.claim({id, 0, 0}, {});
   touched_.erase(std::remove(touched_.begin(), touched_.end(), id), touched_.end());
   unsaid_.erase(id);
@@ -120,6 +121,7 @@ void GroupTable::begin_step(Instant now, StoreWishes& store) {
   context_.now = now;
   context_.store = &store;
   outbox_.clear();
+  context_.events.clear();
   if (!defers_timeouts()) {
     watch_silence();
     look_at_clock();

@@ -85,6 +85,8 @@ class GroupTable {
   void end_step();
   Instant wake_at() const;
 
+  // Events that are not taken are dropped when the next step begins.
+  std::vector<RaftEvent> take_events() { return std::exchange(context_.events, {}); }
   std::vector<MemberId> peers_to_write() const;
   // Who asked for votes in a group that this node leads, and is no member of it any more.
   std::vector<std::pair<MemberId, GroupId>> take_strangers() {

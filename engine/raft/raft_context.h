@@ -13,6 +13,7 @@
 
 #include "engine/base/block.h"
 #include "engine/base/sorted.h"
+#include "engine/raft/raft_event.h"
 #include "engine/raft/raft_message.h"
 #include "engine/raft/raft_types.h"
 #include "engine/seam/store.h"
@@ -63,6 +64,7 @@ class RaftContext {
   SortedMap<MemberId, Instant> answers;
   std::vector<RaftLetter> letters;
   std::vector<RaftNews> news;
+  std::vector<RaftEvent> events;  // of this step
 
  private:
   static constexpr std::size_t open_bytes = std::size_t{8} << 10U;

@@ -45,6 +45,9 @@ bool RaftGroup::may_campaign() const {
 }
 
 void RaftGroup::campaign(bool is_handover) {
+  if (!is_handover && leader_.value != 0) {
+    report(RaftEventKind::leader_timed_out, leader_).silence = context_.now - quiet_since_;
+  }
   become_follower({});
   quiet_since_ = context_.now;
   is_handover_ = is_handover;
@@ -65,6 +68,8 @@ void RaftGroup::stand() {
   vote_ = context_.self;
   save_vote();
   role_ = RaftRole::candidate;
+  report(is_handover_ ? RaftEventKind::candidate_after_transfer
+                      : RaftEventKind::candidate_after_timeout);
   has_asked_ = false;
   denied_.clear();
 }
@@ -95,6 +100,8 @@ void RaftGroup::lead() {
   ensure(role_ == RaftRole::candidate, "leaders were candidates");
   role_ = RaftRole::leader;
   leader_ = context_.self;
+  report(is_handover_ ? RaftEventKind::elected_after_transfer
+                      : RaftEventKind::elected_after_timeout);
   quorum_check_at_ = Instant::never();
   follow_membership();
   uncommitted_before_ = uncommitted_behind_ = 0;
@@ -126,6 +133,7 @@ void RaftGroup::on_vote_request(MemberId from, std::uint64_t term, const VoteReq
       become_follower({});
     }
     if (vote_ != from) {
+      report(RaftEventKind::voted, from);
       vote_ = from;
       save_vote();
     }
@@ -166,6 +174,7 @@ void RaftGroup::check_quorum() {
     heard += membership().is_voter(each.id) && heard_at(each) >= since ? 1 : 0;
   }
   if (heard < membership().quorum()) {
+    report(RaftEventKind::stepped_down_without_quorum);
     become_follower({});
   }
 }

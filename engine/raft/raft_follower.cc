@@ -23,6 +23,7 @@ bool RaftGroup::follow(MemberId leader) {
   }
   if (role_ != RaftRole::follower || leader_ != leader) {
     become_follower(leader);
+    report(RaftEventKind::following, leader);
   }
   quiet_since_ = std::max(quiet_since_, context_.now);
   return true;

@@ -218,6 +218,7 @@ void RaftGroup::on(const VoteDurable& durable) {
 
 void RaftGroup::on_store_failed() {
   if (role_ == RaftRole::leader) {
+    report(RaftEventKind::stepped_down_for_storage);
     retire();
   }
   become_follower({});
@@ -250,8 +251,17 @@ void RaftGroup::finish_step() {
 
 // ---- what every role does -----------------------------------------------------------------------
 
+RaftEvent& RaftGroup::report(RaftEventKind kind, MemberId peer) {
+  return context_.events.emplace_back(RaftEvent{kind, id_, term_, peer, commit_, {}});
+}
+
 void RaftGroup::enter_term(std::uint64_t term) {
   ensure(term > term_, "terms go forward");
+  if (role_ == RaftRole::leader) {
+    report(is_handing_over() ? RaftEventKind::stepped_down_for_transfer
+                             : RaftEventKind::stepped_down_for_term,
+           heir_);
+  }
   term_ = term;
   vote_ = {};
   save_vote();
@@ -332,6 +342,9 @@ void RaftGroup::tell() {
   }
   const std::uint64_t newest = memberships_.last_index();
   if (newest > told_membership_ && newest <= commit_) {
+    if (told_membership_ != 0) {
+      report(RaftEventKind::membership_changed);
+    }
     told_membership_ = newest;
     context_.news.emplace_back(MembershipCommitted{id_, membership()});
   }

@@ -210,6 +210,7 @@ class RaftGroup {
   bool is_alone() const {
     return membership().voters.size() == 1 && membership().is_voter(context_.self);
   }
+  RaftEvent& report(RaftEventKind kind, MemberId peer = {});
   void hurry_if_alone();
   void enter_term(std::uint64_t term);
   void become_follower(MemberId leader);

@@ -323,6 +323,7 @@ void RaftGroup::ask_again(FollowerProgress& to) {
 void RaftGroup::finish_leading() {
   advance_commit();
   if (!membership().is_voter(context_.self) && memberships_.last_index() <= commit_) {
+    report(RaftEventKind::stepped_down_after_removal);
     retire();
     become_follower({});
     return;

@@ -42,6 +42,7 @@ void RaftGroup::begin_snapshot(FollowerProgress& to) {
   }
   to.change(FollowerProgress::State::snapshot, to.next);
   to.snapshot = checkpoint_;
+  report(RaftEventKind::snapshot_started, to.id).index = checkpoint_.at.index;
   to.offset = 0;
   to.is_asked = true;
   to.sent = context_.now;
@@ -116,6 +117,7 @@ bool RaftGroup::install_snapshot() {
     memberships_.restart(at.index, checkpoint_.membership);
   }
   commit_ = applied_ = at.index;
+  report(RaftEventKind::snapshot_installed, leader_);
   applying_ = {};
   is_undone_ = false;
   matched_ = std::max(matched_, at.index);

@@ -191,6 +191,12 @@ void fields(V& visit, S& value) {
   visit("trouble", trouble);
 }
 
+template <class V, Of<HistoryLoaded> S>
+void fields(V& visit, S& value) {
+  auto& [records] = value;
+  visit("records", records);
+}
+
 template <class V, Of<LameDuckRequested> S>
 void fields(V& /*visit*/, S& /*value*/) {}
 

@@ -161,10 +161,15 @@ struct SnapshotTaken {
   std::shared_ptr<const ShardSnapshot> snapshot;  // null: that shard has ended
 };
 
-using Input =
-    std::variant<ConnectionOpened, BytesReceived, BytesSent, ConnectionClosed, TlsChanged, JobDone,
-                 OptionsChanged, LameDuckRequested, ShutdownRequested, MonitorAsked, HostResolved,
-                 DialFailed, ProcessSampled, SnapshotAsked, SnapshotTaken, ReloadDone, DiskDone>;
+// The event history of earlier runs (engine/history/event_codec.h), in shard 0's first batch.
+struct HistoryLoaded {
+  std::string records;
+};
+
+using Input = std::variant<ConnectionOpened, BytesReceived, BytesSent, ConnectionClosed, TlsChanged,
+                           JobDone, OptionsChanged, LameDuckRequested, ShutdownRequested,
+                           MonitorAsked, HostResolved, DialFailed, ProcessSampled, SnapshotAsked,
+                           SnapshotTaken, ReloadDone, DiskDone, HistoryLoaded>;
 static_assert(sizeof(Input) <= 56, "an input stays within a cache line");
 
 struct InputBatch {

@@ -270,6 +270,13 @@ bool is_whole(const Input& input) {
 
 }  // namespace
 
+bool may_elide_payloads(const Options& options) {
+  return !options.jetstream.enabled &&
+         std::all_of(options.accounts.begin(), options.accounts.end(), [](const auto& account) {
+           return account.service_imports.empty() && account.mappings.empty();
+         });
+}
+
 void encode_options(const Options& options, std::string& out) { Encoder(out).put(options); }
 
 bool decode_options(std::string_view bytes, Options& options, unsigned version) {
@@ -317,6 +324,8 @@ void BatchEncoder::encode(const InputBatch& batch, std::string& out) {
       scanners_.insert_or_assign(opened->connection, PayloadScanner(flavour_of(opened->kind)));
     } else if (const ConnectionClosed* closed = std::get_if<ConnectionClosed>(&input)) {
       scanners_.erase(closed->connection);
+    } else if (const OptionsChanged* changed = std::get_if<OptionsChanged>(&input)) {
+      elides_payloads_ = elides_payloads_ && may_elide_payloads(*changed->options);
     }
   }
 }

@@ -39,6 +39,10 @@ struct OwnedBatch {
   InputBatch view() const { return {now, wall, inputs}; }
 };
 
+// False if payloads can influence the state: streams store them, and imports or mappings can turn
+// any subject into an API request.
+bool may_elide_payloads(const Options& options);
+
 void encode_options(const Options& options, std::string& out);
 // False if the bytes are not exactly one Options value; `options` is then unspecified.
 [[nodiscard]] bool decode_options(std::string_view bytes, Options& options,

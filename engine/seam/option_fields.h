@@ -160,7 +160,7 @@ void fields(V& visit, S& value) {
          routes, username, password, authentication_timeout, tls, import_filter, export_filter,
          connect_retries, connect_backoff, ping_interval, ping_max, write_deadline,
          jetstream_peers] = value;
-  visit("jetstream_peers", jetstream_peers);
+  field_since(2, visit, "jetstream_peers", jetstream_peers);
   visit("enabled", enabled);
   visit("name", name);
   visit("is_name_dynamic", is_name_dynamic);
@@ -318,7 +318,7 @@ void fields(V& visit, S& value) {
   visit("service_imports", service_imports);
   visit("mappings", mappings);
   visit("limits", limits);
-  visit("jetstream", jetstream);
+  field_since(2, visit, "jetstream", jetstream);
 }
 
 template <class V, Of<JetstreamLimits> S>
@@ -365,7 +365,7 @@ void fields(V& visit, S& value) {
   visit("system_account", system_account);
   visit("cluster", cluster);
   visit("leaf", leaf);
-  visit("jetstream", jetstream);
+  field_since(2, visit, "jetstream", jetstream);
   visit("shard", shard);
   visit("tls", tls);
   visit("trace", trace);

@@ -13,6 +13,7 @@
 
 #include "engine/base/ids.h"
 #include "engine/base/time.h"
+#include "engine/seam/history_event.h"
 #include "engine/seam/input.h"
 
 namespace rubus {
@@ -103,6 +104,7 @@ struct Output {
   std::vector<StartTls> tls;
   std::vector<Job> jobs;
   std::vector<LogLine> logs;
+  std::vector<HistoryEvent> events;  // to be appended to the history on disk
   std::vector<MonitorReply> replies;
   std::vector<SnapshotWish> snapshot_wishes;
   std::vector<SnapshotGiven> snapshots;
@@ -123,6 +125,7 @@ struct Output {
     tls.clear();
     jobs.clear();
     logs.clear();
+    events.clear();
     replies.clear();
     snapshot_wishes.clear();
     snapshots.clear();

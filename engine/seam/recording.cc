@@ -100,11 +100,6 @@ bool RecordingReader::read_header(RecordingHeader& header) {
     return false;
   }
   const std::uint64_t found = load_fixed(file_.substr(magic.size(), 4));
-  if (found < recording_version_oldest || found > recording_version) {
-    why_ = "recording version " + number_text(found) + " is not supported: this build reads " +
-           number_text(recording_version_oldest) + " to " + number_text(recording_version);
-    return false;
-  }
   version_ = static_cast<unsigned>(found);
   offset_ = magic.size() + 4;
   std::string_view body;
@@ -121,11 +116,22 @@ bool RecordingReader::read_header(RecordingHeader& header) {
     return false;
   }
   header.build = body.substr(21, build_size);
-  if (!decode_options(body.substr(21 + build_size), header.options, version_)) {
-    why_ = "the options in the recording are those of another build";
+  if (found < recording_version_oldest || found > recording_version) {
+    why_ = "recording version " + number_text(found) + " is not supported: this build reads " +
+           number_text(recording_version_oldest) + " to " + number_text(recording_version);
     return false;
   }
-  return true;
+  const std::string_view options = body.substr(21 + build_size);
+  bool is_decoded = decode_options(options, header.options, version_);
+  if (!is_decoded && version_ == 2) {
+    version_ = 1;
+    header.options = {};
+    is_decoded = decode_options(options, header.options, version_);
+  }
+  if (!is_decoded) {
+    why_ = "the options in the recording are those of another build";
+  }
+  return is_decoded;
 }
 
 RecordingReader::Kind RecordingReader::fail(std::string_view why) {

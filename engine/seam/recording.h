@@ -78,6 +78,8 @@ class RecordingReader {
   OwnedBatch& batch() { return batch_; }
   const RecordedDigest& digest() const { return digest_; }
   const std::string& why() const { return why_; }
+  // Release 182c3c7 wrote version 2 with fewer fields; it counts as 1.
+  unsigned version() const { return version_; }
   std::size_t offset() const { return offset_; }
 
  private:

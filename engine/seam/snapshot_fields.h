@@ -97,7 +97,7 @@ void fields(V& visit, S& value) {
   visit("is_leaf", is_leaf);
   visit("tls_facts", tls_facts);
   visit("subscription_records", subscription_records);
-  visit("is_cut", is_cut);
+  field_since(2, visit, "is_cut", is_cut);
 }
 
 template <class V, Of<AccountRecord> S>

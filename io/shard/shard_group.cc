@@ -149,6 +149,7 @@ std::optional<std::string> ShardGroup::make_shard(const Options& options, std::u
   header.started = started;
   header.build = own_version;
   header.options = options;
+  header.elides_payloads = may_elide_payloads(options);
   shard.loop->record_to(&shard.recorder);
   return shard.recorder.open(index == 0 ? record_file : record_file + "." + std::to_string(index),
                              header);

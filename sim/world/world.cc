@@ -161,11 +161,10 @@ void World::record(const Node& node, const ShardStep& step) {
   std::string& recording = stage_.result.recording;
   if (recorded_epoch_ != node.epoch()) {
     recorded_epoch_ = node.epoch();
-    recorder_.emplace(stage_.options.elides_payloads);
+    const bool elides = stage_.options.elides_payloads && may_elide_payloads(node.options(0));
+    recorder_.emplace(elides);
     recording.clear();
-    encode_header({node.seed(0), node.started(), stage_.options.elides_payloads, "simulator",
-                   node.options(0)},
-                  recording);
+    encode_header({node.seed(0), node.started(), elides, "simulator", node.options(0)}, recording);
   }
   if (!recorder_) {
     return;  // it is complete

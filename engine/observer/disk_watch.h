@@ -1,0 +1,46 @@
+// DiskWatch: times disk operations from request to completion, and reports slow and failed ones.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "engine/observer/episode.h"
+#include "engine/seam/disk.h"
+
+namespace rubus {
+
+struct FsyncStats {
+  std::uint64_t count = 0;
+  Duration total;
+  Duration last;
+  Duration longest;
+};
+
+class DiskWatch {
+ public:
+  static constexpr Duration slow_threshold = milliseconds(250);
+
+  void on_requested(const DiskOp& operation, Instant now);
+  void on_done(const DiskDone& done, Instant now);
+  void poll(const EventClock& clock, std::vector<HistoryEvent>& events);
+
+  const FsyncStats& fsyncs() const { return fsyncs_; }
+  // When the oldest unfinished read or write was requested; never() if there is none.
+  Instant waiting_since() const { return pending_.empty() ? Instant::never() : pending_[0].since; }
+  Duration waiting_for(Instant now) const { return now - std::min(now, waiting_since()); }
+  bool has_open_episode() const { return slow_.is_open() || failed_.is_open(); }
+
+ private:
+  struct Pending {
+    DiskTicket ticket;
+    Instant since;
+    bool is_fsync = false;
+  };
+
+  std::vector<Pending> pending_;  // oldest first
+  FsyncStats fsyncs_;
+  Episode slow_{EventKind::slow_io};
+  Episode failed_{EventKind::failed_io};
+};
+
+}  // namespace rubus
