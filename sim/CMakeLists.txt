@@ -5,6 +5,7 @@ target_link_libraries(rubus_sim_disk PUBLIC rubus_base PRIVATE rubus_compression
 
 add_library(rubus_sim_world STATIC
   check/cluster_check.cc
+  check/delivery_check.cc
   check/exact_check.cc
   check/json_form.cc
   check/lifetime_check.cc

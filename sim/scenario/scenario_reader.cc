@@ -32,8 +32,8 @@ constexpr Grammar grammars[] = {
     {StepKind::malformed, true, ""},
     {StepKind::stall, false, " us "},
     {StepKind::api, true, " body "},
-    {StepKind::store, true, " bytes id conditional rollup "},
-    {StepKind::pull, true, " batch expires_ms ack "},
+    {StepKind::store, true, " bytes id conditional rollup body "},
+    {StepKind::pull, true, " batch expires_ms ack body "},
 };
 
 Grammar grammar_of(StepKind kind) {

@@ -167,6 +167,7 @@ std::string step_text(const ScenarioStep& step) {
       text.append(" ").append(step.subject);
       put_number(text, "bytes", step.number);
       put_word(text, "id", step.message_id);
+      put_word(text, "body", step.body);
       text.append(step.is_conditional ? " conditional" : "").append(step.rolls_up ? " rollup" : "");
       break;
     case StepKind::pull:
@@ -176,6 +177,7 @@ std::string step_text(const ScenarioStep& step) {
         put_number(text, "expires_ms", step.expires_ms);
       }
       put_word(text, "ack", word_of(ack_words, step.ack));
+      put_word(text, "body", step.body);
       break;
     case StepKind::ping:
     case StepKind::close:

@@ -13,8 +13,8 @@ namespace rubus::sim {
 inline constexpr std::array<std::string_view, step_kinds> step_words = {
     "open",   "subscribe", "unsubscribe", "publish", "ping", "malformed", "close", "reset", "pause",
     "resume", "stall",     "half_open",   "connect", "net",  "api",       "store", "pull"};
-inline constexpr std::array<std::string_view, 6> ack_words = {"none", "plain", "sync",
-                                                              "nak",  "term",  "progress"};
+inline constexpr std::array<std::string_view, 7> ack_words = {"none", "plain",    "sync", "nak",
+                                                              "term", "progress", "later"};
 inline constexpr std::array<std::string_view, 7> malformed_words = {
     "unknown_verb", "payload_too_large", "line_too_long", "missing_arguments",
     "bad_json",     "wrong_payload_end", "server_error"};

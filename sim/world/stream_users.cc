@@ -31,6 +31,8 @@ std::string_view answer_text(AckWish wish) {
       return "+TERM";
     case AckWish::progress:
       return "+WPI";
+    case AckWish::later:
+      return "-NAK 8s";
   }
   return "";
 }
@@ -76,7 +78,8 @@ void StreamUsers::play(const ScenarioStep& step) {
   } else if (step.kind == StepKind::store) {
     store(step);
   } else {
-    pull({step.client, step.subject, step.ack, step.number, 0, nullptr}, step.expires_ms);
+    pull({step.client, step.subject, step.ack, step.number, 0, nullptr}, step.expires_ms,
+         step.body);
   }
 }
 
@@ -139,6 +142,16 @@ void StreamUsers::store(const ScenarioStep& step) {
                number_text(known_[{step.client, step.subject}]));
   }
   add_header(message.header, "Nats-Rollup", step.rolls_up ? "sub" : "");
+  std::string more = step.body;
+  std::replace(more.begin(), more.end(), '~', ' ');
+  for (std::string_view rest = more; !rest.empty();) {
+    const std::string_view line = rest.substr(0, rest.find(','));
+    add_header(message.header, line.substr(0, line.find(':')), line.substr(line.find(':') + 1));
+    rest.remove_prefix(std::min(rest.size(), line.size() + 1));
+  }
+  if (!more.empty() && step.number == 0) {
+    message.payload.clear();
+  }
   message.header.append(message.header.empty() ? "" : "\r\n");
   ask({step.client, std::move(message), step.message_id.empty() ? 1 : tries_of_request,
        [this, client_number = step.client, subject = step.subject](const Frame& answer) {
@@ -178,12 +191,13 @@ void StreamUsers::on_message(std::uint32_t client, const Frame& frame) {
 
 // ---- pulls -------------------------------------------------------------------------------------
 
-void StreamUsers::pull(Pull pull, std::int64_t expires_ms) {
+void StreamUsers::pull(Pull pull, std::int64_t expires_ms, const std::string& members) {
   const Number number = ++made_;
   const std::string client = number_text(std::uint64_t{pull.client});
   const std::string inbox = std::string(pulled) + client + "." + number_text(number);
   listen(pull.client, inbox, "p" + number_text(number));
   std::string body = "{\"batch\":" + number_text(static_cast<std::uint64_t>(pull.left));
+  body.append(members.empty() ? "" : ",").append(members);
   body +=
       expires_ms == 0
           ? ",\"no_wait\":true}"

@@ -55,7 +55,7 @@ class StreamUsers {
   void say(Number number);
   void store(const ScenarioStep& step);
   void learn(std::uint32_t client, const std::string& subject, const Frame& answer);
-  void pull(Pull pull, std::int64_t expires_ms);
+  void pull(Pull pull, std::int64_t expires_ms, const std::string& members = {});
   void take_pulled(Number number, const Frame& frame);
   void acknowledge(const Pull& pull, const std::string& subject);
   void look_for_done(std::uint32_t client, const Delivery& done);

@@ -79,6 +79,7 @@ void World::attach_checks() {
     stage_.checks.push_back(&stream_sets_.emplace(stage_.scenario));
     if (stage_.scenario.knobs.lifetimes != 0) {
       stage_.checks.push_back(&lifetimes_.emplace(stage_.scenario));
+      stage_.checks.push_back(&deliveries_);
     } else if (StreamCheck::applies_to(stage_.scenario)) {
       stage_.checks.push_back(&streams_.emplace());
     }

@@ -14,6 +14,7 @@
 #include "engine/base/digest.h"
 #include "engine/seam/recording.h"
 #include "sim/check/cluster_check.h"
+#include "sim/check/delivery_check.h"
 #include "sim/check/exact_check.h"
 #include "sim/check/lifetime_check.h"
 #include "sim/check/stream_check.h"
@@ -65,6 +66,7 @@ class World {
   std::optional<ExactCheck> exact_;
   std::optional<ClusterCheck> cluster_;
   std::optional<LifetimeCheck> lifetimes_;
+  DeliveryCheck deliveries_;
   std::optional<StreamCheck> streams_;
   std::optional<StreamSetCheck> stream_sets_;
   std::optional<Workloads> workloads_;
