@@ -18,7 +18,8 @@ class Route {
   // Valid until the subscriptions change, or the next call.
   const MatchResult& find(const Account& account, std::string_view subject) {
     const std::uint64_t changes = account.inserts() + account.removes();
-    if (changes != changes_ || subject != subject_) {
+    if (changes != changes_ || subject != subject_ || &account != account_) {
+      account_ = &account;
       changes_ = changes;
       subject_.assign(subject);
       wanted_.clear();
@@ -28,6 +29,7 @@ class Route {
   }
 
  private:
+  const Account* account_ = nullptr;  // only compared
   std::string subject_;
   std::uint64_t changes_ = 0;
   MatchResult wanted_;
