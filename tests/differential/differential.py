@@ -1,0 +1,88 @@
+#!/usr/bin/env python3
+"""Sends the same random JetStream operations to Rubus and nats-server and compares the results."""
+
+import argparse
+import multiprocessing
+import os
+import resource
+import shutil
+import sys
+import tempfile
+from concurrent.futures import ProcessPoolExecutor
+from pathlib import Path
+
+import sequence
+import transcript
+from deployment import TOPOLOGIES, sp
+from search import Search
+
+
+def parse_options():
+    parser = argparse.ArgumentParser(prog="./dev differential", description=__doc__)
+    add = parser.add_argument
+    add("--server", default=os.environ.get("RUBUS"), help="the Rubus binary ($RUBUS)")
+    add("--reference", default="nats-server", help="the nats-server binary")
+    add("--sequences", type=int, default=5000, help="in all topologies together (%(default)s)")
+    add("--seed", type=int, default=1, help="of the first sequence (%(default)s)")
+    add("--topology", action="append", choices=TOPOLOGIES, help="only this one; may be repeated")
+    add("--theme", action="append", choices=sorted({each[2] for each in sequence.SETUPS}),
+        help="only this one; may be repeated")
+    add("--replay", type=Path, help="play the sequences of this file instead")
+    add("--shrink", type=int, default=3, help="differences to shrink per topology (%(default)s)")
+    add("--no-confirm", action="store_true", help="report differences without reproducing them")
+    add("--jobs", type=int, default=3, help="topologies that run at once (%(default)s)")
+    add("--output", type=Path, default=Path("build/differential"), help="folder for findings")
+    options = parser.parse_args()
+    for flag in ("server", "reference"):
+        if not shutil.which(getattr(options, flag) or ""):
+            parser.error(f"--{flag} needs an executable file")
+    if options.sequences < 1 or options.jobs < 1:
+        parser.error("--sequences and --jobs need a positive number")
+    return options
+
+
+def run_topology(options, topology, seeds):
+    sp.PORT_FIRST = 26000 + 1000 * list(TOPOLOGIES).index(topology.name)
+    sp.PORT_LAST = sp.PORT_FIRST + 999
+    sequences = (transcript.load(options.replay) if options.replay else
+                 [sequence.generate(seed, options.theme) for seed in seeds])
+    search = Search(options.server, options.reference, topology)
+    frequency = search.run(sequences, not options.no_confirm)
+    signatures = sorted(search.found, key=frequency.get, reverse=True)
+    search.shrink(signatures[:options.shrink])
+    report = "".join(f"{topology.name}, seed {search.found[each].sequence.seed}, "
+                     f"{frequency[each]} like it: {each}\n{transcript.describe(search.found[each])}"
+                     for each in signatures)
+    if signatures:
+        options.output.mkdir(parents=True, exist_ok=True)
+        path = options.output / f"{topology.name}.jsonl"
+        transcript.save(path, [search.found[each].sequence for each in signatures])
+        report += f"Replay with --topology {topology.name} --replay {path}\n"
+    counts = ", ".join(f"{count} {what}" for what, count in search.counts.items())
+    print(f"{report}{topology.name}: {len(sequences)} sequences, {counts}", flush=True)
+    return len(signatures)
+
+
+def main():
+    sequence.load_operations()
+    options = parse_options()
+    open_files_max = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    resource.setrlimit(resource.RLIMIT_NOFILE, (open_files_max, open_files_max))
+    if os.path.isdir("/dev/shm") and shutil.disk_usage("/dev/shm").free > 4 << 30:
+        tempfile.tempdir = "/dev/shm"  # fsync is not under test
+    topologies = [TOPOLOGIES[name] for name in dict.fromkeys(options.topology or TOPOLOGIES)]
+    shares = sum(each.share for each in topologies)
+    first, end = options.seed, options.seed + options.sequences
+    runs = []
+    with ProcessPoolExecutor(options.jobs, multiprocessing.get_context("fork")) as pool:
+        for topology in topologies:
+            count = (end - first) * topology.share // shares
+            runs.append(pool.submit(run_topology, options, topology, range(first, first + count)))
+            first, shares = first + count, shares - topology.share
+    found = sum(run.result() for run in runs)
+    print(f"{found} unlisted differences; {sum(os.times()[:4]):.0f} CPU-seconds")
+    return int(found > 0)
+
+
+if __name__ == "__main__":
+    sys.exit(main())

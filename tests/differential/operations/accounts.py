@@ -1,0 +1,56 @@
+"""Account limits, usage, listings and the API audit."""
+
+from operations.streams import create_stream
+from sequence import Step, api, operation, request, setup, subscribe
+
+LIMITS = {"max_streams": [1, 2], "max_consumers": [1, 2], "max_ack_pending": [2, 100],
+          "max_file": [2000, 6000], "max_mem": [2000], "disk_max_stream_bytes": [500]}
+
+
+@setup("accounts", 10)
+def open_account(g):
+    g.limits = [{"max_file": 100_000, "max_mem": 100_000} | g.some(LIMITS, 0.3) for _ in range(2)]
+    if g.chance(0.5):
+        yield subscribe("$JS.EVENT.ADVISORY.API")
+    yield create_stream(g, **g.some({"max_bytes": [400], "max_consumers": [1, 3]}, 0.3))
+
+
+@operation(2, "accounts")
+def reload_limits(g):
+    if g.count("reload") == 0:
+        yield Step([], "reload")
+
+
+@operation(5, "accounts")
+def second_stream(g):
+    if g.streams.pop("T", None):
+        yield api("STREAM.DELETE.T")
+    else:
+        yield create_stream(g, "T", **g.some({"max_bytes": [400, 1800], "storage": ["memory"],
+                                              "subjects": [["t.>", "s.a"]]}, 0.3))
+
+
+@operation(6, "accounts")
+def publish_large(g):
+    yield request(f"{g.choice(list(g.streams)).lower()}.a", g.payload() + "." * 600)
+
+
+@operation(6, "accounts")
+def account_info(g):
+    yield api("INFO")
+
+
+@operation(6, "accounts")
+def listing(g):
+    body = g.some({"offset": [1, 5]}, 0.2)
+    yield g.pick(
+        api(g.pick("STREAM.NAMES", "STREAM.LIST"), body | g.some({"subject": ["s.a", "*.b"]}, 0.3)),
+        api(f"CONSUMER.{g.pick('NAMES', 'LIST')}.{g.choice('SST')}", body))
+
+
+@operation(3, "accounts")
+def bad_request(g):
+    subject = g.pick("STREAM.INFO.X", "STREAM.DELETE.X", "STREAM.PURGE.X", "CONSUMER.INFO.S.X",
+                     "CONSUMER.DELETE.S.X", "CONSUMER.INFO.X.X", "CONSUMER.PAUSE.S.X",
+                     "CONSUMER.RESET.S.X", "STREAM.MSG.GET.S", "STREAM.MSG.DELETE.S")
+    yield api(subject, "", g.some({"Nats-Required-Api-Level": [1, 99]}, 0.2))

@@ -1,0 +1,139 @@
+"""The client of one sequence: performs actions and records what arrives."""
+
+import collections
+import datetime
+import json
+import selectors
+
+import deployment  # noqa: F401  (puts the cluster harness on the path)
+from bus_client import ConnectionEnded
+
+EVENTS = ["$JS.EVENT.ADVISORY.STREAM.>", "$JS.EVENT.ADVISORY.CONSUMER.>", "$JS.EVENT.METRIC.>"]
+
+
+class Session:
+    def __init__(self, number, sequence, nodes, selector):
+        self.number, self.sequence, self.nodes, self.selector = number, sequence, nodes, selector
+        self.limits = sequence.limits[0]
+        self.trace, self.received = [], []  # the messages of finished steps, and of this one
+        self.client, self.connections, self.requests = None, 0, 0
+        self.subscriptions = dict.fromkeys(EVENTS)
+        self.awaited = set()
+        self.pulls = {}  # inbox: the automatic response to its deliveries
+        self.unfinished = collections.defaultdict(dict)  # consumer: stream sequence: ack subject
+        self.probed = {}
+        self.mark()
+
+    @property
+    def step(self):
+        steps = self.sequence.steps
+        return steps[len(self.trace)] if len(self.trace) < len(steps) else None
+
+    def finish_step(self):
+        self.trace.append(self.received)
+        self.received = []
+
+    def connect(self):
+        """Each connection goes to the next node."""
+        self.connections += 1
+        node = self.nodes[(self.number + self.connections) % len(self.nodes)]
+        self.client = node.dial(f"u{self.number}")
+        self.selector.register(self.client.socket, selectors.EVENT_READ, self)
+        self.client.sub("reply.>", "reply").sub("probe.>", "probe")
+        for subject in EVENTS:
+            self.subscribe(subject)
+
+    def resubscribe(self):
+        for subject in self.subscriptions:
+            if subject not in EVENTS:
+                self.subscribe(subject)
+
+    def close(self):
+        if self.client:
+            self.selector.unregister(self.client.socket)
+            self.client.close()
+        self.client = None
+        self.awaited.clear()
+
+    def read(self):
+        client = self.client
+        try:
+            client.read_one()
+            while client.buffer:
+                client.read_one()
+        except (ConnectionEnded, ConnectionError):
+            self.close()
+        for message in client.take():
+            self.awaited.discard(message.subject)
+            if message.sid == "probe":
+                self.probed[message.subject[6:]] = json.loads(message.payload or "{}")
+                continue
+            self.received.append(message)
+            if message.reply.startswith("$JS.ACK."):
+                if self.pulls.get(message.sid) and self.client:
+                    client.pub(message.reply, self.pulls[message.sid])
+                else:
+                    tokens = message.reply.split(".")
+                    self.unfinished[".".join(tokens[2:4])][int(tokens[5])] = message.reply
+
+    def probe(self, subject):
+        """An API request whose reply goes to `probed` and is not compared."""
+        self.probed[subject] = {}
+        self.awaited.add("probe." + subject)
+        self.client.pub("$JS.API." + subject, reply="probe." + subject)
+
+    def perform(self, actions):
+        assert self.client, f"the server closed the connection of seed {self.sequence.seed}"
+        for action in actions:
+            arguments = dict(action)
+            getattr(self, arguments.pop("do"))(**arguments)
+
+    def inbox(self, kind):
+        self.requests += 1
+        return f"{kind}.{self.requests}"
+
+    def request(self, subject, body, headers, awaits_reply):
+        reply = self.inbox("reply")
+        if awaits_reply:
+            self.awaited.add(reply)
+        if len(self.nodes) == 1:
+            body = body.replace('"num_replicas":3', '"num_replicas":1')
+        lines = "".join(f"{name}: {value}\r\n" for name, value in (headers or {}).items())
+        self.client.pub(subject, body.replace("$TIME", self.time), reply=reply,
+                        headers=f"NATS/1.0\r\n{lines}\r\n".encode() if lines else None)
+
+    def pull(self, subject, body, respond):
+        inbox = self.inbox("pull")
+        self.pulls[inbox] = respond
+        self.client.sub(inbox, inbox).pub(subject, body, reply=inbox)
+
+    def cancel_pulls(self):
+        while self.pulls:
+            self.client.unsub(self.pulls.popitem()[0])
+
+    def ack(self, consumer, index, body, confirm):
+        reply = self.inbox("reply") if confirm else ""
+        if unfinished := self.unfinished[consumer]:
+            sequence = sorted(unfinished)[index % len(unfinished)]
+            subject = unfinished[sequence] if body == "+WPI" else unfinished.pop(sequence)
+            if body.startswith("+NXT"):
+                self.requests -= 1
+                self.pull(subject, body, None)
+            else:
+                self.client.pub(subject, body, reply=reply)
+
+    def forget_deliveries(self, prefix):
+        for consumer, unfinished in self.unfinished.items():
+            if consumer.startswith(prefix):
+                unfinished.clear()
+
+    def subscribe(self, subject):
+        self.subscriptions[subject] = None
+        self.client.sub(subject, subject)
+
+    def unsubscribe(self, subject):
+        self.subscriptions.pop(subject, None)
+        self.client.unsub(subject)
+
+    def mark(self):
+        self.time = datetime.datetime.now(datetime.UTC).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
