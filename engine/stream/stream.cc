@@ -5,6 +5,7 @@
 
 #include "engine/base/ensure.h"
 #include "engine/base/text_number.h"
+#include "engine/stream/subject_filter.h"
 #include "engine/text/go_text.h"
 
 namespace rubus {
@@ -61,13 +62,7 @@ std::uint64_t Stream::store(const MessageView& message, const PublishHeaders& he
   const std::uint64_t sequence = subject.last;
   bytes_ += size;
   last_time_ = message.time;
-  last_message_id_ = headers.message_id;
-  if (config_.duplicate_window.nanoseconds > 0) {
-    duplicates_.forget_before(message.time - config_.duplicate_window);
-    if (!headers.message_id.empty()) {
-      duplicates_.add(headers.message_id, sequence, message.time);
-    }
-  }
+  record_message_id(headers.message_id);
   if (!headers.time_to_live.empty() && config_.allow_message_ttl) {
     note_time_to_live(sequence, message.time, headers.time_to_live);
   }
@@ -85,6 +80,16 @@ std::uint64_t Stream::store(const MessageView& message, const PublishHeaders& he
   }
   keep_limits();
   return sequence;
+}
+
+void Stream::record_message_id(std::string_view id) {
+  last_message_id_ = id;
+  if (config_.duplicate_window.nanoseconds > 0) {
+    duplicates_.forget_before(last_time_ - config_.duplicate_window);
+    if (!id.empty()) {
+      duplicates_.add(id, last_sequence(), last_time_);
+    }
+  }
 }
 
 void Stream::skip(WallTime time) {
@@ -205,6 +210,22 @@ std::uint64_t Stream::purge_subject(const StreamSubject& subject, const PurgeCom
     ++count;
   }
   return count;
+}
+
+PurgeCommand Stream::resolve_keep(PurgeCommand request) const {
+  if (request.keep == 0 || !has_wildcard(request.filter)) {
+    return request;
+  }
+  const SubjectFilter filter(messages_, {request.filter});
+  MatchCursor cursor;
+  std::uint64_t below = 1;
+  for (std::uint64_t left = filter.count_from(below); left > request.keep;) {
+    if (const std::optional<std::uint64_t> match = cursor.next(filter, below)) {
+      below = *match + 1;
+      --left;
+    }
+  }
+  return {below, 0, std::move(request.filter)};
 }
 
 std::uint64_t Stream::purge(const PurgeCommand& command) {

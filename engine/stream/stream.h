@@ -73,15 +73,23 @@ class Stream {
                                                                 std::uint64_t end) const;
   DuplicateWindow& message_ids() { return duplicates_; }
   PublishVerdict judge(const MessageView& message, const PublishHeaders& headers) const;
+  // The first checks of judge(), which also apply to each message of a batch as it arrives.
+  std::optional<ApiError> check_seal_and_size(const MessageView& message) const;
   // Of messages that are stored together: what is wrong with one of them.
   std::optional<ApiError> judge_batch(const std::deque<BatchMember>& members) const;
 
   // Returns the sequence that the message has now.
   std::uint64_t store(const MessageView& message, const PublishHeaders& headers);
   void skip(WallTime time);
+  // Makes `id`, which may be empty, the message id of the last sequence.
+  void record_message_id(std::string_view id);
+  const std::string& last_message_id() const { return last_message_id_; }
   // Stored messages keep their timestamps; message ids stay known for at most one more window.
   void set_clock_back(WallTime time);
   void configure(StreamConfig config);
+  // purge() applies `keep` to each subject of a filter, as stored log entries require. A request
+  // counts over all matches; this returns the command that does so.
+  PurgeCommand resolve_keep(PurgeCommand request) const;
   // How many messages went.
   std::uint64_t purge(const PurgeCommand& command);
   bool remove(std::uint64_t sequence);
@@ -123,8 +131,7 @@ class Stream {
  private:
   std::optional<ApiError> judge_expectations(const MessageView& message,
                                              const PublishHeaders& headers) const;
-  std::optional<ApiError> judge_form(const MessageView& message,
-                                     const PublishHeaders& headers) const;
+  std::optional<ApiError> judge_form(const PublishHeaders& headers) const;
   std::optional<ApiError> judge_room(const MessageView& message,
                                      const PublishHeaders& headers) const;
   std::uint64_t last_sequence_on(std::string_view pattern) const;

@@ -35,11 +35,45 @@ std::optional<ApiError> judge_total(const StreamConfig& config, std::uint64_t me
   return std::nullopt;
 }
 
+// Conditions and rollups refer to the stream before the batch, so earlier members rule them out.
+std::optional<ApiError> check_against_earlier_members(
+    const BatchMember& member, const SortedMap<std::string_view, std::uint64_t>& subjects,
+    bool allows_rollup) {
+  const PublishHeaders& headers = member.headers;
+  const std::string_view other = headers.expected_last_subject_sequence_subject;
+  if (!headers.expected_last_subject_sequence.empty() &&
+      subjects.contains(other.empty() ? std::string_view(member.subject) : other)) {
+    return api_errors::wrong_last_sequence_unnamed;
+  }
+  if (allows_rollup && equals_ignoring_case(headers.rollup, "sub") &&
+      subjects.contains(member.subject)) {
+    return api_errors::rollup_failed.with("batch rollup sub invalid");
+  }
+  if (allows_rollup && equals_ignoring_case(headers.rollup, "all") && !subjects.empty()) {
+    return api_errors::rollup_failed.with("batch rollup all invalid");
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
-PublishVerdict Stream::judge(const MessageView& message, const PublishHeaders& headers) const {
+std::optional<ApiError> Stream::check_seal_and_size(const MessageView& message) const {
   if (config_.is_sealed) {
-    return refuse(api_errors::stream_sealed);
+    return api_errors::stream_sealed;
+  }
+  const std::size_t size = message.body.size() - 2;
+  if (config_.max_message_size >= 0 && size > static_cast<std::size_t>(config_.max_message_size)) {
+    return api_errors::message_too_large;
+  }
+  if (message.header_size > header_bytes_max) {
+    return api_errors::header_too_large;
+  }
+  return std::nullopt;
+}
+
+PublishVerdict Stream::judge(const MessageView& message, const PublishHeaders& headers) const {
+  if (std::optional<ApiError> error = check_seal_and_size(message)) {
+    return refuse(std::move(*error));
   }
   if (message.header_size > 0) {
     if (std::optional<ApiError> error = judge_expectations(message, headers)) {
@@ -53,7 +87,7 @@ PublishVerdict Stream::judge(const MessageView& message, const PublishHeaders& h
       }
     }
   }
-  if (std::optional<ApiError> error = judge_form(message, headers)) {
+  if (std::optional<ApiError> error = judge_form(headers)) {
     return refuse(std::move(*error));
   }
   if (std::optional<ApiError> error = judge_room(message, headers)) {
@@ -85,13 +119,20 @@ std::optional<ApiError> Stream::judge_batch(const std::deque<BatchMember>& membe
                  ? ApiError(api_errors::wrong_last_sequence_unnamed)
                  : api_errors::wrong_last_sequence.with(number_text(last));
     }
-    if (!headers.expected_last_subject_sequence.empty() &&
-        subjects.find(member.subject) != subjects.end()) {
-      return api_errors::wrong_last_sequence_unnamed;
+    if (auto error = check_against_earlier_members(member, subjects, config_.allow_rollup)) {
+      return error;
     }
     headers.message_id = {};
-    if (PublishVerdict verdict = judge(member.view, headers);
-        verdict.kind == PublishVerdict::Kind::refuse) {
+    PublishVerdict verdict = judge(member.view, headers);
+    const bool is_refused = verdict.kind == PublishVerdict::Kind::refuse;
+    bytes += size_of(member.view);
+    ++last;
+    if (!is_refused || verdict.error.error_code == api_errors::store_failed.error_code) {
+      if (auto error = judge_total(config_, messages_.messages() + last - last_sequence(), bytes)) {
+        return error;
+      }
+    }
+    if (is_refused) {
       return std::move(verdict.error);
     }
     if (const std::uint64_t before = subjects[member.subject]++;
@@ -102,10 +143,8 @@ std::optional<ApiError> Stream::judge_batch(const std::deque<BatchMember>& membe
         return api_errors::store_failed.with("maximum messages per subject exceeded");
       }
     }
-    bytes += size_of(member.view);
-    ++last;
   }
-  return judge_total(config_, messages_.messages() + members.size(), bytes);
+  return std::nullopt;
 }
 
 std::uint64_t Stream::last_sequence_on(std::string_view pattern) const {
@@ -155,8 +194,7 @@ std::optional<ApiError> Stream::judge_expectations(const MessageView& message,
   return std::nullopt;
 }
 
-std::optional<ApiError> Stream::judge_form(const MessageView& message,
-                                           const PublishHeaders& headers) const {
+std::optional<ApiError> Stream::judge_form(const PublishHeaders& headers) const {
   if (!headers.expected_last_message_id.empty() &&
       headers.expected_last_message_id != last_message_id_) {
     return api_errors::wrong_last_message_id.with(last_message_id_);
@@ -169,13 +207,6 @@ std::optional<ApiError> Stream::judge_form(const MessageView& message,
         !equals_ignoring_case(headers.rollup, "all")) {
       return api_errors::rollup_failed.with("rollup value invalid: " + in_quotes(headers.rollup));
     }
-  }
-  const std::size_t size = message.body.size() - 2;
-  if (config_.max_message_size >= 0 && size > static_cast<std::size_t>(config_.max_message_size)) {
-    return api_errors::message_too_large;
-  }
-  if (message.header_size > header_bytes_max) {
-    return api_errors::header_too_large;
   }
   if (!headers.time_to_live.empty() && !read_time_to_live(headers.time_to_live).has_value()) {
     return api_errors::message_ttl_invalid;

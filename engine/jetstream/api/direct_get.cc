@@ -85,6 +85,10 @@ class DirectGet {
     left_ = wanted > 0 ? std::min<std::uint64_t>(wanted, list_.size()) : list_.size();
     total_ = list_.size();
     up_to_ = request_.up_to_sequence > 0 ? request_.up_to_sequence : home.committed();
+    if (request_.up_to_time.has_value()) {
+      up_to_ = std::min(home.committed(),
+                        home.stream().messages().first_since(*request_.up_to_time) - 1);
+    }
     next_ = list_.empty() ? 0 : list_.front();
   }
 
@@ -143,11 +147,10 @@ class DirectGet {
     }
   }
 
-  // The first message is always sent.
+  // The message that reaches max_bytes is the last one sent.
   bool has_room_for(const MessageView& message) {
-    const std::int64_t size = static_cast<std::int64_t>(message.body.size()) - 2;
-    has_room_ = sent_ == 0 || request_.max_bytes <= 0 || bytes_ + size <= request_.max_bytes;
-    bytes_ += size;
+    has_room_ = request_.max_bytes <= 0 || bytes_ < request_.max_bytes;
+    bytes_ += static_cast<std::int64_t>(message.subject.size() + message.body.size()) - 2;
     return has_room_;
   }
 

@@ -42,7 +42,8 @@ std::optional<ApiError> AtomicBatches::admit(const PublishHeaders& headers,
     return api_errors::atomic_commit_invalid;
   }
   const bool is_heavy = context_.kept_bytes > context_.step.memory.share(12, bytes_max);
-  if (sequence > static_cast<std::uint64_t>(limits.max_batch_size) || (before > 0 && is_heavy)) {
+  const std::uint64_t size = commit == "eob" && sequence > 0 ? sequence - 1 : sequence;
+  if (size > static_cast<std::uint64_t>(limits.max_batch_size) || (before > 0 && is_heavy)) {
     return api_errors::atomic_too_large.with(
         number_text(static_cast<std::uint64_t>(limits.max_batch_size)));
   }
@@ -65,6 +66,8 @@ std::optional<ApiError> AtomicBatches::add(const MessageView& message,
     if (found != batches_.end()) {
       const bool is_large = error->error_code == api_errors::atomic_too_large.error_code;
       drop(found, is_large ? "large" : "incomplete");
+    } else if (sequence == 1 && error->error_code == api_errors::atomic_incomplete.error_code) {
+      advisories_.batch_abandoned(headers.batch_id, "incomplete");
     }
     return error;
   }
