@@ -79,6 +79,7 @@ class GroupTable {
   void set_without_space(SortedSet<MemberId> members) {
     context_.without_space = std::move(members);
   }
+  bool lacks_space(MemberId member) const { return context_.without_space.contains(member); }
   void set_memory_short(bool is_short) { context_.is_memory_short = is_short; }
   // What groups have to say to the application since the last round.
   std::vector<RaftNews> end_round();

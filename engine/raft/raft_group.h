@@ -134,6 +134,7 @@ class RaftGroup {
   const LogTail& log() const { return log_; }
   const Membership& membership() const { return memberships_.in_force(); }
   const std::vector<FollowerProgress>& followers() const { return followers_; }
+  bool is_changing_members() const { return memberships_.last_index() > commit_; }
   bool is_whole() const { return is_whole_; }
   // Whether this member can store a new message, and a quorum has the disk space to commit it.
   bool has_space() const { return can_store_messages() && has_quorum_with_space(); }

@@ -339,7 +339,7 @@ void fields(V& visit, S& value) {
 template <class V, Of<JetstreamOptions> S>
 void fields(V& visit, S& value) {
   auto& [enabled, strict, domain, max_memory_bytes, max_file_bytes, store_dir, sync_interval,
-         sync_always, limits, append_only, max_feature_level] = value;
+         sync_always, limits, append_only, max_feature_level, unique_tag] = value;
   visit("enabled", enabled);
   visit("strict", strict);
   visit("domain", domain);
@@ -351,6 +351,7 @@ void fields(V& visit, S& value) {
   visit("limits", limits);
   field_since(3, visit, "append_only", append_only);
   field_since(3, visit, "max_feature_level", max_feature_level);
+  field_since(4, visit, "unique_tag", unique_tag);
 }
 
 template <class V, Of<Options> S>

@@ -284,6 +284,7 @@ struct JetstreamOptions {
   JetstreamLimits limits;
   bool append_only = false;             // the journal never overwrites bytes
   std::int64_t max_feature_level = -1;  // -1: the highest that this build supports
+  std::string unique_tag;  // replicas go to servers that differ in the tag with this prefix
 };
 
 // What clients and monitoring are told about this server; decides nothing.
