@@ -120,6 +120,10 @@ std::string advice_on(LogId log, const StreamTable::Lost& lost) {
 
 // New directories are the last way out: nobody is sent there who only misses a cable.
 std::string why_leaderless(const CatalogueKeeper& catalogue) {
+  if (!catalogue.bootstrap_problem().empty()) {
+    return with_details(health_reasons::no_quorum,
+                        " and cannot bootstrap: " + catalogue.bootstrap_problem());
+  }
   if (!catalogue.has_quorum()) {
     return with_details(health_reasons::no_quorum,
                         ": a majority of the JetStream servers must be running and connected");

@@ -376,8 +376,7 @@ std::vector<std::string> PeerTable::named_servers() const {
       ids.insert(only->server_id);
     }
   }
-  return ids.size() < 2 ? std::vector<std::string>()
-                        : std::vector<std::string>(ids.begin(), ids.end());
+  return {ids.begin(), ids.end()};
 }
 
 std::vector<std::string> PeerTable::connect_urls() const {

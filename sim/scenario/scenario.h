@@ -56,6 +56,7 @@ struct Knobs {
   // Of servers that keep streams.
   std::int64_t streams = 0;      // 1: JetStream is on
   std::int64_t disk_us = 200;    // how long an operation of a disk takes, on average
+  std::int64_t infer_peers = 0;  // 1: no jetstream_peers, so the routes decide the bootstrap
   std::int64_t append_only = 0;  // 1: a chunked disk like SeaweedFS, and the journal mode for it
   std::int64_t store_mb = -1;    // room for streams; the less, the sooner the journal is cleaned
   std::int64_t lifetimes = 0;    // 1: LifetimeCheck replaces the exact stream model
@@ -105,6 +106,7 @@ inline constexpr auto knob_names = std::to_array<KnobName>({
     {"streams", &Knobs::streams},
     {"disk_us", &Knobs::disk_us},
     {"append_only", &Knobs::append_only},
+    {"infer_peers", &Knobs::infer_peers},
     {"store_mb", &Knobs::store_mb},
     {"lifetimes", &Knobs::lifetimes},
     {"old_starts", &Knobs::old_starts},

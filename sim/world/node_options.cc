@@ -110,7 +110,8 @@ void set_cluster(const Scenario& scenario, const ScenarioNode& node, Options& op
   cluster.ping_interval = milliseconds(knobs.peer_ping_ms);
   cluster.ping_max = static_cast<std::uint32_t>(knobs.peer_ping_max);
   cluster.write_deadline = milliseconds(knobs.peer_write_deadline_ms);
-  cluster.jetstream_peers = static_cast<std::uint32_t>(scenario.nodes.size());
+  cluster.jetstream_peers =
+      knobs.infer_peers != 0 ? 0 : static_cast<std::uint32_t>(scenario.nodes.size());
   if (!node.password.empty()) {
     cluster.username = "route";
     cluster.password = node.password;

@@ -3,6 +3,7 @@ find_package(GTest REQUIRED)
 find_library(rapidcheck_library rapidcheck REQUIRED)
 
 add_executable(sim_test
+  bootstrap_test.cc
   canary_test.cc cluster_model_test.cc cluster_parts_test.cc cluster_world_test.cc
   describe_difference_test.cc disk_world_test.cc naive_subject_test.cc pipe_test.cc
   pubsub_model_test.cc scenario_test.cc scenarios_test.cc server_frames_test.cc

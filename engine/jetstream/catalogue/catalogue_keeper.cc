@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "engine/base/digest.h"
 #include "engine/base/ensure.h"
 #include "engine/base/text_number.h"
 #include "engine/jetstream/catalogue/feature_gate.h"
@@ -99,12 +98,8 @@ Greeting CatalogueKeeper::own_greeting() const {
                     supported_feature_level(context_),
                     certain_.feature_level()};
   if (greeting.nodes == 0) {
-    Digest digest;
-    for (const std::string& id : links_.named_servers()) {
-      digest.add(id);
-      ++greeting.nodes;
-    }
-    greeting.named = greeting.nodes == 0 ? 0 : digest.value();
+    greeting.nodes = links_.named_servers().size();
+    greeting.named = named_servers_digest(links_.named_servers());
   }
   return greeting;
 }
@@ -209,33 +204,18 @@ void CatalogueKeeper::choose_founder() {
   });
 }
 
-// Whom all others that are needed have chosen begins. Who is there besides is taken in by the
-// leader like everybody who comes later.
 void CatalogueKeeper::found_if_complete() {
   choose_founder();
   const Greeting own = own_greeting();
-  if (own.is_founded || own.nodes == 0) {
+  std::vector<BootstrapServer> servers;
+  for (const MemberId member : own.is_founded ? std::vector{self()} : present()) {
+    servers.push_back({member, name_of(member), process_of(member),
+                       member == self() ? &own : &greetings_.find(member)->second});
+  }
+  const std::vector<MemberId> nodes = bootstrap_.decide(self(), std::move(servers));
+  if (nodes.empty()) {
     return;
   }
-  std::vector<MemberId> nodes{groups_.self()};
-  for (const MemberId member : present()) {
-    const auto other = greetings_.find(member);
-    if (other == greetings_.end()) {
-      continue;
-    }
-    if (other->second.is_founded || other->second.nodes != own.nodes ||
-        other->second.named != own.named) {
-      return;
-    }
-    if (other->second.chosen == groups_.self()) {
-      nodes.push_back(member);
-    }
-  }
-  if (chosen_ != groups_.self() || nodes.size() < own.nodes) {
-    return;
-  }
-  nodes.resize(std::min<std::size_t>(own.nodes, members_max));
-  std::sort(nodes.begin(), nodes.end());
   context_.step.log(LogLevel::info, "JetStream meta group bootstrapped with " +
                                         number_text(std::uint64_t{nodes.size()}) + " servers");
   RaftGroup& group = *groups_.use(catalogue_group);
@@ -393,7 +373,6 @@ bool CatalogueKeeper::install(std::string_view bytes, std::uint64_t index) {
 void CatalogueKeeper::look() {
   tell_greeting();
   found_if_complete();
-  warn_if_untold();
   if (leads() && proposed_.empty()) {
     raise_feature_level();
     know_nodes();
@@ -402,22 +381,6 @@ void CatalogueKeeper::look() {
     take_in(group);
     let_go(group);
     replace_gone();
-  }
-}
-
-// Without the number no group is ever formed, and clients hear only that it is not available.
-void CatalogueKeeper::warn_if_untold() {
-  constexpr Duration patience = seconds(5);
-  if (told_.is_founded || told_.nodes != 0 || warned_at_ == Instant::never()) {
-    return;
-  }
-  if (warned_at_ == Instant()) {
-    warned_at_ = context_.step.now + patience;
-  } else if (context_.step.now >= warned_at_) {
-    warned_at_ = Instant::never();
-    context_.step.log(LogLevel::error,
-                      "JetStream cannot bootstrap: the cluster size is unknown; set "
-                      "'jetstream_peers' in 'cluster', or list each server once in 'routes'");
   }
 }
 

@@ -16,6 +16,7 @@
 #include <string_view>
 #include <vector>
 
+#include "engine/jetstream/catalogue/bootstrap.h"
 #include "engine/jetstream/catalogue/greeting.h"
 #include "engine/jetstream/context/jetstream_context.h"
 #include "engine/member_links.h"
@@ -63,6 +64,7 @@ class CatalogueKeeper {
   bool refuses(MemberId member) const;
   // Why this server has stopped applying the metadata log for good; empty while it applies.
   const std::string& halt_reason() const { return halt_reason_; }
+  const std::string& bootstrap_problem() const { return bootstrap_.problem(); }
   // Of a server, here or not; empty: nobody knows it.
   std::string_view known_name(MemberId member) const;
   // Who leads a group, by the name of its server; empty: nobody.
@@ -125,7 +127,6 @@ class CatalogueKeeper {
   bool is_dismissed(MemberId member) const;
   void found_if_complete();
   void choose_founder();
-  void warn_if_untold();
   void know_nodes();
   void take_in(RaftGroup& group);
   void let_go(RaftGroup& group);
@@ -152,7 +153,7 @@ class CatalogueKeeper {
   Instant next_refusal_log_;  // a refused peer reconnects again and again
   MemberId chosen_;           // who is to begin
   Greeting told_;             // as others know it
-  Instant warned_at_;         // that nobody says how many servers there are; 0: not yet
+  Bootstrap bootstrap_{context_.step};
 };
 
 }  // namespace rubus
