@@ -1,6 +1,7 @@
 #include "engine/monitor/metrics_text.h"
 
 #include "engine/base/text_number.h"
+#include "engine/text/go_text.h"
 
 namespace rubus {
 
@@ -115,7 +116,12 @@ void MetricsText::add(const std::string& family, MetricKind kind, std::string_vi
     samples.push_back(separator);
     separator = ',';
     samples.append(label.name).append("=\"");
-    append_escaped(samples, label.value);
+    // One invalid byte fails the whole scrape. Escapes, unlike U+FFFD, keep series distinct.
+    if (is_valid_utf8(label.value)) {
+      append_escaped(samples, label.value);
+    } else {
+      append_escaped(samples, visible_text(label.value));
+    }
     samples.push_back('"');
   }
   samples.append(labels.empty() ? " " : "} ").append(metric_number_text(value)).push_back('\n');

@@ -266,6 +266,17 @@ std::string visible_text(std::string_view text) {
   return visible;
 }
 
+bool is_valid_utf8(std::string_view text) {
+  while (!text.empty()) {
+    const std::size_t size = first_character(text).size;
+    if (size == 0) {
+      return false;
+    }
+    text.remove_prefix(size);
+  }
+  return true;
+}
+
 NumberFault go_parse_boolean(std::string_view text, bool& value) {
   static constexpr std::array<std::string_view, 6> truths = {"1", "t", "T", "true", "TRUE", "True"};
   for (const std::string_view word : truths) {
