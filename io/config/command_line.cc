@@ -248,7 +248,7 @@ CommandOutcome interpret_command_line(const std::vector<std::string>& arguments,
                                       const ConfigSource& source) {
   const Scan scan = scan_arguments(arguments);
   if (scan.error) {
-    return leave(0, help_text(program), *scan.error + "\n");
+    return leave(0, help_text(), *scan.error + "\n");
   }
   FlagReading flags;
   flags.config = blank_config();
@@ -258,7 +258,7 @@ CommandOutcome interpret_command_line(const std::vector<std::string>& arguments,
     return print_version(version);
   }
   if (flags.show_help) {
-    return leave(0, help_text(program), "");
+    return leave(0, help_text(), "");
   }
   if (flags.show_tls_help) {
     return leave(0, tls_help_text(), "");
@@ -267,7 +267,7 @@ CommandOutcome interpret_command_line(const std::vector<std::string>& arguments,
     return print_version(version);
   }
   if (word == "help") {
-    return leave(0, help_text(program), "");
+    return leave(0, help_text(), "");
   }
   if (!scan.words.empty()) {
     return fail(program, "unrecognized command: " + go_quote(scan.words.front()));

@@ -65,7 +65,7 @@ FlagParsing parse_flag_value(FlagKind kind, std::string_view text);
 // An error in the reference's words, where it has the flag.
 std::optional<std::string> apply_peer_flags(FlagReading& reading);
 
-std::string help_text(std::string_view program);
+std::string help_text();
 std::string tls_help_text();
 
 }  // namespace rubus::io

@@ -44,19 +44,18 @@ void append_row(std::string& text, const FlagRow& row) {
 
 }  // namespace
 
-std::string help_text(std::string_view program) {
-  std::string text = "\nUsage: " + std::string(program) +
-                     " [options]\n"
-                     "       rubus [options]            (the same server under its own name)\n"
-                     "       rubus COMMAND [options]\n"
-                     "\nCommands (see 'rubus COMMAND --help'):\n"
-                     "    top                 Show live statistics of a running server\n"
-                     "    doctor              Check a disk, machine or cluster\n"
-                     "    inspect             Verify a store and list its contents\n"
-                     "    repair              Rebuild the damaged store of a standalone server\n"
-                     "    pub, sub, request   Send and receive messages\n"
-                     "    stream              Manage, read and copy streams\n"
-                     "    bench               Benchmark a server\n";
+std::string help_text() {
+  std::string text =
+      "\nUsage: rubus [options]\n"
+      "       rubus COMMAND [options]\n"
+      "\nCommands (see 'rubus COMMAND --help'):\n"
+      "    top                 Show live statistics of a running server\n"
+      "    doctor              Check a disk, machine or cluster\n"
+      "    inspect             Verify a store and list its contents\n"
+      "    repair              Rebuild the damaged store of a standalone server\n"
+      "    pub, sub, request   Send and receive messages\n"
+      "    stream              Manage, read and copy streams\n"
+      "    bench               Benchmark a server\n";
   std::string_view section;
   for (const FlagRow& row : flag_table()) {
     if (row.section != section) {

@@ -122,9 +122,9 @@ Finding judge_count(const std::vector<ServerReport>& servers, std::uint64_t want
   const std::string text = joined(names);
   return servers.size() < wanted ? Finding{FindingLevel::wrong, "servers",
                                            std::to_string(servers.size()) + " of " +
-                                               std::to_string(wanted) + " answer: " + text}
+                                               std::to_string(wanted) + " responded: " + text}
                                  : Finding{FindingLevel::well, "servers",
-                                           std::to_string(servers.size()) + " answer: " + text};
+                                           std::to_string(servers.size()) + " responded: " + text};
 }
 
 Finding judge_names(const std::vector<ServerReport>& servers) {

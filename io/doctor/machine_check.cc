@@ -41,7 +41,7 @@ Finding check_files() {
 Finding check_memory() {
   const std::uint64_t bytes = memory_bytes();
   return {bytes < memory_least ? FindingLevel::note : FindingLevel::well, "memory",
-          size_of(bytes) + " may be used"};
+          size_of(bytes) + " available to the server"};
 }
 
 Finding check_pace() {

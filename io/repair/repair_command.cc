@@ -87,10 +87,14 @@ std::string recovery_complaint(const fs::path& folder) {
   return complaint;
 }
 
+std::string count_text(std::uint64_t count, const char* singular, const char* plural) {
+  return number_text(count) + " " + (count == 1 ? singular : plural);
+}
+
 std::string stream_report(const StreamRepair& stream) {
   std::string text = "Stream '" + visible_text(stream.account + " > " + stream.name) + "': kept " +
-                     number_text(stream.messages) + " messages and " +
-                     number_text(stream.consumers) + " consumers, last sequence " +
+                     count_text(stream.messages, "message", "messages") + " and " +
+                     count_text(stream.consumers, "consumer", "consumers") + ", last sequence " +
                      number_text(stream.last_sequence) + "\n";
   for (const auto& [first, last] : stream.lost_messages.ranges()) {
     text += first == last ? "  lost: message " + number_text(first)
@@ -104,11 +108,13 @@ std::string stream_report(const StreamRepair& stream) {
     text += "  lost: part of its checkpoint; the state was rebuilt from the remaining records\n";
   }
   if (stream.lost_consumers > 0) {
-    text += "  lost: " + number_text(stream.lost_consumers) + " consumers; create them again\n";
+    text += "  lost: " +
+            count_text(stream.lost_consumers, "consumer; create it", "consumers; create them") +
+            " again\n";
   }
   if (stream.lost_entries > 0) {
-    text += "  lost: " + number_text(stream.lost_entries) +
-            " log entries in all; any acks, deletions or updates among them are undone\n";
+    text += "  lost: " + count_text(stream.lost_entries, "log entry", "log entries") +
+            " in all; any acks, deletions or updates among them are undone\n";
   }
   return text;
 }

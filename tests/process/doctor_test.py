@@ -70,14 +70,14 @@ class Cluster(ClientCase):
         code, out, _ = self.examine(servers[1], "--json")
         healthy, findings = by_name(out)
         self.assertEqual((code, healthy), (0, True))
-        self.assertEqual(findings["servers"]["text"], "3 answer: one, three, two")
+        self.assertEqual(findings["servers"]["text"], "3 responded: one, three, two")
         self.assertEqual(findings["clocks"]["level"], "ok")
 
     def test_a_missing_server_is_a_fault(self):
         server = self.grow(["one"])[0]
         code, out, _ = self.examine(server, "--servers=2", "--timeout", "100ms")
         self.assertEqual(code, FAILED)
-        self.assertIn("1 of 2 answer: one", out)
+        self.assertIn("1 of 2 responded: one", out)
 
     def test_an_ordinary_user_is_told_whom_it_takes(self):
         server = self.grow(["one"])[0]

@@ -53,7 +53,7 @@ class Repair(StoreCase):
         self.destroy(b"text 30")
         damaged = self.segment.read_bytes()
         self.assertIn("lost: message 8\n  lost: message 31\n", self.repair("--dry-run", code=1))
-        self.assertIn("kept 49 messages and 1 consumers", self.repair())
+        self.assertIn("kept 49 messages and 1 consumer,", self.repair())
         self.assertTrue(Path(self.data, "damaged.1/shard.0/segment.1").read_bytes() == damaged)
         self.assertIn("intact", self.repair())
         server = self.serve()

@@ -74,7 +74,7 @@ TEST(CommandLine, a_wrong_flag_prints_the_help_and_leaves_without_an_error) {
     EXPECT_EQ(outcome.action, CommandAction::leave);
     EXPECT_EQ(outcome.exit_code, 0);
     EXPECT_EQ(outcome.diagnostics, row.diagnostics);
-    EXPECT_NE(outcome.output.find("Usage: nats-server"), std::string::npos);
+    EXPECT_NE(outcome.output.find("Usage: rubus [options]"), std::string::npos);
     EXPECT_NE(outcome.output.find("rubus COMMAND"), std::string::npos);
     EXPECT_EQ(outcome.output.find("nats-server doctor"), std::string::npos);
   }

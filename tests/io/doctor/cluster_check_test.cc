@@ -51,7 +51,7 @@ TEST(ClusterCheck, a_route_is_missed_in_each_direction) {
 }
 
 TEST(ClusterCheck, servers_that_nobody_knows_are_missed_by_their_number) {
-  EXPECT_EQ(fault_of(mesh(), 4), "servers: 3 of 4 answer: one, two, three");
+  EXPECT_EQ(fault_of(mesh(), 4), "servers: 3 of 4 responded: one, two, three");
 }
 
 TEST(ClusterCheck, clocks_are_apart_only_if_they_certainly_are) {
