@@ -7,6 +7,7 @@
 #include "engine/accounts/service_step.h"
 #include "engine/base/ensure.h"
 #include "engine/delivery.h"
+#include "engine/routing/subject.h"
 #include "engine/wire/header_edit.h"
 
 namespace rubus {
@@ -53,6 +54,10 @@ void AccountImports::set(const AccountOptions& options, const std::vector<Import
     }
   }
   drop_services(before);
+  imports_jetstream_api_ = !importer_.is_system() && !options.jetstream.has_value() &&
+                           std::any_of(services_.begin(), services_.end(), [](const auto& each) {
+                             return subject_matches(each->rule.here(), "$JS.API.INFO");
+                           });
 }
 
 void AccountImports::add_service(const ServiceImport& import) {

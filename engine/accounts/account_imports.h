@@ -64,6 +64,9 @@ class AccountImports {
   // Some service import goes to that export.
   bool asks(const Account& exporter, std::string_view exported) const;
   bool on_request(std::uint32_t number, const MessageSource& source, const PublishCommand& publish);
+  // True if the account has no JetStream and imports another account's API in its place. The
+  // server then leaves requests to the import instead of answering "not enabled".
+  bool provides_jetstream_api() const { return imports_jetstream_api_; }
   Account& importer() const { return importer_; }
 
   // Of its subscriptions, those that live in `joined`.
@@ -87,6 +90,7 @@ class AccountImports {
   Accounts& accounts_;
   Account& importer_;
   std::string text_;
+  bool imports_jetstream_api_ = false;
   std::vector<std::shared_ptr<const StreamImportRule>> streams_;
   std::vector<std::unique_ptr<Requests>> services_;
   std::vector<std::unique_ptr<Shadow>> shadows_;  // in no order

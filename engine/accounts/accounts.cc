@@ -113,6 +113,9 @@ void Accounts::set_up(Account& account, const std::vector<ImportProblem>& proble
       found == nullptr ? std::vector<ImportProblem>()
                        : problems_of(problems, static_cast<std::size_t>(found - effective_.data()));
   std::string text = imports_text(effective_, own, own_problems);
+  if (!text.empty() && own.jetstream.has_value()) {
+    text.append(" jetstream");  // see AccountImports::provides_jetstream_api()
+  }
   const AccountImports* const imports = account.imports();
   if (text == (imports == nullptr ? std::string_view() : imports->text())) {
     return;

@@ -4,6 +4,7 @@
 #include "engine/accounts/account_imports.h"
 #include "engine/client/client_session.h"
 #include "engine/delivery.h"
+#include "engine/delivery/stored_subject.h"
 #include "engine/peer/peer_link.h"
 #include "engine/peer/route_backlog.h"
 
@@ -78,9 +79,13 @@ bool offer_imported(const FanOut& fan, const Subscription& original, Account& im
     return false;
   }
   const Shadow& shadow = *subscription.shadow;
+  Subscription& original = *shadow.original;
+  if (original.kind == SubscriptionKind::client && &fan.shown != &fan.publish) {
+    // The import renames the delivery subject, not the subject of the stored message.
+    return original.session->deliver(original, fan.shown, fan.source.client);
+  }
   RewrittenPublish message(fan.publish);
   message.set_subject(shadow.rule->here_of(fan.publish.subject));
-  Subscription& original = *shadow.original;
   if (original.kind == SubscriptionKind::client) {
     return original.session->deliver(original, message.command(), fan.source.client);
   }
@@ -372,16 +377,22 @@ void Delivery::pause_if_closed(const MessageSource& source, std::uint64_t gate) 
 // travels behind the '@' of its reply (cluster_protocol.md section C).
 bool Delivery::hand_out(Account& account, std::string_view target, const PublishCommand& stored,
                         const MatchResult& wanted) {
-  const bool is_near = wanted.peers.empty() && wanted.services.empty() &&
-                       std::all_of(wanted.queues.begin(), wanted.queues.end(),
-                                   [](const QueueMatch& each) { return each.remotes.empty(); });
+  const auto is_leaf_import = [](const Subscription* each) { return each->session == nullptr; };
+  const bool is_near =
+      wanted.peers.empty() && wanted.services.empty() &&
+      std::none_of(wanted.plain.begin(), wanted.plain.end(), is_leaf_import) &&
+      std::all_of(wanted.queues.begin(), wanted.queues.end(), [](const QueueMatch& each) {
+        return each.remotes.empty() && each.imported.empty();
+      });
   const MessageSource source = MessageSource::of_engine();
   if (is_near) {
-    return fan_out_as(account, source, stored, stored, wanted);
+    PublishCommand routed = stored;
+    routed.subject = target;
+    return fan_out_as(account, source, routed, stored, wanted);
   }
   RewrittenPublish carried(stored);
   carried.set_subject(std::string(target));
-  if (wanted.services.empty()) {
+  if (!stored.reply.empty()) {
     carried.set_reply(std::string(stored.reply).append("@").append(stored.subject));
   }
   return fan_out_as(account, source, carried.command(), stored, wanted);
@@ -389,10 +400,7 @@ bool Delivery::hand_out(Account& account, std::string_view target, const Publish
 
 bool Delivery::pass_on(Account& account, const MessageSource& source, const PublishCommand& publish,
                        const MatchResult& wanted) {
-  constexpr std::string_view acknowledged = "$JS.ACK.";
-  const std::size_t at = publish.reply.substr(0, acknowledged.size()) == acknowledged
-                             ? publish.reply.find('@')
-                             : std::string_view::npos;
+  const std::size_t at = stored_subject_mark(publish.reply);
   if (at == std::string_view::npos) [[likely]] {
     return fan_out(account, source, publish, wanted);
   }

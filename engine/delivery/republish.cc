@@ -22,7 +22,7 @@ bool Delivery::republish(Account& account, const MessageSource& source, Rewritte
   }
   const MatchResult& wanted =
       account.cache().find(account.index(), message.command().subject)->result;
-  return !wanted.empty() && fan_out(account, from, message.command(), wanted);
+  return !wanted.empty() && pass_on(account, from, message.command(), wanted);
 }
 
 }  // namespace rubus

@@ -12,11 +12,10 @@ bool is_named(std::string_view line, std::string_view name) {
          line[name.size()] == ':';
 }
 
-}  // namespace
-
-std::string set_header(std::string_view block, std::string_view name, std::string_view value) {
+// Without the empty line that ends a block.
+std::string other_lines(std::string_view block, std::string_view name, std::size_t extra_capacity) {
   std::string edited;
-  edited.reserve(block.size() + name.size() + value.size() + first_line.size() + 6);
+  edited.reserve(block.size() + first_line.size() + extra_capacity);
   bool is_first = true;
   while (!block.empty()) {
     const std::size_t end = block.find(line_end);
@@ -31,6 +30,18 @@ std::string set_header(std::string_view block, std::string_view name, std::strin
   if (edited.empty()) {
     edited = first_line;
   }
+  return edited;
+}
+
+}  // namespace
+
+std::string remove_header(std::string_view block, std::string_view name) {
+  std::string edited = other_lines(block, name, 0);
+  return edited == first_line ? std::string() : edited.append(line_end);
+}
+
+std::string set_header(std::string_view block, std::string_view name, std::string_view value) {
+  std::string edited = other_lines(block, name, name.size() + value.size() + 6);
   edited.append(name).append(": ").append(value).append(line_end).append(line_end);
   return edited;
 }

@@ -12,5 +12,7 @@ namespace rubus {
 
 // `block` is "NATS/1.0…\r\n…\r\n\r\n", or empty. Returns the new block.
 std::string set_header(std::string_view block, std::string_view name, std::string_view value);
+// The block without the lines of that name; empty if only the version line would remain.
+std::string remove_header(std::string_view block, std::string_view name);
 
 }  // namespace rubus
