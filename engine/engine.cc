@@ -6,6 +6,7 @@
 #include "engine/base/digest.h"
 #include "engine/base/ensure.h"
 #include "engine/base/visit.h"
+#include "engine/connection_limits.h"
 #include "engine/jetstream/replication/replication.h"
 #include "engine/peer/route_backlog.h"
 
@@ -118,6 +119,12 @@ void Engine::take_inputs(std::span<const Input> inputs) {
 }
 
 void Engine::resume_publishers() {
+  while (const std::optional<ConnectionId> synced = links_.take_synced_client()) {
+    if (ClientSession* const session = connections_.find_client(*synced)) {
+      session->on_shards_synced();
+      settle();
+    }
+  }
   while (!flow_.is_idle()) {
     const std::optional<FlowControl::Waiter> waiter = flow_.take_ready();
     if (!waiter.has_value()) {
@@ -372,6 +379,8 @@ void Engine::on(const OptionsChanged& changed) {
   leaf_table_.on_options();
   connections_.for_each_peer([](auto& peer) { peer.on_options(); });
   peer_table_.on_options(*before);
+  close_excess_connections(*before, accounts_, connections_);
+  member_links_.reconsider();  // `routes` may name other servers now
 }
 
 void Engine::on(const ReloadDone& done) {
@@ -388,6 +397,7 @@ void Engine::on(const HostResolved& resolved) {
     leaf_table_.on_resolved(resolved);
   } else if (peer_table_.owns(resolved.ticket)) {
     peer_table_.on_resolved(resolved.ticket, *resolved.found);
+    member_links_.reconsider();
   }
 }
 

@@ -12,6 +12,8 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -41,8 +43,14 @@ class PeerLinks {
   // A count of `account` changed: tells who can see it.
   void on_change(Account& account, const InterestChange& change) const;
 
-  // Shard 0 or all other shards hear how many clients of `account` this one has.
-  void tell_connections(const Account& account, bool tells_all) const;
+  // All other shards hear how many clients of `account` this one has.
+  void tell_connections(const Account& account) const;
+
+  // Pings every other shard for `client`. Each answers once it has applied everything that this
+  // shard sent before. False: there is no other shard.
+  bool sync_shards(ConnectionId client);
+  // The next client whose ping all shards have answered.
+  std::optional<ConnectionId> take_synced_client();
 
   // Names of leaf clusters as numbers, for as long as somebody uses them: each acquire_origin() has
   // its release_origin(), after which the number may come to mean another name.
@@ -59,6 +67,7 @@ class PeerLinks {
   };
 
   std::vector<PeerLink*> links_;
+  std::deque<ConnectionId> syncing_clients_;  // oldest first; a client waits for one ping at a time
   SortedMap<std::string, OriginNumber> origin_numbers_;
   std::vector<Origin> origins_;  // by number - 1
   std::vector<OriginNumber> free_origins_;

@@ -149,7 +149,7 @@ void Account::remove_client() {
 
 void Account::tell_connections() const {
   if (links_ != nullptr) {
-    links_->tell_connections(*this, limits.connections_max >= 0);
+    links_->tell_connections(*this);
   }
 }
 

@@ -112,6 +112,12 @@ bool is_empty(const Credentials& given) {
          given.nkey.empty();
 }
 
+bool counts_as_anonymous(const Authorization& authorization, const Credentials& given) {
+  return is_empty(given) || (authorization.ignores_unknown_credentials &&
+                             find_by_name(authorization, given.username) == nullptr &&
+                             find_by_nkey(authorization, given.nkey) == nullptr);
+}
+
 }  // namespace
 
 LoginDecision compare_secret(std::string_view configured, std::string_view given,
@@ -142,13 +148,18 @@ const User* find_no_auth_user(const Authorization& authorization) {
   return user != nullptr ? user : find_by_nkey(authorization, authorization.no_auth_user);
 }
 
+bool is_admitted_anonymously(const Options& options, const Credentials& given) {
+  return options.authorization.admits_anonymous && !options.tls.map &&
+         counts_as_anonymous(options.authorization, given);
+}
+
 std::string nonce_text(const Nonce& nonce) { return encode_base64_url(nonce); }
 
 LoginDecision decide_login(const Options& options, const Credentials& given, const TlsFacts* tls,
                            std::string_view nonce) {
   const Authorization& authorization = options.authorization;
   LoginDecision decision;
-  if (!authorization.is_required()) {
+  if (!authorization.is_required() || is_admitted_anonymously(options, given)) {
     decision.verdict = LoginVerdict::accepted;
     return decision;
   }
@@ -157,7 +168,8 @@ LoginDecision decide_login(const Options& options, const Credentials& given, con
     // Where no nkeys are configured the field means nothing.
     const bool has_nkeys = std::any_of(authorization.users.begin(), authorization.users.end(),
                                        [](const User& each) { return !each.nkey.empty(); });
-    if (!given.nkey.empty() && has_nkeys) {
+    const bool is_anonymous = !options.tls.map && counts_as_anonymous(authorization, given);
+    if (!given.nkey.empty() && has_nkeys && !is_anonymous) {
       user = find_by_nkey(authorization, given.nkey);
       if (user != nullptr) {
         decision = check_nkey(*user, given, nonce);
@@ -166,7 +178,7 @@ LoginDecision decide_login(const Options& options, const Credentials& given, con
       user = find_by_certificate(authorization, tls);
       decision.user = user;
       decision.verdict = user != nullptr ? LoginVerdict::accepted : LoginVerdict::rejected;
-    } else if (is_empty(given) && !authorization.no_auth_user.empty()) {
+    } else if (is_anonymous && !authorization.no_auth_user.empty()) {
       user = find_no_auth_user(authorization);
       decision.user = user;
       decision.verdict = user != nullptr ? LoginVerdict::accepted : LoginVerdict::rejected;

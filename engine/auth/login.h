@@ -56,6 +56,9 @@ LoginDecision compare_secret(std::string_view configured, std::string_view given
 // The user a connection without CONNECT becomes, or null.
 const User* find_no_auth_user(const Authorization& authorization);
 
+// True if the server has users but admits this client to $G without one.
+bool is_admitted_anonymously(const Options& options, const Credentials& given);
+
 bool allows_type(const User& user, ConnectionType type);
 
 // The nonce as INFO shows it and clients sign it.

@@ -96,9 +96,7 @@ void ClientSession::begin_plain() {
     send_info(info_facts());
   }
   if (context_.step.counters.connections > connections_max(*context_.step.options)) {
-    log(LogLevel::error, "maximum connections exceeded");
-    send_error("maximum connections exceeded");
-    close(CloseReason::maximum_connections, true);
+    close_with_error("maximum connections exceeded", CloseReason::maximum_connections);
     return;
   }
   parser_.is_gate_open = !is_login_pending();
@@ -337,6 +335,12 @@ void ClientSession::check_pending() {
         number_text(static_cast<std::uint64_t>(context_.step.options->limits.max_pending)) +
         " Exceeded");
   }
+}
+
+void ClientSession::close_with_error(std::string_view error, CloseReason reason) {
+  log(LogLevel::error, error);
+  send_error(error);
+  close(reason, true);
 }
 
 void ClientSession::close_as_slow(std::string_view reason) {

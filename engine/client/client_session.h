@@ -62,6 +62,8 @@ class ClientSession {
   void count_interest() const;
   void leave_after(Duration delay) { wire_.arm(TimerKind::lame_duck, delay); }
   void close(CloseReason reason, bool after_flush);
+  // Logs the error and sends it to the client first.
+  void close_with_error(std::string_view error, CloseReason reason);
   void close_as_slow(std::string_view reason);
   void drop_subscriptions();
   void remove_subscription(Subscription* subscription);
@@ -97,6 +99,8 @@ class ClientSession {
     return !std::exchange(is_throttled_, true);
   }
   void resume();
+  // Every other shard knows this client's subscriptions: answers its PING and resumes.
+  void on_shards_synced();
   // What closing the connection would free.
   std::uint64_t backlog_bytes() const { return outbound().held_bytes() + parser_.kept_bytes(); }
 
@@ -147,6 +151,8 @@ class ClientSession {
   bool may_subscribe(const SubscribeCommand& command);
   void on_unsubscribe(const UnsubscribeCommand& command);
   void on_ping();
+  void send_pong();
+  bool refuse_trace(const PublishCommand& publish);
   void send_connect_info();
   void report_publish_violation(std::string_view subject);
 
@@ -204,6 +210,7 @@ class ClientSession {
   bool rest_requested_ = false;
   bool is_last_run_ = false;
   bool is_throttled_ = false;
+  bool has_unsynced_interest_ = false;  // SUB or UNSUB since the last PING
   bool tls_first_ = false;
   bool headers_ = false;  // negotiated
 

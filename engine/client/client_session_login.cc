@@ -54,8 +54,9 @@ void ClientSession::on_connect(std::string_view json) {
 
 // A verb other than CONNECT comes first though a login is needed: only a no_auth_user helps.
 bool ClientSession::on_first_verb() {
-  const User* user = find_no_auth_user(context_.step.options->authorization);
-  if (user == nullptr) {
+  const Options& options = *context_.step.options;
+  const User* user = find_no_auth_user(options.authorization);
+  if (user == nullptr && (!options.authorization.admits_anonymous || options.tls.map)) {
     reject_login();
     return false;
   }
@@ -165,9 +166,8 @@ void ClientSession::bind(const User* user) {
     return;
   }
   if (account != account_ && account->is_full()) {
-    log(LogLevel::error, "maximum account active connections exceeded");
-    send_error("maximum account active connections exceeded");
-    close(CloseReason::maximum_account_connections, true);
+    close_with_error("maximum account active connections exceeded",
+                     CloseReason::maximum_account_connections);
     return;
   }
   if (account != account_) {
@@ -211,6 +211,12 @@ void ClientSession::on_options(const Options& before) {
   if (phase_ == Phase::ready || phase_ == Phase::awaiting_connect) {
     recheck_login(before);
   }
+  if (!is_closing() && account_ != nullptr) {
+    const std::int64_t limit = account_->subscriptions_max(context_.step.options->limits);
+    if (limit >= 0 && static_cast<std::int64_t>(by_sid_.size()) > limit) {
+      close_with_error("maximum subscriptions exceeded", CloseReason::maximum_subscriptions);
+    }
+  }
   if (!is_closing() && context_.step.options->limits.ping_interval != before.limits.ping_interval &&
       phase_ != Phase::tls) {
     wire_.arm_ping(context_.step.options->limits.ping_interval);
@@ -248,6 +254,9 @@ void ClientSession::recheck_login(const Options& before) {
     return;
   }
   if (user_ == nullptr && !now.is_required()) {
+    return;
+  }
+  if (user_ == nullptr && is_admitted_anonymously(*context_.step.options, connect_.credentials)) {
     return;
   }
   if (user_ == nullptr) {

@@ -3,6 +3,7 @@
 
 #include "engine/base/text_number.h"
 #include "engine/client/client_session.h"
+#include "engine/client/message_trace.h"
 #include "engine/routing/subject.h"
 #include "engine/text/quoted.h"
 #include "engine/wire/rewritten_publish.h"
@@ -123,7 +124,7 @@ bool ClientSession::run_command(ParseResult result) {
       return true;
     case ParseResult::ping:
       on_ping();
-      return true;
+      return !is_throttled_ || is_last_run_;
     case ParseResult::pong:
       if (traces()) {
         trace_in("PONG", {});
@@ -204,6 +205,9 @@ void ClientSession::on_publish(const PublishCommand& written) {
   if (connect_.verbose) {
     send_ok();
   }
+  if (may_request_trace(publish) && refuse_trace(publish)) [[unlikely]] {
+    return;
+  }
   MatchCache& cache = account_->cache();
   const MatchResult* wanted = nullptr;
   if (publish.same_subject && last_route_.entry != nullptr && last_route_.epoch == cache.epoch())
@@ -218,6 +222,19 @@ void ClientSession::on_publish(const PublishCommand& written) {
   if (!taken && connect_.no_responders && !publish.reply.empty()) {
     send_no_responders(publish.reply, publish.subject);
   }
+}
+
+// Tells the trace destination that tracing is unsupported. True: the message must not be delivered.
+bool ClientSession::refuse_trace(const PublishCommand& publish) {
+  if (const std::string_view destination = trace_destination(publish); !destination.empty()) {
+    if (is_reserved_subject(destination, *account_) ||
+        (permissions_ != nullptr && !permissions_->may_publish(destination))) {
+      report_publish_violation(destination);
+      return true;
+    }
+    publish_trace_refusal(context_, *account_, record(), publish);
+  }
+  return is_trace_only(publish);
 }
 
 const MatchResult& ClientSession::look_up(const PublishCommand& publish) {
@@ -342,6 +359,7 @@ void ClientSession::on_subscribe(const SubscribeCommand& command) {
     owned_.append(made);
     by_sid_.insert(made);
     account_->insert(made);
+    has_unsynced_interest_ = true;
     ++context_.step.counters.subscriptions;
   }
   if (connect_.verbose) {
@@ -360,6 +378,7 @@ void ClientSession::on_unsubscribe(const UnsubscribeCommand& command) {
       subscription->delivered_max = command.max;
     } else {
       remove_subscription(subscription);
+      has_unsynced_interest_ = true;
     }
   }
   if (connect_.verbose) {
@@ -372,6 +391,23 @@ void ClientSession::on_ping() {
     trace_in("PING", {});
   }
   wire_.keepalive.on_input(context_.step.now);
+  // PONG promises that the subscriptions are in effect for every client of this server.
+  if (std::exchange(has_unsynced_interest_, false) && !is_last_run_ &&
+      context_.step.options->shard.count > 1 && context_.links.sync_shards(id())) {
+    is_throttled_ = true;
+  } else {
+    send_pong();
+  }
+}
+
+void ClientSession::on_shards_synced() {
+  if (!is_closing()) {
+    send_pong();
+    resume();
+  }
+}
+
+void ClientSession::send_pong() {
   send("PONG\r\n");
   if (traces()) [[unlikely]] {
     trace_out("PONG");

@@ -33,6 +33,7 @@ std::string build_info(const Options& options, const InfoFacts& facts) {
   member.truth_if_set("connect_info", facts.connect_info);
   member.text_if_set("remote_account", facts.remote_account);
   member.truth_if_set("acc_is_sys", facts.account_is_system);
+  member.number("api_lvl", jetstream_api_level);
   member.text_if_set("xkey", options.identity.xkey);
   member.end();
   line.append(" \r\n");

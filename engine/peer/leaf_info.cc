@@ -97,6 +97,7 @@ std::string leaf_info_line(const LeafInfo& info, const Options& options) {
   member.text_if_set("remote_account", info.remote_account);
   member.truth_if_set("acc_is_sys", info.account_is_system);
   member.text_if_set("compression", info.compression);
+  member.number("api_lvl", jetstream_api_level);
   if (info.import_filter.has_value()) {
     member.filter("import", *info.import_filter);
   }

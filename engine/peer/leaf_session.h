@@ -50,6 +50,7 @@ class LeafSession {
   void close(std::string_view why, bool after_flush);
   // An operator wants it gone.
   void kick();
+  void refuse_over_account_limit();
   // Says why first; a dialed connection may then have to wait longer before the next attempt.
   void refuse(std::string_view error);
   // Other servers of this cluster take leaf nodes too: the addresses changed.

@@ -14,6 +14,10 @@ namespace {
 // From CONNECT to the INFO that answers it.
 constexpr Duration answer_time = seconds(2);
 constexpr Duration first_ping_max = seconds(1);
+
+Credentials credentials_of(const LeafConnect& connect) {
+  return {connect.token, connect.username, connect.password, connect.nkey, connect.signature};
+}
 constexpr std::int64_t peer_protocol = 3;
 
 const AccountOptions* find_options(const Options& options, std::string_view account) {
@@ -132,6 +136,11 @@ void LeafSession::apply_account_limits() {
   link_.interest_max = link_.account->subscriptions_max(limits);
 }
 
+void LeafSession::refuse_over_account_limit() {
+  reason_ = CloseReason::maximum_account_connections;
+  refuse("maximum account active connections exceeded");
+}
+
 void LeafSession::limit(const Permissions& filter, const Permissions& inbound) {
   link_.filter = std::make_unique<PermissionSet>(filter);
   const bool is_limited = !inbound.publish_allow.empty() || !inbound.publish_deny.empty() ||
@@ -165,15 +174,25 @@ void LeafSession::on_options() {
   link_.wire.write_deadline = options.leaf.write_deadline;
   if (is_joined()) {
     apply_account_limits();
+    if (link_.exceeds_interest_limit()) {
+      reason_ = CloseReason::maximum_subscriptions;
+      refuse("maximum subscriptions exceeded");
+      return;
+    }
   }
   if (is_dialed() && table_.remote_of(dial_) == nullptr) {
     close("the remote was removed from the configuration", true);
     return;
   }
-  if (is_dialed() || !is_joined() || user_name_.empty()) {
+  if (is_dialed() || !is_joined()) {
     return;
   }
-  for (const User& user : table_.login_options()->authorization.users) {
+  const Options& login = *table_.login_options();
+  if (user_name_.empty() && (login.authorization.users.empty() ||
+                             is_admitted_anonymously(login, credentials_of(connect_)))) {
+    return;
+  }
+  for (const User& user : login.authorization.users) {
     const std::string& name = user.nkey.empty() ? user.name : user.nkey;
     const std::string_view account =
         user.account.empty() ? global_account_name : std::string_view(user.account);
@@ -196,12 +215,7 @@ void LeafSession::on_connect(std::string_view json) {
     refuse(*error);
     return;
   }
-  Credentials given;
-  given.token = connect_.token;
-  given.username = connect_.username;
-  given.password = connect_.password;
-  given.nkey = connect_.nkey;
-  given.signature = connect_.signature;
+  const Credentials given = credentials_of(connect_);
   judge(decide_login(*table_.login_options(), given, tls_facts_.get(), nonce_text(nonce_)));
 }
 
@@ -268,8 +282,7 @@ void LeafSession::accept_login(const User* user) {
   const AccountOptions* account = find_options(options, link_.account->name());
   if (account != nullptr && account->limits.leafnodes_max >= 0 &&
       link_.account->leafnodes >= static_cast<std::uint64_t>(account->limits.leafnodes_max)) {
-    reason_ = CloseReason::maximum_account_connections;
-    refuse("maximum account active connections exceeded");
+    refuse_over_account_limit();
     return;
   }
   if (user != nullptr) {

@@ -47,6 +47,9 @@ Timer timer_of(std::uint32_t number, Instant deadline) {
 Authorization leaf_authorization(const Options& options) {
   Authorization authorization = options.authorization;
   authorization.users.clear();
+  if (!options.leaf.users.empty() || !options.leaf.account.empty()) {
+    authorization.admits_anonymous = authorization.ignores_unknown_credentials = false;
+  }
   if (options.leaf.users.empty()) {
     for (User user : options.authorization.users) {
       if (allows_type(user, ConnectionType::leafnode)) {

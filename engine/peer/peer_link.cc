@@ -5,6 +5,7 @@
 
 #include "engine/base/ensure.h"
 #include "engine/base/text_number.h"
+#include "engine/client/message_trace.h"
 #include "engine/routing/subject.h"
 #include "engine/text/address_text.h"
 #include "engine/text/quoted.h"
@@ -55,8 +56,23 @@ PeerLink::PeerLink(SessionContext& context, const ConnectionOpened& opened, Clie
       totals_(totals_of(context.step.counters, opened.kind, uncounted_)) {
   form.flavour = flavour_of(opened.kind);
   form.has_account_token = opened.kind != ConnectionKind::leaf;
-  parser.limits.max_control_line = 16 * context.step.options->limits.max_control_line;
-  parser.limits.max_payload = context.step.options->limits.max_payload;
+  apply_parser_limits();
+}
+
+void PeerLink::on_options() {
+  last_route_ = {};
+  apply_parser_limits();
+}
+
+void PeerLink::apply_parser_limits() {
+  parser.limits.max_control_line = 16 * context_.step.options->limits.max_control_line;
+  parser.limits.max_payload = context_.step.options->limits.max_payload;
+  if (kind_ == ConnectionKind::route && is_joined_) {
+    parser.limits.max_control_line = joined_line_max;
+    if (parser.limits.max_payload >= 0) {
+      parser.limits.max_payload = std::max(parser.limits.max_payload, joined_payload_min);
+    }
+  }
   if (kind_ == ConnectionKind::sibling) {
     // What a sibling took from its clients has been measured there.
     parser.limits.max_control_line = std::int64_t{1} << 30U;
@@ -71,10 +87,7 @@ void PeerLink::join() {
   is_joined_ = true;
   context_.links.join(*this);
   if (kind_ == ConnectionKind::route) {
-    parser.limits.max_control_line = joined_line_max;
-    if (parser.limits.max_payload >= 0) {
-      parser.limits.max_payload = std::max(parser.limits.max_payload, joined_payload_min);
-    }
+    apply_parser_limits();
   }
   if (kind_ == ConnectionKind::leaf) {
     ensure(account != nullptr, "a leaf node is bound to an account");
@@ -228,6 +241,11 @@ void PeerLink::on_message(const PeerMessage& message) {
   ++totals_.in_messages;
   totals_.in_bytes += publish.total_size;
   if (!is_joined_) {
+    return;
+  }
+  if (may_request_trace(publish) && is_trace_only(publish) && !is_read_from_stream(publish))
+      [[unlikely]] {
+    last_route_ = {};
     return;
   }
   if (!message.same_account || last_route_.account == nullptr) {

@@ -53,8 +53,11 @@ class PeerLink {
 
   // From now on both sides tell each other what they want. Sends the whole interest.
   void join();
-  // Accounts may have changed.
-  void on_options() { last_route_ = {}; }
+  // Accounts and limits may have changed.
+  void on_options();
+  bool exceeds_interest_limit() const {
+    return interest_max >= 0 && static_cast<std::int64_t>(subscriptions_.size()) > interest_max;
+  }
   // The peer spoke of an account that was not known then.
   bool has_ignored() const { return has_ignored_; }
   // Forgets the peer's interest, at once.
@@ -97,8 +100,8 @@ class PeerLink {
   void resume();
   // Memory is tight: the rest of the input is parsed when the stall timer fires.
   bool must_yield = false;
-  bool leads_to_first_shard = false;  // of this process
-  bool carries_logs = false;          // and no messages (MemberSession)
+  std::size_t unanswered_syncs = 0;  // see PeerLinks::sync_shards()
+  bool carries_logs = false;         // and no messages (MemberSession)
   // Used by one fan-out at a time, so that each link gets a message once.
   std::uint64_t fan_stamp = 0;
 
@@ -201,6 +204,7 @@ class PeerLink {
   bool tells_origins() const;
   bool may_tell(std::string_view subject, std::string_view queue);
   void note_slow();
+  void apply_parser_limits();
 
   SessionContext& context_;
   const ConnectionKind kind_;

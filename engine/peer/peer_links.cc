@@ -72,12 +72,39 @@ void PeerLinks::on_change(Account& account, const InterestChange& change) const 
   }
 }
 
-void PeerLinks::tell_connections(const Account& account, bool tells_all) const {
+void PeerLinks::tell_connections(const Account& account) const {
   for (PeerLink* const link : links_) {
-    if (link->kind() == ConnectionKind::sibling && (tells_all || link->leads_to_first_shard)) {
+    if (link->is_sibling()) {
       link->send(sibling_connections_line(account));
     }
   }
+}
+
+bool PeerLinks::sync_shards(ConnectionId client) {
+  bool has_sibling = false;
+  for (PeerLink* const link : links_) {
+    if (link->is_sibling()) {
+      has_sibling = true;
+      ++link->unanswered_syncs;
+      link->send("PING\r\n");
+    }
+  }
+  if (has_sibling) {
+    syncing_clients_.push_back(client);
+  }
+  return has_sibling;
+}
+
+std::optional<ConnectionId> PeerLinks::take_synced_client() {
+  const auto owes_oldest = [this](const PeerLink* link) {
+    return link->unanswered_syncs >= syncing_clients_.size();
+  };
+  if (syncing_clients_.empty() || std::any_of(links_.begin(), links_.end(), owes_oldest)) {
+    return std::nullopt;
+  }
+  const ConnectionId client = syncing_clients_.front();
+  syncing_clients_.pop_front();
+  return client;
 }
 
 OriginNumber PeerLinks::acquire_origin(std::string_view name) {

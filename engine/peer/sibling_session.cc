@@ -106,10 +106,15 @@ void SiblingSession::parse() {
       case PeerResult::info:
         on_info(link_.parser.argument());
         break;
+      case PeerResult::ping:
+        link_.send("PONG\r\n");
+        break;
+      case PeerResult::pong:
+        ensure(link_.unanswered_syncs > 0, "a shard answers each ping once");
+        --link_.unanswered_syncs;
+        break;
       case PeerResult::connect:
       case PeerResult::member:
-      case PeerResult::ping:
-      case PeerResult::pong:
       case PeerResult::ok:
       case PeerResult::error:
       case PeerResult::unknown_operation:

@@ -1,8 +1,8 @@
 // SiblingSession: the link to another shard of this process.
 //
-// The protocol of routes without a handshake: the shell joins the shards, nobody else can. Never
-// pinged, never slow to answer; it ends with the process. Shard 0 speaks for all shards towards
-// other servers. Source: architecture.md section 5.
+// The protocol of routes without a handshake: the shell joins the shards, nobody else can. PING
+// only confirms interest, and never times out; it ends with the process. Shard 0 speaks for all
+// shards towards other servers. Source: architecture.md section 5.
 #pragma once
 
 #include <string>
@@ -18,9 +18,7 @@ std::string sibling_connections_line(const Account& account);
 class SiblingSession {
  public:
   SiblingSession(SessionContext& context, const ConnectionOpened& opened, ClientNumber number)
-      : context_(context), link_(context, opened, number), shard_(opened.sibling) {
-    link_.leads_to_first_shard = shard_ == 0;
-  }
+      : context_(context), link_(context, opened, number), shard_(opened.sibling) {}
 
   void open();
   void on_bytes(const Slice& bytes);

@@ -5,6 +5,7 @@
 
 #include "io/config/config_reload_jetstream.h"
 #include "io/config/config_reload_peers.h"
+#include "io/config/config_start_checks.h"
 #include "io/config/language/config_text.h"
 
 namespace rubus::io {
@@ -181,6 +182,10 @@ void list_authorization(Lines& lines, const Options& was, const Options& now) {
                "Reloaded: authorization nkey users");
   lines.say_if(true, "Reloaded: authorization users");
   lines.say_if(true, "Reloaded: accounts");
+  lines.say_if(now.authorization.admits_anonymous && !was.authorization.admits_anonymous,
+               anonymous_access_warning);
+  lines.changed("ignore_unknown_credentials", was.authorization.ignores_unknown_credentials,
+                now.authorization.ignores_unknown_credentials);
   lines.say_if(was.authorization.username != now.authorization.username,
                "Reloaded: authorization username");
   lines.say_if(was.authorization.password != now.authorization.password,

@@ -232,6 +232,9 @@ std::vector<std::string> start_warnings(const ServerConfig& config) {
   if (has_plain_text_password(config.engine)) {
     warnings.emplace_back("Plaintext passwords detected, use nkeys or bcrypt");
   }
+  if (config.engine.authorization.admits_anonymous && !config.engine.tls.map) {
+    warnings.emplace_back(anonymous_access_warning);
+  }
   if (config.engine.cluster.enabled && config.engine.cluster.name.empty()) {
     warnings.emplace_back("Cluster name was dynamically generated, consider setting one");
   }

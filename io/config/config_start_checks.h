@@ -12,6 +12,10 @@
 
 namespace rubus::io {
 
+inline constexpr char anonymous_access_warning[] =
+    "Only the system account has users, so anonymous clients are admitted to $G; add "
+    "'authorization {}' to refuse them";
+
 std::optional<StartRefusal> start_refusal(const ServerConfig& config);
 
 // Lines for the log, label WRN.

@@ -225,9 +225,11 @@ void ClusterModel::on_handed_in(WireNumber wire, const ClientOperation& operatio
     case StepKind::unsubscribe:
       end_interest(*session, operation.step, now, true);
       break;
+    case StepKind::ping:
+      ++session->pings;
+      break;
     case StepKind::open:
     case StepKind::connect:
-    case StepKind::ping:
     case StepKind::close:
     case StepKind::reset:
     case StepKind::pause:
@@ -258,6 +260,7 @@ void ClusterModel::add_interest(Session& session, const ScenarioStep& step, Inst
   interest.subject = step.subject;
   interest.queue = step.queue;
   interest.since = now;
+  interest.pings_before = session.pings;
   interest.is_allowed = is_valid_subject(step.subject) && may_subscribe(session.user, step.subject);
   interest.until = session.lost;
   interests_.push_back(std::move(interest));
@@ -278,6 +281,14 @@ void ClusterModel::add_message(Session& session, const ClientOperation& operatio
 
 void ClusterModel::on_frame(WireNumber wire, const Frame& frame, Instant now) {
   Session* session = find(wire);
+  if (session != nullptr && frame.kind == FrameKind::pong) {
+    for (Interest& interest : interests_) {
+      if (interest.session == session && interest.pings_before == session->pongs) {
+        interest.confirmed = now;
+      }
+    }
+    ++session->pongs;
+  }
   if (session == nullptr || frame.kind != FrameKind::message) {
     return;
   }
@@ -411,11 +422,12 @@ bool ClusterModel::is_sure(const Message& message, const Interest& interest, Ins
   const Instant last = message.at + flight_;
   const std::uint32_t from = message.session->node;
   const std::uint32_t to = interest.session->node;
-  return last <= end && !interest.is_limited && interest.since + settle_ <= message.at &&
-         interest.until > last && is_steady(*interest.session, message.at, last) &&
-         !interest.session->is_speaking_badly && relation(from, to) == Relation::joined &&
-         calm_.is_calm(from, from, message.at, last) && calm_.is_calm(to, to, message.at, last) &&
-         calm_.is_calm(from, to, message.at, last);
+  const bool is_known =
+      interest.since + settle_ <= message.at || (from == to && interest.confirmed < message.at);
+  return last <= end && !interest.is_limited && is_known && interest.until > last &&
+         is_steady(*interest.session, message.at, last) && !interest.session->is_speaking_badly &&
+         relation(from, to) == Relation::joined && calm_.is_calm(from, from, message.at, last) &&
+         calm_.is_calm(to, to, message.at, last) && calm_.is_calm(from, to, message.at, last);
 }
 
 bool ClusterModel::is_surely_gone(const Message& message, const Interest& interest) const {

@@ -7,6 +7,7 @@
 //   was disturbed in between; a 503 only to who asked for it.
 // At the end of the run, by looking back (calm.h says when a path was undisturbed):
 //   a subscription that was there in good time before a publish and stayed has its message;
+//   so has one on the same server, on any shard, that a PONG confirmed before the publish;
 //   a queue group all of whose members were such has given it to exactly one; so has a group whose
 //   members all sit on the publisher's shard, if one of them stayed, whoever else came or went;
 //   a 503 was told if nobody at all can have been interested, and was not if somebody surely was.
@@ -80,6 +81,8 @@ class ClusterModel {
     bool is_speaking_badly = false;
     std::vector<std::pair<Instant, Instant>> unsteady;
     std::uint64_t published = 0;
+    std::uint64_t pings = 0;
+    std::uint64_t pongs = 0;
   };
   struct Interest {
     Session* session = nullptr;
@@ -87,10 +90,12 @@ class ClusterModel {
     std::string subject;
     std::string queue;
     Instant since;
-    Instant until = Instant::never();  // its client said so, or was lost
-    Instant gone = Instant::never();   // its server knows
-    bool is_limited = false;           // UNSUB with a maximum
-    bool is_ambiguous = false;         // its sid may still mean an earlier one with a maximum
+    std::uint64_t pings_before = 0;
+    Instant confirmed = Instant::never();  // the client read the PONG of a later PING
+    Instant until = Instant::never();      // its client said so, or was lost
+    Instant gone = Instant::never();       // its server knows
+    bool is_limited = false;               // UNSUB with a maximum
+    bool is_ambiguous = false;             // its sid may still mean an earlier one with a maximum
     bool is_allowed = true;
     std::map<std::pair<WireNumber, std::string>, std::pair<std::uint64_t, std::uint64_t>>
         newest;  // publisher and subject → number, generation

@@ -38,7 +38,7 @@ endif()
 # Streams that three servers keep.
 function(add_stream_test name part)
   add_test(NAME ${name} COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/${part}_test.py
-                                --servers $<TARGET_FILE:rubus>)
+                                --servers $<TARGET_FILE:rubus> ${ARGN})
   set_tests_properties(${name} PROPERTIES
     LABELS cluster TIMEOUT 300 RESOURCE_LOCK cluster_ports)
 endfunction()
@@ -46,6 +46,8 @@ if(TARGET rubus)
   add_stream_test(cluster_streams streams)
   add_stream_test(cluster_streams_trouble streams_trouble)
   add_stream_test(cluster_healing healing)
+  add_stream_test(cluster_accounts accounts)
+  add_stream_test(cluster_accounts_2_shards accounts --shards 2 ReloadedLimits Messages)
   add_stream_test(cluster_back_pressure back_pressure)
   add_stream_test(cluster_full_disk full_disk)
   set_tests_properties(cluster_full_disk PROPERTIES SKIP_RETURN_CODE 77)

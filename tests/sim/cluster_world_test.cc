@@ -51,6 +51,32 @@ TEST(ClusterWorld, two_nodes_bring_a_message_across) {
   EXPECT_GT(result.cluster.across, 6U);
 }
 
+TEST(ClusterWorld, a_subscription_confirmed_by_pong_is_known_to_every_shard) {
+  std::string text =
+      "scenario 1\nseed 1\nknob turn_us 300\nnode shards=3\n"
+      "client latency_us=1\nclient latency_us=1\n0 0 open\n0 1 open\n";
+  for (int round = 0; round < 100; ++round) {
+    const int at = 40'000'000 + round * 10'000;
+    const std::string name = std::to_string(round);
+    text.append(std::to_string(at))
+        .append(" 0 subscribe ")
+        .append(name)
+        .append(" sid=")
+        .append(name);
+    text.append("\n").append(std::to_string(at)).append(" 0 ping\n");
+    text.append(std::to_string(at + round * 20))
+        .append(" 1 publish ")
+        .append(name)
+        .append(" bytes=20\n");
+  }
+  std::string why;
+  const std::optional<Scenario> scenario = parse_scenario(text, why);
+  ASSERT_TRUE(scenario) << why;
+  const RunResult result = run_scenario(*scenario, RunOptions{});
+  EXPECT_TRUE(result.is_good()) << result.violations.front();
+  EXPECT_GT(result.cluster.owed, 20U);
+}
+
 TEST(ClusterWorld, a_dropped_message_is_named) {
   expect_named(CanaryKind::drop, 2, "was never delivered");
 }

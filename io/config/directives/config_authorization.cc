@@ -422,7 +422,37 @@ void add_users(ConfigReading& reading, std::vector<User> users, const std::strin
   }
 }
 
+void settle_anonymous_access(ConfigReading& reading, ConfigReport& report) {
+  Options& options = reading.config.engine;
+  Authorization& authorization = options.authorization;
+  const bool is_global_system = options.system_account == "$G";
+  const bool has_only_system_account = std::all_of(
+      options.accounts.begin(), options.accounts.end(), [&](const AccountOptions& each) {
+        return each.name == "$G" || each.name == options.system_account;
+      });
+  // Without an authorization block, a token or single user comes from the command line.
+  authorization.admits_anonymous =
+      has_only_system_account && !is_global_system && !authorization.users.empty() &&
+      !reading.has_authorization_block && authorization.no_auth_user.empty() &&
+      authorization.token.empty() && authorization.username.empty();
+  if (!authorization.ignores_unknown_credentials || !reading.ignore_unknown_credentials_place) {
+    return;
+  }
+  const bool has_global_no_auth_user =
+      !authorization.no_auth_user.empty() &&
+      std::any_of(authorization.users.begin(), authorization.users.end(), [&](const User& user) {
+        return user.name == authorization.no_auth_user && user.account.empty();
+      });
+  if (is_global_system || (authorization.is_required() && !authorization.admits_anonymous &&
+                           !has_global_no_auth_user)) {
+    report.error(*reading.ignore_unknown_credentials_place,
+                 "ignore_unknown_credentials requires that clients without credentials are "
+                 "admitted to $G, and that $G is not the system account");
+  }
+}
+
 void read_authorization(ConfigReading& reading, const Field& field) {
+  reading.has_authorization_block = true;
   std::optional<AuthorizationBlock> block = read_authorization_block(field);
   if (!block) {
     return;

@@ -291,6 +291,11 @@ constexpr Directive<ConfigReading> top_table[] = {
     {"accounts", read_accounts},
     {"no_auth_user",
      [](Reading& r, const Field& f) { f.into(r.config.engine.authorization.no_auth_user); }},
+    {"ignore_unknown_credentials",
+     [](Reading& r, const Field& f) {
+       f.into(r.config.engine.authorization.ignores_unknown_credentials);
+       r.ignore_unknown_credentials_place = f.value.place;
+     }},
     {"system_account system",
      [](Reading& r, const Field& f) {
        if (f.value.kind != ConfigKind::text) {
@@ -391,6 +396,7 @@ ConfigOutcome read_tree(const ConfigTree& tree, const std::string& path, const S
   if (reading.no_system_account && !reading.system_account_named && !defined) {
     reading.config.engine.system_account.clear();
   }
+  settle_anonymous_access(reading, report);
   outcome.config = std::move(reading.config);
   outcome.errors = report.errors();
   if (outcome.errors.empty()) {

@@ -24,6 +24,8 @@ struct ConfigReading {
   std::optional<Duration> authorization_timeout;
   bool no_system_account = false;
   bool system_account_named = false;
+  bool has_authorization_block = false;
+  std::optional<ConfigPlace> ignore_unknown_credentials_place;
 };
 
 // ---- authorization ------------------------------------------------------------------------------
@@ -77,6 +79,8 @@ void read_compression(ConfigReading& reading, const Field& field, std::string_vi
 // ---- top-level directives that have a block of their own ----------------------------------------
 
 void read_authorization(ConfigReading& reading, const Field& field);
+// Decides, once the whole file is read, whether clients without a user are admitted to $G.
+void settle_anonymous_access(ConfigReading& reading, ConfigReport& report);
 void read_accounts(ConfigReading& reading, const Field& field);
 void read_tls(ConfigReading& reading, const Field& field);
 void check_tls(Checked&, const Field& field);

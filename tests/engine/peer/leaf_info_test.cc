@@ -49,7 +49,8 @@ TEST(LeafInfo, the_greeting_of_a_hub_is_that_of_nats_server) {
   info.client_id = 7;
   info.nonce = "{NONCE}";
   const std::string recorded = line_of("leaf_user_pass_off", 'B', "INFO");
-  EXPECT_EQ(leaf_info_line(info, hub_options()), without(recorded, ",\"api_lvl\":5") + "\r\n");
+  EXPECT_EQ(without(leaf_info_line(info, hub_options()), ",\"api_lvl\":4"),
+            without(recorded, ",\"api_lvl\":5") + "\r\n");
 }
 
 TEST(LeafInfo, the_answer_to_connect_tells_account_and_rights_as_nats_server_does) {
@@ -67,7 +68,8 @@ TEST(LeafInfo, the_answer_to_connect_tells_account_and_rights_as_nats_server_doe
     }
   }
   recorded.replace(recorded.find("{CID}"), 5, "7");
-  EXPECT_EQ(leaf_info_line(info, hub_options()), without(recorded, ",\"api_lvl\":5") + "\r\n");
+  EXPECT_EQ(without(leaf_info_line(info, hub_options()), ",\"api_lvl\":4"),
+            without(recorded, ",\"api_lvl\":5") + "\r\n");
 }
 
 TEST(LeafInfo, the_connect_of_a_leaf_is_that_of_nats_server) {

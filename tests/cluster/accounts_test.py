@@ -1,0 +1,212 @@
+"""Admission, reloaded limits, trace-only messages and JetStream across accounts, servers and shards."""
+
+import json
+import os
+import signal
+
+from bus_client import ConnectionEnded, deliveries, wait_interest
+from cluster_case import main, sp
+from streams_test import StreamCase
+
+SYSTEM_ONLY = "accounts { $SYS { users: [{user: sys, password: sys}] } }\n"
+IMPORTS = """accounts {
+  A { jetstream: enabled, users: [{user: a, password: a}]
+      exports: [{stream: "d.>"}, {service: "$JS.API.>", response: stream},
+                {service: "$JS.ACK.>"}, {service: "s.>"}] }
+  B { users: [{user: b, password: b}]
+      imports: [{stream: {account: A, subject: "d.>"}, prefix: from}
+                {service: {account: A, subject: "$JS.API.>"}}
+                {service: {account: A, subject: "$JS.ACK.>"}}
+                {service: {account: A, subject: "s.>"}}] }
+}
+no_auth_user: a
+"""
+
+
+def is_open(client):
+    try:
+        client.sync()
+    except (ConnectionEnded, OSError):
+        return False
+    return True
+
+
+class ServerCase(StreamCase):
+    def store(self, node):
+        return f'jetstream {{ store_dir: "{os.path.join(self.workspace.path, node.name)}" }}\n'
+
+    def single(self, top):
+        node = self.node()
+        return node.configure(cluster=None, top=self.store(node) + top).start()
+
+    def reload(self, node, top):
+        mark = node.server.mark()
+        node.configure(cluster=None, top=self.store(node) + top).server.signal(signal.SIGHUP)
+        node.server.wait_for("Reloaded server configuration", after=mark)
+
+    def leaf_of(self, port, login=""):
+        top = f'leafnodes {{ remotes: [{{url: "nats://{login}127.0.0.1:{port}"}}] }}'
+        return self.node().configure(cluster=None, top=top).start()
+
+    def wait_leaf_count(self, hub, count):
+        sp.wait_until(lambda: hub.server.get_json("/leafz")["leafnodes"] == count,
+                      f"{count} leaf nodes")
+
+
+class Admission(ServerCase):
+    def account(self, node, user=None, **options):
+        try:
+            return node.connect(user, **options).sync().info["remote_account"]
+        except (ConnectionEnded, OSError):
+            return None
+
+    def test_only_a_system_account_admits_anonymous_clients(self):
+        node = self.single(SYSTEM_ONLY)
+        self.assertEqual([self.account(node), self.account(node, "sys"), self.account(node, "old"),
+                          self.account(node, auth_token="old")], ["$G", "$SYS", None, None])
+        client = node.connect()
+        self.assertEqual(client.info["api_lvl"], self.ask(client, "INFO")["api"]["level"])
+        self.create(client, replicas=1)
+        self.reload(node, SYSTEM_ONLY + "max_payload: 1000")
+        self.assertTrue(is_open(client))
+        if node.is_rubus:
+            self.assertIn("anonymous clients are admitted", node.server.log())
+            self.reload(node, SYSTEM_ONLY + "authorization {}")
+            sp.wait_until(lambda: not is_open(client), "the anonymous client to be closed")
+
+    def test_any_other_authentication_refuses_them(self):
+        for top in (SYSTEM_ONLY + "authorization {}", SYSTEM_ONLY.replace("$SYS", "A {}, $SYS"),
+                    SYSTEM_ONLY.replace("$SYS", "SYS")):
+            self.assertIsNone(self.account(self.single(top)), top)
+
+    def test_leftover_credentials_lead_to_the_global_account_only(self):
+        node = self.single(SYSTEM_ONLY + "ignore_unknown_credentials: true")
+        self.assertEqual([self.account(node, "old"), self.account(node, auth_token="sys"),
+                          self.account(node, "sys", password="wrong"), self.account(node, "sys")],
+                         ["$G", "$G", None, "$SYS"])
+        for more in ("no_auth_user: sys", "authorization {}"):
+            file = self.workspace.file(
+                "refused.conf", f"{SYSTEM_ONLY}ignore_unknown_credentials: true\n{more}\n")
+            code, _, errors = sp.run_to_exit(node.binary, ["-t", "-c", file])
+            self.assertEqual(code, 1)
+            self.assertIn("ignore_unknown_credentials requires", errors)
+
+
+class ReloadedLimits(ServerCase):
+    ACCOUNT = "accounts { A { users: [{user: a, password: a}], limits { %s } } }\n"
+
+    def test_connections_above_a_lowered_limit_are_closed(self):
+        for top in ("%s", self.ACCOUNT):
+            node = self.single(top % "max_connections: 10")
+            clients = [node.connect("a").sub("x").sync() for _ in range(6)]
+            self.reload(node, top % "max_connections: 3")
+            sp.wait_until(lambda clients=clients: sum(map(is_open, clients)) == 3, "three clients")
+
+    def test_subscription_and_payload_limits_apply_to_open_connections(self):
+        node = self.single(self.ACCOUNT % "")
+        few, many = node.connect("a").sub("x").sync(), node.connect("a")
+        many.sub("x", "1").sub("x", "2").sub("x", "3").sync()
+        self.reload(node, self.ACCOUNT % "max_subscriptions: 2, max_payload: 10")
+        with self.assertRaisesRegex(ConnectionEnded, "maximum subscriptions exceeded"):
+            many.message()
+        self.assertTrue(is_open(few))
+        sp.wait_until(lambda: not is_open(few.pub("y", "x" * 11)), "the payload limit")
+
+    def test_leaf_nodes_above_a_lowered_limit_are_closed(self):
+        port = sp.free_port()
+        top = f'leafnodes {{ listen: "127.0.0.1:{port}" }}\n' + self.ACCOUNT
+        hub = self.single(top % "")
+        for _ in range(2):
+            self.leaf_of(port, "a:a@")
+        self.wait_leaf_count(hub, 2)
+        self.reload(hub, top % "max_leafnodes: 1")
+        self.wait_leaf_count(hub, 1)
+
+
+class Messages(ServerCase):
+    def test_a_subscription_confirmed_by_pong_misses_nothing(self):
+        node = self.single("")
+        reader, writer = node.connect().sub("end", "end").sync(), node.connect()
+        for number in range(300):
+            reader.sub(f"x.{number}", str(number)).sync()
+            writer.send(f"PUB x.{number} 0\r\n\r\nPUB end 0\r\n\r\n")
+            self.assertEqual(reader.message().subject, f"x.{number}")
+            reader.message()
+
+    def consume(self, reader, name, **config):
+        """Reads and acknowledges the stream's only message."""
+        body = {"stream_name": "S",
+                "config": {"durable_name": name, "ack_policy": "explicit", **config}}
+        reader.sub(f"created.{name}", f"c{name}").pub(
+            f"$JS.API.CONSUMER.CREATE.S.{name}", json.dumps(body), reply=f"created.{name}")
+        got = {m.sid: m for m in (reader.message() for _ in range(2 if config else 1))}
+        self.assertNotIn("error", json.loads(got.pop(f"c{name}").payload))
+        message = got["push"] if config else sp.wait_until(
+            lambda: self.request(reader, f"$JS.API.CONSUMER.MSG.NEXT.S.{name}", "1"), "a message")
+        self.assertEqual((message.subject, message.headers, message.payload), ("s.x", b"", b"one"))
+        self.assertRegex(message.reply, rf"^\$JS\.ACK\.S\.{name}(\.\d+){{5}}$")
+        self.assertIsNotNone(self.request(reader, message.reply))
+        self.assertEqual(self.ask(reader, f"CONSUMER.INFO.S.{name}")["ack_floor"]["stream_seq"], 1)
+
+    def check_imports(self, readers, replicas):
+        self.create(readers[0], replicas=replicas)
+        self.publish(readers[0], "s.x", "one")
+        for number, reader in enumerate(readers):
+            reader.sub(f"from.d.{number}", "push").sync()
+            self.consume(reader, f"push{number}", deliver_subject=f"d.{number}")
+            self.consume(reader, f"pull@{number}")
+
+    def test_another_account_consumes_on_one_server(self):
+        self.check_imports(self.clients([self.single(IMPORTS)] * 2, "b"), 1)
+
+    def test_another_account_consumes_through_every_server(self):
+        self.check_imports(self.clients(self.stream_mesh(top=IMPORTS), "b"), 3)
+
+    def test_a_trace_only_message_is_neither_delivered_nor_stored(self):
+        node = self.single(IMPORTS)
+        owner, reader = node.connect("a"), node.connect("a").sub("s.>").sync()
+        self.create(owner, replicas=1)
+        for client in (owner, node.connect("b")):
+            client.sub("events").pub("s.x", "probe", headers=(
+                b"NATS/1.0\r\nNats-Trace-Dest: events\r\nNats-Trace-Only: True\r\n\r\n"))
+            self.assertEqual(json.loads(client.message().payload)["events"][0]["subj"], "s.x")
+        self.assertEqual(self.publish(owner, "s.x", "real")[0]["seq"], 1)
+        wait_interest(reader, owner)
+        self.assertEqual([message.payload for message in deliveries(reader, owner)], [b"real"])
+
+    def test_text_that_is_not_utf8_reaches_no_document(self):
+        node = self.single('server_tags: ["k\\xfcche"]\n')
+        client = node.connect()
+        self.create(client, replicas=1)
+        body = b'{"stream_name":"S","config":{}}'
+        client.sub("reply").send(b"SUB k\xfcche 9\r\nPUB $JS.API.CONSUMER.CREATE.S.k\xfcche reply "
+                                 b"%d\r\n%s\r\n" % (len(body), body))
+        self.assertIn("error", json.loads(client.message().payload))
+        for path in ("/metrics", "/varz", "/connz?subs=1", "/subsz?subs=1", "/jsz?consumers=1"):
+            status, _, text = node.server.get(path)  # decodes strictly
+            self.assertEqual(status, 200, text)
+
+
+class Bootstrap(ServerCase):
+    def start(self, *routes):
+        nodes = [self.node() for _ in routes]
+        for node, named in zip(nodes, routes, strict=True):
+            node.configure(routes=[nodes[at].url for at in named], top=self.store(node)).launch()
+        for node in nodes:
+            node.server.wait_ready()
+        return nodes
+
+    def test_one_seed_route_is_enough(self):
+        client = self.start([1], [0], [0])[2].connect()
+        answer = self.ask(client, "STREAM.CREATE.S", '{"name":"S","num_replicas":3}',
+                          until=lambda answer: "error" not in answer)
+        self.assertEqual(len(answer["cluster"]["replicas"]), 2)
+
+    def test_every_server_names_the_setting_if_the_routes_are_ambiguous(self):
+        for node in self.start([], [], [0, 1]):
+            node.server.wait_for("cannot bootstrap: .*'jetstream_peers'")
+            self.assertIn("'jetstream_peers'", node.server.get("/healthz")[2])
+
+
+if __name__ == "__main__":
+    main()
