@@ -1,0 +1,49 @@
+// ArchiveReader: reads a backup in either format from chunks of any size. It decompresses one frame
+// at a time, so the caller controls time and memory however far the input expands.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "engine/archive/content_parser.h"
+
+namespace rubus::archive {
+
+class ArchiveReader {
+ public:
+  // `size_max` limits a message, a metadata file, and the memory of all consumers.
+  explicit ArchiveReader(std::size_t size_max) : size_max_(size_max) {}
+  ArchiveReader(const ArchiveReader&) = delete;
+  ArchiveReader& operator=(const ArchiveReader&) = delete;
+
+  void feed(std::string_view chunk);
+  // Reads one frame or item and returns the bytes that it processed; 0 if it needs input or has
+  // failed. `record` is set for a message or tombstone, and is valid until the next call.
+  std::size_t advance(std::optional<Record>& record);
+  // Call when the input has ended and advance() has returned 0.
+  void finish();
+
+  const std::string& error() const { return contents_.error; }
+  const Contents& contents() const { return contents_; }
+  std::size_t unread_input() const { return input_.size() - input_at_; }
+  std::uint64_t memory_bytes() const;
+
+ private:
+  std::size_t parse(std::optional<Record>& record);
+  std::size_t decompress();
+
+  const std::size_t size_max_;
+  Contents contents_;
+  std::unique_ptr<ContentParser> parser_;  // once the format is known
+  std::string input_;
+  std::size_t input_at_ = 0;
+  std::uint64_t offset_ = 0;  // of input_at_ in the archive
+  std::string plain_;
+  std::size_t plain_at_ = 0;
+};
+
+}  // namespace rubus::archive

@@ -1,0 +1,59 @@
+// ContentParser: reads the decompressed bytes of an archive. Each format has one.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "engine/archive/message_block.h"
+#include "engine/archive/metadata.h"
+#include "engine/archive/stream_index.h"
+
+namespace rubus::archive {
+
+// What an archive holds besides its records. Complete once the archive has ended.
+struct Contents {
+  StreamState state;  // only the last sequence and its time are reliable
+  std::vector<SavedConsumer> consumers;
+  std::uint64_t consumer_bytes = 0;  // their memory
+  std::optional<StreamIndex> index;
+  bool has_newer_index = false;  // which was discarded
+  bool has_ended = false;
+  std::string error;
+};
+
+class ContentParser {
+ public:
+  // `size_max` limits a message, a metadata file, and the memory of all consumers.
+  ContentParser(Contents& contents, std::size_t size_max)
+      : contents_(contents), size_max_(size_max) {}
+  virtual ~ContentParser() = default;
+  ContentParser(const ContentParser&) = delete;
+  ContentParser& operator=(const ContentParser&) = delete;
+
+  // Parses one item and returns its size; 0 if it is incomplete or invalid. Sets `record` if the
+  // item is a message or a tombstone. Messages have ascending sequences.
+  virtual std::size_t parse(std::string_view input, std::optional<Record>& record) = 0;
+
+ protected:
+  Contents& contents() { return contents_; }
+  std::size_t consumer_entries_max() const { return size_max_ / SavedConsumer::entry_bytes; }
+  // Sets the error and returns 0.
+  std::size_t corrupt(std::string_view cause, std::string_view place);
+  // Sets the error if `size` is over the limit.
+  bool fits(std::uint64_t size, std::string_view what);
+  void add_consumer(SavedConsumer consumer);
+
+ private:
+  Contents& contents_;
+  const std::size_t size_max_;
+};
+
+std::unique_ptr<ContentParser> make_tar_parser(Contents& contents, std::size_t size_max);
+std::unique_ptr<ContentParser> make_natsarc_parser(Contents& contents, std::size_t size_max);
+
+}  // namespace rubus::archive

@@ -1,0 +1,276 @@
+#include "engine/archive/metadata.h"
+
+#include <algorithm>
+
+#include "engine/archive/message_block.h"
+#include "engine/base/json_reader.h"
+#include "engine/base/packed.h"
+#include "engine/base/text_number.h"
+#include "engine/text/go_json.h"
+#include "engine/text/go_text.h"
+#include "engine/text/json_writer.h"
+
+namespace rubus::archive {
+
+namespace {
+
+constexpr std::string_view consumer_file_header = "\x16\x02";  // magic and version
+constexpr std::int64_t second = seconds(1).nanoseconds;
+
+WallTime valid_or_zero(WallTime time) { return is_valid_time(time) ? time : WallTime(); }
+
+// Calls `use(key, JSON text of the value)` for each member, until it returns false.
+template <class Use>
+bool read_members(std::string_view json, const Use& use) {
+  JsonReader reader(json);
+  if (reader.peek() == JsonKind::null) {
+    return true;
+  }
+  reader.begin_object();
+  std::string key;
+  for (std::string_view value; reader.next_member(key);) {
+    if (!reader.read_raw(value) || !use(key, value)) {
+      return false;
+    }
+  }
+  return !reader.failed() && reader.at_end();
+}
+
+bool read_time(std::string_view json, WallTime& time) {
+  std::string text;
+  const bool is_valid = JsonReader(json).read_string(text) && go_parse_time(text, time).empty();
+  time = valid_or_zero(time);
+  return is_valid;
+}
+
+bool read_sequence(std::string_view digits, std::uint64_t& sequence) {
+  sequence = parse_unsigned(digits).value_or(sequence_max + 1);
+  return sequence <= sequence_max;
+}
+
+bool read_sequences(std::string_view json, ConsumerState::Sequences& sequences) {
+  return read_members(json, [&sequences](std::string_view key, std::string_view value) {
+    return key == "consumer_seq" ? read_sequence(value, sequences.consumer)
+                                 : key != "stream_seq" || read_sequence(value, sequences.stream);
+  });
+}
+
+bool read_pending(std::string_view json, ConsumerState::Pending& pending) {
+  return read_members(json, [&pending](std::string_view key, std::string_view value) {
+    if (key == "Timestamp") {
+      pending.since = valid_or_zero({parse_signed(value).value_or(0)});
+    }
+    return key != "Sequence" || read_sequence(value, pending.consumer_sequence);
+  });
+}
+
+template <class Map, class Read>
+bool read_by_sequence(std::string_view json, std::size_t entries_max, Map& map, const Read& read) {
+  return read_members(json, [&](std::string_view key, std::string_view value) {
+    std::uint64_t sequence = 0;
+    return map.size() < entries_max && read_sequence(key, sequence) && read(value, map[sequence]);
+  });
+}
+
+bool read_state_json(std::string_view json, std::size_t entries_max, ConsumerState& state) {
+  return read_members(json, [&](std::string_view key, std::string_view value) {
+    if (key == "delivered" || key == "ack_floor") {
+      return read_sequences(value, key == "delivered" ? state.delivered : state.ack_floor);
+    }
+    if (key == "pending") {
+      return read_by_sequence(value, entries_max, state.pending, read_pending);
+    }
+    return key != "redelivered" ||
+           read_by_sequence(value, entries_max, state.redeliveries, read_sequence);
+  });
+}
+
+std::string sequences_json(const ConsumerState::Sequences& sequences) {
+  return R"({"consumer_seq":)" + number_text(sequences.consumer) + R"(,"stream_seq":)" +
+         number_text(sequences.stream) + "}";
+}
+
+}  // namespace
+
+// ---- meta.inf -----------------------------------------------------------------------------------
+
+std::optional<Asset> read_asset(std::string_view json) {
+  Asset asset;
+  const bool is_valid = read_members(json, [&asset](std::string_view key, std::string_view value) {
+    if (key == "Created") {
+      return read_time(value, asset.created);
+    }
+    if (key != "Name") {
+      asset.config.push_back(asset.config.empty() ? '{' : ',');
+      append_json_string(asset.config, key);
+      asset.config.append(":").append(value);
+    }
+    return key != "name" || JsonReader(value).read_string(asset.name);
+  });
+  if (!is_valid || asset.config.empty()) {
+    return std::nullopt;
+  }
+  asset.config.push_back('}');
+  return asset;
+}
+
+std::string stream_metadata(const Asset& stream) {
+  return R"({"Created":")" + go_time_text(stream.created) + "\"," + stream.config.substr(1);
+}
+
+std::string consumer_metadata(const Asset& consumer) {
+  std::string json = R"({"Name":)";
+  append_json_string(json, consumer.name);
+  return json + "," + stream_metadata(consumer).substr(1);
+}
+
+// ---- stream state -------------------------------------------------------------------------------
+
+void StreamState::extend_to(std::uint64_t sequence, WallTime time) {
+  if (sequence >= last_sequence) {
+    last_sequence = sequence;
+    last_time = valid_or_zero(time) == WallTime() ? last_time : time;
+  }
+}
+
+std::optional<StreamState> read_stream_state(std::string_view json) {
+  StreamState state;
+  std::optional<WallTime> last_time;
+  const GoField fields[] = {{"messages", &state.messages},
+                            {"bytes", &state.bytes},
+                            {"first_seq", &state.first_sequence},
+                            {"last_seq", &state.last_sequence},
+                            {"last_ts", &last_time},
+                            {"consumer_count", &state.consumers}};
+  if (!read_go_json(json, false, {"StreamState", fields}).empty() || state.bytes > sequence_max ||
+      state.last_sequence > sequence_max || state.first_sequence > state.last_sequence + 1) {
+    return std::nullopt;
+  }
+  state.last_time = valid_or_zero(last_time.value_or(WallTime()));
+  return state;
+}
+
+std::string stream_state_json(const StreamState& state) {
+  std::string text;
+  JsonWriter json(text, JsonStyle::compact);
+  json.begin_object({});
+  json.number("messages", state.messages);
+  json.number("bytes", state.bytes);
+  json.number("first_seq", state.first_sequence);
+  json.number("last_seq", state.last_sequence);
+  json.text("last_ts", go_time_text(state.last_time));
+  json.number("consumer_count", state.consumers);
+  json.end_object();
+  return text;
+}
+
+// ---- consumer state -----------------------------------------------------------------------------
+
+// Sequences in the maps are relative to the ack floor, modulo 2^64. Times count back from a base.
+std::optional<ConsumerState> read_consumer_file(std::string_view file, std::size_t entries_max) {
+  ConsumerState state;
+  if (file.empty()) {
+    return state;  // the consumer has not saved a state yet
+  }
+  PackReader reader(file);
+  const auto at_most = [&reader](std::uint64_t limit, std::uint64_t base = 0) {
+    const std::uint64_t value = base + reader.number();
+    if (value > limit) {
+      reader.fail();
+    }
+    return value;
+  };
+  if (reader.take(consumer_file_header.size()) != consumer_file_header) {
+    return std::nullopt;
+  }
+  state.ack_floor = {at_most(sequence_max), at_most(sequence_max)};
+  state.delivered = {at_most(sequence_max), at_most(sequence_max)};
+  std::uint64_t left = at_most(entries_max);
+  const auto base_time = static_cast<std::uint64_t>(left > 0 ? reader.signed_number() : 0);
+  for (; left > 0 && !reader.failed(); --left) {
+    ConsumerState::Pending& pending = state.pending[at_most(sequence_max, state.ack_floor.stream)];
+    pending.consumer_sequence = at_most(sequence_max, state.ack_floor.consumer);
+    const std::uint64_t time = base_time - static_cast<std::uint64_t>(reader.signed_number());
+    pending.since =
+        valid_or_zero({time >> 33U == 0 ? static_cast<std::int64_t>(time) * second : 0});
+  }
+  for (left = at_most(entries_max); left > 0 && !reader.failed(); --left) {
+    const std::uint64_t sequence = at_most(sequence_max, state.ack_floor.stream);
+    state.redeliveries[sequence] = at_most(sequence_max);
+  }
+  return reader.failed() ? std::nullopt : std::optional(std::move(state));
+}
+
+std::string consumer_file(const ConsumerState& state) {
+  std::string file(consumer_file_header);
+  PackWriter writer(file);
+  for (const ConsumerState::Sequences& sequences : {state.ack_floor, state.delivered}) {
+    writer.number(sequences.consumer);
+    writer.number(sequences.stream);
+  }
+  writer.number(state.pending.size());
+  if (!state.pending.empty()) {
+    const std::int64_t base_time = state.pending.begin()->second.since.nanoseconds / second;
+    writer.signed_number(base_time);
+    for (const auto& [sequence, pending] : state.pending) {
+      writer.number(sequence - state.ack_floor.stream);
+      writer.number(pending.consumer_sequence - state.ack_floor.consumer);
+      writer.signed_number(base_time - pending.since.nanoseconds / second);
+    }
+  }
+  writer.number(state.redeliveries.size());
+  for (const auto& [sequence, count] : state.redeliveries) {
+    writer.number(sequence - state.ack_floor.stream);
+    writer.number(count);
+  }
+  return file;
+}
+
+std::optional<SavedConsumer> read_consumer_json(std::string_view name, std::string_view json,
+                                                std::size_t entries_max) {
+  SavedConsumer consumer;
+  consumer.asset.name = name;
+  bool has_state = false;
+  const bool is_valid = read_members(json, [&](std::string_view key, std::string_view value) {
+    if (key == "state") {
+      has_state = value.starts_with('{');
+      return read_state_json(value, entries_max, consumer.state);
+    }
+    if (key == "config") {
+      consumer.asset.config = value;
+    }
+    return key != "created" || read_time(value, consumer.asset.created);
+  });
+  if (!is_valid || !has_state || !consumer.asset.config.starts_with('{')) {
+    return std::nullopt;
+  }
+  return consumer;
+}
+
+// Written directly, because the pending messages can exceed JsonWriter's size limit.
+std::string consumer_json(const SavedConsumer& consumer) {
+  const ConsumerState& state = consumer.state;
+  std::string json = R"({"config":)" + consumer.asset.config + R"(,"created":")" +
+                     go_time_text(consumer.asset.created) + R"(","state":{"delivered":)" +
+                     sequences_json(state.delivered) + R"(,"ack_floor":)" +
+                     sequences_json(state.ack_floor);
+  const auto key = [&json](std::uint64_t sequence) -> std::string& {
+    return json.append(json.back() == '{' ? "\"" : ",\"")
+        .append(number_text(sequence))
+        .append("\":");
+  };
+  json.append(R"(,"pending":{)");
+  for (const auto& [sequence, pending] : state.pending) {
+    append_number(key(sequence).append(R"({"Sequence":)"), pending.consumer_sequence);
+    append_number(json.append(R"(,"Timestamp":)"), pending.since.nanoseconds);
+    json.push_back('}');
+  }
+  json.append(R"(},"redelivered":{)");
+  for (const auto& [sequence, count] : state.redeliveries) {
+    append_number(key(sequence), count);
+  }
+  json.append("}}}");
+  return json;
+}
+
+}  // namespace rubus::archive

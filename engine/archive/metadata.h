@@ -1,0 +1,82 @@
+// Streams and consumers as archives and nats-server's store describe them. Configurations stay
+// JSON text here; a restore validates them like any request.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "engine/base/sorted.h"
+#include "engine/base/time.h"
+
+namespace rubus::archive {
+
+// The content of a meta.inf file.
+struct Asset {
+  std::string name;
+  WallTime created;  // 0 if unknown
+  std::string config;
+};
+
+std::optional<Asset> read_asset(std::string_view json);
+std::string stream_metadata(const Asset& stream);
+std::string consumer_metadata(const Asset& consumer);
+
+struct StreamState {
+  std::uint64_t messages = 0;
+  std::uint64_t bytes = 0;
+  std::uint64_t first_sequence = 0;
+  std::uint64_t last_sequence = 0;
+  WallTime last_time;
+  std::uint64_t consumers = 0;
+
+  // Notes that a sequence was used, by a message that may be deleted.
+  void extend_to(std::uint64_t sequence, WallTime time);
+};
+
+std::optional<StreamState> read_stream_state(std::string_view json);
+std::string stream_state_json(const StreamState& state);
+
+struct ConsumerState {
+  struct Sequences {
+    std::uint64_t consumer = 0;
+    std::uint64_t stream = 0;
+    friend bool operator==(const Sequences&, const Sequences&) = default;
+  };
+  struct Pending {
+    std::uint64_t consumer_sequence = 0;
+    WallTime since;
+    friend bool operator==(const Pending&, const Pending&) = default;
+  };
+
+  Sequences delivered;
+  Sequences ack_floor;
+  // Both by stream sequence. A message with redeliveries that is not pending reached max_deliver.
+  SortedMap<std::uint64_t, Pending> pending;
+  SortedMap<std::uint64_t, std::uint64_t> redeliveries;
+
+  friend bool operator==(const ConsumerState&, const ConsumerState&) = default;
+};
+
+// The file o.dat, which keeps times in whole seconds. `entries_max` limits each of the two maps.
+std::optional<ConsumerState> read_consumer_file(std::string_view file, std::size_t entries_max);
+std::string consumer_file(const ConsumerState& state);
+
+struct SavedConsumer {
+  Asset asset;
+  ConsumerState state;
+
+  static constexpr std::size_t entry_bytes = 48;
+  std::uint64_t memory_bytes() const {
+    return 512 + asset.config.size() +
+           (state.pending.size() + state.redeliveries.size()) * entry_bytes;
+  }
+};
+
+// A consumer in a NATSARC1 archive. Rubus adds "created", which nats-server ignores.
+std::optional<SavedConsumer> read_consumer_json(std::string_view name, std::string_view json,
+                                                std::size_t entries_max);
+std::string consumer_json(const SavedConsumer& consumer);
+
+}  // namespace rubus::archive

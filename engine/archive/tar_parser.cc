@@ -1,0 +1,191 @@
+// Reads the archives of nats-server up to 2.14: a tar file of the stream's directory. Paths only
+// select a parser; no file is created.
+#include <utility>
+
+#include "engine/archive/content_parser.h"
+#include "engine/archive/tar.h"
+
+namespace rubus::archive {
+
+namespace {
+
+class TarParser final : public ContentParser {
+ public:
+  using ContentParser::ContentParser;
+
+  std::size_t parse(std::string_view input, std::optional<Record>& record) override {
+    return block_left_ > 0 ? parse_record(input, record) : parse_file(input);
+  }
+
+ private:
+  std::size_t parse_record(std::string_view input, std::optional<Record>& record);
+  std::size_t parse_file(std::string_view input);
+  bool begin_block(std::uint64_t size);
+  void read_file(std::string_view content);
+  void read_consumer_part(std::string_view name, std::string_view file, std::string_view content);
+  std::optional<Asset> read_metadata(std::string_view content);
+  void end();
+
+  std::string stream_;
+  std::string path_;
+  std::string pax_path_;           // of the next file
+  std::size_t padding_ = 0;        // before the next header
+  std::string checksum_;           // that the next meta.sum must have
+  std::optional<Asset> consumer_;  // until its o.dat arrives
+
+  std::uint64_t block_number_ = 0;
+  std::uint64_t block_left_ = 0;
+  HashKey block_key_{};
+  std::uint64_t last_message_ = 0;
+};
+
+std::size_t TarParser::parse_record(std::string_view input, std::optional<Record>& record) {
+  if (block_left_ < record_overhead || record_size(input) > block_left_) {
+    return corrupt("invalid record length", path_);
+  }
+  if (!fits(record_size(input), "a message")) {
+    return 0;
+  }
+  Record found;
+  const Parsed parsed = read_record(input, block_key_, found);
+  if (parsed.size == 0) {
+    return parsed.error.empty() ? 0 : corrupt(parsed.error, path_);
+  }
+  block_left_ -= parsed.size;
+  contents().state.extend_to(found.message.sequence, found.message.time);
+  if (found.kind == Record::Kind::tombstone) {
+    record = found;
+  } else if (found.kind == Record::Kind::message && found.message.sequence > last_message_) {
+    last_message_ = found.message.sequence;  // nats-server also skips a repeated sequence
+    record = found;
+  }
+  return parsed.size;
+}
+
+// Consumes the header of a message block, or any other file as a whole.
+std::size_t TarParser::parse_file(std::string_view input) {
+  using Kind = TarHeader::Kind;
+  const std::size_t content_at = padding_ + tar_block_size;
+  if (input.size() < content_at) {
+    return 0;
+  }
+  const std::optional<TarHeader> header = read_tar_header(input.substr(padding_, tar_block_size));
+  if (!header.has_value()) {
+    return corrupt("invalid tar header", path_.empty() ? "at the start" : "after " + path_);
+  }
+  path_ = pax_path_.empty() ? header->path : pax_path_;
+  const bool is_block = header->kind == Kind::file && begin_block(header->size);
+  const std::uint64_t size = is_block ? 0 : header->size;
+  if (!fits(size, "a metadata file") || input.size() < content_at + size) {
+    return 0;
+  }
+  const std::string_view content = input.substr(content_at, size);
+  padding_ = tar_padding(header->size);
+  pax_path_.clear();
+  if (header->kind == Kind::pax_records) {
+    const std::optional<std::string_view> path = read_pax_path(content);
+    if (!path.has_value()) {
+      return corrupt("invalid PAX header", path_);
+    }
+    pax_path_ = *path;
+  } else if (header->kind == Kind::end_of_archive) {
+    end();
+  } else if (header->kind != Kind::file) {
+    return corrupt("not a regular file", path_);
+  } else if (!is_block) {
+    read_file(content);
+  }
+  return content_at + size;
+}
+
+bool TarParser::begin_block(std::uint64_t size) {
+  constexpr std::string_view folder = "msgs/";
+  const std::optional<std::uint64_t> number =
+      path_.starts_with(folder) ? block_number(path_.substr(folder.size())) : std::nullopt;
+  if (!number.has_value()) {
+    return false;
+  }
+  if (stream_.empty() || *number <= block_number_) {
+    corrupt("file out of order", path_);
+  }
+  block_number_ = *number;
+  block_left_ = size;
+  block_key_ = block_key(stream_, *number);
+  return true;
+}
+
+std::optional<Asset> TarParser::read_metadata(std::string_view content) {
+  std::optional<Asset> asset = read_asset(content);
+  if (!asset.has_value()) {
+    corrupt("invalid JSON", path_);
+  }
+  return asset;
+}
+
+void TarParser::read_file(std::string_view content) {
+  constexpr std::string_view consumers = "obs/";
+  const std::string_view path = path_;
+  if (path == "errors.txt") {
+    corrupt("the server that wrote it reported an error", content);
+  } else if (path == "meta.inf" && stream_.empty()) {
+    stream_ = read_metadata(content).value_or(Asset()).name;
+    checksum_ = metadata_checksum(stream_, content);
+  } else if (path == "meta.sum" || (consumer_.has_value() && path.ends_with("/meta.sum"))) {
+    if (checksum_.empty() || content != std::exchange(checksum_, {})) {
+      corrupt("metadata checksum mismatch", path);
+    }
+  } else if (path == "msgs/index.db" && !contents().index.has_value()) {
+    contents().index = StreamIndex::read(stream_, content);
+    if (!contents().index.has_value()) {
+      corrupt("invalid stream index", path);
+    }
+  } else if (const std::size_t slash = path.rfind('/');
+             path.starts_with(consumers) && slash > consumers.size()) {
+    read_consumer_part(path.substr(consumers.size(), slash - consumers.size()),
+                       path.substr(slash + 1), content);
+  } else {
+    corrupt("unexpected file", path);
+  }
+}
+
+void TarParser::read_consumer_part(std::string_view name, std::string_view file,
+                                   std::string_view content) {
+  if (file == "meta.inf" && !consumer_.has_value()) {
+    consumer_ = read_metadata(content).value_or(Asset());
+    consumer_->name = name;
+    checksum_ = metadata_checksum(stream_ + "/" + consumer_->name, content);
+  } else if (file != "o.dat" || !consumer_.has_value() || consumer_->name != name) {
+    corrupt("unexpected file", path_);
+  } else if (std::optional<ConsumerState> state =
+                 read_consumer_file(content, consumer_entries_max())) {
+    add_consumer({*std::exchange(consumer_, std::nullopt), std::move(*state)});
+  } else {
+    corrupt("invalid or oversized consumer state", path_);
+  }
+}
+
+void TarParser::end() {
+  if (stream_.empty() || consumer_.has_value()) {
+    corrupt("a file is missing", stream_.empty() ? "meta.inf" : "o.dat");
+    return;
+  }
+  std::optional<StreamIndex>& index = contents().index;
+  if (index.has_value()) {
+    contents().has_newer_index = index->last_sequence() > contents().state.last_sequence;
+    contents().state.extend_to(index->last_sequence(), index->last_time());
+  }
+  if (contents().has_newer_index) {
+    // The stream grew during the backup. The index may list a key's value as replaced by a message
+    // that the archive lacks.
+    index.reset();
+  }
+  contents().has_ended = true;
+}
+
+}  // namespace
+
+std::unique_ptr<ContentParser> make_tar_parser(Contents& contents, std::size_t size_max) {
+  return std::make_unique<TarParser>(contents, size_max);
+}
+
+}  // namespace rubus::archive
