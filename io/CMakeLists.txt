@@ -7,7 +7,7 @@ find_package(Threads REQUIRED)
 
 # Static archives shrink resident memory, start-up and surprises; Debian ships all of them. The
 # server is linked without PIE: relocating OpenSSL's tables would make 300 KiB of pages private.
-option(RUBUS_STATIC "link OpenSSL, libxcrypt, Boost.JSON, libstdc++ and libgcc statically" ON)
+option(RUBUS_STATIC "link OpenSSL, Boost.JSON, libstdc++ and libgcc statically" ON)
 if(RUBUS_STATIC AND NOT RUBUS_SANITIZE)
   set(saved_suffixes ${CMAKE_FIND_LIBRARY_SUFFIXES})
   set(CMAKE_FIND_LIBRARY_SUFFIXES .a .so)
@@ -16,10 +16,12 @@ set(OPENSSL_USE_STATIC_LIBS ${RUBUS_STATIC})
 set(Boost_USE_STATIC_LIBS ${RUBUS_STATIC})
 find_package(Boost 1.81 CONFIG REQUIRED COMPONENTS json)
 find_package(OpenSSL 3.0 REQUIRED)
-find_library(crypt_library crypt REQUIRED)
 if(saved_suffixes)
   set(CMAKE_FIND_LIBRARY_SUFFIXES ${saved_suffixes})
 endif()
+
+# libxcrypt is under the LGPL, like the C library: both are always linked dynamically.
+find_library(crypt_shared_library libcrypt.so REQUIRED)
 
 add_subdirectory(config)
 
@@ -118,7 +120,7 @@ target_compile_definitions(rubus_io PUBLIC
   BOOST_ASIO_DISABLE_FENCED_BLOCK)
 target_link_libraries(rubus_io PUBLIC
   rubus_flags rubus_config rubus_shard rubus_compression rubus_dashboard_page
-  Boost::headers Boost::json OpenSSL::SSL OpenSSL::Crypto ${crypt_library} Threads::Threads)
+  Boost::headers Boost::json OpenSSL::SSL OpenSSL::Crypto ${crypt_shared_library} Threads::Threads)
 
 # Linked into executables, not into the library: tests may choose otherwise.
 add_library(rubus_ensure_abort OBJECT process/ensure_abort.cc)

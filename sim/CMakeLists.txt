@@ -81,6 +81,10 @@ add_executable(rubus_sim
   commands/command_replay.cc commands/command_diverge.cc commands/command_speed.cc
   commands/command_jepsen.cc commands/help.cc
   commands/failure.cc commands/totals.cc)
+# The Debian package ships it, and depends on no particular libstdc++.
+if(CMAKE_BUILD_TYPE STREQUAL "Release" AND NOT RUBUS_SANITIZE)
+  target_link_options(rubus_sim PRIVATE -static-libgcc -static-libstdc++)
+endif()
 set_target_properties(rubus_sim PROPERTIES OUTPUT_NAME rubus-sim)
 target_compile_definitions(rubus_sim PRIVATE RUBUS_GIT_HASH="${RUBUS_GIT_HASH}")
 target_link_libraries(rubus_sim PRIVATE rubus_sim_world rubus_hostile_heap)

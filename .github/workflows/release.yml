@@ -33,6 +33,12 @@ jobs:
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0
+      - name: Compare the tag with the version of the binary
+        run: |
+          if ! grep -qF "own_version[] = \"${GITHUB_REF_NAME#v}\";" io/version.h; then
+            echo "Set own_version in io/version.h to ${GITHUB_REF_NAME#v} before tagging" >&2
+            exit 1
+          fi
       - name: Build
         run: |
           git config --global --add safe.directory "$PWD"

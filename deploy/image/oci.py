@@ -24,8 +24,7 @@ LAYER_BYTES_MAX = 25 << 20
 TRIPLETS = {"amd64": "x86_64-linux-gnu", "arm64": "aarch64-linux-gnu"}
 INTERPRETERS = {"amd64": "lib64/ld-linux-x86-64.so.2", "arm64": "lib/ld-linux-aarch64.so.1"}
 AUTHORITIES = "/etc/ssl/certs/ca-certificates.crt"
-# Debian's packages whose code is in the binary, but for Boost, which asks for no notice there.
-LINKED = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "linked_packages.txt")
+LICENCES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "licences.py")
 # Where a runtime mounts things, and where a server without a store_dir keeps its streams.
 FOLDERS = {"dev": 0o755, "proc": 0o555, "sys": 0o555, "tmp": 0o1777}
 TEXTS = {
@@ -84,14 +83,16 @@ def files_of(architecture, binary):
     files["usr/bin/rubus"] = (0o755, stripped(binary, triplet))
     files["usr/bin/nats-server"] = (None, "rubus")
     files["etc/ssl/certs/ca-certificates.crt"] = (0o644, read(AUTHORITIES))
+    # Where Debian's OpenSSL looks by default.
+    files["usr/lib/ssl/cert.pem"] = (None, "../../../etc/ssl/certs/ca-certificates.crt")
+    files["usr/lib/ssl/certs"] = (None, "../../../etc/ssl/certs")
     interpreter = INTERPRETERS[architecture]
     files[interpreter] = (0o755, read(find_library(os.path.basename(interpreter), triplet)))
     for name, path in needed_libraries(binary, triplet).items():
         if name != os.path.basename(interpreter):
             files[f"lib/{triplet}/{name}"] = (0o644, read(path))
-    for package in ["libc6", *read(LINKED).decode().split()]:
-        path = f"usr/share/doc/{package}/copyright"
-        files[path] = (0o644, read("/" + path))
+    files["usr/share/doc/rubus/copyright"] = (
+        0o644, subprocess.check_output([sys.executable, LICENCES, "libc6", "libcrypt1"]))
     return files
 
 

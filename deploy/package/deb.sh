@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Makes the Debian package of a server that is built already: same input, same bytes.
-# Usage: deb.sh ARCH BINARY VERSION FOLDER; ARCH is amd64 or arm64, SOURCE_DATE_EPOCH dates it.
+# Usage: deb.sh ARCH BINARY VERSION FOLDER [SIMULATOR]
+# ARCH is amd64 or arm64, SOURCE_DATE_EPOCH dates it.
 set -euo pipefail
 umask 022
 
@@ -15,30 +16,31 @@ chmod 755 "$root"
 
 install -D -m 755 "$binary" "$root/usr/bin/rubus"
 "$triplet-strip" --strip-all "$root/usr/bin/rubus"
+if [ $# -ge 5 ]; then
+  install -m 755 "$5" "$root/usr/bin/rubus-sim"
+  "$triplet-strip" --strip-all "$root/usr/bin/rubus-sim"
+fi
 install -D -m 644 "$here/rubus.service" "$root/usr/lib/systemd/system/rubus.service"
 install -D -m 644 "$here/rubus.conf" "$root/etc/rubus/rubus.conf"
 doc=$root/usr/share/doc/rubus
 install -D -m 644 -t "$doc" "$here/../../README.md" "$here/../example.conf"
 install -D -m 644 -t "$doc/docs" "$here"/../../docs/*.md
 install -D -m 644 -t "$doc/docs/charts" "$here"/../../docs/charts/*.svg
-{
-  echo "The server holds code of these packages of Debian, whose notices follow."
-  while read -r package; do
-    printf '\n==== %s ====\n\n' "$package"
-    cat "/usr/share/doc/$package/copyright"
-  done <"$here/../linked_packages.txt"
-} >"$doc/copyright"
+python3 "$here/../licences.py" >"$doc/copyright"
 gzip -9n <"$here/../../CHANGELOG.md" >"$doc/changelog.gz"
 
 # The newest symbols of the C library that it asks for say which release it needs.
-libc=$(readelf --version-info --wide "$binary" | grep -o 'GLIBC_[0-9.]*' | sort -uV | tail -n 1)
+libc=$(readelf --version-info --wide "$root"/usr/bin/* | grep -o 'GLIBC_[0-9.]*' |
+  sort -uV | tail -n 1)
+# dpkg sorts 1.0.0~rc1 below 1.0.0, but 1.0.0-rc1 above it.
+debian_version=$(tr - '~' <<<"$version")
 install -d "$root/DEBIAN"
 cat >"$root/DEBIAN/control" <<TEXT
 Package: rubus
-Version: $version
+Version: $debian_version
 Architecture: $architecture
 Maintainer: Rubus maintainers <rubus@localhost>
-Depends: libc6 (>= ${libc#GLIBC_}), init-system-helpers
+Depends: libc6 (>= ${libc#GLIBC_}), libcrypt1, init-system-helpers
 Recommends: ca-certificates
 Section: net
 Priority: optional

@@ -28,6 +28,9 @@ systemctl reload rubus
 dpkg --install /next.deb
 systemctl is-active rubus
 again rubus stream get KEPT 1 | grep 'before the upgrade'
+dpkg --remove rubus
+dpkg --install /next.deb
+again rubus stream get KEPT 1 | grep 'before the upgrade'
 dpkg --purge rubus
 if systemctl cat rubus 2>/dev/null || pidof rubus; then exit 1; fi
 LIFE

@@ -38,6 +38,7 @@ mkdir -p "$root/var/lib/private"
 files >"$next/before"
 inside dpkg --install /first.deb >"$next/log" 2>&1 || { cat "$next/log" >&2 && fail "install"; }
 inside rubus -t -c /etc/rubus/rubus.conf >/dev/null || fail "its own configuration"
+inside rubus-sim run --seeds 1..1 >/dev/null || fail "the simulator"
 inside systemd-analyze verify /lib/systemd/system/rubus.service || fail "the unit"
 inside systemd-analyze security --offline=true --threshold=20 rubus.service >"$next/security" ||
   { tail -n 3 "$next/security" >&2 && fail "the unit is exposed"; }

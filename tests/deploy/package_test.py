@@ -19,10 +19,11 @@ ARCHITECTURE = subprocess.run(["dpkg", "--print-architecture"], capture_output=T
                               check=True).stdout.strip()
 
 
-def make(folder):
-    subprocess.run([MAKE, ARCHITECTURE, "/usr/bin/true", "1.2.3", folder], check=True,
-                   capture_output=True, env={**os.environ, "SOURCE_DATE_EPOCH": "1700000000"})
-    return os.path.join(folder, f"rubus_1.2.3_{ARCHITECTURE}.deb")
+def make(folder, version="1.2.3"):
+    subprocess.run([MAKE, ARCHITECTURE, "/usr/bin/true", version, folder, "/usr/bin/true"],
+                   check=True, capture_output=True,
+                   env={**os.environ, "SOURCE_DATE_EPOCH": "1700000000"})
+    return os.path.join(folder, f"rubus_{version}_{ARCHITECTURE}.deb")
 
 
 def read(path):
@@ -38,6 +39,41 @@ class Package(unittest.TestCase):
 
     def test_the_same_server_makes_the_same_bytes(self):
         self.assertTrue(read(self.path) == read(make(os.path.join(self.place.path, "two"))))
+
+    def unpack(self):
+        root = os.path.join(self.place.path, "raw")
+        subprocess.run(["dpkg-deb", "--raw-extract", self.path, root], check=True)
+        return root
+
+    def test_a_release_candidate_sorts_below_its_release(self):
+        version = subprocess.check_output(
+            ["dpkg-deb", "--field", make(self.place.path, "1.2.3-rc1"), "Version"], text=True)
+        self.assertEqual(subprocess.call(
+            ["dpkg", "--compare-versions", version.strip(), "lt", "1.2.3"]), 0)
+
+    def test_it_has_the_simulator_the_licences_and_the_unit_settings(self):
+        root = self.unpack()
+        self.assertTrue(os.access(f"{root}/usr/bin/rubus-sim", os.X_OK))
+        for text in (b"TERMS AND CONDITIONS FOR USE", b"BSL-1.0", b"RUNTIME LIBRARY EXCEPTION"):
+            self.assertTrue(text in read(f"{root}/usr/share/doc/rubus/copyright"), text)
+        for line in (b"RestrictAddressFamilies=.*AF_NETLINK", b"After=.*time-sync.target",
+                     b"RequiresMountsFor=.*/var/lib/private/rubus"):
+            self.assertRegex(read(f"{root}/usr/lib/systemd/system/rubus.service"), b"\n" + line)
+
+    def test_an_install_after_a_removal_starts_the_server_and_an_upgrade_only_restarts_it(self):
+        root = self.unpack()
+        for name in ("systemctl", "deb-systemd-helper", "deb-systemd-invoke"):
+            body = 'echo "$1" >&2' if name == "deb-systemd-invoke" else ""
+            os.chmod(self.place.file(name, f"#!/bin/sh\n{body}\n"), 0o755)
+        steps = ("./postinst configure; ./postinst configure 1; ./prerm remove; ./postrm remove; "
+                 "./postinst configure 1; ./postinst configure 1")
+        done = subprocess.run(
+            ["bwrap", "--ro-bind", "/", "/", "--dev", "/dev", "--bind", f"{root}/etc", "/etc",
+             "--tmpfs", "/run", "--dir", "/run/systemd/system", "--chdir", f"{root}/DEBIAN",
+             "--setenv", "PATH", f"{self.place.path}:/usr/bin", "sh", "-ec", steps],
+            capture_output=True, text=True, check=False)
+        self.assertEqual(done.stderr.split(),
+                         ["start", "try-restart", "stop", "start", "try-restart"])
 
     def test_the_server_takes_the_configuration_that_it_comes_with(self):
         root = os.path.join(self.place.path, "root")
