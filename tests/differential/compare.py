@@ -6,15 +6,16 @@ import dataclasses
 import json
 import re
 
-from deliberate import DIFFERENCES
+from deliberate import DIFFERENCES, NO_REFERENCE, Case
 
 ABSENT = "(absent)"
-TIME = re.compile(rb"2\d\d\d-\d\d-\d\dT[\d:.]+Z")
+TIME = re.compile(rb"2\d\d\d-\d\d-\d\dT[\d:.]+Z|(?<=\.)\d{19}(?=\.)")
 # Values that differ between any two runs: only their presence is compared.
 VARIABLE = {"id", "server", "leader", "raft_group", "peer", "active", "pause_remaining",
             "ack_time", "_nats.ver", "account", "Nats-Pin-Id", "pinned_client_id", "pinned_id"}
 # These depend on placement and timing even in their presence. An audit's response repeats a reply.
 SKIPPED = {"replicas", "leader_since", "client", "response", "inflight"}
+CLUSTER_ONLY = re.compile(r"\.cluster\.|LEADER_ELECTED|num_replicas")
 
 
 @dataclasses.dataclass
@@ -66,7 +67,7 @@ def headers_of(block):
 def fields_of(step, messages):
     """Order counts within a subscription, except for events."""
     channels = collections.defaultdict(list)
-    for message in messages:
+    for message in messages or ():
         if step.event and message.subject == "$JS.EVENT.ADVISORY.API":
             continue  # caused by the player's own probes
         payload = TIME.sub(b"TIME", message.payload).decode(errors="replace")
@@ -74,7 +75,7 @@ def fields_of(step, messages):
         if message.headers:
             content = headers_of(message.headers) | content
         if message.reply:
-            content["ack"] = re.sub(r"\.\d{19}\.|@.*", ".", message.reply)
+            content["ack"] = re.sub(r"\.\d{19}\.", ".", message.reply)
         channel = message.subject.removeprefix("$JS.")
         if message.sid != "reply" and not message.sid.startswith("$JS.EVENT"):
             channel, content["subject"] = message.sid, message.subject
@@ -88,29 +89,43 @@ def fields_of(step, messages):
     return fields
 
 
-def first_difference(sequence, trace, references):
-    """The first step with a field whose value no reference trace has; None if there is none."""
+def compare_step(played, ours, others):
+    """The fields whose value no reference has, and the listed difference that explains them."""
+    cases = None
+    for theirs, is_undisturbed in others:
+        def differs(path, theirs=theirs):
+            return ours.get(path, ABSENT) != theirs.get(path, ABSENT) and not any(
+                each.covers(Case(path, played, ours, theirs))
+                for each in DIFFERENCES if not each.diverges)
+        if cases is None:
+            cases = [Case(path, played, ours, theirs) for path in ours | theirs if differs(path) and
+                     not (is_undisturbed and CLUSTER_ONLY.search(path))]
+        else:
+            cases = [case for case in cases
+                     if is_undisturbed and CLUSTER_ONLY.search(case.path) or differs(case.path)]
+        if not cases:
+            return {}, None
+    cases.sort(key=lambda case: not case.path.endswith(("err_code", "status")))
+    listed = next((each for each in DIFFERENCES if any(map(each.covers, cases))), None)
+    return {case.path: (ours.get(case.path, ABSENT), case.their_fields.get(case.path, ABSENT))
+            for case in cases}, listed
+
+
+def first_difference(sequence, trace, references, undisturbed=()):
+    """Compares with runs of nats-server in the same topology and on one undisturbed server."""
+    runs = [(each, False) for each in references] + [(each, True) for each in undisturbed]
     for index, step in enumerate(sequence.steps):
-        if trace[index] == references[0][index]:
-            continue
-        ours = fields_of(step, trace[index])
-        theirs = fields_of(step, references[0][index])
-        if ours == theirs:
-            continue
         played = dataclasses.replace(sequence, steps=sequence.steps[:index + 1])
-        paths = [path for path in ours | theirs
-                 if ours.get(path, ABSENT) != theirs.get(path, ABSENT) and
-                 not any(each.covers(path, played, ours, theirs)
-                         for each in DIFFERENCES if not each.diverges)]
-        for reference in references[1:]:
-            other = fields_of(step, reference[index]) if paths else {}
-            # A single server says nothing about the cluster, which is no excuse for omitting it.
-            paths = [path for path in paths if ours.get(path, ABSENT) != other.get(path, ABSENT) or
-                     ".cluster." in path and not any(".cluster.name" in key for key in other)]
-        if paths:
-            paths.sort(key=lambda path: not path.endswith(("err_code", "status")))
-            fields = {path: (ours.get(path, ABSENT), theirs.get(path, ABSENT)) for path in paths}
-            listed = next((each for each in DIFFERENCES
-                           if any(each.covers(path, played, ours, theirs) for path in paths)), None)
-            return Difference(played, fields, trace, listed)
+        if trace[index] is None:
+            return Difference(played, {"leader": (ABSENT, "elected")}, trace)
+        if step.event == "restart" and '"storage":"memory"' in str(played.steps):
+            runs = [run for run in runs if not run[1]]  # this restart has to be visible
+        runs = [run for run in runs if run[0][index] is not None]
+        if not runs:
+            return Difference(played, {}, trace, NO_REFERENCE)
+        if trace[index] != runs[0][0][index]:
+            fields, listed = compare_step(played, fields_of(step, trace[index]), (
+                (fields_of(step, run[index]), is_undisturbed) for run, is_undisturbed in runs))
+            if fields:
+                return Difference(played, fields, trace, listed)
     return None

@@ -11,9 +11,8 @@ class Deliberate:
     when: object = None  # a further condition on the Case
     diverges: bool = False  # the states differ from here on, so the comparison ends
 
-    def covers(self, path, sequence, ours, theirs):
-        return re.search(self.path, path) and (
-            not self.when or self.when(Case(path, sequence, ours, theirs)))
+    def covers(self, case):
+        return re.search(self.path, case.path) and (not self.when or self.when(case))
 
 
 @dataclasses.dataclass
@@ -39,6 +38,8 @@ class Case:
     def ever_sent(self, pattern):
         return re.search(pattern, str(self.sequence.steps))
 
+
+NO_REFERENCE = Deliberate("nats-server elected no leader", "", diverges=True)
 
 DIFFERENCES = [
     Deliberate("level", r"_nats\.level|api\.level"),

@@ -74,9 +74,8 @@ class Deployment(contextlib.ExitStack):
                    f"max_mem: 1GB, max_file: 1GB }}\naccounts: {json.dumps(accounts, indent=1)}\n")
             if node.is_rubus:
                 top += f"shards: {self.topology.shards}\n"
-            cluster = "" if node.is_rubus else "pool_size: -1"
             node.configure(routes=[each.url for each in self.nodes], top=top,
-                           cluster=cluster if len(self.nodes) > 1 else None)
+                           cluster="" if len(self.nodes) > 1 else None)
 
     def start(self):
         for node in self.nodes:

@@ -7,7 +7,8 @@ from deployment import START_DEADLINE_S, Deployment
 from session import Session
 
 WAIT_S = 2.4  # a short timer, plus the second of jitter that nats-server adds to some
-SILENCE_S = 2.5  # idle servers that have not replied by then never will
+ELECTION_S = 12  # nats-server sometimes leaves a group without a leader for good
+SILENCE_S = 1.5  # idle servers that have not replied by then never will
 
 
 class Player:
@@ -24,8 +25,8 @@ class Player:
         self.configure()
         self.start(self.sessions)
         # A restart affects every sequence, so it comes when all of them have reached one.
-        handlers = {"": self.plain, "reload": self.reload, "step_down": self.step_down,
-                    "wait": self.wait, "restart": self.restart}
+        handlers = {"": self.plain, "reload": self.reload, "wait": self.wait,
+                    "step_down": self.step_down, "restart": self.restart}
         while events := {each.step.event for each in self.sessions if each.step}:
             event = next(each for each in handlers if each in events)
             due = [each for each in self.sessions if each.step and each.step.event == event]
@@ -119,14 +120,16 @@ class Player:
                           for name in reply.get("consumers") or ()]
 
     def wait_for_leaders(self, assets):
-        pending = [(session, f"{kind}.INFO.{name}") for session, kind, name in assets]
-
-        def all_have_leaders():
-            pending[:] = [each for each, reply in zip(pending, self.probe(pending), strict=True)
-                          if not reply.get("cluster", {}).get("leader") and
-                          reply.get("error", {}).get("code") != 404]
-            return not pending
-        self.poll(all_have_leaders, "a stream or consumer has no leader")
+        pending = [(session, f"{kind}.INFO.{name}") for session, kind, name in assets
+                   if session.step]
+        end = time.monotonic() + ELECTION_S
+        while pending and time.monotonic() < end:
+            self.read_for(0.3)
+            pending = [each for each, reply in zip(pending, self.probe(pending), strict=True)
+                       if not reply.get("cluster", {}).get("leader") and
+                       reply.get("error", {}).get("code") != 404]
+        for session, _ in pending:
+            session.abandon()
 
     def step_down(self, sessions):
         for session in sessions:
@@ -158,6 +161,9 @@ class Player:
 
 
 def play(binary, topology, sequences, quiet_s):
-    """For each sequence, for each step, the messages that its client received."""
+    """For each sequence, for each step, the messages that its client received.
+
+    None stands for the steps from a failed election on.
+    """
     with Deployment(binary, topology) as deployment:
         return Player(deployment, sequences, quiet_s).play()

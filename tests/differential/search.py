@@ -47,7 +47,7 @@ class Search:
         second = self.traces(self.sides[2:], [sequences[index] for index in differing], QUIET_S)
         for index, (other,) in zip(differing, second, strict=True):
             ours, theirs = traces[index]
-            results[index] = first_difference(sequences[index], ours, [theirs, other])
+            results[index] = first_difference(sequences[index], ours, [theirs], [other])
         return results
 
     def reproduces(self, differences):
@@ -55,8 +55,8 @@ class Search:
         copies = [each.sequence for each in differences for _ in range(COPIES)]
         traces = chunks(self.traces(self.sides, copies, CAREFUL_QUIET_S), COPIES)
         for difference, runs in zip(differences, traces, strict=True):
-            references = [trace for run in runs for trace in run[1:]]
-            again = [first_difference(difference.sequence, run[0], references) for run in runs]
+            ours, theirs, others = zip(*runs, strict=True)
+            again = [first_difference(difference.sequence, each, theirs, others) for each in ours]
             yield any(each and not each.listed and each.signature == difference.signature
                       for each in again)
 

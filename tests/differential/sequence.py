@@ -119,8 +119,12 @@ class Generator(random.Random):
         self.published += 1
         return f"m{self.published}" + "." * self.pick(0, 0, 0, 10, 60)
 
-    def count(self, event):
-        return sum(step.event == event for step in self.steps)
+    def allows(self, event):
+        """Events come in one order, so that a batch needs each of them only once or thrice."""
+        events = [step.event for step in self.steps if step.event]
+        if event == "wait":
+            return [each for each in events if each != "reload"][-1:] != ["wait"]
+        return event not in events and "restart" not in events
 
     def run(self, function):
         for step in function(self):

@@ -30,8 +30,12 @@ class Session:
         return steps[len(self.trace)] if len(self.trace) < len(steps) else None
 
     def finish_step(self):
-        self.trace.append(self.received)
+        if self.step:
+            self.trace.append(self.received)
         self.received = []
+
+    def abandon(self):
+        self.trace += [None] * (len(self.sequence.steps) - len(self.trace))
 
     def connect(self):
         """Each connection goes to the next node."""

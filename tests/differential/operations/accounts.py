@@ -17,7 +17,7 @@ def open_account(g):
 
 @operation(2, "accounts")
 def reload_limits(g):
-    if g.count("reload") == 0:
+    if g.allows("reload"):
         yield Step([], "reload")
 
 

@@ -136,7 +136,7 @@ def pause(g):
 
 @operation(4, "consumers")
 def timer_fires(g):
-    for name in one_of(g, "CD") if g.count("wait") < 2 else ():
+    for name in one_of(g, "CD") if g.allows("wait") else ():
         yield {"do": "cancel_pulls"}  # or redeliveries would go on for as long as the wait
         revert = [consumer_request(g, name, "update")]
         yield g.pick(
@@ -150,7 +150,7 @@ def timer_fires(g):
 @operation(1.5, "consumers")
 def worker_is_disturbed(g):
     event = g.pick("restart", "step_down")
-    if g.count(event) == 0 and g.count("wait") < 2:
+    if g.allows(event):
         g.consumers["W"] = {"durable_name": "W", "ack_policy": "explicit", "ack_wait": 2 * SHORT,
                             "max_deliver": g.pick(1, 2, -1)}
         yield consumer_request(g, "W")

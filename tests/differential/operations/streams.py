@@ -44,13 +44,13 @@ def open_streams(g):
 
 @operation(2)
 def restart(g):
-    if g.count("restart") < 1:
+    if g.allows("restart"):
         yield Step([], "restart")
 
 
 @operation(2)
 def step_down(g):
-    if g.count("step_down") < 1:
+    if g.allows("step_down"):
         yield Step([], "step_down")
 
 
@@ -100,7 +100,8 @@ def atomic_batch(g):
     batch, size = f"b{len(g.steps)}", g.randint(1, 3)
     actions = []
     for number in range(1, size + 1):
-        headers = random_headers(g, 0.04) | {"Nats-Batch-Id": batch, "Nats-Batch-Sequence": number}
+        headers = dict(list(random_headers(g, 0.04).items())[:1])
+        headers |= {"Nats-Batch-Id": batch, "Nats-Batch-Sequence": number}
         if number == size:
             headers["Nats-Batch-Commit"] = g.pick("1", "1", "eob")
         actions.append(request(g.subject(), g.payload(), headers))
@@ -109,13 +110,13 @@ def atomic_batch(g):
 
 @operation(2, "streams", "consumers", "kv")
 def message_expires(g):
-    if g.count("wait") < 2:
+    if g.allows("wait"):
         yield Step([request(g.subject(), g.payload(), {"Nats-TTL": "1s"})], "wait")
 
 
 @operation(1, "streams", "consumers")
 def stream_ages(g):
-    if g.count("wait") < 2 and "subject_delete_marker_ttl" not in g.streams[g.stream]:
+    if g.allows("wait") and "subject_delete_marker_ttl" not in g.streams[g.stream]:
         yield Step([stream_update(g, max_age=SHORT, duplicate_window=SHORT)], "wait",
                    then=[stream_update(g)])
 
