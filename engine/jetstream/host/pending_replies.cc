@@ -1,0 +1,62 @@
+#include "engine/jetstream/host/pending_replies.h"
+
+#include <utility>
+
+namespace rubus {
+
+void PendingReplies::add(std::string_view reply, std::string_view text) {
+  if (!log_.is_settled()) {
+    by_index_.hold(log_.last(), reply, text);
+    return;
+  }
+  if (log_.group() == nullptr || log_.group()->followers().empty()) {
+    context_.post.send(account_, reply, text);
+    return;
+  }
+  if (!std::exchange(has_ticket_, true)) {
+    scheduler_.request_end_round();
+    log_.use_group().read({++last_ticket_});
+  }
+  by_ticket_.hold(last_ticket_, reply, text);
+}
+
+bool PendingReplies::add_action(std::uint64_t sequence, std::function<void()> action) {
+  constexpr std::size_t waiting_max = 256;  // sequences, and actions per sequence
+  if (!actions_.contains(sequence) && actions_.size() >= waiting_max) {
+    return false;
+  }
+  std::vector<std::function<void()>>& actions = actions_[sequence];
+  if (actions.size() >= waiting_max) {
+    return false;
+  }
+  actions.push_back(std::move(action));
+  return true;
+}
+
+void PendingReplies::on_commit(std::uint64_t index, std::uint64_t sequence) {
+  by_index_.release(index, [this](std::string_view reply, std::string_view text) {
+    context_.post.send(account_, reply, text);
+  });
+  while (!actions_.empty() && actions_.begin()->first <= sequence) {
+    const std::vector<std::function<void()>> actions = std::move(actions_.begin()->second);
+    actions_.erase(actions_.begin());
+    for (const std::function<void()>& action : actions) {
+      action();
+    }
+  }
+}
+
+void PendingReplies::on_read_index(ReadTicket ticket, bool is_granted) {
+  by_ticket_.release(ticket.value, [&](std::string_view reply, std::string_view text) {
+    if (is_granted) {
+      context_.post.send(account_, reply, text);
+    }
+  });
+}
+
+void PendingReplies::on_leadership_lost() {
+  by_ticket_.clear();
+  actions_.clear();
+}
+
+}  // namespace rubus

@@ -1,0 +1,52 @@
+// PendingReplies: replies and actions that wait until the state they depend on is committed.
+// If the log is committed already, a reply waits for ReadIndex instead. See ADR 16.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string_view>
+#include <vector>
+
+#include "engine/base/sorted.h"
+#include "engine/jetstream/host/held_answers.h"
+#include "engine/jetstream/host/stream_log.h"
+#include "engine/jetstream/host/stream_scheduler.h"
+
+namespace rubus {
+
+class PendingReplies {
+ public:
+  PendingReplies(JetStreamContext& context, Account& account, StreamLog& log,
+                 StreamScheduler& scheduler)
+      : context_(context), account_(account), log_(log), scheduler_(scheduler) {}
+
+  std::size_t awaiting_commit() const { return by_index_.size(); }
+  std::uint64_t bytes_awaiting_commit() const { return by_index_.bytes(); }
+  std::uint64_t bytes() const { return by_index_.bytes() + by_ticket_.bytes(); }
+  bool is_full() const {
+    return bytes() > context_.step.memory.share(16, std::uint64_t{64} << 20U);
+  }
+
+  void add(std::string_view reply, std::string_view text);
+  // Runs `action` when the message is committed. Returns false if too many actions wait.
+  bool add_action(std::uint64_t sequence, std::function<void()> action);
+
+  void on_commit(std::uint64_t index, std::uint64_t sequence);
+  void on_read_index(ReadTicket ticket, bool is_granted);
+  void end_round() { has_ticket_ = false; }
+  // Replies that wait for an entry stay: the next leader may still commit it.
+  void on_leadership_lost();
+
+ private:
+  JetStreamContext& context_;
+  Account& account_;
+  StreamLog& log_;
+  StreamScheduler& scheduler_;
+  HeldAnswers by_index_;
+  HeldAnswers by_ticket_;
+  SortedMap<std::uint64_t, std::vector<std::function<void()>>> actions_;  // by sequence
+  std::uint64_t last_ticket_ = 0;
+  bool has_ticket_ = false;  // the replies of one round share a ReadIndex request
+};
+
+}  // namespace rubus

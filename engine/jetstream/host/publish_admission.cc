@@ -1,0 +1,359 @@
+#include "engine/jetstream/host/publish_admission.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "engine/base/text_number.h"
+#include "engine/jetstream/context/account_room.h"
+#include "engine/jetstream/host/stream_host.h"
+#include "engine/text/json_writer.h"
+
+namespace rubus {
+
+namespace {
+
+constexpr std::string_view header_start = "NATS/1.0\r\n";
+// What one stream may have uncommitted. Enough to fill a flush, and little enough that a throttled
+// follower gets through it between two heartbeats.
+constexpr std::uint64_t uncommitted_entries_max = 4096;
+constexpr std::uint64_t uncommitted_window_max = std::uint64_t{6} << 20U;
+// A stream gets this much however busy the other streams are.
+constexpr std::uint64_t uncommitted_window_min = std::uint64_t{16} << 10U;
+constexpr Duration queue_retry = milliseconds(10);
+
+std::string gap_text(std::uint64_t expected, std::uint64_t sequence) {
+  std::string text = R"({"type":"gap","last_seq":)";
+  append_number(text, expected);
+  text.append(",\"seq\":");
+  append_number(text, sequence);
+  return text.append("}");
+}
+
+std::string refusal_text(std::uint64_t sequence, const ApiError& error) {
+  std::string text;
+  JsonWriter json(text, JsonStyle::compact);
+  json.begin_object({});
+  json.text("type", "err");
+  json.number("seq", sequence);
+  write(json, error);
+  json.end_object();
+  return text;
+}
+
+}  // namespace
+
+PublishAdmission::PublishAdmission(JetStreamContext& context, StreamHost& host,
+                                   MessageIdQuota& id_quota)
+    : context_(context),
+      host_(host),
+      stream_(host.stream()),
+      id_quota_(id_quota),
+      queue_(context, host.number()),
+      atomic_batches_(context, stream_.config(), host.advisories()),
+      fast_batches_(context, stream_.config()) {}
+
+void PublishAdmission::on_publish(const PublishCommand& publish) {
+  if (queue_.empty() && is_open()) {
+    process(publish);
+  } else {
+    enqueue(publish);
+  }
+}
+
+bool PublishAdmission::is_open() const {
+  return host_.serves() && context_.work <= JetStreamContext::work_max && !is_congested();
+}
+
+// True only while a commit is outstanding, which drains the queue again.
+bool PublishAdmission::is_congested() const {
+  const StreamLog& log = host_.log();
+  if (log.is_settled()) {
+    return false;
+  }
+  if (log.group() != nullptr && is_out_of_space()) {
+    return false;  // messages are refused, so they need not wait
+  }
+  const std::uint64_t window = context_.step.memory.share(48, uncommitted_window_max);
+  const std::uint64_t bytes = host_.uncommitted_bytes();
+  return log.last() - log.durable() >= uncommitted_entries_max || bytes >= window ||
+         (context_.waiting_bytes >= window && bytes >= uncommitted_window_min) || !log.has_room();
+}
+
+void PublishAdmission::enqueue(const PublishCommand& publish) {
+  if (!queue_.push(publish)) {
+    refuse(publish.reply, api_errors::too_many_requests);
+    const RaftGroup* const group = host_.group();
+    if (group != nullptr && group->commit() > group->log().durable() &&
+        !context_.step.memory.is_exceeded()) {
+      context_.hand_over(group->id());  // this server's disk is what holds the stream up
+    }
+  } else if (!host_.serves()) {
+    host_.wake_at(context_.step.now + queue_retry);
+  } else if (!is_congested()) {
+    host_.go_on();
+  }
+}
+
+void PublishAdmission::drain_queue() {
+  while (!queue_.empty() && is_open()) {
+    process(queue_.pop().command());
+  }
+  if (!queue_.empty() && !is_congested()) {
+    host_.go_on();
+  }
+}
+
+void PublishAdmission::drop_queue() {
+  context_.drops.add(host_.account().name(), stream_.config().name,
+                     "this server no longer leads the stream", queue_.size());
+  queue_.clear();
+}
+
+void PublishAdmission::on_timer() {
+  if (host_.serves()) {
+    drain_queue();
+    host_.wake_at(std::min(atomic_batches_.look(), fast_batches_.look()));
+  } else if (!queue_.empty()) {
+    host_.wake_at(context_.step.now + queue_retry);
+  }
+}
+
+void PublishAdmission::on_leadership_lost() {
+  atomic_batches_.clear();
+  fast_batches_.clear();
+  // The new leader may have received them too, so storing them later could duplicate them.
+  drop_queue();
+}
+
+void PublishAdmission::process(const PublishCommand& publish) {
+  MessageView message;
+  message.time = host_.writer().stamp();
+  message.subject = publish.subject;
+  message.body = publish.body;
+  message.header_size = publish.header_size;
+  const Slice* source = publish.source;
+  std::string plain;
+  if (message.header_size > 0 && message.headers().substr(0, header_start.size()) != header_start) {
+    // A status line is not stored.
+    const std::size_t line_end = std::min(message.headers().find("\r\n"), message.headers().size());
+    plain.append(header_start.substr(0, header_start.size() - 2))
+        .append(message.body.substr(line_end));
+    message.header_size -= static_cast<std::uint32_t>(message.body.size() - plain.size());
+    message.body = plain;
+    source = nullptr;
+  }
+  const PublishHeaders headers =
+      message.header_size == 0 ? PublishHeaders() : read_publish_headers(message.headers());
+  if (has_wildcard(headers.expected_last_subject_sequence_subject)) {
+    context_.work += stream_.messages().subjects().size();
+  }
+  if (FastBatches::is_for(publish.reply)) {
+    publish_fast(message, headers, source, publish.reply);
+    return;
+  }
+  const std::string_view reply = stream_.config().no_ack ? std::string_view() : publish.reply;
+  if (!headers.batch_id.empty()) {
+    publish_atomic(message, headers, reply);
+    return;
+  }
+  const Result result = store(message, headers, source);
+  if (result.kind == PublishVerdict::Kind::refuse) {
+    refuse(reply, result.error);
+  } else {
+    confirm(reply, result.sequence,
+            result.kind == PublishVerdict::Kind::duplicate ? ",\"duplicate\": true" : "");
+  }
+}
+
+PublishAdmission::Result PublishAdmission::store(const MessageView& message,
+                                                 const PublishHeaders& headers,
+                                                 const Slice* source) {
+  PublishVerdict verdict = stream_.judge(message, headers);
+  if (verdict.kind != PublishVerdict::Kind::store) {
+    return {verdict.kind, verdict.duplicate_of, std::move(verdict.error)};
+  }
+  const std::size_t id_bytes =
+      headers.message_id.empty() ? 0 : DuplicateWindow::cost_of(headers.message_id);
+  if (std::optional<ApiError> error =
+          check_resources(message, stream_.size_of(message), id_bytes)) {
+    return {PublishVerdict::Kind::refuse, 0, std::move(*error)};
+  }
+  return {PublishVerdict::Kind::store, host_.writer().store(message, headers, source), {}};
+}
+
+std::optional<ApiError> PublishAdmission::check_resources(const MessageView& first,
+                                                          std::uint64_t bytes,
+                                                          std::size_t id_bytes) {
+  if (id_bytes > 0 && !id_quota_.admits(id_bytes, first.time)) {
+    return api_errors::too_many_requests;
+  }
+  if (!has_memory_for(first) || is_out_of_space()) {
+    return api_errors::insufficient_resources;
+  }
+  if (!host_.log().has_room()) {
+    return api_errors::too_many_requests;
+  }
+  bytes = growth_of(stream_.config(), stream_.bytes(), bytes);
+  return judge_room(context_, host_.streams(), stream_.config().storage, bytes);
+}
+
+bool PublishAdmission::is_out_of_space() const {
+  return !host_.keeps_payloads_in_memory() &&
+         (host_.group() != nullptr ? !host_.group()->has_space() : context_.is_disk_full);
+}
+
+// With the budget used up, a stream still accepts a message that replaces another.
+bool PublishAdmission::has_memory_for(const MessageView& message) const {
+  const MemoryBudget& memory = context_.step.memory;
+  if (memory.admits_stream_state(0)) [[likely]] {
+    return true;
+  }
+  const StreamConfig& config = stream_.config();
+  const auto is_reached = [](std::int64_t limit, std::uint64_t count) {
+    return limit > 0 && count >= static_cast<std::uint64_t>(limit);
+  };
+  const StreamSubject* const subject = stream_.messages().subjects().find(message.subject);
+  const bool replaces =
+      is_reached(config.max_messages, stream_.messages().messages()) ||
+      is_reached(config.max_bytes, stream_.bytes() + stream_.size_of(message)) ||
+      (subject != nullptr && is_reached(config.max_messages_per_subject, subject->messages));
+  // A small stream is not the cause, and keeps working on the remaining margin.
+  const bool is_small = stream_.messages().page_count() * 8192 +
+                            stream_.messages().subjects().memory_bytes() +
+                            (host_.keeps_payloads_in_memory() ? stream_.bytes() : 0) <
+                        memory.limit() / 64;
+  const bool fits = (replaces || is_small) && memory.admits_client_state(memory.limit() / 32);
+  context_.step.counters.memory_refusals += fits ? 0U : 1U;
+  return fits;
+}
+
+void PublishAdmission::publish_atomic(const MessageView& message, const PublishHeaders& headers,
+                                      std::string_view reply) {
+  if (const std::optional<ApiError> error = atomic_batches_.add(message, headers)) {
+    refuse(reply, *error);
+    return;
+  }
+  host_.wake_at(context_.step.now + context_.step.options->jetstream.limits.max_batch_timeout);
+  if (headers.batch_commit.empty()) {
+    context_.post.send(host_.account(), reply, {});
+    return;
+  }
+  std::deque<BatchMember> members = atomic_batches_.take(headers.batch_id);
+  std::uint64_t size = 0;
+  std::size_t id_bytes = 0;
+  for (BatchMember& member : members) {
+    member.view.time = stream_.stamp(context_.step.wall);
+    size += stream_.size_of(member.view);
+    id_bytes += DuplicateWindow::cost_of(member.headers.message_id);
+  }
+  std::optional<ApiError> error = stream_.judge_batch(members);
+  if (!error.has_value()) {
+    error = check_resources(members.front().view, size, id_bytes);
+  }
+  if (error.has_value()) {
+    refuse(reply, *error);
+  } else {
+    confirm_batch(reply, host_.writer().store_batch(members), headers.batch_id, members.size());
+  }
+}
+
+void PublishAdmission::publish_fast(const MessageView& message, const PublishHeaders& headers,
+                                    const Slice* source, std::string_view reply) {
+  using Operation = FastBatches::Operation;
+  const FastBatches::Request request = FastBatches::read(reply);
+  ApiError error;
+  FastBatches::Batch* const batch = fast_batches_.find(request, error);
+  if (batch == nullptr) {
+    refuse(reply, error);
+    return;
+  }
+  host_.wake_at(batch->until);
+  const bool is_new = batch->expected == 1;
+  if (request.operation == Operation::ping || (is_new && request.operation == Operation::start)) {
+    host_.answer(reply, FastBatches::word(*batch));
+  }
+  if (request.operation == Operation::ping) {
+    return;
+  }
+  const auto end = [&](std::uint64_t count) {
+    confirm_batch(reply, batch->last, request.batch, count);
+    fast_batches_.end(request.batch);
+  };
+  const auto ends_by = [&](std::string_view report, std::uint64_t count) {
+    host_.answer(reply, report);
+    if (!request.goes_on) {
+      end(count);
+    }
+    return !request.goes_on;
+  };
+  if (request.sequence != batch->expected &&
+      ends_by(gap_text(batch->expected, request.sequence), batch->expected - 1)) {
+    return;
+  }
+  batch->expected = request.sequence + 1;
+  if (request.operation == Operation::end) {
+    end(request.sequence - 1);
+    return;
+  }
+  const Result result = store(message, headers, source);
+  if (result.kind != PublishVerdict::Kind::refuse) {
+    batch->last = result.sequence;
+  } else if (ends_by(refusal_text(request.sequence, result.error), request.sequence - 1)) {
+    return;
+  }
+  if (request.operation == Operation::commit) {
+    end(request.sequence);
+  } else if (const std::string ack = fast_batches_.word_after(request, *batch); !ack.empty()) {
+    host_.answer(reply, ack);
+  }
+}
+
+void PublishAdmission::confirm(std::string_view reply, std::uint64_t sequence,
+                               std::string_view more) {
+  if (reply.empty()) {
+    return;
+  }
+  ack_text_.assign("{\"stream\":\"").append(stream_.config().name);
+  if (const std::string& domain = context_.step.options->jetstream.domain; !domain.empty()) {
+    ack_text_.append("\",\"domain\":\"").append(domain);
+  }
+  ack_text_.append("\",\"seq\":");
+  append_number(ack_text_, sequence);
+  ack_text_.append(more).append("}");
+  host_.answer(reply, ack_text_);
+}
+
+void PublishAdmission::confirm_batch(std::string_view reply, std::uint64_t sequence,
+                                     std::string_view id, std::uint64_t count) {
+  std::string more = ",\"batch\":\"";
+  more.append(id).append("\",\"count\":");
+  append_number(more, count);
+  confirm(reply, sequence, more);
+}
+
+void PublishAdmission::refuse(std::string_view reply, const ApiError& error) {
+  if (reply.empty()) {
+    context_.drops.add(host_.account().name(), stream_.config().name, error.description);
+    return;
+  }
+  std::string text;
+  JsonWriter json(text, JsonStyle::compact);
+  json.begin_object({});
+  write(json, error);
+  json.text("stream", stream_.config().name);
+  json.number("seq", std::uint64_t{0});
+  json.end_object();
+  if (error.error_code == api_errors::too_many_requests.error_code) {
+    // An overload is reported without waiting for a commit.
+    context_.post.send(host_.account(), reply, {}, "NATS/1.0 429 Too Many Requests\r\n\r\n", text);
+    return;
+  }
+  if (error.error_code == api_errors::insufficient_resources.error_code && is_out_of_space()) {
+    // Earlier entries may not commit for a long time, and this answer does not depend on them.
+    context_.post.send(host_.account(), reply, text);
+    return;
+  }
+  host_.answer(reply, text);
+}
+
+}  // namespace rubus

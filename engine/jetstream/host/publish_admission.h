@@ -1,0 +1,72 @@
+// PublishAdmission: decides on the leader whether and when a published message is stored, and
+// replies to the publisher. Owns the queue of waiting messages and the open batches.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "engine/jetstream/host/atomic_batches.h"
+#include "engine/jetstream/host/fast_batches.h"
+#include "engine/jetstream/host/publish_queue.h"
+
+namespace rubus {
+
+class MessageIdQuota;
+class StreamHost;
+
+class PublishAdmission {
+ public:
+  struct Result {
+    PublishVerdict::Kind kind = PublishVerdict::Kind::store;
+    std::uint64_t sequence = 0;  // of the message, or of the one that it duplicates
+    ApiError error;
+  };
+
+  PublishAdmission(JetStreamContext& context, StreamHost& host, MessageIdQuota& id_quota);
+  ~PublishAdmission() { drop_queue(); }
+  PublishAdmission(const PublishAdmission&) = delete;
+  PublishAdmission& operator=(const PublishAdmission&) = delete;
+
+  void on_publish(const PublishCommand& publish);
+  // Validates a message and stores it, without queueing or replying.
+  Result store(const MessageView& message, const PublishHeaders& headers, const Slice* source);
+  // Checks the limits of memory, disk, account and server for `bytes` of messages from `first` on.
+  std::optional<ApiError> check_resources(const MessageView& first, std::uint64_t bytes,
+                                          std::size_t id_bytes);
+  // False while new messages have to wait for a commit, a checkpoint or the next step.
+  bool is_open() const;
+
+  void drain_queue();
+  void on_timer();
+  void on_leadership_lost();
+
+ private:
+  bool is_congested() const;
+  bool has_memory_for(const MessageView& message) const;
+  bool is_out_of_space() const;
+  void enqueue(const PublishCommand& publish);
+  void drop_queue();
+  void process(const PublishCommand& publish);
+  void publish_atomic(const MessageView& message, const PublishHeaders& headers,
+                      std::string_view reply);
+  void publish_fast(const MessageView& message, const PublishHeaders& headers, const Slice* source,
+                    std::string_view reply);
+  // `more` holds further JSON members.
+  void confirm(std::string_view reply, std::uint64_t sequence, std::string_view more);
+  void confirm_batch(std::string_view reply, std::uint64_t sequence, std::string_view id,
+                     std::uint64_t count);
+  void refuse(std::string_view reply, const ApiError& error);
+
+  JetStreamContext& context_;
+  StreamHost& host_;
+  const Stream& stream_;
+  MessageIdQuota& id_quota_;
+  PublishQueue queue_;
+  AtomicBatches atomic_batches_;
+  FastBatches fast_batches_;
+  std::string ack_text_;  // reused
+};
+
+}  // namespace rubus

@@ -1,0 +1,113 @@
+#include "engine/jetstream/host/state/consumer_set.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace rubus {
+
+ConsumerHost* ConsumerSet::find(std::string_view name) const {
+  const auto found = by_name_.find(name);
+  return found == by_name_.end() ? nullptr : found->second.get();
+}
+
+ConsumerHost* ConsumerSet::find(std::uint32_t number) const {
+  const auto found = by_number_.find(number);
+  return found == by_number_.end() ? nullptr : found->second;
+}
+
+std::vector<ConsumerHost*> ConsumerSet::in_memory() const {
+  std::vector<ConsumerHost*> found;
+  for (const auto& [name, consumer] : by_name_) {
+    if (consumer->state().config().in_memory) {
+      found.push_back(consumer.get());
+    }
+  }
+  return found;
+}
+
+bool ConsumerSet::wants(std::string_view subject) const {
+  return std::any_of(by_name_.begin(), by_name_.end(), [subject](const auto& each) {
+    return each.second->state().wanted().wants_name(subject);
+  });
+}
+
+bool ConsumerSet::needs(std::uint64_t sequence, SubjectNumber subject) const {
+  return !std::all_of(by_name_.begin(), by_name_.end(), [&](const auto& each) {
+    return each.second->state().is_done_with(sequence, subject);
+  });
+}
+
+void ConsumerSet::add(std::unique_ptr<Consumer> state) {
+  const std::uint32_t number = state->number();
+  std::string name = state->name();
+  auto consumer = std::make_unique<ConsumerHost>(context_, host_, std::move(state));
+  last_number_ = std::max(last_number_, number);
+  by_number_[number] = consumer.get();
+  by_name_.emplace(std::move(name), std::move(consumer));
+}
+
+void ConsumerSet::configure(ConsumerHost& consumer, const ConsumerConfig& config,
+                            const Stream& stream) {
+  consumer.state().configure(config, stream);
+  consumer.on_configured();
+}
+
+void ConsumerSet::remove(const ConsumerHost& consumer) {
+  by_number_.erase(consumer.state().number());
+  by_name_.erase(std::string(consumer.state().name()));
+}
+
+void ConsumerSet::on_stored(std::uint64_t sequence, const StreamSubject& subject) {
+  for (const auto& [name, consumer] : by_name_) {
+    consumer->state().on_stored(sequence, subject);
+  }
+}
+
+void ConsumerSet::on_removed(const Stream::Removed& removed) {
+  for (const auto& [name, consumer] : by_name_) {
+    consumer->state().on_removed(removed);
+  }
+}
+
+void ConsumerSet::on_emptied(std::uint64_t next_sequence) {
+  for (const auto& [name, consumer] : by_name_) {
+    consumer->state().on_emptied(next_sequence);
+  }
+}
+
+void ConsumerSet::begin_serving() {
+  for (const auto& [name, consumer] : by_name_) {
+    consumer->begin_serving();
+  }
+}
+
+void ConsumerSet::end_serving() {
+  for (const auto& [name, consumer] : by_name_) {
+    consumer->end_serving();
+  }
+}
+
+void ConsumerSet::notify_deleted() {
+  for (const auto& [name, consumer] : by_name_) {
+    consumer->end();
+  }
+}
+
+void ConsumerSet::pump() {
+  for (const auto& [name, consumer] : by_name_) {
+    consumer->pump();
+  }
+}
+
+std::vector<ConsumerHost*> ConsumerSet::on_timer() {
+  std::vector<ConsumerHost*> inactive;
+  for (const auto& [name, consumer] : by_name_) {
+    consumer->on_timer();
+    if (consumer->is_abandoned()) {
+      inactive.push_back(consumer.get());
+    }
+  }
+  return inactive;
+}
+
+}  // namespace rubus

@@ -1,0 +1,58 @@
+// ConsumerSet: the consumers of one stream replica, and every operation that concerns all of them.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "engine/base/sorted.h"
+#include "engine/jetstream/host/consumer_host.h"
+
+namespace rubus {
+
+class ConsumerSet {
+ public:
+  using ByName = SortedMap<std::string, std::unique_ptr<ConsumerHost>>;
+
+  ConsumerSet(JetStreamContext& context, StreamHost& host) : context_(context), host_(host) {}
+
+  const ByName& by_name() const { return by_name_; }
+  bool empty() const { return by_name_.empty(); }
+  ConsumerHost* find(std::string_view name) const;
+  ConsumerHost* find(std::uint32_t number) const;
+  // The highest number that a consumer ever had. Numbers are not reused.
+  std::uint32_t last_number() const { return last_number_; }
+  void restore_last_number(std::uint32_t number) { last_number_ = number; }
+  std::vector<ConsumerHost*> in_memory() const;
+  // True if the filter of any consumer matches.
+  bool wants(std::string_view subject) const;
+  // True if any consumer has yet to receive or acknowledge the message.
+  bool needs(std::uint64_t sequence, SubjectNumber subject) const;
+
+  // State changes, on every replica. They send nothing.
+  void add(std::unique_ptr<Consumer> state);
+  void configure(ConsumerHost& consumer, const ConsumerConfig& config, const Stream& stream);
+  void remove(const ConsumerHost& consumer);
+  void on_stored(std::uint64_t sequence, const StreamSubject& subject);
+  void on_removed(const Stream::Removed& removed);
+  void on_emptied(std::uint64_t next_sequence);
+
+  // Serving clients, on the leader.
+  void begin_serving();
+  void end_serving();
+  void notify_deleted();
+  void pump();
+  // Returns the consumers that have passed their inactive threshold.
+  std::vector<ConsumerHost*> on_timer();
+
+ private:
+  JetStreamContext& context_;
+  StreamHost& host_;
+  SortedMap<std::uint32_t, ConsumerHost*> by_number_;
+  ByName by_name_;
+  std::uint32_t last_number_ = 0;
+};
+
+}  // namespace rubus

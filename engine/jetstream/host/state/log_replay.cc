@@ -1,0 +1,161 @@
+#include "engine/jetstream/host/state/log_replay.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "engine/base/ensure.h"
+#include "engine/consumer/progress_steps.h"
+#include "engine/jetstream/catalogue/feature_gate.h"
+
+namespace rubus {
+
+bool LogReplay::replay(const StoredEntry& entry) {
+  if (!is_in_batch() ||
+      EntryKind{PackReader(entry.bytes.view()).byte()} == EntryKind::batch_dropped) {
+    return dispatch(entry);
+  }
+  batch_.push_back(entry);
+  if (--batch_left_ > 0) {
+    return true;
+  }
+  const std::vector<StoredEntry> entries = std::exchange(batch_, {});
+  return std::all_of(entries.begin(), entries.end(),
+                     [this](const StoredEntry& each) { return dispatch(each); });
+}
+
+void LogReplay::drop_batch() {
+  for (const StoredEntry& entry : std::exchange(batch_, {})) {
+    if (entry.sequence != 0) {
+      ensure(state_.apply(DiscardedMessage{entry.sequence}), "a sequence can always be skipped");
+    }
+  }
+  batch_left_ = 0;
+}
+
+bool LogReplay::end_unlogged_consumers() { return std::exchange(unneeded_from_, 0) != 0; }
+
+template <class Entry>
+bool LogReplay::decode_and_apply(PackReader& reader) {
+  Entry entry;
+  return entry.read(reader) && reader.is_done() && state_.apply(entry);
+}
+
+bool LogReplay::dispatch(const StoredEntry& entry) {
+  PackReader reader(entry.bytes.view());
+  switch (EntryKind{reader.byte()}) {
+    case EntryKind::message:
+      return replay_message(entry);
+    case EntryKind::progress:
+      return replay_progress(reader);
+    case EntryKind::skipped:
+      return decode_and_apply<SkippedEntry>(reader);
+    case EntryKind::stream_config:
+      return decode_and_apply<StreamIdentity>(reader);
+    case EntryKind::purged:
+      return decode_and_apply<PurgedEntry>(reader);
+    case EntryKind::deleted:
+      return decode_and_apply<DeletedEntry>(reader);
+    case EntryKind::expired:
+      return decode_and_apply<ExpiredEntry>(reader);
+    case EntryKind::stream_deleted:
+      return decode_and_apply<StreamDeletedEntry>(reader);
+    case EntryKind::consumer_config:
+      return decode_and_apply<ConsumerEntry>(reader);
+    case EntryKind::consumer_deleted:
+      return decode_and_apply<ConsumerDeletedEntry>(reader);
+    case EntryKind::clock_set_back:
+      return supported_feature_level(context_) >= feature::clock_corrections &&
+             decode_and_apply<ClockSetBackEntry>(reader);
+    case EntryKind::memory_consumers_lost:
+      end_unlogged_consumers();
+      return decode_and_apply<MemoryConsumersLostEntry>(reader);
+    case EntryKind::batch:
+      batch_left_ = reader.number();
+      return reader.is_done();
+    case EntryKind::batch_dropped:
+      drop_batch();
+      return reader.is_done();
+  }
+  return false;
+}
+
+bool LogReplay::replay_message(const StoredEntry& entry) {
+  const std::optional<MessageView> message = read_message(entry.bytes.view());
+  if (!message.has_value()) {
+    return false;
+  }
+  if (state_.is_standalone_interest()) {
+    evict_unneeded_for(*message);
+  }
+  const PublishHeaders headers =
+      message->header_size == 0 ? PublishHeaders() : read_publish_headers(message->headers());
+  return state_.apply(MessageEntry{entry.sequence, *message, headers});
+}
+
+bool LogReplay::replay_progress(PackReader& reader) {
+  const WallTime wall{reader.signed_number()};
+  PackReader steps(reader.text());
+  ConsumerHost* consumer = nullptr;
+  std::uint64_t sequence = 0;
+  while (!steps.failed() && !steps.is_done()) {
+    const std::uint64_t step = steps.number();
+    const auto mark = static_cast<StepMark>(step & 3U);
+    if (mark == StepMark::consumer) {
+      consumer = state_.consumers().find(static_cast<std::uint32_t>(step >> 2U));
+      continue;
+    }
+    if (consumer == nullptr || mark > StepMark::acknowledged) {
+      return false;
+    }
+    sequence = unfolded(step >> 2U, sequence);
+    const bool is_valid = mark == StepMark::delivered
+                              ? replay_delivery(consumer->state(), sequence, wall)
+                              : state_.apply(AckStep{consumer->state(), sequence, wall});
+    if (!is_valid) {
+      return false;
+    }
+  }
+  return !steps.failed() && reader.is_done();
+}
+
+bool LogReplay::replay_delivery(Consumer& consumer, std::uint64_t sequence, WallTime wall) {
+  const std::optional<PendingMessage> before = consumer.find_pending(sequence);
+  if (!before.has_value() && state_.is_standalone_interest()) {
+    // In a log without its memory consumers (see evict_unneeded_for), replay may lack the message
+    // or still hold earlier ones that were gone at the time.
+    const MessageTable& messages = state_.stream().messages();
+    if (!messages.has(sequence) || (consumer.wants(messages.at(sequence).subject) &&
+                                    !state_.is_outstanding(consumer, sequence))) {
+      return sequence < messages.end();
+    }
+    consumer.pass_over(state_.stream(), sequence);
+  }
+  const NextMessage message{sequence, before.has_value() ? before->deliveries + 1 : 1};
+  return consumer.may_have_delivered(sequence) &&
+         state_.apply(DeliveryStep{consumer, message, wall});
+}
+
+// Releases before feature level 1 did not log the memory consumers of a standalone interest stream,
+// nor the removals that their deletion caused. A logged message that no consumer wants reveals such
+// a log. Messages kept for those consumers must then not push needed ones over the stream's limits.
+void LogReplay::evict_unneeded_for(const MessageView& message) {
+  if (unneeded_from_ == 0 && state_.consumers().wants(message.subject)) {
+    return;
+  }
+  const Stream& stream = state_.stream();
+  const MessageTable& messages = stream.messages();
+  const auto exceeds = [](std::uint64_t value, std::int64_t limit) {
+    return limit > 0 && value > static_cast<std::uint64_t>(limit);
+  };
+  unneeded_from_ = messages.next(unneeded_from_);
+  while (unneeded_from_ < messages.end() &&
+         (exceeds(messages.messages() + 1, stream.config().max_messages) ||
+          exceeds(stream.bytes() + stream.size_of(message), stream.config().max_bytes))) {
+    if (!state_.is_needed(unneeded_from_)) {
+      ensure(state_.apply(DeletedEntry{unneeded_from_, false}), "a message can be deleted");
+    }
+    unneeded_from_ = messages.next(unneeded_from_ + 1);
+  }
+}
+
+}  // namespace rubus

@@ -1,0 +1,191 @@
+#include "engine/jetstream/host/state/replica_state.h"
+
+#include <memory>
+#include <utility>
+
+namespace rubus {
+
+ReplicaState::ReplicaState(JetStreamContext& context, AccountStreams& account, StreamHost& host,
+                           StreamConfig config, WallTime created, bool is_replicated)
+    : step_(context.step),
+      is_replicated_(is_replicated),
+      stream_(std::move(config), created, context.step.table_seed),
+      consumers_(context, host),
+      usage_(context, account, stream_,
+             !is_replicated && stream_.config().storage == StorageKind::memory) {}
+
+bool ReplicaState::is_outstanding(const Consumer& consumer, std::uint64_t sequence) const {
+  const MessageTable& messages = stream_.messages();
+  return messages.has(sequence) && !consumer.is_done_with(sequence, messages.at(sequence).subject);
+}
+
+bool ReplicaState::execute(const MessageEntry& entry) {
+  if (entry.sequence != stream_.last_sequence() + 1 || entry.message.time < stream_.last_time()) {
+    return false;
+  }
+  const std::uint64_t sequence = stream_.store(entry.message, entry.headers);
+  if (consumers_.empty()) {
+    return true;
+  }
+  const MessageTable& messages = stream_.messages();
+  if (messages.has(sequence)) {
+    consumers_.on_stored(sequence, messages.subjects().at(messages.at(sequence).subject));
+  } else {
+    // The message alone exceeds the stream's limits, so consumers never count it.
+    std::erase_if(stream_.removed(), [sequence](const Stream::Removed& removed) {
+      return removed.sequence == sequence;
+    });
+    release(sequence, sequence);
+  }
+  return true;
+}
+
+bool ReplicaState::execute(const DiscardedMessage& message) {
+  stream_.skip(stream_.last_time());
+  release(message.sequence, message.sequence);
+  return true;
+}
+
+bool ReplicaState::execute(const SkippedEntry& entry) {
+  if (entry.time < stream_.last_time()) {
+    return false;
+  }
+  stream_.skip(entry.time);
+  return true;
+}
+
+bool ReplicaState::execute(const ClockSetBackEntry& entry) {
+  if (entry.time >= stream_.last_time()) {
+    return false;
+  }
+  stream_.set_clock_back(entry.time);
+  return true;
+}
+
+bool ReplicaState::execute(const StreamIdentity& entry) {
+  if (entry.config.name != stream_.config().name) {
+    return false;
+  }
+  stream_.configure(entry.config);
+  return true;
+}
+
+bool ReplicaState::execute(const PurgedEntry& entry) {
+  stream_.purge(entry.command);
+  return true;
+}
+
+bool ReplicaState::execute(const DeletedEntry& entry) {
+  if (stream_.remove(entry.sequence) && entry.is_erased) {
+    released_.erased.push_back(entry.sequence);
+  }
+  return true;
+}
+
+bool ReplicaState::execute(const ExpiredEntry& entry) {
+  for (const std::uint64_t sequence : entry.sequences) {
+    stream_.remove(sequence);
+  }
+  return true;
+}
+
+bool ReplicaState::execute(const StreamDeletedEntry& /*entry*/) {
+  is_deleted_ = true;
+  return true;
+}
+
+bool ReplicaState::execute(const ConsumerEntry& entry) {
+  if (ConsumerHost* const consumer = consumers_.find(entry.number)) {
+    consumers_.configure(*consumer, entry.config, stream_);
+    return true;
+  }
+  if (consumers_.find(entry.name) != nullptr) {
+    return false;
+  }
+  consumers_.add(
+      std::make_unique<Consumer>(entry.number, entry.name, entry.config, entry.created, stream_));
+  return true;
+}
+
+bool ReplicaState::execute(const ConsumerDeletedEntry& entry) {
+  const ConsumerHost* const consumer = consumers_.find(static_cast<std::uint32_t>(entry.number));
+  if (consumer == nullptr) {
+    return false;
+  }
+  consumers_.remove(*consumer);
+  remove_without_interest();
+  return true;
+}
+
+// Their messages stay, so a client that creates its consumer again misses none.
+bool ReplicaState::execute(const MemoryConsumersLostEntry& /*entry*/) {
+  for (const ConsumerHost* const consumer : consumers_.in_memory()) {
+    consumers_.remove(*consumer);
+  }
+  return true;
+}
+
+bool ReplicaState::execute(const DeliveryStep& step) {
+  finished_.clear();
+  step.consumer.deliver(step.message, step_.now, step.wall);
+  if (step.consumer.config().ack_policy == AckPolicy::none) {
+    finished_.push_back(step.message.sequence);
+    apply_retention(step.message.sequence);
+  }
+  return true;
+}
+
+bool ReplicaState::execute(const AckStep& step) {
+  finished_.clear();
+  step.consumer.acknowledge(step.sequence, step.wall, finished_);
+  for (const std::uint64_t sequence : finished_) {
+    apply_retention(sequence);
+  }
+  return true;
+}
+
+// Removes a message that a consumer has finished, if the retention policy says so.
+void ReplicaState::apply_retention(std::uint64_t sequence) {
+  const Retention retention = stream_.config().retention;
+  if (retention == Retention::limits || !stream_.messages().has(sequence)) {
+    return;
+  }
+  const bool is_done = retention == Retention::workqueue || !is_needed(sequence);
+  if (is_done) {
+    stream_.remove(sequence);
+  }
+}
+
+void ReplicaState::remove_without_interest() {
+  if (stream_.config().retention != Retention::interest) {
+    return;
+  }
+  const MessageTable& messages = stream_.messages();
+  for (std::uint64_t at = messages.first(); at < messages.end(); at = messages.next(at + 1)) {
+    apply_retention(at);
+  }
+}
+
+void ReplicaState::propagate_removals() {
+  if (const std::uint64_t first = stream_.take_emptied(); first != 0) {
+    consumers_.on_emptied(stream_.last_sequence() + 1);
+    release(first, stream_.last_sequence());
+  }
+  for (const Stream::Removed& removed : stream_.removed()) {
+    consumers_.on_removed(removed);
+    release(removed.sequence, removed.sequence);
+  }
+  stream_.removed().clear();
+  usage_.update();
+}
+
+void ReplicaState::release(std::uint64_t first, std::uint64_t last) {
+  std::vector<ReleasedPayloads::Range>& dropped = released_.dropped;
+  if (!dropped.empty() && first == dropped.back().last + 1) {
+    dropped.back().last = last;
+  } else {
+    dropped.push_back({first, last});
+  }
+}
+
+}  // namespace rubus

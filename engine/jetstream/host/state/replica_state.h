@@ -1,0 +1,96 @@
+// ReplicaState: the state machine of a stream and its consumers.
+//
+// apply() is the only way in which an entry changes it: on the leader (StreamWriter), on a follower
+// and after a restart (LogReplay). It emits nothing: no message, log entry, timer or storage
+// request. Payloads that are no longer needed are listed in released() for CommitTracker.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "engine/jetstream/host/state/consumer_set.h"
+#include "engine/jetstream/host/state/stream_entries.h"
+#include "engine/jetstream/host/state/usage_charge.h"
+
+namespace rubus {
+
+struct ReleasedPayloads {
+  struct Range {
+    std::uint64_t first = 0;
+    std::uint64_t last = 0;
+  };
+  std::vector<Range> dropped;
+  std::vector<std::uint64_t> erased;  // also in `dropped`
+};
+
+class ReplicaState {
+ public:
+  // `host` is passed on to the consumers.
+  ReplicaState(JetStreamContext& context, AccountStreams& account, StreamHost& host,
+               StreamConfig config, WallTime created, bool is_replicated);
+
+  // Returns false if the entry cannot follow the current state.
+  template <class Entry>
+  [[nodiscard]] bool apply(const Entry& entry) {
+    const bool is_valid = execute(entry);
+    propagate_removals();
+    return is_valid;
+  }
+
+  const Stream& stream() const { return stream_; }
+  // For checkpoints and for queries that advance a cache.
+  Stream& mutable_stream() { return stream_; }
+  const ConsumerSet& consumers() const { return consumers_; }
+  ConsumerSet& consumers() { return consumers_; }
+  UsageCharge& usage() { return usage_; }
+  ReleasedPayloads& released() { return released_; }
+  bool is_deleted() const { return is_deleted_; }
+  // The messages that the last DeliveryStep or AckStep finished for its consumer.
+  const std::vector<std::uint64_t>& finished() const { return finished_; }
+
+  bool is_standalone_interest() const {
+    return !is_replicated_ && stream_.config().retention == Retention::interest;
+  }
+  // A memory consumer is logged only if other replicas or interest retention depend on it.
+  bool is_logged(const ConsumerConfig& config) const {
+    return !config.in_memory || is_replicated_ || is_standalone_interest();
+  }
+  // True if any consumer needs this stored message.
+  bool is_needed(std::uint64_t sequence) const {
+    return consumers_.needs(sequence, stream_.messages().at(sequence).subject);
+  }
+  // True if the message exists and the consumer has yet to receive or acknowledge it.
+  bool is_outstanding(const Consumer& consumer, std::uint64_t sequence) const;
+
+ private:
+  bool execute(const MessageEntry& entry);
+  bool execute(const DiscardedMessage& message);
+  bool execute(const SkippedEntry& entry);
+  bool execute(const ClockSetBackEntry& entry);
+  bool execute(const StreamIdentity& entry);
+  bool execute(const PurgedEntry& entry);
+  bool execute(const DeletedEntry& entry);
+  bool execute(const ExpiredEntry& entry);
+  bool execute(const StreamDeletedEntry& entry);
+  bool execute(const ConsumerEntry& entry);
+  bool execute(const ConsumerDeletedEntry& entry);
+  bool execute(const MemoryConsumersLostEntry& entry);
+  bool execute(const DeliveryStep& step);
+  bool execute(const AckStep& step);
+
+  void apply_retention(std::uint64_t sequence);
+  void remove_without_interest();
+  void propagate_removals();
+  void release(std::uint64_t first, std::uint64_t last);
+
+  const StepContext& step_;
+  const bool is_replicated_;
+  bool is_deleted_ = false;
+  Stream stream_;
+  ConsumerSet consumers_;
+  UsageCharge usage_;
+  ReleasedPayloads released_;
+  std::vector<std::uint64_t> finished_;
+};
+
+}  // namespace rubus

@@ -1,0 +1,178 @@
+#include "engine/jetstream/host/state/stream_checkpoints.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "engine/base/ensure.h"
+#include "engine/jetstream/catalogue/feature_gate.h"
+
+namespace rubus {
+
+namespace {
+
+// A restart replays this many entries in 2 to 3 ms. The store asks for a checkpoint only once per
+// segment, which can hold a hundred thousand.
+constexpr std::uint64_t replayed_entries_max = 16'384;
+// Large checkpoints are written less often, or they would cost more than a restart saves.
+constexpr std::uint64_t checkpoint_bytes_per_entry = 16;
+
+// Keys of a checkpoint's parts: the root, and two for each page of messages.
+constexpr std::uint64_t root_key = 0;
+constexpr std::uint64_t rows_key(std::uint64_t first) { return first << 1U; }
+constexpr std::uint64_t gone_key(std::uint64_t first) { return first << 1U | 1U; }
+// Parts of the duplicate window count up from here, above the key of any page.
+constexpr std::uint64_t first_ids_key = std::uint64_t{0xFF} << 56U;
+
+std::string page_rows(const MessagePage& page, const SubjectTable& subjects) {
+  std::string bytes;
+  PackWriter writer(bytes);
+  page.write_rows(writer, subjects);
+  return bytes;
+}
+
+std::string page_gone(const MessagePage& page) {
+  std::string bytes;
+  PackWriter writer(bytes);
+  page.write_gone(writer);
+  return bytes;
+}
+
+}  // namespace
+
+bool StreamCheckpoints::is_due() const {
+  return log_.last() - index_ >=
+         std::max(replayed_entries_max, bytes_ / checkpoint_bytes_per_entry);
+}
+
+std::string StreamCheckpoints::encode_root() const {
+  const Stream& stream = state_.stream();
+  std::string bytes;
+  PackWriter writer(bytes);
+  writer.byte(static_cast<std::uint8_t>(StreamIdentity::kind));
+  StreamIdentity{account_.name(), stream.created(), stream.config()}.write(writer);
+  stream.write(writer);
+  writer.number(state_.consumers().last_number());
+  std::vector<const Consumer*> logged;
+  for (const auto& [name, consumer] : state_.consumers().by_name()) {
+    if (state_.is_logged(consumer->state().config())) {
+      logged.push_back(&consumer->state());
+    }
+  }
+  writer.number(logged.size());
+  for (const Consumer* const consumer : logged) {
+    ConsumerEntry{consumer->number(), consumer->name(), consumer->created(), consumer->config()}
+        .write(writer);
+    std::string progress;
+    PackWriter progress_writer(progress);
+    consumer->write(progress_writer);
+    writer.text(progress);
+  }
+  return bytes;
+}
+
+void StreamCheckpoints::save() {
+  Stream& stream = state_.mutable_stream();
+  SaveCheckpoint checkpoint{log_.id(), log_.last(), {}};
+  const SubjectTable& subjects = stream.messages().subjects();
+  for (const MessageTable::Change& change : stream.messages().changes()) {
+    if (change.page == nullptr) {
+      checkpoint.parts.push_back({rows_key(change.first), {}});
+      checkpoint.parts.push_back({gone_key(change.first), {}});
+      continue;
+    }
+    if (change.has_new_rows) {
+      checkpoint.parts.push_back({rows_key(change.first), page_rows(*change.page, subjects)});
+    }
+    checkpoint.parts.push_back({gone_key(change.first), page_gone(*change.page)});
+  }
+  const bool allows_id_parts = feature_level(context_) >= feature::message_id_parts;
+  for (DuplicateWindow::Part& part : stream.message_ids().take_changed_parts(allows_id_parts)) {
+    checkpoint.parts.push_back({first_ids_key + part.number, std::move(part.bytes)});
+  }
+  checkpoint.parts.push_back({root_key, encode_root()});
+  bytes_ = 0;
+  for (const CheckpointPart& part : checkpoint.parts) {
+    bytes_ += part.bytes.size();
+  }
+  checkpoint.is_compressed = stream.config().compression != Compression::none;
+  stream.saved_messages().forget_changes();
+  index_ = log_.last();
+  if (const RaftGroup* const group = log_.group(); group != nullptr) {
+    group->write_state(checkpoint.parts.emplace_back(CheckpointPart{raft_state_key, {}}).bytes,
+                       index_);
+  }
+  context_.step.store->list.emplace_back(std::move(checkpoint));
+  if (log_.group() != nullptr) {
+    log_.use_group().on_checkpoint(index_);
+  }
+}
+
+bool StreamCheckpoints::restore(std::uint64_t index, std::vector<CheckpointPart>& parts) {
+  Stream& stream = state_.mutable_stream();
+  std::sort(parts.begin(), parts.end(),
+            [](const CheckpointPart& a, const CheckpointPart& b) { return a.key < b.key; });
+  ensure(!parts.empty() && parts.front().key == root_key,
+         "a checkpoint was recognised by its root");
+  for (std::size_t at = 1; at < parts.size(); ++at) {
+    if (parts[at].key >= first_ids_key) {
+      if (!stream.message_ids().restore_part(parts[at].key - first_ids_key, parts[at].bytes)) {
+        return false;
+      }
+      continue;
+    }
+    const std::uint64_t first = parts[at].key >> 1U;
+    const bool has_gone = at + 1 < parts.size() && parts[at + 1].key == gone_key(first);
+    const std::string_view gone = has_gone ? std::string_view(parts[at + 1].bytes) : "";
+    if (parts[at].key != rows_key(first) ||
+        !stream.saved_messages().restore_page(first, parts[at].bytes, gone)) {
+      return false;
+    }
+    at += has_gone ? 1 : 0;
+  }
+  if (!restore_root(parts.front().bytes)) {
+    return false;
+  }
+  log_.restore(index);
+  index_ = index;
+  state_.usage().update();
+  return true;
+}
+
+bool StreamCheckpoints::restore_root(std::string_view bytes) {
+  PackReader reader(bytes);
+  // Skips the identity, from which the state was constructed.
+  reader.byte();
+  reader.text();
+  reader.signed_number();
+  reader.text();
+  if (!state_.mutable_stream().read(reader)) {
+    return false;
+  }
+  state_.consumers().restore_last_number(static_cast<std::uint32_t>(reader.number()));
+  for (std::uint64_t left = reader.count(); left > 0; --left) {
+    if (!restore_consumer(reader)) {
+      return false;
+    }
+  }
+  return reader.is_done();
+}
+
+bool StreamCheckpoints::restore_consumer(PackReader& reader) {
+  ConsumerSet& consumers = state_.consumers();
+  ConsumerEntry entry;
+  if (!entry.read(reader) || reader.failed() || entry.number > consumers.last_number() ||
+      consumers.find(entry.name) != nullptr) {
+    return false;
+  }
+  auto consumer = std::make_unique<Consumer>(
+      entry.number, std::move(entry.name), std::move(entry.config), entry.created, state_.stream());
+  PackReader progress(reader.text());
+  if (!consumer->read(progress, context_.step.now)) {
+    return false;
+  }
+  consumers.add(std::move(consumer));
+  return true;
+}
+
+}  // namespace rubus

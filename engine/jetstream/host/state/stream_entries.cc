@@ -1,0 +1,86 @@
+#include "engine/jetstream/host/state/stream_entries.h"
+
+#include "engine/consumer/consumer_config_json.h"
+#include "engine/stream/stream_config_json.h"
+
+namespace rubus {
+
+void StreamIdentity::write(PackWriter& writer) const {
+  writer.text(account);
+  writer.signed_number(created.nanoseconds);
+  writer.text(stored_text(config));
+}
+
+bool StreamIdentity::read(PackReader& reader) {
+  account = reader.text();
+  created = {reader.signed_number()};
+  const std::string_view text = reader.text();
+  return !reader.failed() && read_stored(text, config);
+}
+
+std::optional<StreamIdentity> read_stream_identity(std::string_view bytes) {
+  PackReader reader(bytes);
+  StreamIdentity identity;
+  if (EntryKind{reader.byte()} != StreamIdentity::kind || !identity.read(reader)) {
+    return std::nullopt;
+  }
+  return identity;
+}
+
+void PurgedEntry::write(PackWriter& writer) const {
+  writer.number(command.below);
+  writer.number(command.keep);
+  writer.text(command.filter);
+}
+
+bool PurgedEntry::read(PackReader& reader) {
+  command.below = reader.number();
+  command.keep = reader.number();
+  command.filter = reader.text();
+  return true;
+}
+
+void DeletedEntry::write(PackWriter& writer) const {
+  writer.number(sequence);
+  writer.truth(is_erased);
+}
+
+bool DeletedEntry::read(PackReader& reader) {
+  sequence = reader.number();
+  is_erased = reader.truth();
+  return true;
+}
+
+void ExpiredEntry::write(PackWriter& writer) const {
+  writer.number(sequences.size());
+  std::uint64_t previous = 0;
+  for (const std::uint64_t sequence : sequences) {
+    writer.number(sequence - previous);
+    previous = sequence;
+  }
+}
+
+bool ExpiredEntry::read(PackReader& reader) {
+  std::uint64_t sequence = 0;
+  for (std::uint64_t left = reader.count(); left > 0; --left) {
+    sequence += reader.number();
+    sequences.push_back(sequence);
+  }
+  return true;
+}
+
+void ConsumerEntry::write(PackWriter& writer) const {
+  writer.number(number);
+  writer.text(name);
+  writer.signed_number(created.nanoseconds);
+  writer.text(stored_text(config));
+}
+
+bool ConsumerEntry::read(PackReader& reader) {
+  number = static_cast<std::uint32_t>(reader.number());
+  name = reader.text();
+  created = {reader.signed_number()};
+  return read_stored(reader.text(), config) && !name.empty() && number != 0;
+}
+
+}  // namespace rubus

@@ -1,0 +1,131 @@
+// The entries of a stream's log as values. write() and read() cover the bytes after the kind.
+// read() returns false for an invalid value; the caller checks the reader for truncation.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "engine/base/packed.h"
+#include "engine/consumer/consumer.h"
+#include "engine/stream/entry_kind.h"
+#include "engine/stream/stream.h"
+
+namespace rubus {
+
+// Creates or updates the stream. The first entry of a log, and the start of a checkpoint's root.
+struct StreamIdentity {
+  static constexpr EntryKind kind = EntryKind::stream_config;
+  std::string account;
+  WallTime created;
+  StreamConfig config;
+
+  void write(PackWriter& writer) const;
+  bool read(PackReader& reader);
+};
+// `bytes` starts with the kind and may continue after the identity.
+std::optional<StreamIdentity> read_stream_identity(std::string_view bytes);
+
+// Encoded as described in message_view.h.
+struct MessageEntry {
+  std::uint64_t sequence;
+  const MessageView& message;
+  const PublishHeaders& headers;
+};
+
+template <EntryKind Kind>
+struct EmptyEntry {
+  static constexpr EntryKind kind = Kind;
+
+  void write(PackWriter& /*writer*/) const {}
+  bool read(PackReader& /*reader*/) { return true; }
+};
+using MemoryConsumersLostEntry = EmptyEntry<EntryKind::memory_consumers_lost>;
+using StreamDeletedEntry = EmptyEntry<EntryKind::stream_deleted>;
+using BatchDroppedEntry = EmptyEntry<EntryKind::batch_dropped>;
+
+template <EntryKind Kind>
+struct NumberEntry {
+  static constexpr EntryKind kind = Kind;
+  std::uint64_t number = 0;
+
+  void write(PackWriter& writer) const { writer.number(number); }
+  bool read(PackReader& reader) {
+    number = reader.number();
+    return true;
+  }
+};
+using BatchEntry = NumberEntry<EntryKind::batch>;  // the number of entries that follow
+using ConsumerDeletedEntry = NumberEntry<EntryKind::consumer_deleted>;
+
+template <EntryKind Kind>
+struct TimeEntry {
+  static constexpr EntryKind kind = Kind;
+  WallTime time;
+
+  void write(PackWriter& writer) const { writer.signed_number(time.nanoseconds); }
+  bool read(PackReader& reader) {
+    time = {reader.signed_number()};
+    return true;
+  }
+};
+using SkippedEntry = TimeEntry<EntryKind::skipped>;
+using ClockSetBackEntry = TimeEntry<EntryKind::clock_set_back>;
+
+struct PurgedEntry {
+  static constexpr EntryKind kind = EntryKind::purged;
+  PurgeCommand command;
+
+  void write(PackWriter& writer) const;
+  bool read(PackReader& reader);
+};
+
+struct DeletedEntry {
+  static constexpr EntryKind kind = EntryKind::deleted;
+  std::uint64_t sequence = 0;
+  bool is_erased = false;  // the bytes on disk are overwritten
+
+  void write(PackWriter& writer) const;
+  bool read(PackReader& reader);
+};
+
+struct ExpiredEntry {
+  static constexpr EntryKind kind = EntryKind::expired;
+  std::vector<std::uint64_t> sequences;  // ascending
+
+  void write(PackWriter& writer) const;
+  bool read(PackReader& reader);
+};
+
+// Creates or updates a consumer.
+struct ConsumerEntry {
+  static constexpr EntryKind kind = EntryKind::consumer_config;
+  std::uint32_t number = 0;
+  std::string name;
+  WallTime created;
+  ConsumerConfig config;
+
+  void write(PackWriter& writer) const;
+  bool read(PackReader& reader);
+};
+
+// The steps of a progress entry, encoded by ProgressLog.
+struct DeliveryStep {
+  Consumer& consumer;
+  NextMessage message;
+  WallTime wall;
+};
+struct AckStep {
+  Consumer& consumer;
+  std::uint64_t sequence;
+  WallTime wall;
+};
+
+// A message of an incomplete batch. It uses up its sequence but is not stored.
+struct DiscardedMessage {
+  std::uint64_t sequence = 0;
+};
+
+}  // namespace rubus

@@ -1,0 +1,65 @@
+#include "engine/jetstream/host/stream_expiry.h"
+
+#include <algorithm>
+#include <optional>
+
+#include "engine/text/go_text.h"
+
+namespace rubus {
+
+void StreamExpiry::expire() {
+  constexpr std::size_t per_step_max = 5'000;  // some milliseconds on a small machine
+  const ExpiredEntry entry{
+      future_messages_.take_expired(stream_, step_.wall, step_.now, per_step_max)};
+  if (entry.sequences.empty()) {
+    return;
+  }
+  const std::vector<std::string> subjects = subjects_to_mark(entry.sequences);
+  writer_.submit(entry, Urgency::lazy);  // if a crash loses it, they expire again
+  write_markers(subjects);
+}
+
+Instant StreamExpiry::next_due() {
+  future_messages_.observe(stream_, step_.wall, step_.now);
+  Instant due = future_messages_.next_due(stream_);
+  if (const std::optional<WallTime> expiry = stream_.next_expiry()) {
+    // At most an hour from now, because the wall clock may be set.
+    due = std::min(due, step_.now + std::min(*expiry - step_.wall, seconds(3600)));
+  }
+  return due;
+}
+
+// The subjects that lose their last message, unless that is a marker itself.
+std::vector<std::string> StreamExpiry::subjects_to_mark(
+    const std::vector<std::uint64_t>& expired) const {
+  std::vector<std::string> subjects;
+  if (stream_.config().delete_marker_ttl.nanoseconds <= 0) {
+    return subjects;
+  }
+  const MessageTable& messages = stream_.messages();
+  SortedMap<SubjectNumber, std::uint64_t> counts;
+  for (const std::uint64_t sequence : expired) {
+    const SubjectNumber number = messages.at(sequence).subject;
+    const StreamSubject& subject = messages.subjects().at(number);
+    if (++counts[number] == subject.messages && !stream_.is_marker(sequence)) {
+      subjects.emplace_back(subject.name());
+    }
+  }
+  return subjects;
+}
+
+void StreamExpiry::write_markers(const std::vector<std::string>& subjects) {
+  std::string body("NATS/1.0\r\nNats-Marker-Reason: MaxAge\r\nNats-TTL: ");
+  body.append(go_duration_text(stream_.config().delete_marker_ttl));
+  body.append("\r\nNats-Rollup: sub\r\n\r\n\r\n");
+  for (const std::string& subject : subjects) {
+    MessageView marker;
+    marker.time = writer_.stamp();
+    marker.subject = subject;
+    marker.body = body;
+    marker.header_size = static_cast<std::uint32_t>(body.size() - 2);
+    admission_.store(marker, read_publish_headers(marker.headers()), nullptr);
+  }
+}
+
+}  // namespace rubus

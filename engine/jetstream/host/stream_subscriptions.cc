@@ -1,0 +1,65 @@
+#include "engine/jetstream/host/stream_subscriptions.h"
+
+#include <string>
+#include <utility>
+
+#include "engine/jetstream/context/jetstream_context.h"
+
+namespace rubus {
+
+void StreamSubscriptions::subscribe(const StreamConfig& config, std::uint32_t stream_number,
+                                    bool is_replicated) {
+  for (const std::string& subject : config.subjects) {
+    add(ServiceKind::stream, stream_number, subject);
+  }
+  if (!is_replicated) {
+    return;
+  }
+  // In a cluster, per-message requests go to the leader only.
+  const auto add_api = [this](Ear kind, const std::string& subject) {
+    add(ServiceKind::jetstream, static_cast<std::uint32_t>(kind), subject);
+  };
+  add_api(Ear::api, "$JS.API.CONSUMER.MSG.NEXT." + config.name + ".>");
+  add_api(Ear::api, "$JS.API.DIRECT.GET." + config.name);
+  add_api(Ear::api, "$JS.API.DIRECT.GET." + config.name + ".>");
+  add_api(Ear::acknowledgement, "$JS.ACK." + config.name + ".>");
+  add_api(Ear::flow, "$JS.FC." + config.name + ".>");
+}
+
+void StreamSubscriptions::add(ServiceKind kind, std::uint32_t number, std::string_view subject) {
+  set_advertised(true);
+  Entry& entry = entries_.emplace_back();
+  entry.service = std::make_unique<Service>(Service{kind, &account_, number});
+  entry.subscription = Subscription::create_for_service(entry.service.get(), subject);
+  account_.insert(entry.subscription);
+}
+
+void StreamSubscriptions::clear() {
+  set_advertised(true);
+  for (const Entry& entry : entries_) {
+    account_.remove(entry.subscription);
+    Subscription::destroy(entry.subscription);
+  }
+  entries_.clear();
+}
+
+void StreamSubscriptions::set_advertised(bool is_advertised) {
+  if (std::exchange(is_advertised_, is_advertised) == is_advertised) {
+    return;
+  }
+  for (const Entry& entry : entries_) {
+    if (is_advertised) {
+      account_.reveal(*entry.subscription);
+    } else {
+      account_.conceal(*entry.subscription);
+    }
+  }
+}
+
+void StreamSubscriptions::count_interest() const {
+  for (const Entry& entry : entries_) {
+    account_.count_interest(*entry.subscription);
+  }
+}
+
+}  // namespace rubus

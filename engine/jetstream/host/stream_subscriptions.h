@@ -1,0 +1,40 @@
+// StreamSubscriptions: the subjects on which the leader of a stream listens.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string_view>
+#include <vector>
+
+#include "engine/accounts/account.h"
+#include "engine/routing/service.h"
+#include "engine/stream/stream_config.h"
+
+namespace rubus {
+
+class StreamSubscriptions {
+ public:
+  explicit StreamSubscriptions(Account& account) : account_(account) {}
+  ~StreamSubscriptions() { clear(); }
+  StreamSubscriptions(const StreamSubscriptions&) = delete;
+  StreamSubscriptions& operator=(const StreamSubscriptions&) = delete;
+
+  void subscribe(const StreamConfig& config, std::uint32_t stream_number, bool is_replicated);
+  void add(ServiceKind kind, std::uint32_t number, std::string_view subject);
+  void clear();
+  // Withdrawn subscriptions still receive messages, but other servers stop sending them.
+  void set_advertised(bool is_advertised);
+  void count_interest() const;
+
+ private:
+  struct Entry {
+    std::unique_ptr<Service> service;
+    Subscription* subscription = nullptr;
+  };
+
+  Account& account_;
+  std::vector<Entry> entries_;
+  bool is_advertised_ = true;
+};
+
+}  // namespace rubus

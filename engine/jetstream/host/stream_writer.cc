@@ -1,0 +1,124 @@
+#include "engine/jetstream/host/stream_writer.h"
+
+#include <optional>
+#include <string>
+
+#include "engine/base/text_number.h"
+#include "engine/jetstream/catalogue/feature_gate.h"
+#include "engine/text/go_text.h"
+
+namespace rubus {
+
+namespace {
+
+// A message must live at least as long as a delete marker, or a watcher could miss both. Returns
+// the body with the longer TTL, or an empty string if the message needs no change.
+std::string with_raised_ttl(const StreamConfig& config, const MessageView& message,
+                            const PublishHeaders& headers) {
+  const Duration least = config.delete_marker_ttl;
+  if (least == Duration{} || headers.time_to_live.empty()) {
+    return {};
+  }
+  const std::optional<Duration> own = read_time_to_live(headers.time_to_live);
+  if (!own.has_value() || *own >= least) {
+    return {};
+  }
+  const auto whole = static_cast<std::uint64_t>(least.nanoseconds / seconds(1).nanoseconds);
+  return replace_header(message.headers(), "Nats-TTL", number_text(whole))
+      .append(message.payload())
+      .append("\r\n");
+}
+
+}  // namespace
+
+WallTime StreamWriter::stamp() {
+  const Stream& stream = state_.stream();
+  const WallTime wall = context_.step.wall;
+  if (stream.is_ahead_of(wall) && feature_level(context_) >= feature::clock_corrections) {
+    context_.step.log(LogLevel::warning,
+                      "JetStream stream '" + account_.name() + " > " + stream.config().name +
+                          "' has a timestamp " + go_duration_text(stream.last_time() - wall) +
+                          " ahead of this server's clock; new messages get the current time. "
+                          "Check time synchronization on all servers");
+    submit(ClockSetBackEntry{wall});
+  }
+  return stream.stamp(wall);
+}
+
+std::uint64_t StreamWriter::store(const MessageView& message, const PublishHeaders& headers,
+                                  const Slice* source) {
+  const Stream& stream = state_.stream();
+  if (const std::string body = with_raised_ttl(stream.config(), message, headers); !body.empty()) {
+    MessageView raised = message;
+    raised.header_size = static_cast<std::uint32_t>(body.size() - message.payload().size() - 2);
+    raised.body = body;
+    return store(raised, read_publish_headers(raised.headers()), nullptr);
+  }
+  const std::uint64_t sequence = stream.last_sequence() + 1;
+  if (stream.config().retention == Retention::interest &&
+      !state_.consumers().wants(message.subject)) {
+    submit(SkippedEntry{message.time});
+    return sequence;
+  }
+  begin_entry();
+  const Slice body =
+      source == nullptr
+          ? Slice::copy_of(context_.step.pool, message.body)
+          : source->part(static_cast<std::size_t>(message.body.data() - source->data()),
+                         message.body.size());
+  log_.append(sequence, body, true, [&message](std::string& text) {
+    write_message_start(text, message.time, message.subject, message.header_size);
+  });
+  apply(MessageEntry{sequence, message, headers});
+  return sequence;
+}
+
+std::uint64_t StreamWriter::store_batch(const std::deque<BatchMember>& members) {
+  append(BatchEntry{members.size()});
+  std::uint64_t last = 0;
+  for (const BatchMember& member : members) {
+    last = store(member.view, member.headers, nullptr);
+  }
+  return last;
+}
+
+void StreamWriter::put_consumer(const ConsumerEntry& entry) {
+  if (state_.is_logged(entry.config)) {
+    append(entry);
+  }
+  apply(entry);
+}
+
+void StreamWriter::delete_consumer(const Consumer& consumer) {
+  const ConsumerDeletedEntry entry{consumer.number()};
+  if (state_.is_logged(consumer.config())) {
+    append(entry);
+  }
+  apply(entry);
+}
+
+void StreamWriter::record_delivery(Consumer& consumer, const NextMessage& message) {
+  apply(DeliveryStep{consumer, message, context_.step.wall});
+  log_step(consumer, StepMark::delivered, message.sequence);
+}
+
+void StreamWriter::record_ack(Consumer& consumer, std::uint64_t sequence) {
+  apply(AckStep{consumer, sequence, context_.step.wall});
+  if (!state_.finished().empty()) {
+    log_step(consumer, StepMark::acknowledged, sequence);
+  }
+}
+
+void StreamWriter::log_step(const Consumer& consumer, StepMark mark, std::uint64_t sequence) {
+  if (state_.is_logged(consumer.config())) {
+    scheduler_.request_end_round();
+    progress_.add(consumer.number(), mark, sequence);
+  } else if (state_.stream().config().retention == Retention::workqueue) {
+    // The log does not know this consumer, so it records the messages that the step removed.
+    for (const std::uint64_t removed : state_.finished()) {
+      append(DeletedEntry{removed, false}, Urgency::lazy);
+    }
+  }
+}
+
+}  // namespace rubus

@@ -1,0 +1,85 @@
+// StreamWriter: how the leader changes a stream. It appends an entry to the log and applies it at
+// once, before it is committed. Callers validate first: nothing here can be refused.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+
+#include "engine/base/ensure.h"
+#include "engine/jetstream/host/progress_log.h"
+#include "engine/jetstream/host/state/replica_state.h"
+#include "engine/jetstream/host/stream_log.h"
+#include "engine/jetstream/host/stream_scheduler.h"
+
+namespace rubus {
+
+// A lazy entry does not cause a flush; it reaches the disk with the next one.
+enum class Urgency : std::uint8_t { urgent, lazy };
+
+class StreamWriter {
+ public:
+  StreamWriter(JetStreamContext& context, const Account& account, StreamLog& log,
+               ReplicaState& state, StreamScheduler& scheduler)
+      : context_(context), account_(account), log_(log), state_(state), scheduler_(scheduler) {}
+
+  template <class Entry>
+  void submit(const Entry& entry, Urgency urgency = Urgency::urgent) {
+    append(entry, urgency);
+    apply(entry);
+  }
+  // For the framing of batches, which is no part of the state.
+  template <class Entry>
+  void append(const Entry& entry, Urgency urgency = Urgency::urgent) {
+    begin_entry();
+    log_.append(Entry::kind, urgency == Urgency::urgent,
+                [&entry](PackWriter& writer) { entry.write(writer); });
+  }
+
+  // The timestamp of a new message. Logs a clock correction first if one is due.
+  WallTime stamp();
+  // Returns the sequence. `source` is the buffer that holds the body, or null to copy it.
+  std::uint64_t store(const MessageView& message, const PublishHeaders& headers,
+                      const Slice* source);
+  // After a crash the log has all of the messages or none. Returns the last sequence.
+  std::uint64_t store_batch(const std::deque<BatchMember>& members);
+
+  void put_consumer(const ConsumerEntry& entry);
+  void delete_consumer(const Consumer& consumer);
+  void record_delivery(Consumer& consumer, const NextMessage& message);
+  void record_ack(Consumer& consumer, std::uint64_t sequence);
+
+  bool has_unwritten_progress() const { return !progress_.empty(); }
+  // Appends consumer progress lazily. If a crash loses it, the messages are delivered again.
+  void write_progress() {
+    if (!progress_.empty() && log_.may_append()) {
+      progress_.append_to(log_, context_.step.wall, false);
+    }
+  }
+  // Makes consumer progress and all lazy entries part of the next flush.
+  void flush() {
+    if (!progress_.empty() || !log_.is_hurried()) {
+      scheduler_.request_end_round();
+      progress_.append_to(log_, context_.step.wall, true);
+    }
+  }
+
+ private:
+  template <class Entry>
+  void apply(const Entry& entry) {
+    ensure(state_.apply(entry), "the leader writes only valid entries");
+  }
+  void begin_entry() {
+    scheduler_.request_end_round();
+    write_progress();
+  }
+  void log_step(const Consumer& consumer, StepMark mark, std::uint64_t sequence);
+
+  JetStreamContext& context_;
+  const Account& account_;
+  StreamLog& log_;
+  ReplicaState& state_;
+  StreamScheduler& scheduler_;
+  ProgressLog progress_;
+};
+
+}  // namespace rubus
