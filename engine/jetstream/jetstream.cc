@@ -6,6 +6,7 @@
 #include "engine/base/text_number.h"
 #include "engine/consumer/ack.h"
 #include "engine/jetstream/api/direct_get.h"
+#include "engine/jetstream/api/stream_lifecycle.h"
 #include "engine/jetstream/host/advisories.h"
 #include "engine/jetstream/quarantine.h"
 #include "engine/jetstream/replication/replication.h"
@@ -44,6 +45,7 @@ JetStream::~JetStream() = default;
 void JetStream::start() {
   if (context_.step.options->jetstream.enabled && context_.step.options->shard.index == 0) {
     state_ = State::starting;
+    context_.metadata = &standalone_;
     if (context_.step.options->cluster.enabled) {
       replication_ = std::make_unique<Replication>(context_, streams_, members_);
     }
@@ -123,10 +125,10 @@ void JetStream::listen(AccountStreams& streams) {
   } else {
     // What concerns every message goes to the leader of the stream alone.
     for (const std::string_view subject :
-         {"INFO", "STREAM.>", "SERVER.>", "META.>", "ACCOUNT.>", "CONSUMER.CREATE.>",
+         {"*", "STREAM.>", "SERVER.>", "META.>", "ACCOUNT.>", "CONSUMER.CREATE.>",
           "CONSUMER.DURABLE.>", "CONSUMER.NAMES.>", "CONSUMER.LIST.>", "CONSUMER.INFO.>",
           "CONSUMER.DELETE.>", "CONSUMER.PAUSE.>", "CONSUMER.RESET.>", "CONSUMER.UNPIN.>",
-          "CONSUMER.LEADER.>"}) {
+          "CONSUMER.LEADER.>", "CONSUMER.PEER.>"}) {
       hear(Ear::api, std::string(api_prefix).append(subject));
     }
   }
@@ -252,7 +254,17 @@ bool JetStream::on_message(const Service& service, const MessageSource& source,
     keep_own(service, publish);
     return true;
   }
-  return serve(service, source, publish);
+  if (serve(service, source, publish)) {
+    return true;
+  }
+  // The sender's server saw a subscription with wildcards, so it did not report "no responders".
+  if (source.kind == ConnectionKind::route && service.kind == ServiceKind::jetstream &&
+      state_ == State::serving && static_cast<Ear>(service.number) != Ear::domain_api) {
+    context_.post.send(*service.account, publish.reply, {},
+                       "NATS/1.0 503\r\nNats-Subject: " + std::string(publish.subject) + "\r\n\r\n",
+                       {});
+  }
+  return false;
 }
 
 // What JetStream itself says may be meant for JetStream: an answer, or a message out of a stream,
@@ -320,7 +332,7 @@ bool JetStream::on_api(AccountStreams& streams, std::string_view subject,
   call.body = payload_of(publish);
   call.reply = publish.reply;
   call.headers = publish.body.substr(0, publish.header_size);
-  call.is_from_client = source.client != nullptr;
+  call.is_from_client = source.kind != ConnectionKind::route;
   const bool is_next = subject.substr(0, next.size()) == next;
   const bool is_direct = subject.substr(0, direct_prefix.size()) == direct_prefix;
   if ((is_next || is_direct) && !call.is_level_served()) {
@@ -352,6 +364,13 @@ void JetStream::fill_asker(const AccountStreams& streams, const MessageSource& s
   }
   context_.delivery.tell_server(source, asker);
   context_.delivery.tell_asker(source, true, asker);
+  if (source.kind == ConnectionKind::route) {  // a route does not say which of its clients asked
+    RequestInfo remote;
+    remote.account = streams.account.name();
+    remote.server = asker.server;
+    remote.cluster = asker.cluster;
+    asker = std::move(remote);
+  }
 }
 
 // Others are to be heard between requests that look at much; and who asks while the logs are still
@@ -455,18 +474,13 @@ bool JetStream::on_flow_answer(AccountStreams& streams, const PublishCommand& pu
   return true;
 }
 
-// An unknown request gets no answer, and no word that nobody listens either.
 void JetStream::on_request(ApiCall& call, std::string_view subject) {
-  std::span<const ApiEndpoint> shared;
-  if (replication_ != nullptr) {
-    call.replication = replication_.get();
-    shared = call.streams.account.is_system() ? operator_endpoints() : cluster_endpoints();
-  }
+  call.replication = replication_.get();
   for (const std::span<const ApiEndpoint> part :
-       {shared, account_endpoints(), stream_endpoints(), consumer_endpoints()}) {
+       {lifecycle_endpoints(), cluster_endpoints(), placement_endpoints(), stream_endpoints(),
+        consumer_endpoints()}) {
     for (const ApiEndpoint& endpoint : part) {
       if (call.is_for(endpoint, subject)) {
-        ++call.streams.requests;
         context_.work += 100;
         if (state_ == State::store_closed && needs_store(call, subject)) {
           call.refuse(api_errors::cluster_not_available);
@@ -477,6 +491,7 @@ void JetStream::on_request(ApiCall& call, std::string_view subject) {
       }
     }
   }
+  call.refuse_unknown(subject);
 }
 
 }  // namespace rubus

@@ -22,6 +22,7 @@
 #include "engine/jetstream/host/stream_table.h"
 #include "engine/jetstream/memory_census.h"
 #include "engine/jetstream/scrub.h"
+#include "engine/jetstream/standalone_meta_group.h"
 #include "engine/routing/message_source.h"
 #include "engine/routing/service.h"
 #include "engine/seam/store.h"
@@ -128,6 +129,7 @@ class JetStream {
   State state_ = State::off;
   std::string trouble_;
   StreamTable streams_;
+  StandaloneMetaGroup standalone_{context_, streams_};
   SortedMap<LogId, std::string> set_aside_;
   // Requests that came when the step had done enough, in order.
   struct PutOff {

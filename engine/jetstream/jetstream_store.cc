@@ -79,6 +79,7 @@ void JetStream::on(StoreReady& ready) {
     replication_->begin(ready);
   } else {
     streams_.begin(ready);
+    standalone_.rebuild();
   }
   context_.step.log(LogLevel::info,
                     replication_ != nullptr

@@ -18,7 +18,47 @@ enum class CommandKind : std::uint8_t {
   stream_wanted = 3,
   stream_unwanted = 4,
   feature_level_raised = 5,
+  stream_adopted = 6,
+  move_finished = 7,
+  node_evacuated = 8,
 };
+
+// In a checkpoint, any number of sections follow the feature level. Never renumbered.
+enum class CatalogueSection : std::uint8_t { adopted_log = 1, move = 2, evacuated_node = 3 };
+
+// The origin ends a command and may be absent.
+void write_origin(PackWriter& writer, const RequestOrigin& origin) {
+  if (!origin.empty()) {
+    writer.text(origin.account);
+    writer.text(origin.subject);
+    writer.text(origin.body);
+    writer.text(origin.client);
+  }
+}
+
+RequestOrigin read_origin(PackReader& reader) {
+  RequestOrigin origin;
+  if (!reader.rest().empty()) {
+    origin.account = reader.text();
+    origin.subject = reader.text();
+    origin.body = reader.text();
+    origin.client = reader.text();
+  }
+  return origin;
+}
+
+StreamAdopted read_adoption(PackReader& reader) {
+  StreamAdopted command;
+  command.member = {reader.number()};
+  command.log = {reader.number()};
+  command.account = reader.text();
+  command.created = {reader.signed_number()};
+  if (!read_stored(reader.text(), command.config) || command.member == MemberId() ||
+      command.log == LogId()) {
+    reader.fail();
+  }
+  return command;
+}
 
 FeatureLevel read_feature_level(PackReader& reader) {
   const std::uint64_t level = reader.number();
@@ -75,16 +115,36 @@ void write_one(PackWriter& writer, const StreamWanted& command) {
   write_members(writer, command.members);
   writer.text(command.reply);
   writer.byte(static_cast<std::uint8_t>(command.answer));
+  write_origin(writer, command.origin);
 }
 void write_one(PackWriter& writer, const StreamUnwanted& command) {
   writer.byte(static_cast<std::uint8_t>(CommandKind::stream_unwanted));
   writer.number(command.group.value);
   writer.text(command.account);
   writer.text(command.reply);
+  write_origin(writer, command.origin);
 }
 void write_one(PackWriter& writer, const FeatureLevelRaised& command) {
   writer.byte(static_cast<std::uint8_t>(CommandKind::feature_level_raised));
   writer.number(command.level);
+}
+void write_one(PackWriter& writer, const StreamAdopted& command) {
+  writer.byte(static_cast<std::uint8_t>(CommandKind::stream_adopted));
+  writer.number(command.member.value);
+  writer.number(command.log.value);
+  writer.text(command.account);
+  writer.signed_number(command.created.nanoseconds);
+  writer.text(stored_text(command.config));
+}
+void write_one(PackWriter& writer, const MoveFinished& command) {
+  writer.byte(static_cast<std::uint8_t>(CommandKind::move_finished));
+  writer.number(command.group.value);
+  writer.number(command.assigned_at);
+}
+void write_one(PackWriter& writer, const NodeEvacuated& command) {
+  writer.byte(static_cast<std::uint8_t>(CommandKind::node_evacuated));
+  writer.number(command.member.value);
+  writer.text(command.process);
 }
 
 }  // namespace
@@ -128,7 +188,8 @@ bool read_catalogue_entry(std::string_view bytes, CatalogueCommand& command) {
       wanted.members = read_members(reader);
       wanted.reply = reader.text();
       wanted.answer = static_cast<StreamAnswer>(reader.byte());
-      if (!is_config || wanted.members.empty() || wanted.answer > StreamAnswer::updated) {
+      wanted.origin = read_origin(reader);
+      if (!is_config || wanted.members.empty() || wanted.answer > StreamAnswer::move_cancelled) {
         return false;
       }
       command = std::move(wanted);
@@ -139,11 +200,21 @@ bool read_catalogue_entry(std::string_view bytes, CatalogueCommand& command) {
       unwanted.group = {reader.number()};
       unwanted.account = reader.text();
       unwanted.reply = reader.text();
+      unwanted.origin = read_origin(reader);
       command = std::move(unwanted);
       break;
     }
     case CommandKind::feature_level_raised:
       command = FeatureLevelRaised{read_feature_level(reader)};
+      break;
+    case CommandKind::stream_adopted:
+      command = read_adoption(reader);
+      break;
+    case CommandKind::move_finished:
+      command = MoveFinished{{reader.number()}, reader.number()};
+      break;
+    case CommandKind::node_evacuated:
+      command = NodeEvacuated{{reader.number()}, std::string(reader.text())};
       break;
     default:
       return false;
@@ -177,7 +248,18 @@ MemberId Catalogue::find_node(std::string_view name_or_hash) const {
 
 bool Catalogue::is_dismissed(MemberId member, std::string_view process) const {
   const auto found = dismissed_.find(member);
-  return found != dismissed_.end() && found->second == process;
+  return found != dismissed_.end() &&
+         (found->second == process || found->second == NodeGone::every_process);
+}
+
+const StreamMove* Catalogue::find_move(GroupId group) const {
+  const auto found = moves_.find(group);
+  return found == moves_.end() ? nullptr : &found->second;
+}
+
+GroupId Catalogue::find_adopted(MemberId member, LogId log) const {
+  const auto found = adopted_.find({member, log});
+  return found == adopted_.end() ? GroupId() : found->second;
 }
 
 GroupId Catalogue::apply(std::uint64_t index, const CatalogueCommand& command) {
@@ -209,6 +291,11 @@ GroupId Catalogue::apply_one(std::uint64_t index, const StreamWanted& command) {
   }
   names_.emplace(std::pair(command.account, command.config.name), group);
   CatalogueStream& stream = streams_[group];
+  if (feature_level_ >= feature::stream_moves && !stream.members.empty() &&
+      stream.members != command.members) {
+    const auto move = moves_.try_emplace(group, StreamMove{0, stream.members, stream.config}).first;
+    move->second.assigned_at = index;
+  }
   stream.account = command.account;
   stream.created = command.created;
   stream.config = command.config;
@@ -232,12 +319,91 @@ GroupId Catalogue::apply_one(std::uint64_t /*index*/, const StreamUnwanted& comm
   }
   names_.erase({found->second.account, found->second.config.name});
   streams_.erase(found);
+  moves_.erase(command.group);
   return command.group;
 }
 
 GroupId Catalogue::apply_one(std::uint64_t /*index*/, const FeatureLevelRaised& command) {
   feature_level_ = std::max(feature_level_, command.level);
   return {};
+}
+
+GroupId Catalogue::apply_one(std::uint64_t index, const StreamAdopted& command) {
+  if (find_adopted(command.member, command.log) != GroupId()) {
+    return {};
+  }
+  const GroupId group = apply_one(
+      index,
+      StreamWanted{{}, command.account, command.created, command.config, {command.member}, {}});
+  if (group != GroupId()) {
+    streams_[group].adopted_log = command.log;
+    adopted_[{command.member, command.log}] = group;
+  }
+  return group;
+}
+
+GroupId Catalogue::apply_one(std::uint64_t /*index*/, const MoveFinished& command) {
+  const StreamMove* const move = find_move(command.group);
+  if (move == nullptr || move->assigned_at != command.assigned_at) {
+    return {};
+  }
+  moves_.erase(command.group);
+  return command.group;
+}
+
+GroupId Catalogue::apply_one(std::uint64_t /*index*/, const NodeEvacuated& command) {
+  if (const auto node = nodes_.find(command.member); node != nodes_.end()) {
+    node->second.evacuated_process = command.process;
+  }
+  return {};
+}
+
+void Catalogue::write_sections(PackWriter& writer) const {
+  for (const auto& [source, group] : adopted_) {
+    writer.byte(static_cast<std::uint8_t>(CatalogueSection::adopted_log));
+    writer.number(source.first.value);
+    writer.number(source.second.value);
+    writer.number(group.value);
+  }
+  for (const auto& [group, move] : moves_) {
+    writer.byte(static_cast<std::uint8_t>(CatalogueSection::move));
+    writer.number(group.value);
+    writer.number(move.assigned_at);
+    write_members(writer, move.members);
+    writer.text(stored_text(move.config));
+  }
+  for (const auto& [member, node] : nodes_) {
+    if (!node.evacuated_process.empty()) {
+      writer.byte(static_cast<std::uint8_t>(CatalogueSection::evacuated_node));
+      writer.number(member.value);
+      writer.text(node.evacuated_process);
+    }
+  }
+}
+
+bool Catalogue::read_section(PackReader& reader) {
+  switch (CatalogueSection{reader.byte()}) {
+    case CatalogueSection::adopted_log: {
+      const MemberId member{reader.number()};
+      const LogId log{reader.number()};
+      const GroupId group{reader.number()};
+      adopted_[{member, log}] = group;
+      if (const auto stream = streams_.find(group); stream != streams_.end()) {
+        stream->second.adopted_log = log;
+      }
+      return true;
+    }
+    case CatalogueSection::move: {
+      StreamMove& move = moves_[GroupId{reader.number()}];
+      move.assigned_at = reader.number();
+      move.members = read_members(reader);
+      return read_stored(reader.text(), move.config) && !move.members.empty();
+    }
+    case CatalogueSection::evacuated_node:
+      apply_one(0, NodeEvacuated{{reader.number()}, std::string(reader.text())});
+      return true;
+  }
+  return false;
 }
 
 void Catalogue::write(PackWriter& writer) const {
@@ -278,6 +444,7 @@ void Catalogue::write(PackWriter& writer) const {
   if (feature_level_ > 0) {
     writer.number(0);
     writer.number(feature_level_);
+    write_sections(writer);
   }
 }
 
@@ -324,6 +491,11 @@ bool Catalogue::read(PackReader& reader) {
     }
     for (std::uint64_t left = reader.count(); left > 0; --left) {
       node->second.tags.emplace_back(reader.text());
+    }
+  }
+  while (!reader.rest().empty()) {
+    if (!read_section(reader)) {
+      return false;
     }
   }
   return reader.is_done();

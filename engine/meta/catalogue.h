@@ -19,7 +19,9 @@
 #include "engine/base/sorted.h"
 #include "engine/base/time.h"
 #include "engine/meta/feature_level.h"
+#include "engine/meta/request_origin.h"
 #include "engine/raft/raft_types.h"
+#include "engine/seam/store.h"
 #include "engine/stream/stream_config.h"
 
 namespace rubus {
@@ -36,11 +38,12 @@ struct NodeKnown {
 // It never comes back, or its operator does not want it any more: then `process` says which start
 // of it is meant, and only a later one may come again.
 struct NodeGone {
+  static constexpr std::string_view every_process = "*";
   MemberId member;
   std::string process;
 };
 // What whoever asked is told, by the one who leads the stream.
-enum class StreamAnswer : std::uint8_t { none, created, found, updated };
+enum class StreamAnswer : std::uint8_t { none, created, found, updated, move_cancelled };
 // A stream is to be, or to be otherwise.
 struct StreamWanted {
   GroupId group;  // 0: a new one
@@ -50,19 +53,40 @@ struct StreamWanted {
   std::vector<MemberId> members;  // the first is to lead at first
   std::string reply;              // for the answer
   StreamAnswer answer = StreamAnswer::none;
+  RequestOrigin origin = {};
 };
 struct StreamUnwanted {
   GroupId group;
   std::string account;
   std::string reply;  // for the answer, by the one who leads the catalogue
+  RequestOrigin origin = {};
 };
 // Every member has announced this level. The committed level never decreases.
 struct FeatureLevelRaised {
   FeatureLevel level = 0;
 };
+// A stream that `member` stored as a standalone server becomes a group with that one member.
+struct StreamAdopted {
+  MemberId member;
+  LogId log;
+  std::string account;
+  WallTime created;
+  StreamConfig config;
+};
+// The group has committed the members that entry `assigned_at` assigned.
+struct MoveFinished {
+  GroupId group;
+  std::uint64_t assigned_at = 0;
+};
+// While this process of the member runs, placement prefers every other server.
+struct NodeEvacuated {
+  MemberId member;
+  std::string process;
+};
 
 using CatalogueCommand =
-    std::variant<NodeKnown, NodeGone, StreamWanted, StreamUnwanted, FeatureLevelRaised>;
+    std::variant<NodeKnown, NodeGone, StreamWanted, StreamUnwanted, FeatureLevelRaised,
+                 StreamAdopted, MoveFinished, NodeEvacuated>;
 
 // An entry of the group's log.
 std::string catalogue_entry(const CatalogueCommand& command);
@@ -75,6 +99,14 @@ struct CatalogueNode {
   std::string server_name;
   std::string hash;
   std::vector<std::string> tags;  // in lower case, as the configuration reader leaves them
+  std::string evacuated_process = {};
+};
+
+// A change of members that has not finished, and the assignment to which a cancellation returns.
+struct StreamMove {
+  std::uint64_t assigned_at = 0;
+  std::vector<MemberId> members;
+  StreamConfig config;
 };
 
 struct CatalogueStream {
@@ -85,6 +117,7 @@ struct CatalogueStream {
   std::vector<MemberId> founders;  // the first members, whatever became of them
   // How often a member was left out: whoever comes back has nothing of the stream any more.
   SortedMap<MemberId, std::uint64_t> departures;
+  LogId adopted_log;  // of its founder; 0: the stream was created in the cluster
 
   std::uint64_t departures_of(MemberId member) const {
     const auto found = departures.find(member);
@@ -113,6 +146,19 @@ class Catalogue {
   // Its operator does not want this process of it.
   bool is_dismissed(MemberId member, std::string_view process) const;
 
+  // Null: the stream is not moving. Moves are tracked from feature::stream_moves on.
+  const StreamMove* find_move(GroupId group) const;
+  // The group that this standalone log became, even if it was deleted since; 0: none.
+  GroupId find_adopted(MemberId member, LogId log) const;
+  // `use(group, stream)` in the order of names.
+  template <class Use>
+  void for_each_stream(const std::string& account, const Use& use) const {
+    for (auto at = names_.lower_bound({account, {}});
+         at != names_.end() && at->first.first == account; ++at) {
+      use(at->second, *find(at->second));
+    }
+  }
+
   // Returns the group that it concerned; 0: none.
   GroupId apply(std::uint64_t index, const CatalogueCommand& command);
 
@@ -125,11 +171,18 @@ class Catalogue {
   GroupId apply_one(std::uint64_t index, const StreamWanted& command);
   GroupId apply_one(std::uint64_t index, const StreamUnwanted& command);
   GroupId apply_one(std::uint64_t index, const FeatureLevelRaised& command);
+  GroupId apply_one(std::uint64_t index, const StreamAdopted& command);
+  GroupId apply_one(std::uint64_t index, const MoveFinished& command);
+  GroupId apply_one(std::uint64_t index, const NodeEvacuated& command);
+  void write_sections(PackWriter& writer) const;
+  bool read_section(PackReader& reader);
 
   Nodes nodes_;
   SortedMap<MemberId, std::string> dismissed_;  // and which process of each
   Streams streams_;
   Names names_;
+  SortedMap<GroupId, StreamMove> moves_;
+  SortedMap<std::pair<MemberId, LogId>, GroupId> adopted_;
   std::uint64_t applied_ = 0;
   FeatureLevel feature_level_ = 0;
 };

@@ -19,8 +19,13 @@ namespace feature {
 inline constexpr FeatureLevel clock_corrections = 1;  // EntryKind::clock_set_back
 // A stream leader answers flow control probes on routes.
 inline constexpr FeatureLevel publish_credit = 1;
-inline constexpr FeatureLevel disk_reports = 1;      // NodeFrame::disk_full, disk_has_space
-inline constexpr FeatureLevel message_id_parts = 1;  // ids in checkpoint parts of their own
+inline constexpr FeatureLevel disk_reports = 1;       // NodeFrame::disk_full, disk_has_space
+inline constexpr FeatureLevel message_id_parts = 1;   // ids in checkpoint parts of their own
+inline constexpr FeatureLevel node_reports = 2;       // NodeFrame::report, proposal
+inline constexpr FeatureLevel stream_adoption = 2;    // StreamAdopted
+inline constexpr FeatureLevel request_origins = 2;    // RequestOrigin in commands
+inline constexpr FeatureLevel stream_moves = 2;       // MoveFinished, NodeEvacuated
+inline constexpr FeatureLevel permanent_removal = 2;  // NodeGone::every_process
 }  // namespace feature
 
 }  // namespace rubus

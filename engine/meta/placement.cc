@@ -15,10 +15,41 @@ struct Candidate {
   bool is_present = false;
   std::size_t streams = 0;
   std::size_t led = 0;
+  bool is_avoided = false;
 };
 
 bool has(const std::vector<MemberId>& members, MemberId member) {
   return std::find(members.begin(), members.end(), member) != members.end();
+}
+
+// Removes each new candidate that lacks a tag with the prefix or shares it with an earlier one.
+void keep_unique_tags(const Catalogue& catalogue, const PlacementRequest& request,
+                      std::vector<Candidate>& candidates) {
+  const auto has_prefix = [&prefix = request.unique_tag](std::string_view tag) {
+    return equals_ignoring_case(tag.substr(0, prefix.size()), prefix);
+  };
+  if (request.unique_tag.empty() || std::ranges::any_of(request.tags, has_prefix)) {
+    return;
+  }
+  SortedSet<std::string> taken;
+  std::vector<Candidate> unique;
+  for (const Candidate& each : candidates) {
+    const std::vector<std::string>& tags = catalogue.find(each.member)->tags;
+    const auto tag = std::ranges::find_if(tags, has_prefix);
+    if ((tag != tags.end() && taken.insert(*tag).second) || each.is_kept) {
+      unique.push_back(each);
+    }
+  }
+  candidates = std::move(unique);
+}
+
+void count_streams(const Catalogue& catalogue, std::vector<Candidate>& candidates) {
+  for (const auto& [group, stream] : catalogue.streams()) {
+    for (Candidate& each : candidates) {
+      each.streams += has(stream.members, each.member) ? 1 : 0;
+      each.led += stream.members.front() == each.member ? 1 : 0;
+    }
+  }
 }
 
 }  // namespace
@@ -37,22 +68,23 @@ std::vector<MemberId> place(const Catalogue& catalogue, const std::vector<Member
     const bool is_kept = has(request.kept, member);
     const bool is_present = has(present, member);
     if ((is_kept || (is_present && !has(request.full, member))) && has_tags(node, request.tags)) {
-      candidates.push_back({member, is_kept, is_present, 0, 0});
+      candidates.push_back({member, is_kept, is_present, 0, 0, has(request.avoided, member)});
     }
   }
   if (candidates.size() < request.replicas) {
     return {};
   }
-  for (const auto& [group, stream] : catalogue.streams()) {
-    for (Candidate& each : candidates) {
-      each.streams += has(stream.members, each.member) ? 1 : 0;
-      each.led += stream.members.front() == each.member ? 1 : 0;
-    }
+  if (candidates.size() > (request.kept.empty() ? 1 : request.replicas)) {  // there is a choice
+    count_streams(catalogue, candidates);
   }
   std::sort(candidates.begin(), candidates.end(), [](const Candidate& a, const Candidate& b) {
-    return std::tuple(!a.is_kept, !a.is_present, a.streams, a.member) <
-           std::tuple(!b.is_kept, !b.is_present, b.streams, b.member);
+    return std::tuple(!a.is_kept, !a.is_present, a.is_avoided, a.streams, a.member) <
+           std::tuple(!b.is_kept, !b.is_present, b.is_avoided, b.streams, b.member);
   });
+  keep_unique_tags(catalogue, request, candidates);
+  if (candidates.size() < request.replicas) {
+    return {};
+  }
   candidates.resize(request.replicas);
   // Of those that keep it already the leader stays who it is.
   if (request.kept.empty()) {

@@ -16,9 +16,12 @@ namespace rubus {
 
 struct PlacementRequest {
   std::size_t replicas = 1;
-  std::vector<MemberId> kept;       // keep it already and stay if they can
-  std::vector<std::string> tags;    // whatever their case
-  std::vector<MemberId> full = {};  // have no room for it (promises.h); who keeps it stays
+  std::vector<MemberId> kept;          // keep it already and stay if they can
+  std::vector<std::string> tags;       // whatever their case
+  std::vector<MemberId> full = {};     // have no room for it (promises.h); who keeps it stays
+  std::vector<MemberId> avoided = {};  // chosen only if the others are too few
+  // Every added member has a tag with this prefix that no other member has; empty: no such rule.
+  std::string unique_tag = {};
 };
 
 bool has_tags(const CatalogueNode& node, const std::vector<std::string>& tags);

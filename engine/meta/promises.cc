@@ -1,5 +1,7 @@
 #include "engine/meta/promises.h"
 
+#include <algorithm>
+
 namespace rubus {
 
 namespace {
@@ -8,6 +10,9 @@ namespace {
 template <class Use>
 void for_each_promise(const Catalogue& catalogue, std::string_view account,
                       const StreamConfig& wanted, const Use& use) {
+  if (wanted.max_bytes <= 0) {
+    return;
+  }
   for (const auto& [group, stream] : catalogue.streams()) {
     const bool is_itself = stream.account == account && stream.config.name == wanted.name;
     if (stream.config.storage == wanted.storage && stream.config.max_bytes > 0 && !is_itself) {
@@ -39,11 +44,20 @@ std::vector<MemberId> nodes_without_room(const Catalogue& catalogue,
 
 bool has_room(const Catalogue& catalogue, const StorageRoom& room, std::string_view account,
               const StreamConfig& wanted) {
+  // Saturates: one `max_bytes` may be as large as the limit's type.
   std::uint64_t promised = 0;
-  for_each_promise(catalogue, account, wanted,
-                   [&](const CatalogueStream& stream, std::uint64_t bytes) {
-                     promised += stream.account == account ? bytes : 0;
-                   });
+  const auto add = [&promised](const StreamConfig& config, std::int64_t copies) {
+    for (; copies > 0 && config.max_bytes > 0; --copies) {
+      promised = std::min(promised + static_cast<std::uint64_t>(config.max_bytes),
+                          std::uint64_t{1} << 63U);
+    }
+  };
+  add(wanted, wanted.replicas - 1);
+  for_each_promise(
+      catalogue, account, wanted, [&](const CatalogueStream& stream, std::uint64_t /*bytes*/) {
+        add(stream.config,
+            stream.account == account ? std::max<std::int64_t>(stream.config.replicas, 1) : 0);
+      });
   return room.can_promise(wanted, promised);
 }
 

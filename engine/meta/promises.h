@@ -16,7 +16,7 @@ namespace rubus {
 std::vector<MemberId> nodes_without_room(const Catalogue& catalogue,
                                          const SortedMap<MemberId, StorageRoom>& rooms,
                                          std::string_view account, const StreamConfig& wanted);
-// The same of the account.
+// The same of the account, where every replica counts.
 bool has_room(const Catalogue& catalogue, const StorageRoom& room, std::string_view account,
               const StreamConfig& wanted);
 

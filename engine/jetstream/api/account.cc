@@ -1,44 +1,40 @@
-// $JS.API.INFO, and what only a cluster can do.
+// $JS.API.INFO: the usage and the limits of an account.
 #include "engine/jetstream/api/call.h"
+#include "engine/jetstream/catalogue/meta_group.h"
 #include "engine/jetstream/host/stream_host.h"
 
 namespace rubus {
 
-namespace {
-
-void needs_cluster(ApiCall& call) { call.refuse(api_errors::cluster_required); }
-
-constexpr std::array<ApiEndpoint, 4> endpoints = {{
-    {"INFO", "account_info", "", answer_account_info},
-    {"STREAM.PEER.REMOVE.*", "stream_remove_peer", "", needs_cluster},
-    {"STREAM.LEADER.STEPDOWN.*", "stream_leader_stepdown", "", needs_cluster},
-    {"CONSUMER.LEADER.STEPDOWN.*.*", "consumer_leader_stepdown", "", needs_cluster},
-}};
-
-}  // namespace
-
-std::span<const ApiEndpoint> account_endpoints() { return endpoints; }
+AccountUsage local_usage(const AccountStreams& streams) {
+  AccountUsage usage{streams.stored, 0, streams.requests, streams.refusals};
+  for (const auto& [name, host] : streams.by_name) {
+    if (host->group() == nullptr || host->group()->role() == RaftRole::leader) {
+      usage.consumers += host->consumers().size();
+    }
+  }
+  return usage;
+}
 
 void answer_account_info(ApiCall& call) {
   const AccountStreams& streams = call.streams;
-  std::uint64_t consumers = 0;
-  std::uint64_t reserved_memory = 0;
-  std::uint64_t reserved_file = 0;
-  for (const auto& [name, home] : streams.by_name) {
-    consumers += home->consumers().size();
-    const StreamConfig& config = home->stream().config();
-    if (config.max_bytes > 0) {
-      (config.storage == StorageKind::memory ? reserved_memory : reserved_file) +=
-          static_cast<std::uint64_t>(config.max_bytes);
-    }
-  }
+  AccountUsage usage = local_usage(streams);
+  usage.add(streams.remote);
+  StoredBytes reserved;
+  std::uint64_t count = 0;
+  call.context.metadata->certain().for_each_stream(
+      streams.account.name(), [&](GroupId /*group*/, const CatalogueStream& stream) {
+        ++count;
+        reserved.of(stream.config.storage) +=
+            static_cast<std::uint64_t>(std::max<std::int64_t>(stream.config.max_bytes, 0));
+      });
+  call.context.work += count;
   call.answer(nullptr, [&](JsonWriter& json) {
-    json.number("memory", streams.stored.memory);
-    json.number("storage", streams.stored.file);
-    json.number("reserved_memory", reserved_memory);
-    json.number("reserved_storage", reserved_file);
-    json.number("streams", std::uint64_t{streams.by_name.size()});
-    json.number("consumers", consumers);
+    json.number("memory", usage.stored.memory);
+    json.number("storage", usage.stored.file);
+    json.number("reserved_memory", reserved.memory);
+    json.number("reserved_storage", reserved.file);
+    json.number("streams", count);
+    json.number("consumers", usage.consumers);
     const AccountJetstream& limits = streams.limits;
     json.begin_object("limits");
     json.number("max_memory", limits.max_memory);
@@ -53,8 +49,8 @@ void answer_account_info(ApiCall& call) {
     json.text_if_set("domain", call.context.step.options->jetstream.domain);
     json.begin_object("api");
     json.number("level", std::int64_t{JetStreamContext::api_level});
-    json.number("total", streams.requests);
-    json.number("errors", streams.refusals);
+    json.number("total", usage.requests);
+    json.number("errors", usage.refusals);
     json.end_object();
   });
 }

@@ -1,8 +1,8 @@
 #include "engine/jetstream/api/call.h"
 
 #include "engine/base/text_number.h"
-#include "engine/jetstream/catalogue/catalogue_keeper.h"
-#include "engine/jetstream/host/advisories.h"
+#include "engine/jetstream/catalogue/meta_group.h"
+#include "engine/jetstream/context/advisory.h"
 #include "engine/jetstream/host/stream_host.h"
 #include "engine/routing/subject.h"
 #include "engine/stream/publish_headers.h"
@@ -10,6 +10,9 @@
 namespace rubus {
 
 bool ApiCall::is_for(const ApiEndpoint& candidate, std::string_view subject) {
+  if (candidate.is_for_operators && !streams.account.is_system()) {
+    return false;
+  }
   TokenCursor wanted(candidate.subject);
   TokenCursor tokens(subject);
   std::string_view token;
@@ -44,20 +47,81 @@ bool ApiCall::is_level_served() const {
                               std::uint64_t{JetStreamContext::api_level};
 }
 
-void ApiCall::tell_audit(std::string_view answer) {
-  if (!asker.server.empty()) {
-    advise_api(context, streams.account, asker, {subject_, body, answer});
+RequestOrigin ApiCall::origin() const {
+  if (asker.server.empty() && resumed_client_.empty()) {
+    return {};
   }
+  return {
+      {}, subject_, std::string(body), resumed_client_.empty() ? asker.json() : resumed_client_};
+}
+
+void ApiCall::resume(const ApiEndpoint& original, std::string_view inbox,
+                     const RequestOrigin& from) {
+  endpoint = &original;
+  reply = inbox;
+  subject_ = from.subject;
+  body = from.body;
+  resumed_client_ = from.client;
+}
+
+// A request counts where it is answered, so that the cluster's sum has it once.
+void ApiCall::tell_audit(std::string_view answer) {
+  ++streams.requests;
+  const RequestOrigin from = origin();
+  if (from.empty()) {
+    return;
+  }
+  publish_advisory(context, streams.account, "API", "api_audit", [&](JsonWriter& json) {
+    json.text("server", context.step.options->identity.server_name);
+    json.literal("client", from.client);
+    json.text("subject", from.subject);
+    json.text_if_set("request", from.body);
+    json.text("response", answer);
+  });
+}
+
+bool ApiCall::answers_for_cluster() const {
+  return context.metadata->leads() || (context.metadata->leader() == MemberId() && is_from_client);
+}
+
+MetaGroup* ApiCall::find_metadata() {
+  if (context.metadata->leads()) {
+    return context.metadata;
+  }
+  if (answers_for_cluster()) {
+    refuse(api_errors::cluster_not_available);
+  }
+  return nullptr;
 }
 
 void ApiCall::serve() {
-  if (!streams.is_enabled && !endpoint->is_for_operators) {
-    refuse(api_errors::not_enabled_for_account);
-  } else if (!is_level_served()) {
-    refuse(api_errors::api_level_required);
+  const bool is_allowed = streams.is_enabled || endpoint->is_for_operators;
+  if (!is_allowed || !is_level_served()) {
+    if (answers_for_cluster()) {
+      refuse(is_allowed ? api_errors::api_level_required : api_errors::not_enabled_for_account);
+    }
+  } else if (endpoint->needs_cluster && replication == nullptr) {
+    refuse(api_errors::cluster_required);
   } else {
     endpoint->handle(*this);
   }
+}
+
+void ApiCall::refuse_unknown(std::string_view subject) {
+  static constexpr ApiEndpoint unknown{">", "system", ""};
+  if (!answers_for_cluster()) {
+    return;
+  }
+  endpoint = &unknown;
+  subject_.assign("$JS.API.").append(subject);
+  ApiError error = api_errors::bad_request;
+  error.description = "request " + subject_ + " is not supported";
+  if (!streams.account.is_system() &&
+      (subject.starts_with("SERVER.") || subject.starts_with("META.") ||
+       subject.starts_with("ACCOUNT."))) {
+    error.description += " outside the system account";
+  }
+  refuse(error);
 }
 
 std::string ApiCall::type_text() const {
@@ -69,7 +133,9 @@ void ApiCall::say(StreamHost* home, std::string_view text) {
   context.work += text.size() / bytes_per_work;
   if (text.size() > JsonWriter::bytes_max) {
     refuse(api_errors::insufficient_resources);
-  } else if (home == nullptr) {
+    return;
+  }
+  if (home == nullptr) {
     context.post.send(streams.account, reply, text);
   } else {
     home->answer(reply, text);
@@ -101,11 +167,10 @@ StreamHost* ApiCall::find_stream() {
     return home;
   }
   // Whoever leads the catalogue knows which streams there are.
-  const CatalogueKeeper* const catalogue = context.catalogue;
-  if (catalogue == nullptr ||
-      (catalogue->leads() &&
-       catalogue->latest().find(streams.account.name(), name(0)) == GroupId())) {
-    refuse(api_errors::stream_not_found);
+  const MetaGroup& metadata = *context.metadata;
+  if (metadata.leads() && metadata.latest().find(streams.account.name(), name(0)) == GroupId()) {
+    refuse(metadata.expects_streams() ? api_errors::cluster_not_available
+                                      : api_errors::stream_not_found);
   } else if (is_from_client && home != nullptr && home->group()->leader().value == 0) {
     refuse(api_errors::cluster_not_available);
   }

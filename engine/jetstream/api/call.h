@@ -16,6 +16,7 @@
 #include "engine/jetstream/api/requests.h"
 #include "engine/jetstream/context/account_streams.h"
 #include "engine/jetstream/context/jetstream_context.h"
+#include "engine/meta/request_origin.h"
 #include "engine/stream/api_error.h"
 #include "engine/stream/stream_config_rules.h"
 #include "engine/text/json_writer.h"
@@ -33,7 +34,8 @@ struct ApiEndpoint {
   std::string_view type;      // "stream_info"; the answer is called "…_response"
   std::string_view on_error;  // members that follow an error
   void (*handle)(ApiCall& call) = nullptr;
-  bool is_for_operators = false;  // who may have no streams of their own
+  bool is_for_operators = false;  // only for the system account
+  bool needs_cluster = false;
 };
 
 class ApiCall {
@@ -46,6 +48,13 @@ class ApiCall {
   // Whether the endpoint is for this subject; then the names in it are taken out.
   bool is_for(const ApiEndpoint& candidate, std::string_view subject);
   void serve();
+  // No endpoint has this subject.
+  void refuse_unknown(std::string_view subject);
+  // The metadata, if this server leads it. Otherwise another server answers, or it was refused.
+  MetaGroup* find_metadata();
+  // To answer later, possibly on another server: keep `reply` and origin(), then resume().
+  RequestOrigin origin() const;
+  void resume(const ApiEndpoint& original, std::string_view inbox, const RequestOrigin& from);
   // The request can do with the level of the API that there is (Nats-Required-Api-Level).
   bool is_level_served() const;
 
@@ -102,20 +111,22 @@ class ApiCall {
 
  private:
   std::string type_text() const;
+  // Every server hears a request. This one gives the answers that any of them could give.
+  bool answers_for_cluster() const;
   void tell_audit(std::string_view answer);
 
+  std::string resumed_client_;  // in place of `asker`
   std::string subject_;         // as asked, for the audit
   StreamHost* home_ = nullptr;  // whose state a refusal rests on; null: nobody's
 };
 
-std::span<const ApiEndpoint> account_endpoints();
 std::span<const ApiEndpoint> stream_endpoints();
 std::span<const ApiEndpoint> consumer_endpoints();
-// Of the streams' endpoints the one with this subject.
-const ApiEndpoint* find_endpoint(std::string_view subject);
 
 // What the server and the account of a request allow.
 StreamRules stream_rules(const ApiCall& call, bool is_pedantic);
+// This server's share of the account's totals.
+AccountUsage local_usage(const AccountStreams& streams);
 // The answer to INFO.
 void answer_account_info(ApiCall& call);
 

@@ -1,18 +1,12 @@
-// $JS.API.STREAM.…: streams are made, changed, shown, emptied and removed; single messages are read
-// and removed.
+// $JS.API.STREAM.…: streams are shown and emptied; single messages are read and removed.
 #include <algorithm>
 
-#include "engine/base/ensure.h"
 #include "engine/base/text_number.h"
 #include "engine/jetstream/api/asset_info.h"
 #include "engine/jetstream/api/call.h"
 #include "engine/jetstream/api/message_search.h"
-#include "engine/jetstream/api/page.h"
 #include "engine/jetstream/api/requests.h"
 #include "engine/jetstream/host/stream_table.h"
-#include "engine/routing/pattern_set.h"
-#include "engine/stream/storage_room.h"
-#include "engine/stream/stream_config_json.h"
 #include "engine/stream/stream_config_rules.h"
 #include "engine/text/base64_text.h"
 #include "engine/text/go_text.h"
@@ -20,185 +14,6 @@
 namespace rubus {
 
 namespace {
-
-// ---- make and change ----------------------------------------------------------------------------
-
-// Whether its subjects are those of another stream already.
-std::optional<ApiError> judge_subjects(ApiCall& call, const StreamConfig& config) {
-  const PatternSet wanted(config.subjects);
-  bool is_taken = false;
-  for (const auto& [name, home] : call.streams.by_name) {
-    if (name != config.name && !is_taken) {
-      is_taken = wanted.overlaps(home->stream().config().subjects);
-    }
-  }
-  call.context.work += wanted.looked_at();
-  if (wanted.takes_too_long()) {
-    return api_errors::stream_invalid_config.with(PatternSet::complaint);
-  }
-  return is_taken ? std::optional<ApiError>(api_errors::subjects_overlap) : std::nullopt;
-}
-
-// What a stream may take at most is promised to it.
-std::optional<ApiError> judge_bytes(ApiCall& call, const StreamConfig& config) {
-  if (config.max_bytes <= 0) {
-    return std::nullopt;
-  }
-  std::uint64_t promised = 0;
-  std::uint64_t promised_by_account = 0;
-  for (const auto& [account, streams] : call.table.accounts()) {
-    for (const auto& [name, home] : streams->by_name) {
-      const StreamConfig& other = home->stream().config();
-      if (other.storage == config.storage && other.max_bytes > 0 &&
-          (streams.get() != &call.streams || name != config.name)) {
-        const std::uint64_t most = static_cast<std::uint64_t>(other.max_bytes);
-        promised += most;
-        promised_by_account += streams.get() == &call.streams ? most : 0;
-      }
-    }
-    call.context.work += streams->by_name.size();
-  }
-  const AccountJetstream& account = call.streams.limits;
-  const JetstreamOptions& server = call.context.step.options->jetstream;
-  if (!StorageRoom{account.max_memory, account.max_file}.can_promise(config, promised_by_account) ||
-      !StorageRoom{server.max_memory_bytes, server.max_file_bytes}.can_promise(config, promised)) {
-    return no_room_for(config);
-  }
-  return std::nullopt;
-}
-
-std::optional<ApiError> judge_room(const ApiCall& call) {
-  const std::int64_t most = call.streams.limits.max_streams;
-  if (most >= 0 && call.streams.by_name.size() >= static_cast<std::uint64_t>(most)) {
-    return api_errors::too_many_streams;
-  }
-  if (!call.context.admits_new_stream()) {
-    return api_errors::insufficient_resources;
-  }
-  return std::nullopt;
-}
-
-void create(ApiCall& call) {
-  StreamRequest request;
-  if (call.refuses(read_stream_request(call.body, call.is_strict(), request)) ||
-      call.refuses(check_new(call.name(0), request.config)) ||
-      call.refuses(complete(request.config, stream_rules(call, request.pedantic)))) {
-    return;
-  }
-  StreamHost* home = call.streams.find(call.name(0));
-  const bool is_new = home == nullptr;
-  if (!is_new && !(home->stream().config() == request.config)) {
-    call.refuse(api_errors::stream_name_in_use);
-    return;
-  }
-  // Who is told to delete the one that was lost must not find another one under its name.
-  if (is_new && call.table.has_lost(call.streams, call.name(0))) {
-    call.refuse(
-        api_errors::stream_invalid_config.with("a stream with this name exists but could not be "
-                                               "recovered: restore its files, or delete it"));
-    return;
-  }
-  if (is_new) {
-    if (call.refuses(judge_room(call)) || call.refuses(judge_bytes(call, request.config)) ||
-        call.refuses(judge_subjects(call, request.config))) {
-      return;
-    }
-    home = &call.table.create(call.streams, std::move(request.config));
-  }
-  call.answer(home, [&](JsonWriter& json) {
-    write_stream_info(json, call.context, *home, {});
-    json.truth_if_set("did_create", true);
-  });
-  if (is_new) {
-    home->advisories().stream_action("create");
-  }
-}
-
-void update(ApiCall& call) {
-  StreamRequest request;
-  if (call.refuses(read_stream_request(call.body, call.is_strict(), request)) ||
-      call.refuses(complete(request.config, stream_rules(call, request.pedantic))) ||
-      call.refuses(check_name(call.name(0), request.config))) {
-    return;
-  }
-  StreamHost* const home = call.find_stream();
-  if (home == nullptr || call.refuses(check_update(home->stream().config(), request.config))) {
-    return;
-  }
-  if (call.refuses(judge_bytes(call, request.config)) ||
-      call.refuses(judge_subjects(call, request.config))) {
-    return;
-  }
-  home->configure(std::move(request.config));
-  call.answer(home, [&](JsonWriter& json) { write_stream_info(json, call.context, *home, {}); });
-  home->advisories().stream_action("modify");
-}
-
-void remove(ApiCall& call) {
-  if (call.refuses(check_empty(call.body))) {
-    return;
-  }
-  if (call.streams.find(call.name(0)) == nullptr &&
-      call.table.give_up_lost(call.streams, call.name(0))) {
-    call.answer(nullptr, [](JsonWriter& json) { json.truth("success", true); });
-    return;
-  }
-  StreamHost* const home = call.find_stream();
-  if (home == nullptr) {
-    return;
-  }
-  call.table.remove(*home);
-  call.answer(home, [](JsonWriter& json) { json.truth("success", true); });
-  home->advisories().stream_action("delete");
-}
-
-// ---- show ---------------------------------------------------------------------------------------
-
-std::vector<const StreamHost*> chosen(ApiCall& call, const StreamListRequest& request) {
-  std::vector<const StreamHost*> homes;
-  call.context.work += call.streams.by_name.size();
-  for (const auto& [name, home] : call.streams.by_name) {
-    const std::vector<std::string>& subjects = home->stream().config().subjects;
-    if (request.subject.empty() || subjects_collide(subjects, std::span(&request.subject, 1))) {
-      homes.push_back(home);
-    }
-  }
-  return homes;
-}
-
-void names(ApiCall& call) {
-  StreamListRequest request;
-  if (call.refuses(read_request(call.body, call.is_strict(), request))) {
-    return;
-  }
-  const std::vector<const StreamHost*> homes = chosen(call, request);
-  call.answer(nullptr, [&](JsonWriter& json) {
-    write_stream_names(json, homes.size(), request.offset,
-                       [&homes](std::uint64_t at) -> std::string_view {
-                         return homes[at]->stream().config().name;
-                       });
-  });
-}
-
-void list(ApiCall& call) {
-  StreamListRequest request;
-  if (call.refuses(read_request(call.body, call.is_strict(), request))) {
-    return;
-  }
-  const std::vector<const StreamHost*> homes = chosen(call, request);
-  StreamInfoWishes wishes;
-  wishes.form = InfoForm::list;
-  call.answer(nullptr, [&](JsonWriter& json) {
-    const PageOf page = write_page(json, homes.size(), request.offset, infos_per_page);
-    json.begin_array("streams");
-    for (std::uint64_t at = page.first; at < page.end; ++at) {
-      json.begin_object({});
-      write_stream_info(json, call.context, *homes[at], wishes);
-      json.end_object();
-    }
-    json.end_array();
-  });
-}
 
 void info(ApiCall& call) {
   StreamInfoRequest request;
@@ -347,13 +162,8 @@ void not_yet(ApiCall& call) {
 
 constexpr std::string_view no_page = R"(,"total":0,"offset":0,"limit":0)";
 
-constexpr std::array<ApiEndpoint, 11> endpoints = {{
-    {"STREAM.CREATE.*", "stream_create", "", create},
-    {"STREAM.UPDATE.*", "stream_update", "", update},
-    {"STREAM.NAMES", "stream_names", R"(,"total":0,"offset":0,"limit":0,"streams":null)", names},
-    {"STREAM.LIST", "stream_list", R"(,"total":0,"offset":0,"limit":0,"streams":[])", list},
+constexpr std::array<ApiEndpoint, 6> endpoints = {{
     {"STREAM.INFO.*", "stream_info", no_page, info},
-    {"STREAM.DELETE.*", "stream_delete", "", remove},
     {"STREAM.PURGE.*", "stream_purge", R"(,"purged":0)", purge},
     {"STREAM.MSG.DELETE.*", "stream_msg_delete", "", delete_message},
     {"STREAM.MSG.GET.*", "stream_msg_get", "", get_message},
@@ -376,13 +186,5 @@ StreamRules stream_rules(const ApiCall& call, bool is_pedantic) {
 }
 
 std::span<const ApiEndpoint> stream_endpoints() { return endpoints; }
-
-const ApiEndpoint* find_endpoint(std::string_view subject) {
-  const auto found =
-      std::find_if(endpoints.begin(), endpoints.end(),
-                   [subject](const ApiEndpoint& each) { return each.subject == subject; });
-  ensure(found != endpoints.end(), "an endpoint is called as it stands in the table");
-  return found;
-}
 
 }  // namespace rubus

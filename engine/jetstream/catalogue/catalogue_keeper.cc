@@ -7,7 +7,6 @@
 #include "engine/base/text_number.h"
 #include "engine/jetstream/catalogue/feature_gate.h"
 #include "engine/jetstream/catalogue/node_frames.h"
-#include "engine/meta/placement.h"
 #include "engine/text/quoted.h"
 
 namespace rubus {
@@ -117,6 +116,7 @@ bool CatalogueKeeper::on_greeting(MemberId from, std::string_view text) {
     return true;
   }
   greetings_[from] = *std::move(greeting);
+  whole_at_ = 0;
   if (refuses(from)) {
     if (context_.step.now >= next_refusal_log_) {
       next_refusal_log_ = context_.step.now + seconds(30);
@@ -188,6 +188,17 @@ SortedMap<MemberId, StorageRoom> CatalogueKeeper::rooms() const {
     rooms[member] = greeting.room;
   }
   return rooms;
+}
+
+std::vector<MemberId> CatalogueKeeper::avoided() const {
+  std::vector<MemberId> members;
+  for (const auto& [member, node] : latest_.nodes()) {
+    if (groups_.lacks_space(member) ||
+        (!node.evacuated_process.empty() && node.evacuated_process == process_of(member))) {
+      members.push_back(member);
+    }
+  }
+  return members;
 }
 
 // The first by name of those who are there. A node stays with its choice for as long as that one
@@ -276,12 +287,49 @@ void CatalogueKeeper::propose(const CatalogueCommand& command) {
   proposed_.push_back({index, command});
 }
 
+void CatalogueKeeper::submit(const CatalogueCommand& command) {
+  if (!leads()) {
+    send_node_frame(links_, context_.step.pool, leader_,
+                    begin_node_frame(NodeFrame::proposal) + catalogue_entry(command));
+    return;
+  }
+  const auto* const finished = std::get_if<MoveFinished>(&command);
+  if (finished != nullptr && latest_.find_move(finished->group) == nullptr) {
+    return;
+  }
+  const auto* const adopted = std::get_if<StreamAdopted>(&command);
+  if (adopted == nullptr ||
+      (latest_.find(adopted->account, adopted->config.name) == GroupId() &&
+       !check_subject_overlap(context_, latest_, adopted->account, adopted->config).has_value())) {
+    propose(command);
+  }
+}
+
+bool CatalogueKeeper::on_proposal(std::string_view frame) {
+  CatalogueCommand command;
+  if (!read_catalogue_entry(open_node_frame(frame).rest(), command)) {
+    return false;
+  }
+  if (leads() && group().may_propose() && latest_.feature_level() >= feature::node_reports) {
+    submit(command);
+  }
+  return true;
+}
+
+CatalogueKeeper::Change CatalogueKeeper::commit(std::uint64_t index, CatalogueCommand command) {
+  const auto* const unwanted = std::get_if<StreamUnwanted>(&command);
+  const CatalogueStream* const deleted =
+      unwanted == nullptr ? nullptr : certain_.find(unwanted->group);
+  std::string name = deleted == nullptr ? std::string() : deleted->config.name;
+  const GroupId changed = certain_.apply(index, command);
+  return {changed, std::move(command), std::move(name)};
+}
+
 std::vector<CatalogueKeeper::Change> CatalogueKeeper::settle_proposed(std::uint64_t index) {
   std::vector<Change> changes;
   for (; !proposed_.empty() && proposed_.front().index <= index; proposed_.pop_front()) {
     Proposed& first = proposed_.front();
-    const GroupId group = certain_.apply(first.index, first.command);
-    changes.push_back({group, std::move(first.command)});
+    changes.push_back(commit(first.index, std::move(first.command)));
   }
   return changes;
 }
@@ -301,9 +349,8 @@ std::vector<CatalogueKeeper::Change> CatalogueKeeper::on(const EntriesCommitted&
     if (!halt_reason_.empty()) {
       break;
     }
-    const GroupId group = certain_.apply(entry.at.index, command);
     latest_.apply(entry.at.index, command);
-    changes.push_back({group, std::move(command)});
+    changes.push_back(commit(entry.at.index, std::move(command)));
   }
   return changes;
 }
@@ -319,6 +366,7 @@ std::vector<CatalogueKeeper::Change> CatalogueKeeper::on(const CommitAdvanced& n
 void CatalogueKeeper::on(const LeaderChanged& news) {
   is_leading_ = news.is_ours;
   leader_ = news.leader;
+  whole_at_ = 0;
   const std::string_view name = name_of(leader_);
   if (leader_.value != 0) {
     context_.step.log(LogLevel::info, "JetStream cluster leader: " + std::string(name));
@@ -457,37 +505,21 @@ void CatalogueKeeper::replace_gone() {
   if (latest_.applied() == whole_at_) {
     return;
   }
-  std::vector<StreamWanted> moves;
-  bool is_whole = true;
-  for (const auto& [group, stream] : latest_.streams()) {
-    const auto is_known = [this](MemberId member) { return latest_.find(member) != nullptr; };
-    if (std::all_of(stream.members.begin(), stream.members.end(), is_known)) {
-      continue;
-    }
-    is_whole = false;
-    PlacementRequest request;
-    std::copy_if(stream.members.begin(), stream.members.end(), std::back_inserter(request.kept),
-                 is_known);
-    if (request.kept.empty()) {
-      continue;  // nobody has it: whoever comes back with it brings it back
-    }
-    request.replicas = stream.members.size();
-    request.tags = stream.config.placement.tags;
-    std::vector<MemberId> members = place(latest_, present(), request);
-    if (!members.empty()) {
-      moves.push_back({group,
-                       stream.account,
-                       stream.created,
-                       stream.config,
-                       std::move(members),
-                       {},
-                       StreamAnswer::none});
+  const auto is_known = [this](MemberId member) { return latest_.find(member) != nullptr; };
+  std::vector<GroupId> incomplete;
+  for (const auto& [id, stream] : latest_.streams()) {
+    const std::int64_t left = std::ranges::count_if(stream.members, is_known);
+    if (left > 0 && left < stream.config.replicas) {
+      incomplete.push_back(id);
     }
   }
-  whole_at_ = is_whole ? latest_.applied() : 0;
-  for (const StreamWanted& move : moves) {
-    propose(move);
+  for (const GroupId id : incomplete) {  // one by one, so that each reservation counts
+    StreamWanted wanted = current_assignment(id, *latest_.find(id));
+    if (!place_replicas(context_, wanted).has_value()) {
+      propose(wanted);
+    }
   }
+  whole_at_ = latest_.applied();
 }
 
 }  // namespace rubus

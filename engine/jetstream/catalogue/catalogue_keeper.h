@@ -18,6 +18,7 @@
 
 #include "engine/jetstream/catalogue/bootstrap.h"
 #include "engine/jetstream/catalogue/greeting.h"
+#include "engine/jetstream/catalogue/meta_group.h"
 #include "engine/jetstream/context/jetstream_context.h"
 #include "engine/member_links.h"
 #include "engine/meta/catalogue.h"
@@ -26,7 +27,7 @@
 
 namespace rubus {
 
-class CatalogueKeeper {
+class CatalogueKeeper final : public MetaGroup {
  public:
   CatalogueKeeper(JetStreamContext& context, GroupTable& groups, MemberLinks& links)
       : context_(context), groups_(groups), links_(links) {}
@@ -38,11 +39,11 @@ class CatalogueKeeper {
   void begin();
 
   // ---- questions --------------------------------------------------------------------------------
-  const Catalogue& certain() const { return certain_; }
-  const Catalogue& latest() const { return latest_; }
+  const Catalogue& certain() const override { return certain_; }
+  const Catalogue& latest() const override { return latest_; }
   const RaftGroup& group() const { return *groups_.find(catalogue_group); }
-  bool leads() const { return is_leading_ && group().is_leading(); }
-  MemberId leader() const { return leader_; }  // 0: nobody is known to lead
+  bool leads() const override { return is_leading_ && group().is_leading(); }
+  MemberId leader() const override { return leader_; }  // 0: nobody is known to lead
   // What this node knows is not older than what was certain when the present leader began.
   bool is_current() const;
   // Somebody took this server out of the cluster; that ends when it starts again.
@@ -54,8 +55,13 @@ class CatalogueKeeper {
   // The loss of one more server may cost more than that server: this one is no full member yet, its
   // former self still is, or a stream changes its members.
   bool is_moving_in() const;
-  std::vector<MemberId> present() const;           // nodes that can be reached, with this one
-  SortedMap<MemberId, StorageRoom> rooms() const;  // of these
+  std::vector<MemberId> present() const override;  // nodes that can be reached, with this one
+  SortedMap<MemberId, StorageRoom> rooms() const override;  // of these
+  std::vector<MemberId> avoided() const override;
+  bool expects_streams() const override {
+    return expects_streams_ && latest_.feature_level() >= feature::stream_adoption;
+  }
+  void set_expects_streams(bool expects) { expects_streams_ = expects; }
   MemberId self() const { return groups_.self(); }
   bool is_connected(MemberId member) const { return links_.find(member) != nullptr; }
   // The level that a connected peer has announced; 0 until its greeting has arrived.
@@ -72,7 +78,12 @@ class CatalogueKeeper {
 
   // ---- what is done -----------------------------------------------------------------------------
   // leads() is true.
-  void propose(const CatalogueCommand& command);
+  void propose(const CatalogueCommand& command) override;
+  void submit(const CatalogueCommand& command) override;
+  bool on_proposal(std::string_view frame);
+  void mark_evacuated(MemberId member) {
+    propose(NodeEvacuated{member, std::string(process_of(member))});
+  }
   // The member is to be here no more, unless it is started again: its streams go to others. leads()
   // is true.
   void dismiss(MemberId member);
@@ -80,6 +91,7 @@ class CatalogueKeeper {
   struct Change {
     GroupId group;
     CatalogueCommand command;
+    std::string deleted_name;  // of the stream, if the command deleted one
   };
   std::vector<Change> on(const EntriesCommitted& news);
   std::vector<Change> on(const CommitAdvanced& news);
@@ -117,6 +129,7 @@ class CatalogueKeeper {
   };
 
   std::size_t reached_voters() const;
+  Change commit(std::uint64_t index, CatalogueCommand command);
   std::vector<Change> settle_proposed(std::uint64_t index);
   Greeting own_greeting() const;
   void greet(MemberId to);
@@ -144,10 +157,11 @@ class CatalogueKeeper {
   Catalogue latest_;
   std::deque<Proposed> proposed_;
   bool is_leading_ = false;
+  bool expects_streams_ = false;
   MemberId leader_;
   std::string saved_;  // the newest checkpoint
   std::uint64_t saved_at_ = 0;
-  std::uint64_t whole_at_ = 0;  // entry of latest_ at which every stream had all its members
+  std::uint64_t whole_at_ = 0;  // entry of latest_ at which no replica could be added
   SortedMap<MemberId, Greeting> greetings_;
   std::string halt_reason_;
   Instant next_refusal_log_;  // a refused peer reconnects again and again

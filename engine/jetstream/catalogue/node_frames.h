@@ -26,6 +26,7 @@ enum class NodeFrame : std::uint8_t {
   message_answer = 65,
   disk_full = 66,  // this and the next have no content (cluster_space.h)
   disk_has_space = 67,
+  proposal = 68,  // a metadata command for the meta leader
 };
 
 // Version and kind; the rest is packed behind them.

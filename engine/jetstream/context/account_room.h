@@ -34,7 +34,9 @@ inline std::optional<ApiError> judge_room(const JetStreamContext& context,
     return most >= 0 &&
            (is_file ? stored.file : stored.memory) + bytes > static_cast<std::uint64_t>(most);
   };
-  if (exceeds(streams.stored, streams.limits.max_memory, streams.limits.max_file)) {
+  const StoredBytes in_cluster{streams.stored.memory + streams.remote.stored.memory,
+                               streams.stored.file + streams.remote.stored.file};
+  if (exceeds(in_cluster, streams.limits.max_memory, streams.limits.max_file)) {
     return api_errors::account_resources_exceeded;
   }
   if (exceeds(context.stored, server.max_memory_bytes, server.max_file_bytes)) {

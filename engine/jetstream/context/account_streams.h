@@ -21,6 +21,22 @@ struct StoredBytes {
   std::uint64_t& of(StorageKind kind) { return kind == StorageKind::memory ? memory : file; }
 };
 
+// What one or more servers contribute to an account's totals.
+struct AccountUsage {
+  StoredBytes stored;
+  std::uint64_t consumers = 0;  // of the streams that they lead
+  std::uint64_t requests = 0;
+  std::uint64_t refusals = 0;
+
+  void add(const AccountUsage& other) {
+    stored.memory += other.stored.memory;
+    stored.file += other.stored.file;
+    consumers += other.consumers;
+    requests += other.requests;
+    refusals += other.refusals;
+  }
+};
+
 struct AccountStreams {
   explicit AccountStreams(Account& of) : account(of) {}
 
@@ -36,6 +52,7 @@ struct AccountStreams {
   StoredBytes stored;
   std::uint64_t requests = 0;
   std::uint64_t refusals = 0;
+  AccountUsage remote;  // on the other servers, as last reported
 };
 
 }  // namespace rubus

@@ -25,6 +25,7 @@ namespace rubus {
 class CatalogueKeeper;
 class ConsumerHost;
 class GroupTable;
+class MetaGroup;
 
 // What the subscriptions of JetStream in an account are for; of messages for streams see
 // StreamHost.
@@ -97,7 +98,8 @@ struct JetStreamContext {
   std::vector<ConsumerHost*> unheard;  // that push, and nobody listens
   std::uint64_t batches = 0;           // that wait to be committed, in all streams
   bool is_disk_full = false;
-  Instant serving_since;  // the logs were read
+  Instant serving_since;          // the logs were read
+  MetaGroup* metadata = nullptr;  // set while JetStream is enabled
   // Of logs that this node keeps with others; null: it keeps its streams alone.
   const CatalogueKeeper* catalogue = nullptr;
   GroupTable* groups = nullptr;

@@ -2,7 +2,6 @@
 
 #include <string>
 
-#include "engine/accounts/request_info.h"
 #include "engine/jetstream/catalogue/replicas.h"
 #include "engine/jetstream/context/jetstream_context.h"
 #include "engine/text/go_text.h"
@@ -19,24 +18,6 @@ std::string_view past_tense(std::string_view action) {
 }
 
 }  // namespace
-
-void advise_api(JetStreamContext& context, Account& account, const RequestInfo& asker,
-                const ApiAudit& audit) {
-  std::string text;
-  JsonWriter json(text, JsonStyle::compact);
-  json.begin_object({});
-  json.text("type", "io.nats.jetstream.advisory.v1.api_audit");
-  json.text("id", context.tokens.token(id_size));
-  json.text("timestamp", go_time_text(context.step.wall));
-  json.text("server", context.step.options->identity.server_name);
-  json.literal("client", asker.json());
-  json.text("subject", audit.subject);
-  json.text_if_set("request", audit.request);
-  json.text("response", audit.response);
-  json.text_if_set("domain", context.step.options->jetstream.domain);
-  json.end_object();
-  context.post.send(account, api_audit_subject, text);
-}
 
 // One event: subject and JSON with what all of them begin with. `write` adds the rest.
 template <class Write>

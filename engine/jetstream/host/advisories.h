@@ -11,18 +11,8 @@ namespace rubus {
 class Account;
 class RaftGroup;
 struct JetStreamContext;
-struct RequestInfo;
 
 inline constexpr std::string_view api_audit_subject = "$JS.EVENT.ADVISORY.API";
-
-// A request to the API and what came of it.
-struct ApiAudit {
-  std::string_view subject;
-  std::string_view request;
-  std::string_view response;
-};
-void advise_api(JetStreamContext& context, Account& account, const RequestInfo& asker,
-                const ApiAudit& audit);
 
 // Those of one stream and its consumers, called as nats-server calls them.
 class StreamAdvisories {

@@ -30,12 +30,6 @@ StreamHost* StreamTable::find(LogId log) const {
 
 // ---- they come and go ---------------------------------------------------------------------------
 
-StreamHost& StreamTable::create(AccountStreams& streams, StreamConfig config) {
-  ensure(streams.find(config.name) == nullptr, "a stream has a name of its own");
-  const LogId log{++newest_log_};
-  return begin(streams, log, std::move(config), context_.step.wall);
-}
-
 StreamHost& StreamTable::begin(AccountStreams& streams, LogId log, StreamConfig config,
                                WallTime created) {
   const std::string name = config.name;

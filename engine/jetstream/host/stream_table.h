@@ -43,8 +43,8 @@ class StreamTable {
     return found == all_.end() ? nullptr : found->second.get();
   }
 
-  // Of this server alone. The name is free.
-  StreamHost& create(AccountStreams& streams, StreamConfig config);
+  // For a new stream of a standalone server.
+  LogId next_log() { return {++newest_log_}; }
   // It is gone for everybody at once; its log goes when that is durable.
   void remove(StreamHost& home);
 
@@ -74,6 +74,19 @@ class StreamTable {
   }
   // The same; it goes from the disk, too.
   bool give_up_lost(const AccountStreams& streams, std::string_view name);
+  // Deletes the unrecovered logs for which `is_deleted(log, lost)` holds.
+  template <class Predicate>
+  void delete_lost_if(const Predicate& is_deleted) {
+    erase_if(lost_, [&](const auto& each) {
+      if (!is_deleted(each.first, each.second)) {
+        return false;
+      }
+      context_.step.store->list.emplace_back(DropLog{each.first});
+      return true;
+    });
+  }
+  // The log stays on the disk but no longer counts as an unrecovered stream.
+  void forget_lost(LogId log) { lost_.erase(log); }
 
   // ---- what the store tells, on a server that keeps its streams alone ---------------------------
   void on(LogFound& found);

@@ -74,6 +74,7 @@ Replication::Replication(JetStreamContext& context, StreamTable& streams, Member
       repair_(context, streams, groups_, links),
       space_(context, groups_, links) {
   context_.catalogue = &catalogue_;
+  context_.metadata = &catalogue_;
   context_.groups = &groups_;
   context_.want_message = [this](GroupId group, std::uint64_t sequence) {
     repair_.want(group, sequence);
@@ -168,6 +169,8 @@ bool Replication::on_frame(MemberId from, const Slice& frame) {
   switch (NodeFrame{text.size() < 2 ? std::uint8_t{0} : static_cast<std::uint8_t>(text[1])}) {
     case NodeFrame::greeting:
       return catalogue_.on_greeting(from, text);
+    case NodeFrame::proposal:
+      return catalogue_.on_proposal(text);
     case NodeFrame::dismissal:
       return on_dismissal(text);
     case NodeFrame::list_question:
@@ -301,6 +304,7 @@ void Replication::on_news(LeaderChanged& news) {
   StreamHost* const home = home_of(news.group);
   if (!news.is_ours) {
     snapshots_.forget(news.group);
+    led_.erase(news.group);
     unsettled_.erase(news.group);
     if (home != nullptr && home->is_astray()) {
       make_again(news.group);
@@ -321,6 +325,7 @@ void Replication::on_news(LeaderChanged& news) {
     home->lead();
     home->advisories().leader_elected(*home->group());
   }
+  led_.insert(news.group);
   unsettled_.insert(news.group);
   bring_in_line(news.group);
 }
@@ -350,6 +355,7 @@ void Replication::leave(GroupId group) {
   snapshots_.forget(group);
   leaving_.erase(group);
   hidden_.erase(group);
+  led_.erase(group);
   streams_.drop(groups_.log_of(group));
   groups_.remove(group);
   unsettled_.erase(group);
@@ -411,7 +417,9 @@ void Replication::on_news(MembershipCommitted& news) {
   if (group.is_leading()) {
     unsettled_.insert(news.group);
   }
-  has_settled_ = has_settled_ && !group.is_former();
+  if (group.is_former()) {
+    reassigned_.insert(news.group);
+  }
 }
 
 void Replication::on_news(ReadAnswered& news) {
@@ -461,6 +469,7 @@ void Replication::on_news(SnapshotArrived& news) {
   }
   if (is_too_long || news.is_last) {
     arriving_ = {};
+    has_settled_ = false;
   }
 }
 

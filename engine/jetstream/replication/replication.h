@@ -19,6 +19,7 @@
 #include <string_view>
 #include <vector>
 
+#include "engine/jetstream/api/stream_assignment.h"
 #include "engine/jetstream/catalogue/catalogue_keeper.h"
 #include "engine/jetstream/context/jetstream_context.h"
 #include "engine/jetstream/replication/cluster_space.h"
@@ -87,13 +88,6 @@ class Replication {
   }
 
  private:
-  // Who asked for a stream, until its leader has it as it was wanted.
-  struct Owed {
-    std::string reply;
-    StreamAnswer answer = StreamAnswer::none;
-    Instant until;
-  };
-
   bool on_frame(MemberId from, const Slice& frame);
   void on_news(LeaderChanged& news);
   void on_news(EntriesCommitted& news);
@@ -112,9 +106,9 @@ class Replication {
   void apply(GroupId group, const RaftEntry& entry);
   void bring_in_line(GroupId group);
   void settle_members(RaftGroup& group, const CatalogueStream& wanted);
-  void answer(GroupId group, StreamHost& home);
-  void answer(const Owed& owed, StreamHost& home);
-  void tell_deleted(const StreamUnwanted& command);
+  void settle_stream(GroupId id);
+  void reconcile_led_streams();
+  bool has_current_metadata() const;
   StreamHost* home_of(GroupId group) const;
   void make_again(GroupId group);
   void leave(GroupId group);
@@ -143,18 +137,18 @@ class Replication {
   };
   SortedMap<GroupId, Leaving> leaving_;
   SortedSet<GroupId> hidden_;  // streams that others are to lead, and do not yet for certain
-  SortedMap<GroupId, std::vector<Owed>> owed_;
+  SortedMap<GroupId, std::vector<AssignmentReply>> owed_;
+  SortedSet<GroupId> led_;                  // their streams have applied the whole log and serve
   SortedSet<GroupId> unsettled_;            // led here, not yet as the catalogue wants them
   SortedMap<ReadTicket, GroupId> undoing_;  // their checkpoints are being read
   std::string arriving_;                    // of a snapshot of the catalogue
   bool is_begun_ = false;
-  bool has_settled_ = false;  // since the catalogue was last found to be current
+  SortedSet<GroupId> reassigned_;  // their local replica may have to begin or end
+  bool has_settled_ = false;       // since the catalogue was last found to be current
   Instant look_at_;
 };
 
-// What a cluster is asked (cluster_requests.cc); these go before those of a server alone.
 std::span<const ApiEndpoint> cluster_endpoints();
-// Of the system account.
-std::span<const ApiEndpoint> operator_endpoints();
+std::span<const ApiEndpoint> placement_endpoints();
 
 }  // namespace rubus

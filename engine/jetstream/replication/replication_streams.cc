@@ -2,8 +2,6 @@
 #include <algorithm>
 
 #include "engine/base/ensure.h"
-#include "engine/jetstream/api/asset_info.h"
-#include "engine/jetstream/api/call.h"
 #include "engine/jetstream/host/stream_table.h"
 #include "engine/jetstream/replication/replication.h"
 
@@ -20,59 +18,77 @@ bool has(const std::vector<MemberId>& members, MemberId member) {
 
 }  // namespace
 
+// Until then the assignments may be older than what the streams have already applied.
+bool Replication::has_current_metadata() const {
+  return catalogue_.is_current() && catalogue_.group().lag() == 0;
+}
+
 void Replication::carry_out(const std::vector<CatalogueKeeper::Change>& changes) {
   for (const CatalogueKeeper::Change& change : changes) {
-    if (const auto* const unwanted = std::get_if<StreamUnwanted>(&change.command);
-        unwanted != nullptr && catalogue_.leads()) {
-      tell_deleted(*unwanted);
-    }
-    const auto* const wanted = std::get_if<StreamWanted>(&change.command);
-    if (wanted == nullptr || change.group == GroupId()) {
+    if (change.group == GroupId()) {
       continue;
     }
-    if (wanted->answer != StreamAnswer::none) {
-      std::vector<Owed>& owed = owed_[change.group];
-      if (owed.size() < askers_max) {
-        owed.push_back({wanted->reply, wanted->answer, context_.step.now + owed_max});
-      }
+    reassigned_.insert(change.group);
+    if (const auto* const unwanted = std::get_if<StreamUnwanted>(&change.command);
+        unwanted != nullptr && catalogue_.leads()) {
+      announce_deletion(context_, streams_, *unwanted, change.deleted_name, nullptr);
     }
-    unsettled_.insert(change.group);
+    const auto* const wanted = std::get_if<StreamWanted>(&change.command);
+    if (wanted != nullptr && wanted->answer != StreamAnswer::none &&
+        owed_[change.group].size() < askers_max) {
+      const RaftGroup* const group = groups_.find(change.group);
+      const bool may_repeat = !has_settled_ || group == nullptr || !group->is_leading();
+      owed_[change.group].push_back({wanted->reply, wanted->answer, wanted->origin, may_repeat,
+                                     context_.step.now + owed_max});
+    }
   }
-  has_settled_ = has_settled_ && changes.empty();
   settle_streams();
+}
+
+void Replication::settle_streams() {
+  if (!has_current_metadata()) {
+    return;
+  }
+  const Catalogue& catalogue = catalogue_.certain();
+  if (!std::exchange(has_settled_, true)) {
+    std::as_const(groups_).for_each(
+        [this](const RaftGroup& group) { reassigned_.insert(group.id()); });
+    for (const auto& [group, stream] : catalogue.streams()) {
+      reassigned_.insert(group);
+    }
+  }
+  reassigned_.erase(catalogue_group);
+  for (const GroupId group : std::exchange(reassigned_, {})) {
+    settle_stream(group);
+    unsettled_.insert(group);
+    bring_in_line(group);
+  }
 }
 
 // A log that the catalogue no longer knows was given up by everybody, if it is old enough for the
 // catalogue to have known it; one that it does not know yet is left alone.
-void Replication::settle_streams() {
-  if (has_settled_ || !catalogue_.is_current()) {
+void Replication::settle_stream(GroupId id) {
+  const Catalogue& catalogue = catalogue_.certain();
+  const CatalogueStream* const stream = catalogue.find(id);
+  const RaftGroup* const group = groups_.find(id);
+  const MemberId self = groups_.self();
+  if (stream != nullptr && has(stream->members, self)) {
+    const std::uint64_t returns = stream->departures_of(self);
+    if (group == nullptr && returns <= returns_max &&
+        !streams_.lost().contains(log_of(id, returns))) {
+      found(id, *stream);
+    }
     return;
   }
-  has_settled_ = true;
-  const Catalogue& catalogue = catalogue_.certain();
-  std::vector<GroupId> gone;
-  std::as_const(groups_).for_each([&](const RaftGroup& group) {
-    const CatalogueStream* const stream = catalogue.find(group.id());
-    const bool is_unknown = stream == nullptr && group.id().value <= catalogue.applied();
-    const bool is_elsewhere =
-        stream != nullptr && !has(stream->members, groups_.self()) && group.is_former();
-    if (group.id() != catalogue_group && (is_unknown || is_elsewhere)) {
-      gone.push_back(group.id());
-    }
-  });
-  for (const GroupId group : gone) {
-    give_up(group);
+  if (group == nullptr) {
+    return;
   }
-  for (const auto& [group, stream] : catalogue.streams()) {
-    const std::uint64_t returns = stream.departures_of(groups_.self());
-    if (has(stream.members, groups_.self()) && groups_.find(group) == nullptr &&
-        returns <= returns_max &&
-        streams_.lost().find(log_of(group, returns)) == streams_.lost().end()) {
-      found(group, stream);
-    }
-  }
-  for (const GroupId group : std::vector<GroupId>(unsettled_.begin(), unsettled_.end())) {
-    bring_in_line(group);
+  // The learner of a cancelled move never receives the entry that removes it.
+  const bool is_abandoned =
+      catalogue.feature_level() >= feature::stream_moves && catalogue.find_move(id) == nullptr &&
+      !group->membership().is_voter(self) && group->role() == RaftRole::follower;
+  if (stream == nullptr ? id.value <= catalogue.applied() : group->is_former() || is_abandoned) {
+    give_up(id);
   }
 }
 
@@ -107,62 +123,36 @@ void Replication::give_up(GroupId group) {
 
 // Of a stream that this node leads.
 void Replication::bring_in_line(GroupId id) {
+  if (!has_current_metadata()) {
+    return;
+  }
   const CatalogueStream* const wanted = catalogue_.certain().find(id);
   const RaftGroup* const known = groups_.find(id);
-  if (wanted == nullptr || known == nullptr || !known->is_leading()) {
+  if (wanted == nullptr || known == nullptr || known->role() != RaftRole::leader) {
     unsettled_.erase(id);
     return;
   }
-  StreamHost* home = home_of(id);
-  if (home == nullptr) {
-    AccountStreams* const account = streams_.find_account(wanted->account);
-    if (account == nullptr) {
-      unsettled_.erase(id);  // this server's configuration lacks the account
-      hand_over(id, {});
-      return;
-    }
-    home = &streams_.begin(*account, known->log_id(), wanted->config, wanted->created);
-    home->lead();
-    home->advisories().leader_elected(*home->group());
-  } else if (!(home->stream().config() == wanted->config)) {
-    home->configure(wanted->config);
+  if (!known->is_leading() || !led_.contains(id)) {
+    return;  // not ready yet, or in a leadership transfer that may still fail
   }
-  answer(id, *home);
+  std::vector<AssignmentReply> replies;
+  if (const auto owed = owed_.find(id); owed != owed_.end()) {
+    replies = std::move(owed->second);
+    owed_.erase(owed);
+  }
+  if (!apply_assignment(context_, streams_, known->log_id(), *wanted, replies)) {
+    unsettled_.erase(id);  // this server's configuration lacks the account
+    hand_over(id, {});
+    return;
+  }
   settle_members(*groups_.use(id), *wanted);
 }
 
-void Replication::tell_deleted(const StreamUnwanted& command) {
-  if (AccountStreams* const account = streams_.find_account(command.account)) {
-    ApiCall call(context_, streams_, *account);
-    call.reply = command.reply;
-    call.endpoint = find_endpoint("STREAM.DELETE.*");
-    call.answer(nullptr, [](JsonWriter& json) { json.truth("success", true); });
-  }
-}
-
-void Replication::answer(GroupId group, StreamHost& home) {
-  const auto found = owed_.find(group);
-  if (found == owed_.end()) {
-    return;
-  }
-  const std::vector<Owed> all = std::move(found->second);
-  owed_.erase(found);
-  for (const Owed& owed : all) {
-    answer(owed, home);
-  }
-}
-
-void Replication::answer(const Owed& owed, StreamHost& home) {
-  ApiCall call(context_, streams_, home.streams());
-  call.reply = owed.reply;
-  call.endpoint =
-      find_endpoint(owed.answer == StreamAnswer::updated ? "STREAM.UPDATE.*" : "STREAM.CREATE.*");
-  call.answer(&home, [&](JsonWriter& json) {
-    write_stream_info(json, context_, home, {});
-    json.truth_if_set("did_create", owed.answer == StreamAnswer::created);
-  });
-  if (owed.answer != StreamAnswer::found) {
-    home.advisories().stream_action(owed.answer == StreamAnswer::created ? "create" : "modify");
+void Replication::reconcile_led_streams() {
+  if (has_current_metadata()) {
+    for (const GroupId group : std::vector<GroupId>(unsettled_.begin(), unsettled_.end())) {
+      bring_in_line(group);
+    }
   }
 }
 
@@ -183,7 +173,12 @@ void Replication::settle_members(RaftGroup& group, const CatalogueStream& wanted
                  [&wanted](MemberId member) { return !has(wanted.members, member); });
   }
   if (needless.empty()) {
-    unsettled_.erase(group.id());
+    const StreamMove* const move = catalogue_.certain().find_move(group.id());
+    if (move == nullptr) {
+      unsettled_.erase(group.id());
+    } else if (!group.is_changing_members()) {
+      catalogue_.submit(MoveFinished{group.id(), move->assigned_at});
+    }
     return;
   }
   const auto away = std::find_if(needless.begin(), needless.end(), [this](MemberId member) {
@@ -201,11 +196,11 @@ void Replication::look() {
   roll_call_.look();
   repair_.look();
   show_kept();
-  for (const GroupId group : std::vector<GroupId>(unsettled_.begin(), unsettled_.end())) {
-    bring_in_line(group);
-  }
+  reconcile_led_streams();
   for (auto at = owed_.begin(); at != owed_.end();) {
-    std::erase_if(at->second, [this](const Owed& each) { return each.until <= context_.step.now; });
+    std::erase_if(at->second, [this](const AssignmentReply& each) {
+      return each.expires <= context_.step.now;
+    });
     at = at->second.empty() ? owed_.erase(at) : std::next(at);
   }
 }

@@ -19,16 +19,15 @@ constexpr std::size_t lists_max = 64;  // at a time; clients ask again
 
 // The stream as lists show it. Only its leader knows how the others are; where nobody leads, each
 // tells what it knows.
-std::string RollCall::entry_of(GroupId group) const {
+std::string list_entry(const JetStreamContext& context, const StreamHost* host) {
   std::string text;
-  const StreamHost* const home = streams_.find(groups_.log_of(group));
-  if (home != nullptr &&
-      (home->group()->role() == RaftRole::leader || home->group()->leader().value == 0)) {
+  if (host != nullptr && (host->group() == nullptr || host->group()->role() == RaftRole::leader ||
+                          host->group()->leader().value == 0)) {
     StreamInfoWishes wishes;
     wishes.form = InfoForm::list;
     JsonWriter json(text, JsonStyle::compact);
     json.begin_object({});
-    write_stream_info(json, context_, *home, wishes);
+    write_stream_info(json, context, *host, wishes);
     json.end_object();
   }
   return text;
@@ -39,11 +38,15 @@ void RollCall::send(MemberId to, NodeFrame kind, const StreamNote& note) {
 }
 
 void RollCall::begin(ApiCall& call, RollPage page, const Catalogue& catalogue) {
-  List list{call.streams.account.name(), std::string(call.reply), call.endpoint, std::move(page), 0,
-            context_.step.now + patience};
+  List list{call.streams.account.name(),
+            std::string(call.reply),
+            call.endpoint,
+            std::move(page),
+            0,
+            context_.step.now + patience,
+            call.origin()};
   const std::uint64_t ticket = ++tickets_;
   for (RollEntry& entry : list.page.entries) {
-    entry.text = entry_of(entry.group);
     const CatalogueStream* const stream = catalogue.find(entry.group);
     if (!entry.text.empty() || stream == nullptr || lists_.size() >= lists_max) {
       continue;
@@ -69,7 +72,8 @@ bool RollCall::on_question(MemberId from, std::string_view text) {
   if (!asked.has_value()) {
     return false;
   }
-  if (const std::string entry = entry_of(asked->group); !entry.empty()) {
+  if (const std::string entry = list_entry(context_, streams_.find(groups_.log_of(asked->group)));
+      !entry.empty()) {
     send(from, NodeFrame::list_answer, {asked->number, asked->group, entry});
   }
   return true;
@@ -111,13 +115,16 @@ void RollCall::finish(const List& list) {
     return;
   }
   ApiCall call(context_, streams_, *account);
-  call.reply = list.reply;
-  call.endpoint = list.endpoint;
-  call.answer(nullptr, [&list](JsonWriter& json) {
-    write_page(json, list.page.total, list.page.offset, infos_per_page);
+  call.resume(*list.endpoint, list.reply, list.origin);
+  answer_list(call, list.page);
+}
+
+void answer_list(ApiCall& call, const RollPage& page) {
+  call.answer(nullptr, [&page](JsonWriter& json) {
+    write_page(json, page.total, page.offset, infos_per_page);
     std::vector<std::string> missing;
     json.begin_array("streams");
-    for (const RollEntry& entry : list.page.entries) {
+    for (const RollEntry& entry : page.entries) {
       if (entry.text.empty()) {
         missing.push_back(entry.name);
       } else {

@@ -20,6 +20,7 @@
 namespace rubus {
 
 class ApiCall;
+class StreamHost;
 class StreamTable;
 struct ApiEndpoint;
 
@@ -35,6 +36,10 @@ struct RollPage {
   std::int64_t offset = 0;
   std::vector<RollEntry> entries;
 };
+
+// The stream as lists show it; empty if this replica cannot speak for it.
+std::string list_entry(const JetStreamContext& context, const StreamHost* host);
+void answer_list(ApiCall& call, const RollPage& page);
 
 class RollCall {
  public:
@@ -58,10 +63,10 @@ class RollCall {
     RollPage page;
     std::size_t missing = 0;
     Instant until;
+    RequestOrigin origin;
   };
 
   void send(MemberId to, NodeFrame kind, const StreamNote& note);
-  std::string entry_of(GroupId group) const;
   void finish(const List& list);
 
   JetStreamContext& context_;

@@ -1,0 +1,86 @@
+#include "engine/jetstream/api/stream_assignment.h"
+
+#include "engine/jetstream/api/asset_info.h"
+#include "engine/jetstream/api/call.h"
+#include "engine/jetstream/context/advisory.h"
+
+namespace rubus {
+
+namespace {
+
+std::string_view response_type(StreamAnswer answer) {
+  if (answer == StreamAnswer::move_cancelled) {
+    return "stream_cancel_move";
+  }
+  return answer == StreamAnswer::updated ? "stream_update" : "stream_create";
+}
+
+void reply_to_assignment(JetStreamContext& context, StreamTable& table, StreamHost& host,
+                         const AssignmentReply& reply, bool announces) {
+  const bool is_own_account = reply.origin.account.empty();
+  AccountStreams* const account =
+      is_own_account ? &host.streams() : table.find_account(reply.origin.account);
+  if (account == nullptr) {
+    return;
+  }
+  const ApiEndpoint endpoint{"", response_type(reply.answer), ""};
+  const RequestOrigin unaudited;
+  ApiCall call(context, table, *account);
+  call.resume(endpoint, reply.inbox, announces ? reply.origin : unaudited);
+  call.answer(is_own_account ? &host : nullptr, [&](JsonWriter& json) {
+    write_stream_info(json, context, host, {});
+    // A standalone nats-server also says so of a stream that existed.
+    json.truth_if_set("did_create",
+                      reply.answer == StreamAnswer::created ||
+                          (reply.answer == StreamAnswer::found && host.group() == nullptr));
+  });
+  if (announces && reply.answer != StreamAnswer::found) {
+    host.advisories().stream_action(reply.answer == StreamAnswer::created ? "create" : "modify");
+  }
+}
+
+}  // namespace
+
+bool apply_assignment(JetStreamContext& context, StreamTable& table, LogId log,
+                      const CatalogueStream& assigned, std::span<const AssignmentReply> replies) {
+  StreamHost* host = table.find(log);
+  const bool is_new = host == nullptr;
+  const bool is_changed = !is_new && !(host->stream().config() == assigned.config);
+  if (is_new) {
+    AccountStreams* const account = table.find_account(assigned.account);
+    if (account == nullptr) {
+      return false;
+    }
+    host = &table.begin(*account, log, assigned.config, assigned.created);
+    if (host->group() != nullptr) {
+      host->lead();
+      host->advisories().leader_elected(*host->group());
+    }
+  } else if (is_changed) {
+    host->configure(assigned.config);
+  }
+  for (const AssignmentReply& reply : replies) {
+    const bool took_effect_here = is_new || (is_changed && &reply == &replies.back());
+    reply_to_assignment(context, table, *host, reply, took_effect_here || !reply.may_repeat);
+  }
+  return true;
+}
+
+void announce_deletion(JetStreamContext& context, StreamTable& table, const StreamUnwanted& command,
+                       const std::string& name, StreamHost* host) {
+  AccountStreams* const account = table.find_account(command.account);
+  if (account == nullptr) {
+    return;
+  }
+  const ApiEndpoint endpoint{"", "stream_delete", ""};
+  ApiCall call(context, table, *account);
+  call.resume(endpoint, command.reply, command.origin);
+  call.answer(host, [](JsonWriter& json) { json.truth("success", true); });
+  publish_advisory(context, account->account, "STREAM.DELETED." + name, "stream_action",
+                   [&name](JsonWriter& json) {
+                     json.text("stream", name);
+                     json.text("action", "delete");
+                   });
+}
+
+}  // namespace rubus

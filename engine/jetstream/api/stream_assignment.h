@@ -1,0 +1,32 @@
+// What follows a committed stream command: the leading replica takes on the assignment, and the
+// client gets its reply.
+#pragma once
+
+#include <span>
+#include <string>
+
+#include "engine/jetstream/host/stream_table.h"
+#include "engine/meta/catalogue.h"
+
+namespace rubus {
+
+struct AssignmentReply {
+  std::string inbox;
+  StreamAnswer answer = StreamAnswer::none;
+  RequestOrigin origin;
+  // Another leader or an earlier process may have replied already. Advisories then go out only if
+  // this server changes the stream.
+  bool may_repeat = false;
+  Instant expires = Instant::never();
+};
+
+// Creates the stream in `log` or updates it, then sends the replies. This server leads the log.
+// False: the stream's account is not configured here.
+bool apply_assignment(JetStreamContext& context, StreamTable& table, LogId log,
+                      const CatalogueStream& assigned, std::span<const AssignmentReply> replies);
+
+// With `host`, the reply waits until that stream's log is durable.
+void announce_deletion(JetStreamContext& context, StreamTable& table, const StreamUnwanted& command,
+                       const std::string& name, StreamHost* host);
+
+}  // namespace rubus

@@ -1,0 +1,244 @@
+#include "engine/jetstream/api/stream_lifecycle.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "engine/base/text_number.h"
+#include "engine/jetstream/api/page.h"
+#include "engine/jetstream/catalogue/feature_gate.h"
+#include "engine/jetstream/host/stream_table.h"
+#include "engine/meta/promises.h"
+#include "engine/routing/pattern_set.h"
+#include "engine/stream/stream_config_json.h"
+#include "engine/text/quoted.h"
+
+namespace rubus {
+
+namespace {
+
+RequestOrigin origin_for_command(const ApiCall& call) {
+  return feature_level(call.context) >= feature::request_origins ? call.origin() : RequestOrigin();
+}
+
+std::optional<ApiError> check_stream_count(const ApiCall& call) {
+  if (const std::int64_t limit = call.streams.limits.max_streams; limit >= 0) {
+    std::int64_t count = 0;
+    call.context.metadata->latest().for_each_stream(
+        call.streams.account.name(),
+        [&count](GroupId /*group*/, const CatalogueStream& /*stream*/) { ++count; });
+    if (count >= limit) {
+      return api_errors::too_many_streams;
+    }
+  }
+  if (!call.context.admits_new_stream()) {
+    return api_errors::insufficient_resources;
+  }
+  return std::nullopt;
+}
+
+// The account and the servers that already hold the stream must be able to reserve `max_bytes`.
+std::optional<ApiError> check_reservation(const ApiCall& call, const StreamWanted& wanted) {
+  const MetaGroup& metadata = *call.context.metadata;
+  const AccountJetstream& limits = call.streams.limits;
+  const std::vector<MemberId> full =
+      nodes_without_room(metadata.latest(), metadata.rooms(), wanted.account, wanted.config);
+  call.context.work += metadata.latest().streams().size();
+  if (!has_room(metadata.latest(), {limits.max_memory, limits.max_file}, wanted.account,
+                wanted.config) ||
+      std::ranges::find_first_of(full, wanted.members) != full.end()) {
+    return no_room_for(wanted.config);
+  }
+  return std::nullopt;
+}
+
+// A standalone server's metadata lacks the streams that it could not recover.
+bool is_unrecovered(const ApiCall& call, std::string_view name) {
+  return call.replication == nullptr && call.streams.find(name) == nullptr &&
+         call.table.has_lost(call.streams, name);
+}
+
+void create_stream(ApiCall& call) {
+  const MetaGroup* const metadata = call.find_metadata();
+  StreamRequest request;
+  if (metadata == nullptr ||
+      call.refuses(read_stream_request(call.body, call.is_strict(), request)) ||
+      call.refuses(check_new(call.name(0), request.config)) ||
+      call.refuses(complete(request.config, stream_rules(call, request.pedantic)))) {
+    return;
+  }
+  const GroupId group = metadata->latest().find(call.streams.account.name(), call.name(0));
+  const CatalogueStream* const existing = metadata->latest().find(group);
+  if (existing == nullptr) {
+    if (std::optional<StreamWanted> wanted = assign_new_stream(call, std::move(request.config))) {
+      propose_assignment(call, *std::move(wanted), StreamAnswer::created);
+    }
+  } else if (existing->config == request.config) {
+    propose_assignment(call, current_assignment(group, *existing), StreamAnswer::found);
+  } else {
+    call.refuse(api_errors::stream_name_in_use);
+  }
+}
+
+void update_stream(ApiCall& call) {
+  const MetaGroup* const metadata = call.find_metadata();
+  StreamRequest request;
+  if (metadata == nullptr ||
+      call.refuses(read_stream_request(call.body, call.is_strict(), request)) ||
+      call.refuses(complete(request.config, stream_rules(call, request.pedantic))) ||
+      call.refuses(check_name(call.name(0), request.config))) {
+    return;
+  }
+  std::optional<StreamWanted> wanted =
+      find_assignment(call, call.streams.account.name(), call.name(0));
+  if (!wanted.has_value() || call.refuses(check_update(wanted->config, request.config))) {
+    return;
+  }
+  const StreamConfig before = std::exchange(wanted->config, std::move(request.config));
+  const StreamConfig& config = wanted->config;
+  const bool reserves_more =
+      config.max_bytes > before.max_bytes || config.replicas > before.replicas;
+  if ((reserves_more && call.refuses(check_reservation(call, *wanted))) ||
+      call.refuses(
+          check_subject_overlap(call.context, metadata->latest(), wanted->account, config))) {
+    return;
+  }
+  const bool is_moved =
+      before.has_placement != config.has_placement || !(before.placement == config.placement);
+  const bool is_scaled = before.replicas != config.replicas;
+  if (is_moved && is_scaled) {
+    call.refuse(api_errors::move_and_scale);
+  } else if ((!is_moved && !is_scaled) || !call.refuses(place_replicas(call.context, *wanted))) {
+    propose_assignment(call, *std::move(wanted), StreamAnswer::updated);
+  }
+}
+
+void delete_stream(ApiCall& call) {
+  MetaGroup* const metadata = call.find_metadata();
+  if (metadata == nullptr || call.refuses(check_empty(call.body))) {
+    return;
+  }
+  if (is_unrecovered(call, call.name(0))) {
+    call.table.give_up_lost(call.streams, call.name(0));
+    call.answer(nullptr, [](JsonWriter& json) { json.truth("success", true); });
+  } else if (const auto stream = find_assignment(call, call.streams.account.name(), call.name(0))) {
+    metadata->propose(StreamUnwanted{stream->group, stream->account, std::string(call.reply),
+                                     origin_for_command(call)});
+  }
+}
+
+void name_streams(ApiCall& call) {
+  const MetaGroup* const metadata = call.find_metadata();
+  StreamListRequest request;
+  const auto selected = metadata == nullptr ? std::nullopt : select_streams(call, request);
+  if (!selected.has_value()) {
+    return;
+  }
+  const std::vector<GroupId>& groups = *selected;
+  call.answer(nullptr, [&](JsonWriter& json) {
+    write_stream_names(json, groups.size(), request.offset,
+                       [&](std::uint64_t at) -> std::string_view {
+                         return metadata->certain().find(groups[at])->config.name;
+                       });
+  });
+}
+
+// Works for an account that is no longer configured, too.
+void purge_account(ApiCall& call) {
+  MetaGroup* const metadata = call.find_metadata();
+  if (metadata == nullptr) {
+    return;
+  }
+  const std::string account(call.name(0));
+  std::vector<GroupId> groups;
+  metadata->latest().for_each_stream(
+      account,
+      [&groups](GroupId group, const CatalogueStream& /*stream*/) { groups.push_back(group); });
+  call.context.step.log(LogLevel::warning,
+                        "JetStream purges account " + in_quotes(account) +
+                            ", streams: " + number_text(std::uint64_t{groups.size()}));
+  for (const GroupId group : groups) {
+    metadata->propose(StreamUnwanted{group, account, {}});
+  }
+  if (call.replication == nullptr) {
+    call.table.delete_lost_if([&account](LogId /*log*/, const StreamTable::Lost& lost) {
+      return lost.account == account;
+    });
+  }
+  call.answer(nullptr, [](JsonWriter& json) { json.truth("initiated", true); });
+}
+
+constexpr auto lifecycle_table = std::to_array<ApiEndpoint>({
+    {"STREAM.CREATE.*", "stream_create", "", create_stream},
+    {"STREAM.UPDATE.*", "stream_update", "", update_stream},
+    {"STREAM.DELETE.*", "stream_delete", "", delete_stream},
+    {"STREAM.NAMES", "stream_names", R"(,"total":0,"offset":0,"limit":0,"streams":null)",
+     name_streams},
+    {"ACCOUNT.PURGE.*", "account_purge", "", purge_account, true},
+});
+
+}  // namespace
+
+std::span<const ApiEndpoint> lifecycle_endpoints() { return lifecycle_table; }
+
+std::optional<StreamWanted> assign_new_stream(ApiCall& call, StreamConfig config) {
+  const MetaGroup& metadata = *call.context.metadata;
+  if (metadata.expects_streams()) {
+    call.refuse(api_errors::cluster_not_available);
+    return std::nullopt;
+  }
+  if (is_unrecovered(call, config.name)) {
+    call.refuse(
+        api_errors::stream_invalid_config.with("a stream with this name exists but could not be "
+                                               "recovered: restore its files, or delete it"));
+    return std::nullopt;
+  }
+  StreamWanted wanted{
+      {}, call.streams.account.name(), call.context.step.wall, std::move(config), {}, {}};
+  if (call.refuses(check_stream_count(call)) || call.refuses(check_reservation(call, wanted)) ||
+      call.refuses(
+          check_subject_overlap(call.context, metadata.latest(), wanted.account, wanted.config)) ||
+      call.refuses(place_replicas(call.context, wanted))) {
+    return std::nullopt;
+  }
+  return wanted;
+}
+
+std::optional<StreamWanted> find_assignment(ApiCall& call, std::string_view account,
+                                            std::string_view name) {
+  const MetaGroup& metadata = *call.context.metadata;
+  const GroupId group = metadata.latest().find(account, name);
+  if (group == GroupId()) {
+    call.refuse(metadata.expects_streams() ? api_errors::cluster_not_available
+                                           : api_errors::stream_not_found);
+    return std::nullopt;
+  }
+  return current_assignment(group, *metadata.latest().find(group));
+}
+
+std::optional<std::vector<GroupId>> select_streams(ApiCall& call, StreamListRequest& request) {
+  if (call.refuses(read_request(call.body, call.is_strict(), request))) {
+    return std::nullopt;
+  }
+  std::vector<GroupId> groups;
+  call.context.metadata->certain().for_each_stream(
+      call.streams.account.name(), [&](GroupId group, const CatalogueStream& stream) {
+        ++call.context.work;
+        if (request.subject.empty() ||
+            subjects_collide(stream.config.subjects, std::span(&request.subject, 1))) {
+          groups.push_back(group);
+        }
+      });
+  return groups;
+}
+
+void propose_assignment(ApiCall& call, StreamWanted wanted, StreamAnswer answer) {
+  wanted.reply = call.reply;
+  wanted.answer = answer;
+  wanted.origin = origin_for_command(call);
+  if (wanted.account != call.streams.account.name()) {
+    wanted.origin.account = call.streams.account.name();
+  }
+  call.context.metadata->propose(CatalogueCommand(std::move(wanted)));
+}
+
+}  // namespace rubus

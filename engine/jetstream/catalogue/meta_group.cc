@@ -1,0 +1,82 @@
+#include "engine/jetstream/catalogue/meta_group.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "engine/jetstream/context/jetstream_context.h"
+#include "engine/meta/placement.h"
+#include "engine/meta/promises.h"
+#include "engine/routing/pattern_set.h"
+
+namespace rubus {
+
+namespace {
+
+ApiError placement_error(const PlacementRequest& request) {
+  std::string text = "no suitable peers for placement";
+  text.append(request.full.empty() ? "" : ", insufficient storage");
+  text.append(request.unique_tag.empty() ? "" : ", server tag not unique");
+  if (!request.tags.empty()) {
+    text.append(", tags not matched [");
+    for (const std::string& tag : request.tags) {
+      text.append(&tag == request.tags.data() ? "'" : ", '").append(tag).append("'");
+    }
+    text.append("]");
+  }
+  return api_errors::no_suitable_peers.with(text);
+}
+
+}  // namespace
+
+StreamWanted current_assignment(GroupId group, const CatalogueStream& stream) {
+  return {group, stream.account, stream.created, stream.config, stream.members, {}};
+}
+
+std::optional<ApiError> place_replicas(const JetStreamContext& context, StreamWanted& wanted,
+                                       MemberId excluded) {
+  const MetaGroup& metadata = *context.metadata;
+  const Placement& placement = wanted.config.placement;
+  PlacementRequest request;
+  request.replicas = static_cast<std::size_t>(wanted.config.replicas);
+  request.kept = wanted.members;
+  request.tags = placement.tags;
+  request.full =
+      nodes_without_room(metadata.latest(), metadata.rooms(), wanted.account, wanted.config);
+  request.avoided = metadata.avoided();
+  request.unique_tag = context.step.options->jetstream.unique_tag;
+  std::vector<MemberId> present = metadata.present();
+  if (context.catalogue ==
+      nullptr) {  // like nats-server, a standalone server only stores `placement`
+    wanted.members = present;
+    return request.full.empty() ? std::nullopt
+                                : std::optional<ApiError>(no_room_for(wanted.config));
+  }
+  std::erase(request.kept, excluded);
+  std::erase(present, excluded);
+  std::vector<MemberId> members = place(metadata.latest(), present, request);
+  if (members.empty() ||
+      (!placement.cluster.empty() && placement.cluster != context.step.cluster_name)) {
+    return placement_error(request);
+  }
+  wanted.members = std::move(members);
+  return std::nullopt;
+}
+
+std::optional<ApiError> check_subject_overlap(JetStreamContext& context, const Catalogue& catalogue,
+                                              const std::string& account,
+                                              const StreamConfig& config) {
+  const PatternSet wanted(config.subjects);
+  const bool overlaps =
+      std::any_of(catalogue.streams().begin(), catalogue.streams().end(), [&](const auto& each) {
+        const CatalogueStream& other = each.second;
+        return other.account == account && other.config.name != config.name &&
+               wanted.overlaps(other.config.subjects);
+      });
+  context.work += wanted.looked_at();
+  if (wanted.takes_too_long()) {
+    return api_errors::stream_invalid_config.with(PatternSet::complaint);
+  }
+  return overlaps ? std::optional<ApiError>(api_errors::subjects_overlap) : std::nullopt;
+}
+
+}  // namespace rubus

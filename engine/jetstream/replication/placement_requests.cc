@@ -1,0 +1,230 @@
+// $JS.API requests that move replicas between servers or remove a server.
+#include <algorithm>
+#include <utility>
+
+#include "engine/base/text_number.h"
+#include "engine/jetstream/api/stream_lifecycle.h"
+#include "engine/jetstream/catalogue/feature_gate.h"
+#include "engine/jetstream/replication/replication.h"
+#include "engine/text/go_json.h"
+#include "engine/text/quoted.h"
+
+namespace rubus {
+
+namespace {
+
+constexpr ApiErrorKind no_move_in_progress{400, 10129, "stream reconfiguration not in progress"};
+constexpr ApiErrorKind moves_need_upgrade{
+    400, 10003, "this request needs feature level 2: upgrade every server of the cluster"};
+
+void answer_success(ApiCall& call) {
+  call.answer(nullptr, [](JsonWriter& json) { json.truth("success", true); });
+}
+
+bool holds_replica(const std::vector<MemberId>& members, MemberId member) {
+  return std::ranges::find(members, member) != members.end();
+}
+
+// Like ApiCall::find_metadata(), for requests that need feature::stream_moves.
+MetaGroup* find_metadata_for_move(ApiCall& call) {
+  MetaGroup* const metadata = call.find_metadata();
+  if (metadata != nullptr && feature_level(call.context) < feature::stream_moves) {
+    call.refuse(moves_need_upgrade);
+    return nullptr;
+  }
+  return metadata;
+}
+
+// The new replica catches up before the old one leaves, so removal and evacuation are the same.
+void replace_peer(ApiCall& call) {
+  MetaGroup* const metadata = call.find_metadata();
+  PeerRequest request;
+  if (metadata == nullptr || call.refuses(read_request(call.body, call.is_strict(), request))) {
+    return;
+  }
+  std::optional<StreamWanted> wanted =
+      find_assignment(call, call.streams.account.name(), call.name(0));
+  if (!wanted.has_value()) {
+    return;
+  }
+  const MemberId peer = metadata->latest().find_node(request.peer);
+  if (!holds_replica(wanted->members, peer)) {
+    call.refuse(api_errors::peer_not_member);
+  } else if (place_replicas(call.context, *wanted, peer).has_value()) {
+    call.refuse(api_errors::peer_remap_failed);
+  } else {
+    metadata->propose(*wanted);
+    answer_success(call);
+  }
+}
+
+void refuse_consumer_move(ApiCall& call) {
+  if (call.find_metadata() != nullptr) {
+    call.refuse(ApiErrorKind{
+        400, 10003, "a consumer shares the replicas of its stream: move the stream instead"});
+  }
+}
+
+struct StreamMoveRequest {
+  std::string server;  // to leave; empty: the first member
+  std::string cluster;
+  std::string domain;
+  std::vector<std::string> tags;  // required of the destination, for this move only
+};
+
+std::optional<ApiError> read_move_request(const ApiCall& call, StreamMoveRequest& request) {
+  const auto members = std::to_array<GoField>({{"server", &request.server},
+                                               {"cluster", &request.cluster},
+                                               {"domain", &request.domain},
+                                               {"tags", &request.tags}});
+  const std::string error =
+      read_go_json(call.body, call.is_strict(), {"JSApiMetaServerStreamMoveRequest", members});
+  return error.empty() ? std::nullopt : std::optional(api_errors::invalid_json.with(error));
+}
+
+void move_stream(ApiCall& call) {
+  const MetaGroup* const metadata = find_metadata_for_move(call);
+  StreamMoveRequest request;
+  if (metadata == nullptr || call.refuses(read_move_request(call, request))) {
+    return;
+  }
+  std::optional<StreamWanted> wanted = find_assignment(call, call.name(0), call.name(1));
+  if (!wanted.has_value()) {
+    return;
+  }
+  const StepContext& step = call.context.step;
+  const MemberId source = request.server.empty() ? wanted->members.front()
+                                                 : metadata->latest().find_node(request.server);
+  StreamWanted tagged = *wanted;
+  std::ranges::copy(request.tags, std::back_inserter(tagged.config.placement.tags));
+  if (source == MemberId() || (!request.cluster.empty() && request.cluster != step.cluster_name) ||
+      (!request.domain.empty() && request.domain != step.options->jetstream.domain)) {
+    call.refuse(api_errors::server_not_member);
+  } else if (!holds_replica(wanted->members, source)) {
+    call.refuse(api_errors::peer_not_member);
+  } else if (!call.refuses(place_replicas(call.context, tagged, source))) {
+    wanted->members = std::move(tagged.members);
+    propose_assignment(call, *std::move(wanted), StreamAnswer::updated);
+  }
+}
+
+// A move back to the earlier members, so it is safe however far the group has come.
+void cancel_move_of(ApiCall& call, std::string_view account, std::string_view name) {
+  const MetaGroup* const metadata = find_metadata_for_move(call);
+  auto wanted = metadata == nullptr ? std::nullopt : find_assignment(call, account, name);
+  if (!wanted.has_value()) {
+    return;
+  }
+  const Catalogue& catalogue = metadata->latest();
+  const StreamMove* const move = catalogue.find_move(wanted->group);
+  if (move == nullptr || move->members == wanted->members) {
+    call.refuse(no_move_in_progress);
+    return;
+  }
+  if (std::ranges::any_of(move->members,
+                          [&](MemberId each) { return catalogue.find(each) == nullptr; })) {
+    call.refuse(api_errors::server_not_member);
+    return;
+  }
+  wanted->members = move->members;
+  wanted->config.replicas = static_cast<decltype(StreamConfig::replicas)>(move->members.size());
+  wanted->config.has_placement = move->config.has_placement;
+  wanted->config.placement = move->config.placement;
+  propose_assignment(call, *std::move(wanted), StreamAnswer::move_cancelled);
+}
+
+void cancel_own_move(ApiCall& call) {
+  cancel_move_of(call, call.streams.account.name(), call.name(0));
+}
+void cancel_any_move(ApiCall& call) { cancel_move_of(call, call.name(0), call.name(1)); }
+
+// 0: the call was refused.
+MemberId find_requested_server(ApiCall& call) {
+  PeerRequest request;
+  if (call.refuses(read_request(call.body, call.is_strict(), request))) {
+    return {};
+  }
+  const MemberId member = call.context.metadata->latest().find_node(
+      request.peer_id.empty() ? request.peer : request.peer_id);
+  if (member == MemberId()) {
+    call.refuse(api_errors::server_not_member);
+  }
+  return member;
+}
+
+// Replicas that no other server can take stay. That is an error if their stream needs them for a
+// majority.
+std::optional<ApiError> move_replicas_off(JetStreamContext& context, MemberId member) {
+  MetaGroup& metadata = *context.metadata;
+  std::vector<GroupId> groups;
+  for (const auto& [group, stream] : metadata.latest().streams()) {
+    if (holds_replica(stream.members, member)) {
+      groups.push_back(group);
+    }
+  }
+  std::uint64_t moved = 0;
+  std::optional<ApiError> failure;
+  for (const GroupId group : groups) {
+    StreamWanted wanted = current_assignment(group, *metadata.latest().find(group));
+    if (std::optional<ApiError> error = place_replicas(context, wanted, member);
+        !error.has_value()) {
+      metadata.propose(wanted);
+      ++moved;
+    } else if (wanted.members.size() <= 2) {
+      error->description = "stream " + in_quotes(wanted.account + " > " + wanted.config.name) +
+                           " cannot leave this server: " + error->description;
+      failure = std::move(error);
+    }
+  }
+  context.step.log(LogLevel::info, "JetStream moves " + number_text(moved) + " of " +
+                                       number_text(std::uint64_t{groups.size()}) +
+                                       " replicas off server " +
+                                       in_quotes(context.catalogue->known_name(member)));
+  return failure;
+}
+
+void evacuate_server(ApiCall& call) {
+  const MemberId member =
+      find_metadata_for_move(call) == nullptr ? MemberId() : find_requested_server(call);
+  if (member == MemberId()) {
+    return;
+  }
+  call.replication->use_catalogue().mark_evacuated(member);
+  if (!call.refuses(move_replicas_off(call.context, member))) {
+    answer_success(call);
+  }
+}
+
+void remove_server(ApiCall& call) {
+  const MemberId member =
+      call.find_metadata() == nullptr ? MemberId() : find_requested_server(call);
+  if (member == MemberId()) {
+    return;
+  }
+  CatalogueKeeper& keeper = call.replication->use_catalogue();
+  if (keeper.latest().nodes().size() == 1) {
+    call.refuse(ApiErrorKind{400, 10003, "the last server of a cluster cannot be removed"});
+  } else if (!holds_replica(keeper.present(), member) ||
+             !call.refuses(move_replicas_off(call.context, member))) {
+    keeper.dismiss(member);
+    answer_success(call);
+  }
+}
+
+constexpr auto placement_table = std::to_array<ApiEndpoint>({
+    {"STREAM.PEER.REMOVE.*", "stream_remove_peer", "", replace_peer, false, true},
+    {"STREAM.PEER.EVACUATE.*", "stream_evacuate_peer", "", replace_peer, false, true},
+    {"STREAM.CANCEL_MOVE.*", "stream_cancel_move", "", cancel_own_move, false, true},
+    {"CONSUMER.PEER.REMOVE.*.*", "consumer_remove_peer", "", refuse_consumer_move, false, true},
+    {"CONSUMER.PEER.EVACUATE.*.*", "consumer_evacuate_peer", "", refuse_consumer_move, false, true},
+    {"ACCOUNT.STREAM.MOVE.*.*", "stream_update", "", move_stream, true, true},
+    {"ACCOUNT.STREAM.CANCEL_MOVE.*.*", "stream_cancel_move", "", cancel_any_move, true, true},
+    {"SERVER.EVACUATE", "meta_server_evacuate", "", evacuate_server, true, true},
+    {"SERVER.REMOVE", "meta_server_remove", "", remove_server, true, true},
+});
+
+}  // namespace
+
+std::span<const ApiEndpoint> placement_endpoints() { return placement_table; }
+
+}  // namespace rubus
