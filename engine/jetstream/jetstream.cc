@@ -382,6 +382,7 @@ void JetStream::put_off(ApiCall& call, std::string_view subject) {
                  call.is_from_client};
   if (put_off_bytes_ + request.size() > bytes_max) {
     context_.drops.add(request.account, {}, "the API request queue is full");
+    ++dropped_requests_;
     return;  // as nats-server does when its queue is full
   }
   put_off_bytes_ += request.size();
@@ -396,6 +397,9 @@ void JetStream::put_off(ApiCall& call, std::string_view subject) {
 void JetStream::take_up() {
   if (!is_running()) {
     return;  // StoreReady comes back to them
+  }
+  if (dropped_requests_ > 0) {
+    advise_api_queue_full(context_, std::exchange(dropped_requests_, 0));
   }
   while (!put_off_.empty() && context_.has_capacity_for_requests()) {
     const PutOff request = std::move(put_off_.front());

@@ -47,8 +47,6 @@ class JetStream {
   StoreFault store_fault() const { return store_fault_; }  // while the store is closed
   std::uint64_t store_outages() const { return store_outages_; }
   const StreamTable& streams() const { return streams_; }
-  // Nothing is wrong with them, but this server may not serve them as it is configured.
-  const SortedMap<LogId, std::string>& set_aside() const { return set_aside_; }
   const JetStreamContext& context() const { return context_; }
   // That came when the step had done enough.
   std::size_t waiting_requests() const { return put_off_.size(); }
@@ -113,7 +111,7 @@ class JetStream {
   bool on_flow_answer(AccountStreams& streams, const PublishCommand& publish);
   template <class Event>
   void pass_on(Event& event);
-  bool is_for_others(LogId log);
+  void set_aside(LogId log);
   void unload_store();
   void log_store_fault(const StoreFailed& failed);
   void discard_quarantine_if_redundant();
@@ -130,7 +128,7 @@ class JetStream {
   std::string trouble_;
   StreamTable streams_;
   StandaloneMetaGroup standalone_{context_, streams_};
-  SortedMap<LogId, std::string> set_aside_;
+  SortedSet<LogId> set_aside_;  // logs of a cluster, on a standalone server
   // Requests that came when the step had done enough, in order.
   struct PutOff {
     std::string account;
@@ -147,6 +145,7 @@ class JetStream {
   };
   std::deque<PutOff> put_off_;
   std::size_t put_off_bytes_ = 0;
+  std::uint64_t dropped_requests_ = 0;  // since the last advisory
   // What JetStream said to itself, until nobody is in the middle of anything.
   struct OwnMessage {
     Service service;

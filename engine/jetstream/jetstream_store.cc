@@ -5,6 +5,7 @@
 
 #include "engine/base/ensure.h"
 #include "engine/base/text_number.h"
+#include "engine/jetstream/catalogue/stored_group.h"
 #include "engine/jetstream/host/stream_label.h"
 #include "engine/jetstream/passed_over.h"
 #include "engine/jetstream/quarantine.h"
@@ -17,7 +18,7 @@ namespace rubus {
 // Of one log: it goes to whoever keeps that.
 template <class Event>
 void JetStream::pass_on(Event& event) {
-  if (is_for_others(event.log)) {
+  if (set_aside_.contains(event.log)) {
     return;
   }
   if (replication_ != nullptr) {
@@ -27,7 +28,12 @@ void JetStream::pass_on(Event& event) {
   }
 }
 
-void JetStream::on(LogFound& found) { pass_on(found); }
+void JetStream::on(LogFound& found) {
+  if (replication_ == nullptr && belongs_to_cluster(found)) {
+    set_aside(found.log);
+  }
+  pass_on(found);
+}
 void JetStream::on(EntriesFound& found) { pass_on(found); }
 void JetStream::on(EntriesDurable& durable) { pass_on(durable); }
 
@@ -37,22 +43,15 @@ void JetStream::on_event(StoreEvent& event) {
   }
 }
 
-// False: it is read here. Streams that were kept alone wait for a server without a cluster, and the
-// other way round.
-bool JetStream::is_for_others(LogId log) {
-  if (is_shared(log) == (replication_ != nullptr)) {
-    return false;
+void JetStream::set_aside(LogId log) {
+  if (set_aside_.insert(log).second) {
+    context_.step.log(
+        LogLevel::warning,
+        "JetStream log " + number_text(log.value) +
+            " is kept but not served: it was written in a cluster, but this server is "
+            "standalone; restore the previous cluster configuration, or use 'rubus "
+            "stream copy NAME --from-store DIR'");
   }
-  const std::string why = is_shared(log)
-                              ? "it was written in a cluster, but this server is standalone"
-                              : "it was written before this server joined a cluster";
-  if (set_aside_.emplace(log, why).second) {
-    context_.step.log(LogLevel::warning, "JetStream log " + number_text(log.value) +
-                                             " is kept but not served: " + why +
-                                             "; restore the previous cluster configuration, or use "
-                                             "'rubus stream copy NAME --from-store DIR'");
-  }
-  return true;
 }
 
 void JetStream::on(StoreReady& ready) {
@@ -71,7 +70,9 @@ void JetStream::on(StoreReady& ready) {
                       "JetStream found corrupt data in its store: " + ready.damage);
   }
   for (const LostLog& each : ready.lost) {
-    if (!is_for_others(each.log)) {
+    if (replication_ == nullptr && is_shared(each.log)) {
+      set_aside(each.log);
+    } else {
       streams_.lose(each.log, each.why, each.root);
     }
   }
@@ -137,6 +138,9 @@ void JetStream::on(SpaceChanged& changed) {
   }
   if (was_full == changed.is_full) {
     return;
+  }
+  if (changed.is_full) {
+    advise_out_of_storage(context_);
   }
   context_.step.log(changed.is_full ? LogLevel::error : LogLevel::info,
                     changed.is_full ? "JetStream out of storage, publishes are refused: free disk "

@@ -257,6 +257,13 @@ const StreamMove* Catalogue::find_move(GroupId group) const {
   return found == moves_.end() ? nullptr : &found->second;
 }
 
+bool Catalogue::is_moving_off(MemberId member) const {
+  return std::any_of(moves_.begin(), moves_.end(), [&](const auto& move) {
+    const CatalogueStream* const stream = find(move.first);
+    return stream != nullptr && stream->departures_of(member) > 0;
+  });
+}
+
 GroupId Catalogue::find_adopted(MemberId member, LogId log) const {
   const auto found = adopted_.find({member, log});
   return found == adopted_.end() ? GroupId() : found->second;

@@ -148,6 +148,8 @@ class Catalogue {
 
   // Null: the stream is not moving. Moves are tracked from feature::stream_moves on.
   const StreamMove* find_move(GroupId group) const;
+  // A stream that no longer has `member` assigned may still need its replica.
+  bool is_moving_off(MemberId member) const;
   // The group that this standalone log became, even if it was deleted since; 0: none.
   GroupId find_adopted(MemberId member, LogId log) const;
   // `use(group, stream)` in the order of names.

@@ -11,6 +11,7 @@ void RaftGroup::write_state(std::string& bytes, std::uint64_t index) const {
   PackWriter writer(bytes);
   writer.number(log_.term_at(index));
   rubus::write(writer, memberships_.at(index));
+  writer.number(id_.value);  // an adopted log's id does not tell its group
 }
 
 // The entries between the last two checkpoints stay at hand for followers that are a little late.

@@ -7,6 +7,7 @@
 #include "engine/base/text_number.h"
 #include "engine/jetstream/catalogue/feature_gate.h"
 #include "engine/jetstream/catalogue/node_frames.h"
+#include "engine/jetstream/catalogue/stored_group.h"
 #include "engine/text/quoted.h"
 
 namespace rubus {
@@ -59,7 +60,26 @@ FeatureLevel CatalogueKeeper::peer_level(MemberId member) const {
 
 bool CatalogueKeeper::refuses(MemberId member) const {
   const auto found = greetings_.find(member);
-  return found != greetings_.end() && found->second.supported_level < certain_.feature_level();
+  return found != greetings_.end() &&
+         (found->second.supported_level < certain_.feature_level() || is_foreign(found->second));
+}
+
+// A server with an empty store joins the most recently recovered cluster that it meets.
+void CatalogueKeeper::learn_cluster_id(MemberId from, const Greeting& greeting) {
+  if (greeting.cluster_id <= cluster_id_) {
+    return;
+  }
+  if (own_greeting().is_founded) {
+    halt_reason_ =
+        "server " + in_quotes(name_of(from)) +
+        " belongs to a cluster that 'rubus recover' created without this server; to join "
+        "it, start with an empty store directory";
+    return;
+  }
+  cluster_id_ = greeting.cluster_id;
+  context_.step.store->list.emplace_back(OpenLog{cluster_identity_log, false});
+  context_.step.store->list.emplace_back(
+      SaveVote{cluster_identity_log, 1, static_cast<std::uint64_t>(cluster_id_)});
 }
 
 // An offline member counts as level 0, so the level waits until it returns or is removed.
@@ -96,6 +116,7 @@ Greeting CatalogueKeeper::own_greeting() const {
                     options.monitor.tags,
                     supported_feature_level(context_),
                     certain_.feature_level()};
+  greeting.cluster_id = cluster_id_;
   if (greeting.nodes == 0) {
     greeting.nodes = links_.named_servers().size();
     greeting.named = named_servers_digest(links_.named_servers());
@@ -115,16 +136,20 @@ bool CatalogueKeeper::on_greeting(MemberId from, std::string_view text) {
   if (!require_level(greeting->committed_level)) {
     return true;
   }
+  learn_cluster_id(from, *greeting);
   greetings_[from] = *std::move(greeting);
   whole_at_ = 0;
   if (refuses(from)) {
     if (context_.step.now >= next_refusal_log_) {
       next_refusal_log_ = context_.step.now + seconds(30);
+      const std::string reason =
+          is_foreign(greetings_[from])
+              ? "its store has another cluster identity because of 'rubus recover'"
+              : "it supports feature level " + number_text(peer_level(from)) +
+                    " and the cluster uses level " + number_text(certain_.feature_level()) +
+                    "; upgrade that server";
       context_.step.log(LogLevel::error,
-                        "JetStream refuses server " + in_quotes(name_of(from)) +
-                            ": it supports feature level " + number_text(peer_level(from)) +
-                            " and the cluster uses level " + number_text(certain_.feature_level()) +
-                            "; upgrade that server");
+                        "JetStream refuses server " + in_quotes(name_of(from)) + ": " + reason);
     }
     return false;
   }
@@ -174,7 +199,8 @@ std::string_view CatalogueKeeper::known_name(MemberId member) const {
 std::vector<MemberId> CatalogueKeeper::present() const {
   std::vector<MemberId> members{groups_.self()};
   for (const auto& [member, greeting] : greetings_) {
-    if (links_.find(member) != nullptr && greeting.supported_level >= latest_.feature_level()) {
+    if (links_.find(member) != nullptr && greeting.supported_level >= latest_.feature_level() &&
+        !is_foreign(greeting)) {
       members.push_back(member);
     }
   }
@@ -448,7 +474,9 @@ void CatalogueKeeper::know_nodes() {
 }
 
 void CatalogueKeeper::dismiss(MemberId member) {
-  propose(NodeGone{member, std::string(process_of(member))});
+  const bool is_permanent = certain_.feature_level() >= feature::permanent_removal;
+  propose(
+      NodeGone{member, std::string(is_permanent ? NodeGone::every_process : process_of(member))});
 }
 
 bool CatalogueKeeper::is_dismissed(MemberId member) const {
@@ -460,7 +488,9 @@ bool CatalogueKeeper::is_dismissed(MemberId member) const {
 void CatalogueKeeper::take_in(RaftGroup& group) {
   const Membership members = group.membership();
   for (const MemberId member : present()) {
-    if (members.is_voter(member) || is_dismissed(member)) {
+    // A removed server follows the metadata until its replicas have moved.
+    if (members.is_voter(member) ||
+        (is_dismissed(member) && (members.is_learner(member) || !latest_.is_moving_off(member)))) {
       continue;
     }
     const MembershipStep step =
@@ -478,7 +508,8 @@ void CatalogueKeeper::let_go(RaftGroup& group) {
   for (const std::vector<MemberId>& some : {members.learners, members.voters}) {
     for (const MemberId member : some) {
       const bool is_here = std::binary_search(here.begin(), here.end(), member);
-      if (latest_.find(member) == nullptr && (!is_here || is_dismissed(member)) &&
+      if (latest_.find(member) == nullptr &&
+          (!is_here || (is_dismissed(member) && !latest_.is_moving_off(member))) &&
           group.change(MembershipStep::remove, member) == ChangeVerdict::accepted) {
         return;
       }

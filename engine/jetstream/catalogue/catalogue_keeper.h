@@ -35,6 +35,7 @@ class CatalogueKeeper final : public MetaGroup {
   // ---- start ------------------------------------------------------------------------------------
   // Sets halt_reason() if the checkpoint cannot be read.
   void restore(std::string_view checkpoint);
+  void restore_cluster_id(std::uint64_t id) { cluster_id_ = static_cast<std::int64_t>(id); }
   // Everything was found that there is; the group exists from here on.
   void begin();
 
@@ -46,7 +47,7 @@ class CatalogueKeeper final : public MetaGroup {
   MemberId leader() const override { return leader_; }  // 0: nobody is known to lead
   // What this node knows is not older than what was certain when the present leader began.
   bool is_current() const;
-  // Somebody took this server out of the cluster; that ends when it starts again.
+  // Somebody took this server out of the cluster; below feature level 2, until it restarts.
   bool is_out() const { return is_dismissed(self()); }
   // Servers that can be reached, though some may have lost what they had: enough for a leader, or
   // all that take part.
@@ -66,7 +67,8 @@ class CatalogueKeeper final : public MetaGroup {
   bool is_connected(MemberId member) const { return links_.find(member) != nullptr; }
   // The level that a connected peer has announced; 0 until its greeting has arrived.
   FeatureLevel peer_level(MemberId member) const;
-  // True if the peer has announced less than the committed level; its link must be closed.
+  // True if the peer has announced less than the committed level, or belongs to another cluster;
+  // its link must be closed.
   bool refuses(MemberId member) const;
   // Why this server has stopped applying the metadata log for good; empty while it applies.
   const std::string& halt_reason() const { return halt_reason_; }
@@ -84,7 +86,7 @@ class CatalogueKeeper final : public MetaGroup {
   void mark_evacuated(MemberId member) {
     propose(NodeEvacuated{member, std::string(process_of(member))});
   }
-  // The member is to be here no more, unless it is started again: its streams go to others. leads()
+  // The member is to be here no more: its streams go to others. leads()
   // is true.
   void dismiss(MemberId member);
   // A change that is certain from now on: `command` concerned `group`.
@@ -97,6 +99,7 @@ class CatalogueKeeper final : public MetaGroup {
   std::vector<Change> on(const CommitAdvanced& news);
   void on(const LeaderChanged& news);
   void undo();
+  void halt(std::string reason) { halt_reason_ = std::move(reason); }
   void save_checkpoint();
   // Entries up to `index` are committed and applied; the next checkpoint covers Raft's own, too.
   void skip_to(std::uint64_t index) {
@@ -146,6 +149,10 @@ class CatalogueKeeper final : public MetaGroup {
   void forget_replaced();
   void replace_gone();
   void raise_feature_level();
+  void learn_cluster_id(MemberId from, const Greeting& greeting);
+  bool is_foreign(const Greeting& greeting) const {
+    return greeting.is_founded && greeting.cluster_id != cluster_id_;
+  }
   // Sets halt_reason() and returns false if this server does not support the level.
   bool require_level(FeatureLevel level);
   void halt_at_unreadable(const std::string& what);
@@ -164,6 +171,7 @@ class CatalogueKeeper final : public MetaGroup {
   std::uint64_t whole_at_ = 0;  // entry of latest_ at which no replica could be added
   SortedMap<MemberId, Greeting> greetings_;
   std::string halt_reason_;
+  std::int64_t cluster_id_ = 0;
   Instant next_refusal_log_;  // a refused peer reconnects again and again
   MemberId chosen_;           // who is to begin
   Greeting told_;             // as others know it

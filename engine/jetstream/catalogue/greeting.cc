@@ -30,8 +30,11 @@ std::string greeting_frame(const Greeting& greeting) {
   for (const std::string& tag : greeting.tags) {
     writer.text(tag);
   }
-  if (greeting.supported_level > 0) {
+  if (greeting.supported_level > 0 || greeting.cluster_id != 0) {
     write_pair(writer, greeting.supported_level, greeting.committed_level);
+  }
+  if (greeting.cluster_id != 0) {
+    write_pair(writer, greeting.cluster_id, 0);
   }
   write_pair(writer, greeting.room.memory, greeting.room.file);
   return frame;
@@ -61,6 +64,8 @@ std::optional<Greeting> read_greeting(std::string_view frame) {
       }
       greeting.supported_level = static_cast<FeatureLevel>(greeting.room.memory);
       greeting.committed_level = static_cast<FeatureLevel>(greeting.room.file);
+    } else if (pairs == 3) {
+      greeting.cluster_id = greeting.room.memory;
     }
     PackReader room(text.substr(1));
     greeting.room.memory = room.signed_number();

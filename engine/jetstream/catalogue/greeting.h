@@ -8,6 +8,7 @@
 //
 // The feature levels travel in another such text before the last one. A server without levels
 // reads it as a capacity and then overwrites it with the real one, so it accepts the frame.
+// A cluster id other than 0 follows the levels in the same way.
 #pragma once
 
 #include <cstdint>
@@ -32,6 +33,7 @@ struct Greeting {
   std::vector<std::string> tags;
   FeatureLevel supported_level = 0;
   FeatureLevel committed_level = 0;  // as far as the sender has applied the metadata log
+  std::int64_t cluster_id = 0;       // raised by `rubus recover`
 
   friend bool operator==(const Greeting&, const Greeting&) = default;
 };

@@ -27,6 +27,7 @@ enum class NodeFrame : std::uint8_t {
   disk_full = 66,  // this and the next have no content (cluster_space.h)
   disk_has_space = 67,
   proposal = 68,  // a metadata command for the meta leader
+  report = 69,    // node_report.h
 };
 
 // Version and kind; the rest is packed behind them.

@@ -40,9 +40,22 @@ void list(ApiCall& call) {
 }
 
 void info(ApiCall& call) {
-  if (call.find_metadata() != nullptr) {
-    answer_account_info(call);
+  constexpr std::size_t audited_bytes_max = 1024;  // of a body that means nothing
+  if (call.find_metadata() == nullptr) {
+    return;
   }
+  if (call.replication == nullptr) {
+    answer_account_info(call);
+    return;
+  }
+  call.body = call.body.substr(0, audited_bytes_max);
+  call.replication->reports().refresh([&context = call.context, &table = call.table,
+                                       &streams = call.streams, endpoint = call.endpoint,
+                                       reply = std::string(call.reply), origin = call.origin()] {
+    ApiCall later(context, table, streams);
+    later.resume(*endpoint, reply, origin);
+    answer_account_info(later);
+  });
 }
 
 // Nobody: none that can be reached has them all.

@@ -7,6 +7,7 @@
 #include "engine/base/random.h"
 #include "engine/base/text_number.h"
 #include "engine/jetstream/catalogue/node_frames.h"
+#include "engine/jetstream/catalogue/stored_group.h"
 #include "engine/jetstream/host/stream_table.h"
 #include "engine/wire/flow_control.h"
 
@@ -80,8 +81,14 @@ Replication::Replication(JetStreamContext& context, StreamTable& streams, Member
     repair_.want(group, sequence);
   };
   context_.hand_over = [this](GroupId group) { return hand_over(group, {}); };
-  links_.on_joined = [this](const MemberNode& node) { catalogue_.on_joined(node); };
-  links_.on_left = [this](const MemberNode& node) { catalogue_.on_left(node); };
+  links_.on_joined = [this](const MemberNode& node) {
+    catalogue_.on_joined(node);
+    balancer_.on_peer_joined();
+  };
+  links_.on_left = [this](const MemberNode& node) {
+    catalogue_.on_left(node);
+    reports_.on_left(node.id);
+  };
   links_.on_frame = [this](MemberId from, const Slice& frame) { return on_frame(from, frame); };
   context_.step.flow->is_remote_stream =
       [this](std::string_view server_id, std::string_view account, std::string_view subject) {
@@ -107,8 +114,17 @@ StreamHost* Replication::home_of(GroupId group) const {
 // ---- start --------------------------------------------------------------------------------------
 
 void Replication::on(LogFound& found) {
+  if (found.log == cluster_identity_log) {
+    catalogue_.restore_cluster_id(found.vote.vote);
+    return;
+  }
+  const GroupId id = stored_group(found);
+  if (id == GroupId()) {
+    adoption_.on(found);
+    return;
+  }
   const std::string state = take_raft_state(found.parts);
-  RaftGroup& group = groups_.add(group_of(found.log), found.log);
+  RaftGroup& group = groups_.add(id, found.log);
   bool is_right = group.restore(found, state);
   if (is_right && !found.parts.empty()) {
     if (group.id() == catalogue_group) {
@@ -120,19 +136,21 @@ void Replication::on(LogFound& found) {
   if (!is_right) {
     // Without its group this node promises nothing about the stream any more.
     streams_.lose(found.log, "its checkpoint cannot be read");
-    groups_.remove(group_of(found.log));
+    groups_.remove(id);
   }
 }
 
 void Replication::on(EntriesFound& found) {
-  RaftGroup* const group = groups_.use(group_of(found.log));
-  if (group == nullptr) {
+  const RaftGroup* const known = groups_.find_by_log(found.log);
+  if (known == nullptr) {
+    adoption_.on(found);
     return;
   }
+  RaftGroup* const group = groups_.use(known->id());
   if (!std::all_of(found.entries.begin(), found.entries.end(),
                    [group](const StoredEntry& entry) { return group->restore(entry); })) {
     streams_.lose(found.log, "its Raft log has a gap");
-    groups_.remove(group_of(found.log));
+    groups_.remove(group->id());
   }
 }
 
@@ -148,6 +166,8 @@ void Replication::begin(const StoreReady& ready) {
   groups_.begin_step(context_.step.now, *context_.step.store);
   groups_.for_each([](RaftGroup& group) { group.begin(); });
   catalogue_.begin();
+  adoption_.begin(ready);
+  note_offers();
   links_.introduce(groups_.self());
 }
 
@@ -168,7 +188,16 @@ bool Replication::on_frame(MemberId from, const Slice& frame) {
   const std::string_view text = frame.view();
   switch (NodeFrame{text.size() < 2 ? std::uint8_t{0} : static_cast<std::uint8_t>(text[1])}) {
     case NodeFrame::greeting:
-      return catalogue_.on_greeting(from, text);
+      if (!catalogue_.on_greeting(from, text)) {
+        return false;
+      }
+      exchange_reports();
+      return true;
+    case NodeFrame::report: {
+      const bool is_valid = reports_.on_report(from, text);
+      note_offers();
+      return is_valid;
+    }
     case NodeFrame::proposal:
       return catalogue_.on_proposal(text);
     case NodeFrame::dismissal:
@@ -299,8 +328,12 @@ bool Replication::try_checkpoint(GroupId id) {
 void Replication::on_news(LeaderChanged& news) {
   if (news.group == catalogue_group) {
     catalogue_.on(news);
+    if (news.is_ours) {
+      advise_meta_leader_elected(context_);
+    }
     return;
   }
+  quorum_watch_.on_leader_changed(news.group, news.leader);
   StreamHost* const home = home_of(news.group);
   if (!news.is_ours) {
     snapshots_.forget(news.group);
@@ -549,6 +582,7 @@ void Replication::leave_now() {
 }
 
 bool Replication::hand_over_all() {
+  reports_.set_stopping();
   bool leads = false;
   std::as_const(groups_).for_each([&](const RaftGroup& group) {
     if (group.role() == RaftRole::leader) {

@@ -22,10 +22,14 @@
 #include "engine/jetstream/api/stream_assignment.h"
 #include "engine/jetstream/catalogue/catalogue_keeper.h"
 #include "engine/jetstream/context/jetstream_context.h"
+#include "engine/jetstream/replication/cluster_advisories.h"
 #include "engine/jetstream/replication/cluster_space.h"
+#include "engine/jetstream/replication/leader_balancer.h"
 #include "engine/jetstream/replication/message_repair.h"
+#include "engine/jetstream/replication/report_exchange.h"
 #include "engine/jetstream/replication/roll_call.h"
 #include "engine/jetstream/replication/snapshot_desk.h"
+#include "engine/jetstream/replication/stream_adoption.h"
 #include "engine/member_links.h"
 #include "engine/raft/group_table.h"
 
@@ -46,6 +50,9 @@ class Replication {
   GroupTable& groups() { return groups_; }
   const GroupTable& groups() const { return groups_; }
   const CatalogueKeeper& catalogue() const { return catalogue_; }
+  ReportExchange& reports() { return reports_; }
+  const ReportExchange& reports() const { return reports_; }
+  const StreamAdoption& adoption() const { return adoption_; }
   RollCall& roll_call() { return roll_call_; }
   CatalogueKeeper& use_catalogue() { return catalogue_; }
 
@@ -69,7 +76,7 @@ class Replication {
   Instant wake_at() const;
   // False: the checkpoint of the log has to stay as it is for now.
   bool may_save(LogId log) const {
-    return context_.is_disk_full || !snapshots_.needs_checkpoint(group_of(log));
+    return context_.is_disk_full || !snapshots_.needs_checkpoint(groups_.find_by_log(log)->id());
   }
   // Every group that has changed saves a checkpoint as soon as it can.
   void request_checkpoints();
@@ -118,6 +125,9 @@ class Replication {
   bool try_checkpoint(GroupId id);
   void watch_space();
   void look();
+  void exchange_reports();
+  void note_offers();
+  void stop_if_removed();
   void leave_now();
   void show_kept();
 
@@ -130,6 +140,12 @@ class Replication {
   RollCall roll_call_;
   MessageRepair repair_;
   ClusterSpace space_;
+  StreamAdoption adoption_{context_, streams_};
+  ReportExchange reports_{context_, streams_, links_};
+  LeaderBalancer balancer_{context_, reports_,
+                           [this](GroupId group, MemberId to) { return hand_over(group, to); }};
+  QuorumWatch quorum_watch_{context_, streams_};
+  Instant stop_at_ = Instant::never();  // set once this server knows that it was removed
   std::vector<GroupId> checkpoints_due_;
   struct Leaving {
     MemberId to;

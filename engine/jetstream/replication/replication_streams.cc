@@ -57,6 +57,10 @@ void Replication::settle_streams() {
       reassigned_.insert(group);
     }
   }
+  for (const GroupId group : adoption_.attach_adopted()) {
+    make_again(group);
+    reassigned_.insert(group);
+  }
   reassigned_.erase(catalogue_group);
   for (const GroupId group : std::exchange(reassigned_, {})) {
     settle_stream(group);
@@ -74,7 +78,9 @@ void Replication::settle_stream(GroupId id) {
   const MemberId self = groups_.self();
   if (stream != nullptr && has(stream->members, self)) {
     const std::uint64_t returns = stream->departures_of(self);
-    if (group == nullptr && returns <= returns_max &&
+    const bool is_adopted_here =
+        stream->adopted_log != LogId() && returns == 0 && has(stream->founders, self);
+    if (group == nullptr && !is_adopted_here && returns <= returns_max &&
         !streams_.lost().contains(log_of(id, returns))) {
       found(id, *stream);
     }
@@ -187,12 +193,42 @@ void Replication::settle_members(RaftGroup& group, const CatalogueStream& wanted
   group.change(MembershipStep::remove, away == needless.end() ? needless.front() : *away);
 }
 
+void Replication::exchange_reports() {
+  reports_.update(adoption_.is_offering());
+  note_offers();
+}
+
+void Replication::note_offers() {
+  catalogue_.set_expects_streams(adoption_.is_offering() ||
+                                 reports_.any_peer(&NodeReport::offers_streams));
+}
+
+// The peers say when: a removed server no longer receives the metadata log.
+void Replication::stop_if_removed() {
+  if (reports_.any_peer(&NodeReport::is_receiver_removed)) {
+    stop_at_ = std::min(stop_at_, context_.step.now + seconds(2));
+  }
+  if (stop_at_ != Instant::never() && (!hand_over_all() || context_.step.now >= stop_at_)) {
+    advise_server_removed(context_);
+    catalogue_.halt(
+        "this server was removed from the cluster; to add it again, start it with an empty store "
+        "directory");
+  }
+}
+
 void Replication::look() {
   catalogue_.look();
   if (catalogue_.is_out()) {
     hand_over_all();  // it serves no clients, and nobody else could
   }
   settle_streams();
+  if (has_current_metadata()) {
+    adoption_.offer();
+  }
+  exchange_reports();
+  balancer_.update();
+  quorum_watch_.update();
+  stop_if_removed();
   roll_call_.look();
   repair_.look();
   show_kept();

@@ -1,0 +1,67 @@
+#include "engine/jetstream/catalogue/node_report.h"
+
+#include <utility>
+
+#include "engine/jetstream/catalogue/node_frames.h"
+
+namespace rubus {
+
+std::string node_report_frame(const NodeReport& report) {
+  std::string frame = begin_node_frame(NodeFrame::report);
+  PackWriter writer(frame);
+  writer.number(report.question);
+  writer.number(report.answer);
+  writer.truth(report.wants_streams);
+  writer.truth(report.offers_streams);
+  writer.truth(report.is_stopping);
+  writer.truth(report.is_receiver_removed);
+  writer.number(report.accounts.size());
+  for (const auto& [name, usage] : report.accounts) {
+    writer.text(name);
+    for (const std::uint64_t value : {usage.stored.memory, usage.stored.file, usage.consumers,
+                                      usage.requests, usage.refusals}) {
+      writer.number(value);
+    }
+  }
+  writer.number(report.leaders);
+  writer.number(report.streams.size());
+  for (const auto& [group, stream] : report.streams) {
+    for (const std::uint64_t value :
+         {group.value, stream.messages, stream.bytes, stream.consumers, stream.last_sequence}) {
+      writer.number(value);
+    }
+    writer.signed_number(stream.last_time.nanoseconds);
+  }
+  return frame;
+}
+
+std::optional<NodeReport> read_node_report(std::string_view frame) {
+  PackReader reader = open_node_frame(frame);
+  NodeReport report;
+  report.question = reader.number();
+  report.answer = reader.number();
+  report.wants_streams = reader.truth();
+  report.offers_streams = reader.truth();
+  report.is_stopping = reader.truth();
+  report.is_receiver_removed = reader.truth();
+  for (std::uint64_t left = reader.count(); left > 0; --left) {
+    AccountUsage& usage = report.accounts[std::string(reader.text())];
+    usage = {{reader.number(), reader.number()}, reader.number(), reader.number(), reader.number()};
+  }
+  report.leaders = reader.number();
+  const std::uint64_t streams = reader.count();
+  if (streams > NodeReport::streams_max) {
+    return std::nullopt;
+  }
+  for (std::uint64_t left = streams; left > 0; --left) {
+    StreamSummary& stream = report.streams[GroupId{reader.number()}];
+    stream = {reader.number(),
+              reader.number(),
+              reader.number(),
+              reader.number(),
+              {reader.signed_number()}};
+  }
+  return reader.is_done() ? std::optional(std::move(report)) : std::nullopt;
+}
+
+}  // namespace rubus

@@ -1,0 +1,69 @@
+#include "engine/jetstream/replication/leader_balancer.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "engine/jetstream/catalogue/catalogue_keeper.h"
+
+namespace rubus {
+
+// The delay keeps leaders off a server that restarts again at once.
+void LeaderBalancer::on_peer_joined() {
+  if (context_.groups->size() > 1) {
+    next_round_ = uneven_at_ = context_.step.now + seconds(10);
+    give_up_at_ = context_.step.now + seconds(3600);
+  }
+}
+
+void LeaderBalancer::update() {
+  const Instant now = context_.step.now;
+  if (now < next_round_) {
+    return;
+  }
+  const bool is_done = now > std::min(uneven_at_ + seconds(3), give_up_at_);
+  next_round_ = is_done ? Instant::never() : now + seconds(1);
+  if (!is_done) {
+    reports_.refresh([this] { run_round(); });
+  }
+}
+
+void LeaderBalancer::run_round() {
+  constexpr std::uint64_t transfers_per_round = 256;
+  const CatalogueKeeper& keeper = *context_.catalogue;
+  const std::vector<MemberId> avoided = keeper.avoided();
+  std::uint64_t own = reports_.count_leaders();
+  SortedSet<GroupId> given;
+  for (const auto& [member, peer] : reports_.peers()) {
+    const NodeReport& report = peer.report;
+    if (report.answer == 0 || report.leaders >= own || own - report.leaders < 2 ||
+        report.is_stopping || keeper.certain().find(member) == nullptr ||
+        std::ranges::find(avoided, member) != avoided.end()) {
+      continue;
+    }
+    // The other servers give their shares at the same time.
+    const std::uint64_t share = (own - report.leaders) / (reports_.peers().size() + 1);
+    own -= transfer_to(member, std::clamp<std::uint64_t>(share, 1, transfers_per_round), given);
+  }
+}
+
+std::uint64_t LeaderBalancer::transfer_to(MemberId peer, std::uint64_t count,
+                                          SortedSet<GroupId>& given) {
+  constexpr std::uint64_t lag_max = 256;  // entries; publishers wait while the peer catches up
+  std::uint64_t begun = 0;
+  std::as_const(*context_.groups).for_each([&](const RaftGroup& group) {
+    const auto follower = std::ranges::find(group.followers(), peer, &FollowerProgress::id);
+    if (begun == count || group.id() == catalogue_group || follower == group.followers().end() ||
+        given.contains(group.id())) {
+      return;
+    }
+    uneven_at_ = std::max(uneven_at_, context_.step.now);
+    if (follower->match > 0 && follower->match + lag_max >= group.commit() &&
+        transfer_(group.id(), peer)) {
+      given.insert(group.id());
+      ++begun;
+    }
+  });
+  return begun;
+}
+
+}  // namespace rubus

@@ -1,0 +1,39 @@
+// LeaderBalancer: evens out stream leaders after a server has returned.
+//
+// Each server gives leaderships to peers that have at least two fewer. It stops once they are even,
+// so a leader that an operator chooses later stays until the next restart.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <utility>
+
+#include "engine/jetstream/replication/report_exchange.h"
+
+namespace rubus {
+
+class LeaderBalancer {
+ public:
+  using Transfer = std::function<bool(GroupId group, MemberId to)>;
+
+  LeaderBalancer(JetStreamContext& context, ReportExchange& reports, Transfer transfer)
+      : context_(context), reports_(reports), transfer_(std::move(transfer)) {}
+
+  void on_peer_joined();
+  // Called periodically.
+  void update();
+
+ private:
+  void run_round();
+  // Returns how many transfers began.
+  std::uint64_t transfer_to(MemberId peer, std::uint64_t count, SortedSet<GroupId>& given);
+
+  JetStreamContext& context_;
+  ReportExchange& reports_;
+  Transfer transfer_;
+  Instant next_round_ = Instant::never();
+  Instant uneven_at_;  // when a round last found work
+  Instant give_up_at_;
+};
+
+}  // namespace rubus

@@ -1,0 +1,178 @@
+#include "engine/jetstream/replication/report_exchange.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "engine/jetstream/api/call.h"
+#include "engine/jetstream/catalogue/catalogue_keeper.h"
+#include "engine/jetstream/catalogue/feature_gate.h"
+#include "engine/jetstream/catalogue/node_frames.h"
+#include "engine/jetstream/host/stream_table.h"
+
+namespace rubus {
+
+bool ReportExchange::understands_reports(MemberId member) const {
+  return std::min(context_.catalogue->peer_level(member), supported_feature_level(context_)) >=
+         feature::node_reports;
+}
+
+bool ReportExchange::any_peer(bool NodeReport::*flag) const {
+  return std::any_of(peers_.begin(), peers_.end(),
+                     [flag](const auto& each) { return each.second.report.*flag; });
+}
+
+std::uint64_t ReportExchange::count_leaders() const {
+  std::uint64_t count = 0;
+  std::as_const(*context_.groups).for_each([&count](const RaftGroup& group) {
+    count += group.id() != catalogue_group && !group.followers().empty() ? 1U : 0U;
+  });
+  return count;
+}
+
+NodeReport ReportExchange::report_for(MemberId receiver) const {
+  const Catalogue& catalogue = context_.catalogue->certain();
+  NodeReport report;
+  report.offers_streams = offers_streams_;
+  report.is_stopping = is_stopping_;
+  report.is_receiver_removed = catalogue.is_dismissed(receiver, NodeGone::every_process) &&
+                               !catalogue.is_moving_off(receiver);
+  for (const auto& [name, account] : streams_.accounts()) {
+    if (!account->by_name.empty() || account->requests > 0) {
+      report.accounts[name] = {account->stored, 0, account->requests, account->refusals};
+    }
+  }
+  return report;
+}
+
+void ReportExchange::update(bool offers_streams) {
+  constexpr Duration repeat_interval = seconds(5);
+  offers_streams_ = offers_streams;
+  for (const auto& [member, session] : links_.all()) {
+    if (!understands_reports(member)) {
+      continue;
+    }
+    Peer& peer = peers_[member];
+    std::string frame = node_report_frame(report_for(member));
+    if (frame != peer.sent || context_.step.now >= peer.repeat_at) {
+      send_node_frame(links_, context_.step.pool, member, frame);
+      peer.sent = std::move(frame);
+      peer.repeat_at = context_.step.now + repeat_interval;
+    }
+  }
+  if (wants_streams_) {
+    ask();
+  }
+  finish_refreshes();
+}
+
+void ReportExchange::ask() {
+  ++questions_;
+  for (auto& [member, peer] : peers_) {
+    NodeReport report = report_for(member);
+    report.question = questions_;
+    report.wants_streams = wants_streams_;
+    send_node_frame(links_, context_.step.pool, member, node_report_frame(report));
+    peer.sent.clear();
+  }
+  wants_streams_ = false;
+}
+
+void ReportExchange::answer(MemberId receiver, const NodeReport& question) {
+  NodeReport report = report_for(receiver);
+  report.answer = question.question;
+  report.wants_streams = question.wants_streams;
+  report.leaders = count_leaders();
+  for (auto& [name, usage] : report.accounts) {
+    usage = local_usage(*streams_.find_account(name));
+  }
+  for (const auto& [number, host] : streams_.all()) {
+    if (!question.wants_streams || report.streams.size() == NodeReport::streams_max) {
+      break;
+    }
+    const RaftGroup* const group = host->group();
+    if (group != nullptr && host->leads() && !group->membership().is_voter(receiver)) {
+      const Stream& stream = host->stream();
+      report.streams[group->id()] = {stream.messages().messages(), stream.bytes(),
+                                     host->consumers().size(), stream.last_sequence(),
+                                     stream.last_time()};
+    }
+  }
+  send_node_frame(links_, context_.step.pool, receiver, node_report_frame(report));
+  peers_[receiver].sent.clear();
+}
+
+bool ReportExchange::on_report(MemberId from, std::string_view frame) {
+  std::optional<NodeReport> report = read_node_report(frame);
+  if (!report.has_value()) {
+    return false;
+  }
+  if (report->question != 0) {
+    answer(from, *report);
+  }
+  NodeReport& known = peers_[from].report;
+  if (report->answer == 0 || !report->wants_streams) {
+    report->streams = std::move(known.streams);
+  }
+  if (report->answer == 0) {
+    report->answer = known.answer;
+    report->leaders = known.leaders;
+    for (auto& [name, usage] : report->accounts) {
+      usage.consumers = known.accounts[name].consumers;
+    }
+  }
+  known = *std::move(report);
+  sum_usage();
+  finish_refreshes();
+  return true;
+}
+
+// The usage of an offline server no longer counts: a purge could not reduce it.
+void ReportExchange::on_left(MemberId member) {
+  peers_.erase(member);
+  sum_usage();
+}
+
+void ReportExchange::sum_usage() {
+  for (const auto& [name, account] : streams_.accounts()) {
+    account->remote = {};
+    for (const auto& [member, peer] : peers_) {
+      if (const auto usage = peer.report.accounts.find(name); usage != peer.report.accounts.end()) {
+        account->remote.add(usage->second);
+      }
+    }
+  }
+}
+
+// Requests that arrive while a question is open share the next one.
+void ReportExchange::refresh(std::function<void()> then) {
+  constexpr std::size_t refreshes_max = 64;
+  if (peers_.empty() || refreshes_.size() == refreshes_max) {
+    then();
+    return;
+  }
+  refreshes_.push_back({questions_ + 1, context_.step.now + milliseconds(500), std::move(then)});
+  if (refreshes_.size() == 1) {
+    ask();
+  }
+}
+
+void ReportExchange::finish_refreshes() {
+  while (!refreshes_.empty()) {
+    const std::uint64_t question = refreshes_.front().question;
+    if (question > questions_) {
+      ask();
+    }
+    const auto is_behind = [question](const auto& each) {
+      return each.second.report.answer < question;
+    };
+    if (context_.step.now < refreshes_.front().deadline &&
+        std::any_of(peers_.begin(), peers_.end(), is_behind)) {
+      return;
+    }
+    const std::function<void()> then = std::move(refreshes_.front().then);
+    refreshes_.pop_front();
+    then();
+  }
+}
+
+}  // namespace rubus

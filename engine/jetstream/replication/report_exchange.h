@@ -1,0 +1,72 @@
+// ReportExchange: sends this server's NodeReport to its peers and keeps their latest ones.
+//
+// A report goes out when it changes, and is repeated because frames can be lost. Figures that take
+// a pass over all streams are sent only on request.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <string>
+#include <string_view>
+
+#include "engine/jetstream/catalogue/node_report.h"
+#include "engine/jetstream/context/jetstream_context.h"
+#include "engine/member_links.h"
+
+namespace rubus {
+
+class StreamTable;
+
+class ReportExchange {
+ public:
+  struct Peer {
+    NodeReport report;
+    std::string sent;  // the last periodic frame
+    Instant repeat_at;
+  };
+
+  ReportExchange(JetStreamContext& context, StreamTable& streams, MemberLinks& links)
+      : context_(context), streams_(streams), links_(links) {}
+
+  // Called periodically, and when a peer has announced its feature level.
+  void update(bool offers_streams);
+  void set_stopping() { is_stopping_ = true; }
+  // False: the frame is malformed.
+  bool on_report(MemberId from, std::string_view frame);
+  void on_left(MemberId member);
+  // Calls `then` once every connected peer has reported again, or after half a second.
+  void refresh(std::function<void()> then);
+  // Monitoring shows the summaries that peers() has, and gets newer ones next time.
+  void want_stream_summaries() const { wants_streams_ = true; }
+
+  const SortedMap<MemberId, Peer>& peers() const { return peers_; }
+  bool any_peer(bool NodeReport::*flag) const;
+  std::uint64_t count_leaders() const;
+
+ private:
+  struct Refresh {
+    std::uint64_t question = 0;
+    Instant deadline;
+    std::function<void()> then;
+  };
+
+  bool understands_reports(MemberId member) const;
+  NodeReport report_for(MemberId receiver) const;
+  void answer(MemberId receiver, const NodeReport& question);
+  void ask();
+  void sum_usage();
+  void finish_refreshes();
+
+  JetStreamContext& context_;
+  StreamTable& streams_;
+  MemberLinks& links_;
+  SortedMap<MemberId, Peer> peers_;
+  std::deque<Refresh> refreshes_;
+  std::uint64_t questions_ = 0;
+  bool offers_streams_ = false;
+  bool is_stopping_ = false;
+  mutable bool wants_streams_ = false;
+};
+
+}  // namespace rubus
