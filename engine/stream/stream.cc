@@ -216,7 +216,7 @@ PurgeCommand Stream::resolve_keep(PurgeCommand request) const {
   if (request.keep == 0 || !has_wildcard(request.filter)) {
     return request;
   }
-  const SubjectFilter filter(messages_, {request.filter});
+  const MessageFilter filter(messages_, {request.filter});
   MatchCursor cursor;
   std::uint64_t below = 1;
   for (std::uint64_t left = filter.count_from(below); left > request.keep;) {

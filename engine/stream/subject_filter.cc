@@ -6,7 +6,7 @@
 
 namespace rubus {
 
-SubjectFilter::SubjectFilter(const MessageTable& messages, std::vector<std::string> patterns)
+MessageFilter::MessageFilter(const MessageTable& messages, std::vector<std::string> patterns)
     : messages_(&messages), patterns_(std::move(patterns)) {
   constexpr std::size_t compared_in_turn_max = 8;
   std::erase(patterns_, "");
@@ -18,7 +18,7 @@ SubjectFilter::SubjectFilter(const MessageTable& messages, std::vector<std::stri
   }
 }
 
-bool SubjectFilter::matches(std::string_view subject) const {
+bool MessageFilter::matches(std::string_view subject) const {
   if (tree_ != nullptr) {
     return tree_->matches(subject);
   }
@@ -28,7 +28,7 @@ bool SubjectFilter::matches(std::string_view subject) const {
          });
 }
 
-std::optional<std::vector<const StreamSubject*>> SubjectFilter::rare_subjects(
+std::optional<std::vector<const StreamSubject*>> MessageFilter::rare_subjects(
     std::uint64_t sequence) const {
   // Finding a message through its subject costs about as much as scanning this many.
   constexpr std::uint64_t lookup_cost = 8;
@@ -59,7 +59,7 @@ std::optional<std::vector<const StreamSubject*>> SubjectFilter::rare_subjects(
   return found;
 }
 
-std::uint64_t SubjectFilter::count_from(std::uint64_t sequence) const {
+std::uint64_t MessageFilter::count_from(std::uint64_t sequence) const {
   const MessageTable& table = *messages_;
   if (matches_all()) {
     return table.messages_from(sequence);
@@ -86,7 +86,7 @@ std::uint64_t SubjectFilter::count_from(std::uint64_t sequence) const {
   return count;
 }
 
-std::vector<std::uint64_t> SubjectFilter::last_per_subject() const {
+std::vector<std::uint64_t> MessageFilter::last_per_subject() const {
   std::vector<std::uint64_t> found;
   const auto add = [&found](const StreamSubject& subject) {
     found.push_back(subject.last);
@@ -103,7 +103,7 @@ std::vector<std::uint64_t> SubjectFilter::last_per_subject() const {
   return found;
 }
 
-bool SubjectFilter::scan(std::uint64_t& sequence, std::uint64_t count) const {
+bool MessageFilter::scan(std::uint64_t& sequence, std::uint64_t count) const {
   for (; count > 0; --count, ++sequence) {
     sequence = messages_->next(sequence);
     if (matches_all() || sequence >= messages_->end() || matches(messages_->at(sequence).subject)) {
@@ -113,7 +113,7 @@ bool SubjectFilter::scan(std::uint64_t& sequence, std::uint64_t count) const {
   return false;
 }
 
-std::optional<std::vector<std::uint64_t>> SubjectFilter::collect(std::uint64_t sequence,
+std::optional<std::vector<std::uint64_t>> MessageFilter::collect(std::uint64_t sequence,
                                                                  std::size_t count) const {
   const auto rare = matches_all() ? std::nullopt : rare_subjects(sequence);
   if (!rare) {
@@ -149,7 +149,7 @@ bool MatchCursor::take_upcoming(const MessageTable& messages) {
   return false;
 }
 
-std::optional<std::uint64_t> MatchCursor::next(const SubjectFilter& filter,
+std::optional<std::uint64_t> MatchCursor::next(const MessageFilter& filter,
                                                std::uint64_t sequence) {
   constexpr std::uint64_t short_scan = 32;
   constexpr std::uint64_t long_scan = 20'000;

@@ -1,4 +1,4 @@
-// SubjectFilter: finds and counts the messages of a stream that match any of some patterns.
+// MessageFilter: finds and counts the messages of a stream that match any of some patterns.
 //
 // When matches are rare, a search goes through the matching subjects and costs in proportion to
 // them. When they are common, it scans the messages. Both ways give the same result.
@@ -16,10 +16,10 @@
 
 namespace rubus {
 
-class SubjectFilter {
+class MessageFilter {
  public:
   // Without patterns everything matches. The table must outlive the filter.
-  SubjectFilter(const MessageTable& messages, std::vector<std::string> patterns);
+  MessageFilter(const MessageTable& messages, std::vector<std::string> patterns);
 
   const MessageTable& messages() const { return *messages_; }
   const std::vector<std::string>& patterns() const { return patterns_; }
@@ -53,7 +53,7 @@ class MatchCursor {
  public:
   // The first match from `sequence` on, or the table's end(). `sequence` never decreases between
   // calls. Returns nullopt after a bounded amount of work; the next call continues.
-  std::optional<std::uint64_t> next(const SubjectFilter& filter, std::uint64_t sequence);
+  std::optional<std::uint64_t> next(const MessageFilter& filter, std::uint64_t sequence);
   // The caller knows that no unread match precedes `sequence`.
   void skip_to(std::uint64_t sequence) { position_ = sequence; }
   std::uint64_t memory_bytes() const { return collected_ * sizeof(std::uint64_t); }

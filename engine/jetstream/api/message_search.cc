@@ -67,7 +67,7 @@ std::uint64_t next_matching(const Stream& stream, std::string_view pattern,
     return subject == nullptr ? messages.end() : messages.next_of(*subject, sequence);
   }
   constexpr std::uint64_t short_scan = 1024;
-  const SubjectFilter filter(messages, {std::string(pattern)});
+  const MessageFilter filter(messages, {std::string(pattern)});
   if (filter.scan(sequence, short_scan)) {
     return sequence;
   }
@@ -80,7 +80,7 @@ std::uint64_t next_matching(const Stream& stream, std::string_view pattern,
 
 std::uint64_t count_matching(const Stream& stream, std::string_view pattern,
                              std::uint64_t sequence) {
-  return SubjectFilter(stream.messages(), {std::string(pattern)}).count_from(sequence);
+  return MessageFilter(stream.messages(), {std::string(pattern)}).count_from(sequence);
 }
 
 std::uint64_t find_message(const Stream& stream, const MessageGetRequest& request) {

@@ -74,7 +74,7 @@ TEST_F(SubjectSearch, filters_agree_with_a_scan) {
       change_table();
     }
     const std::vector<std::string> patterns = draw_patterns(draw);
-    const SubjectFilter filter(table, patterns);
+    const MessageFilter filter(table, patterns);
     std::uint64_t from = draw.below(2) * draw.below(table.end());
     const std::vector<std::uint64_t> expected = scan_model(patterns, from);
     ASSERT_EQ(filter.count_from(from), expected.size()) << patterns.front();
