@@ -324,8 +324,8 @@ void fields(V& visit, S& value) {
 template <class V, Of<JetstreamLimits> S>
 void fields(V& visit, S& value) {
   auto& [max_ack_pending, max_request_batch, max_duplicate_window, default_max_consumers,
-         max_batch_inflight_per_stream, max_batch_inflight_total, max_batch_size,
-         max_batch_timeout] = value;
+         max_batch_inflight_per_stream, max_batch_inflight_total, max_batch_size, max_batch_timeout,
+         max_ha_assets] = value;
   visit("max_ack_pending", max_ack_pending);
   visit("max_request_batch", max_request_batch);
   visit("max_duplicate_window", max_duplicate_window);
@@ -334,12 +334,13 @@ void fields(V& visit, S& value) {
   visit("max_batch_inflight_total", max_batch_inflight_total);
   visit("max_batch_size", max_batch_size);
   visit("max_batch_timeout", max_batch_timeout);
+  field_since(4, visit, "max_ha_assets", max_ha_assets);
 }
 
 template <class V, Of<JetstreamOptions> S>
 void fields(V& visit, S& value) {
   auto& [enabled, strict, domain, max_memory_bytes, max_file_bytes, store_dir, sync_interval,
-         sync_always, limits, append_only, max_feature_level, unique_tag] = value;
+         sync_always, limits, append_only, max_feature_level, unique_tag, has_scoped_acks] = value;
   visit("enabled", enabled);
   visit("strict", strict);
   visit("domain", domain);
@@ -352,6 +353,7 @@ void fields(V& visit, S& value) {
   field_since(3, visit, "append_only", append_only);
   field_since(3, visit, "max_feature_level", max_feature_level);
   field_since(4, visit, "unique_tag", unique_tag);
+  field_since(4, visit, "has_scoped_acks", has_scoped_acks);
 }
 
 template <class V, Of<Options> S>

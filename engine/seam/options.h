@@ -270,6 +270,7 @@ struct JetstreamLimits {
   std::int64_t max_batch_inflight_total = 1000;
   std::int64_t max_batch_size = 1000;  // messages of one atomic publish
   Duration max_batch_timeout = seconds(10);
+  std::int64_t max_ha_assets = 0;  // replicated streams per server
 };
 
 struct JetstreamOptions {
@@ -284,7 +285,8 @@ struct JetstreamOptions {
   JetstreamLimits limits;
   bool append_only = false;             // the journal never overwrites bytes
   std::int64_t max_feature_level = -1;  // -1: the highest that this build supports
-  std::string unique_tag;  // replicas go to servers that differ in the tag with this prefix
+  std::string unique_tag;        // replicas go to servers that differ in the tag with this prefix
+  bool has_scoped_acks = false;  // the feature flag js_ack_fc_v2
 };
 
 // What clients and monitoring are told about this server; decides nothing.

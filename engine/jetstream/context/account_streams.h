@@ -48,6 +48,7 @@ struct AccountStreams {
   Account& account;
   bool is_enabled = false;  // else its requests are refused
   AccountJetstream limits;
+  std::string ack_scope;  // see ack_scope.h
   SortedMap<std::string, StreamHost*> by_name;
   StoredBytes stored;
   std::uint64_t requests = 0;
