@@ -4,6 +4,7 @@
 #include <limits>
 
 #include "engine/base/text_number.h"
+#include "engine/text/calendar.h"
 
 namespace rubus {
 
@@ -27,30 +28,6 @@ void append_fraction(std::string& text, std::int64_t fraction, std::size_t width
   while (text.back() == '0') {
     text.pop_back();
   }
-}
-
-struct Date {
-  std::int64_t year = 0;
-  std::int64_t month = 0;
-  std::int64_t day = 0;
-};
-
-// Proleptic Gregorian calendar. Years are counted from March, so that the leap day is the last day
-// of a year and a 400-year era always has 146097 days.
-Date date_of(std::int64_t days_since_1970) {
-  constexpr std::int64_t days_per_era = 146'097;
-  const std::int64_t days = days_since_1970 + 719'468;  // since 0000-03-01
-  const std::int64_t era = (days >= 0 ? days : days - (days_per_era - 1)) / days_per_era;
-  const std::int64_t of_era = days - era * days_per_era;
-  const std::int64_t year_of_era =
-      (of_era - of_era / 1460 + of_era / 36'524 - of_era / 146'096) / 365;
-  const std::int64_t of_year = of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
-  const std::int64_t month_from_march = (5 * of_year + 2) / 153;
-  Date date;
-  date.day = of_year - (153 * month_from_march + 2) / 5 + 1;
-  date.month = month_from_march < 10 ? month_from_march + 3 : month_from_march - 9;
-  date.year = era * 400 + year_of_era + (date.month <= 2 ? 1 : 0);
-  return date;
 }
 
 // One character of UTF-8 text; size 0: not UTF-8.

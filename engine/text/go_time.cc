@@ -4,6 +4,7 @@
 #include <limits>
 #include <optional>
 
+#include "engine/text/calendar.h"
 #include "engine/text/go_text.h"
 
 namespace rubus {
@@ -36,16 +37,6 @@ std::int64_t take_fraction(std::string_view& text, std::int64_t unit) {
     text.remove_prefix(1);
   }
   return value;
-}
-
-// Proleptic Gregorian calendar, see date_of() in go_text.cc.
-std::int64_t days_since_1970(std::int64_t year, std::int64_t month, std::int64_t day) {
-  year -= month <= 2 ? 1 : 0;  // never below -1
-  const std::int64_t era = (year >= 0 ? year : year - 399) / 400;
-  const std::int64_t year_of_era = year - era * 400;
-  const std::int64_t day_of_year = (153 * (month + (month > 2 ? -3 : 9)) + 2) / 5 + day - 1;
-  return era * 146'097 + year_of_era * 365 + year_of_era / 4 - year_of_era / 100 + day_of_year -
-         719'468;
 }
 
 std::int64_t days_in(std::int64_t year, std::int64_t month) {
