@@ -70,6 +70,7 @@ bool Departure::go_on() {
 
 void Departure::shut_down() {
   shut_down_by_ = Instant::never();
+  jetstream_.shut_down();
   system_.on_shutdown();
   system_.flush();
   connections_.for_each_client(

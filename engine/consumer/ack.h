@@ -18,6 +18,8 @@ struct AckSubject {
   std::string_view stream;
   std::string_view consumer;
   std::optional<std::uint64_t> sequence;  // of the stream; nothing: no number stands there
+  std::uint64_t consumer_sequence = 0;
+  std::uint32_t deliveries = 0;
 };
 
 // Nothing: no message is named like that.

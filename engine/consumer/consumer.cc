@@ -11,6 +11,23 @@ namespace {
 // Some hundred microseconds on a small machine.
 constexpr std::size_t looked_at_max = 20'000;
 
+void write_pending(PackWriter& writer, const PendingMessage& message) {
+  writer.number(message.sequence);
+  writer.number(message.consumer_sequence);
+  writer.number(message.deliveries);
+}
+
+PendingMessage read_pending(PackReader& reader) {
+  PendingMessage message;
+  message.sequence = reader.number();
+  message.consumer_sequence = reader.number();
+  message.deliveries = static_cast<std::uint32_t>(reader.number());
+  if (message.consumer_sequence == 0 || message.deliveries == 0) {
+    reader.fail();
+  }
+  return message;
+}
+
 }  // namespace
 
 Consumer::Consumer(std::uint32_t number, std::string name, ConsumerConfig config, WallTime created,
@@ -78,6 +95,9 @@ void Consumer::begin_with_last(const Stream& stream) {
 
 std::uint64_t Consumer::count_from(const Stream& stream, std::uint64_t sequence) const {
   const MessageTable& messages = stream.messages();
+  if (sequence >= messages.end()) {
+    return 0;
+  }
   if (wanted_.wants_all()) {
     return messages.messages_from(sequence);
   }
@@ -101,21 +121,39 @@ void Consumer::configure(ConsumerConfig config, const Stream& stream) {
   const bool has_new_filter = config.filter_subject != config_.filter_subject ||
                               config.filter_subjects != config_.filter_subjects;
   config_ = std::move(config);
+  pending_.on_configured();
   if (has_new_filter) {
     wanted_.set(config_, stream.messages().subjects());
     ahead_ = next_;
-    left_ = (first_round_.size() - first_round_at_) + count_from(stream, next_);
+    left_ = count_from(stream, next_);
+    for (std::size_t at = first_round_at_; at < first_round_.size(); ++at) {
+      left_ += stream.messages().has(first_round_[at]) ? 1 : 0;
+    }
   }
+}
+
+std::uint64_t Consumer::first_unacknowledged() const {
+  return pending_.empty() ? delivered_.stream + 1 : ack_floor_.stream + 1;
+}
+
+void Consumer::reset(std::uint64_t sequence, const Stream& stream) {
+  pending_.clear();
+  dead_letters_.clear();
+  first_round_.clear();
+  first_round_at_ = 0;
+  next_ = ahead_ = std::max<std::uint64_t>(sequence, 1);
+  delivered_ = {0, next_ - 1, std::nullopt};
+  ack_floor_ = delivered_;
+  left_ = count_from(stream, next_);
 }
 
 // ---- news of the stream -------------------------------------------------------------------------
 
 void Consumer::on_stored(std::uint64_t sequence, const StreamSubject& subject) {
-  ensure(sequence >= next_, "what is new was not handed out yet");
   if (subject.messages == 1) {
     wanted_.learn(subject);
   }
-  left_ += wanted_.wants(subject.number) ? 1 : 0;
+  left_ += sequence >= next_ && wanted_.wants(subject.number) ? 1 : 0;
 }
 
 bool Consumer::is_in_first_round(std::uint64_t sequence) const {
@@ -131,29 +169,30 @@ void Consumer::on_removed(const Stream::Removed& removed) {
     ensure(left_ > 0, "a message that leaves unread was counted");
     --left_;
   }
+  if (!dead_letters_.empty()) {
+    dead_letters_.erase(removed.sequence);
+  }
   if (pending_.empty()) {
     return;
   }
-  if (const auto found = pending_.find(removed.sequence); found != pending_.end()) {
-    const Pending& pending = found->second;
-    if (!pending.is_exhausted) {
-      given_up_.push_back({GivenUp::Reason::removed,
-                           {removed.sequence, pending.consumer_sequence, pending.deliveries}});
+  if (const std::optional<PendingMessage> message = pending_.find(removed.sequence)) {
+    if (!pending_.exhausted().contains(removed.sequence)) {
+      given_up_.push_back({GivenUp::Reason::removed, *message});
     }
-    const std::uint64_t consumer_sequence = pending.consumer_sequence;
-    drop_pending(found);
-    raise_floor(consumer_sequence, removed.sequence, {});
+    drop_pending(removed.sequence);
   }
 }
 
 void Consumer::on_emptied(std::uint64_t next) {
+  if (!pending_.empty()) {
+    given_up_.push_back({GivenUp::Reason::purged, {}});
+  }
   pending_.clear();
-  again_.clear();
-  exhausted_ = 0;
+  dead_letters_.clear();
   first_round_.clear();
   first_round_at_ = 0;
-  next_due_ = Instant::never();
   left_ = 0;
+  next = std::max(next, next_);
   next_ = ahead_ = next;
   delivered_.stream = next - 1;
   ack_floor_.consumer = delivered_.consumer;
@@ -162,59 +201,31 @@ void Consumer::on_emptied(std::uint64_t next) {
 
 // ---- what comes next ----------------------------------------------------------------------------
 
-Duration Consumer::patience(std::uint32_t deliveries) const {
-  if (config_.backoff.empty()) {
-    return config_.ack_wait;
-  }
-  return config_.backoff[std::min<std::size_t>(deliveries, config_.backoff.size()) - 1];
-}
-
 void Consumer::collect_due(Instant now) {
-  if (now < next_due_) {
+  if (now < pending_.next_due()) {
     return;
   }
-  next_due_ = Instant::never();
-  for (auto& [sequence, pending] : pending_) {
-    if (pending.is_waiting || pending.is_exhausted) {
-      continue;
-    }
-    if (pending.due <= now) {
-      pending.is_waiting = !gives_up(sequence, pending);
-      if (pending.is_waiting) {
-        again_.insert(sequence);
-      }
-    } else {
-      next_due_ = std::min(next_due_, pending.due);
-    }
+  for (const PendingMessage& message : pending_.collect_due(now)) {
+    exhaust(message);
   }
 }
 
 std::optional<NextMessage> Consumer::next(const Stream& stream, std::uint64_t last, Instant now) {
   is_looking_ = false;
   collect_due(now);
-  while (!again_.empty()) {
-    const auto found = pending_.find(*again_.begin());
-    ensure(found != pending_.end(), "what is handed out again is pending");
-    if (!gives_up(found->first, found->second)) {  // refused after its last delivery
-      return NextMessage{found->first, found->second.deliveries + 1};
+  while (!pending_.queued().empty()) {
+    const PendingMessage message = *pending_.find(*pending_.queued().begin());
+    if (!pending_.is_last_delivery(message.deliveries)) {
+      return NextMessage{message.sequence, message.deliveries + 1};
     }
-    again_.erase(again_.begin());
+    exhaust(message);  // a NAK after its last delivery
   }
   return room() > 0 && left_ > 0 ? next_new(stream, last) : std::nullopt;
 }
 
-// What was handed out often enough is not handed out again, and somebody is told.
-bool Consumer::gives_up(std::uint64_t sequence, Pending& pending) {
-  if (config_.max_deliver <= 0 ||
-      pending.deliveries < static_cast<std::uint64_t>(config_.max_deliver)) {
-    return false;
-  }
-  pending.is_waiting = false;
-  pending.is_exhausted = true;
-  ++exhausted_;
-  given_up_.push_back(
-      {GivenUp::Reason::deliveries, {sequence, pending.consumer_sequence, pending.deliveries}});
-  return true;
+void Consumer::exhaust(const PendingMessage& message) {
+  pending_.exhaust(message.sequence);
+  given_up_.push_back({GivenUp::Reason::deliveries, message});
 }
 
 std::optional<NextMessage> Consumer::next_new(const Stream& stream, std::uint64_t last) {
@@ -253,18 +264,13 @@ void Consumer::pass_over(const Stream& stream, std::uint64_t sequence) {
   }
 }
 
-std::uint64_t Consumer::deliver(const NextMessage& message, Instant now, WallTime wall) {
+std::uint64_t Consumer::deliver(const NextMessage& message, const EventTime& time) {
   const std::uint64_t consumer_sequence = ++delivered_.consumer;
-  const Instant due = now + patience(message.deliveries);
-  delivered_.last_active = wall;
+  delivered_.last_active = time.wall;
   if (message.deliveries > 1) {
-    const auto found = pending_.find(message.sequence);
-    ensure(found != pending_.end(), "what is handed out again is pending");
-    found->second.deliveries = message.deliveries;
-    found->second.due = due;
-    found->second.is_waiting = false;
-    again_.erase(message.sequence);
-    next_due_ = std::min(next_due_, due);
+    const std::optional<PendingMessage> before = find_pending(message.sequence);
+    ensure(before.has_value(), "what is handed out again is pending");
+    pending_.put({message.sequence, before->consumer_sequence, message.deliveries}, time);
     return consumer_sequence;
   }
   ensure(left_ > 0, "a message that is handed out was counted");
@@ -283,102 +289,90 @@ std::uint64_t Consumer::deliver(const NextMessage& message, Instant now, WallTim
     ack_floor_.consumer = delivered_.consumer;
     ack_floor_.stream = delivered_.stream;
   } else {
-    pending_.emplace_hint(pending_.end(), message.sequence, Pending{consumer_sequence, due});
-    next_due_ = std::min(next_due_, due);
+    pending_.put({message.sequence, consumer_sequence, 1}, time);
   }
   return consumer_sequence;
 }
 
 // ---- acknowledgements ---------------------------------------------------------------------------
 
-void Consumer::drop_pending(PendingMap::iterator pending) {
-  if (pending->second.is_waiting) {
-    again_.erase(pending->first);
-  }
-  exhausted_ -= pending->second.is_exhausted ? 1 : 0;
-  pending_.erase(pending);
-}
-
-// The floor rises with the message above it, and then as far as nothing is pending.
-void Consumer::raise_floor(std::uint64_t consumer_sequence, std::uint64_t sequence, WallTime wall) {
-  if (wall.nanoseconds != 0) {
-    ack_floor_.last_active = wall;
-  }
+// The floor rises with the oldest pending message, past acknowledged messages and dead letters.
+void Consumer::drop_pending(std::uint64_t sequence) {
+  pending_.erase(sequence);
   if (pending_.empty()) {
     ack_floor_.consumer = delivered_.consumer;
     ack_floor_.stream = delivered_.stream;
-  } else if (consumer_sequence == ack_floor_.consumer + 1) {
-    ack_floor_.consumer = pending_.begin()->second.consumer_sequence - 1;
-    ack_floor_.stream = std::max(sequence, pending_.begin()->first - 1);
+  } else if (const PendingMessage first = pending_.first(); sequence < first.sequence) {
+    ack_floor_.consumer = first.consumer_sequence - 1;
+    ack_floor_.stream = first.sequence - 1;
   }
 }
 
 // The message itself may have left the stream since.
 void Consumer::acknowledge_up_to(std::uint64_t sequence, WallTime wall,
                                  std::vector<std::uint64_t>& settled) {
-  std::uint64_t consumer_sequence = 0;
-  while (!pending_.empty() && pending_.begin()->first <= sequence) {
-    consumer_sequence = pending_.begin()->second.consumer_sequence;
-    settled.push_back(pending_.begin()->first);
-    drop_pending(pending_.begin());
-  }
-  if (consumer_sequence > 0) {
-    ack_floor_ = {consumer_sequence, sequence, wall};
+  while (!pending_.empty() && pending_.first().sequence <= sequence) {
+    const PendingMessage first = pending_.first();
+    settled.push_back(first.sequence);
+    pending_.erase(first.sequence);
+    ack_floor_ = {first.consumer_sequence, sequence, wall};
   }
 }
 
 void Consumer::acknowledge(std::uint64_t sequence, WallTime wall,
                            std::vector<std::uint64_t>& settled) {
-  if (config_.ack_policy == AckPolicy::all) {
+  if (config_.has_cumulative_acks()) {
     acknowledge_up_to(sequence, wall, settled);
-    return;
+  } else if (pending_.contains(sequence)) {
+    settled.push_back(sequence);
+    drop_pending(sequence);
+    ack_floor_.last_active = wall;
   }
-  const auto found = pending_.find(sequence);
-  if (found == pending_.end()) {
-    return;
+  if (!dead_letters_.empty() && dead_letters_.erase(sequence) > 0) {
+    settled.push_back(sequence);
+    ack_floor_.last_active = wall;
   }
-  const std::uint64_t consumer_sequence = found->second.consumer_sequence;
-  settled.push_back(sequence);
-  drop_pending(found);
-  raise_floor(consumer_sequence, sequence, wall);
 }
 
-bool Consumer::refuse(std::uint64_t sequence, Duration delay, Instant now) {
-  const auto found = pending_.find(sequence);
-  if (found == pending_.end() || found->second.is_exhausted) {
-    return false;
-  }
-  Pending& pending = found->second;
-  pending.is_waiting = delay.nanoseconds <= 0;
-  if (pending.is_waiting) {
-    again_.insert(sequence);
-  } else {
-    again_.erase(sequence);
-    pending.due = now + delay;
-    next_due_ = std::min(next_due_, pending.due);
-  }
-  return true;
-}
-
-void Consumer::extend(std::uint64_t sequence, Instant now) {
-  const auto found = pending_.find(sequence);
-  if (found != pending_.end() && !found->second.is_exhausted && !found->second.is_waiting) {
-    found->second.due = now + patience(found->second.deliveries);
-    next_due_ = std::min(next_due_, found->second.due);
+void Consumer::apply(const ConsumerEvent& event, const Stream& stream, const EventTime& time) {
+  std::optional<PendingMessage> message = pending_.find(event.sequence);
+  switch (event.kind) {
+    case ConsumerEvent::Kind::nak:
+    case ConsumerEvent::Kind::in_progress:
+      if (message.has_value()) {
+        const bool is_nak = event.kind == ConsumerEvent::Kind::nak;
+        message->nak_delay = is_nak ? std::optional(Duration{event.value}) : std::nullopt;
+        pending_.put(*message, time);
+      }
+      break;
+    case ConsumerEvent::Kind::dead_letter:
+      if (message.has_value()) {
+        dead_letters_[event.sequence] = {message->consumer_sequence, message->deliveries};
+        pending_.erase(event.sequence);  // as in nats-server, the next ack moves the floor
+      }
+      break;
+    case ConsumerEvent::Kind::reset:
+      reset(event.sequence, stream);
+      break;
+    case ConsumerEvent::Kind::ack_floor:
+      ack_floor_.consumer = std::min(static_cast<std::uint64_t>(event.value), delivered_.consumer);
+      break;
+    case ConsumerEvent::Kind::filter_changed:
+      break;
   }
 }
 
 std::optional<PendingMessage> Consumer::find_pending(std::uint64_t sequence) const {
-  const auto found = pending_.find(sequence);
-  if (found == pending_.end()) {
-    return std::nullopt;
+  if (const auto dead = dead_letters_.find(sequence); dead != dead_letters_.end()) {
+    return PendingMessage{sequence, dead->second.consumer_sequence, dead->second.deliveries};
   }
-  return PendingMessage{sequence, found->second.consumer_sequence, found->second.deliveries};
+  return pending_.find(sequence);
 }
 
 std::uint64_t Consumer::memory_bytes() const {
-  std::uint64_t bytes = pending_.size() * 56 + again_.size() * 16 + first_round_.size() * 8 +
-                        config_.description.size();
+  std::uint64_t bytes = pending_.memory_bytes() + dead_letters_.size() * 40 +
+                        first_round_.size() * 8 + config_.description.size() +
+                        config_.priority_groups.size() * 64;
   for (const auto& [key, value] : config_.metadata) {
     bytes += 64 + key.size() + value.size();
   }
@@ -389,17 +383,17 @@ std::uint64_t Consumer::memory_bytes() const {
 }
 
 std::size_t Consumer::redelivered() const {
-  return static_cast<std::size_t>(
-      std::count_if(pending_.begin(), pending_.end(),
-                    [](const auto& each) { return each.second.deliveries > 1; }));
+  std::size_t count = dead_letters_.size();
+  pending_.for_each([&count](const PendingMessage& each) { count += each.deliveries > 1 ? 1 : 0; });
+  return config_.max_deliver == 1 ? 0 : count;
 }
 
 bool Consumer::is_done_with(std::uint64_t sequence, SubjectNumber subject) const {
   if (!wanted_.wants(subject)) {
     return true;
   }
-  return sequence < next_ && !is_in_first_round(sequence) &&
-         pending_.find(sequence) == pending_.end();
+  return sequence < next_ && !is_in_first_round(sequence) && !pending_.contains(sequence) &&
+         !dead_letters_.contains(sequence);
 }
 
 // ---- checkpoints --------------------------------------------------------------------------------
@@ -417,27 +411,89 @@ void Consumer::write(PackWriter& writer) const {
     writer.number(first_round_[at]);
   }
   writer.number(pending_.size());
-  for (const auto& [sequence, pending] : pending_) {
-    writer.number(sequence);
-    writer.number(pending.consumer_sequence);
-    writer.number(pending.deliveries);
-    writer.truth(pending.is_exhausted);
+  pending_.for_each([&](const PendingMessage& message) {
+    write_pending(writer, message);
+    writer.truth(pending_.exhausted().contains(message.sequence));
+  });
+  // Releases before feature level 2 stop reading here.
+  pending_.for_each([&writer](const PendingMessage& message) {
+    writer.signed_number(message.since.nanoseconds);
+    writer.signed_number(message.nak_delay.value_or(Duration{-1}).nanoseconds);
+  });
+  writer.number(dead_letters_.size());
+  for (const auto& [sequence, dead] : dead_letters_) {
+    write_pending(writer, {sequence, dead.consumer_sequence, dead.deliveries});
   }
+}
+
+ConsumerPosition Consumer::position() const {
+  ConsumerPosition result{delivered_, ack_floor_, {}, {}};
+  pending_.for_each([&](const PendingMessage& message) {
+    const bool is_dead = pending_.exhausted().contains(message.sequence);
+    (is_dead ? result.dead_letters : result.pending).push_back(message);
+  });
+  for (const auto& [sequence, dead] : dead_letters_) {
+    result.dead_letters.push_back({sequence, dead.consumer_sequence, dead.deliveries});
+  }
+  return result;
+}
+
+void Consumer::restore(const ConsumerPosition& position, const Stream& stream, Instant now,
+                       WallTime wall) {
+  reset(std::min(position.delivered.stream, stream.last_sequence()) + 1, stream);
+  delivered_ = {position.delivered.consumer, next_ - 1, position.delivered.last_active};
+  ack_floor_ = {std::min(position.ack_floor.consumer, delivered_.consumer),
+                std::min(position.ack_floor.stream, delivered_.stream),
+                position.ack_floor.last_active};
+  const auto sanitized = [](PendingMessage message) {
+    message.consumer_sequence = std::max<std::uint64_t>(message.consumer_sequence, 1);
+    message.deliveries = std::clamp<std::uint32_t>(message.deliveries, 1, 1U << 30U);
+    return message;
+  };
+  for (const PendingMessage& message : position.pending) {
+    if (message.sequence < next_ && config_.ack_policy != AckPolicy::none) {
+      pending_.put(sanitized(message), EventTime::recorded(message.since, now, wall));
+    }
+  }
+  for (const PendingMessage& each : position.dead_letters) {
+    if (each.sequence < next_ && !pending_.contains(each.sequence)) {
+      const PendingMessage message = sanitized(each);
+      dead_letters_[message.sequence] = {message.consumer_sequence, message.deliveries};
+    }
+  }
+  reconcile(stream);
 }
 
 void Consumer::reconcile(const Stream& stream) {
   const auto is_gone = [&stream](std::uint64_t each) { return !stream.messages().has(each); };
   std::erase_if(first_round_, is_gone);
   left_ = first_round_.size() + count_from(stream, next_);
-  for (const auto& [sequence, pending] : PendingMap(pending_)) {
-    if (is_gone(sequence)) {
-      drop_pending(pending_.find(sequence));
-      raise_floor(pending.consumer_sequence, sequence, {});
+  std::vector<std::uint64_t> gone;
+  pending_.for_each([&](const PendingMessage& message) {
+    if (is_gone(message.sequence)) {
+      gone.push_back(message.sequence);
     }
+  });
+  for (const std::uint64_t sequence : gone) {
+    drop_pending(sequence);
+  }
+  absl::erase_if(dead_letters_, [&is_gone](const auto& each) { return is_gone(each.first); });
+}
+
+void Consumer::read_timers(PackReader& reader, std::vector<PendingMessage>& pending) {
+  for (PendingMessage& message : pending) {
+    message.since = {reader.signed_number()};
+    if (const std::int64_t delay = reader.signed_number(); delay >= 0) {
+      message.nak_delay = Duration{delay};
+    }
+  }
+  for (std::uint64_t left = reader.count(); left > 0 && !reader.failed(); --left) {
+    const PendingMessage message = read_pending(reader);
+    dead_letters_[message.sequence] = {message.consumer_sequence, message.deliveries};
   }
 }
 
-bool Consumer::read(PackReader& reader, Instant now) {
+bool Consumer::read(PackReader& reader, Instant now, WallTime wall) {
   for (SequencePair* const pair : {&delivered_, &ack_floor_}) {
     pair->consumer = reader.number();
     pair->stream = reader.number();
@@ -451,22 +507,28 @@ bool Consumer::read(PackReader& reader, Instant now) {
   for (std::uint64_t left = reader.count(); left > 0; --left) {
     first_round_.push_back(reader.number());
   }
+  std::vector<PendingMessage> messages;
+  std::vector<std::uint64_t> exhausted;
   for (std::uint64_t left = reader.count(); left > 0 && !reader.failed(); --left) {
-    const std::uint64_t sequence = reader.number();
-    Pending pending;
-    pending.consumer_sequence = reader.number();
-    pending.deliveries = static_cast<std::uint32_t>(reader.number());
-    pending.is_exhausted = reader.truth();
-    if (pending.consumer_sequence == 0 || pending.deliveries == 0) {
-      return false;
+    messages.push_back(read_pending(reader));
+    messages.back().since = wall;  // an older checkpoint has no times, so the timer restarts
+    if (reader.truth()) {
+      exhausted.push_back(messages.back().sequence);
     }
-    // How long it was out is not known; it gets its time once more.
-    pending.due = now + patience(pending.deliveries);
-    next_due_ = std::min(next_due_, pending.due);
-    exhausted_ += pending.is_exhausted ? 1 : 0;
-    pending_.emplace(sequence, pending);
   }
-  return !reader.failed();
+  if (!reader.is_done()) {
+    read_timers(reader, messages);
+  }
+  if (reader.failed()) {
+    return false;
+  }
+  for (const PendingMessage& message : messages) {
+    pending_.put(message, EventTime::recorded(message.since, now, wall));
+  }
+  for (const std::uint64_t sequence : exhausted) {
+    pending_.exhaust(sequence);
+  }
+  return true;
 }
 
 }  // namespace rubus

@@ -20,6 +20,8 @@
 #include "engine/base/sorted.h"
 #include "engine/base/time.h"
 #include "engine/consumer/consumer_config.h"
+#include "engine/consumer/consumer_event.h"
+#include "engine/consumer/pending_messages.h"
 #include "engine/consumer/wanted_subjects.h"
 #include "engine/stream/stream.h"
 
@@ -37,15 +39,17 @@ struct NextMessage {
   std::uint32_t deliveries = 1;  // with this one
 };
 
-struct PendingMessage {
-  std::uint64_t sequence = 0;
-  std::uint64_t consumer_sequence = 0;  // of its first delivery
-  std::uint32_t deliveries = 0;
+// A consumer's progress in the terms of a backup.
+struct ConsumerPosition {
+  SequencePair delivered;
+  SequencePair ack_floor;
+  std::vector<PendingMessage> pending;
+  std::vector<PendingMessage> dead_letters;  // have reached max_deliver
 };
 
 // A message that nobody will acknowledge any more.
 struct GivenUp {
-  enum class Reason : std::uint8_t { deliveries, removed };
+  enum class Reason : std::uint8_t { deliveries, removed, purged };
 
   Reason reason = Reason::deliveries;  // as many as may be; or it is gone from the stream
   PendingMessage message;
@@ -56,6 +60,8 @@ class Consumer {
   // `number` tells the consumers of a stream apart and is never given again.
   Consumer(std::uint32_t number, std::string name, ConsumerConfig config, WallTime created,
            const Stream& stream);
+  Consumer(const Consumer&) = delete;
+  Consumer& operator=(const Consumer&) = delete;
 
   std::uint32_t number() const { return number_; }
   const std::string& name() const { return name_; }
@@ -64,8 +70,13 @@ class Consumer {
   const SequencePair& delivered() const { return delivered_; }
   const SequencePair& ack_floor() const { return ack_floor_; }
   std::uint64_t left() const { return left_; }  // to be handed out for the first time
-  bool has_next() const { return left_ > 0 || !again_.empty(); }
-  std::size_t unacknowledged() const { return pending_.size() - exhausted_; }
+  bool has_next() const { return left_ > 0 || !pending_.queued().empty(); }
+  const PendingMessages& pending() const { return pending_; }
+  // No message below it will be delivered for the first time, except as last of its subject.
+  std::uint64_t next_sequence() const { return next_; }
+  // Where a reset without a sequence starts.
+  std::uint64_t first_unacknowledged() const;
+  std::size_t unacknowledged() const { return pending_.size() - pending_.exhausted().size(); }
   std::size_t redelivered() const;
   std::uint64_t memory_bytes() const;  // an estimate
   bool wants(SubjectNumber subject) const { return wanted_.wants(subject); }
@@ -85,7 +96,7 @@ class Consumer {
   std::optional<NextMessage> next(const Stream& stream, std::uint64_t last, Instant now);
   bool is_looking() const { return is_looking_; }
   // It was handed out; returns the number of this delivery.
-  std::uint64_t deliver(const NextMessage& message, Instant now, WallTime wall);
+  std::uint64_t deliver(const NextMessage& message, const EventTime& time);
   // How many more may be out without an acknowledgement.
   std::uint64_t room() const {
     if (config_.ack_policy == AckPolicy::none) {
@@ -101,7 +112,7 @@ class Consumer {
 
   // Of a log that is read again: a delivery of this message can have happened.
   bool may_have_delivered(std::uint64_t sequence) const {
-    return left_ > 0 || pending_.find(sequence) != pending_.end();
+    return left_ > 0 || pending_.contains(sequence);
   }
 
   // During replay: undelivered messages below `sequence` no longer count as left.
@@ -109,21 +120,25 @@ class Consumer {
 
   // Acknowledgements. Sequences of the stream that were settled by it are appended to `settled`.
   void acknowledge(std::uint64_t sequence, WallTime wall, std::vector<std::uint64_t>& settled);
-  // True: it was pending, and comes again after `delay`.
-  bool refuse(std::uint64_t sequence, Duration delay, Instant now);
-  void extend(std::uint64_t sequence, Instant now);
+  // An event for a message that is not pending does nothing.
+  void apply(const ConsumerEvent& event, const Stream& stream, const EventTime& time);
+  void set_last_ack_time(WallTime wall) { ack_floor_.last_active = wall; }
+  // Finds dead letters too, which can still be acknowledged.
   std::optional<PendingMessage> find_pending(std::uint64_t sequence) const;
   // Nobody needs to keep the message for this consumer.
   bool is_done_with(std::uint64_t sequence, SubjectNumber subject) const;
 
   // When what was handed out and not acknowledged waits again, or is given up.
-  Instant next_due() const { return next_due_; }
+  Instant next_due() const { return pending_.next_due(); }
   void collect_due(Instant now);
   std::vector<GivenUp>& given_up() { return given_up_; }
 
   // For checkpoints: everything but name, number and configuration.
   void write(PackWriter& writer) const;
-  bool read(PackReader& reader, Instant now);
+  bool read(PackReader& reader, Instant now, WallTime wall = {});
+  ConsumerPosition position() const;
+  // Replaces the progress. Positions are clamped to the stream, and missing messages dropped.
+  void restore(const ConsumerPosition& position, const Stream& stream, Instant now, WallTime wall);
   // After read(), if the stream has lost messages since the checkpoint (`rubus repair`).
   void reconcile(const Stream& stream);
 
@@ -136,33 +151,32 @@ class Consumer {
     v("floor_stream", ack_floor_.stream);
     v("left", left_);
     v("next", next_);
-    for (const auto& [sequence, pending] : pending_) {
-      v("pending", sequence);
-      v("deliveries", pending.deliveries);
+    pending_.for_each([&v](const PendingMessage& message) {
+      v("pending", message.sequence);
+      v("deliveries", message.deliveries);
+    });
+    for (const auto& each : dead_letters_) {
+      v("dead_letter", each.first);
     }
   }
 
  private:
-  struct Pending {
-    std::uint64_t consumer_sequence = 0;  // of the first delivery
-    Instant due;                          // then it is handed out again
-    std::uint32_t deliveries = 1;
-    bool is_waiting = false;    // to be handed out again
-    bool is_exhausted = false;  // never again, but not acknowledged either
+  struct DeadLetter {
+    std::uint64_t consumer_sequence = 0;
+    std::uint32_t deliveries = 0;
   };
-  using PendingMap = SortedMap<std::uint64_t, Pending>;
 
   void begin(const Stream& stream);
   void begin_with_last(const Stream& stream);
   std::uint64_t count_from(const Stream& stream, std::uint64_t sequence) const;
-  Duration patience(std::uint32_t deliveries) const;
-  bool gives_up(std::uint64_t sequence, Pending& pending);
+  void reset(std::uint64_t sequence, const Stream& stream);
+  void exhaust(const PendingMessage& message);
+  void read_timers(PackReader& reader, std::vector<PendingMessage>& pending);
   std::optional<NextMessage> next_new(const Stream& stream, std::uint64_t last);
   bool is_in_first_round(std::uint64_t sequence) const;
-  void drop_pending(PendingMap::iterator pending);
   void acknowledge_up_to(std::uint64_t sequence, WallTime wall,
                          std::vector<std::uint64_t>& settled);
-  void raise_floor(std::uint64_t consumer_sequence, std::uint64_t sequence, WallTime wall);
+  void drop_pending(std::uint64_t sequence);
 
   const std::uint32_t number_;
   const std::string name_;
@@ -181,10 +195,9 @@ class Consumer {
   std::vector<std::uint64_t> first_round_;
   std::size_t first_round_at_ = 0;
 
-  PendingMap pending_;
-  std::size_t exhausted_ = 0;
-  SortedSet<std::uint64_t> again_;  // pending ones whose time is up
-  Instant next_due_ = Instant::never();
+  PendingMessages pending_{config_};
+  // Never delivered again, but not acknowledged: they stay in a work queue or interest stream.
+  SortedMap<std::uint64_t, DeadLetter> dead_letters_;
   bool is_looking_ = false;
   std::vector<GivenUp> given_up_;
 };

@@ -23,7 +23,8 @@ enum class DeliverPolicy : std::uint8_t {
   by_start_time,
   last_per_subject,
 };
-enum class AckPolicy : std::uint8_t { none, all, explicit_acks };
+enum class AckPolicy : std::uint8_t { none, all, explicit_acks, flow_control };
+enum class PriorityPolicy : std::uint8_t { none, overflow, pinned_client, prioritized };
 enum class ReplayPolicy : std::uint8_t { instant, original };
 
 struct ConsumerConfig {
@@ -40,6 +41,7 @@ struct ConsumerConfig {
   std::string filter_subject;
   std::vector<std::string> filter_subjects;
   ReplayPolicy replay_policy = ReplayPolicy::instant;
+  std::uint64_t rate_limit = 0;  // bits per second; 0: none
   std::string sample_frequency;  // as sent
   std::int64_t max_waiting = 0;
   std::int64_t max_ack_pending = 0;  // -1: no bound
@@ -56,8 +58,18 @@ struct ConsumerConfig {
   bool in_memory = false;
   std::optional<WallTime> pause_until;
   Metadata metadata;
+  bool is_direct = false;    // not listed; for a mirror or source
+  bool is_sourcing = false;  // reset by each create request; for a mirror or source
+  std::vector<std::string> priority_groups;
+  PriorityPolicy priority_policy = PriorityPolicy::none;
+  Duration priority_timeout;  // of a pin
 
   bool is_push() const { return !deliver_subject.empty(); }
+  // Exempt from consumer limits and from the rules of work queues.
+  bool feeds_stream() const { return is_direct || is_sourcing; }
+  bool has_cumulative_acks() const {
+    return ack_policy == AckPolicy::all || ack_policy == AckPolicy::flow_control;
+  }
 
   friend bool operator==(const ConsumerConfig&, const ConsumerConfig&) = default;
 };

@@ -43,7 +43,6 @@ void write_backoff(JsonWriter& json, std::span<const Duration> backoff) {
 std::string read_config_request(std::string_view json, bool is_strict, ConsumerRequest& request) {
   ConsumerConfig& config = request.config;
   std::int64_t replicas = config.replicas;
-  std::uint8_t only_default = 0;
   const GoField config_fields[] = {
       {"durable_name", &config.durable_name},
       {"name", &config.name},
@@ -51,14 +50,14 @@ std::string read_config_request(std::string_view json, bool is_strict, ConsumerR
       {"deliver_policy", go_word(deliver_policies, config.deliver_policy)},
       {"opt_start_seq", &config.start_sequence},
       {"opt_start_time", &config.start_time},
-      {"ack_policy", go_word(ack_policies, config.ack_policy, 3)},
+      {"ack_policy", go_word(ack_policies, config.ack_policy)},
       {"ack_wait", &config.ack_wait},
       {"max_deliver", GoInt{&config.max_deliver}},
       {"backoff", &config.backoff},
       {"filter_subject", &config.filter_subject},
       {"filter_subjects", &config.filter_subjects},
       {"replay_policy", go_word(replay_policies, config.replay_policy)},
-      {"rate_limit_bps", GoUnsupported{}},
+      {"rate_limit_bps", &config.rate_limit},
       {"sample_freq", &config.sample_frequency},
       {"max_waiting", GoInt{&config.max_waiting}},
       {"max_ack_pending", GoInt{&config.max_ack_pending}},
@@ -73,13 +72,14 @@ std::string read_config_request(std::string_view json, bool is_strict, ConsumerR
       {"inactive_threshold", &config.inactive_threshold},
       {"num_replicas", GoInt{&replicas}},
       {"mem_storage", &config.in_memory},
-      {"direct", GoUnsupported{}},
-      {"sourcing", GoUnsupported{}},
+      {"direct", &config.is_direct},
+      {"sourcing", &config.is_sourcing},
       {"metadata", &config.metadata},
       {"pause_until", &config.pause_until},
-      {"priority_groups", GoUnsupported{}},
-      {"priority_policy", go_word(priority_policies, only_default, 1, "unknown priority policy: ")},
-      {"priority_timeout", GoUnsupported{}},
+      {"priority_groups", &config.priority_groups},
+      {"priority_policy", go_word(priority_policies, config.priority_policy,
+                                  priority_policies.size(), "unknown priority policy: ")},
+      {"priority_timeout", &config.priority_timeout},
   };
   const GoObject config_object{"ConsumerConfig", config_fields};
   const GoField fields[] = {
@@ -129,6 +129,7 @@ void write_consumer_config(JsonWriter& json, std::string_view key, const Consume
   json.text_if_set("filter_subject", config.filter_subject);
   json.texts_if_any("filter_subjects", config.filter_subjects);
   json.text("replay_policy", word_of(replay_policies, config.replay_policy));
+  json.number_if_set("rate_limit_bps", config.rate_limit);
   json.text_if_set("sample_freq", config.sample_frequency);
   json.number_if_set("max_waiting", config.max_waiting);
   json.number_if_set("max_ack_pending", config.max_ack_pending);
@@ -143,8 +144,15 @@ void write_consumer_config(JsonWriter& json, std::string_view key, const Consume
   json.number_if_set("inactive_threshold", config.inactive_threshold.nanoseconds);
   json.number("num_replicas", std::int64_t{config.replicas});
   json.truth_if_set("mem_storage", config.in_memory);
+  json.truth_if_set("direct", config.is_direct);
+  json.truth_if_set("sourcing", config.is_sourcing);
   write_metadata(json, config.metadata, required_level(config), server);
   write_time_if_set(json, "pause_until", config.pause_until);
+  json.texts_if_any("priority_groups", config.priority_groups);
+  if (config.priority_policy != PriorityPolicy::none) {
+    json.text("priority_policy", word_of(priority_policies, config.priority_policy));
+  }
+  json.number_if_set("priority_timeout", config.priority_timeout.nanoseconds);
   json.end_object();
 }
 

@@ -5,6 +5,7 @@
 #include "engine/base/ensure.h"
 #include "engine/base/sorted.h"
 #include "engine/base/text_number.h"
+#include "engine/consumer/consumer_feature_rules.h"
 #include "engine/routing/pattern_set.h"
 #include "engine/routing/subject.h"
 #include "engine/stream/asset_metadata.h"
@@ -51,6 +52,7 @@ Refusal complete_bounds(ConsumerConfig& config, bool is_pedantic) {
       {"max_bytes", &config.max_bytes, 0},
       {"idle_heartbeat", &config.idle_heartbeat.nanoseconds, 0},
       {"inactive_threshold", &config.inactive_threshold.nanoseconds, 0},
+      {"priority_timeout", &config.priority_timeout.nanoseconds, 0},
   };
   for (const Bound& bound : bounds) {
     if (*bound.value >= bound.none) {
@@ -97,7 +99,7 @@ Refusal complete_defaults(ConsumerConfig& config, const StreamConfig& stream,
   if (!config.is_push() && config.max_waiting == 0) {
     config.max_waiting = max_waiting_default;
   }
-  if (has_acks && config.ack_wait == Duration{}) {
+  if (has_acks && config.ack_policy != AckPolicy::flow_control && config.ack_wait == Duration{}) {
     config.ack_wait = ack_wait_default;
   }
   if (!config.backoff.empty()) {
@@ -121,6 +123,7 @@ Refusal complete_defaults(ConsumerConfig& config, const StreamConfig& stream,
     }
     config.max_batch = rules.max_batch;
   }
+  set_feature_defaults(config, rules.is_pedantic);
   return std::nullopt;
 }
 
@@ -159,6 +162,9 @@ Refusal check_acks(const ConsumerConfig& config, const StreamConfig& /*stream*/,
   }
   if (config.ack_wait < Duration{}) {
     return api_errors::ack_wait_negative;
+  }
+  if (Refusal refusal = check_flow_control_acks(config)) {
+    return refusal;
   }
   if (config.max_deliver != -1 &&
       config.backoff.size() > static_cast<std::uint64_t>(config.max_deliver)) {
@@ -200,6 +206,9 @@ Refusal check_pull(const ConsumerConfig& config, const StreamConfig& stream,
   if (config.ack_policy == AckPolicy::none && stream.retention == Retention::workqueue) {
     return api_errors::pull_needs_acks;
   }
+  if (config.rate_limit > 0) {
+    return api_errors::pull_with_rate_limit;
+  }
   if (config.idle_heartbeat > Duration{}) {
     return api_errors::heartbeat_needs_push;
   }
@@ -233,7 +242,7 @@ Refusal check_limits(const ConsumerConfig& config, const StreamConfig& stream,
   if (longest > Duration{} && config.inactive_threshold > longest) {
     return api_errors::inactive_threshold_exceeded.with(go_duration_text(longest));
   }
-  return std::nullopt;
+  return check_direct(config);
 }
 
 Refusal check_filters(const ConsumerConfig& config, const StreamConfig& /*stream*/,
@@ -330,7 +339,7 @@ Refusal check_rest(const ConsumerConfig& config, const StreamConfig& /*stream*/,
   if (config.name.size() > asset_name_size_max) {
     return api_errors::consumer_create_failed.with("error creating store for consumer");
   }
-  return std::nullopt;
+  return check_priority(config);
 }
 
 }  // namespace
@@ -391,6 +400,11 @@ std::optional<ApiError> check_update(const ConsumerConfig& now, ConsumerConfig& 
                                      ConsumerAction action, bool is_bound) {
   ensure(now.max_deliver != 0 && wanted.max_deliver != 0, "only complete ones can be compared");
   wanted.pause_until = now.pause_until;
+  if (wanted.is_sourcing && !wanted.durable_name.empty()) {  // it resumes at its ack floor
+    wanted.deliver_policy = now.deliver_policy;
+    wanted.start_sequence = now.start_sequence;
+    wanted.start_time = now.start_time;
+  }
   if (action == ConsumerAction::create && wanted != now) {
     return api_errors::consumer_exists;
   }
@@ -401,6 +415,8 @@ std::optional<ApiError> check_update(const ConsumerConfig& now, ConsumerConfig& 
   const Fixed fixed[] = {
       {now.deliver_policy != wanted.deliver_policy, "deliver policy"},
       {now.in_memory != wanted.in_memory, "storage type"},
+      {now.is_direct != wanted.is_direct, "direct"},
+      {now.is_sourcing != wanted.is_sourcing, "sourcing"},
       {now.start_sequence != wanted.start_sequence, "start sequence"},
       {now.start_time != wanted.start_time, "start time"},
       {now.ack_policy != wanted.ack_policy, "ack policy"},
@@ -430,10 +446,11 @@ std::optional<ApiError> check_update(const ConsumerConfig& now, ConsumerConfig& 
 
 std::optional<ApiError> check_beside(const ConsumerConfig& config, const StreamConfig& stream,
                                      std::span<const ConsumerConfig* const> others) {
-  if (stream.retention != Retention::workqueue) {
+  if (stream.retention != Retention::workqueue || config.feeds_stream()) {
     return std::nullopt;
   }
-  if (config.ack_policy != AckPolicy::explicit_acks) {
+  if (config.ack_policy != AckPolicy::explicit_acks &&
+      config.ack_policy != AckPolicy::flow_control) {
     return api_errors::workqueue_needs_explicit_acks;
   }
   if (config.deliver_policy != DeliverPolicy::all) {
@@ -456,6 +473,11 @@ std::optional<ApiError> check_beside(const ConsumerConfig& config, const StreamC
   return std::nullopt;
 }
 
-int required_level(const ConsumerConfig& config) { return config.pause_until.has_value() ? 1 : 0; }
+int required_level(const ConsumerConfig& config) {
+  if (config.ack_policy == AckPolicy::flow_control) {
+    return 4;
+  }
+  return config.pause_until.has_value() || config.priority_policy != PriorityPolicy::none ? 1 : 0;
+}
 
 }  // namespace rubus

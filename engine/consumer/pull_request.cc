@@ -17,22 +17,17 @@ std::string_view trimmed(std::string_view text) {
 }
 
 std::string read_options(std::string_view json, PullRequest& request) {
-  std::string group;
-  std::string pin;
-  std::int64_t min_pending = 0;
-  std::int64_t min_ack_pending = 0;
-  std::int64_t priority = 0;
   const GoField fields[] = {
       {"expires", &request.expires},
       {"batch", GoInt{&request.batch}},
       {"max_bytes", GoInt{&request.max_bytes}},
       {"no_wait", &request.no_wait},
       {"idle_heartbeat", &request.idle_heartbeat},
-      {"group", &group},
-      {"min_pending", &min_pending},
-      {"min_ack_pending", &min_ack_pending},
-      {"id", &pin},
-      {"priority", GoInt{&priority}},
+      {"group", &request.group},
+      {"min_pending", &request.min_pending},
+      {"min_ack_pending", &request.min_ack_pending},
+      {"id", &request.pin},
+      {"priority", GoInt{&request.priority}},
   };
   std::string complaint = read_go_json(json, false, {"JSApiConsumerGetNextRequest", fields});
   if (!complaint.empty()) {
@@ -41,21 +36,16 @@ std::string read_options(std::string_view json, PullRequest& request) {
   if (request.idle_heartbeat > Duration{} && request.idle_heartbeat > request.expires / 2) {
     return "heartbeat value too large";
   }
-  // No consumer has priority groups yet.
-  if (min_pending != 0 || min_ack_pending != 0) {
-    return "Not a Overflow Priority consumer";
-  }
-  if (!pin.empty()) {
-    return "Not a Pinned Client Priority consumer";
-  }
-  return priority < 0 || priority > 9 ? "Priority must be between 0 and 9" : "";
+  return {};
 }
 
 }  // namespace
 
+bool has_pull_options(std::string_view body) { return trimmed(body).starts_with('{'); }
+
 std::string read_pull_request(std::string_view body, PullRequest& request) {
   const std::string_view text = trimmed(body);
-  if (!text.empty() && text.front() == '{') {
+  if (has_pull_options(text)) {
     const std::string complaint = read_options(text, request);
     if (!complaint.empty()) {
       return "400 Bad Request - " + complaint;

@@ -234,6 +234,14 @@ void JetStream::end_step() {
   }
 }
 
+void JetStream::shut_down() {
+  if (state_ == State::serving) {
+    for (const auto& [number, home] : streams_.all()) {
+      home->shut_down();
+    }
+  }
+}
+
 bool JetStream::hand_over() {
   return replication_ != nullptr && state_ == State::serving && replication_->hand_over_all();
 }
@@ -456,7 +464,7 @@ bool JetStream::on_acknowledgement(AccountStreams& streams, const PublishCommand
   }
   // A message that the stream never had is not worth an answer.
   if (subject->sequence.has_value() && *subject->sequence <= home->stream().last_sequence()) {
-    home->on_ack(*host, *subject->sequence, read_ack(payload_of(publish)), publish.reply);
+    host->on_ack(*subject, read_ack(payload_of(publish)), publish.reply);
   }
   return true;
 }
@@ -474,7 +482,7 @@ bool JetStream::on_flow_answer(AccountStreams& streams, const PublishCommand& pu
   if (host == nullptr) {
     return false;
   }
-  host->on_flow_answer(publish.subject);
+  host->on_flow_answer(publish.subject, publish.body.substr(0, publish.header_size));
   return true;
 }
 

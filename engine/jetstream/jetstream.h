@@ -70,6 +70,8 @@ class JetStream {
   void end_step();
   // Before this server goes others shall lead what it leads. False: it leads nothing any more.
   bool hand_over();
+  // Called before the connections close.
+  void shut_down();
   // Besides the timers.
   Instant wake_at() const;
 

@@ -78,6 +78,11 @@ void OfflineStream::acknowledge(ConsumerHost& consumer, std::uint64_t sequence, 
   host_.acknowledge(consumer, sequence);
 }
 
+void OfflineStream::record(ConsumerHost& consumer, const ConsumerEvent& event, WallTime wall) {
+  step_.wall = wall;
+  host_.record(consumer, event);
+}
+
 void OfflineStream::discard_requests() {
   for (StoreWish& request : requests_.list) {
     if (auto* const checkpoint = std::get_if<SaveCheckpoint>(&request)) {

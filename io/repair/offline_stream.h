@@ -36,6 +36,7 @@ class OfflineStream {
   // Consumer progress that may refer to lost messages or follow lost progress.
   void deliver(ConsumerHost& consumer, std::uint64_t sequence, WallTime wall);
   void acknowledge(ConsumerHost& consumer, std::uint64_t sequence, WallTime wall);
+  void record(ConsumerHost& consumer, const ConsumerEvent& event, WallTime wall);
   // All parts of the present state.
   SaveCheckpoint checkpoint();
 

@@ -170,6 +170,8 @@ void StreamSalvage::apply_progress(std::string_view bytes) {
     fill_to(steps.sequence());
     if (consumer == nullptr) {
       lost_consumers_.insert(steps.consumer());
+    } else if (const ConsumerEvent* const event = steps.event()) {
+      stream_->record(*consumer, *event, wall);
     } else if (steps.is_delivery()) {
       stream_->deliver(*consumer, steps.sequence(), wall);
     } else {

@@ -32,6 +32,8 @@ class LifetimeDrawer {
   void id_episode();
   void interest_episode();
   void interest_step();
+  void job_episode();
+  void job_pulls(std::string_view policy);
   void sensor_episode();
   void upgrade_episode();
 
@@ -180,6 +182,69 @@ void LifetimeDrawer::interest_episode() {
   request("STREAM.INFO.KEPT");
 }
 
+// Two overlapping pull requests, which end before the next step.
+void LifetimeDrawer::job_pulls(std::string_view policy) {
+  constexpr AckWish acks[] = {AckWish::none, AckWish::plain, AckWish::refuse, AckWish::later,
+                              AckWish::progress};
+  for (int count = 0; count < 2; ++count) {
+    pull("JOBS.C", 1 + random_.below(4), 600);
+    ScenarioStep& step = scenario_.steps.back();
+    step.ack = acks[random_.below(std::size(acks))];
+    step.body = R"("group":"g")";
+    if (policy == "overflow" || policy == "prioritized") {
+      step.body.append(policy == "overflow" ? R"(,"min_pending":)" : R"(,"priority":)");
+      step.body.append(number_text(random_.below(3)));
+    }
+  }
+  wait(200);
+  store("JOBS.a");
+  wait(600);
+}
+
+// A consumer's work between clean restarts, step-downs, updates and resets (DeliveryCheck).
+void LifetimeDrawer::job_episode() {
+  constexpr std::string_view policies[] = {"", "", "overflow", "prioritized", "pinned_client"};
+  const std::string policy(policies[random_.below(std::size(policies))]);
+  std::string fixed = R"(,"max_deliver":)" + number_text(2 + random_.below(3));
+  fixed.append(random_.below(3) == 0 ? R"(,"inactive_threshold":6000000000)" : "");
+  fixed.append(policy.empty() ? ""
+                              : R"(,"priority_groups":["g"],"priority_policy":")" + policy + "\"");
+  const auto put_consumer = [&](const std::string& action) {
+    request("CONSUMER.CREATE.JOBS.C",
+            R"({"stream_name":"JOBS","action":")" + action +
+                R"(","config":{"durable_name":"C","ack_policy":"explicit","ack_wait":)" +
+                number_text((1 + random_.below(8)) * 1'000'000'000) + fixed + "}}");
+  };
+  configure("CREATE", "JOBS", R"("retention":"limits")");
+  request("STREAM.CREATE.DEAD", R"({"name":"DEAD","max_msgs":1000,"subjects":)"
+                                R"(["$JS.EVENT.ADVISORY.CONSUMER.MAX_DELIVERIES.JOBS.C"]})");
+  wait(2000);
+  put_consumer("create");
+  for (int count = 0; count < 25; ++count) {
+    wait(200);
+    const std::uint64_t action = random_.below(20);
+    if (action < 2) {
+      fault(FaultKind::stop, {all_[random_.below(all_.size())]}, 100'000);
+      wait(5000);
+    } else if (action < 4 && all_.size() > 1) {
+      request("STREAM.LEADER.STEPDOWN.JOBS");
+      wait(2500);
+    } else if (action < 6) {
+      put_consumer("update");
+    } else if (action < 7) {
+      request("CONSUMER.RESET.JOBS.C", R"({"seq":)" + number_text(random_.below(5)) + "}");
+    } else if (action < 9) {
+      request("CONSUMER.UNPIN.JOBS.C", R"({"group":"g"})");
+      wait(random_.below(8000));
+    } else {
+      job_pulls(policy);
+    }
+    request("CONSUMER.INFO.JOBS.C");
+  }
+  request("STREAM.INFO.DEAD");
+  request("CONSUMER.DELETE.JOBS.C");
+}
+
 // About ten messages a second that expire, and a consumer that acknowledges without confirmation.
 void LifetimeDrawer::sensor_episode() {
   wait(3000);
@@ -236,6 +301,9 @@ Scenario LifetimeDrawer::draw() {
     } else {
       id_episode();
     }
+  }
+  if (random_.below(2) == 0) {
+    job_episode();
   }
   return std::move(scenario_);
 }

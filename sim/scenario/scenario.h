@@ -225,7 +225,7 @@ enum class StepKind : std::uint8_t {
 inline constexpr std::size_t step_kinds = 17;
 
 // What a client says of a message that it has pulled.
-enum class AckWish : std::uint8_t { none, plain, sync, refuse, end, progress };
+enum class AckWish : std::uint8_t { none, plain, sync, refuse, end, progress, later };
 
 enum class Malformed : std::uint8_t {
   unknown_verb,
@@ -264,7 +264,7 @@ struct ScenarioStep {
   std::int64_t header = -1;  // publish: header bytes at least; negative: PUB
   Malformed malformed = Malformed::unknown_verb;
   Fault fault;
-  std::string body;             // api: JSON without blanks
+  std::string body;             // api: JSON; pull: more members; store: headers. No blanks
   std::string message_id;       // store: Nats-Msg-Id; without one it is said once
   bool is_conditional = false;  // store: only behind the last on its subject that the client knows
   bool rolls_up = false;        // store: in place of all others on its subject

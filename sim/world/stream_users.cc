@@ -31,6 +31,8 @@ std::string_view answer_text(AckWish wish) {
       return "+TERM";
     case AckWish::progress:
       return "+WPI";
+    case AckWish::later:
+      return "-NAK 8s";
   }
   return "";
 }

@@ -23,8 +23,12 @@ class StreamsStage {
   }
 
   explicit StreamsStage(const Options& options = default_options(),
-                        std::shared_ptr<SimDisk> disk = nullptr)
-      : shard(options, disk == nullptr ? 1 : 2, disk), client(shard.connect()) {
+                        std::shared_ptr<SimDisk> disk = nullptr, Duration clock_error = {},
+                        std::string_view connect = R"({"verbose":false,"pedantic":false})")
+      : shard(options, disk == nullptr ? 1 : 2, disk), client([&] {
+          shard.set_clock_error(clock_error);
+          return shard.connect(connect);
+        }()) {
     send("SUB inbox.* 1\r\n");
   }
 

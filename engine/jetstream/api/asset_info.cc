@@ -137,7 +137,7 @@ void write_stream_state(JsonWriter& json, const StreamHost& home, const StreamIn
       write_deleted(json, messages);
     }
   }
-  json.number("consumer_count", std::uint64_t{home.consumers().size()});
+  json.number("consumer_count", home.consumer_counts().listed);
   json.end_object();
 }
 
@@ -190,6 +190,15 @@ void write_consumer_info(JsonWriter& json, const JetStreamContext& context, cons
     json.number("pause_remaining", (*until - context.step.wall).nanoseconds);
   }
   json.text("ts", go_time_text(context.step.wall));
+  if (!state.config().priority_groups.empty()) {  // as in nats-server, all groups share one pin
+    json.begin_array("priority_groups");
+    json.begin_object({});
+    json.text("group", state.config().priority_groups.front());
+    json.text_if_set("pinned_client_id", host.pin().id);
+    json.text("pinned_ts", time_text(host.pin().since));
+    json.end_object();
+    json.end_array();
+  }
 }
 
 }  // namespace rubus

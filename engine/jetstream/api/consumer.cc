@@ -3,11 +3,14 @@
 
 #include "engine/consumer/consumer_config_json.h"
 #include "engine/consumer/consumer_config_rules.h"
+#include "engine/consumer/consumer_feature_rules.h"
 #include "engine/jetstream/api/asset_info.h"
 #include "engine/jetstream/api/call.h"
 #include "engine/jetstream/api/page.h"
 #include "engine/jetstream/api/requests.h"
+#include "engine/jetstream/catalogue/feature_gate.h"
 #include "engine/jetstream/host/stream_host.h"
+#include "engine/text/go_json.h"
 #include "engine/text/go_text.h"
 
 namespace rubus {
@@ -35,22 +38,45 @@ std::vector<const ConsumerConfig*> others_of(const StreamHost& home, std::string
     return others;  // nobody asks for them
   }
   for (const auto& [other, host] : home.consumers()) {
-    if (other != name) {
+    if (other != name && !host->state().config().feeds_stream()) {
       others.push_back(&host->state().config());
     }
   }
   return others;
 }
 
-std::optional<ApiError> judge_room(const ApiCall& call, const StreamHost& home) {
-  std::int64_t most = home.stream().config().max_consumers;
-  for (const std::int64_t other :
-       {call.streams.limits.max_consumers,
-        call.context.step.options->jetstream.limits.default_max_consumers}) {
-    most = most <= 0 ? other : most;
+// The lower of the stream's and the account's limit; the server's default if neither has one.
+std::int64_t consumer_limit(const ApiCall& call, const StreamHost& home) {
+  const std::int64_t of_stream = home.stream().config().max_consumers;
+  const std::int64_t of_account = call.streams.limits.max_consumers;
+  if (of_stream > 0 && of_account > 0) {
+    return std::min(of_stream, of_account);
   }
-  if (most > 0 && home.consumers().size() >= static_cast<std::uint64_t>(most)) {
+  const std::int64_t only = std::max(of_stream, of_account);
+  return only > 0 ? only : call.context.step.options->jetstream.limits.default_max_consumers;
+}
+
+std::optional<ApiError> check_feature_level(const ApiCall& call, const ApiErrorKind& kind,
+                                            std::string_view what) {
+  if (what.empty() || feature_level(call.context) >= feature::consumer_events) {
+    return std::nullopt;
+  }
+  return kind.with(std::string(what) + " requires feature level 2 on every server");
+}
+
+std::optional<ApiError> judge_room(const ApiCall& call, const StreamHost& home,
+                                   const ConsumerConfig& config) {
+  const std::int64_t most = config.feeds_stream() ? 0 : consumer_limit(call, home);
+  if (most > 0 && home.consumer_counts().limited >= static_cast<std::uint64_t>(most)) {
     return api_errors::too_many_consumers;
+  }
+  // The log must know every consumer that keeps a message in a work queue.
+  const ConsumerSet& others = home.state().consumers();
+  if (home.stream().config().retention == Retention::workqueue && home.group() == nullptr &&
+      (config.feeds_stream() || others.feeds_streams()) &&
+      (config.in_memory || !others.in_memory().empty())) {
+    return api_errors::consumer_create_failed.with(
+        "mem_storage consumers cannot share a standalone work queue with a mirror or source");
   }
   // Past the limit for messages: a consumer may be what empties a stream.
   if (!call.context.step.memory.admits_client_state(call.context.step.memory.limit() / 32)) {
@@ -105,10 +131,14 @@ void change(ApiCall& call, StreamHost& home, ConsumerHost& host, ConsumerRequest
       call.refuses(judge_filters(call, home, wanted))) {
     return;
   }
+  if (now.is_sourcing) {
+    host.reset(host.state().first_unacknowledged());
+  }
   if (!(now == wanted)) {
-    home.configure_consumer(host, std::move(wanted));
+    host.update(std::move(wanted));
   }
   tell(call, home, host);
+  host.pump();
 }
 
 void make(ApiCall& call, const ConsumerAddress& address) {
@@ -118,11 +148,19 @@ void make(ApiCall& call, const ConsumerAddress& address) {
     return;
   }
   StreamHost* const home = call.find_stream();
-  if (home == nullptr || call.refuses(complete(request.config, home->stream().config(),
-                                               rules_for(call, request.pedantic)))) {
+  if (home == nullptr) {
     return;
   }
-  const ConsumerConfig& config = request.config;
+  ConsumerConfig& config = request.config;
+  if (config.is_direct && config.is_sourcing && !config.name.empty()) {
+    adapt_sourcing_request(config, home->stream().config().retention,
+                           call.context.tokens.token(made_up_name_size));
+  }
+  if (call.refuses(complete(config, home->stream().config(), rules_for(call, request.pedantic))) ||
+      call.refuses(check_feature_level(call, api_errors::consumer_create_failed,
+                                       first_level_2_setting(config)))) {
+    return;
+  }
   std::string name = !config.durable_name.empty() ? config.durable_name : config.name;
   if (name.empty()) {
     name = call.context.tokens.token(made_up_name_size);
@@ -135,14 +173,19 @@ void make(ApiCall& call, const ConsumerAddress& address) {
     call.refuse(api_errors::consumer_does_not_exist);
     return;
   }
-  if (call.refuses(judge_room(call, *home)) || call.refuses(judge_filters(call, *home, config)) ||
+  if (call.refuses(judge_room(call, *home, config)) ||
+      call.refuses(judge_filters(call, *home, config)) ||
       call.refuses(check_beside(config, home->stream().config(), others_of(*home, name)))) {
     return;
   }
   ConsumerHost& host = home->add_consumer(std::move(name), std::move(request.config));
   call.context.state_memory.add(host.memory_bytes());
+  host.skip_to_start_sequence();
   tell(call, *home, host);
   home->advisories().consumer_action(host.state(), "create");
+  if (host.state().config().pause_until > call.context.step.wall) {
+    home->advisories().consumer_pause(host.state());
+  }
   host.pump();
 }
 
@@ -162,10 +205,13 @@ void answer_page(ApiCall& call, std::uint64_t limit, const WriteEach& write_each
   }
   call.context.work += home->consumers().size();
   call.answer(home, [&](JsonWriter& json) {
-    const PageOf page = write_page(json, home->consumers().size(), request.offset, limit);
+    const PageOf page = write_page(json, home->consumer_counts().listed, request.offset, limit);
     json.begin_array("consumers");
     std::uint64_t place = 0;
     for (const auto& [name, host] : home->consumers()) {
+      if (host->state().config().is_direct) {
+        continue;
+      }
       if (place >= page.first && place < page.end) {
         write_each(json, *home, *host);
       }
@@ -240,9 +286,62 @@ void pause(ApiCall& call) {
   });
 }
 
+std::optional<ApiError> read_body(std::string_view body, const GoObject& object) {
+  const std::string complaint = read_go_json(body, false, object);
+  return complaint.empty() ? std::nullopt : std::optional(api_errors::invalid_json.with(complaint));
+}
+
+void reset(ApiCall& call) {
+  StreamHost* const home = call.find_stream();
+  ConsumerHost* const host = home == nullptr ? nullptr : call.find_consumer(*home);
+  std::uint64_t sequence = 0;
+  const GoField fields[] = {{"seq", &sequence}};
+  if (host == nullptr ||
+      (!call.body.empty() &&
+       call.refuses(read_body(call.body, {"JSApiConsumerResetRequest", fields}))) ||
+      call.refuses(check_reset(host->state().config(), home->stream(), sequence)) ||
+      call.refuses(check_feature_level(call, api_errors::invalid_reset, "consumer reset"))) {
+    return;
+  }
+  sequence = sequence == 0 ? host->state().first_unacknowledged() : sequence;
+  host->reset(sequence);
+  call.context.work += host->state().left();
+  call.answer(home, [&](JsonWriter& json) {
+    write_consumer_info(json, call.context, *home, *host, InfoForm::info);
+    json.number("reset_seq", sequence);
+  });
+  host->pump();
+}
+
+void unpin(ApiCall& call) {
+  StreamHost* const home = call.find_stream();
+  std::string group;
+  const GoField fields[] = {{"group", &group}};
+  if (home == nullptr ||
+      call.refuses(read_body(call.body, {"JSApiConsumerUnpinRequest", fields}))) {
+    return;
+  }
+  if (group.empty()) {
+    call.refuse(api_errors::invalid_json.with("consumer group not specified"));
+    return;
+  }
+  ConsumerHost* const host =
+      call.refuses(check_group_name(group)) ? nullptr : call.find_consumer(*home);
+  if (host == nullptr) {
+    return;
+  }
+  if (!has_priority_group(host->state().config(), group)) {
+    call.refuse(api_errors::unknown_priority_group);
+    return;
+  }
+  host->unpin(group, "admin");
+  call.answer(home, [](JsonWriter& /*json*/) {});
+  host->pump();
+}
+
 constexpr std::string_view no_page = R"(,"total":0,"offset":0,"limit":0,"consumers":[])";
 
-constexpr std::array<ApiEndpoint, 9> endpoints = {{
+constexpr std::array<ApiEndpoint, 11> endpoints = {{
     {"CONSUMER.DURABLE.CREATE.*.*", "consumer_create", "", create_durable},
     {"CONSUMER.CREATE.*", "consumer_create", "", create_nameless},
     {"CONSUMER.CREATE.*.*", "consumer_create", "", create_named},
@@ -251,6 +350,8 @@ constexpr std::array<ApiEndpoint, 9> endpoints = {{
     {"CONSUMER.LIST.*", "consumer_list", no_page, list},
     {"CONSUMER.INFO.*.*", "consumer_info", "", info},
     {"CONSUMER.DELETE.*.*", "consumer_delete", "", remove},
+    {"CONSUMER.RESET.*.*", "consumer_reset", R"(,"reset_seq":0)", reset},
+    {"CONSUMER.UNPIN.*.*", "consumer_unpin", "", unpin},
     {"CONSUMER.PAUSE.*.*", "consumer_pause",
      R"(,"paused":false,"pause_until":"0001-01-01T00:00:00Z")", pause},
 }};

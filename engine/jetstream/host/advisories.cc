@@ -23,7 +23,8 @@ std::string_view past_tense(std::string_view action) {
 template <class Write>
 void StreamAdvisories::advise(std::string_view event, std::string_view consumer,
                               std::string_view type, const Write& write) const {
-  std::string subject = "$JS.EVENT.ADVISORY.";
+  const bool is_metric = type == "consumer_ack";
+  std::string subject = is_metric ? "$JS.EVENT.METRIC." : "$JS.EVENT.ADVISORY.";
   subject.append(event).append(".").append(stream_.config().name);
   if (!consumer.empty()) {
     subject.append(".").append(consumer);
@@ -34,9 +35,14 @@ void StreamAdvisories::advise(std::string_view event, std::string_view consumer,
   std::string text;
   JsonWriter json(text, JsonStyle::compact);
   json.begin_object({});
-  json.text("type", std::string("io.nats.jetstream.advisory.v1.").append(type));
+  json.text("type", std::string("io.nats.jetstream.")
+                        .append(is_metric ? "metric.v1." : "advisory.v1.")
+                        .append(type));
   json.text("id", context_.tokens.token(id_size));
   json.text("timestamp", go_time_text(context_.step.wall));
+  if (type.starts_with("consumer_group")) {
+    json.text("account", account_.name());
+  }
   json.text("stream", stream_.config().name);
   json.text_if_set("consumer", consumer);
   write(json);
@@ -100,6 +106,32 @@ void StreamAdvisories::terminated(const Consumer& consumer, const PendingMessage
     json.number("stream_seq", message.sequence);
     json.number("deliveries", std::uint64_t{message.deliveries});
     json.text_if_set("reason", reason);
+  });
+}
+
+void StreamAdvisories::pinned(const Consumer& consumer, std::string_view group,
+                              std::string_view id) const {
+  advise("CONSUMER.PINNED", consumer.name(), "consumer_group_pinned", [&](JsonWriter& json) {
+    json.text("group", group);
+    json.text("pinned_id", id);
+  });
+}
+
+void StreamAdvisories::unpinned(const Consumer& consumer, std::string_view group,
+                                std::string_view reason) const {
+  advise("CONSUMER.UNPINNED", consumer.name(), "consumer_group_unpinned", [&](JsonWriter& json) {
+    json.text("group", group);
+    json.text("reason", reason);
+  });
+}
+
+void StreamAdvisories::ack_sample(const Consumer& consumer, const PendingMessage& message) const {
+  advise("CONSUMER.ACK", consumer.name(), "consumer_ack", [&](JsonWriter& json) {
+    json.number("consumer_seq", message.consumer_sequence);
+    json.number("stream_seq", message.sequence);
+    json.number("ack_time",
+                EventTime::recorded(message.since, {}, context_.step.wall).age.nanoseconds);
+    json.number("deliveries", std::uint64_t{message.deliveries});
   });
 }
 

@@ -31,6 +31,10 @@ class StreamAdvisories {
   void nak(const Consumer& consumer, const PendingMessage& message) const;
   void terminated(const Consumer& consumer, const PendingMessage& message,
                   std::string_view reason) const;
+  void pinned(const Consumer& consumer, std::string_view group, std::string_view id) const;
+  void unpinned(const Consumer& consumer, std::string_view group, std::string_view reason) const;
+  // The metric of `sample_freq`.
+  void ack_sample(const Consumer& consumer, const PendingMessage& message) const;
 
  private:
   template <class Write>

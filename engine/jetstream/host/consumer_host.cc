@@ -4,18 +4,18 @@
 
 #include "engine/base/ensure.h"
 #include "engine/base/text_number.h"
-#include "engine/consumer/pull_limits.h"
-#include "engine/jetstream/host/status_block.h"
+#include "engine/jetstream/catalogue/feature_gate.h"
 #include "engine/jetstream/host/stream_host.h"
+#include "engine/stream/publish_headers.h"
+#include "engine/text/go_text.h"
+#include "engine/wire/header_edit.h"
 
 namespace rubus {
 
 namespace {
 
-constexpr std::uint32_t fetched_bytes_max = std::uint32_t{256} << 10U;
-constexpr std::uint32_t fetched_bytes_min = std::uint32_t{4} << 10U;
-// Pull requests and unacknowledged messages that a consumer may have with the budget used up.
-constexpr std::size_t outstanding_min = 64;
+// Unacknowledged messages that a consumer may have with the memory budget used up.
+constexpr std::size_t guaranteed_pending = 64;
 
 }  // namespace
 
@@ -25,352 +25,193 @@ ConsumerHost::ConsumerHost(JetStreamContext& context, StreamHost& home,
       home_(home),
       consumer_(std::move(consumer)),
       begins_at_(home.last_index()),
-      active_at_(now()) {
-  home_.index_consumer(*this);
+      pulls_(context, home.account(), *consumer_),
+      push_(context, home.account(), home.stream(), *consumer_) {
   on_configured();
 }
 
-ConsumerHost::~ConsumerHost() {
-  set_unheard(false);
-  home_.unindex_consumer(*this);
+ConsumerHost::~ConsumerHost() { set_unheard(false); }
+
+bool ConsumerHost::logs_events() const {
+  return feature_level(context_) >= feature::consumer_events;
 }
 
-Account& ConsumerHost::account() const { return home_.account(); }
+// ---- requests -----------------------------------------------------------------------------------
 
-std::uint64_t ConsumerHost::memory_bytes() const {
-  constexpr std::uint64_t fixed_bytes = 2560;
-  constexpr std::uint64_t pull_request_bytes = 384;
-  const std::uint64_t reply_bytes = waiting_.empty() ? 0 : 2 * waiting_.back().reply.size();
-  return fixed_bytes + consumer_->memory_bytes() + home_.stream().messages().subjects().size() / 8 +
-         waiting_.size() * (pull_request_bytes + reply_bytes) +
-         window_.size() * sizeof(StoredMessage);
-}
-
-void ConsumerHost::on_configured() {
-  const ConsumerConfig& config = consumer_->config();
-  next_heartbeat_ = config.is_push() && config.idle_heartbeat.nanoseconds > 0
-                        ? now() + config.idle_heartbeat
-                        : Instant::never();
-  set_unheard(config.is_push());  // until somebody was looked for
-}
-
-// ---- who waits ----------------------------------------------------------------------------------
-
-void ConsumerHost::refuse(std::string_view reply, std::string_view status, std::string_view more) {
-  context_.post.send(account(), reply, {}, status_block(status, more), {});
-}
-
-// Ends a request that was not served in full.
-void ConsumerHost::finish(const Waiting& waiting, std::string_view status) {
-  std::string more;
-  append_header(more, "Nats-Pending-Messages", static_cast<std::uint64_t>(waiting.left));
-  append_header(more, "Nats-Pending-Bytes", static_cast<std::uint64_t>(waiting.bytes_left));
-  refuse(waiting.reply, status, more);
-}
-
-bool ConsumerHost::admit(const PullRequest& request, std::string_view reply) {
-  if (const std::string status = pull_refusal(consumer_->config(), request); !status.empty()) {
-    refuse(reply, status);
-  } else if (request.expires.nanoseconds < 0) {
-    Waiting waiting;
-    waiting.reply = reply;
-    waiting.left = std::max<std::int64_t>(1, request.batch);
-    waiting.bytes_left = request.max_bytes;
-    finish(waiting, "408 Request Timeout");
-  } else {
-    return true;
+void ConsumerHost::note_activity() {
+  if (config().inactive_threshold > Duration()) {
+    inactivity_.on_activity(now(), has_client());
   }
-  return false;
 }
 
 void ConsumerHost::ask(std::string_view body, std::string_view reply) {
-  PullRequest request;
-  if (const std::string fault = read_pull_request(body, request); !fault.empty()) {
-    refuse(reply, fault);
+  if (home_.serves()) {
+    consumer_->collect_due(now());
+  }
+  pulls_.add(body, reply);
+  note_activity();
+  home_.wake_at(pulls_.next_due());
+  pump();
+}
+
+void ConsumerHost::on_ack(const AckSubject& subject, const Ack& ack, std::string_view reply) {
+  note_activity();
+  const std::uint64_t sequence = *subject.sequence;
+  const PendingMessages& pending = consumer_->pending();
+  std::optional<PendingMessage> message = consumer_->find_pending(sequence);
+  if (message.has_value()) {  // advisories name the delivery that the client refers to
+    message->consumer_sequence = subject.consumer_sequence;
+    message->deliveries = subject.deliveries;
+  } else if ((ack.kind == AckKind::done || ack.kind == AckKind::terminated) &&
+             home_.state().is_outstanding(*consumer_, sequence)) {
+    return;  // a crash or reset undid the delivery: it will be repeated, so confirm nothing
+  }
+  const auto is_active = [&] {
+    return pending.contains(sequence) && !pending.exhausted().contains(sequence);
+  };
+  switch (ack.kind) {
+    case AckKind::done:
+    case AckKind::next:
+      if (!config().sample_frequency.empty() && is_active()) {
+        sample(*message);
+      }
+      acknowledge(subject);
+      break;
+    case AckKind::refused:
+      if (is_active()) {
+        home_.record(*this, {ConsumerEvent::Kind::nak, sequence, ack.delay.nanoseconds});
+        home_.advisories().nak(*consumer_, *message);
+      }
+      break;
+    case AckKind::in_progress:
+      if (is_active() && !pending.queued().contains(sequence)) {
+        home_.record(*this, {ConsumerEvent::Kind::in_progress, sequence});
+      }
+      break;
+    case AckKind::terminated:
+      if (message.has_value()) {
+        home_.advisories().terminated(*consumer_, *message, ack.detail);
+      }
+      acknowledge(subject);
+      break;
+    case AckKind::unknown:
+      break;
+  }
+  if (ack.kind == AckKind::next) {
+    ask(ack.detail, reply);
+  } else {
+    home_.answer(reply, {});
+    pump();
+  }
+}
+
+void ConsumerHost::acknowledge(const AckSubject& subject) {
+  const std::uint64_t floor_before = consumer_->ack_floor().stream;
+  home_.acknowledge(*this, *subject.sequence);
+  const SequencePair& floor = consumer_->ack_floor();
+  if (config().has_cumulative_acks() && floor.stream != floor_before &&
+      subject.consumer_sequence > floor.consumer && logs_events()) {
+    home_.record(*this, {ConsumerEvent::Kind::ack_floor, *subject.sequence,
+                         static_cast<std::int64_t>(subject.consumer_sequence)});
+  }
+}
+
+// Samples evenly rather than at random: 25% is every fourth acknowledgement.
+void ConsumerHost::sample(const PendingMessage& message) {
+  if (config().ack_policy != AckPolicy::explicit_acks) {
     return;
   }
-  if (!admit(request, reply) || !context_.post.is_heard(account(), reply)) {
+  const std::string_view text = config().sample_frequency;
+  std::int64_t percent = 0;
+  go_parse_integer(text.substr(0, text.find('%')), percent);
+  sample_credit_ += std::clamp<std::int64_t>(percent, 0, 100);
+  if (sample_credit_ >= 100) {
+    sample_credit_ -= 100;
+    home_.advisories().ack_sample(*consumer_, message);
+  }
+}
+
+void ConsumerHost::on_flow_answer(std::string_view subject, std::string_view headers) {
+  if (!push_.on_flow_reply(subject)) {
     return;
   }
-  active_at_ = now();
-  if (static_cast<std::int64_t>(waiting_.size()) >= consumer_->config().max_waiting) {
-    prune();
-  }
-  if (static_cast<std::int64_t>(waiting_.size()) >= consumer_->config().max_waiting ||
-      (waiting_.size() >= outstanding_min && !context_.step.memory.admits_stream_state(0))) {
-    if (request.idle_heartbeat.nanoseconds == 0) {
-      refuse(reply, "409 Exceeded MaxWaiting");
-    }
-    return;
-  }
-  if (request.no_wait && request.expires.nanoseconds == 0) {
-    std::uint64_t asked_before = 0;
-    for (const Waiting& each : waiting_) {
-      asked_before += static_cast<std::uint64_t>(each.left);
-    }
-    const std::uint64_t left = consumer_->left();
-    if (left > 0 && asked_before >= left) {
-      refuse(reply, "408 Requests Pending");
-      return;
-    }
-  }
-  Waiting& waiting = waiting_.emplace_back();
-  waiting.reply = reply;
-  waiting.request = request;
-  waiting.left = std::max<std::int64_t>(1, request.batch);
-  waiting.bytes_left = request.max_bytes;
-  waiting.route = std::make_unique<Route>();
-  has_hurried_ = has_hurried_ || request.no_wait;
-  if (request.expires.nanoseconds > 0) {
-    waiting.expires = now() + request.expires;
-    home_.wake_at(waiting.expires);
-  }
-  if (request.idle_heartbeat.nanoseconds > 0) {
-    waiting.next_heartbeat = now() + request.idle_heartbeat;
-    home_.wake_at(waiting.next_heartbeat);
+  if (config().ack_policy == AckPolicy::flow_control && !headers.empty()) {
+    const std::uint64_t stored =
+        parse_unsigned(header_value(headers, "Nats-Last-Stream")).value_or(0);
+    home_.acknowledge(*this, std::min(stored, consumer_->delivered().stream));
   }
   pump();
 }
 
-// Those whose inbox nobody listens on any more.
-void ConsumerHost::prune() {
-  std::erase_if(waiting_, [this](Waiting& waiting) {
-    return waiting.route->find(account(), waiting.reply).empty();
-  });
-}
-
-std::size_t ConsumerHost::waiting() {
-  prune();
-  return waiting_.size();
-}
-
-bool ConsumerHost::is_bound() {
-  const ConsumerConfig& config = consumer_->config();
-  if (!config.is_push()) {
-    return false;
+void ConsumerHost::update(ConsumerConfig changed) {
+  const bool has_new_filter = changed.filter_subject != config().filter_subject ||
+                              changed.filter_subjects != config().filter_subjects;
+  if (changed.deliver_subject != config().deliver_subject && !changed.is_sourcing) {
+    push_.reset_flow();
+    for (const PendingMessage& message : consumer_->position().pending) {
+      if (!message.nak_delay.has_value() && changed.ack_policy != AckPolicy::flow_control) {
+        home_.record(*this,
+                     {ConsumerEvent::Kind::nak, message.sequence});  // its subscriber is gone
+      }
+    }
   }
-  const MatchResult& wanted = target_.find(account(), config.deliver_subject);
-  if (config.deliver_group.empty()) {
-    return !wanted.plain.empty() || !wanted.peers.empty() || !wanted.services.empty();
-  }
-  return std::any_of(
-      wanted.queues.begin(), wanted.queues.end(),
-      [&config](const QueueMatch& queue) { return queue.name == config.deliver_group; });
-}
-
-bool ConsumerHost::is_abandoned() {
-  const Duration threshold = consumer_->config().inactive_threshold;
-  if (threshold.nanoseconds <= 0) {
-    return false;
-  }
-  if (consumer_->config().is_push() ? is_bound() : waiting() > 0) {
-    active_at_ = now();
-  }
-  return now() >= active_at_ + threshold;
-}
-
-bool ConsumerHost::is_somebody_ready() {
-  const auto is_ready = [this](const MatchResult& wanted) {
-    return !wanted.empty() && !context_.delivery.is_filling(wanted);
-  };
-  if (consumer_->config().is_push()) {
-    return flow_.sent <= flow_.window && is_bound() &&
-           is_ready(target_.find(account(), consumer_->config().deliver_subject));
-  }
-  return std::any_of(waiting_.begin(), waiting_.end(), [&](const Waiting& waiting) {
-    return is_ready(waiting.route->find(account(), waiting.reply));
-  });
-}
-
-Duration ConsumerHost::overdue() {
-  const bool is_due = consumer_->has_next() && consumer_->room() > 0 && !is_paused() &&
-                      now() >= hold_until_ && is_somebody_ready();
-  if (!is_due) {
-    overdue_since_ = Instant::never();
-    return {};
-  }
-  overdue_since_ = std::min(overdue_since_, now());
-  return now() - overdue_since_;
-}
-
-void ConsumerHost::end_waiting(std::string_view status) {
-  for (const Waiting& waiting : std::exchange(waiting_, {})) {
-    refuse(waiting.reply, status);
+  home_.configure_consumer(*this, std::move(changed));
+  if (has_new_filter && logs_events()) {
+    home_.record(*this, {ConsumerEvent::Kind::filter_changed});
   }
 }
 
-void ConsumerHost::begin_serving() {
+void ConsumerHost::reset(std::uint64_t sequence) {
+  ensure(logs_events(), "every replica can apply a reset");
+  home_.record(*this, {ConsumerEvent::Kind::reset, sequence});
+  home_.flush_lazy_entries();
+  begins_at_ = home_.last_index();
+  push_.reset_flow();
+  pacer_ = Pacer();
   on_configured();
-  active_at_ = now();
 }
+
+void ConsumerHost::skip_to_start_sequence() {
+  if (consumer_->next_sequence() < config().start_sequence &&
+      consumer_->delivered().consumer == 0 && logs_events()) {
+    reset(config().start_sequence);
+  }
+}
+
+void ConsumerHost::unpin(std::string_view group, std::string_view reason) {
+  home_.advisories().unpinned(*consumer_, group, reason);
+  pulls_.unpin();
+}
+
+// ---- life cycle ---------------------------------------------------------------------------------
+
+void ConsumerHost::on_configured() {
+  constexpr std::int64_t default_burst = std::int64_t{1} << 20U;
+  std::int64_t burst = home_.stream().config().max_message_size;
+  burst = burst > 0 ? burst : context_.step.options->limits.max_payload;
+  pacer_.configure(config(), static_cast<std::uint64_t>(burst > 0 ? burst : default_burst));
+  pulls_.on_configured();
+  push_.restart_heartbeat();
+  note_activity();
+  was_paused_ = is_paused();
+  set_unheard(config().is_push());  // until the next pump() has looked
+}
+
+void ConsumerHost::begin_serving() { on_configured(); }
 
 void ConsumerHost::end_serving() {
-  end_waiting("409 Leadership Change");
+  announce_given_up();
+  pulls_.end_all("409 Leadership Change", false);
   set_unheard(false);
-  has_hurried_ = false;
-  flow_ = {};
-  forget_fetched();
-  hold_until_ = {};
+  push_.reset_flow();
+  read_ahead_.clear();
+  pacer_ = Pacer();
 }
 
-// ---- time ---------------------------------------------------------------------------------------
-
-Instant ConsumerHost::next_due() const {
-  const ConsumerConfig& config = consumer_->config();
-  Instant due = std::min(next_heartbeat_, consumer_->next_due());
-  if (is_paused()) {
-    // Not later than in an hour: the wall clock may be set.
-    due = std::min(due, now() + std::min(*config.pause_until - context_.step.wall, seconds(3600)));
-  }
-  if (hold_until_ > now()) {
-    due = std::min(due, hold_until_);
-  }
-  if (const Duration threshold = config.inactive_threshold; threshold.nanoseconds > 0) {
-    due = std::min(due, std::max(active_at_ + threshold, now() + threshold / 8));
-  }
-  return due;
-}
-
-void ConsumerHost::on_timer() {
-  consumer_->collect_due(now());
-  for (Waiting& waiting : waiting_) {
-    if (waiting.expires <= now()) {
-      finish(waiting, "408 Request Timeout");
-      waiting.left = 0;
-    } else if (waiting.next_heartbeat <= now()) {
-      waiting.next_heartbeat = now() + waiting.request.idle_heartbeat;
-      send_heartbeat(waiting.reply, false);
-    }
-  }
-  std::erase_if(waiting_, [](const Waiting& waiting) { return waiting.left == 0; });
-  for (const Waiting& waiting : waiting_) {
-    home_.wake_at(std::min(waiting.expires, waiting.next_heartbeat));
-  }
-  if (next_heartbeat_ <= now()) {
-    next_heartbeat_ = now() + consumer_->config().idle_heartbeat;
-    if (is_bound()) {
-      send_heartbeat(consumer_->config().deliver_subject, true);
-    }
-  }
-  pump();
-}
-
-void ConsumerHost::send_heartbeat(std::string_view target, bool is_push) {
-  std::string more;
-  append_header(more, "Nats-Last-Consumer", consumer_->delivered().consumer);
-  append_header(more, "Nats-Last-Stream", consumer_->delivered().stream);
-  if (is_push && !flow_.request.empty()) {
-    more.append("Nats-Consumer-Stalled: ").append(flow_.request).append("\r\n");
-  }
-  refuse(target, "100 Idle Heartbeat", more);
-}
-
-// ---- handing out --------------------------------------------------------------------------------
-
-bool ConsumerHost::is_paused() const {
-  const std::optional<WallTime>& until = consumer_->config().pause_until;
-  return until.has_value() && *until > context_.step.wall;
-}
-
-void ConsumerHost::pump() {
-  if (!home_.serves()) {
-    return;
-  }
-  if (!consumer_->given_up().empty()) {
-    tell_given_up();
-  }
-  if (home_.durable_index() < begins_at_) {
-    return;
-  }
-  if (!is_paused()) {
-    if (consumer_->config().is_push()) {
-      pump_push();
-    } else {
-      pump_pulls();
-    }
-    tell_given_up();
-  }
-  if (!is_fetching_ && !waits_for_others_) {
-    end_hurried();
-  }
-  if (!window_.empty() && context_.step.memory.is_loaded()) {
-    forget_fetched();
-  }
-  home_.wake_at(next_due());
-}
-
-// Those who do not want to wait, once there is nothing for them.
-void ConsumerHost::end_hurried() {
-  if (!has_hurried_) {
-    return;
-  }
-  has_hurried_ = false;
-  std::erase_if(waiting_, [this](const Waiting& waiting) {
-    const bool is_hurried =
-        waiting.request.no_wait && (waiting.request.expires.nanoseconds == 0 || waiting.was_served);
-    if (is_hurried) {
-      refuse(waiting.reply, "404 No Messages");
-    }
-    has_hurried_ = has_hurried_ || (waiting.request.no_wait && !is_hurried);
-    return is_hurried;
-  });
-}
-
-void ConsumerHost::pump_pulls() {
-  Ready ready;
-  // Checked before fetching: with memory short, what cannot be delivered would be read again.
-  if (!waiting_.empty() && context_.step.memory.is_loaded() &&
-      is_filling(waiting_.front().route->find(account(), waiting_.front().reply))) {
-    return;
-  }
-  while (!waiting_.empty() && find_next(ready)) {
-    Waiting& waiting = waiting_.front();
-    const MatchResult& wanted = waiting.route->find(account(), waiting.reply);
-    if (wanted.empty()) {
-      waiting_.pop_front();
-      continue;
-    }
-    if (is_filling(wanted)) {
-      return;
-    }
-    name(ready, consumer_->delivered().consumer + 1,
-         consumer_->left() - (ready.next.deliveries == 1 ? 1 : 0));
-    const std::int64_t size = static_cast<std::int64_t>(
-        ready.message.subject.size() + reply_.size() + ready.message.body.size() - 2);
-    const bool is_bounded = waiting.request.max_bytes > 0;
-    if (is_bounded && size > waiting.bytes_left) {
-      finish(waiting, "409 Message Size Exceeds MaxBytes");
-      waiting_.pop_front();
-      continue;
-    }
-    hand_out(ready, wanted, waiting.reply);
-    waiting.was_served = true;
-    --waiting.left;
-    waiting.bytes_left -= is_bounded ? size : 0;
-    if (waiting.request.idle_heartbeat.nanoseconds > 0) {
-      waiting.next_heartbeat = now() + waiting.request.idle_heartbeat;
-    }
-    if (waiting.left == 0) {
-      if (is_bounded && waiting.bytes_left > 0) {
-        finish(waiting, "409 Batch Completed");
-      }
-      waiting_.pop_front();
-    } else if (waiting_.size() > 1) {
-      waiting_.push_back(std::move(waiting));
-      waiting_.pop_front();
-    }
-  }
-}
-
-// Who does not keep up is given no more than it can hold; the rest comes when it has read.
-bool ConsumerHost::is_filling(const MatchResult& wanted) {
-  constexpr Duration pause = milliseconds(1);
-  if (!context_.delivery.is_filling(wanted)) {
-    return false;
-  }
-  waits_for_others_ = true;
-  home_.wake_at(now() + pause);
-  return true;
+void ConsumerHost::shut_down() {
+  announce_given_up();
+  pulls_.end_all("409 Server Shutdown", true);
+  is_shut_down_ = true;
 }
 
 void ConsumerHost::set_unheard(bool is_unheard) {
@@ -385,210 +226,292 @@ void ConsumerHost::set_unheard(bool is_unheard) {
 }
 
 void ConsumerHost::look_for_listeners() {
-  const std::uint64_t inserts = account().inserts();
+  const std::uint64_t inserts = home_.account().inserts();
   if (std::exchange(seen_inserts_, inserts) != inserts && is_bound()) {
+    note_activity();
     home_.go_on();
+  }
+}
+
+bool ConsumerHost::is_paused() const {
+  return config().pause_until.has_value() && *config().pause_until > context_.step.wall;
+}
+
+Instant ConsumerHost::next_due() const {
+  Instant due = std::min({push_.next_due(), pulls_.next_due(), consumer_->next_due(),
+                          inactivity_.next_check(config().inactive_threshold)});
+  if (is_paused()) {
+    // Within an hour, because the wall clock may be set.
+    due =
+        std::min(due, now() + std::min(*config().pause_until - context_.step.wall, seconds(3600)));
+  }
+  return pacer_.holds_until() > now() ? std::min(due, pacer_.holds_until()) : due;
+}
+
+void ConsumerHost::on_timer() {
+  if (is_shut_down_) {
+    return;
+  }
+  consumer_->collect_due(now());
+  pulls_.on_timer();
+  push_.on_timer();
+  if (pulls_.pin_expires() <= now()) {
+    unpin(pin().group, "timeout");
+  }
+  if (was_paused_ && !is_paused()) {
+    was_paused_ = false;
+    home_.advisories().consumer_pause(*consumer_);
+  }
+  if (config().inactive_threshold > Duration()) {
+    pulls_.prune();
+    is_abandoned_ = inactivity_.has_expired(*consumer_, now(), has_client());
+  }
+  pump();
+}
+
+void ConsumerHost::announce_given_up() {
+  const SortedSet<std::uint64_t>& exhausted = consumer_->pending().exhausted();
+  while (!exhausted.empty() && home_.leads() && logs_events()) {
+    home_.record(*this, {ConsumerEvent::Kind::dead_letter, *exhausted.begin()});
+  }
+  for (const GivenUp& each : std::exchange(consumer_->given_up(), {})) {
+    if (each.reason == GivenUp::Reason::deliveries) {
+      home_.advisories().max_deliver(*consumer_, each.message);
+      continue;
+    }
+    consumer_->set_last_ack_time(context_.step.wall);
+    if (each.reason == GivenUp::Reason::removed) {
+      home_.advisories().terminated(*consumer_, each.message, "Unacknowledged message was deleted");
+    }
+  }
+}
+
+// ---- status -------------------------------------------------------------------------------------
+
+std::uint64_t ConsumerHost::memory_bytes() const {
+  constexpr std::uint64_t fixed_bytes = 2816;
+  return fixed_bytes + consumer_->memory_bytes() + home_.stream().messages().subjects().size() / 8 +
+         pulls_.memory_bytes() + read_ahead_.memory_bytes();
+}
+
+std::size_t ConsumerHost::waiting() {
+  pulls_.prune();
+  return pulls_.size();
+}
+
+Duration ConsumerHost::overdue() {
+  const auto is_client_ready = [this] {
+    return config().is_push() ? push_.is_window_open() && is_bound() &&
+                                    !context_.delivery.is_filling(push_.subscribers())
+                              : pulls_.readiness() == PullQueue::Readiness::ready;
+  };
+  const bool is_due = consumer_->has_next() && consumer_->room() > 0 && !is_paused() &&
+                      now() >= pacer_.holds_until() && is_client_ready();
+  overdue_since_ = is_due ? std::min(overdue_since_, now()) : Instant::never();
+  return is_due ? now() - overdue_since_ : Duration();
+}
+
+// ---- delivery -----------------------------------------------------------------------------------
+
+void ConsumerHost::pump() {
+  if (!home_.serves() || is_shut_down_) {
+    return;
+  }
+  skip_to_start_sequence();  // in case the previous leader logged only the creation
+  if (home_.durable_index() >= begins_at_) {
+    is_delayed_ = false;
+    if (!is_paused()) {
+      config().is_push() ? pump_push() : pump_pulls();
+    }
+    // At max_ack_pending a no_wait request stays until acknowledgements arrive.
+    if (is_paused() || (!is_delayed_ && consumer_->room() > 0)) {
+      pulls_.end_no_wait_requests();
+    }
+  }
+  announce_given_up();
+  if (consumer_->left() == 0) {
+    pacer_.end_replay();
+  }
+  if (context_.step.memory.is_loaded()) {
+    read_ahead_.clear();
+  }
+  home_.wake_at(next_due());
+}
+
+void ConsumerHost::retry_after(Duration delay) {
+  is_delayed_ = true;
+  delay > Duration() ? home_.wake_at(now() + delay) : home_.go_on();
+}
+
+// Nothing reports that a client has read, so poll: less often the longer it takes.
+void ConsumerHost::wait_for_slow_client() {
+  congested_since_ = std::min(congested_since_, now());
+  retry_after(std::clamp((now() - congested_since_) / 8, milliseconds(1), milliseconds(100)));
+}
+
+void ConsumerHost::pump_pulls() {
+  // Checked first, because a message that cannot be delivered might be read again and again.
+  if (pulls_.readiness() == PullQueue::Readiness::ready) {
+    for (Ready ready;;) {
+      if (pulls_.empty() || !find_next(ready)) {
+        return;
+      }
+      PullQueue::Pull* const pull = pulls_.select(ready.size);
+      if (pull == nullptr) {
+        break;
+      }
+      if (config().priority_policy == PriorityPolicy::pinned_client) {
+        if (pulls_.pin_if_needed(*pull)) {
+          home_.advisories().pinned(*consumer_, pin().group, pin().id);
+        }
+        add_pin_header(ready);
+      }
+      deliver(ready, pulls_.subscribers(*pull), pull->reply);
+      pulls_.on_delivered(ready.size);
+      note_activity();
+    }
+  }
+  if (consumer_->has_next() && pulls_.readiness() != PullQueue::Readiness::none) {
+    wait_for_slow_client();
   }
 }
 
 void ConsumerHost::pump_push() {
   set_unheard(!is_bound());
-  Ready ready;
-  while (flow_.sent <= flow_.window && is_bound() &&
-         !is_filling(target_.find(account(), consumer_->config().deliver_subject)) &&
-         find_next(ready)) {
-    active_at_ = now();
-    name(ready, consumer_->delivered().consumer + 1,
-         consumer_->left() - (ready.next.deliveries == 1 ? 1 : 0));
-    const std::string_view target = consumer_->config().deliver_subject;
-    hand_out(ready, target_.find(account(), target), target);
-    if (consumer_->config().flow_control) {
-      flow_.sent += ready.message.subject.size() + reply_.size() + ready.message.body.size() - 2;
-      if (flow_.sent > flow_.window / 2 && flow_.request.empty()) {
-        request_flow();
-      }
+  if (!is_unheard_) {
+    inactivity_.on_activity(now(), true);
+  }
+  for (Ready ready; push_.is_window_open() && is_bound();) {
+    if (context_.delivery.is_filling(push_.subscribers())) {
+      wait_for_slow_client();
+      return;
     }
-    if (consumer_->config().idle_heartbeat.nanoseconds > 0) {
-      next_heartbeat_ = now() + consumer_->config().idle_heartbeat;
+    if (!find_next(ready)) {
+      return;
     }
+    deliver(ready, push_.subscribers(), config().deliver_subject);
+    push_.on_delivered(static_cast<std::uint64_t>(ready.size));
   }
 }
 
-void ConsumerHost::request_flow() {
-  flow_.request = "$JS.FC." + home_.stream().config().name + "." + consumer_->name() + "." +
-                  context_.tokens.token(4);
-  flow_.asked_for = flow_.sent;
-  context_.post.send(account(), consumer_->config().deliver_subject, flow_.request,
-                     "NATS/1.0 100 FlowControl Request\r\n\r\n", {});
-}
-
-void ConsumerHost::on_flow_answer(std::string_view subject) {
-  if (flow_.request.empty() || subject != flow_.request) {
-    return;
-  }
-  flow_.request.clear();
-  flow_.window = std::min(flow_.window * 2, Flow::window_max);
-  flow_.sent -= std::min(flow_.sent, flow_.asked_for);
-  pump();
-}
-
+// False if there is no message, or if it is delayed and something will call pump() again.
 bool ConsumerHost::find_next(Ready& ready) {
   if (context_.handed_out >= JetStreamContext::handed_out_max) {
-    home_.go_on();
+    retry_after({});
     return false;
   }
-  waits_for_others_ = false;
   for (;;) {
     const std::optional<NextMessage> next =
         consumer_->next(home_.stream(), home_.committed(), now());
     if (!next.has_value()) {
       if (consumer_->is_looking()) {
-        home_.go_on();
+        retry_after({});
       }
-      forget_fetched();
+      read_ahead_.clear();
       return false;
     }
-    if (next->deliveries == 1 && consumer_->unacknowledged() >= outstanding_min &&
+    if (next->deliveries == 1 && consumer_->unacknowledged() >= guaranteed_pending &&
         !context_.step.memory.admits_client_state(0)) {
-      waits_for_others_ = true;
-      home_.wake_at(now() + milliseconds(100));
+      retry_after(milliseconds(100));
       return false;
     }
-    ready.next = *next;
-    ready.stored = find_stored(next->sequence);
-    if (ready.stored == nullptr) {
+    if (now() < pacer_.holds_until()) {
+      is_delayed_ = true;
+      return false;
+    }
+    const StoredMessage* const stored = read_ahead_.advance_to(next->sequence);
+    if (stored == nullptr) {
       fetch(next->sequence);
       return false;
     }
-    if (const std::optional<MessageView> message = read_message(ready.stored->bytes.view())) {
+    if (const std::optional<MessageView> message = read_message(stored->bytes.view())) {
+      ready.next = *next;
+      ready.bytes = stored->bytes;
       ready.message = *message;
-      return is_its_time(*message);
+      return prepare(ready);
     }
-    if (!home_.give_up(next->sequence)) {
-      waits_for_others_ = true;
-      forget_fetched();  // it may be there when it is looked for again
+    if (!home_.give_up(next->sequence)) {  // another replica may still repair it
+      is_delayed_ = true;
+      read_ahead_.clear();
       return false;
     }
-    // What nobody can read is never served, and nobody is kept waiting for it.
+    // A message that is corrupt on every replica is skipped.
     home_.note_delivered(*this, *next);
     home_.acknowledge(*this, next->sequence);
   }
 }
 
-// Replay policy original: messages come at the distance that they were published at.
-bool ConsumerHost::is_its_time(const MessageView& message) {
-  if (consumer_->config().replay_policy != ReplayPolicy::original) {
-    return true;
+// Writes the ack subject and the size. False if the pacer holds the message back.
+bool ConsumerHost::prepare(Ready& ready) {
+  const MessageView& message = ready.message;
+  ack_subject_.assign("$JS.ACK.").append(home_.stream().config().name).append(".");
+  ack_subject_.append(consumer_->name());
+  for (const std::uint64_t value :
+       {std::uint64_t{ready.next.deliveries}, ready.next.sequence,
+        consumer_->delivered().consumer + 1, static_cast<std::uint64_t>(message.time.nanoseconds),
+        consumer_->left() - (ready.next.deliveries == 1 ? 1U : 0U)}) {
+    ack_subject_.push_back('.');
+    append_number(ack_subject_, value);
   }
-  if (hold_until_ == Instant() && last_time_.nanoseconds != 0) {
-    // A timestamp from a clock that was ahead must not hold the consumer until that date.
-    const bool is_future = message.time > context_.step.wall + seconds(1);
-    hold_until_ = now() + (is_future ? Duration() : message.time - last_time_);
+  std::size_t size = message.subject.size() + ack_subject_.size();
+  if (config().headers_only) {
+    size += std::max(message.headers().size(), std::string_view("NATS/1.0\r\n\r\n").size()) +
+            std::string_view("Nats-Msg-Size: \r\n").size() +
+            number_text(message.payload().size()).size();
+  } else {
+    size += message.body.size() - 2;
   }
-  if (now() < hold_until_) {
-    return false;
-  }
-  hold_until_ = Instant();
-  last_time_ = message.time;
-  return true;
-}
-
-const StoredMessage* ConsumerHost::find_stored(std::uint64_t sequence) {
-  while (window_at_ < window_.size() && window_[window_at_].sequence < sequence) {
-    window_[window_at_++].bytes = {};
-  }
-  const bool is_there = window_at_ < window_.size() && window_[window_at_].sequence == sequence;
-  return is_there ? &window_[window_at_] : nullptr;
-}
-
-// As much as can be handed out now: what is fetched holds memory.
-std::uint32_t ConsumerHost::bytes_wanted() const {
-  constexpr std::uint64_t messages_max = 4096;
-  std::uint64_t count = consumer_->config().is_push() ? messages_max : 0;
-  for (const Waiting& waiting : waiting_) {
-    count += std::min(static_cast<std::uint64_t>(waiting.left), messages_max);
-  }
-  if (!consumer_->wanted().wants_all()) {
-    count = std::min<std::uint64_t>(count, 64);  // few of the messages that follow may be wanted
-  }
-  const std::uint64_t messages = std::max<std::uint64_t>(1, home_.stream().messages().messages());
-  const std::uint64_t average = home_.stream().bytes() / messages + 64;
-  return static_cast<std::uint32_t>(std::clamp<std::uint64_t>(
-      average * std::min(count, consumer_->room()), fetched_bytes_min,
-      context_.step.memory.is_loaded() ? 4 * fetched_bytes_min : fetched_bytes_max));
+  ready.size = static_cast<std::int64_t>(size);
+  is_delayed_ = pacer_.is_active() && !pacer_.admits(message.time, size, now(), context_.step.wall);
+  return !is_delayed_;
 }
 
 void ConsumerHost::fetch(std::uint64_t sequence) {
-  if (is_fetching_) {
+  is_delayed_ = true;
+  if (read_ahead_.is_reading()) {
     return;
   }
   // Half of what may_read() allows: the rest is for API requests.
   if (context_.reading_bytes >= context_.step.memory.share(16, std::uint64_t{128} << 20U)) {
-    waits_for_others_ = true;
-    home_.wake_at(now() + milliseconds(2));
+    retry_after(milliseconds(2));
     return;
   }
   const MessageTable& messages = home_.stream().messages();
-  is_fetching_ = true;
-  forget_fetched();
+  const std::uint64_t demand = config().is_push() ? ~std::uint64_t{0} : pulls_.demand();
+  read_ahead_.begin_read();
   context_.read(
-      home_.log_id(), sequence, home_.committed(), bytes_wanted(),
+      home_.log_id(), sequence, home_.committed(),
+      ReadAhead::read_size(home_.stream(), *consumer_, demand, context_.step.memory.is_loaded()),
       [&context = context_, home = home_.number(),
        number = consumer_->number()](MessagesRead& read) {
         if (ConsumerHost* const host = context.find_consumer(home, number)) {
-          host->on_fetched(read);
+          host->read_ahead_.end_read(read);
+          host->pump();
         }
       },
       messages.has(sequence) ? messages.at(sequence).size : 0);
 }
 
-void ConsumerHost::forget_fetched() {
-  window_ = std::vector<StoredMessage>();
-  window_at_ = 0;
+void ConsumerHost::add_pin_header(Ready& ready) const {
+  MessageView& message = ready.message;
+  const std::string headers = set_header(message.headers(), "Nats-Pin-Id", pin().id);
+  std::string text(message.subject);
+  text.append(headers).append(message.body.substr(message.header_size));
+  ready.bytes = Slice::copy_of(context_.step.pool, text);
+  message.subject = ready.bytes.view().substr(0, message.subject.size());
+  message.body = ready.bytes.view().substr(message.subject.size());
+  message.header_size = static_cast<std::uint32_t>(headers.size());
 }
 
-void ConsumerHost::on_fetched(MessagesRead& read) {
-  is_fetching_ = false;
-  window_ = std::move(read.messages);
-  window_at_ = 0;
-  if (read.damaged != 0) {
-    window_.push_back({read.damaged, {}});
-  }
-  pump();
-}
-
-// $JS.ACK.<stream>.<consumer>.<deliveries>.<stream sequence>.<consumer sequence>.<time>.<left>
-void ConsumerHost::name(const Ready& ready, std::uint64_t consumer_sequence, std::uint64_t left) {
-  reply_.assign("$JS.ACK.").append(home_.stream().config().name).append(".");
-  reply_.append(consumer_->name()).append(".");
-  append_number(reply_, std::uint64_t{ready.next.deliveries});
-  for (const std::uint64_t value :
-       {ready.next.sequence, consumer_sequence,
-        static_cast<std::uint64_t>(ready.message.time.nanoseconds), left}) {
-    reply_.push_back('.');
-    append_number(reply_, value);
-  }
-}
-
-void ConsumerHost::hand_out(const Ready& ready, const MatchResult& wanted,
-                            std::string_view target) {
+void ConsumerHost::deliver(const Ready& ready, const MatchResult& subscribers,
+                           std::string_view target) {
   ensure(ready.next.sequence <= home_.committed(), "only durable messages are handed out");
   ++context_.handed_out;
-  overdue_since_ = Instant::never();
-  const Slice bytes = ready.stored->bytes;
-  context_.post.hand_out(account(), wanted,
-                         {target, reply_, ready.message, bytes, consumer_->config().headers_only});
+  overdue_since_ = congested_since_ = Instant::never();
+  pacer_.on_sent();
+  context_.post.hand_out(home_.account(), subscribers,
+                         {target, ack_subject_, ready.message, ready.bytes, config().headers_only});
   home_.note_delivered(*this, ready.next);
-}
-
-void ConsumerHost::tell_given_up() {
-  for (const GivenUp& each : std::exchange(consumer_->given_up(), {})) {
-    if (each.reason == GivenUp::Reason::deliveries) {
-      home_.advisories().max_deliver(*consumer_, each.message);
-    } else {
-      home_.advisories().terminated(*consumer_, each.message, "Unacknowledged message was deleted");
-    }
-  }
 }
 
 }  // namespace rubus

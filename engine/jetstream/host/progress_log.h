@@ -16,13 +16,19 @@ class ProgressLog {
   bool empty() const { return steps_.empty(); }
 
   void add(std::uint32_t consumer, StepMark mark, std::uint64_t sequence) {
-    if (std::exchange(consumer_, consumer) != consumer) {
-      add_step(StepMark::consumer, consumer);
-    }
+    select(consumer);
     // The inverse of unfolded().
     add_step(mark, sequence >= sequence_ ? (sequence - sequence_) << 1U
                                          : ((sequence_ - sequence) << 1U) | 1U);
     sequence_ = sequence;
+  }
+
+  void add(std::uint32_t consumer, const ConsumerEvent& event) {
+    select(consumer);
+    add_step(StepMark::event, static_cast<std::uint64_t>(event.kind));
+    PackWriter writer(steps_);
+    writer.number(event.sequence);
+    writer.signed_number(event.value);
   }
 
   // Appends an entry even if there are no steps.
@@ -37,6 +43,11 @@ class ProgressLog {
   }
 
  private:
+  void select(std::uint32_t consumer) {
+    if (std::exchange(consumer_, consumer) != consumer) {
+      add_step(StepMark::consumer, consumer);
+    }
+  }
   void add_step(StepMark mark, std::uint64_t value) {
     PackWriter(steps_).number((value << 2U) | static_cast<std::uint64_t>(mark));
   }

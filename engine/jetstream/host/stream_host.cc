@@ -203,42 +203,6 @@ void StreamHost::remove_consumer(ConsumerHost& consumer) {
   writer_.delete_consumer(consumer.state());
 }
 
-void StreamHost::on_ack(ConsumerHost& host, std::uint64_t sequence, const Ack& ack,
-                        std::string_view reply) {
-  const std::optional<PendingMessage> pending = host.state().find_pending(sequence);
-  const bool is_end = ack.kind == AckKind::done || ack.kind == AckKind::terminated;
-  if (is_end && !pending.has_value() && state_.is_outstanding(host.state(), sequence)) {
-    return;  // a crash lost the delivery, so the message is delivered again
-  }
-  switch (ack.kind) {
-    case AckKind::done:
-      acknowledge(host, sequence);
-      break;
-    case AckKind::refused:
-      if (host.state().refuse(sequence, ack.delay, context_.step.now)) {
-        advisories().nak(host.state(), *pending);
-      }
-      break;
-    case AckKind::in_progress:
-      host.state().extend(sequence, context_.step.now);
-      break;
-    case AckKind::terminated:
-      if (pending.has_value()) {
-        advisories().terminated(host.state(), *pending, ack.detail);
-      }
-      acknowledge(host, sequence);
-      break;
-    case AckKind::next:
-      acknowledge(host, sequence);
-      host.ask(ack.detail, reply);
-      return;
-    case AckKind::unknown:
-      break;
-  }
-  answer(reply, {});
-  host.pump();
-}
-
 bool StreamHost::restore(std::uint64_t checkpoint, std::vector<CheckpointPart>& parts) {
   const bool is_valid = checkpoints_.restore(checkpoint, parts);
   commits_.catch_up();
@@ -246,7 +210,9 @@ bool StreamHost::restore(std::uint64_t checkpoint, std::vector<CheckpointPart>& 
 }
 
 bool StreamHost::apply(const StoredEntry& entry) {
+  state_.consumers().set_replaying(true);
   const bool is_valid = log_.take(entry.index) && replay_.replay(entry);
+  state_.consumers().set_replaying(false);
   commits_.catch_up();
   if (!state_.released().dropped.empty()) {
     scheduler_.request_end_round();

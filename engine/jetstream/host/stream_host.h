@@ -137,8 +137,7 @@ class StreamHost {
   ConsumerHost* find_consumer(std::uint32_t number) const {
     return state_.consumers().find(number);
   }
-  void index_consumer(ConsumerHost& /*consumer*/) {}
-  void unindex_consumer(const ConsumerHost& /*consumer*/) {}
+  const ConsumerSet::Counts& consumer_counts() const { return state_.consumers().counts(); }
   ConsumerHost& add_consumer(std::string name, ConsumerConfig config);
   void configure_consumer(ConsumerHost& consumer, ConsumerConfig config);
   void remove_consumer(ConsumerHost& consumer);
@@ -148,7 +147,14 @@ class StreamHost {
   void acknowledge(ConsumerHost& consumer, std::uint64_t sequence) {
     writer_.record_ack(consumer.state(), sequence);
   }
-  void on_ack(ConsumerHost& host, std::uint64_t sequence, const Ack& ack, std::string_view reply);
+  void record(ConsumerHost& consumer, const ConsumerEvent& event) {
+    writer_.record_event(consumer.state(), event);
+  }
+  // The server stops: waiting clients are told, and nothing more is delivered.
+  void shut_down() {
+    state_.consumers().shut_down();
+    flush_lazy_entries();
+  }
   void wake_readers() { state_.consumers().pump(); }
 
   // ---- recovery and checkpoints -----------------------------------------------------------------

@@ -109,6 +109,14 @@ void StreamWriter::record_ack(Consumer& consumer, std::uint64_t sequence) {
   }
 }
 
+void StreamWriter::record_event(Consumer& consumer, const ConsumerEvent& event) {
+  apply(EventStep{consumer, event, context_.step.wall});
+  if (state_.is_logged(consumer.config()) && feature_level(context_) >= feature::consumer_events) {
+    scheduler_.request_end_round();
+    progress_.add(consumer.number(), event);
+  }
+}
+
 void StreamWriter::log_step(const Consumer& consumer, StepMark mark, std::uint64_t sequence) {
   if (state_.is_logged(consumer.config())) {
     scheduler_.request_end_round();

@@ -47,6 +47,8 @@ class StreamWriter {
   void delete_consumer(const Consumer& consumer);
   void record_delivery(Consumer& consumer, const NextMessage& message);
   void record_ack(Consumer& consumer, std::uint64_t sequence);
+  // Below feature::consumer_events only the leader applies it, so it may change timers only.
+  void record_event(Consumer& consumer, const ConsumerEvent& event);
 
   bool has_unwritten_progress() const { return !progress_.empty(); }
   // Appends consumer progress lazily. If a crash loses it, the messages are delivered again.

@@ -117,7 +117,7 @@ class Play {
     } else {
       RC_ASSERT(out_.count(next->sequence) == 1U);
     }
-    consumer_.deliver(*next, now_, time_);
+    consumer_.deliver(*next, {now_, time_});
   }
   void acknowledge() {
     const std::uint64_t sequence =

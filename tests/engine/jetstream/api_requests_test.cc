@@ -4,6 +4,7 @@
 
 #include <gtest/gtest.h>
 
+#include "engine/consumer/pull_limits.h"
 #include "engine/consumer/pull_request.h"
 
 namespace rubus {
@@ -23,7 +24,8 @@ std::string direct_refusal(std::string_view body) {
 
 std::string pull_refusal(std::string_view body) {
   PullRequest request;
-  return read_pull_request(body, request);
+  const std::string status = read_pull_request(body, request);
+  return status.empty() ? std::string(priority_refusal({}, request)) : status;
 }
 
 PullRequest pull(std::string_view body) {

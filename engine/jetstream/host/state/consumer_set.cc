@@ -40,6 +40,8 @@ bool ConsumerSet::needs(std::uint64_t sequence, SubjectNumber subject) const {
 void ConsumerSet::add(std::unique_ptr<Consumer> state) {
   const std::uint32_t number = state->number();
   std::string name = state->name();
+  counts_.listed += state->config().is_direct ? 0U : 1U;
+  counts_.limited += state->config().feeds_stream() ? 0U : 1U;
   auto consumer = std::make_unique<ConsumerHost>(context_, host_, std::move(state));
   last_number_ = std::max(last_number_, number);
   by_number_[number] = consumer.get();
@@ -53,6 +55,8 @@ void ConsumerSet::configure(ConsumerHost& consumer, const ConsumerConfig& config
 }
 
 void ConsumerSet::remove(const ConsumerHost& consumer) {
+  counts_.listed -= consumer.state().config().is_direct ? 0U : 1U;
+  counts_.limited -= consumer.state().config().feeds_stream() ? 0U : 1U;
   by_number_.erase(consumer.state().number());
   by_name_.erase(std::string(consumer.state().name()));
 }
@@ -66,12 +70,18 @@ void ConsumerSet::on_stored(std::uint64_t sequence, const StreamSubject& subject
 void ConsumerSet::on_removed(const Stream::Removed& removed) {
   for (const auto& [name, consumer] : by_name_) {
     consumer->state().on_removed(removed);
+    if (is_replaying_) {
+      consumer->state().given_up().clear();
+    }
   }
 }
 
 void ConsumerSet::on_emptied(std::uint64_t next_sequence) {
   for (const auto& [name, consumer] : by_name_) {
     consumer->state().on_emptied(next_sequence);
+    if (is_replaying_) {
+      consumer->state().given_up().clear();
+    }
   }
 }
 
@@ -90,6 +100,12 @@ void ConsumerSet::end_serving() {
 void ConsumerSet::notify_deleted() {
   for (const auto& [name, consumer] : by_name_) {
     consumer->end();
+  }
+}
+
+void ConsumerSet::shut_down() {
+  for (const auto& [name, consumer] : by_name_) {
+    consumer->shut_down();
   }
 }
 

@@ -15,11 +15,17 @@ namespace rubus {
 class ConsumerSet {
  public:
   using ByName = SortedMap<std::string, std::unique_ptr<ConsumerHost>>;
+  struct Counts {
+    std::uint64_t listed = 0;   // all but direct consumers
+    std::uint64_t limited = 0;  // those that count towards max_consumers
+  };
 
   ConsumerSet(JetStreamContext& context, StreamHost& host) : context_(context), host_(host) {}
 
   const ByName& by_name() const { return by_name_; }
   bool empty() const { return by_name_.empty(); }
+  const Counts& counts() const { return counts_; }
+  bool feeds_streams() const { return counts_.limited < by_name_.size(); }
   ConsumerHost* find(std::string_view name) const;
   ConsumerHost* find(std::uint32_t number) const;
   // The highest number that a consumer ever had. Numbers are not reused.
@@ -38,11 +44,14 @@ class ConsumerSet {
   void on_stored(std::uint64_t sequence, const StreamSubject& subject);
   void on_removed(const Stream::Removed& removed);
   void on_emptied(std::uint64_t next_sequence);
+  // While set, removals queue no advisories: the leader that wrote the entry has sent them.
+  void set_replaying(bool is_replaying) { is_replaying_ = is_replaying; }
 
   // Serving clients, on the leader.
   void begin_serving();
   void end_serving();
   void notify_deleted();
+  void shut_down();
   void pump();
   // Returns the consumers that have passed their inactive threshold.
   std::vector<ConsumerHost*> on_timer();
@@ -53,6 +62,8 @@ class ConsumerSet {
   SortedMap<std::uint32_t, ConsumerHost*> by_number_;
   ByName by_name_;
   std::uint32_t last_number_ = 0;
+  Counts counts_;
+  bool is_replaying_ = false;
 };
 
 }  // namespace rubus

@@ -94,23 +94,21 @@ bool LogReplay::replay_message(const StoredEntry& entry) {
 
 bool LogReplay::replay_progress(PackReader& reader) {
   const WallTime wall{reader.signed_number()};
-  PackReader steps(reader.text());
-  ConsumerHost* consumer = nullptr;
-  std::uint64_t sequence = 0;
-  while (!steps.failed() && !steps.is_done()) {
-    const std::uint64_t step = steps.number();
-    const auto mark = static_cast<StepMark>(step & 3U);
-    if (mark == StepMark::consumer) {
-      consumer = state_.consumers().find(static_cast<std::uint32_t>(step >> 2U));
-      continue;
-    }
-    if (consumer == nullptr || mark > StepMark::acknowledged) {
+  ProgressReader steps(reader.text());
+  while (steps.next()) {
+    ConsumerHost* const consumer = state_.consumers().find(steps.consumer());
+    if (consumer == nullptr) {
       return false;
     }
-    sequence = unfolded(step >> 2U, sequence);
-    const bool is_valid = mark == StepMark::delivered
-                              ? replay_delivery(consumer->state(), sequence, wall)
-                              : state_.apply(AckStep{consumer->state(), sequence, wall});
+    bool is_valid = false;
+    if (const ConsumerEvent* const event = steps.event()) {
+      is_valid = supported_feature_level(context_) >= feature::consumer_events &&
+                 state_.apply(EventStep{consumer->state(), *event, wall});
+    } else if (steps.is_delivery()) {
+      is_valid = replay_delivery(consumer->state(), steps.sequence(), wall);
+    } else {
+      is_valid = state_.apply(AckStep{consumer->state(), steps.sequence(), wall});
+    }
     if (!is_valid) {
       return false;
     }

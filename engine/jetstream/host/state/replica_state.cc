@@ -127,7 +127,7 @@ bool ReplicaState::execute(const MemoryConsumersLostEntry& /*entry*/) {
 
 bool ReplicaState::execute(const DeliveryStep& step) {
   finished_.clear();
-  step.consumer.deliver(step.message, step_.now, step.wall);
+  step.consumer.deliver(step.message, EventTime::recorded(step.wall, step_.now, step_.wall));
   if (step.consumer.config().ack_policy == AckPolicy::none) {
     finished_.push_back(step.message.sequence);
     apply_retention(step.message.sequence);
@@ -144,13 +144,23 @@ bool ReplicaState::execute(const AckStep& step) {
   return true;
 }
 
+bool ReplicaState::execute(const EventStep& step) {
+  step.consumer.apply(step.event, stream_, EventTime::recorded(step.wall, step_.now, step_.wall));
+  if (step.event.may_release_messages()) {
+    remove_without_interest();
+  }
+  return true;
+}
+
 // Removes a message that a consumer has finished, if the retention policy says so.
 void ReplicaState::apply_retention(std::uint64_t sequence) {
   const Retention retention = stream_.config().retention;
   if (retention == Retention::limits || !stream_.messages().has(sequence)) {
     return;
   }
-  const bool is_done = retention == Retention::workqueue || !is_needed(sequence);
+  // In a work queue only the consumers of mirrors and sources overlap with others.
+  const bool is_exclusive = retention == Retention::workqueue && !consumers_.feeds_streams();
+  const bool is_done = is_exclusive || !is_needed(sequence);
   if (is_done) {
     stream_.remove(sequence);
   }

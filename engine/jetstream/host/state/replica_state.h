@@ -77,6 +77,7 @@ class ReplicaState {
   bool execute(const MemoryConsumersLostEntry& entry);
   bool execute(const DeliveryStep& step);
   bool execute(const AckStep& step);
+  bool execute(const EventStep& step);
 
   void apply_retention(std::uint64_t sequence);
   void remove_without_interest();

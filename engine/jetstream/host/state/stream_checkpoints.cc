@@ -168,7 +168,7 @@ bool StreamCheckpoints::restore_consumer(PackReader& reader) {
   auto consumer = std::make_unique<Consumer>(
       entry.number, std::move(entry.name), std::move(entry.config), entry.created, state_.stream());
   PackReader progress(reader.text());
-  if (!consumer->read(progress, context_.step.now)) {
+  if (!consumer->read(progress, context_.step.now, context_.step.wall)) {
     return false;
   }
   consumers.add(std::move(consumer));

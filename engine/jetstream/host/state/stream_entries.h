@@ -117,6 +117,11 @@ struct DeliveryStep {
   NextMessage message;
   WallTime wall;
 };
+struct EventStep {
+  Consumer& consumer;
+  ConsumerEvent event;
+  WallTime wall;
+};
 struct AckStep {
   Consumer& consumer;
   std::uint64_t sequence;

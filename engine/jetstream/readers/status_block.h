@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "engine/base/text_number.h"
+#include "engine/consumer/consumer.h"
 
 namespace rubus {
 
@@ -18,6 +19,16 @@ inline void append_header(std::string& block, std::string_view name, std::uint64
   block.append(name).append(": ");
   append_number(block, value);
   block.append("\r\n");
+}
+
+inline std::string heartbeat_block(const Consumer& consumer, std::string_view stalled_on) {
+  std::string more;
+  append_header(more, "Nats-Last-Consumer", consumer.delivered().consumer);
+  append_header(more, "Nats-Last-Stream", consumer.delivered().stream);
+  if (!stalled_on.empty()) {
+    more.append("Nats-Consumer-Stalled: ").append(stalled_on).append("\r\n");
+  }
+  return status_block("100 Idle Heartbeat", more);
 }
 
 }  // namespace rubus

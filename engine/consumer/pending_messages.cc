@@ -1,0 +1,132 @@
+#include "engine/consumer/pending_messages.h"
+
+#include <algorithm>
+
+#include "engine/base/ensure.h"
+
+namespace rubus {
+
+namespace {
+
+// A last delivery that timed out during a restart gets this much more time, so that the streams
+// and clients that collect its advisory are back.
+constexpr Duration restart_grace = seconds(2);
+// With flow control acknowledgements only a reset redelivers.
+constexpr Duration no_timeout = seconds(std::int64_t{100} * 365 * 24 * 3600);
+
+}  // namespace
+
+PendingMessage PendingMessages::describe(const Entries::value_type& each) {
+  const Entry& entry = each.second;
+  return {each.first, entry.consumer_sequence, entry.deliveries, entry.since,
+          entry.is_nak ? std::optional(entry.nak_delay) : std::nullopt};
+}
+
+std::optional<PendingMessage> PendingMessages::find(std::uint64_t sequence) const {
+  const auto found = entries_.find(sequence);
+  return found == entries_.end() ? std::nullopt : std::optional(describe(*found));
+}
+
+std::uint64_t PendingMessages::memory_bytes() const {
+  return entries_.size() * 72 + (queued_.size() + exhausted_.size()) * 16;
+}
+
+Duration PendingMessages::timeout(const Entry& entry) const {
+  if (entry.is_nak) {
+    return entry.nak_delay;
+  }
+  if (config_.ack_policy == AckPolicy::flow_control) {
+    return no_timeout;
+  }
+  if (config_.backoff.empty()) {
+    return config_.ack_wait;
+  }
+  return config_.backoff[std::min<std::size_t>(entry.deliveries, config_.backoff.size()) - 1];
+}
+
+bool PendingMessages::is_last_delivery(std::uint32_t deliveries) const {
+  return config_.max_deliver > 0 && deliveries >= config_.max_deliver;
+}
+
+void PendingMessages::unlist(const Entries::value_type& each) {
+  if (each.second.is_stopped) {
+    queued_.erase(each.first);
+    exhausted_.erase(each.first);
+  }
+}
+
+void PendingMessages::put(const PendingMessage& message, const EventTime& time) {
+  ensure(message.deliveries > 0, "a pending message was delivered");
+  const auto at = entries_.try_emplace(entries_.end(), message.sequence);
+  unlist(*at);
+  Entry& entry = at->second;
+  entry.consumer_sequence = message.consumer_sequence;
+  entry.deliveries = message.deliveries;
+  entry.since = time.wall;
+  entry.is_nak = message.nak_delay.has_value();
+  entry.nak_delay = std::max(message.nak_delay.value_or(Duration()), Duration());
+  const Duration length = timeout(entry);
+  Duration age = time.age;
+  if (is_last_delivery(entry.deliveries)) {
+    age = std::min(age, std::max(length, restart_grace) + restart_grace * -1);
+  }
+  entry.started = time.now - age;
+  entry.is_stopped = entry.is_nak && length == Duration();
+  if (entry.is_stopped) {
+    queued_.insert(message.sequence);
+  } else {
+    next_due_ = std::min(next_due_, entry.started + length);
+  }
+}
+
+void PendingMessages::erase(std::uint64_t sequence) {
+  if (const auto found = entries_.find(sequence); found != entries_.end()) {
+    unlist(*found);
+    entries_.erase(found);
+  }
+}
+
+void PendingMessages::clear() {
+  entries_.clear();
+  queued_.clear();
+  exhausted_.clear();
+  next_due_ = Instant::never();
+}
+
+Instant PendingMessages::last_deadline() const {
+  Instant last;
+  for (const auto& [sequence, entry] : entries_) {
+    last = std::max(last, entry.started + timeout(entry));
+  }
+  return last;
+}
+
+std::vector<PendingMessage> PendingMessages::collect_due(Instant now) {
+  std::vector<PendingMessage> at_limit;
+  next_due_ = Instant::never();
+  for (auto& each : entries_) {
+    Entry& entry = each.second;
+    if (entry.is_stopped) {
+      continue;
+    }
+    if (const Instant due = entry.started + timeout(entry); due > now) {
+      next_due_ = std::min(next_due_, due);
+    } else if (is_last_delivery(entry.deliveries)) {
+      at_limit.push_back(describe(each));
+    } else {
+      entry.is_stopped = true;
+      queued_.insert(each.first);
+    }
+  }
+  return at_limit;
+}
+
+void PendingMessages::exhaust(std::uint64_t sequence) {
+  const auto found = entries_.find(sequence);
+  ensure(found != entries_.end(), "only a pending message reaches max_deliver");
+  found->second.is_stopped = true;
+  queued_.erase(sequence);
+  exhausted_.insert(sequence);
+}
+
+}  // namespace rubus

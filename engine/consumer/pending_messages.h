@@ -1,0 +1,96 @@
+// PendingMessages: the messages that a consumer has delivered and that await an acknowledgement.
+//
+// A deadline is a start time plus the timeout that the current configuration gives, so an update
+// applies to messages in flight. Timers run on the monotonic clock; the wall time of each start is
+// kept for checkpoints. See engine/decisions/0035-consumer-events.md.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "engine/base/sorted.h"
+#include "engine/base/time.h"
+#include "engine/consumer/consumer_config.h"
+
+namespace rubus {
+
+// When something happened, as seen by the server that applies it.
+struct EventTime {
+  Instant now;
+  WallTime wall;      // of the event
+  Duration age = {};  // zero on the leader
+
+  // For a time from a log or checkpoint. One that is unknown or in the future counts as now.
+  static EventTime recorded(WallTime then, Instant current, WallTime current_wall) {
+    const bool is_past = then.nanoseconds > 0 && then < current_wall;
+    return {current, then, is_past ? current_wall - then : Duration()};
+  }
+};
+
+struct PendingMessage {
+  std::uint64_t sequence = 0;
+  std::uint64_t consumer_sequence = 0;  // of its first delivery
+  std::uint32_t deliveries = 0;
+  WallTime since = {};  // of the last delivery, progress report or NAK
+  std::optional<Duration> nak_delay = std::nullopt;
+};
+
+class PendingMessages {
+ public:
+  explicit PendingMessages(const ConsumerConfig& config) : config_(config) {}
+
+  bool empty() const { return entries_.empty(); }
+  std::size_t size() const { return entries_.size(); }
+  bool contains(std::uint64_t sequence) const { return entries_.contains(sequence); }
+  std::optional<PendingMessage> find(std::uint64_t sequence) const;
+  PendingMessage first() const { return describe(*entries_.begin()); }
+  template <class Visit>
+  void for_each(const Visit& visit) const {
+    for (const auto& each : entries_) {
+      visit(describe(each));
+    }
+  }
+  std::uint64_t memory_bytes() const;
+
+  // Adds or replaces the message and starts its timer at `time`.
+  void put(const PendingMessage& message, const EventTime& time);
+  void erase(std::uint64_t sequence);
+  void clear();
+  // The configured timeouts may have changed.
+  void on_configured() { next_due_ = empty() ? Instant::never() : Instant(); }
+
+  Instant next_due() const { return next_due_; }
+  Instant last_deadline() const;
+  // Queues what is due for redelivery. Returns the messages that have reached max_deliver instead.
+  std::vector<PendingMessage> collect_due(Instant now);
+  const SortedSet<std::uint64_t>& queued() const { return queued_; }
+  bool is_last_delivery(std::uint32_t deliveries) const;
+  // Stops the timer for good. The message stays here until the log makes it a dead letter.
+  void exhaust(std::uint64_t sequence);
+  const SortedSet<std::uint64_t>& exhausted() const { return exhausted_; }
+
+ private:
+  struct Entry {
+    std::uint64_t consumer_sequence = 0;
+    Instant started;
+    WallTime since;
+    Duration nak_delay;
+    std::uint32_t deliveries = 0;
+    bool is_nak = false;
+    bool is_stopped = false;  // in queued_ or exhausted_
+  };
+  using Entries = SortedMap<std::uint64_t, Entry>;
+
+  static PendingMessage describe(const Entries::value_type& each);
+  Duration timeout(const Entry& entry) const;
+  void unlist(const Entries::value_type& each);
+
+  const ConsumerConfig& config_;
+  Entries entries_;
+  SortedSet<std::uint64_t> queued_;
+  SortedSet<std::uint64_t> exhausted_;
+  Instant next_due_ = Instant::never();  // no deadline is earlier
+};
+
+}  // namespace rubus

@@ -1,0 +1,299 @@
+#include "engine/jetstream/readers/pull_queue.h"
+
+#include <algorithm>
+
+#include "engine/consumer/pull_limits.h"
+#include "engine/jetstream/readers/status_block.h"
+
+namespace rubus {
+
+namespace {
+
+// Requests that a consumer may have with the memory budget used up.
+constexpr std::size_t guaranteed_requests = 64;
+constexpr std::size_t pin_id_size = 22;
+
+}  // namespace
+
+void PullQueue::send_status(std::string_view reply, std::string_view status,
+                            std::string_view more) {
+  context_.post.send(account_, reply, {}, status_block(status, more), {});
+}
+
+// Ends a request that was not served in full.
+void PullQueue::finish(const Pull& pull, std::string_view status) {
+  std::string more;
+  append_header(more, "Nats-Pending-Messages", static_cast<std::uint64_t>(pull.messages_left));
+  append_header(more, "Nats-Pending-Bytes", static_cast<std::uint64_t>(pull.bytes_left));
+  send_status(pull.reply, status, more);
+}
+
+void PullQueue::prune() {
+  std::erase_if(pulls_, [this](const auto& pull) { return subscribers(*pull).empty(); });
+}
+
+std::uint64_t PullQueue::demand() {
+  constexpr std::int64_t counted_max = std::int64_t{1} << 32U;  // the sum must not overflow
+  std::uint64_t count = 0;
+  for (const auto& pull : pulls_) {
+    if (!is_eligible(pull->request)) {
+      continue;
+    }
+    const MatchResult& match = subscribers(*pull);
+    if (!match.empty() && !context_.delivery.is_filling(match)) {
+      count += static_cast<std::uint64_t>(std::min(pull->messages_left, counted_max));
+    }
+  }
+  return count;
+}
+
+std::uint64_t PullQueue::memory_bytes() const {
+  return empty() ? 0 : size() * (sizeof(Pull) + 128 + 2 * pulls_.back()->reply.size());
+}
+
+// ---- admission ----------------------------------------------------------------------------------
+
+std::string_view PullQueue::no_wait_refusal(const PullRequest& request) {
+  const std::uint64_t available = consumer_.left() + consumer_.pending().queued().size();
+  const bool has_timeout = request.expires != Duration();
+  if (available == 0) {
+    return has_timeout ? "" : "404 No Messages";
+  }
+  // Unless delivery is blocked, earlier requests wait only for a disk read.
+  const bool is_hopeless = (!has_timeout || consumer_.room() == 0) && available < demand();
+  return is_hopeless ? "408 Requests Pending" : "";
+}
+
+bool PullQueue::is_full() {
+  const auto limit = static_cast<std::size_t>(consumer_.config().max_waiting);
+  if (size() >= limit) {
+    prune();
+  }
+  return size() >= limit ||
+         (size() >= guaranteed_requests && !context_.step.memory.admits_stream_state(0));
+}
+
+void PullQueue::add(std::string_view body, std::string_view reply) {
+  const Instant now = context_.step.now;
+  auto pull = std::make_unique<Pull>();
+  PullRequest& request = pull->request;
+  std::string status = read_pull_request(body, request);
+  if (status.empty()) {
+    status = pull_refusal(consumer_.config(), request);
+  }
+  if (status.empty() && has_pull_options(body)) {
+    status = priority_refusal(consumer_.config(), request);
+  }
+  if (status.empty() && !pin_.id.empty() && !request.pin.empty()) {
+    if (request.pin == pin_.id) {
+      pin_.renewed = now;
+    } else {
+      status = "423 Nats-Pin-Id mismatch";
+    }
+  }
+  if (status.empty() && request.no_wait) {
+    status = no_wait_refusal(request);
+  }
+  if (!status.empty()) {
+    send_status(reply, status);
+    return;
+  }
+  pull->reply = reply;
+  pull->messages_left = request.batch;
+  pull->bytes_left = request.max_bytes;
+  if (request.expires < Duration()) {
+    finish(*pull, "408 Request Timeout");
+    return;
+  }
+  if (reply.empty() || subscribers(*pull).empty()) {
+    return;
+  }
+  if (is_full()) {
+    if (request.idle_heartbeat == Duration()) {
+      send_status(reply, "409 Exceeded MaxWaiting");
+    }
+    return;
+  }
+  for (std::string* const text : {&request.pin, &request.group}) {
+    if (text->size() > pin_id_size) {  // it matches nothing, and must not hold memory
+      std::string("?").swap(*text);
+    }
+  }
+  if (request.expires > Duration()) {
+    pull->expires = now + request.expires;
+  }
+  if (request.idle_heartbeat > Duration()) {
+    pull->next_heartbeat = now + request.idle_heartbeat;
+  }
+  next_due_ = std::min({next_due_, pull->expires, pull->next_heartbeat});
+  has_no_wait_ = has_no_wait_ || request.no_wait;
+  enqueue(std::move(pull));
+}
+
+void PullQueue::enqueue(std::unique_ptr<Pull> pull) {
+  if (!is_prioritized()) {
+    pulls_.push_back(std::move(pull));
+    return;
+  }
+  const auto place = std::upper_bound(
+      pulls_.begin(), pulls_.end(), pull->request.priority,
+      [](std::int64_t priority, const auto& other) { return priority < other->request.priority; });
+  pulls_.insert(place, std::move(pull));
+}
+
+void PullQueue::on_configured() {
+  if (consumer_.config().priority_policy != PriorityPolicy::pinned_client ||
+      !has_priority_group(consumer_.config(), pin_.group)) {
+    unpin();
+  }
+  if (is_prioritized()) {
+    for (auto& pull : std::exchange(pulls_, Pulls())) {
+      enqueue(std::move(pull));
+    }
+  }
+}
+
+// ---- selection ----------------------------------------------------------------------------------
+
+bool PullQueue::is_eligible(const PullRequest& request) const {
+  if (!pin_.id.empty()) {
+    return !request.pin.empty();  // select() refuses a wrong one
+  }
+  if (consumer_.config().priority_policy != PriorityPolicy::overflow ||
+      (request.min_pending <= 0 && request.min_ack_pending <= 0)) {
+    return true;
+  }
+  const auto reaches = [](std::uint64_t count, std::int64_t threshold) {
+    return threshold > 0 && count >= static_cast<std::uint64_t>(threshold);
+  };
+  const bool is_redelivery = !consumer_.pending().queued().empty();
+  return reaches(consumer_.left() + (is_redelivery ? 1 : 0), request.min_pending) ||
+         reaches(consumer_.unacknowledged(), request.min_ack_pending);
+}
+
+PullQueue::Readiness PullQueue::readiness() {
+  Readiness result = Readiness::none;
+  for (const auto& pull : pulls_) {
+    if (!is_eligible(pull->request)) {
+      continue;
+    }
+    const MatchResult& match = subscribers(*pull);
+    if (match.empty()) {
+      continue;
+    }
+    if (!context_.delivery.is_filling(match)) {
+      return Readiness::ready;
+    }
+    result = Readiness::congested;
+  }
+  return result;
+}
+
+std::unique_ptr<PullQueue::Pull> PullQueue::take(std::size_t place) {
+  std::unique_ptr<Pull> pull = std::move(pulls_[place]);
+  pulls_.erase(pulls_.begin() + static_cast<std::ptrdiff_t>(place));
+  return pull;
+}
+
+PullQueue::Pull* PullQueue::select(std::int64_t bytes) {
+  const bool checks_pin = consumer_.config().priority_policy == PriorityPolicy::pinned_client;
+  for (selected_ = 0; selected_ < size();) {
+    Pull& pull = *pulls_[selected_];
+    if (!is_eligible(pull.request)) {
+      ++selected_;
+      continue;
+    }
+    const MatchResult& match = subscribers(pull);
+    if (match.empty()) {
+      take(selected_);
+    } else if (checks_pin && pull.request.pin != pin_.id) {
+      finish(*take(selected_), "423 Nats-Wrong-Pin-Id");
+    } else if (context_.delivery.is_filling(match)) {
+      ++selected_;
+    } else if (pull.request.max_bytes > 0 && bytes > pull.bytes_left) {
+      finish(*take(selected_), "409 Message Size Exceeds MaxBytes");
+    } else {
+      return &pull;
+    }
+  }
+  return nullptr;
+}
+
+void PullQueue::on_delivered(std::int64_t bytes) {
+  Pull& pull = *pulls_[selected_];
+  const bool is_bounded = pull.request.max_bytes > 0;
+  --pull.messages_left;
+  pull.bytes_left -= is_bounded ? bytes : 0;
+  if (pull.request.idle_heartbeat > Duration()) {
+    pull.next_heartbeat = context_.step.now + pull.request.idle_heartbeat;
+  }
+  if (pull.messages_left == 0 && pull.bytes_left > 0) {
+    finish(*take(selected_), "409 Batch Completed");
+  } else if (pull.messages_left == 0 || (is_bounded && pull.bytes_left == 0)) {
+    take(selected_);
+  } else if (size() > 1) {
+    enqueue(take(selected_));
+  }
+}
+
+bool PullQueue::pin_if_needed(Pull& pull) {
+  if (consumer_.config().priority_policy != PriorityPolicy::pinned_client || !pin_.id.empty() ||
+      pull.request.group.empty()) {
+    return false;
+  }
+  pull.request.pin = context_.tokens.token(pin_id_size);
+  pin_ = {pull.request.pin, pull.request.group, context_.step.wall, context_.step.now};
+  return true;
+}
+
+Instant PullQueue::pin_expires() const {
+  return pin_.id.empty() ? Instant::never() : pin_.renewed + consumer_.config().priority_timeout;
+}
+
+// ---- ends ---------------------------------------------------------------------------------------
+
+void PullQueue::on_timer() {
+  const Instant now = context_.step.now;
+  if (now < next_due_) {
+    return;
+  }
+  next_due_ = Instant::never();
+  std::erase_if(pulls_, [this, now](const auto& pull) {
+    if (pull->expires <= now) {
+      finish(*pull, "408 Request Timeout");
+      return true;
+    }
+    if (pull->next_heartbeat <= now) {
+      pull->next_heartbeat = now + pull->request.idle_heartbeat;
+      context_.post.send(account_, pull->reply, {}, heartbeat_block(consumer_, {}), {});
+    }
+    next_due_ = std::min({next_due_, pull->expires, pull->next_heartbeat});
+    return false;
+  });
+}
+
+void PullQueue::end_no_wait_requests() {
+  if (!std::exchange(has_no_wait_, false)) {
+    return;
+  }
+  std::erase_if(pulls_, [this](const auto& pull) {
+    const PullRequest& request = pull->request;
+    const bool ends =
+        request.no_wait && (request.expires == Duration() || pull->messages_left < request.batch);
+    if (ends) {
+      send_status(pull->reply, "404 No Messages");
+    }
+    has_no_wait_ = has_no_wait_ || (request.no_wait && !ends);
+    return ends;
+  });
+}
+
+void PullQueue::end_all(std::string_view status, bool with_remainder) {
+  for (const auto& pull : std::exchange(pulls_, Pulls())) {
+    with_remainder ? finish(*pull, status) : send_status(pull->reply, status);
+  }
+  next_due_ = Instant::never();
+  unpin();
+}
+
+}  // namespace rubus

@@ -1,0 +1,100 @@
+// PullQueue: the pull requests that wait at a consumer, and which of them gets the next message.
+//
+// Requests take turns, one message each, as far as the priority policy allows. A client that does
+// not read is passed over. Only the leader has this state, including the pin.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "engine/accounts/route.h"
+#include "engine/consumer/consumer.h"
+#include "engine/consumer/pull_request.h"
+#include "engine/jetstream/context/jetstream_context.h"
+
+namespace rubus {
+
+class PullQueue {
+ public:
+  struct Pull {
+    std::string reply;
+    PullRequest request;
+    std::int64_t messages_left = 1;
+    std::int64_t bytes_left = 0;
+    Instant expires = Instant::never();
+    Instant next_heartbeat = Instant::never();
+    Route route;
+  };
+  // The client that gets all messages under `priority_policy: pinned_client`.
+  struct Pin {
+    std::string id;  // empty: none
+    std::string group;
+    WallTime since;
+    Instant renewed;
+  };
+
+  PullQueue(JetStreamContext& context, Account& account, const Consumer& consumer)
+      : context_(context), account_(account), consumer_(consumer) {}
+
+  bool empty() const { return pulls_.empty(); }
+  std::size_t size() const { return pulls_.size(); }
+  // Drops the requests whose inbox has no subscriber.
+  void prune();
+  // Messages that are requested by clients that read.
+  std::uint64_t demand();
+  std::uint64_t memory_bytes() const;
+  const MatchResult& subscribers(Pull& pull) { return pull.route.find(account_, pull.reply); }
+
+  // Queues the request or answers it with a status.
+  void add(std::string_view body, std::string_view reply);
+  void on_configured();
+
+  enum class Readiness : std::uint8_t { none, congested, ready };
+  Readiness readiness();
+  // Selects the request for a message of `bytes`, and ends those that come first but cannot take
+  // it. Null if there is none.
+  Pull* select(std::int64_t bytes);
+  // The selected request has received the message.
+  void on_delivered(std::int64_t bytes);
+
+  const Pin& pin() const { return pin_; }
+  // Pins the client of `pull` if the policy needs a pin and has none. True if it did.
+  bool pin_if_needed(Pull& pull);
+  void unpin() { pin_ = {}; }
+  Instant pin_expires() const;
+
+  Instant next_due() const { return std::min(next_due_, pin_expires()); }
+  // Sends timeouts and heartbeats.
+  void on_timer();
+  // The consumer has no more messages.
+  void end_no_wait_requests();
+  void end_all(std::string_view status, bool with_remainder);
+
+ private:
+  using Pulls = std::deque<std::unique_ptr<Pull>>;
+
+  bool is_prioritized() const {
+    return consumer_.config().priority_policy == PriorityPolicy::prioritized;
+  }
+  std::string_view no_wait_refusal(const PullRequest& request);
+  bool is_full();
+  bool is_eligible(const PullRequest& request) const;
+  void enqueue(std::unique_ptr<Pull> pull);
+  std::unique_ptr<Pull> take(std::size_t place);
+  void send_status(std::string_view reply, std::string_view status, std::string_view more = {});
+  void finish(const Pull& pull, std::string_view status);
+
+  JetStreamContext& context_;
+  Account& account_;
+  const Consumer& consumer_;
+  Pulls pulls_;
+  std::size_t selected_ = 0;
+  bool has_no_wait_ = false;             // false: no request has no_wait
+  Instant next_due_ = Instant::never();  // no timeout or heartbeat is earlier
+  Pin pin_;
+};
+
+}  // namespace rubus

@@ -1,0 +1,78 @@
+#include "engine/jetstream/readers/push_target.h"
+
+#include <algorithm>
+
+#include "engine/jetstream/readers/status_block.h"
+
+namespace rubus {
+
+bool PushTarget::is_bound() {
+  const ConsumerConfig& config = consumer_.config();
+  if (!config.is_push()) {
+    return false;
+  }
+  const MatchResult& match = subscribers();
+  if (config.deliver_group.empty()) {
+    return !match.plain.empty() || !match.peers.empty() || !match.services.empty();
+  }
+  return std::any_of(match.queues.begin(), match.queues.end(), [&config](const QueueMatch& queue) {
+    return queue.name == config.deliver_group;
+  });
+}
+
+void PushTarget::on_delivered(std::uint64_t bytes) {
+  if (consumer_.config().flow_control) {
+    flow_.sent += bytes;
+    if (flow_.sent > flow_.window / 2 || (acks_by_flow_control() && consumer_.room() == 0)) {
+      request_flow_reply();
+    }
+  }
+  restart_heartbeat();
+}
+
+void PushTarget::request_flow_reply() {
+  if (!flow_.reply.empty()) {
+    return;
+  }
+  flow_.reply =
+      "$JS.FC." + stream_.config().name + "." + consumer_.name() + "." + context_.tokens.token(4);
+  flow_.requested = flow_.sent;
+  context_.post.send(account_, consumer_.config().deliver_subject, flow_.reply,
+                     status_block("100 FlowControl Request", {}), {});
+}
+
+bool PushTarget::on_flow_reply(std::string_view subject) {
+  constexpr std::uint64_t window_max = std::uint64_t{32} << 20U;
+  if (flow_.reply.empty() || subject != flow_.reply) {
+    return false;
+  }
+  flow_.reply.clear();
+  flow_.window = std::min(flow_.window * 2, window_max);
+  flow_.sent -= std::min(flow_.sent, flow_.requested);
+  if (!is_window_open()) {
+    request_flow_reply();  // no delivery would trigger it
+  }
+  return true;
+}
+
+void PushTarget::restart_heartbeat() {
+  const Duration interval = consumer_.config().idle_heartbeat;
+  next_heartbeat_ = interval > Duration() ? context_.step.now + interval : Instant::never();
+}
+
+void PushTarget::on_timer() {
+  if (context_.step.now < next_heartbeat_) {
+    return;
+  }
+  restart_heartbeat();
+  if (!is_bound()) {
+    return;
+  }
+  context_.post.send(account_, consumer_.config().deliver_subject, {},
+                     heartbeat_block(consumer_, flow_.reply), {});
+  if (acks_by_flow_control() && consumer_.unacknowledged() > 0) {
+    request_flow_reply();
+  }
+}
+
+}  // namespace rubus

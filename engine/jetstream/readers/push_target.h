@@ -1,0 +1,58 @@
+// PushTarget: the deliver subject of a push consumer, with its heartbeats and flow control.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "engine/accounts/route.h"
+#include "engine/consumer/consumer.h"
+#include "engine/jetstream/context/jetstream_context.h"
+
+namespace rubus {
+
+class PushTarget {
+ public:
+  PushTarget(JetStreamContext& context, Account& account, const Stream& stream,
+             const Consumer& consumer)
+      : context_(context), account_(account), stream_(stream), consumer_(consumer) {}
+
+  const MatchResult& subscribers() {
+    return route_.find(account_, consumer_.config().deliver_subject);
+  }
+  // The deliver subject has a subscriber, in the deliver group if there is one.
+  bool is_bound();
+  bool is_window_open() const { return flow_.sent <= flow_.window; }
+
+  void on_delivered(std::uint64_t bytes);
+  // False if `subject` is not that of the outstanding flow control request.
+  bool on_flow_reply(std::string_view subject);
+  void reset_flow() { flow_ = Flow(); }
+
+  void restart_heartbeat();
+  Instant next_due() const { return next_heartbeat_; }
+  void on_timer();
+
+ private:
+  struct Flow {
+    std::uint64_t window = std::uint64_t{2} << 20U;
+    std::uint64_t sent = 0;       // bytes that no reply has confirmed
+    std::uint64_t requested = 0;  // those of them sent before the request
+    std::string reply;            // subject of the outstanding request, or empty
+  };
+
+  bool acks_by_flow_control() const {
+    return consumer_.config().ack_policy == AckPolicy::flow_control;
+  }
+  void request_flow_reply();
+
+  JetStreamContext& context_;
+  Account& account_;
+  const Stream& stream_;
+  const Consumer& consumer_;
+  Route route_;
+  Flow flow_;
+  Instant next_heartbeat_ = Instant::never();
+};
+
+}  // namespace rubus

@@ -1,0 +1,251 @@
+// Goal: a consumer's deadlines, life cycle and flow, also across restarts and updates.
+// Method: one shard with a simulated disk and virtual time.
+#include <gtest/gtest.h>
+
+#include <string>
+
+#include "tests/engine/has.h"
+#include "tests/engine/jetstream/restartable_stage.h"
+
+namespace rubus::test {
+namespace {
+
+class Deliveries : public testing::Test {
+ protected:
+  void fill(int count, std::size_t bytes = 1) {
+    for (; count > 0; --count) {
+      stage->ask("S.a", std::string(bytes, 'x'));
+    }
+  }
+  std::string create(const std::string& name, const std::string& members) {
+    return stage->ask("$JS.API.CONSUMER.CREATE.S." + name,
+                      R"({"stream_name":"S","config":{)" + members + "}}");
+  }
+  std::string configure(const std::string& members) {
+    return create("C", R"("durable_name":"C","ack_policy":"explicit",)" + members);
+  }
+  void set_up(int messages, const std::string& consumer, std::string_view stream = {}) {
+    stage->add_stream("S", stream);
+    ASSERT_FALSE(has(configure(consumer), "error"));
+    fill(messages);
+  }
+  std::string pull(std::string_view body = R"({"batch":100,"no_wait":true})",
+                   std::string_view inbox = "inbox.p") {
+    return stage->publish("$JS.API.CONSUMER.MSG.NEXT.S.C", inbox, body);
+  }
+  std::string ack(int sequence, std::string_view word = "+ACK") {
+    const std::string number = std::to_string(sequence);
+    return stage->publish("$JS.ACK.S.C.1." + number + "." + number + ".1.0", "", word);
+  }
+  std::string info() { return stage->answer("$JS.API.CONSUMER.INFO.S.C", ""); }
+  bool holds(const std::string& stream, int messages) {
+    return has(stage->answer("$JS.API.STREAM.INFO." + stream, ""),
+               R"("messages":)" + std::to_string(messages) + ",");
+  }
+  static std::size_t messages_in(std::string_view text) { return count_of(text, "$JS.ACK."); }
+
+  RestartableStage stage;
+};
+
+// The parameter says whether the state comes from a checkpoint or from the log.
+class Restarts : public Deliveries, public testing::WithParamInterface<bool> {
+ protected:
+  void restart() {
+    if (GetParam()) {
+      stage.checkpoint();
+    }
+    stage.restart();
+  }
+};
+INSTANTIATE_TEST_SUITE_P(Deliveries, Restarts, testing::Bool());
+
+TEST_P(Restarts, keep_every_deadline) {
+  set_up(4, R"("ack_wait":30000000000)");
+  ASSERT_EQ(messages_in(pull()), 4U);
+  stage.wait(seconds(10));
+  ack(1, "-NAK");
+  ack(3, "+WPI");
+  ack(4, "-NAK 40s");
+  stage.wait(seconds(9));
+  restart();  // at 20 s; the others are due at 30, 40 and 50 s
+  EXPECT_TRUE(has(pull("100"), "$JS.ACK.S.C.2.1."));
+  stage.wait(milliseconds(100));
+  for (int sequence = 2; sequence <= 4; ++sequence) {
+    ack(sequence - 1);
+    EXPECT_EQ(stage.wait(milliseconds(9800)), "");
+    EXPECT_TRUE(has(stage.wait(milliseconds(200)), "$JS.ACK.S.C.2." + std::to_string(sequence)));
+  }
+}
+
+TEST_P(Restarts, announce_nothing_twice) {
+  set_up(3, R"("max_deliver":1)", R"(,"retention":"workqueue")");
+  stage->ask("$JS.API.STREAM.CREATE.EVENTS",
+             R"({"name":"EVENTS","subjects":["$JS.EVENT.ADVISORY.CONSUMER.*.S.C"]})");
+  pull("1");
+  stage.wait(seconds(31));
+  pull();
+  stage->ask("$JS.API.STREAM.MSG.DELETE.S", R"({"seq":2})");
+  ack(3);
+  ASSERT_TRUE(holds("EVENTS", 2));
+  restart();
+  EXPECT_TRUE(has(info(), R"("ack_floor":{"consumer_seq":3,"stream_seq":3)"));
+  EXPECT_TRUE(has(info(), R"("num_ack_pending":0)"));
+  stage.wait(seconds(60));
+  EXPECT_EQ(messages_in(pull()), 0U);
+  EXPECT_TRUE(holds("EVENTS", 2));
+  EXPECT_TRUE(holds("S", 1));
+  ack(1);
+  EXPECT_TRUE(holds("S", 0));
+}
+
+TEST_P(Restarts, keep_a_start_beyond_the_end_and_a_reset) {
+  set_up(2, R"("deliver_policy":"by_start_sequence","opt_start_seq":5)");
+  stage->ask("$JS.API.STREAM.PURGE.S", "");
+  restart();
+  fill(4);
+  EXPECT_TRUE(has(pull(), "$JS.ACK.S.C.1.5.1."));
+  EXPECT_TRUE(has(stage->ask("$JS.API.CONSUMER.RESET.S.C", R"({"seq":6})"), R"("reset_seq":6)"));
+  restart();
+  EXPECT_TRUE(has(pull(), "$JS.ACK.S.C.1.6.1."));
+}
+
+TEST_F(Deliveries, a_shutdown_ends_waiting_pulls) {
+  set_up(1, R"("max_deliver":5)");
+  pull("5");
+  EXPECT_TRUE(has(stage.restart(), "409 Server Shutdown\r\nNats-Pending-Messages: 4\r\n"));
+}
+
+TEST_F(Deliveries, a_new_ack_wait_applies_to_pending_messages_but_not_to_a_nak_delay) {
+  set_up(2, R"("ack_wait":3600000000000)");
+  pull("100");
+  ack(2, "-NAK 1h");
+  configure(R"("ack_wait":2000000000)");
+  EXPECT_EQ(messages_in(stage.wait(seconds(3))), 1U);
+  configure(R"("ack_wait":3600000000000)");
+  EXPECT_EQ(stage.wait(seconds(60)), "");
+}
+
+TEST_F(Deliveries, a_new_filter_releases_messages_of_an_interest_stream) {
+  set_up(2, R"("filter_subject":"S.a")", R"(,"retention":"interest")");
+  configure(R"("filter_subject":"S.b")");
+  EXPECT_TRUE(holds("S", 0));
+  stage.restart();
+  EXPECT_TRUE(holds("S", 0));
+}
+
+TEST_F(Deliveries, a_new_deliver_subject_gets_the_pending_messages) {
+  stage->send("SUB old 2\r\n");
+  set_up(2, R"("deliver_subject":"old")");
+  stage->send("UNSUB 2\r\n");
+  EXPECT_EQ(messages_in(configure(R"("deliver_subject":"inbox.new")")), 2U);
+}
+
+TEST_F(Deliveries, inactivity_starts_at_the_last_ack_or_deadline) {
+  set_up(1, R"("inactive_threshold":4000000000)");
+  pull();
+  stage.wait(seconds(33));
+  ack(1);
+  stage.wait(milliseconds(3900));
+  EXPECT_FALSE(has(info(), "error"));
+  stage.wait(milliseconds(200));
+  EXPECT_TRUE(has(info(), "10014"));
+}
+
+TEST_F(Deliveries, inactivity_of_a_push_consumer_starts_when_its_subscriber_leaves) {
+  stage->send("SUB pushed 2\r\n");
+  set_up(0, R"("inactive_threshold":4000000000,"deliver_subject":"pushed")");
+  stage.wait(milliseconds(3500));
+  stage->send("UNSUB 2\r\n");
+  stage.wait(milliseconds(3900));
+  EXPECT_FALSE(has(info(), "error"));
+  stage.wait(milliseconds(1200));
+  EXPECT_TRUE(has(info(), "10014"));
+}
+
+TEST_F(Deliveries, a_client_that_does_not_read_blocks_no_other) {
+  set_up(0, R"("max_deliver":5)");
+  fill(30, 500'000);
+  const int frozen = stage->shard.connect();
+  stage->shard.stop_reading(frozen);
+  stage->shard.send_only(frozen,
+                         "SUB frozen 1\r\nPUB $JS.API.CONSUMER.MSG.NEXT.S.C frozen 2\r\n99\r\n");
+  stage.wait(seconds(1));
+  const std::string at_once = pull(R"({"batch":3,"no_wait":true})");
+  EXPECT_EQ(messages_in(at_once + stage.wait(milliseconds(200))), 3U);
+}
+
+TEST_F(Deliveries, no_wait_stays_at_max_ack_pending) {
+  set_up(2, R"("max_ack_pending":1)");
+  EXPECT_FALSE(has(pull(), "404 No"));
+  EXPECT_EQ(messages_in(ack(1)), 1U);
+  EXPECT_TRUE(has(ack(2), "404 No"));
+}
+
+TEST_F(Deliveries, the_lowest_priority_number_is_served_first) {
+  set_up(0, R"("priority_policy":"prioritized","priority_groups":["g"])");
+  stage->send("SUB low 5\r\nSUB high 6\r\n");
+  pull(R"({"batch":9,"group":"g","priority":5})", "low");
+  pull(R"({"batch":2,"group":"g","priority":1})", "high");
+  for (const char* const line : {"MSG S.a 6 ", "MSG S.a 6 ", "MSG S.a 5 "}) {
+    EXPECT_TRUE(has(stage->ask("S.a", "x"), line));
+  }
+}
+
+TEST_F(Deliveries, a_rate_limit_allows_one_burst_and_can_be_lifted) {
+  stage->add_stream("S", R"(,"max_msg_size":2100)");
+  fill(20, 960);  // about 1,000 bytes with the subjects
+  EXPECT_EQ(messages_in(configure(R"("deliver_subject":"inbox.p","rate_limit_bps":8000)")), 2U);
+  EXPECT_EQ(messages_in(stage.wait(milliseconds(5500))), 5U);
+  EXPECT_EQ(messages_in(configure(R"("deliver_subject":"inbox.p")")), 13U);
+}
+
+TEST_F(Deliveries, original_replay_does_not_delay_live_messages) {
+  set_up(1, R"("deliver_subject":"inbox.p","replay_policy":"original")");
+  stage.wait(seconds(20));
+  EXPECT_EQ(messages_in(stage->ask("S.a", "x")), 1U);
+}
+
+TEST_F(Deliveries, a_work_queue_keeps_a_message_until_its_source_has_it) {
+  set_up(1, R"("max_deliver":5)", R"(,"retention":"workqueue","max_consumers":1)");
+  EXPECT_TRUE(has(create("M", R"("direct":true,"sourcing":true,"deliver_subject":"inbox.m")"),
+                  R"("ack_policy":"flow_control")"));
+  pull();
+  ack(1);
+  EXPECT_TRUE(holds("S", 1));
+  const std::string request = stage.wait(milliseconds(1100));
+  stage->send("HPUB " + request.substr(request.find("$JS.FC."), 15) +
+              " 33 33\r\nNATS/1.0\r\nNats-Last-Stream: 1\r\n\r\n\r\n");
+  EXPECT_TRUE(holds("S", 0));
+}
+
+TEST_F(Deliveries, a_direct_consumer_is_not_listed) {
+  stage->add_stream("S");
+  EXPECT_FALSE(has(create("D", R"("direct":true,"deliver_subject":"inbox.d")"), "error"));
+  EXPECT_TRUE(has(stage->ask("$JS.API.CONSUMER.NAMES.S", ""), R"("consumers":[])"));
+}
+
+TEST_F(Deliveries, the_account_limit_on_consumers_overrides_a_higher_one_of_the_stream) {
+  AccountOptions& account = stage.options.accounts.emplace_back();
+  account.name = "$G";
+  account.jetstream.emplace().max_consumers = 1;
+  stage.restart();
+  set_up(0, R"("max_deliver":5)", R"(,"max_consumers":5)");
+  EXPECT_TRUE(has(create("D", ""), "10026"));
+}
+
+TEST_F(Deliveries, feature_level_1_refuses_new_settings_by_name) {
+  stage.options.jetstream.max_feature_level = 1;
+  stage.restart();
+  set_up(1, R"("max_deliver":5)");
+  EXPECT_TRUE(has(create("D", R"("deliver_subject":"d","rate_limit_bps":1)"),
+                  "rate_limit_bps requires feature level 2"));
+  EXPECT_TRUE(has(stage->ask("$JS.API.CONSUMER.RESET.S.C", ""), "requires feature level 2"));
+  pull();
+  ack(1, "-NAK");
+  EXPECT_EQ(messages_in(pull()), 1U);
+  stage.restart();
+  EXPECT_TRUE(has(info(), R"("num_redelivered":1)"));
+}
+
+}  // namespace
+}  // namespace rubus::test
