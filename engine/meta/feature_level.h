@@ -26,8 +26,6 @@ inline constexpr FeatureLevel stream_adoption = 2;    // StreamAdopted
 inline constexpr FeatureLevel request_origins = 2;    // RequestOrigin in commands
 inline constexpr FeatureLevel stream_moves = 2;       // MoveFinished, NodeEvacuated
 inline constexpr FeatureLevel permanent_removal = 2;  // NodeGone::every_process
-inline constexpr FeatureLevel disk_reports = 1;      // NodeFrame::disk_full, disk_has_space
-inline constexpr FeatureLevel message_id_parts = 1;  // ids in checkpoint parts of their own
 // ConsumerEvent steps, and the consumer settings of first_level_2_setting().
 inline constexpr FeatureLevel consumer_events = 2;
 inline constexpr FeatureLevel stream_features = 2;  // its stream settings

@@ -161,13 +161,11 @@ std::string step_text(const ScenarioStep& step) {
       break;
     case StepKind::api:
       text.append(" ").append(step.subject);
-      put_word(text, "body", step.body);
       break;
     case StepKind::store:
       text.append(" ").append(step.subject);
       put_number(text, "bytes", step.number);
       put_word(text, "id", step.message_id);
-      put_word(text, "body", step.body);
       text.append(step.is_conditional ? " conditional" : "").append(step.rolls_up ? " rollup" : "");
       break;
     case StepKind::pull:
@@ -177,7 +175,6 @@ std::string step_text(const ScenarioStep& step) {
         put_number(text, "expires_ms", step.expires_ms);
       }
       put_word(text, "ack", word_of(ack_words, step.ack));
-      put_word(text, "body", step.body);
       break;
     case StepKind::ping:
     case StepKind::close:
@@ -187,6 +184,7 @@ std::string step_text(const ScenarioStep& step) {
     case StepKind::half_open:
       break;
   }
+  put_word(text, "body", step.body);
   return text;
 }
 
