@@ -8,12 +8,15 @@
 #include "engine/base/visit.h"
 #include "engine/connection_limits.h"
 #include "engine/jetstream/replication/replication.h"
+#include "engine/observer/observer.h"
 #include "engine/peer/route_backlog.h"
 
 namespace rubus {
 
 Engine::Engine(const Options& options, std::uint64_t seed, WallTime started, BlockPool& pool)
     : context_(options, seed, started, pool), peer_table_(context_), leaf_table_(context_, seed) {
+  observer_ = std::make_unique<Observer>(context_, jetstream_);
+  context_.observer = observer_.get();
   delivery_.ask_system = [this](const Service& service, const MessageSource& source,
                                 const PublishCommand& publish) {
     return system_.on_request(service, source, publish);
@@ -170,6 +173,12 @@ void Engine::end_step() {
       {context_.timers.next(), jetstream_.wake_at(), departure_.wake_at(), flow_.wake_at()});
   context_.output = nullptr;
   context_.store = nullptr;
+}
+
+void Engine::observe(const InputBatch& batch, Output& output) {
+  if (context_.options->shard.index == 0) {
+    observer_->after_step(batch, output);
+  }
 }
 
 // The first step: from here on there is an output to ask for things.

@@ -50,6 +50,8 @@ class Engine {
   // What happened in a round is written before its wishes are carried out.
   void end_round();
   void end_step();
+  // After the store has finished the step, too.
+  void observe(const InputBatch& batch, Output& output);
   std::size_t gather(ConnectionId connection, std::span<ByteView> views) const;
   std::uint64_t digest() const;
   void describe(std::string& text) const;
@@ -109,6 +111,7 @@ class Engine {
   SystemServices system_{context_, accounts_, delivery_, desk_, connections_};
   Departure departure_{context_,      connections_, peer_table_, leaf_table_,
                        member_links_, jetstream_,   system_};
+  std::unique_ptr<Observer> observer_;
   bool has_begun_ = false;
   std::uint64_t clients_made_ = 0;
 };

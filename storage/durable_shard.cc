@@ -57,6 +57,7 @@ void DurableShard::step(const InputBatch& batch, Output& output) {
   if (store_ == nullptr) {
     engine_->take_inputs(batch.inputs);
     engine_->end_step();
+    engine_->observe(batch, output);
     return;
   }
   store_->begin_step(batch.now, output);
@@ -89,6 +90,7 @@ void DurableShard::step(const InputBatch& batch, Output& output) {
   // What the store has said last is for a step of its own.
   output.wake_at =
       std::min(output.wake_at, events_.empty() ? store_->wake_at() : batch.now + nanoseconds(1));
+  engine_->observe(batch, output);
 }
 
 void DurableShard::take_events() {

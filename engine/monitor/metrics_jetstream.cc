@@ -8,6 +8,7 @@
 #include "engine/jetstream/catalogue/catalogue_keeper.h"
 #include "engine/jetstream/catalogue/replicas.h"
 #include "engine/monitor/jetstream_stats.h"
+#include "engine/monitor/raftz.h"
 
 namespace rubus {
 
@@ -212,6 +213,7 @@ void JetStreamMetrics::add_server(MetricsText& metrics, const MonitorFacts& fact
   samples.gauge("total_messages", "Total number of stored messages in JetStream", all.messages);
   samples.gauge("total_message_bytes", "Total number of bytes stored in JetStream",
                 all.memory + all.file);
+  add_raft_server_metrics(metrics, jetstream_, server_id_);
   const JetStreamContext& store = facts.jetstream.context();
   const std::array<MetricLabel, 1> labels = {{{"server_id", server_id_}}};
   metrics.add("rubus_jetstream_flushes_total", MetricKind::counter,
@@ -242,6 +244,9 @@ bool JetStreamMetrics::add_next(MetricsText& metrics) {
     case StreamWalk::Found::stream:
       samples.label_stream(walk_.stream(), context);
       add_stream(samples, walk_.stream());
+      if (const RaftGroup* const group = walk_.stream().group()) {
+        add_raft_group_metrics(metrics, jetstream_, *group, server_id_);
+      }
       if (walk_.stream().group() != nullptr && is_led_here(walk_.stream())) {
         add_replicas(metrics, context, walk_.stream(), server_id_);
       }

@@ -12,6 +12,7 @@
 #include "engine/monitor/leafz.h"
 #include "engine/monitor/metrics.h"
 #include "engine/monitor/query.h"
+#include "engine/monitor/raftz.h"
 #include "engine/monitor/routez.h"
 #include "engine/monitor/subsz.h"
 #include "engine/monitor/varz.h"
@@ -32,7 +33,7 @@ Document whole(const MonitorFacts& facts, Query& query) {
 
 using Answer = Document (*)(const MonitorFacts&, Query&);
 
-constexpr std::array<std::pair<std::string_view, Answer>, 13> answers = {{
+constexpr std::array<std::pair<std::string_view, Answer>, 14> answers = {{
     {"/varz", answer_varz_query},
     {"/connz", answer_connz},
     {"/routez", answer_routez},
@@ -44,6 +45,7 @@ constexpr std::array<std::pair<std::string_view, Answer>, 13> answers = {{
     {"/healthz", whole<answer_healthz>},
     {"/gatewayz", whole<answer_gatewayz>},
     {"/jsz", answer_jsz},
+    {"/raftz", whole<answer_raftz>},
     {account_jsz_path, answer_account_jsz},
     {"/metrics", answer_metrics},
 }};

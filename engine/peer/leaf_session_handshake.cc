@@ -4,6 +4,7 @@
 #include "engine/peer/leaf_rules.h"
 #include "engine/peer/leaf_session.h"
 #include "engine/peer/leaf_table.h"
+#include "engine/peer/link_event.h"
 #include "engine/peer/peer_tls.h"
 #include "engine/text/quoted.h"
 
@@ -157,6 +158,7 @@ void LeafSession::join() {
   ensure(link_.origin != 0, "a leaf connection has an origin");
   ++link_.account->leafnodes;
   is_counted_ = true;
+  record_link_event(context_.step, EventKind::leaf_up, link_);
   link_.log(LogLevel::info, "Leafnode connection bound to account " +
                                 in_quotes(link_.account->name()) + ", remote server " +
                                 in_quotes(link_.remote_name));

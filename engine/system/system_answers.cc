@@ -184,7 +184,7 @@ bool SystemServices::answer_at_once(const Request& request) {
     json.text("id", identity.server_id);
     json.end_object();
     answer(request, std::move(text));
-  } else if (request.zone == SystemZone::raftz || request.zone == SystemZone::ipqueuesz) {
+  } else if (request.zone == SystemZone::ipqueuesz) {
     answer(request, envelope("data", "{}"));
   } else {
     return false;

@@ -17,7 +17,7 @@ struct OptionName {
   std::string_view parameter;
 };
 
-constexpr std::array<OptionName, 27> option_names = {{
+constexpr std::array<OptionName, 29> option_names = {{
     {"sort", "sort"},
     {"auth", "auth"},
     {"subscriptions", "subs"},
@@ -44,6 +44,8 @@ constexpr std::array<OptionName, 27> option_names = {{
     {"config", "config"},
     {"leader_only", "leader-only"},
     {"raft", "raft"},
+    {"group", "group"},
+    {"history", "history"},
     {"stream_leader_only", "stream-leader-only"},
 }};
 
@@ -74,12 +76,12 @@ std::string_view kind_text(JsonKind kind) {
 // Which JSON kind an option has; everything else is text.
 JsonKind kind_of(std::string_view option, bool is_jsz) {
   static constexpr std::array<std::string_view, 4> numbers = {"offset", "limit", "cid", "state"};
-  static constexpr std::array<std::string_view, 14> truths = {
-      "auth",           "subscriptions",     "subscriptions_detail",
-      "include_unused", "js-enabled-only",   "js-server-only",
-      "details",        "exact_match",       "streams",
-      "config",         "direct_consumer",   "leader_only",
-      "raft",           "stream_leader_only"};
+  static constexpr std::array<std::string_view, 15> truths = {
+      "auth",           "subscriptions",      "subscriptions_detail",
+      "include_unused", "js-enabled-only",    "js-server-only",
+      "details",        "exact_match",        "streams",
+      "config",         "direct_consumer",    "leader_only",
+      "raft",           "stream_leader_only", "history"};
   if (std::find(numbers.begin(), numbers.end(), option) != numbers.end()) {
     return JsonKind::number;
   }
@@ -368,10 +370,11 @@ std::string_view path_of(SystemZone zone) {
       return account_jsz_path;
     case SystemZone::healthz:
       return "/healthz";
+    case SystemZone::raftz:
+      return "/raftz";
     case SystemZone::idz:
     case SystemZone::statsz:
     case SystemZone::ipqueuesz:
-    case SystemZone::raftz:
     case SystemZone::account_info:
     case SystemZone::account_conns:
     case SystemZone::reload:

@@ -25,7 +25,7 @@ struct Page {
   const char* title;
 };
 
-constexpr std::array<Page, 11> pages = {{
+constexpr std::array<Page, 12> pages = {{
     {"/varz", "General"},
     {"/jsz", "JetStream"},
     {"/connz", "Connections"},
@@ -35,6 +35,7 @@ constexpr std::array<Page, 11> pages = {{
     {"/routez", "Routes"},
     {"/leafz", "LeafNodes"},
     {"/gatewayz", "Gateways"},
+    {"/raftz", "Raft Groups"},
     {"/healthz", "Health Probe"},
     {metrics_path, "Metrics"},
 }};
