@@ -33,7 +33,13 @@ void StandaloneMetaGroup::propose(const CatalogueCommand& command) {
       announce_deletion(context_, streams_, *unwanted, host->stream().config().name, host);
     }
   }
+  const auto* const ended = std::get_if<RestoreEnded>(&command);
+  StreamHost* const restored = ended == nullptr ? nullptr : host_of(ended->group);
   const GroupId changed = commit(command);
+  if (restored != nullptr && changed != GroupId()) {
+    ended->is_complete ? restored->configure(catalogue_.find(changed)->config)
+                       : streams_.remove(*restored);
+  }
   const auto* const wanted = std::get_if<StreamWanted>(&command);
   if (wanted != nullptr && changed != GroupId()) {
     const StreamHost* const host = host_of(changed);

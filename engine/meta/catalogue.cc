@@ -21,6 +21,7 @@ enum class CommandKind : std::uint8_t {
   stream_adopted = 6,
   move_finished = 7,
   node_evacuated = 8,
+  restore_ended = 15,
 };
 
 // In a checkpoint, any number of sections follow the feature level. Never renumbered.
@@ -141,6 +142,11 @@ void write_one(PackWriter& writer, const MoveFinished& command) {
   writer.number(command.group.value);
   writer.number(command.assigned_at);
 }
+void write_one(PackWriter& writer, const RestoreEnded& command) {
+  writer.byte(static_cast<std::uint8_t>(CommandKind::restore_ended));
+  writer.number(command.group.value);
+  writer.truth(command.is_complete);
+}
 void write_one(PackWriter& writer, const NodeEvacuated& command) {
   writer.byte(static_cast<std::uint8_t>(CommandKind::node_evacuated));
   writer.number(command.member.value);
@@ -212,6 +218,9 @@ bool read_catalogue_entry(std::string_view bytes, CatalogueCommand& command) {
       break;
     case CommandKind::move_finished:
       command = MoveFinished{{reader.number()}, reader.number()};
+      break;
+    case CommandKind::restore_ended:
+      command = RestoreEnded{{reader.number()}, reader.truth()};
       break;
     case CommandKind::node_evacuated:
       command = NodeEvacuated{{reader.number()}, std::string(reader.text())};
@@ -305,7 +314,9 @@ GroupId Catalogue::apply_one(std::uint64_t index, const StreamWanted& command) {
   }
   stream.account = command.account;
   stream.created = command.created;
+  const bool is_restoring = (is_free ? command.config : stream.config).is_restoring;
   stream.config = command.config;
+  stream.config.is_restoring = is_restoring;  // only RestoreEnded changes it
   for (const MemberId member : stream.members) {
     if (std::find(command.members.begin(), command.members.end(), member) ==
         command.members.end()) {
@@ -356,6 +367,16 @@ GroupId Catalogue::apply_one(std::uint64_t /*index*/, const MoveFinished& comman
   }
   moves_.erase(command.group);
   return command.group;
+}
+
+GroupId Catalogue::apply_one(std::uint64_t index, const RestoreEnded& command) {
+  const auto found = streams_.find(command.group);
+  if (found == streams_.end() || !found->second.config.is_restoring) {
+    return {};
+  }
+  found->second.config.is_restoring = false;
+  return command.is_complete ? command.group
+                             : apply_one(index, StreamUnwanted{command.group, {}, {}});
 }
 
 GroupId Catalogue::apply_one(std::uint64_t /*index*/, const NodeEvacuated& command) {

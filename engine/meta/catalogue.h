@@ -83,10 +83,15 @@ struct NodeEvacuated {
   MemberId member;
   std::string process;
 };
+// Activates or deletes a stream that is being restored. No effect on any other stream.
+struct RestoreEnded {
+  GroupId group;
+  bool is_complete = false;
+};
 
 using CatalogueCommand =
     std::variant<NodeKnown, NodeGone, StreamWanted, StreamUnwanted, FeatureLevelRaised,
-                 StreamAdopted, MoveFinished, NodeEvacuated>;
+                 StreamAdopted, MoveFinished, NodeEvacuated, RestoreEnded>;
 
 // An entry of the group's log.
 std::string catalogue_entry(const CatalogueCommand& command);
@@ -175,6 +180,7 @@ class Catalogue {
   GroupId apply_one(std::uint64_t index, const FeatureLevelRaised& command);
   GroupId apply_one(std::uint64_t index, const StreamAdopted& command);
   GroupId apply_one(std::uint64_t index, const MoveFinished& command);
+  GroupId apply_one(std::uint64_t index, const RestoreEnded& command);
   GroupId apply_one(std::uint64_t index, const NodeEvacuated& command);
   void write_sections(PackWriter& writer) const;
   bool read_section(PackReader& reader);

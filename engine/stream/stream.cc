@@ -70,6 +70,9 @@ std::uint64_t Stream::store(const MessageView& message, const PublishHeaders& he
       (!headers.marker_reason.empty() || headers.key_operation == "PURGE")) {
     markers_.insert(sequence);
   }
+  if (config_.is_restoring) {
+    return sequence;  // the archive says what was removed
+  }
   if (!headers.rollup.empty()) {
     roll_up(subject, sequence, headers.rollup);
   }

@@ -77,6 +77,8 @@ struct StreamConfig {
   bool allow_atomic = false;   // batches that are stored whole or not at all
   bool allow_batched = false;  // fast batches
   Metadata metadata;
+  // Internal, and only in the stored form: the stream is hidden and enforces no limits (ADR 45).
+  bool is_restoring = false;
 
   friend bool operator==(const StreamConfig&, const StreamConfig&) = default;
 };

@@ -18,6 +18,9 @@ constexpr std::array<std::string_view, 2> storages = {"file", "memory"};
 constexpr std::array<std::string_view, 2> compressions = {"none", "s2"};
 constexpr std::array<std::string_view, 3> persist_modes = {"", "default", "async"};
 
+// Starts the stored form of such a stream. Requests cannot set it.
+constexpr std::string_view restoring_prefix = R"({"_restoring":true,)";
+
 void write_placement(JsonWriter& json, const Placement& placement) {
   json.begin_object("placement");
   json.text_if_set("cluster", placement.cluster);
@@ -143,11 +146,19 @@ std::string stored_text(const StreamConfig& config) {
   std::string text;
   JsonWriter json(text, JsonStyle::compact);
   write_stream_config(json, {}, config, nullptr);
+  if (config.is_restoring) {
+    text.replace(0, 1, restoring_prefix);
+  }
   return text;
 }
 
 bool read_stored(std::string_view text, StreamConfig& config) {
   StreamRequest request;
+  std::string plain;
+  if (text.starts_with(restoring_prefix)) {
+    text = plain.append("{").append(text.substr(restoring_prefix.size()));
+    request.config.is_restoring = true;
+  }
   if (text.empty() || read_stream_request(text, true, request).has_value()) {
     return false;
   }

@@ -164,6 +164,10 @@ StreamHost* ApiCall::find_stream() {
   StreamHost* const home = streams.find(name(0));
   if (home != nullptr && home->leads()) {
     be_about(*home);
+    if (home->stream().config().is_restoring) {
+      refuse(api_errors::stream_not_found);
+      return nullptr;
+    }
     return home;
   }
   // Whoever leads the catalogue knows which streams there are.

@@ -232,7 +232,8 @@ bool begin_direct_get(JetStreamContext& context, AccountStreams& streams, std::s
   const std::size_t dot = std::min(names.size(), names.find('.'));
   const std::string_view stream = names.substr(0, dot);
   const StreamHost* const home = streams.find(stream);
-  if (home == nullptr || !home->stream().config().allow_direct) {
+  if (home == nullptr || !home->stream().config().allow_direct ||
+      home->stream().config().is_restoring) {
     return false;
   }
   MessageGetRequest request;

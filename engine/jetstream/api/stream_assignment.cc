@@ -56,8 +56,14 @@ bool apply_assignment(JetStreamContext& context, StreamTable& table, LogId log,
       host->lead();
       host->advisories().leader_elected(*host->group());
     }
-  } else if (is_changed) {
+  } else if (is_changed && !assigned.config.is_restoring) {
     host->configure(assigned.config);
+  }
+  if (assigned.config.is_restoring) {
+    if (is_new && !replies.empty()) {
+      context.begin_restore(*host, replies.front());
+    }
+    return true;
   }
   for (const AssignmentReply& reply : replies) {
     const bool took_effect_here = is_new || (is_changed && &reply == &replies.back());

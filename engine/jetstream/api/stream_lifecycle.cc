@@ -120,7 +120,8 @@ void delete_stream(ApiCall& call) {
   if (is_unrecovered(call, call.name(0))) {
     call.table.give_up_lost(call.streams, call.name(0));
     call.answer(nullptr, [](JsonWriter& json) { json.truth("success", true); });
-  } else if (const auto stream = find_assignment(call, call.streams.account.name(), call.name(0))) {
+  } else if (const auto stream =
+                 find_assignment(call, call.streams.account.name(), call.name(0), true)) {
     metadata->propose(StreamUnwanted{stream->group, stream->account, std::string(call.reply),
                                      origin_for_command(call)});
   }
@@ -204,10 +205,11 @@ std::optional<StreamWanted> assign_new_stream(ApiCall& call, StreamConfig config
 }
 
 std::optional<StreamWanted> find_assignment(ApiCall& call, std::string_view account,
-                                            std::string_view name) {
+                                            std::string_view name, bool includes_restoring) {
   const MetaGroup& metadata = *call.context.metadata;
   const GroupId group = metadata.latest().find(account, name);
-  if (group == GroupId()) {
+  if (group == GroupId() ||
+      (metadata.latest().find(group)->config.is_restoring && !includes_restoring)) {
     call.refuse(metadata.expects_streams() ? api_errors::cluster_not_available
                                            : api_errors::stream_not_found);
     return std::nullopt;
@@ -223,6 +225,9 @@ std::optional<std::vector<GroupId>> select_streams(ApiCall& call, StreamListRequ
   call.context.metadata->certain().for_each_stream(
       call.streams.account.name(), [&](GroupId group, const CatalogueStream& stream) {
         ++call.context.work;
+        if (stream.config.is_restoring) {
+          return;
+        }
         if (request.subject.empty() ||
             subjects_collide(stream.config.subjects, std::span(&request.subject, 1))) {
           groups.push_back(group);

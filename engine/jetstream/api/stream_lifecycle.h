@@ -19,7 +19,7 @@ std::span<const ApiEndpoint> lifecycle_endpoints();
 // Checks the limits and places a stream whose name is free and whose configuration is complete.
 std::optional<StreamWanted> assign_new_stream(ApiCall& call, StreamConfig config);
 std::optional<StreamWanted> find_assignment(ApiCall& call, std::string_view account,
-                                            std::string_view name);
+                                            std::string_view name, bool includes_restoring = false);
 // The committed streams that a STREAM.NAMES or STREAM.LIST request selects, by name.
 std::optional<std::vector<GroupId>> select_streams(ApiCall& call, StreamListRequest& request);
 

@@ -25,6 +25,8 @@ namespace rubus {
 class CatalogueKeeper;
 class ConsumerHost;
 class GroupTable;
+class Transfers;
+struct AssignmentReply;
 class MetaGroup;
 
 // What the subscriptions of JetStream in an account are for; of messages for streams see
@@ -98,6 +100,10 @@ struct JetStreamContext {
   std::vector<ConsumerHost*> unheard;  // that push, and nobody listens
   std::uint64_t batches = 0;           // that wait to be committed, in all streams
   bool is_disk_full = false;
+  Transfers* transfers = nullptr;
+  // Streams with `is_restoring` that this server has begun to lead.
+  std::vector<std::uint32_t> led_restores;
+  std::function<void(StreamHost&, const AssignmentReply&)> begin_restore;
   Instant serving_since;          // the logs were read
   MetaGroup* metadata = nullptr;  // set while JetStream is enabled
   // Of logs that this node keeps with others; null: it keeps its streams alone.

@@ -57,6 +57,10 @@ std::uint64_t LeaderBalancer::transfer_to(MemberId peer, std::uint64_t count,
       return;
     }
     uneven_at_ = std::max(uneven_at_, context_.step.now);
+    const CatalogueStream* const stream = context_.catalogue->certain().find(group.id());
+    if (stream != nullptr && stream->config.is_restoring) {
+      return;  // a leader change would end the restore
+    }
     if (follower->match > 0 && follower->match + lag_max >= group.commit() &&
         transfer_(group.id(), peer)) {
       given.insert(group.id());
