@@ -367,6 +367,21 @@ void take_accounts(ConfigReading& reading) {
   reading.config.engine.accounts = std::move(accounts);
 }
 
+// Text pasted from a web page often has one after the colon, and nats-server keeps it too.
+void remark_on_no_break_spaces(const ConfigValue& value, std::string_view key,
+                               ConfigReport& report) {
+  constexpr std::string_view space = "\xC2\xA0";
+  if (value.text.starts_with(space) || value.text.ends_with(space)) {
+    report.remark(value.place, key, "has a no-break space (U+00A0) as part of its value");
+  }
+  for (const ConfigValue& item : value.items) {
+    remark_on_no_break_spaces(item, key, report);
+  }
+  for (const ConfigEntry& entry : value.entries) {
+    remark_on_no_break_spaces(entry.value, entry.key, report);
+  }
+}
+
 ConfigOutcome read_tree(const ConfigTree& tree, const std::string& path, const ServerConfig& base,
                         const ConfigSource& source) {
   ConfigOutcome outcome;
@@ -384,6 +399,7 @@ ConfigOutcome read_tree(const ConfigTree& tree, const std::string& path, const S
   reading.config.config_file = path;
   reading.config.config_digest = config_digest(tree.root);
   read_map(top_table, reading, tree.root, report, source);
+  remark_on_no_break_spaces(tree.root, {}, report);
   take_accounts(reading);
   if (reading.authorization_timeout) {
     reading.config.engine.authorization.timeout = *reading.authorization_timeout;
