@@ -15,6 +15,7 @@ import unittest
 
 import chart
 import pods
+import certificates  # on the path that pods sets
 
 MAKE = os.path.join(chart.ROOT, "deploy", "image", "oci.py")
 ARCHITECTURE = subprocess.run(["dpkg", "--print-architecture"], capture_output=True, text=True,
@@ -75,6 +76,28 @@ class Image(unittest.TestCase):
                          ARCHITECTURE)
         config = self.layout.config["config"]
         self.assertEqual((config["User"], config["StopSignal"]), ("65532:65532", "SIGUSR2"))
+
+    def test_lgpl_libraries_are_shared_and_come_with_their_licence(self):
+        with self.layout.layer() as tar:
+            self.assertLessEqual({"libc.so.6", "libcrypt.so.1"},
+                                 {os.path.basename(name) for name in tar.getnames()})
+            self.assertTrue(b"Version 2.1, February 1999"
+                            in tar.extractfile("usr/share/doc/rubus/copyright").read())
+
+    def test_it_trusts_the_authorities_in_its_bundle(self):
+        root = os.path.join(self.place.path, "trusting")
+        with self.layout.layer() as tar:
+            tar.extractall(root)
+        made = certificates.make(self.place.path)
+        with pods.sp.Server(SERVER, ["-a", "127.0.0.1", "-p", "-1", "--tls", "--tlscert",
+                                     made.server_cert, "--tlskey", made.server_key]) as server:
+            publish = [*sandbox(root), "/usr/bin/rubus", "pub", "a", "b", "--server",
+                       f"tls://127.0.0.1:{server.wait_ready().port}"]
+            self.assertNotEqual(subprocess.call(publish, stderr=subprocess.DEVNULL), 0)
+            with open(f"{root}/etc/ssl/certs/ca-certificates.crt", "ab") as bundle, \
+                    open(made.ca, "rb") as authority:
+                bundle.write(authority.read())
+            self.assertEqual(subprocess.call(publish), 0)
 
     def test_it_runs_from_a_read_only_root_without_privileges_and_has_no_shell(self):
         root = os.path.join(self.place.path, "root")
