@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
 
@@ -28,11 +29,21 @@ class Route {
     return wanted_;
   }
 
+  // Like find(), but follows the reply subject of a service import back to the requester's account,
+  // to tell whether the requester still reads. Messages must still be sent to find()'s result.
+  const MatchResult& find_requester(const Account& account, std::string_view reply) {
+    const MatchResult& direct = find(account, reply);
+    return direct.services.empty() ? direct : follow_import(account);
+  }
+
  private:
+  const MatchResult& follow_import(const Account& exporter);
+
   const Account* account_ = nullptr;  // only compared
   std::string subject_;
   std::uint64_t changes_ = 0;
   MatchResult wanted_;
+  std::unique_ptr<Route> in_importer_;
 };
 
 }  // namespace rubus

@@ -204,13 +204,22 @@ std::vector<ServiceResponses::Owed> ServiceResponses::first_owed(std::size_t cou
   return owed;
 }
 
-std::optional<ServiceResponses::Owed> ServiceResponses::owed_for(std::string_view subject) const {
+std::pair<const Account*, std::string_view> ServiceResponses::requester_of(
+    std::string_view subject) const {
   const std::optional<Key> key = number_of(subject.substr(prefix_.size()));
   const Response* const found = key.has_value() ? pending_.find(*key) : nullptr;
   if (found == nullptr) {
+    return {};
+  }
+  return {found->importer, found->reply};
+}
+
+std::optional<ServiceResponses::Owed> ServiceResponses::owed_for(std::string_view subject) const {
+  const auto [importer, reply] = requester_of(subject);
+  if (importer == nullptr) {
     return std::nullopt;
   }
-  return Owed{std::string(subject), found->importer->name(), found->reply};
+  return Owed{std::string(subject), importer->name(), reply};
 }
 
 void ServiceResponses::count_interest() const { exporter_.count_interest(*subscription_); }

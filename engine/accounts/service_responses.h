@@ -72,6 +72,9 @@ class ServiceResponses {
   // What an answer on `subject` would be for; no value: nobody waits for it any more.
   std::optional<Owed> owed_for(std::string_view subject) const;
 
+  // The account and reply subject that an answer on `subject` goes to; null if none is expected.
+  std::pair<const Account*, std::string_view> requester_of(std::string_view subject) const;
+
   template <class V>
   void visit(V& v) const {
     v("responses", pending_.size());

@@ -1,4 +1,4 @@
-"""Admission, reloaded limits, trace-only messages and JetStream across accounts, servers and shards."""
+"""Admission, reloaded limits, trace-only messages and JetStream across accounts and shards."""
 
 import json
 import os
@@ -73,6 +73,10 @@ class Admission(ServerCase):
             self.assertIn("anonymous clients are admitted", node.server.log())
             self.reload(node, SYSTEM_ONLY + "authorization {}")
             sp.wait_until(lambda: not is_open(client), "the anonymous client to be closed")
+
+    def test_a_no_break_space_before_a_secret_is_reported(self):
+        node = self.single("authorization { token:\u00a0secret }")
+        self.assertIn('"token" has a no-break space', node.server.log())
 
     def test_any_other_authentication_refuses_them(self):
         for top in (SYSTEM_ONLY + "authorization {}", SYSTEM_ONLY.replace("$SYS", "A {}, $SYS"),
@@ -161,6 +165,17 @@ class Messages(ServerCase):
 
     def test_another_account_consumes_through_every_server(self):
         self.check_imports(self.clients(self.stream_mesh(top=IMPORTS), "b"), 3)
+
+    def test_an_abandoned_pull_of_another_account_takes_no_message(self):
+        reader = self.single(IMPORTS).connect("b")
+        self.create(reader, replicas=1)
+        self.ask(reader, "CONSUMER.CREATE.S.C", json.dumps(
+            {"stream_name": "S", "config": {"durable_name": "C", "ack_policy": "explicit"}}))
+        reader.sub("gone", "gone").pub("$JS.API.CONSUMER.MSG.NEXT.S.C", "1", reply="gone")
+        self.ask(reader, "CONSUMER.INFO.S.C", until=lambda info: info["num_waiting"] == 1)
+        self.publish(reader.unsub("gone"), "s.x", "one")
+        message = self.request(reader, "$JS.API.CONSUMER.MSG.NEXT.S.C", "1", wait_s=10)
+        self.assertRegex(message.reply, r"^\$JS\.ACK\.S\.C\.1\.1\.1\.")
 
     def test_a_trace_only_message_is_neither_delivered_nor_stored(self):
         node = self.single(IMPORTS)

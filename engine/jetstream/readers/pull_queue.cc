@@ -29,7 +29,7 @@ void PullQueue::finish(const Pull& pull, std::string_view status) {
 }
 
 void PullQueue::prune() {
-  std::erase_if(pulls_, [this](const auto& pull) { return subscribers(*pull).empty(); });
+  std::erase_if(pulls_, [this](const auto& pull) { return requester(*pull).empty(); });
 }
 
 std::uint64_t PullQueue::demand() {
@@ -39,7 +39,7 @@ std::uint64_t PullQueue::demand() {
     if (!is_eligible(pull->request)) {
       continue;
     }
-    const MatchResult& match = subscribers(*pull);
+    const MatchResult& match = requester(*pull);
     if (!match.empty() && !context_.delivery.is_filling(match)) {
       count += static_cast<std::uint64_t>(std::min(pull->messages_left, counted_max));
     }
@@ -105,7 +105,7 @@ void PullQueue::add(std::string_view body, std::string_view reply) {
     finish(*pull, "408 Request Timeout");
     return;
   }
-  if (reply.empty() || subscribers(*pull).empty()) {
+  if (reply.empty() || requester(*pull).empty()) {
     return;
   }
   if (is_full()) {
@@ -177,7 +177,7 @@ PullQueue::Readiness PullQueue::readiness() {
     if (!is_eligible(pull->request)) {
       continue;
     }
-    const MatchResult& match = subscribers(*pull);
+    const MatchResult& match = requester(*pull);
     if (match.empty()) {
       continue;
     }
@@ -203,7 +203,7 @@ PullQueue::Pull* PullQueue::select(std::int64_t bytes) {
       ++selected_;
       continue;
     }
-    const MatchResult& match = subscribers(pull);
+    const MatchResult& match = requester(pull);
     if (match.empty()) {
       take(selected_);
     } else if (checks_pin && pull.request.pin != pin_.id) {

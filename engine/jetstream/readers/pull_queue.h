@@ -74,6 +74,9 @@ class PullQueue {
   void end_all(std::string_view status, bool with_remainder);
 
  private:
+  const MatchResult& requester(Pull& pull) {
+    return pull.route.find_requester(account_, pull.reply);
+  }
   using Pulls = std::deque<std::unique_ptr<Pull>>;
 
   bool is_prioritized() const {
