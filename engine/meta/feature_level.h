@@ -29,6 +29,8 @@ inline constexpr FeatureLevel permanent_removal = 2;  // NodeGone::every_process
 // ConsumerEvent steps, and the consumer settings of first_level_2_setting().
 inline constexpr FeatureLevel consumer_events = 2;
 inline constexpr FeatureLevel stream_features = 2;  // its stream settings
+// RestoreEnded, EntryKind::consumer_restored, withheld payloads in checkpoints.
+inline constexpr FeatureLevel backups = 2;
 }  // namespace feature
 
 }  // namespace rubus

@@ -22,6 +22,8 @@ enum class EntryKind : std::uint8_t {
   // From feature level 1 on.
   clock_set_back = 13,         // later messages may have timestamps from this earlier time on
   memory_consumers_lost = 14,  // a standalone server restarted; their messages stay
+  // From feature level 2 on.
+  consumer_restored = 30,  // a consumer begins at the position from a backup
 };
 
 }  // namespace rubus

@@ -6,6 +6,7 @@
 #include "engine/consumer/consumer_feature_rules.h"
 #include "engine/jetstream/api/asset_info.h"
 #include "engine/jetstream/api/call.h"
+#include "engine/jetstream/api/consumer.h"
 #include "engine/jetstream/api/page.h"
 #include "engine/jetstream/api/requests.h"
 #include "engine/jetstream/catalogue/feature_gate.h"
@@ -357,6 +358,22 @@ constexpr std::array<ApiEndpoint, 11> endpoints = {{
 }};
 
 }  // namespace
+
+std::optional<ApiError> check_restored_consumer(ApiCall& call, const StreamHost& host,
+                                                std::string_view name, ConsumerConfig& config) {
+  if ((!config.name.empty() && config.name != name) ||
+      (!config.durable_name.empty() && config.durable_name != name)) {
+    return api_errors::consumer_create_failed.with("its configuration has another name");
+  }
+  if (host.find_consumer(name) != nullptr) {
+    return api_errors::consumer_create_failed.with("the name occurs twice");
+  }
+  const StreamConfig& stream = host.stream().config();
+  std::optional<ApiError> error = complete(config, stream, rules_for(call, false));
+  error = error.has_value() ? error : judge_room(call, host, config);
+  error = error.has_value() ? error : judge_filters(call, host, config);
+  return error.has_value() ? error : check_beside(config, stream, others_of(host, name));
+}
 
 std::span<const ApiEndpoint> consumer_endpoints() { return endpoints; }
 

@@ -60,8 +60,10 @@ void PublishAdmission::on_publish(const PublishCommand& publish) {
   }
 }
 
-bool PublishAdmission::is_open() const {
-  return host_.serves() && context_.work <= JetStreamContext::work_max && !is_congested();
+bool PublishAdmission::is_open() const { return !stream_.config().is_restoring && has_capacity(); }
+
+bool PublishAdmission::has_capacity() const {
+  return host_.is_writable() && context_.work <= JetStreamContext::work_max && !is_congested();
 }
 
 // True only while a commit is outstanding, which drains the queue again.

@@ -37,6 +37,8 @@ class PublishAdmission {
                                           std::size_t id_bytes);
   // False while new messages have to wait for a commit, a checkpoint or the next step.
   bool is_open() const;
+  // The same, but also for a stream that is being restored.
+  bool has_capacity() const;
 
   void drain_queue();
   void on_timer();

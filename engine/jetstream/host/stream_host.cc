@@ -74,6 +74,10 @@ void StreamHost::close() {
 }
 
 void StreamHost::listen() {
+  if (stream().config().is_restoring) {
+    context_.led_restores.push_back(number_);
+    return;
+  }
   subscriptions_.subscribe(stream().config(), number_, group() != nullptr);
 }
 
@@ -151,7 +155,8 @@ void StreamHost::answer(std::string_view reply, std::string_view text) {
 }
 
 void StreamHost::configure(StreamConfig config) {
-  const bool has_new_subjects = config.subjects != stream().config().subjects;
+  const bool has_new_subjects =
+      config.subjects != stream().config().subjects || stream().config().is_restoring;
   const bool has_new_retention = config.retention != stream().config().retention;
   writer_.submit(StreamIdentity{account().name(), stream().created(), std::move(config)});
   if (has_new_retention && is_standalone_file()) {
@@ -214,16 +219,26 @@ bool StreamHost::apply(const StoredEntry& entry) {
   const bool is_valid = log_.take(entry.index) && replay_.replay(entry);
   state_.consumers().set_replaying(false);
   commits_.catch_up();
-  if (!state_.released().dropped.empty()) {
-    scheduler_.request_end_round();
-  }
+  schedule_drops();
   if (state_.is_deleted()) {
     role_ = StreamRole::closed;
   }
   return is_valid;
 }
 
+void StreamHost::unpin_below(std::uint64_t sequence) {
+  state_.unpin_below(sequence);
+  schedule_drops();
+}
+
+void StreamHost::schedule_drops() {
+  if (!state_.released().dropped.empty()) {
+    scheduler_.request_end_round();
+  }
+}
+
 void StreamHost::end_restore() {
+  schedule_drops();
   if (replay_.is_in_batch()) {
     writer_.append(BatchDroppedEntry{});
     replay_.drop_batch();

@@ -84,8 +84,10 @@ class StreamHost {
   // ---- role -------------------------------------------------------------------------------------
   // True if this replica handles API requests.
   bool leads() const { return has_leader_role() && log_.may_append(); }
-  // True if it also stores and delivers messages now.
-  bool serves() const { return role_ == StreamRole::leader && log_.may_append(); }
+  // True if it can also append messages now.
+  bool is_writable() const { return role_ == StreamRole::leader && log_.may_append(); }
+  // True if it also accepts, expires and delivers them.
+  bool serves() const { return is_writable() && !stream().config().is_restoring; }
   bool is_ended() const { return role_ == StreamRole::closed; }
   // True if consumer progress was applied but can no longer be proposed, because leadership ended.
   bool is_astray() const { return !log_.may_append() && writer_.has_unwritten_progress(); }
@@ -130,6 +132,9 @@ class StreamHost {
   bool remove_message(std::uint64_t sequence, bool is_erased);
   // A reader needs a corrupt message. Returns false while another replica may still supply it.
   bool give_up(std::uint64_t sequence);
+  // For a backup; see PayloadPin.
+  void pin_messages() { state_.pin_messages(); }
+  void unpin_below(std::uint64_t sequence);
 
   // ---- consumers --------------------------------------------------------------------------------
   const Consumers& consumers() const { return state_.consumers().by_name(); }
@@ -193,6 +198,7 @@ class StreamHost {
     return group() == nullptr && stream().config().storage == StorageKind::file;
   }
   void write_round();
+  void schedule_drops();
 
   JetStreamContext& context_;
   AccountStreams& streams_;

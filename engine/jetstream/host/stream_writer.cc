@@ -89,6 +89,13 @@ void StreamWriter::put_consumer(const ConsumerEntry& entry) {
   apply(entry);
 }
 
+void StreamWriter::restore_consumer(const RestoredConsumerEntry& entry) {
+  if (state_.is_logged(entry.consumer.config)) {
+    append(entry);
+  }
+  apply(entry);
+}
+
 void StreamWriter::delete_consumer(const Consumer& consumer) {
   const ConsumerDeletedEntry entry{consumer.number()};
   if (state_.is_logged(consumer.config())) {

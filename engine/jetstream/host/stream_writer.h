@@ -44,6 +44,7 @@ class StreamWriter {
   std::uint64_t store_batch(const std::deque<BatchMember>& members);
 
   void put_consumer(const ConsumerEntry& entry);
+  void restore_consumer(const RestoredConsumerEntry& entry);
   void delete_consumer(const Consumer& consumer);
   void record_delivery(Consumer& consumer, const NextMessage& message);
   void record_ack(Consumer& consumer, std::uint64_t sequence);

@@ -61,6 +61,9 @@ bool LogReplay::dispatch(const StoredEntry& entry) {
       return decode_and_apply<StreamDeletedEntry>(reader);
     case EntryKind::consumer_config:
       return decode_and_apply<ConsumerEntry>(reader);
+    case EntryKind::consumer_restored:
+      return supported_feature_level(context_) >= feature::backups &&
+             decode_and_apply<RestoredConsumerEntry>(reader);
     case EntryKind::consumer_deleted:
       return decode_and_apply<ConsumerDeletedEntry>(reader);
     case EntryKind::clock_set_back:
@@ -84,7 +87,7 @@ bool LogReplay::replay_message(const StoredEntry& entry) {
   if (!message.has_value()) {
     return false;
   }
-  if (state_.is_standalone_interest()) {
+  if (state_.is_standalone_interest() && !state_.stream().config().is_restoring) {
     evict_unneeded_for(*message);
   }
   const PublishHeaders headers =

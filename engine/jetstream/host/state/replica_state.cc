@@ -78,6 +78,7 @@ bool ReplicaState::execute(const PurgedEntry& entry) {
 bool ReplicaState::execute(const DeletedEntry& entry) {
   if (stream_.remove(entry.sequence) && entry.is_erased) {
     released_.erased.push_back(entry.sequence);
+    pin_.on_erased(entry.sequence);
   }
   return true;
 }
@@ -104,6 +105,17 @@ bool ReplicaState::execute(const ConsumerEntry& entry) {
   }
   consumers_.add(
       std::make_unique<Consumer>(entry.number, entry.name, entry.config, entry.created, stream_));
+  return true;
+}
+
+bool ReplicaState::execute(const RestoredConsumerEntry& entry) {
+  const auto& [number, name, created, config] = entry.consumer;
+  if (consumers_.find(number) != nullptr || consumers_.find(name) != nullptr) {
+    return false;
+  }
+  auto consumer = std::make_unique<Consumer>(number, name, config, created, stream_);
+  consumer->restore(entry.position, stream_, step_.now, step_.wall);
+  consumers_.add(std::move(consumer));
   return true;
 }
 
@@ -190,6 +202,14 @@ void ReplicaState::propagate_removals() {
 }
 
 void ReplicaState::release(std::uint64_t first, std::uint64_t last) {
+  pin_.on_removed(first, last, [this](std::uint64_t from, std::uint64_t to) { drop(from, to); });
+}
+
+void ReplicaState::unpin_below(std::uint64_t sequence) {
+  pin_.advance(sequence, [this](std::uint64_t from, std::uint64_t to) { drop(from, to); });
+}
+
+void ReplicaState::drop(std::uint64_t first, std::uint64_t last) {
   std::vector<ReleasedPayloads::Range>& dropped = released_.dropped;
   if (!dropped.empty() && first == dropped.back().last + 1) {
     dropped.back().last = last;

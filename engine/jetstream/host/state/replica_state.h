@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "engine/jetstream/host/state/consumer_set.h"
+#include "engine/jetstream/host/state/payload_pin.h"
 #include "engine/jetstream/host/state/stream_entries.h"
 #include "engine/jetstream/host/state/usage_charge.h"
 
@@ -44,6 +45,9 @@ class ReplicaState {
   ConsumerSet& consumers() { return consumers_; }
   UsageCharge& usage() { return usage_; }
   ReleasedPayloads& released() { return released_; }
+  const PayloadPin& pin() const { return pin_; }
+  void pin_messages() { pin_.begin(stream_.messages().first(), stream_.messages().end()); }
+  void unpin_below(std::uint64_t sequence);
   bool is_deleted() const { return is_deleted_; }
   // The messages that the last DeliveryStep or AckStep finished for its consumer.
   const std::vector<std::uint64_t>& finished() const { return finished_; }
@@ -73,6 +77,7 @@ class ReplicaState {
   bool execute(const ExpiredEntry& entry);
   bool execute(const StreamDeletedEntry& entry);
   bool execute(const ConsumerEntry& entry);
+  bool execute(const RestoredConsumerEntry& entry);
   bool execute(const ConsumerDeletedEntry& entry);
   bool execute(const MemoryConsumersLostEntry& entry);
   bool execute(const DeliveryStep& step);
@@ -83,6 +88,7 @@ class ReplicaState {
   void remove_without_interest();
   void propagate_removals();
   void release(std::uint64_t first, std::uint64_t last);
+  void drop(std::uint64_t first, std::uint64_t last);
 
   const StepContext& step_;
   const bool is_replicated_;
@@ -91,6 +97,7 @@ class ReplicaState {
   ConsumerSet consumers_;
   UsageCharge usage_;
   ReleasedPayloads released_;
+  PayloadPin pin_;
   std::vector<std::uint64_t> finished_;
 };
 

@@ -23,6 +23,18 @@ constexpr std::uint64_t rows_key(std::uint64_t first) { return first << 1U; }
 constexpr std::uint64_t gone_key(std::uint64_t first) { return first << 1U | 1U; }
 // Parts of the duplicate window count up from here, above the key of any page.
 constexpr std::uint64_t first_ids_key = std::uint64_t{0xFF} << 56U;
+// The removed messages whose payloads a backup still pinned. A restart frees them.
+constexpr std::uint64_t withheld_key = std::uint64_t{0xFD} << 56U;
+
+std::string encode_withheld(const SequenceSet& withheld) {
+  std::string bytes;
+  PackWriter writer(bytes);
+  for (const auto& [first, last] : withheld.ranges()) {
+    writer.number(first);
+    writer.number(last);
+  }
+  return bytes;
+}
 
 std::string page_rows(const MessagePage& page, const SubjectTable& subjects) {
   std::string bytes;
@@ -90,6 +102,10 @@ void StreamCheckpoints::save() {
   for (DuplicateWindow::Part& part : stream.message_ids().take_changed_parts(allows_id_parts)) {
     checkpoint.parts.push_back({first_ids_key + part.number, std::move(part.bytes)});
   }
+  const SequenceSet& withheld = state_.pin().withheld();
+  if (std::exchange(has_withheld_part_, !withheld.empty()) || !withheld.empty()) {
+    checkpoint.parts.push_back({withheld_key, encode_withheld(withheld)});
+  }
   checkpoint.parts.push_back({root_key, encode_root()});
   bytes_ = 0;
   for (const CheckpointPart& part : checkpoint.parts) {
@@ -115,6 +131,12 @@ bool StreamCheckpoints::restore(std::uint64_t index, std::vector<CheckpointPart>
   ensure(!parts.empty() && parts.front().key == root_key,
          "a checkpoint was recognised by its root");
   for (std::size_t at = 1; at < parts.size(); ++at) {
+    if (parts[at].key == withheld_key) {
+      if (!release_withheld(parts[at].bytes)) {
+        return false;
+      }
+      continue;
+    }
     if (parts[at].key >= first_ids_key) {
       if (!stream.message_ids().restore_part(parts[at].key - first_ids_key, parts[at].bytes)) {
         return false;
@@ -136,6 +158,22 @@ bool StreamCheckpoints::restore(std::uint64_t index, std::vector<CheckpointPart>
   log_.restore(index);
   index_ = index;
   state_.usage().update();
+  return true;
+}
+
+// The pages have been restored.
+bool StreamCheckpoints::release_withheld(std::string_view bytes) {
+  has_withheld_part_ = true;
+  const MessageTable& messages = state_.stream().messages();
+  for (PackReader reader(bytes); !reader.is_done();) {
+    const ReleasedPayloads::Range range{reader.number(), reader.number()};
+    const std::uint64_t live = messages.next(range.first);
+    if (reader.failed() || range.first > range.last || range.last >= withheld_key ||
+        (live <= range.last && live < messages.end())) {
+      return false;
+    }
+    state_.released().dropped.push_back(range);
+  }
   return true;
 }
 

@@ -29,11 +29,13 @@ class StreamCheckpoints {
   std::string encode_root() const;
   bool restore_root(std::string_view bytes);
   bool restore_consumer(PackReader& reader);
+  bool release_withheld(std::string_view bytes);
 
   JetStreamContext& context_;
   const Account& account_;
   StreamLog& log_;
   ReplicaState& state_;
+  bool has_withheld_part_ = false;
   std::uint64_t index_ = 0;  // of the last checkpoint
   std::uint64_t bytes_ = 0;  // that it wrote; 0 if it was restored
 };

@@ -83,4 +83,37 @@ bool ConsumerEntry::read(PackReader& reader) {
   return read_stored(reader.text(), config) && !name.empty() && number != 0;
 }
 
+void RestoredConsumerEntry::write(PackWriter& writer) const {
+  consumer.write(writer);
+  for (const SequencePair* const pair : {&position.delivered, &position.ack_floor}) {
+    writer.number(pair->consumer);
+    writer.number(pair->stream);
+  }
+  for (const auto* const messages : {&position.pending, &position.dead_letters}) {
+    writer.number(messages->size());
+    for (const PendingMessage& message : *messages) {
+      writer.number(message.sequence);
+      writer.number(message.consumer_sequence);
+      writer.number(message.deliveries);
+      writer.signed_number(message.since.nanoseconds);
+    }
+  }
+}
+
+bool RestoredConsumerEntry::read(PackReader& reader) {
+  const bool is_valid = consumer.read(reader);
+  for (SequencePair* const pair : {&position.delivered, &position.ack_floor}) {
+    *pair = {reader.number(), reader.number(), {}};
+  }
+  for (auto* const messages : {&position.pending, &position.dead_letters}) {
+    for (std::uint64_t left = reader.count(); left > 0 && !reader.failed(); --left) {
+      messages->push_back({reader.number(),
+                           reader.number(),
+                           static_cast<std::uint32_t>(reader.number()),
+                           {reader.signed_number()}});
+    }
+  }
+  return is_valid;
+}
+
 }  // namespace rubus

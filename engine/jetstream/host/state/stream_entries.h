@@ -111,6 +111,15 @@ struct ConsumerEntry {
   bool read(PackReader& reader);
 };
 
+struct RestoredConsumerEntry {
+  static constexpr EntryKind kind = EntryKind::consumer_restored;
+  ConsumerEntry consumer;
+  ConsumerPosition position;  // without activity times and NAK delays
+
+  void write(PackWriter& writer) const;
+  bool read(PackReader& reader);
+};
+
 // The steps of a progress entry, encoded by ProgressLog.
 struct DeliveryStep {
   Consumer& consumer;
