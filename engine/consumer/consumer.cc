@@ -177,7 +177,8 @@ void Consumer::on_removed(const Stream::Removed& removed) {
   }
   if (const std::optional<PendingMessage> message = pending_.find(removed.sequence)) {
     if (!pending_.exhausted().contains(removed.sequence)) {
-      given_up_.push_back({GivenUp::Reason::removed, *message});
+      given_up_.push_back(
+          {removed.is_purged ? GivenUp::Reason::purged : GivenUp::Reason::removed, *message});
     }
     drop_pending(removed.sequence);
   }

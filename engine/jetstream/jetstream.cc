@@ -7,6 +7,7 @@
 #include "engine/consumer/ack.h"
 #include "engine/jetstream/api/direct_get.h"
 #include "engine/jetstream/api/stream_lifecycle.h"
+#include "engine/jetstream/context/ack_scope.h"
 #include "engine/jetstream/host/advisories.h"
 #include "engine/jetstream/quarantine.h"
 #include "engine/jetstream/replication/replication.h"
@@ -89,6 +90,7 @@ void JetStream::set_up_accounts() {
     const bool is_new = place == nullptr;
     if (is_new) {
       place = std::make_unique<AccountStreams>(*account);
+      place->ack_scope = ack_scope_of(options.jetstream, name);
     }
     AccountStreams& streams = *place;
     const auto found =
@@ -120,8 +122,8 @@ void JetStream::listen(AccountStreams& streams) {
   };
   if (replication_ == nullptr) {
     hear(Ear::api, "$JS.API.>");
-    hear(Ear::acknowledgement, "$JS.ACK.>");
-    hear(Ear::flow, "$JS.FC.>");
+    hear(Ear::acknowledgement, "$JS.ACK." + streams.ack_scope + ">");
+    hear(Ear::flow, "$JS.FC." + streams.ack_scope + ">");
   } else {
     // What concerns every message goes to the leader of the stream alone.
     for (const std::string_view subject :
@@ -471,6 +473,7 @@ bool JetStream::on_acknowledgement(AccountStreams& streams, const PublishCommand
 
 bool JetStream::on_flow_answer(AccountStreams& streams, const PublishCommand& publish) {
   std::string_view names = publish.subject.substr(std::string_view("$JS.FC.").size());
+  names.remove_prefix(names.starts_with(streams.ack_scope) ? streams.ack_scope.size() : 0);
   const std::string_view stream = names.substr(0, names.find('.'));
   names.remove_prefix(std::min(names.size(), stream.size() + 1));
   StreamHost* const home = streams.find(stream);

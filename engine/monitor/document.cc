@@ -4,7 +4,8 @@
 
 namespace rubus {
 
-void write_tags_and_flags(JsonWriter& json, const MonitorOptions& monitor) {
+void write_tags_and_flags(JsonWriter& json, const MonitorOptions& monitor,
+                          const JetstreamOptions& jetstream) {
   json.texts_if_any("tags", monitor.tags);
   if (!monitor.metadata.empty()) {
     std::vector<std::pair<std::string, std::string>> metadata = monitor.metadata;
@@ -19,7 +20,7 @@ void write_tags_and_flags(JsonWriter& json, const MonitorOptions& monitor) {
   static constexpr std::array<std::string_view, 4> flags = {
       "js_ack_fc_v2", "js_api_reply_v2", "js_raft_delete_range", "js_snapshot_sources"};
   for (const std::string_view flag : flags) {
-    json.truth(flag, false);
+    json.truth(flag, flag == "js_ack_fc_v2" && jetstream.has_scoped_acks);
   }
   json.end_object();
 }

@@ -93,7 +93,8 @@ inline void write_server_and_time(JsonWriter& json, const MonitorFacts& facts) {
 }
 
 // What operators say about a server, and the flags that nats-server knows.
-void write_tags_and_flags(JsonWriter& json, const MonitorOptions& monitor);
+void write_tags_and_flags(JsonWriter& json, const MonitorOptions& monitor,
+                          const JetstreamOptions& jetstream);
 
 // {"msgs":1,"bytes":2}
 void write_flow(JsonWriter& json, std::string_view key, std::uint64_t messages,

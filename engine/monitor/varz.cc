@@ -202,7 +202,7 @@ void write_configuration(JsonWriter& json, const MonitorFacts& facts) {
   if (facts.config_refused.nanoseconds != 0) {  // ours alone; the log says why
     json.text("config_refused_time", go_time_text(facts.config_refused));
   }
-  write_tags_and_flags(json, monitor);
+  write_tags_and_flags(json, monitor, context.options->jetstream);
   json.text_if_set("system_account", context.options->system_account);
 }
 

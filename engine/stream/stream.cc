@@ -74,7 +74,9 @@ std::uint64_t Stream::store(const MessageView& message, const PublishHeaders& he
     return sequence;  // the archive says what was removed
   }
   if (!headers.rollup.empty()) {
+    const std::size_t before = removed_.size();
     roll_up(subject, sequence, headers.rollup);
+    mark_purged(removed_.size() - before);
   }
   const std::uint64_t on_subject =
       static_cast<std::uint64_t>(std::max<std::int64_t>(0, config_.max_messages_per_subject));
@@ -160,6 +162,13 @@ void Stream::take(std::uint64_t sequence) {
   removed_.push_back({sequence, facts.subject});
 }
 
+// Of the last `count` removals. As in nats-server, a purge of one message counts as a deletion.
+void Stream::mark_purged(std::size_t count) {
+  for (std::size_t at = removed_.size() - count; at < removed_.size(); ++at) {
+    removed_[at].is_purged = count > 1;
+  }
+}
+
 void Stream::keep_limits() {
   const auto exceeds = [](std::uint64_t value, std::int64_t most) {
     return most > 0 && value > static_cast<std::uint64_t>(most);
@@ -242,6 +251,7 @@ std::uint64_t Stream::purge(const PurgeCommand& command) {
     for (const StreamSubject* const subject : chosen) {
       count += purge_subject(*subject, command);
     }
+    mark_purged(count);
     return count;
   }
   std::uint64_t left = messages_.messages();
@@ -253,6 +263,7 @@ std::uint64_t Stream::purge(const PurgeCommand& command) {
   while (left > command.keep && (command.below == 0 || messages_.first() < command.below)) {
     take(messages_.first());
     --left;
+    removed_.back().is_purged = command.keep == 0 || count > 0 || left > command.keep;
     ++count;
   }
   // A stream can be moved beyond its end.

@@ -47,6 +47,7 @@ class Stream {
   struct Removed {
     std::uint64_t sequence = 0;
     SubjectNumber subject = 0;  // may be free already; not yet that of another
+    bool is_purged = false;     // with others at once, so consumers announce nothing
   };
 
   Stream(StreamConfig config, WallTime created, std::uint64_t table_seed);
@@ -137,6 +138,7 @@ class Stream {
   std::uint64_t last_sequence_on(std::string_view pattern) const;
   void take(std::uint64_t sequence);
   void roll_up(const StreamSubject& subject, std::uint64_t kept, std::string_view value);
+  void mark_purged(std::size_t count);
   void keep_limits();
   void empty_at_once();
   bool stays_for_ever(std::uint64_t sequence) const;

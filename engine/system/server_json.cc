@@ -46,7 +46,7 @@ void write_server(JsonWriter& json, std::string_view key, const StepContext& con
   json.text_if_set("cluster", context.cluster_name);
   json.text_if_set("domain", jetstream.domain);
   json.text("ver", identity.version);
-  write_tags_and_flags(json, monitor);
+  write_tags_and_flags(json, monitor, jetstream);
   json.truth("jetstream", jetstream.enabled);
   json.number("flags", std::uint64_t{jetstream.enabled ? 1U : 0U});  // of capabilities
   json.number("seq", sequence);

@@ -44,6 +44,10 @@ std::string StreamState::apply(const StreamOperation& operation) {
       if (messages_.erase(operation.sequence) > 0) {
         return "success";
       }
+      if (!messages_.empty() && operation.sequence > messages_.begin()->first &&
+          operation.sequence <= last_) {
+        return "refused 10043 sequence " + number_text(operation.sequence) + " not found";
+      }
       return operation.sequence > last_ ? "refused 10057 stream store EOF"
                                         : "refused 10057 no message found";
     case Kind::info: {

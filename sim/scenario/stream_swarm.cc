@@ -271,6 +271,10 @@ void Drawer::add_deed(RandomStream& random) {
     case Deed::info:
       return stream.is_queue ? void() : add_request(step.client, "STREAM.INFO." + stream.name, "");
     case Deed::purge:
+      if (!stream.is_queue && way == 1 && sequence % 2 == 0) {
+        return add_request(step.client, "STREAM.PURGE." + stream.name,
+                           "{\"filter\":\"*.*\",\"keep\":" + number_text(keep) + "}");
+      }
       return stream.is_queue ? void()
                              : add_request(step.client, "STREAM.PURGE." + stream.name,
                                            way == 0   ? "{\"seq\":" + number_text(sequence) + "}"

@@ -184,6 +184,7 @@ void make(ApiCall& call, const ConsumerAddress& address) {
   host.skip_to_start_sequence();
   tell(call, *home, host);
   home->advisories().consumer_action(host.state(), "create");
+  home->advisories().leader_elected(home->group(), &host.state());
   if (host.state().config().pause_until > call.context.step.wall) {
     home->advisories().consumer_pause(host.state());
   }
@@ -275,8 +276,7 @@ void pause(ApiCall& call) {
   const bool is_paused = request.pause_until.has_value() && *request.pause_until > now;
   ConsumerConfig config = host->state().config();
   config.pause_until = is_paused ? request.pause_until : std::nullopt;
-  home->configure_consumer(*host, std::move(config));
-  home->advisories().consumer_pause(host->state());
+  host->update(std::move(config));
   call.answer(home, [&](JsonWriter& json) {
     json.truth("paused", is_paused);
     json.text("pause_until", request.pause_until.has_value() ? go_time_text(*request.pause_until)

@@ -84,7 +84,9 @@ void delete_message(ApiCall& call) {
     call.refuse(api_errors::message_delete_failed.with("message delete not permitted"));
   } else if (home->remove_message(request.sequence, !request.no_erase)) {
     call.answer(home, [](JsonWriter& json) { json.truth("success", true); });
-  } else if (config.storage == StorageKind::memory) {
+  } else if (config.storage == StorageKind::memory ||
+             (request.sequence >= home->stream().messages().first() &&
+              request.sequence <= home->stream().last_sequence())) {
     call.refuse(api_errors::sequence_not_found.with(number_text(request.sequence)));
   } else {
     const bool is_beyond = request.sequence > home->stream().last_sequence();

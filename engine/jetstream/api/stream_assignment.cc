@@ -54,7 +54,7 @@ bool apply_assignment(JetStreamContext& context, StreamTable& table, LogId log,
     host = &table.begin(*account, log, assigned.config, assigned.created);
     if (host->group() != nullptr) {
       host->lead();
-      host->advisories().leader_elected(*host->group());
+      host->advisories().leader_elected(host->group());
     }
   } else if (is_changed && !assigned.config.is_restoring) {
     host->configure(assigned.config);

@@ -26,6 +26,25 @@ ApiError placement_error(const PlacementRequest& request) {
   return api_errors::no_suitable_peers.with(text);
 }
 
+// Removes the servers that may hold no further replicated stream. False if one holds this stream.
+bool apply_max_ha_assets(const JetStreamContext& context, const StreamWanted& wanted,
+                         std::vector<MemberId>& candidates) {
+  const std::int64_t limit = context.step.options->jetstream.limits.max_ha_assets;
+  if (limit <= 0 || wanted.config.replicas == 1) {
+    return true;
+  }
+  SortedMap<MemberId, std::int64_t> counts;
+  for (const auto& [group, stream] : context.metadata->latest().streams()) {
+    for (const MemberId member : stream.members) {
+      counts[member] += stream.config.replicas > 1 ? 1 : 0;
+    }
+  }
+  std::erase_if(candidates, [&](MemberId member) {
+    return counts[member] >= limit && std::ranges::count(wanted.members, member) == 0;
+  });
+  return wanted.members.size() != 1 || counts[wanted.members.front()] < limit;
+}
+
 }  // namespace
 
 StreamWanted current_assignment(GroupId group, const CatalogueStream& stream) {
@@ -53,6 +72,9 @@ std::optional<ApiError> place_replicas(const JetStreamContext& context, StreamWa
   }
   std::erase(request.kept, excluded);
   std::erase(present, excluded);
+  if (!apply_max_ha_assets(context, wanted, present)) {
+    return placement_error(request);
+  }
   std::vector<MemberId> members = place(metadata.latest(), present, request);
   if (members.empty() ||
       (!placement.cluster.empty() && placement.cluster != context.step.cluster_name)) {

@@ -61,11 +61,19 @@ void StreamAdvisories::consumer_action(const Consumer& consumer, std::string_vie
          [action](JsonWriter& json) { json.text("action", action); });
 }
 
-void StreamAdvisories::leader_elected(const RaftGroup& group) const {
-  advise("STREAM.LEADER_ELECTED", {}, "stream_leader_elected", [&](JsonWriter& json) {
+void StreamAdvisories::leader_elected(const RaftGroup* group, const Consumer* consumer) const {
+  if (group == nullptr || stream_.config().replicas == 1) {
+    return;
+  }
+  const auto write = [&](JsonWriter& json) {
     json.text("leader", context_.step.options->identity.server_name);
-    write_replicas(json, context_, group, true);
-  });
+    write_replicas(json, context_, *group, true);
+  };
+  if (consumer == nullptr) {
+    advise("STREAM.LEADER_ELECTED", {}, "stream_leader_elected", write);
+  } else if (consumer->config().replicas != 1) {
+    advise("CONSUMER.LEADER_ELECTED", consumer->name(), "consumer_leader_elected", write);
+  }
 }
 
 void StreamAdvisories::batch_abandoned(std::string_view batch, std::string_view reason) const {

@@ -23,8 +23,8 @@ class StreamAdvisories {
   // `action`: create, modify, delete.
   void stream_action(std::string_view action) const;
   void consumer_action(const Consumer& consumer, std::string_view action) const;
-  // This node leads it from now on.
-  void leader_elected(const RaftGroup& group) const;
+  // This node leads it from now on. Without replicas there is no election to announce.
+  void leader_elected(const RaftGroup* group, const Consumer* consumer = nullptr) const;
   void batch_abandoned(std::string_view batch, std::string_view reason) const;
   void consumer_pause(const Consumer& consumer) const;
   void max_deliver(const Consumer& consumer, const PendingMessage& message) const;

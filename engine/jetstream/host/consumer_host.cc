@@ -26,7 +26,7 @@ ConsumerHost::ConsumerHost(JetStreamContext& context, StreamHost& home,
       consumer_(std::move(consumer)),
       begins_at_(home.last_index()),
       pulls_(context, home.account(), *consumer_),
-      push_(context, home.account(), home.stream(), *consumer_) {
+      push_(context, home.streams(), home.stream(), *consumer_) {
   on_configured();
 }
 
@@ -155,7 +155,11 @@ void ConsumerHost::update(ConsumerConfig changed) {
       }
     }
   }
+  const bool has_new_pause = changed.pause_until != config().pause_until;
   home_.configure_consumer(*this, std::move(changed));
+  if (has_new_pause) {
+    home_.advisories().consumer_pause(*consumer_);
+  }
   if (has_new_filter && logs_events()) {
     home_.record(*this, {ConsumerEvent::Kind::filter_changed});
   }
@@ -444,7 +448,10 @@ bool ConsumerHost::find_next(Ready& ready) {
 // Writes the ack subject and the size. False if the pacer holds the message back.
 bool ConsumerHost::prepare(Ready& ready) {
   const MessageView& message = ready.message;
-  ack_subject_.assign("$JS.ACK.").append(home_.stream().config().name).append(".");
+  ack_subject_.assign("$JS.ACK.")
+      .append(home_.streams().ack_scope)
+      .append(home_.stream().config().name)
+      .append(".");
   ack_subject_.append(consumer_->name());
   for (const std::uint64_t value :
        {std::uint64_t{ready.next.deliveries}, ready.next.sequence,

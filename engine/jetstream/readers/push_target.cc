@@ -34,8 +34,8 @@ void PushTarget::request_flow_reply() {
   if (!flow_.reply.empty()) {
     return;
   }
-  flow_.reply =
-      "$JS.FC." + stream_.config().name + "." + consumer_.name() + "." + context_.tokens.token(4);
+  flow_.reply = "$JS.FC." + ack_scope_ + stream_.config().name + "." + consumer_.name() + "." +
+                context_.tokens.token(4);
   flow_.requested = flow_.sent;
   context_.post.send(account_, consumer_.config().deliver_subject, flow_.reply,
                      status_block("100 FlowControl Request", {}), {});

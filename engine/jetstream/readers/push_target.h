@@ -7,15 +7,20 @@
 
 #include "engine/accounts/route.h"
 #include "engine/consumer/consumer.h"
+#include "engine/jetstream/context/account_streams.h"
 #include "engine/jetstream/context/jetstream_context.h"
 
 namespace rubus {
 
 class PushTarget {
  public:
-  PushTarget(JetStreamContext& context, Account& account, const Stream& stream,
+  PushTarget(JetStreamContext& context, AccountStreams& streams, const Stream& stream,
              const Consumer& consumer)
-      : context_(context), account_(account), stream_(stream), consumer_(consumer) {}
+      : context_(context),
+        account_(streams.account),
+        ack_scope_(streams.ack_scope),
+        stream_(stream),
+        consumer_(consumer) {}
 
   const MatchResult& subscribers() {
     return route_.find(account_, consumer_.config().deliver_subject);
@@ -48,6 +53,7 @@ class PushTarget {
 
   JetStreamContext& context_;
   Account& account_;
+  const std::string& ack_scope_;
   const Stream& stream_;
   const Consumer& consumer_;
   Route route_;

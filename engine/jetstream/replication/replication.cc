@@ -356,7 +356,10 @@ void Replication::on_news(LeaderChanged& news) {
   }
   if (home != nullptr) {
     home->lead();
-    home->advisories().leader_elected(*home->group());
+    home->advisories().leader_elected(home->group());
+    for (const auto& [name, consumer] : home->consumers()) {
+      home->advisories().leader_elected(home->group(), &consumer->state());
+    }
   }
   led_.insert(news.group);
   unsettled_.insert(news.group);

@@ -135,7 +135,7 @@ void read_metadata(ConfigReading& reading, const Field& field) {
   std::sort(metadata.begin(), metadata.end());
 }
 
-void check_feature_flags(const Field& field) {
+void read_feature_flags(ConfigReading& reading, const Field& field) {
   if (field.value.kind != ConfigKind::map) {
     return field.error("error parsing feature flags: unsupported type " +
                        std::string(go_type_name(field.value.kind)));
@@ -145,9 +145,12 @@ void check_feature_flags(const Field& field) {
       field.report.error(entry.value.place, "error parsing feature flag " + go_quote(entry.key) +
                                                 ": expected bool, got " +
                                                 std::string(go_type_name(entry.value.kind)));
+    } else if (entry.key == "js_ack_fc_v2") {
+      reading.config.engine.jetstream.has_scoped_acks = entry.value.boolean;
+    } else {
+      field.remark("has no effect for " + go_quote(entry.key));
     }
   }
-  field.remark("has no effect: nats-server feature flags do not apply to Rubus");
 }
 
 void read_write_timeout(ConfigReading& reading, const Field& field) {
@@ -338,7 +341,7 @@ constexpr Directive<ConfigReading> top_table[] = {
     {"jetstream", read_jetstream},
     {"store_dir storedir", [](Reading& r, const Field& f) { read_store_dir(r.config, f); }},
     {"default_js_domain", [](Reading&, const Field& f) { check_js_domains(f); }},
-    {"feature_flags", [](Reading&, const Field& f) { check_feature_flags(f); }},
+    {"feature_flags", read_feature_flags},
     {"websocket ws", read_websocket},
     {"mqtt", read_mqtt},
     {"prof_port",
