@@ -100,7 +100,10 @@ add_library(rubus_io STATIC
   doctor/store_survey.cc
   repair/journal_salvage.cc
   repair/offline_stream.cc
+  repair/quorum_recovery.cc
+  repair/recover_command.cc
   repair/repair_command.cc
+  repair/store_files.cc
   repair/store_repair.cc
   repair/stream_salvage.cc
   top/top_client.cc

@@ -12,6 +12,7 @@
 #include "io/config/language/config_world.h"
 #include "io/doctor/doctor_command.h"
 #include "io/process/process_signal.h"
+#include "io/repair/recover_command.h"
 #include "io/repair/repair_command.h"
 #include "io/server_process.h"
 #include "io/top/top_command.h"
@@ -32,7 +33,7 @@ constexpr SubCommand sub_commands[] = {
     {"inspect", rubus::io::run_inspect}, {"pub", rubus::io::run_pub},
     {"sub", rubus::io::run_sub},         {"request", rubus::io::run_request},
     {"stream", rubus::io::run_stream},   {"bench", rubus::io::run_bench},
-    {"repair", rubus::io::run_repair},
+    {"repair", rubus::io::run_repair},   {"recover", rubus::io::run_recover},
 };
 
 int complain(const std::string& text) {

@@ -31,7 +31,7 @@ inline std::optional<OwnEntry> read_own_entry(const RaftEntry& entry) {
 }
 
 // Without a membership: a leader begins.
-inline RaftEntry own_entry(RaftContext& context, LogPosition at, const Membership* membership) {
+inline std::string own_entry_bytes(const Membership* membership) {
   std::string text;
   PackWriter writer(text);
   writer.byte(0);
@@ -39,9 +39,13 @@ inline RaftEntry own_entry(RaftContext& context, LogPosition at, const Membershi
   if (membership != nullptr) {
     write(writer, *membership);
   }
+  return text;
+}
+
+inline RaftEntry own_entry(RaftContext& context, LogPosition at, const Membership* membership) {
   RaftEntry entry;
   entry.at = at;
-  entry.text = context.keep(text);
+  entry.text = context.keep(own_entry_bytes(membership));
   return entry;
 }
 

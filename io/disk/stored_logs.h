@@ -25,6 +25,7 @@ class StoredLogs {
   void open(const std::function<void(const StoreEvent&)>& hear);
   // Afterwards:
   bool is_open() const { return recovery_.is_done(); }
+  std::uint64_t identity() const { return recovery_.survey().identity(); }
   std::string damage() const { return recovery_.damage(); }
   std::vector<LostLog> take_lost() { return recovery_.take_lost(); }
   const DiskListing& listing() const { return listing_; }

@@ -1,7 +1,6 @@
 #include "io/repair/repair_command.h"
 
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -18,6 +17,7 @@
 #include "io/disk/data_directory.h"
 #include "io/disk/shard_folder.h"
 #include "io/disk/stored_logs.h"
+#include "io/repair/store_files.h"
 #include "io/repair/store_repair.h"
 #include "storage/journal/trouble.h"
 
@@ -61,14 +61,6 @@ std::optional<RepairRequest> parse_repair_request(const std::vector<std::string>
 int repair_failed(const std::string& why, int code = 1) {
   std::fprintf(stderr, "rubus repair: %s\n", why.c_str());
   return code;
-}
-
-BlockingDisk blocking_disk(BlockPool& blocks, const fs::path& folder) {
-  return [&blocks, files = std::make_shared<DiskFiles>(folder.string())](const DiskOp& op) {
-    const auto size = static_cast<std::size_t>(op.size);
-    const bool has_answer = op.action == DiskAction::read || op.action == DiskAction::compress;
-    return files->perform(op, has_answer ? Slice::adopt(blocks.take(size), 0, size) : Slice());
-  };
 }
 
 // What a server would report when it starts; empty: nothing.
@@ -127,22 +119,6 @@ std::string store_report(const StoreRepair& repair, const std::string& complaint
   return text +
          "If the damage hit a stream's newest records, messages after its last sequence are lost "
          "too,\nand new messages reuse their sequences. A stream that is not listed is lost.\n";
-}
-
-// So that a repair by root leaves a store that the server's user can open. Returns 0 or errno.
-int copy_owner(const fs::path& from, const fs::path& folder) {
-  struct stat owner {};
-  if (::geteuid() != 0 || ::stat(from.c_str(), &owner) != 0 || owner.st_uid == 0) {
-    return 0;
-  }
-  std::error_code error;
-  for (fs::recursive_directory_iterator each(folder, error), end; !error && each != end;
-       each.increment(error)) {
-    if (::lchown(each->path().c_str(), owner.st_uid, owner.st_gid) != 0) {
-      return errno;
-    }
-  }
-  return ::lchown(folder.c_str(), owner.st_uid, owner.st_gid) != 0 ? errno : error.value();
 }
 
 // Writes and verifies the new store. On an error nothing of it remains.

@@ -1,0 +1,82 @@
+#include "io/repair/recover_command.h"
+
+#include <chrono>
+#include <cstdio>
+#include <system_error>
+
+#include "io/disk/data_directory.h"
+#include "io/repair/quorum_recovery.h"
+#include "io/repair/store_files.h"
+#include "io/repair/store_writer.h"
+
+namespace rubus::io {
+
+namespace {
+
+constexpr const char* recover_help =
+    "Usage: rubus recover DIR [--force]\n\n"
+    "After the permanent loss of most servers of a cluster, makes the data of one stopped server "
+    "the\n"
+    "cluster's, and lists what may be missing. DIR is its 'store_dir'. The cluster gets a new\n"
+    "identity: every other server must rejoin with an empty store. This cannot be undone.\n\n"
+    "  --force  Change the store; without it, only print the list\n\n"
+    "Exit code: 0 recovered, 1 not recovered, 2 wrong arguments, 10 in use, 11 no store.\n";
+
+int recover_failed(const std::string& why, int code = 1) {
+  std::fprintf(stderr, "rubus recover: %s\n", why.c_str());
+  return code;
+}
+
+// Returns the error, if any.
+std::string write_recovery(BlockPool& blocks, const std::string& folder,
+                           const QuorumRecovery& recovery) {
+  StoreSettings settings;
+  settings.append_only = true;  // safe on every file system
+  const BlockingDisk disk = blocking_disk(blocks, folder);
+  StoreWriter writer(blocks, settings, disk);
+  for (const StoreWish& request : recovery.writes()) {
+    writer.submit(request, 0);
+  }
+  writer.finish();
+  const int error = copy_owner(folder, folder);
+  return error != 0 && writer.error().empty() ? std::generic_category().message(error)
+                                              : writer.error();
+}
+
+}  // namespace
+
+int run_recover(const std::vector<std::string>& arguments) {
+  std::vector<std::string> words = arguments;
+  if (std::erase(words, "-h") + std::erase(words, "--help") > 0) {
+    std::fputs(recover_help, stdout);
+    return 0;
+  }
+  const bool is_forced = std::erase(words, "--force") > 0;
+  if (words.size() != 1 || words.front().starts_with('-')) {
+    return recover_failed(std::string("wrong arguments\n") + recover_help, 2);
+  }
+  DataDirectory data;
+  if (const auto error = data.open_to_read(words.front())) {
+    return recover_failed(error->text, static_cast<int>(error->kind));
+  }
+  BlockPool blocks;
+  StoredLogs store(data.shard_folder(0));
+  const std::chrono::nanoseconds now = std::chrono::system_clock::now().time_since_epoch();
+  const QuorumRecovery recovery(blocks, store, WallTime{now.count()});
+  if (!recovery.error().empty()) {
+    return recover_failed(recovery.error());
+  }
+  std::fputs(recovery.report().c_str(), stdout);
+  if (!is_forced) {
+    std::puts("Nothing was written. To accept these losses, add --force.");
+    return 1;
+  }
+  if (const std::string error = write_recovery(blocks, data.shard_folder(0), recovery);
+      !error.empty()) {
+    return recover_failed(error + "; run the command again before you start the server");
+  }
+  std::puts("Recovered. Start this server, then the others with empty store directories.");
+  return 0;
+}
+
+}  // namespace rubus::io
