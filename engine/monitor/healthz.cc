@@ -129,10 +129,10 @@ std::string why_leaderless(const CatalogueKeeper& catalogue) {
                         ": a majority of the JetStream servers must be running and connected");
   }
   return catalogue.has_all()
-             ? with_details(health_reasons::no_meta_leader,
-                            " although all servers are connected; if this persists, too many "
-                            "servers have lost their store_dir: restore one, or start with empty "
-                            "directories and run `rubus stream copy NAME --from-store DIR`")
+             ? with_details(
+                   health_reasons::no_meta_leader,
+                   " although all servers are connected; if this persists, too many "
+                   "servers have lost their store_dir: restore one, or see `rubus recover --help`")
              : with_details(health_reasons::meta_leader_unreachable,
                             ": check that every server has a route to every other");
 }
@@ -149,6 +149,8 @@ void check_store(const MonitorFacts& facts, const Asked& asked, Problems& proble
   if (const Replication* const shared = jetstream.replication();
       shared != nullptr && !shared->catalogue().is_current()) {
     problems.push_back({503, "JETSTREAM", why_leaderless(shared->catalogue())});
+  } else if (shared != nullptr && shared->adoption().is_offering()) {
+    problems.push_back({503, "JETSTREAM", std::string(health_reasons::membership_change)});
   }
   for (const auto& [log, lost] : jetstream.streams().lost()) {
     if ((asked.account.empty() || asked.account == lost.account) &&
@@ -268,7 +270,7 @@ void check_rollout(const MonitorFacts& facts, const Asked& asked, Problems& prob
     if (!may_be_alone) {
       problems.push_back({503, "JETSTREAM", std::string(health_reasons::joining)});
     }
-  } else if (shared->catalogue().is_moving_in()) {
+  } else if (shared->catalogue().is_moving_in() || shared->adoption().is_offering()) {
     problems.push_back({503, "JETSTREAM", std::string(health_reasons::membership_change)});
   } else {
     check_replicas(facts, asked, may_be_alone, problems);

@@ -69,6 +69,7 @@ void write_jetstream_config(JsonWriter& json, const JetstreamOptions& options,
     json.truth_if_set("sync_always", options.sync_always);
     json.text_if_set("domain", options.domain);
     json.truth("compress_ok", true);
+    json.text_if_set("unique_tag", options.unique_tag);
     json.truth_if_set("strict", options.strict);
   }
   json.end_object();

@@ -6,6 +6,7 @@
 
 #include "engine/jetstream/api/asset_info.h"
 #include "engine/monitor/jetstream_stats.h"
+#include "engine/monitor/meta_group.h"
 #include "engine/monitor/stream_walk.h"
 #include "engine/stream/stream_config_json.h"
 
@@ -20,6 +21,7 @@ struct Asked {
   bool leader_only = false;
   bool raft = false;
   bool streams_led_only = false;
+  bool remote_streams = false;
   PageAsked page;
   StreamWalk::Depth depth = StreamWalk::Depth::accounts;
 };
@@ -37,6 +39,7 @@ Asked read_asked(Query& query) {
   asked.leader_only = query.truth("leader-only");
   asked.raft = query.truth("raft");
   asked.streams_led_only = query.truth("stream-leader-only");
+  asked.remote_streams = query.truth("remote-streams");
   if (has_consumers) {
     asked.depth = StreamWalk::Depth::consumers;
   } else if (has_streams) {
@@ -167,7 +170,6 @@ class AccountsWriter {
     if (walk_.stream().group() != nullptr) {
       write_cluster(json_, context_, walk_.stream(), 'S');
       groups_.stream = raft_group_name('S', walk_.stream());
-      groups_.consumers = raft_group_name('C', walk_.stream());
     } else {
       json_.begin_object("cluster");
       json_.text("leader", context_.step.options->identity.server_name);
@@ -199,10 +201,10 @@ class AccountsWriter {
       return;
     }
     json_.begin_array("consumer_raft_groups");
-    for (const std::string& name : groups_.members) {
+    for (const auto& [name, group] : groups_.members) {
       json_.begin_object({});
       json_.text("name", name);
-      json_.text("raft_group", groups_.consumers);
+      json_.text("raft_group", group);
       json_.end_object();
     }
     json_.end_array();
@@ -217,16 +219,16 @@ class AccountsWriter {
     write_consumer_info(json_, context_, walk_.stream(), walk_.consumer(),
                         with_config_ ? InfoForm::list : InfoForm::state);
     json_.end_object();
-    if (with_groups_ && !walk_.consumer().state().config().in_memory) {
-      groups_.members.push_back(walk_.consumer().state().name());
+    if (with_groups_ && walk_.stream().group() != nullptr) {
+      const std::string& name = walk_.consumer().state().name();
+      groups_.members.emplace_back(name, raft_group_name('C', walk_.stream(), name));
     }
   }
 
   // Of the open stream, for its end; empty: this server keeps it alone.
   struct Groups {
     std::string stream;
-    std::string consumers;
-    std::vector<std::string> members;  // consumers that live there
+    std::vector<std::pair<std::string, std::string>> members;  // consumers and their group names
   };
 
   const JetStreamContext& context_;
@@ -290,6 +292,10 @@ Document answer_jsz(const MonitorFacts& facts, Query& query) {
   JsonWriter json(body, facts.style);
   json.begin_object({});
   write_sums(json, facts, all, asked.raft);
+  write_stream_conflicts(json, facts.jetstream);
+  if (asked.remote_streams) {
+    write_remote_streams(json, facts.jetstream);
+  }
   if (!accounts.empty()) {
     json.begin_array("account_details");
     return in_pieces(facts, asked, std::move(accounts),

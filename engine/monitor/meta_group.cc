@@ -3,6 +3,7 @@
 #include "engine/jetstream/catalogue/replicas.h"
 #include "engine/jetstream/replication/replication.h"
 #include "engine/meta/shared_log.h"
+#include "engine/text/go_text.h"
 
 namespace rubus {
 
@@ -12,6 +13,25 @@ namespace {
 const RaftGroup* find_meta_group(const JetStream& jetstream) {
   const Replication* const shared = jetstream.replication();
   return shared == nullptr ? nullptr : shared->groups().find(catalogue_group);
+}
+
+void write_reported_state(JsonWriter& json, const Replication& cluster, GroupId group) {
+  for (const auto& [member, peer] : cluster.reports().peers()) {
+    const auto found = peer.report.streams.find(group);
+    if (found == peer.report.streams.end()) {
+      continue;
+    }
+    const StreamSummary& summary = found->second;
+    json.text("leader", cluster.catalogue().known_name(member));
+    json.begin_object("state");
+    json.number("messages", summary.messages);
+    json.number("bytes", summary.bytes);
+    json.number("last_seq", summary.last_sequence);
+    json.text("last_ts", go_time_text(summary.last_time));
+    json.number("consumer_count", summary.consumers);
+    json.end_object();
+    return;
+  }
 }
 
 }  // namespace
@@ -67,6 +87,44 @@ void write_meta_group(JsonWriter& json, std::string_view key, const JetStream& j
                        std::uint64_t{context.catalogue->certain().feature_level()});
   }
   json.end_object();
+}
+
+void write_stream_conflicts(JsonWriter& json, const JetStream& jetstream) {
+  const Replication* const cluster = jetstream.replication();
+  if (cluster == nullptr || cluster->adoption().conflicts().empty()) {
+    return;
+  }
+  json.begin_array("conflicting_streams");
+  for (const StreamAdoption::Conflict& conflict : cluster->adoption().conflicts()) {
+    json.begin_object({});
+    json.text("account", conflict.account);
+    json.text("name", conflict.name);
+    json.text("reason", conflict.reason);
+    json.end_object();
+  }
+  json.end_array();
+}
+
+void write_remote_streams(JsonWriter& json, const JetStream& jetstream) {
+  const Replication* const cluster = jetstream.replication();
+  if (cluster == nullptr) {
+    return;
+  }
+  std::size_t count = 0;
+  json.begin_array("remote_streams");
+  for (const auto& [group, stream] : cluster->catalogue().certain().streams()) {
+    if (cluster->groups().find(group) != nullptr || ++count > NodeReport::streams_max) {
+      continue;
+    }
+    cluster->reports().want_stream_summaries();
+    json.begin_object({});
+    json.text("account", stream.account);
+    json.text("name", stream.config.name);
+    json.number("replicas", std::uint64_t{stream.members.size()});
+    write_reported_state(json, *cluster, group);
+    json.end_object();
+  }
+  json.end_array();
 }
 
 }  // namespace rubus

@@ -26,4 +26,9 @@ std::uint64_t shared_groups(const JetStream& jetstream);
 void write_meta_group(JsonWriter& json, std::string_view key, const JetStream& jetstream,
                       MetaForm form);
 
+// "conflicting_streams": standalone streams that the cluster could not adopt, if there are any.
+void write_stream_conflicts(JsonWriter& json, const JetStream& jetstream);
+// "remote_streams": up to 1,000 without a replica here. Their state is that of the previous call.
+void write_remote_streams(JsonWriter& json, const JetStream& jetstream);
+
 }  // namespace rubus

@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "engine/jetstream/catalogue/stored_group.h"
 #include "engine/jetstream/host/stream_host.h"
 #include "engine/stream/message_view.h"
 #include "engine/stream/stream_config_json.h"
@@ -12,7 +13,8 @@
 namespace rubus::io {
 
 StoredStream::StoredStream(const std::string& directory, const std::string& name,
-                           const std::string& account) {
+                           const std::string& account, bool is_standalone)
+    : is_standalone_(is_standalone) {
   if (const auto trouble = directory_.open_to_read(directory)) {
     is_in_use_ = trouble->kind == DataTroubleKind::in_use;
     if (!is_in_use_) {
@@ -33,8 +35,9 @@ void StoredStream::look_into(const std::string& folder, const std::string& name,
   settings.passes_over_damage = true;
   auto logs = std::make_unique<StoredLogs>(folder, settings);
   std::map<LogId, StreamIdentity> streams;
-  const auto note = [&streams](LogId log, std::string_view bytes) {
-    if (log == log_of(catalogue_group)) {
+  SortedSet<LogId> ignored;
+  const auto note = [&streams, &ignored](LogId log, std::string_view bytes) {
+    if (log == log_of(catalogue_group) || ignored.contains(log)) {
       return;  // a metadata entry can look like the first entry of a stream
     }
     if (auto identity = read_stream_identity(bytes)) {
@@ -43,6 +46,9 @@ void StoredStream::look_into(const std::string& folder, const std::string& name,
   };
   logs->open([&](const StoreEvent& event) {
     if (const auto* const found = std::get_if<LogFound>(&event)) {
+      if (is_standalone_ && belongs_to_cluster(*found)) {
+        ignored.insert(found->log);
+      }
       for (const CheckpointPart& part : found->parts) {
         note(found->log, part.key == 0 ? part.bytes : "");
       }

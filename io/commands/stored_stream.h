@@ -19,8 +19,9 @@ namespace rubus::io {
 class StoredStream : public MessageSource {
  public:
   // `directory` as `rubus inspect` takes it. `account`: empty if only one has a stream of this
-  // name.
-  StoredStream(const std::string& directory, const std::string& name, const std::string& account);
+  // name. `is_standalone`: ignores the logs of a cluster.
+  StoredStream(const std::string& directory, const std::string& name, const std::string& account,
+               bool is_standalone = false);
 
   const std::string& config() const { return found_.back().config; }  // JSON
   std::uint64_t expected() const { return expected_; }                // messages
@@ -38,6 +39,7 @@ class StoredStream : public MessageSource {
   void choose(const std::string& name);
 
   DataDirectory directory_;  // keeps servers away that are not there yet
+  bool is_standalone_;
   bool is_in_use_ = false;
   std::vector<Found> found_;  // the last is the one
   std::string refusals_;

@@ -167,6 +167,7 @@ struct Copy {
   std::uint64_t replicas = 0;  // 0: as there
   std::string from_store;      // a directory; empty: from a server
   std::string account;         // there
+  bool is_standalone = false;
 };
 
 // What is copied, and why some of it may not come.
@@ -337,7 +338,7 @@ int copy_from_server(const Copy& wish, ServerConnection& there, ServerConnection
 }
 
 int copy_from_store(const Copy& wish, ServerConnection& here) {
-  StoredStream messages(wish.from_store, wish.stream, wish.account);
+  StoredStream messages(wish.from_store, wish.stream, wish.account, wish.is_standalone);
   if (!messages.problem().empty()) {
     return fail(wish.from_store, messages.problem());
   }
@@ -372,6 +373,8 @@ int run_stream_copy(const std::vector<std::string>& arguments) {
         "Copy readable messages from this store; its server may be running",
         text_into(wish.from_store)},
        {"", "--account", "NAME", "Account of the stream in that store", text_into(wish.account)},
+       {"", "--standalone", "", "Copy the stream from before that store joined its cluster",
+        truth_into(wish.is_standalone)},
        {"", "--replicas", "COUNT", "Number of replicas (default: as the source)",
         number_into(wish.replicas, 1, 5)}},
       1,
@@ -389,6 +392,9 @@ int run_stream_copy(const std::vector<std::string>& arguments) {
   }
   if (!wish.account.empty() && wish.from_store.empty()) {
     return refuse_arguments(command, "--account requires --from-store");
+  }
+  if (wish.is_standalone && wish.from_store.empty()) {
+    return refuse_arguments(command, "--standalone requires --from-store");
   }
   ServerConnection here(login);
   if (!here.is_well()) {

@@ -42,6 +42,9 @@ std::optional<std::string> jetstream_reload_refusal(const ServerConfig& old,
   if (was.domain != now.domain) {
     return changed("JetStreamDomain", was.domain, now.domain);
   }
+  if (was.unique_tag != now.unique_tag) {
+    return changed("JetStreamUniqueTag", was.unique_tag, now.unique_tag);
+  }
   if (was.strict != now.strict) {
     return changed("NoJetStreamStrict", !was.strict, !now.strict);
   }

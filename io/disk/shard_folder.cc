@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "engine/base/text_number.h"
+#include "engine/jetstream/catalogue/stored_group.h"
 #include "engine/meta/shared_log.h"
 #include "io/disk/disk_files.h"
 #include "io/disk/stored_logs.h"
@@ -62,7 +63,7 @@ bool holds_only_cluster_logs(const fs::path& folder) {
   bool has_local_log = false;
   logs.open([&has_local_log](const StoreEvent& event) {
     const auto* const found = std::get_if<LogFound>(&event);
-    has_local_log = has_local_log || (found != nullptr && !is_shared(found->log));
+    has_local_log = has_local_log || (found != nullptr && !belongs_to_cluster(*found));
   });
   for (const LostLog& lost : logs.take_lost()) {
     has_local_log = has_local_log || !is_shared(lost.log);

@@ -71,9 +71,30 @@ void write_sequences(JsonWriter& json, std::string_view key, const SequencePair&
   json.end_object();
 }
 
+// "desired", while the stream's replicas move.
+void write_move(JsonWriter& json, const JetStreamContext& context, GroupId group) {
+  const Catalogue& catalogue = context.catalogue->certain();
+  if (catalogue.find_move(group) == nullptr) {
+    return;
+  }
+  json.begin_object("desired");
+  json.text("name", context.step.cluster_name);
+  json.begin_array("replicas");
+  for (const MemberId member : catalogue.find(group)->members) {
+    if (const CatalogueNode* const node = catalogue.find(member)) {
+      json.begin_object({});
+      json.text("name", node->server_name);
+      json.text("peer", node->hash);
+      json.end_object();
+    }
+  }
+  json.end_array();
+  json.end_object();
+}
+
 }  // namespace
 
-std::string raft_group_name(char of, const StreamHost& home) {
+std::string raft_group_name(char of, const StreamHost& home, std::string_view consumer) {
   constexpr std::string_view digits =
       "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
   constexpr int digits_shown = 8;
@@ -83,6 +104,9 @@ std::string raft_group_name(char of, const StreamHost& home) {
   name.append(home.stream().config().storage == StorageKind::file ? "F-" : "M-");
   Digest digest;
   digest.add(group.id().value);
+  if (!consumer.empty()) {
+    digest.add(consumer);
+  }
   std::uint64_t rest = digest.value();
   for (int place = 0; place < digits_shown; ++place) {
     name.push_back(digits[rest % digits.size()]);
@@ -92,16 +116,19 @@ std::string raft_group_name(char of, const StreamHost& home) {
 }
 
 void write_cluster(JsonWriter& json, const JetStreamContext& context, const StreamHost& home,
-                   char of, bool is_single) {
+                   char of, bool is_single, std::string_view consumer) {
   const RaftGroup& group = *home.group();
   json.begin_object("cluster");
   json.text("name", context.step.cluster_name);
+  if (of == 'S') {
+    write_move(json, context, group.id());
+  }
   if (is_single || (group.followers().empty() && group.membership().voters.size() <= 1)) {
     json.text_if_set("leader", context.catalogue->leader_of(group));
     json.end_object();
     return;
   }
-  json.text("raft_group", raft_group_name(of, home));
+  json.text("raft_group", raft_group_name(of, home, consumer));
   if (group.leader().value != 0) {
     json.text("leader", context.catalogue->leader_of(group));
     if (home.led_since().nanoseconds != 0) {
@@ -181,7 +208,7 @@ void write_consumer_info(JsonWriter& json, const JetStreamContext& context, cons
   json.number("num_pending", state.left());
   if (context.catalogue != nullptr) {
     write_cluster(json, context, home, 'C',
-                  state.config().replicas == 1 || state.config().in_memory);
+                  state.config().replicas == 1 || state.config().in_memory, state.name());
   }
   json.truth_if_set("push_bound", host.is_bound());
   if (const std::optional<WallTime>& until = state.config().pause_until;

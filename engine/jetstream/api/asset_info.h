@@ -41,8 +41,9 @@ void write_consumer_info(JsonWriter& json, const JetStreamContext& context, cons
 // "cluster":{…} of a stream that several nodes keep (S), or of its consumers (C): who keeps it, who
 // leads it, and how far the others are. `is_single`: they asked for one replica.
 void write_cluster(JsonWriter& json, const JetStreamContext& context, const StreamHost& home,
-                   char of, bool is_single = false);
+                   char of, bool is_single = false, std::string_view consumer = {});
 // "S-R3F-AbCdEfGh": of a stream (S) or its consumers (C), three replicas, in files.
-std::string raft_group_name(char of, const StreamHost& home);
+// Tools tell consumers apart by their group, so each has a name of its own.
+std::string raft_group_name(char of, const StreamHost& home, std::string_view consumer = {});
 
 }  // namespace rubus

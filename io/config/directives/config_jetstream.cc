@@ -219,7 +219,10 @@ constexpr Directive<JetStreamBlock> jetstream_table[] = {
     {"extension_hint", refuse_text},
     {"limits", read_limits},
     {"tpm", check_tpm},
-    {"unique_tag", refuse_text},
+    {"unique_tag",
+     [](JetStreamBlock& block, const Field& field) {
+       field.into(block.config.engine.jetstream.unique_tag);
+     }},
     {"max_outstanding_catchup", check_named_size},
     {"max_buffered_size", check_named_size},
     {"max_buffered_msgs", check_any_count},

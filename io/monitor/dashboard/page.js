@@ -291,14 +291,22 @@ function keepers(cluster) {
 function showStreams(jsz) {
   const found = [], reading = [];
   const now = jsz ? sampled(jsz) : 0;
+  const add = (account, stream, placement) => {
+    const state = stream.state || {}, key = text(account) + ' ' + text(stream.name);
+    found.push({key, name: text(stream.name), account: text(account), now,
+      messages: number(state.messages), bytes: number(state.bytes),
+      consumers: number(state.consumer_count), counters: [number(state.last_seq)],
+      last: number(state.last_seq) ? Date.parse(state.last_ts) / 1000 || 0 : 0, ...placement});
+    if (!stream.state) found.at(-1).key += ' unknown';  // no rate follows from its zeros
+    return key;
+  };
+  for (const stream of list(jsz?.remote_streams)) {
+    add(stream.account, stream, {leader: text(stream.leader) || 'unknown',
+      copies: number(stream.replicas) > 1 ? plenty(number(stream.replicas), 'replica') : ''});
+  }
   for (const account of list(jsz?.account_details)) {
     for (const stream of list(account.stream_detail)) {
-      const state = stream.state || {}, key = text(account.name) + ' ' + text(stream.name);
-      found.push({key, name: text(stream.name), account: text(account.name), now,
-        messages: number(state.messages), bytes: number(state.bytes),
-        consumers: number(state.consumer_count), counters: [number(state.last_seq)],
-        last: number(state.last_seq) ? Date.parse(state.last_ts) / 1000 || 0 : 0,
-        ...keepers(stream.cluster)});
+      const key = add(account.name, stream, keepers(stream.cluster));
       for (const consumer of list(stream.consumer_detail)) {
         reading.push({key: key + ' ' + text(consumer.name), name: text(consumer.name),
           stream: text(stream.name), lag: number(consumer.num_pending),
@@ -401,7 +409,7 @@ async function ask(path) {
 async function askStreams() {
   if (!varz.jetstream?.config) return null;
   try {
-    return await ask('jsz?consumers=1');
+    return await ask('jsz?consumers=1&remote-streams=1');
   } catch (problem) {
     console.warn(problem);
     return null;
