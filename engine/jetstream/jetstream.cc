@@ -122,8 +122,8 @@ void JetStream::listen(AccountStreams& streams) {
   };
   if (replication_ == nullptr) {
     hear(Ear::api, "$JS.API.>");
-    hear(Ear::acknowledgement, "$JS.ACK." + streams.ack_scope + ">");
-    hear(Ear::flow, "$JS.FC." + streams.ack_scope + ">");
+    hear(Ear::acknowledgement, "$JS.ACK.>");
+    hear(Ear::flow, "$JS.FC.>");
   } else {
     // What concerns every message goes to the leader of the stream alone.
     for (const std::string_view subject :

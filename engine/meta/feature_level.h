@@ -31,6 +31,7 @@ inline constexpr FeatureLevel consumer_events = 2;
 inline constexpr FeatureLevel stream_features = 2;  // its stream settings
 // RestoreEnded, EntryKind::consumer_restored, withheld payloads in checkpoints.
 inline constexpr FeatureLevel backups = 2;
+inline constexpr FeatureLevel skipped_message_ids = 2;  // SkippedEntry::message_id
 }  // namespace feature
 
 }  // namespace rubus

@@ -180,7 +180,11 @@ PublishAdmission::Result PublishAdmission::store(const MessageView& message,
           check_resources(message, stream_.size_of(message), id_bytes)) {
     return {PublishVerdict::Kind::refuse, 0, std::move(*error)};
   }
-  return {PublishVerdict::Kind::store, host_.writer().store(message, headers, source), {}};
+  const std::uint64_t sequence = host_.writer().store(message, headers, source);
+  if (!headers.rollup.empty()) {
+    host_.writer().complete_rollup(sequence, message.subject, headers.rollup);
+  }
+  return {PublishVerdict::Kind::store, sequence, {}};
 }
 
 std::optional<ApiError> PublishAdmission::check_resources(const MessageView& first,
@@ -231,6 +235,10 @@ bool PublishAdmission::has_memory_for(const MessageView& message) const {
 
 void PublishAdmission::publish_atomic(const MessageView& message, const PublishHeaders& headers,
                                       std::string_view reply) {
+  if (const std::optional<ApiError> error = stream_.check_seal_and_size(message)) {
+    refuse(reply, *error);
+    return;
+  }
   if (const std::optional<ApiError> error = atomic_batches_.add(message, headers)) {
     refuse(reply, *error);
     return;

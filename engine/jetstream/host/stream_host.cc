@@ -61,7 +61,14 @@ void StreamHost::follow() {
   state_.consumers().end_serving();
 }
 
+void StreamHost::announce_consumer_deletions() {
+  for (const auto& [name, consumer] : consumers()) {
+    advisories().consumer_action(consumer->state(), "delete");
+  }
+}
+
 void StreamHost::end() {
+  announce_consumer_deletions();
   close();
   writer_.submit(StreamDeletedEntry{});
 }
@@ -78,7 +85,7 @@ void StreamHost::listen() {
     context_.led_restores.push_back(number_);
     return;
   }
-  subscriptions_.subscribe(stream().config(), number_, group() != nullptr);
+  subscriptions_.subscribe(stream().config(), number_, group() != nullptr, streams().ack_scope);
 }
 
 void StreamHost::stop_listening() { subscriptions_.clear(); }
@@ -159,6 +166,12 @@ void StreamHost::configure(StreamConfig config) {
       config.subjects != stream().config().subjects || stream().config().is_restoring;
   const bool has_new_retention = config.retention != stream().config().retention;
   writer_.submit(StreamIdentity{account().name(), stream().created(), std::move(config)});
+  if (has_new_retention && stream().config().retention == Retention::interest) {
+    writer_.remove_unneeded();
+  }
+  if (serves()) {
+    expiry_->expire();
+  }
   if (has_new_retention && is_standalone_file()) {
     save_checkpoint();  // ReplicaState::is_logged() has changed for memory consumers
   }
@@ -171,7 +184,7 @@ void StreamHost::configure(StreamConfig config) {
 
 std::uint64_t StreamHost::purge(const PurgeCommand& command) {
   const std::uint64_t before = stream().messages().messages();
-  writer_.submit(PurgedEntry{command});
+  writer_.submit(PurgedEntry{stream().resolve_keep(command)});
   return before - stream().messages().messages();
 }
 

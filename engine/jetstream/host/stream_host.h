@@ -98,6 +98,7 @@ class StreamHost {
   void follow();
   // Writes the last entry of a deleted standalone stream, and closes it.
   void end();
+  void announce_consumer_deletions();
   void close();
 
   void listen();

@@ -8,7 +8,7 @@
 namespace rubus {
 
 void StreamSubscriptions::subscribe(const StreamConfig& config, std::uint32_t stream_number,
-                                    bool is_replicated) {
+                                    bool is_replicated, const std::string& ack_scope) {
   for (const std::string& subject : config.subjects) {
     add(ServiceKind::stream, stream_number, subject);
   }
@@ -23,7 +23,10 @@ void StreamSubscriptions::subscribe(const StreamConfig& config, std::uint32_t st
   add_api(Ear::api, "$JS.API.DIRECT.GET." + config.name);
   add_api(Ear::api, "$JS.API.DIRECT.GET." + config.name + ".>");
   add_api(Ear::acknowledgement, "$JS.ACK." + config.name + ".>");
-  add_api(Ear::flow, "$JS.FC." + config.name + ".>");
+  if (!ack_scope.empty()) {
+    add_api(Ear::acknowledgement, "$JS.ACK." + ack_scope + config.name + ".>");
+  }
+  add_api(Ear::flow, "$JS.FC." + ack_scope + config.name + ".>");
 }
 
 void StreamSubscriptions::add(ServiceKind kind, std::uint32_t number, std::string_view subject) {

@@ -19,7 +19,8 @@ class StreamSubscriptions {
   StreamSubscriptions(const StreamSubscriptions&) = delete;
   StreamSubscriptions& operator=(const StreamSubscriptions&) = delete;
 
-  void subscribe(const StreamConfig& config, std::uint32_t stream_number, bool is_replicated);
+  void subscribe(const StreamConfig& config, std::uint32_t stream_number, bool is_replicated,
+                 const std::string& ack_scope);
   void add(ServiceKind kind, std::uint32_t number, std::string_view subject);
   void clear();
   // Withdrawn subscriptions still receive messages, but other servers stop sending them.

@@ -6,17 +6,19 @@
 #include "engine/base/text_number.h"
 #include "engine/jetstream/catalogue/feature_gate.h"
 #include "engine/text/go_text.h"
+#include "engine/text/json_members.h"
 
 namespace rubus {
 
 namespace {
 
-// A message must live at least as long as a delete marker, or a watcher could miss both. Returns
-// the body with the longer TTL, or an empty string if the message needs no change.
+// A message must live at least as long as a delete marker, or a watcher could miss both; with a
+// history of 1 it replaces the marker. Returns the body with the longer TTL, or an empty string if
+// the message needs no change.
 std::string with_raised_ttl(const StreamConfig& config, const MessageView& message,
                             const PublishHeaders& headers) {
   const Duration least = config.delete_marker_ttl;
-  if (least == Duration{} || headers.time_to_live.empty()) {
+  if (least == Duration{} || headers.time_to_live.empty() || config.max_messages_per_subject == 1) {
     return {};
   }
   const std::optional<Duration> own = read_time_to_live(headers.time_to_live);
@@ -57,7 +59,9 @@ std::uint64_t StreamWriter::store(const MessageView& message, const PublishHeade
   const std::uint64_t sequence = stream.last_sequence() + 1;
   if (stream.config().retention == Retention::interest &&
       !state_.consumers().wants(message.subject)) {
-    submit(SkippedEntry{message.time});
+    const bool logs_id = !(headers.message_id.empty() && stream.last_message_id().empty()) &&
+                         feature_level(context_) >= feature::skipped_message_ids;
+    submit(SkippedEntry{message.time, logs_id ? std::optional(headers.message_id) : std::nullopt});
     return sequence;
   }
   begin_entry();
@@ -79,7 +83,38 @@ std::uint64_t StreamWriter::store_batch(const std::deque<BatchMember>& members) 
   for (const BatchMember& member : members) {
     last = store(member.view, member.headers, nullptr);
   }
+  std::uint64_t sequence = last - members.size();
+  for (const BatchMember& member : members) {
+    complete_rollup(++sequence, member.subject, member.headers.rollup);
+  }
   return last;
+}
+
+void StreamWriter::complete_rollup(std::uint64_t sequence, std::string_view subject,
+                                   std::string_view rollup) {
+  if (!rollup.empty() && (has_wildcard(subject) || !state_.stream().messages().has(sequence))) {
+    const bool is_all = equals_ignoring_case(rollup, "all");
+    submit(PurgedEntry{{sequence, 0, is_all ? std::string() : std::string(subject)}});
+  }
+}
+
+void StreamWriter::remove_unneeded() {
+  constexpr std::size_t per_entry_max = 50'000;
+  if (state_.consumers().empty()) {
+    submit(PurgedEntry{});
+    return;
+  }
+  const MessageTable& messages = state_.stream().messages();
+  for (std::uint64_t at = messages.first(); at < messages.end();) {
+    ExpiredEntry entry;
+    for (; at < messages.end() && entry.sequences.size() < per_entry_max;
+         at = messages.next(at + 1)) {
+      if (!state_.is_needed(at)) {
+        entry.sequences.push_back(at);
+      }
+    }
+    submit(entry);
+  }
 }
 
 void StreamWriter::put_consumer(const ConsumerEntry& entry) {

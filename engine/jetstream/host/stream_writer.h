@@ -42,6 +42,11 @@ class StreamWriter {
                       const Slice* source);
   // After a crash the log has all of the messages or none. Returns the last sequence.
   std::uint64_t store_batch(const std::deque<BatchMember>& members);
+  // After store(): purges what the message's own entry does not, namely the matches of a wildcard
+  // subject, or anything at all if the message was skipped.
+  void complete_rollup(std::uint64_t sequence, std::string_view subject, std::string_view rollup);
+  // Applies interest retention to messages that were stored under another policy.
+  void remove_unneeded();
 
   void put_consumer(const ConsumerEntry& entry);
   void restore_consumer(const RestoredConsumerEntry& entry);

@@ -121,6 +121,9 @@ void Replication::found(GroupId id, const CatalogueStream& stream) {
 void Replication::give_up(GroupId group) {
   const LogId log = groups_.log_of(group);
   if (StreamHost* const home = home_of(group)) {
+    if (home->leads() && catalogue_.certain().find(group) == nullptr) {
+      home->announce_consumer_deletions();
+    }
     home->close();
   }
   leave(group);

@@ -51,6 +51,9 @@ bool ReplicaState::execute(const SkippedEntry& entry) {
     return false;
   }
   stream_.skip(entry.time);
+  if (entry.message_id.has_value()) {
+    stream_.record_message_id(*entry.message_id);
+  }
   return true;
 }
 

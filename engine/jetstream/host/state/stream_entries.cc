@@ -27,6 +27,21 @@ std::optional<StreamIdentity> read_stream_identity(std::string_view bytes) {
   return identity;
 }
 
+void SkippedEntry::write(PackWriter& writer) const {
+  writer.signed_number(time.nanoseconds);
+  if (message_id.has_value()) {
+    writer.text(*message_id);
+  }
+}
+
+bool SkippedEntry::read(PackReader& reader) {
+  time = {reader.signed_number()};
+  if (!reader.is_done()) {
+    message_id = reader.text();
+  }
+  return true;
+}
+
 void PurgedEntry::write(PackWriter& writer) const {
   writer.number(command.below);
   writer.number(command.keep);

@@ -71,8 +71,17 @@ struct TimeEntry {
     return true;
   }
 };
-using SkippedEntry = TimeEntry<EntryKind::skipped>;
 using ClockSetBackEntry = TimeEntry<EntryKind::clock_set_back>;
+
+// A message of an interest stream that no consumer wanted.
+struct SkippedEntry {
+  static constexpr EntryKind kind = EntryKind::skipped;
+  WallTime time;
+  std::optional<std::string_view> message_id = std::nullopt;  // from feature level 2
+
+  void write(PackWriter& writer) const;
+  bool read(PackReader& reader);
+};
 
 struct PurgedEntry {
   static constexpr EntryKind kind = EntryKind::purged;
