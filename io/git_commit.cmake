@@ -1,9 +1,13 @@
-# Writes OUTPUT, the source that defines rubus::io::git_commit(). Runs at every build, and touches
-# the file only when the commit has changed.
+# Writes OUTPUT, the source that defines FUNCTION, which HEADER declares. Runs at every build, and
+# touches the file only when the commit has changed.
 #
 # Without a repository in SOURCE, the commit is the one that `git archive` substituted below, or
 # empty. A repository that merely contains SOURCE belongs to another project and is ignored.
 cmake_minimum_required(VERSION 3.25)
+if(NOT DEFINED FUNCTION)
+  set(HEADER io/version.h)
+  set(FUNCTION rubus::io::git_commit)
+endif()
 set(commit "$Format:%H$")
 if(EXISTS "${SOURCE}/.git")
   execute_process(COMMAND git rev-parse HEAD WORKING_DIRECTORY "${SOURCE}"
@@ -14,6 +18,6 @@ if(NOT commit MATCHES "^[0-9a-f]+$")
 endif()
 string(SUBSTRING "${commit}" 0 7 commit)
 file(CONFIGURE OUTPUT "${OUTPUT}" @ONLY CONTENT [[
-#include "io/version.h"
-const char* rubus::io::git_commit() { return "@commit@"; }
+#include "@HEADER@"
+const char* @FUNCTION@() { return "@commit@"; }
 ]])

@@ -3,6 +3,33 @@
 add_library(rubus_sim_disk STATIC disk/sim_disk.cc)
 target_link_libraries(rubus_sim_disk PUBLIC rubus_base PRIVATE rubus_compression)
 
+file(GLOB embedded_files CONFIGURE_DEPENDS examples/*.scn timeline/page/*)
+add_custom_command(OUTPUT embedded.cc
+  COMMAND ${CMAKE_COMMAND} -DOUTPUT=embedded.cc "-DFILES=${embedded_files}"
+          -P ${CMAKE_CURRENT_SOURCE_DIR}/timeline/embed.cmake
+  DEPENDS ${embedded_files} timeline/embed.cmake
+  COMMENT "Embedding the scenarios and the timeline page" VERBATIM)
+add_library(rubus_sim_embedded STATIC ${CMAKE_CURRENT_BINARY_DIR}/embedded.cc)
+target_link_libraries(rubus_sim_embedded PRIVATE rubus_flags)
+
+# Scenario files and timelines, without a world; fuzz targets link this, too.
+add_library(rubus_sim_formats STATIC
+  scenario/scenario_reader.cc
+  scenario/scenario_writer.cc
+  scenario/script.cc
+  scenario/source_text.cc
+  scenario/word_cursor.cc
+  scenario/workload.cc
+  timeline/causes.cc
+  timeline/clock_alignment.cc
+  timeline/downtime.cc
+  timeline/leaderships.cc
+  timeline/narrative.cc
+  timeline/page.cc
+  timeline/reconstruction.cc
+  timeline/timeline.cc)
+target_link_libraries(rubus_sim_formats PUBLIC rubus_engine rubus_sim_embedded)
+
 add_library(rubus_sim_world STATIC
   check/cluster_check.cc
   check/delivery_check.cc
@@ -34,13 +61,10 @@ add_library(rubus_sim_world STATIC
   scenario/jepsen.cc
   scenario/lifetime_swarm.cc
   scenario/load_swarm.cc
-  scenario/scenario_reader.cc
-  scenario/scenario_writer.cc
   scenario/shrink.cc
   scenario/stand_ins.cc
   scenario/stream_swarm.cc
   scenario/swarm.cc
-  scenario/workload.cc
   world/canary.cc
   world/clients.cc
   world/cpu_quota.cc
@@ -48,13 +72,17 @@ add_library(rubus_sim_world STATIC
   world/ensure_throw.cc
   world/errands.cc
   world/faults.cc
+  world/history_capture.cc
   world/load_client.cc
   world/load_connection.cc
   world/node.cc
   world/node_options.cc
   world/replicas.cc
+  world/script_faults.cc
+  world/script_runner.cc
   world/shard_shell.cc
   world/stage.cc
+  world/steady_publisher.cc
   world/storage_faults.cc
   world/stream_users.cc
   world/trace.cc
@@ -62,29 +90,30 @@ add_library(rubus_sim_world STATIC
   world/world.cc
   commands/describe_difference.cc
   commands/replay.cc)
-target_link_libraries(rubus_sim_world PUBLIC rubus_flags rubus_shard rubus_sim_disk)
+target_link_libraries(rubus_sim_world PUBLIC rubus_flags rubus_shard rubus_sim_disk
+                      rubus_sim_formats)
 
 # Replaces operator new; for executables that run scenarios twice.
 add_library(rubus_hostile_heap OBJECT world/hostile_heap.cc)
 target_link_libraries(rubus_hostile_heap PUBLIC rubus_flags)
 
-find_package(Git QUIET)
-set(RUBUS_GIT_HASH "unknown")
-if(GIT_FOUND)
-  execute_process(COMMAND ${GIT_EXECUTABLE} rev-parse --short=12 HEAD
-                  WORKING_DIRECTORY ${CMAKE_SOURCE_DIR} OUTPUT_VARIABLE RUBUS_GIT_HASH
-                  OUTPUT_STRIP_TRAILING_WHITESPACE ERROR_QUIET)
-endif()
+set(commit_source ${CMAKE_CURRENT_BINARY_DIR}/git_commit.cc)
+add_custom_target(rubus_sim_find_commit BYPRODUCTS ${commit_source}
+  COMMAND ${CMAKE_COMMAND} -DSOURCE=${CMAKE_SOURCE_DIR} -DOUTPUT=${commit_source}
+          -DHEADER=sim/commands/build.h -DFUNCTION=rubus::sim::git_commit
+          -P ${CMAKE_SOURCE_DIR}/io/git_commit.cmake VERBATIM)
+add_library(rubus_sim_commit STATIC ${commit_source})
+target_link_libraries(rubus_sim_commit PRIVATE rubus_flags)
+add_dependencies(rubus_sim_commit rubus_sim_find_commit)
 
 add_executable(rubus_sim
   commands/sim_main.cc commands/command_line.cc commands/command_run.cc
   commands/command_replay.cc commands/command_diverge.cc commands/command_speed.cc
-  commands/command_jepsen.cc commands/help.cc
+  commands/command_jepsen.cc commands/command_timeline.cc commands/recording_set.cc commands/help.cc
   commands/failure.cc commands/totals.cc)
 # The Debian package ships it, and depends on no particular libstdc++.
 if(CMAKE_BUILD_TYPE STREQUAL "Release" AND NOT RUBUS_SANITIZE)
   target_link_options(rubus_sim PRIVATE -static-libgcc -static-libstdc++)
 endif()
 set_target_properties(rubus_sim PROPERTIES OUTPUT_NAME rubus-sim)
-target_compile_definitions(rubus_sim PRIVATE RUBUS_GIT_HASH="${RUBUS_GIT_HASH}")
-target_link_libraries(rubus_sim PRIVATE rubus_sim_world rubus_hostile_heap)
+target_link_libraries(rubus_sim PRIVATE rubus_sim_world rubus_sim_commit rubus_hostile_heap)

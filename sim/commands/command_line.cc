@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <filesystem>
 #include <fstream>
 #include <iostream>
 #include <iterator>
@@ -66,7 +67,7 @@ int wrong_usage(const std::string& why) {
 
 bool read_file(const std::string& path, std::string& bytes) {
   std::ifstream file(path, std::ios::binary);
-  if (!file) {
+  if (std::error_code ignored; !file || std::filesystem::is_directory(path, ignored)) {
     return false;
   }
   bytes.assign(std::istreambuf_iterator<char>(file), std::istreambuf_iterator<char>());

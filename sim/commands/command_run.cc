@@ -145,20 +145,43 @@ bool run_one(const Scenario& scenario, const Plan& plan, Totals& totals) {
   return plan.goes_on;
 }
 
-int run_file(const std::string& path, const Plan& plan, const std::string* record) {
-  std::string text;
-  if (!read_file(path, text)) {
-    return wrong_usage("cannot read " + path);
+// A script runs once and is narrated. With --seeds, it runs for each seed and prints totals.
+int run_script(Scenario scenario, Plan plan, const Flags& flags) {
+  if (flags.find("seeds") == nullptr) {
+    return run_and_narrate(scenario, plan.options);
   }
+  plan.goes_on = true;
+  plan.options.habits.digest_interval = 512;
+  Totals totals;
+  for (scenario.seed = plan.first; scenario.seed <= plan.last; ++scenario.seed) {
+    run_one(scenario, plan, totals);
+  }
+  std::cout << totals.line();
+  return totals.failures() == 0 ? 0 : 1;
+}
+
+int run_file(const std::string& path, const Plan& plan, const Flags& flags) {
   std::string why;
-  const std::optional<Scenario> scenario = parse_scenario(text, why);
+  std::optional<Scenario> scenario = load_scenario_file(path, why);
   if (!scenario) {
-    return wrong_usage(path + ": " + why);
+    return wrong_usage(why);
   }
-  if (record != nullptr) {
+  if (scenario->script != nullptr) {
+    for (const char* other : {"minutes", "clients", "steps", "nodes", "shards", "rounds", "report",
+                              "clusters", "streams", "load", "lifetimes", "all-marks"}) {
+      if (flags.find(other) != nullptr) {
+        return wrong_usage(std::string("--") + other + " does not apply to " + path);
+      }
+    }
+    scenario->seed = flags.find("seed") != nullptr ? plan.first : scenario->seed;
+  }
+  if (const std::string* const record = flags.find("record")) {
     RunOptions recorded = plan.options;
     recorded.keeps_recording = true;
     std::ofstream(*record, std::ios::binary) << run_scenario(*scenario, recorded).recording;
+  }
+  if (scenario->script != nullptr) {
+    return run_script(*scenario, plan, flags);
   }
   Totals totals;
   run_one(*scenario, plan, totals);
@@ -180,6 +203,13 @@ void run_minutes(std::uint64_t minutes, const Plan& plan, Totals& totals) {
 }
 
 }  // namespace
+
+std::optional<Scenario> draw_scenario(Flags& flags, RunOptions& options, std::string& error) {
+  Plan plan;
+  error = read_plan(flags, plan);
+  options = plan.options;
+  return error.empty() ? std::optional(plan.draw(plan.first)) : std::nullopt;
+}
 
 RunResult run_twice(const Scenario& scenario, RunOptions options) {
   set_heap_mood(HeapMood::climbing);
@@ -203,14 +233,15 @@ int run_with(const std::vector<std::string>& words, bool prints_report) {
                   {"seed", "seeds", "scenario", "minutes", "clients", "steps", "nodes", "shards",
                    "rounds", "canary", "record", "report"},
                   {"clusters", "streams", "load", "lifetimes", "survey", "quick", "all-marks"}) ||
-      !flags.operands().empty()) {
-    return wrong_usage(flags.why().empty() ? "run takes flags only" : flags.why());
+      flags.operands().size() > (flags.find("scenario") == nullptr ? 1U : 0U)) {
+    return wrong_usage(flags.why().empty() ? "run takes one scenario" : flags.why());
   }
   if (const std::string why = read_plan(flags, plan); !why.empty()) {
     return wrong_usage(why);
   }
-  if (const std::string* path = flags.find("scenario")) {
-    return run_file(*path, plan, flags.find("record"));
+  if (const std::string* path =
+          flags.operands().empty() ? flags.find("scenario") : flags.operands().data()) {
+    return run_file(*path, plan, flags);
   }
   Totals totals;
   if (flags.find("minutes") != nullptr) {

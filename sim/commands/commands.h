@@ -42,6 +42,16 @@ void print_failure(const Scenario& scenario, RunOptions options);
 // "A..B", or "B" for 1..B.
 bool read_range(const std::string& text, std::uint64_t& first, std::uint64_t& last);
 
+// A file, or else a built-in scenario of that name.
+std::optional<Scenario> load_scenario_file(const std::string& name, std::string& error);
+// The scenario that `run` would generate for --seed and the other flags.
+std::optional<Scenario> draw_scenario(Flags& flags, RunOptions& options, std::string& error);
+int run_and_narrate(const Scenario& scenario, const RunOptions& options);
+
+int command_timeline(const std::vector<std::string>& words);
+int command_reconstruct(const std::vector<std::string>& words);
+int command_list(const std::vector<std::string>& words);
+int command_show(const std::vector<std::string>& words);
 int command_run(const std::vector<std::string>& words);
 int command_cluster(const std::vector<std::string>& words);
 int command_digest(const std::vector<std::string>& words);

@@ -4,6 +4,7 @@
 #include <iostream>
 
 #include "engine/base/text_number.h"
+#include "sim/commands/build.h"
 #include "sim/commands/commands.h"
 #include "sim/scenario/shrink.h"
 
@@ -39,7 +40,7 @@ void print_failure(const Scenario& scenario, RunOptions options) {
   std::ofstream(path, std::ios::binary) << scenario_text(small);
   const std::string story = "sim-failure-" + number_text(scenario.seed) + ".log";
   std::ofstream(story, std::ios::binary) << result.trace;
-  std::cout << "FAILED seed " << scenario.seed << ", build " << RUBUS_GIT_HASH << ", step "
+  std::cout << "FAILED seed " << scenario.seed << ", build " << git_commit() << ", step "
             << result.steps << "\n";
   for (const std::string& what : result.violations) {
     std::cout << "  " << what << "\n";

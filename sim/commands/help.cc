@@ -5,6 +5,15 @@ namespace rubus::sim {
 std::string_view help_text() {
   return R"(Usage: rubus-sim COMMAND [options]
 
+timeline FILE...     Write an HTML timeline of incident files, recordings or one scenario, and
+                     print its narrative. Instead of files: --seed N with the flags of 'run'.
+  --out FILE         Where to write it (default timeline.html)
+  --from TIME, --to TIME
+                     A part: UTC (2026-01-31T02:10), after the start (30s), before the end (-12h)
+reconstruct FILE...  Print an editable scenario that approximates an incident. Flags as above.
+list                 List the built-in scenarios.
+show NAME            Print a built-in scenario.
+run SCENARIO         Run a scenario file or a built-in scenario and check its expectations.
 run                  Run random scenarios, each twice to check determinism. Shrinks a failure.
   --seed N           One seed
   --seeds A..B       A range (default 1..1000; 1..200 with --clusters; 1..30 with --load)
@@ -32,7 +41,7 @@ jepsen               Run 64 scenarios modelled on Jepsen's NATS tests.
                      As for 'run'
 digest               Print the state digest of each seed, to compare machines and builds.
   --seeds N          Number of seeds (default 200)
-replay FILE          Replay a recording and verify its digests.
+replay FILE...       Replay recordings, with all their shards, and verify their digests.
   --story            Print every input batch
   --stop-after STEP  Stop after this step
 diverge FILE [FILE]  Find the first step at which two recordings or scenarios (*.scn) differ.

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "engine/seam/history_event.h"
 #include "engine/seam/recording.h"
 
 namespace rubus::sim {
@@ -15,6 +16,12 @@ struct ReplayOptions {
   std::uint64_t describe_at_step = 0;  // 0: nowhere
   bool tells_batches = false;          // the text of every batch and output goes to `story`
   std::uint64_t stop_after_step = 0;   // 0: at the end
+  bool keeps_chain = true;             // costs a digest after every step
+};
+
+struct StoryStep {
+  Instant now;
+  std::string text;
 };
 
 struct ReplayResult {
@@ -29,7 +36,18 @@ struct ReplayResult {
   std::uint64_t final_digest = 0;
   std::vector<std::uint64_t> chain;  // state digest after each step
   std::string description;
-  std::string story;
+  std::vector<StoryStep> story;
+  bool is_older_format = false;  // its batches are only read, because no digest could match
+  bool has_failed_invariant = false;
+  Instant first_step;
+  Instant last_step;
+  std::vector<HistoryEvent> events;
+
+  bool is_running() const { return !is_older_format && !has_failed_invariant; }
+  // The recorded process itself ended this way.
+  bool ends_at_failed_invariant() const {
+    return has_failed_invariant && first_difference == steps;
+  }
 };
 
 ReplayResult replay(std::string_view file, const ReplayOptions& options);

@@ -24,6 +24,18 @@ int main(int count, char** words) {
   if (all[1] == "run") {
     return command_run(rest);
   }
+  if (all[1] == "timeline") {
+    return command_timeline(rest);
+  }
+  if (all[1] == "reconstruct") {
+    return command_reconstruct(rest);
+  }
+  if (all[1] == "list") {
+    return command_list(rest);
+  }
+  if (all[1] == "show") {
+    return command_show(rest);
+  }
   if (all[1] == "cluster") {
     return command_cluster(rest);
   }

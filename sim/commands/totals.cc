@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "engine/base/text_number.h"
+#include "sim/commands/build.h"
 
 namespace rubus::sim {
 
@@ -77,7 +78,7 @@ std::string Totals::report(std::string command, const std::vector<std::string>& 
     command += " " + word;
   }
   std::string text = "# Runs of the simulator\n\nCommand: `rubus-sim " + command + "`, build " +
-                     RUBUS_GIT_HASH +
+                     git_commit() +
                      ".\nEach scenario ran twice, with different heap layouts, and the digests of "
                      "all shards were compared.\n\n| what | count |\n|---|---:|\n";
   text += row("scenarios", runs_) + row("failures", failures_) + row("nodes", nodes_) +

@@ -9,6 +9,7 @@
 
 #include <array>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -272,6 +273,8 @@ struct ScenarioStep {
   AckWish ack = AckWish::none;  // pull
 };
 
+struct Script;
+
 struct Scenario {
   std::uint64_t seed = 0;
   Knobs knobs;
@@ -281,9 +284,10 @@ struct Scenario {
   bool is_token_hashed = false;
   std::vector<ScenarioNode> nodes = std::vector<ScenarioNode>(1);  // never empty
   std::vector<ScenarioService> services;
-  std::vector<LinkShape> links;     // one per client
-  std::vector<Workload> workloads;  // if there are any, the only steps are faults
-  std::vector<ScenarioStep> steps;  // by time; ties in this order
+  std::vector<LinkShape> links;          // one per client
+  std::vector<Workload> workloads;       // if there are any, the only steps are faults
+  std::vector<ScenarioStep> steps;       // by time; ties in this order
+  std::shared_ptr<const Script> script;  // of a `scenario 2` file, which has no steps
 };
 
 std::string scenario_text(const Scenario& scenario);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "engine/base/text_number.h"
+#include "sim/scenario/script.h"
 #include "sim/scenario/words.h"
 
 namespace rubus::sim {
@@ -57,12 +58,40 @@ std::vector<std::string_view> split(std::string_view text, char separator) {
   return words;
 }
 
+// For suggestions.
+std::vector<std::string_view> vocabulary() {
+  std::vector<std::string_view> words = split(
+      "seed knob user no_auth_user token client node workload service hashed account permissions "
+      "publish_allow publish_deny subscribe_allow subscribe_deny responses responses_ms latency_us "
+      "jitter_us socket_bytes home split returns routes accounts server_name cluster shards "
+      "start_us no_advertise nodes name extra_us flood trickle core_flood subscriber stalled via "
+      "count replicas window wait_ms",
+      ' ');
+  const auto add = [&words](const auto& more) {
+    words.insert(words.end(), more.begin(), more.end());
+  };
+  add(step_words);
+  add(fault_words);
+  add(ack_words);
+  add(malformed_words);
+  add(damage_places);
+  for (const Grammar& grammar : grammars) {
+    add(split(grammar.words, ' '));
+  }
+  for (const KnobName& knob : knob_names) {
+    words.push_back(knob.name);
+  }
+  return words;
+}
+
 class Reader {
  public:
   explicit Reader(std::string& why) : why_(why) {}
 
-  bool read_line(std::string_view line, Scenario& scenario);
+  bool read_line(const std::vector<std::string_view>& words, Scenario& scenario);
+  std::string_view invalid_word() const { return invalid_word_; }
   bool fail(std::string_view what, std::string_view word) {
+    invalid_word_ = word;
     why_ = std::string(what) + " \"" + std::string(word) + "\"";
     return false;
   }
@@ -94,6 +123,7 @@ class Reader {
   }
 
   std::string& why_;
+  std::string_view invalid_word_;
   bool has_nodes_ = false;
 };
 
@@ -266,6 +296,12 @@ bool Reader::read_workload(const Words& words, Scenario& scenario) {
   if (workload) {
     scenario.workloads.push_back(*workload);
   }
+  for (const std::string_view word : words) {
+    if (!workload && (invalid_word_.empty() || invalid_word_ == words[0] ||
+                      why_.ends_with('"' + std::string(word) + '"'))) {
+      invalid_word_ = word;  // the one that the error quotes, or else the kind
+    }
+  }
   return workload.has_value();
 }
 
@@ -420,8 +456,7 @@ bool Reader::read_step(const Words& words, Scenario& scenario) {
   return add_step(std::move(step), words[0], scenario);
 }
 
-bool Reader::read_line(std::string_view line, Scenario& scenario) {
-  const Words words = split(line, ' ');
+bool Reader::read_line(const Words& words, Scenario& scenario) {
   if (words[0] == "seed" && words.size() == 2) {
     const std::optional<std::uint64_t> seed = parse_unsigned(words[1]);
     scenario.seed = seed.value_or(0);
@@ -463,36 +498,36 @@ bool Reader::read_line(std::string_view line, Scenario& scenario) {
 }  // namespace
 
 std::optional<Scenario> parse_scenario(std::string_view text, std::string& why) {
+  const std::vector<SourceLine> lines = source_lines(text);
+  const auto has_version = [&lines](std::string_view version) {
+    const std::vector<std::string_view>& words = lines[0].words;
+    return words.size() >= 2 && words[0] == "scenario" && words[1] == version &&
+           (words.size() == 2 || words[2].starts_with('#'));
+  };
+  if (text.substr(0, 4).find('\0') != std::string_view::npos) {
+    why = "line 1, column 1: the file is binary or UTF-16; save it as UTF-8";
+    return std::nullopt;
+  }
+  if (lines.empty() || !(has_version("1") || has_version("2"))) {
+    why = (lines.empty() ? "line 1, column 1: " : lines[0].position({})) +
+          R"(the first line must be "scenario 1" or "scenario 2")";
+    return std::nullopt;
+  }
+  if (has_version("2")) {
+    return parse_script(text, lines, why);
+  }
   Scenario scenario;
   std::string wrong;
   Reader reader(wrong);
-  std::uint64_t number = 0;
-  bool is_headed = false;
-  while (!text.empty()) {
-    ++number;
-    const std::size_t end = std::min(text.find('\n'), text.size());
-    const std::string_view line = text.substr(0, end);
-    text.remove_prefix(std::min(end + 1, text.size()));
-    if (line.empty() || line.front() == '#') {
-      continue;
-    }
-    bool is_good = true;
-    if (!is_headed) {
-      is_good = line == "scenario 1" || reader.fail("the first line is \"scenario 1\", not", line);
-      is_headed = true;
-    } else {
-      is_good = line.find_first_not_of(' ') != std::string_view::npos
-                    ? reader.read_line(line, scenario)
-                    : reader.fail("blank line with", line);
-    }
-    if (!is_good) {
-      why = "line " + number_text(number) + ": " + wrong;
+  for (const SourceLine& line : std::span(lines).subspan(1)) {
+    if (!reader.read_line(line.words, scenario)) {
+      const std::string_view word = reader.invalid_word();
+      const bool is_script = word == "nodes" || word == "at" || word == "expect";
+      why = line.position(word) + wrong;
+      why += is_script ? R"(; this line needs "scenario 2")"
+                       : suggestion(word.substr(0, word.find('=')), vocabulary());
       return std::nullopt;
     }
-  }
-  if (!is_headed) {
-    why = "line 1: the first line is \"scenario 1\"";
-    return std::nullopt;
   }
   return scenario;
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "engine/base/text_number.h"
+#include "sim/scenario/script.h"
 #include "sim/scenario/words.h"
 
 namespace rubus::sim {
@@ -189,6 +190,9 @@ std::string step_text(const ScenarioStep& step) {
 }
 
 std::string scenario_text(const Scenario& scenario) {
+  if (scenario.script != nullptr) {
+    return scenario.script->source;
+  }
   std::string text = "scenario 1\nseed ";
   append_number(text, scenario.seed);
   text.push_back('\n');

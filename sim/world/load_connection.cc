@@ -36,6 +36,15 @@ void LoadConnection::publish(std::string_view subject, std::string_view reply,
   ++stage_.result.operations;
 }
 
+void LoadConnection::publish_with_id(std::string_view subject, std::string_view reply,
+                                     std::string_view id, std::string_view payload) {
+  const std::string header = "NATS/1.0\r\nNats-Msg-Id: " + std::string(id) + "\r\n\r\n";
+  unsent_.append("HPUB ").append(subject).append(" ").append(reply).append(" ");
+  unsent_.append(number_text(header.size()) + " " + number_text(header.size() + payload.size()));
+  unsent_.append("\r\n").append(header).append(payload).append("\r\n");
+  ++stage_.result.operations;
+}
+
 void LoadConnection::flush() {
   if (wire_.ends[0].has_socket) {
     unsent_.erase(0, wire_.from(0).send(stage_.now, unsent_));
@@ -54,7 +63,7 @@ void LoadConnection::read(const std::function<void(const Frame&)>& on_message) {
         on_message(frame);
       } else if (frame.kind == FrameKind::ping) {
         unsent_.append("PONG\r\n");
-      } else if (frame.kind == FrameKind::error) {
+      } else if (frame.kind == FrameKind::error && !may_disconnect_) {
         fail("received the error " + frame.text);
       }
     }
@@ -63,7 +72,7 @@ void LoadConnection::read(const std::function<void(const Frame&)>& on_message) {
     fail("received an invalid frame: " + frames_.violation());
   }
   if (pipe.is_at_end() || !wire_.ends[0].has_socket) {
-    fail("was disconnected");
+    may_disconnect_ ? close() : fail("was disconnected");
   }
   stage_.network.on_space(wire_, 1);
   flush();

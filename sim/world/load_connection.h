@@ -19,6 +19,14 @@ class LoadConnection {
 
   // Buffers a message until the next flush(). `reply` may be empty.
   void publish(std::string_view subject, std::string_view reply, std::string_view payload);
+  void publish_with_id(std::string_view subject, std::string_view reply, std::string_view id,
+                       std::string_view payload);
+  // From now on, an error or a disconnect is no violation.
+  void allow_disconnect() { may_disconnect_ = true; }
+  bool is_open() const { return wire_.ends[0].has_socket; }
+  bool has_input() const {
+    return is_open() && (wire_.to(0).has_arrived() || wire_.to(0).is_at_end());
+  }
   // Whether the socket would accept more than is buffered.
   bool has_capacity() const { return unsent_.size() < wire_.from(0).space(); }
   void flush();
@@ -37,6 +45,7 @@ class LoadConnection {
   std::string name_;
   std::string unsent_;
   ServerFrames frames_;
+  bool may_disconnect_ = false;
 };
 
 }  // namespace rubus::sim

@@ -258,7 +258,12 @@ void Node::carry_out_later(std::uint32_t shard) {
   const auto chunks = static_cast<std::int64_t>(disk(shard).chunks_of_next());
   const Duration delay =
       microseconds(usual_us / 2 + usual_us * chunks / 64 + static_cast<std::int64_t>(jitter));
-  stage_.agenda.add(stage_.now + delay, [this, shard, epoch = epoch_] {
+  std::erase_if(slowdowns_, [this](const auto& each) { return each.second <= stage_.now; });
+  Instant begin = stage_.now;
+  for (const auto& [extra, until] : slowdowns_) {
+    begin = std::max(begin, std::min(stage_.now + extra, until));
+  }
+  stage_.agenda.add(begin + delay, [this, shard, epoch = epoch_] {
     if (!is_up(epoch)) {
       return;
     }

@@ -43,6 +43,8 @@ class Node {
   void fail_next_write();
   void fill_disks();
   void mend_disks();
+  // Each operation takes `extra` longer, but no delay lasts beyond `until`.
+  void slow_disks(Duration extra, Instant until) { slowdowns_.emplace_back(extra, until); }
   void jump_clock(Duration by) { clock_offset_ = clock_offset_ + by; }
   // After a broken ensure: the insides are in an unknown state, not even their end is safe.
   void abandon();
@@ -112,6 +114,7 @@ class Node {
   Duration clock_offset_;
   bool is_host_up_ = false;
   std::vector<Directory> directories_;  // by shard
+  std::vector<std::pair<Duration, Instant>> slowdowns_;
   std::uint64_t disks_made_ = 0;
 
   std::vector<Run> runs_;  // by shard; none: the process is down

@@ -11,6 +11,7 @@
 #include "sim/model/cluster_model.h"
 #include "sim/scenario/scenario.h"
 #include "sim/world/canary.h"
+#include "sim/world/run_history.h"
 
 namespace rubus::sim {
 
@@ -29,6 +30,7 @@ struct RunOptions {
   bool keeps_digests = false;    // the state digest after each step
   bool keeps_bytes = false;      // what was written to each wire
   bool keeps_recording = false;  // of shard 0 of node 0
+  bool keeps_history = false;    // the events of all nodes, for a timeline
   bool elides_payloads = true;
   std::uint64_t describe_at_step = 0;  // 0: nowhere
 };
@@ -57,6 +59,7 @@ struct RunResult {
   MarkCounts marks{};     // by place in reached_names
   bool has_canary_sung = false;
   std::string trace;
+  RunHistory history;
 
   bool is_good() const { return violations.empty(); }
 };

@@ -22,6 +22,7 @@ struct Stage {
   void violate(const std::string& what);
   // Nothing should be put into words while the trace is off.
   void note(const std::string& what) { trace.add(now, result.steps, what); }
+  std::int64_t elapsed_us() const { return (now - began).nanoseconds / 1000; }
   bool has_failed() const { return !result.violations.empty(); }
 
   const Scenario scenario;

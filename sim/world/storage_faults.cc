@@ -48,7 +48,9 @@ void StorageFaults::play(const Fault& fault, Node& node) {
     node.start_later(fault.us);
     excuse(node, end + reopen_bound);
   }
-  expect_healthy_at_the_end(node);
+  if (stage_.scenario.script == nullptr) {  // a script states its own expectations
+    expect_healthy_at_the_end(node);
+  }
 }
 
 void StorageFaults::excuse(const Node& node, Instant end) {

@@ -50,17 +50,20 @@ World::World(const Scenario& scenario, const RunOptions& options)
   };
   stage_.network.on_arrival = [this, is_node, node_at](Wire& wire, std::size_t end) {
     is_node(wire, end) ? node_at(wire, end).on_arrival(wire, end)
+    : script_          ? script_->on_ready(wire)
     : workloads_       ? workloads_->on_readable(wire)
                        : clients_.on_arrival(wire);
   };
   stage_.network.on_space = [this, is_node, node_at](Wire& wire, std::size_t end) {
     is_node(wire, end) ? node_at(wire, end).on_space(wire, end)
+    : script_          ? script_->on_ready(wire)
     : workloads_       ? workloads_->on_writable(wire)
                        : clients_.on_space(wire);
   };
   stage_.network.on_reset = [this, is_node, node_at](Wire& wire, std::size_t end) {
     wire.ends[end].has_socket = false;
     is_node(wire, end) ? node_at(wire, end).on_reset(wire, end)
+    : script_          ? script_->on_ready(wire)
     : workloads_       ? workloads_->on_readable(wire)
                        : clients_.on_reset(wire);
   };
@@ -73,7 +76,12 @@ World::World(const Scenario& scenario, const RunOptions& options)
 
 // A model that can judge a scenario is attached here.
 void World::attach_checks() {
-  if (!stage_.scenario.workloads.empty()) {
+  if (stage_.options.keeps_history) {
+    stage_.checks.push_back(&capture_.emplace(stage_));
+  }
+  if (stage_.scenario.script != nullptr) {
+    stage_.checks.push_back(&script_.emplace(stage_, nodes_, faults_));
+  } else if (!stage_.scenario.workloads.empty()) {
     stage_.checks.push_back(&workloads_.emplace(stage_, nodes_));
   } else if (has_streams(stage_.scenario)) {
     stage_.checks.push_back(&stream_sets_.emplace(stage_.scenario));
@@ -205,7 +213,7 @@ void World::tell_of(const Node& node, std::uint32_t shard, const ShardStep& step
 
 void World::happen() {
   stage_.now = std::max(stage_.now, stage_.agenda.next());
-  if (++stage_.result.events > events_max) {
+  if (++stage_.result.events > events_max * (script_ ? 20 : 1)) {
     return stage_.violate("the world does not come to rest");
   }
   stage_.agenda.take()();
@@ -238,7 +246,7 @@ void World::rest(Duration time) {
 
 // All steps, the end of every fault, and what it takes the servers to find each other again.
 void World::settle() {
-  if (workloads_ && stage_.scenario.steps.empty()) {
+  if (script_ || (workloads_ && stage_.scenario.steps.empty())) {
     return;
   }
   if (!stage_.scenario.steps.empty()) {
@@ -257,8 +265,8 @@ void World::settle() {
 
 // Everybody is there and reads; everybody asks.
 void World::probe() {
-  if (workloads_) {
-    while (!stage_.has_failed() && !workloads_->is_done()) {
+  if (script_ || workloads_) {
+    while (!stage_.has_failed() && !(script_ ? script_->is_done() : workloads_->is_done())) {
       happen();
     }
     return rest(seconds(2));
@@ -351,10 +359,11 @@ void World::judge() {
     }
     check->violations.clear();
   }
-  if (!stage_.has_failed()) {
+  if (!stage_.has_failed() && !script_) {
     check_memory();
   }
-  if (!stage_.has_failed() && (has_streams(stage_.scenario) || workloads_) && nodes_.size() > 1) {
+  if (!stage_.has_failed() && (has_streams(stage_.scenario) || workloads_ || script_) &&
+      nodes_.size() > 1) {
     if (const std::string what = compare_replicas(nodes_); !what.empty()) {
       stage_.violate(what);
     }

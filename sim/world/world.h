@@ -22,7 +22,9 @@
 #include "sim/world/clients.h"
 #include "sim/world/errands.h"
 #include "sim/world/faults.h"
+#include "sim/world/history_capture.h"
 #include "sim/world/node.h"
+#include "sim/world/script_runner.h"
 #include "sim/world/stage.h"
 #include "sim/world/stream_users.h"
 #include "sim/world/workloads.h"
@@ -70,6 +72,8 @@ class World {
   std::optional<StreamCheck> streams_;
   std::optional<StreamSetCheck> stream_sets_;
   std::optional<Workloads> workloads_;
+  std::optional<ScriptRunner> script_;
+  std::optional<HistoryCapture> capture_;
   std::optional<RecordingWriter> recorder_;
   std::uint32_t recorded_epoch_ = 0;
   Digest chain_;
