@@ -61,8 +61,11 @@ add_library(rubus_io STATIC
   disk/file_system.cc
   disk/shard_folder.cc
   disk/stored_logs.cc
+  history/history_files.cc
+  history/history_writer.cc
   shard/flight_recorder.cc
   shard/job_pool.cc
+  shard/recording_files.cc
   shard/shard_group.cc
   shard/shard_loop.cc
   shard/shard_loop_perform.cc
@@ -85,6 +88,7 @@ add_library(rubus_io STATIC
   commands/bench_command.cc
   commands/bench_report.cc
   commands/bench_runs.cc
+  commands/incident_command.cc
   commands/message_commands.cc
   commands/message_text.cc
   commands/stored_stream.cc

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "io/commands/bench_command.h"
+#include "io/commands/incident_command.h"
 #include "io/commands/message_commands.h"
 #include "io/commands/stream_commands.h"
 #include "io/config/command_line.h"
@@ -33,7 +34,8 @@ constexpr SubCommand sub_commands[] = {
     {"inspect", rubus::io::run_inspect}, {"pub", rubus::io::run_pub},
     {"sub", rubus::io::run_sub},         {"request", rubus::io::run_request},
     {"stream", rubus::io::run_stream},   {"bench", rubus::io::run_bench},
-    {"repair", rubus::io::run_repair},   {"recover", rubus::io::run_recover},
+    {"repair", rubus::io::run_repair},   {"incident", rubus::io::run_incident},
+    {"recover", rubus::io::run_recover},
 };
 
 int complain(const std::string& text) {

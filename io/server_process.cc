@@ -172,9 +172,12 @@ bool ServerProcess::open_tls() {
 
 bool ServerProcess::make_shards() {
   config_load_time_ = now_wall();
+  const RecordingSettings recording{config_.record_file,
+                                    static_cast<std::uint64_t>(config_.record_max_mb) << 20U,
+                                    static_cast<std::uint32_t>(config_.record_keep)};
   const auto problem =
       shards_.make(told_options(), std::max(config_.shards, 1U), entropy_, config_load_time_,
-                   config_.record_file, config_.engine.jetstream.enabled ? &data_ : nullptr);
+                   recording, config_.engine.jetstream.enabled ? &data_ : nullptr);
   if (problem) {
     log_.fatal(*problem);
     return false;

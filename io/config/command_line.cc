@@ -133,6 +133,12 @@ std::optional<std::string> refuse_flags(const FlagReading& reading) {
   if (reading.profile_port != 0) {
     return unsupported_flag("profile");
   }
+  if (reading.config.record_max_mb < 1 || reading.config.record_max_mb > 1'048'576) {
+    return "--record_max_mb must be between 1 and 1048576";
+  }
+  if (reading.config.record_keep < 0 || reading.config.record_keep > 100) {
+    return "--record_keep must be between 0 and 100";
+  }
   return std::nullopt;
 }
 

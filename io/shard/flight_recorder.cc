@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
 #include <utility>
@@ -24,7 +25,9 @@ FlightRecorder::~FlightRecorder() {
 }
 
 std::optional<std::string> FlightRecorder::open(const std::string& path,
-                                                const RecordingHeader& header) {
+                                                const RecordingHeader& header,
+                                                std::uint64_t bytes_max) {
+  bytes_left_ = bytes_max;
   file_ = ::open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
   if (file_ < 0) {
     return "cannot record to " + path + ": " + std::strerror(errno);
@@ -61,22 +64,34 @@ void FlightRecorder::finish(const DurableShard& shard) {
 
 void FlightRecorder::flush() {
   const char* place = buffer_.data();
-  std::size_t left = file_ < 0 ? 0 : buffer_.size();
+  // At the limit the last record is cut, as by a crash.
+  const bool is_full = buffer_.size() > bytes_left_;
+  std::size_t left =
+      file_ < 0 ? 0
+                : static_cast<std::size_t>(std::min<std::uint64_t>(buffer_.size(), bytes_left_));
+  bytes_left_ -= left;
   while (left > 0) {
     const ssize_t written = ::write(file_, place, left);
     if (written < 0 && errno == EINTR) {
       continue;
     }
     if (written <= 0) {
-      trouble_ = std::string("recording stopped: ") + std::strerror(errno);
-      ::close(file_);
-      file_ = -1;
+      stop(std::strerror(errno));
       break;
     }
     place += written;
     left -= static_cast<std::size_t>(written);
   }
   buffer_.clear();
+  if (is_full && file_ >= 0) {
+    stop("the file has reached --record_max_mb");
+  }
+}
+
+void FlightRecorder::stop(const std::string& reason) {
+  trouble_ = "recording stopped: " + reason;
+  ::close(file_);
+  file_ = -1;
 }
 
 std::string FlightRecorder::take_trouble() { return std::exchange(trouble_, {}); }

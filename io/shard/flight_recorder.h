@@ -2,8 +2,8 @@
 //
 // The bytes are those of engine/seam/recording.h; here are only buffer and file. What is buffered
 // reaches the file when 256 KiB came together, once a second, at an orderly stop, and from the
-// abort hook when an invariant broke. A file that cannot be written ends the recording, not the
-// server. Payload bodies are left out; passwords are not: treat the file as a secret (mode 0600).
+// abort hook when an invariant broke. A write error or the size limit ends the recording, not the
+// server. The file holds passwords and stream data: treat it as a secret (mode 0600).
 #pragma once
 
 #include <optional>
@@ -23,7 +23,8 @@ class FlightRecorder {
 
   // Why not, or nothing.
   [[nodiscard]] std::optional<std::string> open(const std::string& path,
-                                                const RecordingHeader& header);
+                                                const RecordingHeader& header,
+                                                std::uint64_t bytes_max);
 
   void append_batch(const InputBatch& batch);
   void after_step(const DurableShard& shard);
@@ -34,9 +35,12 @@ class FlightRecorder {
   std::string take_trouble();
 
  private:
+  void stop(const std::string& reason);
+
   RecordingWriter writer_;
   std::string buffer_;
   Instant flushed_at_{};
+  std::uint64_t bytes_left_ = 0;
   int file_ = -1;
   std::string trouble_;
 };

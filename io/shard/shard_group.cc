@@ -10,6 +10,8 @@
 
 #include "io/disk/data_directory.h"
 #include "io/disk/disk_threads.h"
+#include "io/history/history_files.h"
+#include "io/history/history_writer.h"
 #include "io/process/ensure_abort.h"
 #include "io/process/signals_blocked.h"
 #include "io/shard/flight_recorder.h"
@@ -32,8 +34,18 @@ Duration job_waiting_max(const Options& options) {
                    options.cluster.authentication_timeout, options.leaf.authentication_timeout});
 }
 
-void flush_recorder(void* recorder, const char*) {
-  static_cast<FlightRecorder*>(recorder)->flush();
+// What a shard saves when an invariant fails.
+struct Evidence {
+  FlightRecorder* recorder;
+  HistoryWriter* history;
+};
+
+void save_evidence(void* argument, const char* text) {
+  const Evidence& evidence = *static_cast<Evidence*>(argument);
+  evidence.recorder->flush();
+  if (evidence.history != nullptr) {
+    evidence.history->append_failure(text);
+  }
 }
 
 // An accepted socket on its way to its shard, closed if it never gets there.
@@ -87,13 +99,15 @@ ShardGroup::~ShardGroup() {
   for (const std::unique_ptr<Shard>& shard : shards_) {
     shard->loop.reset();
   }
-  set_abort_hook(nullptr, nullptr);
 }
 
 std::optional<std::string> ShardGroup::make(const Options& options, std::uint32_t count,
                                             EntropySource& entropy, WallTime started,
-                                            const std::string& record_file,
+                                            const RecordingSettings& recording,
                                             const DataDirectory* data) {
+  if (auto problem = rotate_recordings(recording)) {
+    return problem;
+  }
   jobs_ = std::make_unique<JobPool>(job_threads_max, job_waiting_max(options));
   has_finished_.assign(count, false);
   last_adopter_ = count - 1;
@@ -101,11 +115,14 @@ std::optional<std::string> ShardGroup::make(const Options& options, std::uint32_
     Options own = options;
     own.shard = ShardPlace{i, count};
     try {
-      if (auto problem = make_shard(own, i, entropy.seed(), started, record_file)) {
+      if (auto problem = make_shard(own, i, entropy.seed(), started, recording)) {
         return problem;
       }
       if (data != nullptr && i < data->shards()) {
         open_disk(*shards_.back(), data->shard_folder(i));
+      }
+      if (data != nullptr && i == 0) {
+        open_history(options);
       }
     } catch (const boost::system::system_error& problem) {
       return std::string("Can't open an event descriptor: ") + problem.what();
@@ -119,7 +136,7 @@ std::optional<std::string> ShardGroup::make(const Options& options, std::uint32_
 
 std::optional<std::string> ShardGroup::make_shard(const Options& options, std::uint32_t index,
                                                   std::uint64_t seed, WallTime started,
-                                                  const std::string& record_file) {
+                                                  const RecordingSettings& recording) {
   shards_.push_back(std::make_unique<Shard>());
   Shard& shard = *shards_.back();
   shard.index = index;
@@ -141,18 +158,29 @@ std::optional<std::string> ShardGroup::make_shard(const Options& options, std::u
     shard.mailbox->post([resolved](Shard& self) { self.loop->push(resolved); });
   });
   shard.loop = std::make_unique<ShardLoop>(context, options, seed, started, wishes_of(shard));
-  if (record_file.empty()) {
+  if (recording.file.empty()) {
     return std::nullopt;
   }
   RecordingHeader header;
   header.seed = seed;
   header.started = started;
-  header.build = own_version;
+  header.build = options.identity.git_commit.empty() ? own_version : options.identity.git_commit;
   header.options = options;
   header.elides_payloads = may_elide_payloads(options);
   shard.loop->record_to(&shard.recorder);
-  return shard.recorder.open(index == 0 ? record_file : record_file + "." + std::to_string(index),
-                             header);
+  return shard.recorder.open(recording.path(0, index), header, recording.bytes_max);
+}
+
+void ShardGroup::open_history(const Options& options) {
+  const std::string folder = history_folder(options.jetstream.store_dir);
+  const auto warn = [this](const std::string& text) { wishes_.log({LogLevel::warning, text}); };
+  StoredHistory stored = read_history(folder);
+  if (!stored.error.empty()) {
+    warn("The event history is incomplete: " + stored.error);
+  }
+  history_ = std::make_unique<HistoryWriter>(folder, options.identity.server_name, warn);
+  first_loop()->push(HistoryLoaded{std::move(stored.records)});
+  first_loop()->write_history_to(history_.get());
 }
 
 void ShardGroup::open_disk(Shard& shard, const std::string& folder) {
@@ -337,9 +365,11 @@ void ShardGroup::end_recording(Shard& shard) {
 }
 
 void ShardGroup::live(Shard& shard) {
-  set_abort_hook(&flush_recorder, &shard.recorder);
+  Evidence evidence{&shard.recorder, history_.get()};
+  set_abort_hook(&save_evidence, &evidence);
   shard.loop->run();
   end_recording(shard);
+  set_abort_hook(nullptr, nullptr);
 }
 
 bool ShardGroup::start_threads() {

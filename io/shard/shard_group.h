@@ -25,12 +25,14 @@
 
 #include "io/process/entropy_source.h"
 #include "io/shard/job_pool.h"
+#include "io/shard/recording_files.h"
 #include "io/shard/shard_loop.h"
 #include "io/socket/tls_context.h"
 
 namespace rubus::io {
 
 class DataDirectory;
+class HistoryWriter;
 
 class ShardGroup {
  public:
@@ -48,12 +50,11 @@ class ShardGroup {
   ShardGroup& operator=(const ShardGroup&) = delete;
   ~ShardGroup();
 
-  // Makes `count` shards, none of which runs yet. `record_file`: empty, or what the recordings are
-  // called: FILE, FILE.1, FILE.2 … `data`: where streams are kept; null: there are none. Why not,
-  // or nothing.
+  // Makes `count` shards, none of which runs yet. `data`: where streams are kept; null: there are
+  // none. Why not, or nothing.
   [[nodiscard]] std::optional<std::string> make(const Options& options, std::uint32_t count,
                                                 EntropySource& entropy, WallTime started,
-                                                const std::string& record_file,
+                                                const RecordingSettings& recording,
                                                 const DataDirectory* data);
 
   // Takes over accepted, non-blocking descriptors.
@@ -76,7 +77,8 @@ class ShardGroup {
 
   std::optional<std::string> make_shard(const Options& options, std::uint32_t index,
                                         std::uint64_t seed, WallTime started,
-                                        const std::string& record_file);
+                                        const RecordingSettings& recording);
+  void open_history(const Options& options);
   void open_disk(Shard& shard, const std::string& folder);
   void join_siblings();
   ShardLoop* first_loop() const;
@@ -89,6 +91,7 @@ class ShardGroup {
 
   boost::asio::io_context& context_;
   const Wishes wishes_;
+  std::unique_ptr<HistoryWriter> history_;  // null without a data directory
   std::vector<std::unique_ptr<Shard>> shards_;
   std::vector<std::unique_ptr<SiblingPipe>> pipes_;  // outlive no thread, but every loop
   std::unique_ptr<JobPool> jobs_;                    // its threads post to the shards' mailboxes

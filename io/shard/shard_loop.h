@@ -37,6 +37,7 @@
 namespace rubus::io {
 
 class FlightRecorder;
+class HistoryWriter;
 class LoopBell;
 class SiblingPipe;
 
@@ -64,6 +65,7 @@ class ShardLoop {
 
   // `recorder` outlives the loop; null: nothing is recorded.
   void record_to(FlightRecorder* recorder) { recorder_ = recorder; }
+  void write_history_to(HistoryWriter* history) { history_ = history; }
 
   // For handshakes that begin from now on.
   void set_tls(TlsContexts tls) { tls_ = std::move(tls); }
@@ -185,6 +187,7 @@ class ShardLoop {
   EntropySource entropy_;
   DurableShard shard_;
   FlightRecorder* recorder_ = nullptr;
+  HistoryWriter* history_ = nullptr;
   TlsContexts tls_;
   std::shared_ptr<const TlsContext> tls_unset_;
   std::unique_ptr<Dialer> dialer_;

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <array>
 
+#include "io/history/history_writer.h"
 #include "io/process/clock_source.h"
 #include "io/process/start_pages.h"
 #include "io/shard/shard_loop.h"
@@ -57,6 +58,9 @@ void ShardLoop::perform() {
 
 // What others do for the shard.
 void ShardLoop::perform_requests() {
+  if (history_ != nullptr && !output_.events.empty()) {
+    history_->append(output_.events);
+  }
   for (Job& job : output_.jobs) {
     wishes_.job(std::move(job));
   }

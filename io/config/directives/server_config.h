@@ -96,6 +96,8 @@ struct ServerConfig {
   std::string pid_file;
   std::string ports_file_dir;
   std::string record_file;  // --record: flight recording of every batch
+  std::int64_t record_max_mb = 256;
+  std::int64_t record_keep = 3;
   std::vector<ConfigWarning> warnings;
   std::vector<StartRefusal> start_errors;  // found while reading; `-t` passes over them
 };

@@ -3,7 +3,7 @@
 # Usage: cmake -DOUTPUT=dashboard_page.cc -P embed.cmake
 # In page.html a line "@name@" stands for the file of that name beside it. The result depends on
 # those files alone (no date, no path), so builds are reproducible.
-foreach(part page.html page.css words.js parts.js page.js)
+foreach(part page.html page.css words.js parts.js raft.js page.js)
   # As hexadecimal digits: CMake would take semicolons and brackets in text for lists.
   file(READ ${CMAKE_CURRENT_LIST_DIR}/${part} bytes HEX)
   if(part STREQUAL page.html)

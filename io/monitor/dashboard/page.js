@@ -438,6 +438,7 @@ async function refresh() {
     nodes || varz.routes ? ask('routez') : null,
     nodes || varz.leafnodes ? ask('leafz') : null, ask('accstatz'), askStreams(),
     askSlow()]);
+  showRaft(jsz?.meta_cluster ? await ask('raftz?acc=*') : null);
   byId('main').hidden = false;
   byId('main').classList.remove('stale');
   byId('silence').hidden = true;

@@ -41,8 +41,9 @@ class GroupTest : public ::testing::Test {
                             group_->stop();
                           },
                   });
-    ASSERT_EQ(group_->make(options, shards, entropy_, now_wall(), record_file, nullptr),
-              std::nullopt);
+    ASSERT_EQ(
+        group_->make(options, shards, entropy_, now_wall(), {record_file, 1U << 20U, 0}, nullptr),
+        std::nullopt);
     listener_.start(
         "Client",
         [this](int descriptor, const Address& remote) { group_->adopt_client(descriptor, remote); },
@@ -282,7 +283,7 @@ TEST_F(GroupTest, the_end_of_the_process_is_the_end_of_every_shard) {
   for (const auto& each : clients) {
     EXPECT_TRUE(each->has_ended());
   }
-  for (const char* suffix : {"", ".1", ".2"}) {
+  for (const char* suffix : {"", ".shard1", ".shard2"}) {
     EXPECT_EQ(::unlink((recording + suffix).c_str()), 0) << suffix << ": one recording per shard";
   }
 }

@@ -269,7 +269,7 @@ TEST_F(ShardLoopTest, what_is_recorded_replays_to_the_same_digest) {
     RecordingHeader header;
     header.seed = 1;
     header.options = plain_options();
-    ASSERT_EQ(recorder.open(path, header), std::nullopt);
+    ASSERT_EQ(recorder.open(path, header, 1U << 30U), std::nullopt);
     loop_->record_to(&recorder);
     const auto one = client();
     one->send("SUB a 1\r\nPUB a 5\r\nhello\r\nPING\r\n");
