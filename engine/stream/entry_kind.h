@@ -23,6 +23,7 @@ enum class EntryKind : std::uint8_t {
   clock_set_back = 13,         // later messages may have timestamps from this earlier time on
   memory_consumers_lost = 14,  // a standalone server restarted; their messages stay
   // From feature level 2 on.
+  sequences_skipped = 20,  // the next message gets this sequence
   consumer_restored = 30,  // a consumer begins at the position from a backup
 };
 

@@ -87,6 +87,18 @@ void MessageTable::push_absent(WallTime time) {
   }
 }
 
+void MessageTable::skip_to(std::uint64_t next, WallTime time) {
+  ensure(next >= end_, "sequences only grow");
+  constexpr std::uint64_t filled_gap_max = 48;  // more empty rows cost more than a new page
+  while (end_ < next && next - end_ <= filled_gap_max) {
+    push_absent(time);
+  }
+  end_ = next;
+  if (empty()) {
+    first_ = end_;
+  }
+}
+
 // So many new messages, the first and the last of them with these sequences.
 void MessageTable::count(SubjectNumber number, std::uint64_t first, std::uint64_t last,
                          std::uint64_t messages) {

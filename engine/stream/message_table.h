@@ -35,6 +35,8 @@ class MessageTable {
   const StreamSubject& push(std::string_view subject, std::uint32_t size, WallTime time);
   // The next sequence is used up without a message.
   void push_absent(WallTime time);
+  // Leaves the sequences below `next` without a message.
+  void skip_to(std::uint64_t next, WallTime time);
 
   bool has(std::uint64_t sequence) const;
   MessageFacts at(std::uint64_t sequence) const;

@@ -64,6 +64,33 @@ std::uint64_t StreamWriter::store(const MessageView& message, const PublishHeade
     submit(SkippedEntry{message.time, logs_id ? std::optional(headers.message_id) : std::nullopt});
     return sequence;
   }
+  append_message(message, headers, source);
+  return sequence;
+}
+
+void StreamWriter::store_at(std::uint64_t sequence, const MessageView& message,
+                            const PublishHeaders& headers, const Slice* source) {
+  ensure(sequence > state_.stream().last_sequence(), "a sequence is used once");
+  skip_to(sequence);
+  if (message.time < state_.stream().last_time()) {
+    submit(ClockSetBackEntry{message.time});
+  }
+  if (state_.stream().config().is_restoring) {
+    append_message(message, headers, source);
+  } else {
+    store(message, headers, source);
+  }
+}
+
+void StreamWriter::skip_to(std::uint64_t next) {
+  if (next > state_.stream().last_sequence() + 1) {
+    submit(SkipToEntry{next});
+  }
+}
+
+void StreamWriter::append_message(const MessageView& message, const PublishHeaders& headers,
+                                  const Slice* source) {
+  const std::uint64_t sequence = state_.stream().last_sequence() + 1;
   begin_entry();
   const Slice body =
       source == nullptr
@@ -74,7 +101,6 @@ std::uint64_t StreamWriter::store(const MessageView& message, const PublishHeade
     write_message_start(text, message.time, message.subject, message.header_size);
   });
   apply(MessageEntry{sequence, message, headers});
-  return sequence;
 }
 
 std::uint64_t StreamWriter::store_batch(const std::deque<BatchMember>& members) {

@@ -40,6 +40,12 @@ class StreamWriter {
   // Returns the sequence. `source` is the buffer that holds the body, or null to copy it.
   std::uint64_t store(const MessageView& message, const PublishHeaders& headers,
                       const Slice* source);
+  // Stores a copy of another stream's message unchanged. Its sequence must be above the last one;
+  // its time may be earlier. This and skip_to() need feature level 2.
+  void store_at(std::uint64_t sequence, const MessageView& message, const PublishHeaders& headers,
+                const Slice* source);
+  // Makes `next` the sequence of the next message, unless the stream is there or further already.
+  void skip_to(std::uint64_t next);
   // After a crash the log has all of the messages or none. Returns the last sequence.
   std::uint64_t store_batch(const std::deque<BatchMember>& members);
   // After store(): purges what the message's own entry does not, namely the matches of a wildcard
@@ -80,6 +86,8 @@ class StreamWriter {
     scheduler_.request_end_round();
     write_progress();
   }
+  void append_message(const MessageView& message, const PublishHeaders& headers,
+                      const Slice* source);
   void log_step(const Consumer& consumer, StepMark mark, std::uint64_t sequence);
 
   JetStreamContext& context_;

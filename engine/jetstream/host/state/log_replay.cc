@@ -49,6 +49,8 @@ bool LogReplay::dispatch(const StoredEntry& entry) {
       return replay_progress(reader);
     case EntryKind::skipped:
       return decode_and_apply<SkippedEntry>(reader);
+    case EntryKind::sequences_skipped:
+      return decode_and_apply<SkipToEntry>(reader);
     case EntryKind::stream_config:
       return decode_and_apply<StreamIdentity>(reader);
     case EntryKind::purged:

@@ -57,6 +57,14 @@ bool ReplicaState::execute(const SkippedEntry& entry) {
   return true;
 }
 
+bool ReplicaState::execute(const SkipToEntry& entry) {
+  if (entry.number <= stream_.last_sequence() || entry.number > 2 * chosen_sequence_max) {
+    return false;
+  }
+  stream_.saved_messages().skip_to(entry.number, stream_.last_time());
+  return true;
+}
+
 bool ReplicaState::execute(const ClockSetBackEntry& entry) {
   if (entry.time >= stream_.last_time()) {
     return false;

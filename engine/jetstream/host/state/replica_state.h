@@ -70,6 +70,7 @@ class ReplicaState {
   bool execute(const MessageEntry& entry);
   bool execute(const DiscardedMessage& message);
   bool execute(const SkippedEntry& entry);
+  bool execute(const SkipToEntry& entry);
   bool execute(const ClockSetBackEntry& entry);
   bool execute(const StreamIdentity& entry);
   bool execute(const PurgedEntry& entry);

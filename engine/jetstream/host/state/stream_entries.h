@@ -58,6 +58,7 @@ struct NumberEntry {
   }
 };
 using BatchEntry = NumberEntry<EntryKind::batch>;  // the number of entries that follow
+using SkipToEntry = NumberEntry<EntryKind::sequences_skipped>;
 using ConsumerDeletedEntry = NumberEntry<EntryKind::consumer_deleted>;
 
 template <EntryKind Kind>
