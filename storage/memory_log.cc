@@ -2,18 +2,14 @@
 
 #include <algorithm>
 
-#include "engine/base/ensure.h"
-
 namespace rubus {
 
 void MemoryLog::add(BlockPool& pool, std::uint64_t sequence, std::string_view text,
                     std::string_view body) {
-  ensure(messages_.empty() || std::prev(messages_.end())->first < sequence,
-         "a new message comes behind all others");
   pool_ = &pool;
   std::string& bytes = messages_.emplace_hint(messages_.end(), sequence, std::string())->second;
   bytes.reserve(text.size() + body.size());
-  bytes.append(text).append(body);
+  bytes.assign(text).append(body);
 }
 
 void MemoryLog::drop(std::uint64_t first, std::uint64_t last) {

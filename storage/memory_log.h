@@ -15,6 +15,7 @@ namespace rubus {
 
 class MemoryLog {
  public:
+  // Replaces a message with the same sequence.
   void add(BlockPool& pool, std::uint64_t sequence, std::string_view text, std::string_view body);
   void drop(std::uint64_t first, std::uint64_t last);
   void read(const ReadMessages& wish, MessagesRead& answer) const;

@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <iterator>
+#include <type_traits>
 #include <utility>
 #include <variant>
 
 #include "engine/base/ensure.h"
+#include "engine/seam/memory_log_id.h"
 #include "storage/journal/dropped_chunk.h"
 
 namespace rubus {
@@ -45,7 +47,9 @@ void Store::on(const DiskDone& answer, Events& events) {
     return;
   }
   if (recovery_ != nullptr) {
+    const std::size_t first_found = events.size();
     recovery_->on(done, events);
+    reopen_memory_logs(events, first_found);
     if (recovery_->is_done()) {
       open();
     }
@@ -63,6 +67,8 @@ void Store::on(const DiskDone& answer, Events& events) {
     }
     if (!is_ready_ && superblocks_.is_written()) {
       is_ready_ = true;
+      unclaimed_logs_.clear();
+      save_missing_memory_votes();
       events.push_back(StoreReady{
           {ledger_.newest_log()}, std::move(damage_), journal_.identity(), std::move(lost_)});
     }
@@ -111,10 +117,77 @@ void Store::open() {
   recovery_.reset();
 }
 
+// The journal has only the vote of a replicated memory log. After an outage the rest still exists.
+void Store::reopen_memory_logs(Events& events, std::size_t first) {
+  for (std::size_t at = first; at < events.size(); ++at) {
+    auto* const found = std::get_if<LogFound>(&events[at]);
+    if (found == nullptr || !is_replicated_memory_log(found->log)) {
+      continue;
+    }
+    found->vote.log = found->log;
+    found->vote.is_whole = false;
+    if (auto kept = unclaimed_logs_.extract(found->log)) {
+      EntriesFound tail = kept.mapped().reopen(*found);
+      replicated_memory_logs_.insert(std::move(kept));
+      events.emplace(events.begin() + static_cast<std::ptrdiff_t>(at) + 1, std::move(tail));
+    } else {
+      replicated_memory_logs_.try_emplace(found->log, blocks_, found->log)
+          .first->second.note_vote(found->vote);
+    }
+  }
+}
+
+void Store::save_memory_vote(SaveVote vote) {
+  if (ledger_.find(vote.log.value) == nullptr) {
+    journal_.keep_together(2 * head_bytes);
+    Events none;
+    carry_out(OpenLog{vote.log, false}, {}, none);
+  }
+  vote.is_whole = false;  // the next process will not have the entries
+  scribe_.append_vote(vote);
+}
+
+void Store::save_missing_memory_votes() {
+  for (const auto& [id, log] : replicated_memory_logs_) {
+    const Log* const stored = ledger_.find(id.value);
+    if (stored == nullptr || stored->shared == nullptr ||
+        stored->shared->vote.term != log.vote().term ||
+        stored->shared->vote.vote != log.vote().vote) {
+      save_memory_vote(log.vote());
+    }
+  }
+}
+
+template <class Request>
+void Store::carry_out_in_memory(const Request& request, const StoreWishes& all, Events& events) {
+  ReplicatedMemoryLog& log =
+      replicated_memory_logs_.try_emplace(request.log, blocks_, request.log).first->second;
+  if constexpr (std::is_same_v<Request, AppendEntry>) {
+    log.append(request, std::string_view(all.text).substr(request.text_at, request.text_size),
+               events);
+  } else if constexpr (std::is_same_v<Request, SaveVote>) {
+    log.note_vote(request);
+    save_memory_vote(request);
+  } else if constexpr (std::is_same_v<Request, DropLog>) {
+    replicated_memory_logs_.erase(request.log);
+    carry_out(request, all, events);
+  } else if constexpr (!std::is_same_v<Request, OpenLog>) {
+    log.perform(request, events);
+  }
+}
+
 void Store::perform(const StoreWishes& wishes, Events& events) {
   ensure(wishes.list.empty() || is_ready_, "wishes come after StoreReady");
   for (const StoreWish& wish : wishes.list) {
-    std::visit([&](const auto& each) { carry_out(each, wishes, events); }, wish);
+    std::visit(
+        [&](const auto& each) {
+          if (is_replicated_memory_log(each.log)) {
+            carry_out_in_memory(each, wishes, events);
+          } else {
+            carry_out(each, wishes, events);
+          }
+        },
+        wish);
   }
   if (!cleaner_.is_working() || throttle_.wake_at() <= now_) {
     throttle_.release(events);

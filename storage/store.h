@@ -46,6 +46,7 @@
 #include "storage/ledger/ledger.h"
 #include "storage/memory_log.h"
 #include "storage/message_reader.h"
+#include "storage/replicated_memory_log.h"
 #include "storage/scribe.h"
 #include "storage/space/space_manager.h"
 #include "storage/space/write_throttle.h"
@@ -69,7 +70,11 @@ class Store {
   Instant wake_at() const;
 
   // Logs in memory outlive a failed store, and are served while its successor is not ready.
-  void take_memory_logs(Store& failed) { memory_logs_.swap(failed.memory_logs_); }
+  void take_memory_logs(Store& failed) {
+    memory_logs_.swap(failed.memory_logs_);
+    unclaimed_logs_.swap(failed.unclaimed_logs_);
+    unclaimed_logs_.merge(failed.replicated_memory_logs_);
+  }
   bool is_in_memory(LogId log) const { return memory_logs_.contains(log.value); }
   // Skips the requests for other logs: the engine made them before it learned of the failure.
   void perform_in_memory(const StoreWishes& wishes, std::vector<StoreEvent>& events);
@@ -106,6 +111,12 @@ class Store {
   void carry_out(const ReadCheckpoint& wish, const StoreWishes& all, Events& events);
   void carry_out(const AdoptMessage& wish, const StoreWishes& all, Events& events);
 
+  template <class Request>
+  void carry_out_in_memory(const Request& request, const StoreWishes& all, Events& events);
+  void reopen_memory_logs(Events& events, std::size_t first);
+  void save_memory_vote(SaveVote vote);
+  void save_missing_memory_votes();
+
   void open();
   void note_journal_progress();
   Log& log_of(LogId id);
@@ -137,6 +148,8 @@ class Store {
   std::string damage_;                   // until StoreReady tells it
   std::vector<LostLog> lost_;            // likewise
   SortedMap<std::uint64_t, MemoryLog> memory_logs_;
+  SortedMap<LogId, ReplicatedMemoryLog> replicated_memory_logs_;
+  SortedMap<LogId, ReplicatedMemoryLog> unclaimed_logs_;  // of a failed store, until recovery ends
   LogId recent_id_;  // of recent_: entries come in runs of one log
   Log* recent_ = nullptr;
 };

@@ -33,6 +33,7 @@ void MemoryCensus::count() {
     std::uint64_t bytes = stream_overhead + stream.memory_bytes() + host->held_reply_bytes();
     if (host->keeps_payloads_in_memory()) {
       bytes += stream.bytes() + stream.messages().messages() * StreamHost::memory_message_overhead;
+      bytes += host->group() == nullptr ? 0 : host->checkpoints().retained_log_bytes();
     }
     for (const auto& [name, consumer] : host->consumers()) {
       bytes += consumer->memory_bytes();

@@ -21,6 +21,7 @@ enum class CommandKind : std::uint8_t {
   stream_adopted = 6,
   move_finished = 7,
   node_evacuated = 8,
+  memory_stream_reseeded = 10,
   restore_ended = 15,
 };
 
@@ -142,6 +143,12 @@ void write_one(PackWriter& writer, const MoveFinished& command) {
   writer.number(command.group.value);
   writer.number(command.assigned_at);
 }
+void write_one(PackWriter& writer, const MemoryStreamReseeded& command) {
+  writer.byte(static_cast<std::uint8_t>(CommandKind::memory_stream_reseeded));
+  writer.number(command.group.value);
+  writer.number(command.term);
+  writer.number(command.survivor.value);
+}
 void write_one(PackWriter& writer, const RestoreEnded& command) {
   writer.byte(static_cast<std::uint8_t>(CommandKind::restore_ended));
   writer.number(command.group.value);
@@ -221,6 +228,9 @@ bool read_catalogue_entry(std::string_view bytes, CatalogueCommand& command) {
       break;
     case CommandKind::restore_ended:
       command = RestoreEnded{{reader.number()}, reader.truth()};
+      break;
+    case CommandKind::memory_stream_reseeded:
+      command = MemoryStreamReseeded{{reader.number()}, reader.number(), {reader.number()}};
       break;
     case CommandKind::node_evacuated:
       command = NodeEvacuated{{reader.number()}, std::string(reader.text())};

@@ -88,10 +88,17 @@ struct RestoreEnded {
   GroupId group;
   bool is_complete = false;
 };
+// The group of a memory stream has lost its quorum and starts again in `term` from the log of
+// `survivor`. The replicas record this as their vote, so the catalogue keeps no state for it.
+struct MemoryStreamReseeded {
+  GroupId group;
+  std::uint64_t term = 0;
+  MemberId survivor;
+};
 
 using CatalogueCommand =
     std::variant<NodeKnown, NodeGone, StreamWanted, StreamUnwanted, FeatureLevelRaised,
-                 StreamAdopted, MoveFinished, NodeEvacuated, RestoreEnded>;
+                 StreamAdopted, MoveFinished, NodeEvacuated, RestoreEnded, MemoryStreamReseeded>;
 
 // An entry of the group's log.
 std::string catalogue_entry(const CatalogueCommand& command);
@@ -181,6 +188,9 @@ class Catalogue {
   GroupId apply_one(std::uint64_t index, const StreamAdopted& command);
   GroupId apply_one(std::uint64_t index, const MoveFinished& command);
   GroupId apply_one(std::uint64_t index, const RestoreEnded& command);
+  static GroupId apply_one(std::uint64_t /*index*/, const MemoryStreamReseeded& /*command*/) {
+    return {};
+  }
   GroupId apply_one(std::uint64_t index, const NodeEvacuated& command);
   void write_sections(PackWriter& writer) const;
   bool read_section(PackReader& reader);

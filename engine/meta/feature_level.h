@@ -32,6 +32,8 @@ inline constexpr FeatureLevel stream_features = 2;  // its stream settings
 // RestoreEnded, EntryKind::consumer_restored, withheld payloads in checkpoints.
 inline constexpr FeatureLevel backups = 2;
 inline constexpr FeatureLevel skipped_message_ids = 2;  // SkippedEntry::message_id
+// Memory streams off the disk: MemoryStreamReseeded, NodeFrame::replica_status.
+inline constexpr FeatureLevel memory_logs = 2;
 }  // namespace feature
 
 }  // namespace rubus

@@ -9,6 +9,7 @@
 #include <cstdint>
 
 #include "engine/raft/raft_types.h"
+#include "engine/seam/memory_log_id.h"
 #include "engine/seam/store.h"
 
 namespace rubus {
@@ -17,7 +18,7 @@ inline constexpr GroupId catalogue_group{1};
 inline constexpr std::uint64_t shared_logs = std::uint64_t{1} << 40U;
 inline constexpr std::uint64_t later_logs = std::uint64_t{1} << 60U;  // alone again
 // How often a node may get a stream back.
-inline constexpr std::uint64_t returns_max = later_logs / shared_logs - 2;
+inline constexpr std::uint64_t returns_max = memory_log_bit / shared_logs - 2;
 
 // Of a checkpoint: the part that is the group's own (RaftGroup::write_state).
 inline constexpr std::uint64_t raft_state_key = ~std::uint64_t{0};

@@ -194,7 +194,8 @@ std::string trouble_of(const MonitorFacts& facts, GroupId id, const CatalogueStr
       facts.context.wall - stream.created < replica_patience) {
     return {};
   }
-  if (group == nullptr || group->log().last().index == 0) {
+  if (group == nullptr || group->log().last().index == 0 ||
+      (is_replicated_memory_log(group->log_id()) && !group->is_whole() && group->lag() == 0)) {
     return std::string(health_reasons::replica_empty);
   }
   const Instant well_at = facts.jetstream.replication()->groups().kept_up_at(id);

@@ -30,6 +30,7 @@
 #include "engine/raft/membership.h"
 #include "engine/raft/raft_context.h"
 #include "engine/raft/raft_message.h"
+#include "engine/seam/memory_log_id.h"
 
 namespace rubus {
 
@@ -95,6 +96,11 @@ class RaftGroup {
   // Whether hand_over() would find somebody.
   bool has_heir(MemberId to) const { return find_heir(to) != nullptr; }
   bool is_handing_over() const { return heir_.value != 0; }
+  // For a group that cannot elect a leader because too many members lost their logs. Votes even if
+  // this log is not whole. Returns false if the term is past or already has a vote.
+  bool vote_by_decision(std::uint64_t term, MemberId candidate);
+  // Every member must have voted for this one in its term, and none may have a more current log.
+  void lead_by_decision(const Membership& members);
   // Answered by ReadAnswered.
   void read(ReadTicket ticket);
   // The application is about to return to an older state by itself; apply_from() follows.
@@ -128,6 +134,7 @@ class RaftGroup {
   RaftRole role() const { return role_; }
   std::uint64_t term() const { return term_; }
   MemberId vote() const { return vote_; }
+  MemberId durable_vote() const { return is_vote_durable() ? vote_ : MemberId(); }
   MemberId leader() const { return leader_; }
   std::uint64_t commit() const { return commit_; }
   std::uint64_t applied() const { return applied_; }
@@ -138,7 +145,9 @@ class RaftGroup {
   bool is_whole() const { return is_whole_; }
   // Whether this member can store a new message, and a quorum has the disk space to commit it.
   bool has_space() const { return can_store_messages() && has_quorum_with_space(); }
-  bool can_store_messages() const { return context_.space_left == SpaceLeft::for_replication; }
+  bool can_store_messages() const {
+    return context_.space_left == SpaceLeft::for_replication || is_replicated_memory_log(log_id_);
+  }
   bool has_quorum_with_space() const;
   // Everybody has everything: until somebody speaks of this group, or others fall silent, on_time()
   // has nothing to do.

@@ -26,12 +26,12 @@ void erase(std::vector<MemberId>& members, MemberId member) {
 // ---- wishes -------------------------------------------------------------------------------------
 
 bool RaftGroup::may_propose() const {
-  return is_leading() && context_.space_left != SpaceLeft::none &&
+  return is_leading() && (context_.space_left != SpaceLeft::none || can_store_messages()) &&
          uncommitted_before_ + uncommitted_behind_ < context_.settings.uncommitted_bytes_max;
 }
 
 bool RaftGroup::has_quorum_with_space() const {
-  if (context_.without_space.empty()) {
+  if (context_.without_space.empty() || is_replicated_memory_log(log_id_)) {
     return true;
   }
   const auto with_space = std::ranges::count_if(membership().voters, [this](MemberId voter) {

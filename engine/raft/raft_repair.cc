@@ -5,6 +5,7 @@
 // Which is: all that the leader had in its log when it was asked after this member's start. What
 // was acknowledged to this leader lies below; what to earlier ones and became certain, the leader
 // has, because a quorum of whole logs elected it. The ticket keeps older answers out.
+#include "engine/raft/own_entry.h"
 #include "engine/raft/raft_group.h"
 
 namespace rubus {
@@ -38,6 +39,30 @@ void RaftGroup::check_repair() {
     save_vote();
     saved_term_ = 0;  // the same vote, but nobody may count on it before the disk has this, too
   }
+}
+
+bool RaftGroup::vote_by_decision(std::uint64_t term, MemberId candidate) {
+  if (has_failed_ || term < term_ || term > term_max || (term == term_ && vote_.value != 0)) {
+    return false;
+  }
+  if (term > term_) {
+    enter_term(term);
+  }
+  report(RaftEventKind::voted, candidate);
+  vote_ = candidate;
+  save_vote();
+  return true;
+}
+
+// The members that lost their logs count for a commit only after their repair.
+void RaftGroup::lead_by_decision(const Membership& members) {
+  ensure(role_ != RaftRole::leader && durable_vote() == context_.self, "a term has one leader");
+  is_whole_ = true;
+  save_vote();
+  append(own_entry(context_, {term_, log_.last().index + 1}, &members));
+  role_ = RaftRole::candidate;
+  is_handover_ = false;
+  lead();
 }
 
 }  // namespace rubus

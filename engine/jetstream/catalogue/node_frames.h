@@ -26,8 +26,10 @@ enum class NodeFrame : std::uint8_t {
   message_answer = 65,
   disk_full = 66,  // this and the next have no content (cluster_space.h)
   disk_has_space = 67,
-  proposal = 68,  // a metadata command for the meta leader
-  report = 69,    // node_report.h
+  proposal = 68,                // a metadata command for the meta leader
+  report = 69,                  // node_report.h
+  replica_status_request = 72,  // memory_recovery.h
+  replica_status = 73,
 };
 
 // Version and kind; the rest is packed behind them.

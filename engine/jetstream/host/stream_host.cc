@@ -16,7 +16,7 @@ StreamHost::StreamHost(JetStreamContext& context, AccountStreams& streams, std::
       number_(number),
       log_(context.step, context.groups, log),
       role_(group() == nullptr ? StreamRole::leader : StreamRole::follower),
-      state_(context, streams, *this, std::move(config), created, group() != nullptr),
+      state_(context, streams, *this, std::move(config), created, log_),
       admission_(std::make_unique<PublishAdmission>(context, *this, state_.usage().id_quota())),
       expiry_(std::make_unique<StreamExpiry>(context.step, state_.mutable_stream(), writer_,
                                              *admission_)) {}
@@ -229,6 +229,7 @@ bool StreamHost::restore(std::uint64_t checkpoint, std::vector<CheckpointPart>& 
 
 bool StreamHost::apply(const StoredEntry& entry) {
   state_.consumers().set_replaying(true);
+  checkpoints_.note_replayed(entry.bytes.size());
   const bool is_valid = log_.take(entry.index) && replay_.replay(entry);
   state_.consumers().set_replaying(false);
   commits_.catch_up();

@@ -57,13 +57,12 @@ class StreamHost {
   std::uint32_t number() const { return number_; }
   const ReplicaState& state() const { return state_; }
   const Stream& stream() const { return state_.stream(); }
+  const StreamCheckpoints& checkpoints() const { return checkpoints_; }
   StreamWriter& writer() { return writer_; }
   PublishAdmission& admission() { return *admission_; }
   DamagedMessages& damaged() { return damaged_; }
   StreamAdvisories advisories() const { return {context_, account(), stream()}; }
-  bool keeps_payloads_in_memory() const {
-    return group() == nullptr && stream().config().storage == StorageKind::memory;
-  }
+  bool keeps_payloads_in_memory() const { return state_.usage().is_in_memory(); }
 
   // ---- log --------------------------------------------------------------------------------------
   const StreamLog& log() const { return log_; }

@@ -16,8 +16,6 @@ namespace rubus {
 namespace {
 
 constexpr Duration look_interval = milliseconds(100);
-// Longer than other servers of a cluster take to hear that a stream is not here any more.
-constexpr Duration farewell = milliseconds(50);
 
 constexpr std::size_t catalogue_bytes_max = std::size_t{256} << 20U;
 
@@ -123,6 +121,7 @@ void Replication::on(LogFound& found) {
     adoption_.on(found);
     return;
   }
+  memory_.on_log_found(found.log);
   const std::string state = take_raft_state(found.parts);
   RaftGroup& group = groups_.add(id, found.log);
   bool is_right = group.restore(found, state);
@@ -152,6 +151,19 @@ void Replication::on(EntriesFound& found) {
     streams_.lose(found.log, "its Raft log has a gap");
     groups_.remove(group->id());
   }
+}
+
+MemoryReplicas::Callbacks Replication::memory_callbacks() {
+  return {[this](GroupId group) { checkpoints_due_.insert(group); },
+          [this](GroupId group) { leave(group); },
+          [this](LogFound& log, EntriesFound& entries) {
+            on(log);
+            on(entries);
+            if (RaftGroup* const group = groups_.use(group_of(log.log))) {
+              group->begin();
+              reassigned_.insert(group->id());
+            }
+          }};
 }
 
 void Replication::begin(const StoreReady& ready) {
@@ -210,6 +222,10 @@ bool Replication::on_frame(MemberId from, const Slice& frame) {
       return repair_.on_question(from, text);
     case NodeFrame::message_answer:
       return repair_.on_answer(from, frame);
+    case NodeFrame::replica_status_request:
+      return memory_.on_frame(from, NodeFrame::replica_status_request, text);
+    case NodeFrame::replica_status:
+      return memory_.on_frame(from, NodeFrame::replica_status, text);
     case NodeFrame::disk_full:
       space_.on_report(from, true);
       return true;
@@ -233,13 +249,12 @@ void Replication::end_round() {
     look();
     watch_space();
   }
-  if (!leaving_.empty()) {
-    leave_now();
-  }
+  transfers_.transfer_due();
+  memory_.end_round();
   take_news();
   // After a halt, Raft counts entries as applied that the state does not contain.
   if (!checkpoints_due_.empty() && catalogue_.halt_reason().empty()) {
-    std::erase_if(checkpoints_due_, [this](GroupId id) { return try_checkpoint(id); });
+    erase_if(checkpoints_due_, [this](GroupId id) { return try_checkpoint(id); });
     take_news();
   }
 }
@@ -272,11 +287,7 @@ void Replication::end_step() {
 }
 
 Instant Replication::wake_at() const {
-  Instant at = std::min(groups_.wake_at(), look_at_);
-  for (const auto& [group, leaving] : leaving_) {
-    at = std::min(at, leaving.at);
-  }
-  return at;
+  return std::min({groups_.wake_at(), look_at_, transfers_.wake_at()});
 }
 
 // ---- disk space ---------------------------------------------------------------------------------
@@ -296,7 +307,7 @@ void Replication::watch_space() {
 void Replication::request_checkpoints() {
   checkpoints_due_.clear();
   std::as_const(groups_).for_each(
-      [this](const RaftGroup& group) { checkpoints_due_.push_back(group.id()); });
+      [this](const RaftGroup& group) { checkpoints_due_.insert(group.id()); });
 }
 
 // False: a snapshot transfer still needs the current checkpoint. Runs after take_news(), when the
@@ -389,8 +400,7 @@ void Replication::apply(GroupId group, const RaftEntry& entry) {
 
 void Replication::leave(GroupId group) {
   snapshots_.forget(group);
-  leaving_.erase(group);
-  hidden_.erase(group);
+  transfers_.forget(group);
   led_.erase(group);
   streams_.drop(groups_.log_of(group));
   groups_.remove(group);
@@ -403,6 +413,9 @@ void Replication::on_news(CommitAdvanced& news) {
     carry_out(catalogue_.on(news));
   } else if (StreamHost* const home = home_of(news.group)) {
     home->on_durable(news.index);
+    if (home->keeps_payloads_in_memory()) {
+      memory_.on_commit(*home);
+    }
   }
 }
 
@@ -426,7 +439,7 @@ void Replication::make_again(GroupId group) {
 }
 
 void Replication::on(CheckpointRead& read) {
-  if (snapshots_.on(read)) {
+  if (snapshots_.on(read) || memory_.consume(read)) {
     return;
   }
   const auto asked = undoing_.find(read.ticket);
@@ -533,66 +546,6 @@ bool Replication::on_dismissal(std::string_view text) {
     give_up(group);
   }
   return reader.is_done();
-}
-
-// ---- others shall lead --------------------------------------------------------------------------
-
-bool Replication::hand_over(GroupId group, MemberId to) {
-  const RaftGroup* const known = groups_.find(group);
-  if (known == nullptr || known->role() != RaftRole::leader || !known->has_heir(to)) {
-    return false;
-  }
-  const bool is_new = leaving_.emplace(group, Leaving{to, context_.step.now + farewell}).second;
-  if (StreamHost* const home = home_of(group); is_new && home != nullptr) {
-    home->conceal();
-    hidden_.insert(group);
-  }
-  return true;
-}
-
-// Others send their messages here again where the heir did not take over in time.
-void Replication::show_kept() {
-  for (auto at = hidden_.begin(); at != hidden_.end();) {
-    const RaftGroup* const group = groups_.find(*at);
-    StreamHost* const home = home_of(*at);
-    if (leaving_.find(*at) != leaving_.end() || (group != nullptr && group->is_handing_over())) {
-      ++at;
-      continue;
-    }
-    if (group != nullptr && group->role() == RaftRole::leader && home != nullptr) {
-      home->reveal();
-    }
-    at = hidden_.erase(at);
-  }
-}
-
-void Replication::leave_now() {
-  for (auto at = leaving_.begin(); at != leaving_.end();) {
-    if (at->second.at > context_.step.now) {
-      ++at;
-      continue;
-    }
-    const auto [id, leaving] = *at;
-    at = leaving_.erase(at);
-    streams_.write_progress();
-    if (StreamHost* const home = home_of(id)) {
-      home->flush_lazy_entries();  // the transferee must have the whole log on its disk
-    }
-    if (RaftGroup* const group = groups_.use(id)) {
-      group->hand_over(leaving.to);
-    }
-  }
-}
-
-bool Replication::hand_over_all() {
-  reports_.set_stopping();
-  bool leads = false;
-  std::as_const(groups_).for_each([&](const RaftGroup& group) {
-    if (group.role() == RaftRole::leader) {
-      leads = group.is_handing_over() || hand_over(group.id(), {}) || leads;
-    }
-  });
-  return leads;
 }
 
 }  // namespace rubus

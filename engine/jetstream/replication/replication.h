@@ -25,6 +25,8 @@
 #include "engine/jetstream/replication/cluster_advisories.h"
 #include "engine/jetstream/replication/cluster_space.h"
 #include "engine/jetstream/replication/leader_balancer.h"
+#include "engine/jetstream/replication/leader_transfers.h"
+#include "engine/jetstream/replication/memory/memory_replicas.h"
 #include "engine/jetstream/replication/message_repair.h"
 #include "engine/jetstream/replication/report_exchange.h"
 #include "engine/jetstream/replication/roll_call.h"
@@ -66,7 +68,9 @@ class Replication {
   void begin_step();
   template <class Event>
   void on(Event& event) {
-    groups_.on(event);
+    if (!memory_.consume(event)) {
+      groups_.on(event);
+    }
   }
   void on(CheckpointRead& read);
   void on(SpaceChanged& changed);
@@ -76,6 +80,9 @@ class Replication {
   Instant wake_at() const;
   // False: the checkpoint of the log has to stay as it is for now.
   bool may_save(LogId log) const {
+    if (is_replicated_memory_log(log)) {
+      return memory_.may_checkpoint(*groups_.find_by_log(log));
+    }
     return context_.is_disk_full || !snapshots_.needs_checkpoint(groups_.find_by_log(log)->id());
   }
   // Every group that has changed saves a checkpoint as soon as it can.
@@ -84,9 +91,12 @@ class Replication {
   // ---- for requests -----------------------------------------------------------------------------
   // Somebody else shall lead in a moment: one of them, or whoever is nearest. False: there is
   // nobody.
-  bool hand_over(GroupId group, MemberId to);
+  bool hand_over(GroupId group, MemberId to) { return transfers_.start(group, to); }
   // Before this server goes. False: it leads nothing any more.
-  bool hand_over_all();
+  bool hand_over_all() {
+    reports_.set_stopping();
+    return transfers_.start_all();
+  }
 
   template <class V>
   void visit(V& v) const {
@@ -128,8 +138,7 @@ class Replication {
   void exchange_reports();
   void note_offers();
   void stop_if_removed();
-  void leave_now();
-  void show_kept();
+  MemoryReplicas::Callbacks memory_callbacks();
 
   JetStreamContext& context_;
   StreamTable& streams_;
@@ -146,13 +155,9 @@ class Replication {
                            [this](GroupId group, MemberId to) { return hand_over(group, to); }};
   QuorumWatch quorum_watch_{context_, streams_};
   Instant stop_at_ = Instant::never();  // set once this server knows that it was removed
-  std::vector<GroupId> checkpoints_due_;
-  struct Leaving {
-    MemberId to;
-    Instant at;  // until then messages that were sent here may still arrive
-  };
-  SortedMap<GroupId, Leaving> leaving_;
-  SortedSet<GroupId> hidden_;  // streams that others are to lead, and do not yet for certain
+  LeaderTransfers transfers_{context_, streams_, groups_};
+  MemoryReplicas memory_{context_, streams_, links_, memory_callbacks()};
+  SortedSet<GroupId> checkpoints_due_;
   SortedMap<GroupId, std::vector<AssignmentReply>> owed_;
   SortedSet<GroupId> led_;                  // their streams have applied the whole log and serve
   SortedSet<GroupId> unsettled_;            // led here, not yet as the catalogue wants them

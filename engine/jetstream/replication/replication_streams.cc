@@ -25,6 +25,9 @@ bool Replication::has_current_metadata() const {
 
 void Replication::carry_out(const std::vector<CatalogueKeeper::Change>& changes) {
   for (const CatalogueKeeper::Change& change : changes) {
+    if (const auto* const reseeded = std::get_if<MemoryStreamReseeded>(&change.command)) {
+      memory_.on_decision(*reseeded);
+    }
     if (change.group == GroupId()) {
       continue;
     }
@@ -76,12 +79,17 @@ void Replication::settle_stream(GroupId id) {
   const CatalogueStream* const stream = catalogue.find(id);
   const RaftGroup* const group = groups_.find(id);
   const MemberId self = groups_.self();
+  if (stream != nullptr && stream->config.storage == StorageKind::memory) {
+    memory_.track(id);
+  }
   if (stream != nullptr && has(stream->members, self)) {
     const std::uint64_t returns = stream->departures_of(self);
     const bool is_adopted_here =
         stream->adopted_log != LogId() && returns == 0 && has(stream->founders, self);
     if (group == nullptr && !is_adopted_here && returns <= returns_max &&
-        !streams_.lost().contains(log_of(id, returns))) {
+        !streams_.lost().contains(log_of(id, returns)) &&
+        !streams_.lost().contains(memory_log_for(log_of(id, returns))) &&
+        !memory_.is_migrating(id)) {
       found(id, *stream);
     }
     return;
@@ -100,7 +108,7 @@ void Replication::settle_stream(GroupId id) {
 
 void Replication::found(GroupId id, const CatalogueStream& stream) {
   const std::uint64_t returns = stream.departures_of(groups_.self());
-  const LogId log = log_of(id, returns);
+  const LogId log = memory_.choose_log(stream, log_of(id, returns));
   context_.step.store->list.emplace_back(OpenLog{log, false});
   RaftGroup& group = groups_.add(id, log);
   group.begin();
@@ -227,6 +235,7 @@ void Replication::look() {
   settle_streams();
   if (has_current_metadata()) {
     adoption_.offer();
+    memory_.update();
   }
   exchange_reports();
   balancer_.update();
@@ -234,7 +243,7 @@ void Replication::look() {
   stop_if_removed();
   roll_call_.look();
   repair_.look();
-  show_kept();
+  transfers_.resume_failed();
   reconcile_led_streams();
   for (auto at = owed_.begin(); at != owed_.end();) {
     std::erase_if(at->second, [this](const AssignmentReply& each) {

@@ -6,13 +6,14 @@
 namespace rubus {
 
 ReplicaState::ReplicaState(JetStreamContext& context, AccountStreams& account, StreamHost& host,
-                           StreamConfig config, WallTime created, bool is_replicated)
+                           StreamConfig config, WallTime created, const StreamLog& log)
     : step_(context.step),
-      is_replicated_(is_replicated),
+      is_replicated_(log.group() != nullptr),
       stream_(std::move(config), created, context.step.table_seed),
       consumers_(context, host),
       usage_(context, account, stream_,
-             !is_replicated && stream_.config().storage == StorageKind::memory) {}
+             is_replicated_ ? is_replicated_memory_log(log.id())
+                            : stream_.config().storage == StorageKind::memory) {}
 
 bool ReplicaState::is_outstanding(const Consumer& consumer, std::uint64_t sequence) const {
   const MessageTable& messages = stream_.messages();

@@ -12,6 +12,7 @@
 #include "engine/jetstream/host/state/payload_pin.h"
 #include "engine/jetstream/host/state/stream_entries.h"
 #include "engine/jetstream/host/state/usage_charge.h"
+#include "engine/jetstream/host/stream_log.h"
 
 namespace rubus {
 
@@ -28,7 +29,7 @@ class ReplicaState {
  public:
   // `host` is passed on to the consumers.
   ReplicaState(JetStreamContext& context, AccountStreams& account, StreamHost& host,
-               StreamConfig config, WallTime created, bool is_replicated);
+               StreamConfig config, WallTime created, const StreamLog& log);
 
   // Returns false if the entry cannot follow the current state.
   template <class Entry>
@@ -43,6 +44,7 @@ class ReplicaState {
   Stream& mutable_stream() { return stream_; }
   const ConsumerSet& consumers() const { return consumers_; }
   ConsumerSet& consumers() { return consumers_; }
+  const UsageCharge& usage() const { return usage_; }
   UsageCharge& usage() { return usage_; }
   ReleasedPayloads& released() { return released_; }
   const PayloadPin& pin() const { return pin_; }

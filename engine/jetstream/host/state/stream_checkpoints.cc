@@ -57,6 +57,12 @@ bool StreamCheckpoints::is_due() const {
          std::max(replayed_entries_max, bytes_ / checkpoint_bytes_per_entry);
 }
 
+std::uint64_t StreamCheckpoints::log_bytes() const {
+  constexpr std::uint64_t entry_overhead = 112;
+  return log_.written_bytes() - written_bytes_ + replayed_bytes_ +
+         (log_.last() - index_) * entry_overhead;
+}
+
 std::string StreamCheckpoints::encode_root() const {
   const Stream& stream = state_.stream();
   std::string bytes;
@@ -113,6 +119,9 @@ void StreamCheckpoints::save() {
   }
   checkpoint.is_compressed = stream.config().compression != Compression::none;
   stream.saved_messages().forget_changes();
+  previous_log_bytes_ = log_bytes();
+  written_bytes_ = log_.written_bytes();
+  replayed_bytes_ = 0;
   index_ = log_.last();
   if (const RaftGroup* const group = log_.group(); group != nullptr) {
     group->write_state(checkpoint.parts.emplace_back(CheckpointPart{raft_state_key, {}}).bytes,

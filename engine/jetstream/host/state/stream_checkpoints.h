@@ -20,6 +20,12 @@ class StreamCheckpoints {
   bool is_outdated() const { return log_.last() != index_; }
   // True if so many entries follow the checkpoint that they would slow down a restart.
   bool is_due() const;
+  std::uint64_t size() const { return bytes_; }
+  // The memory that a log in memory needs for the entries after the checkpoint, and for all that
+  // it retains.
+  std::uint64_t log_bytes() const;
+  std::uint64_t retained_log_bytes() const { return log_bytes() + previous_log_bytes_; }
+  void note_replayed(std::uint64_t bytes) { replayed_bytes_ += bytes; }
   // The state must match the end of the log, and a replicated log must be committed.
   void save();
   // Returns false if the parts are malformed.
@@ -35,6 +41,9 @@ class StreamCheckpoints {
   const Account& account_;
   StreamLog& log_;
   ReplicaState& state_;
+  std::uint64_t written_bytes_ = 0;   // of the log, at the last checkpoint
+  std::uint64_t replayed_bytes_ = 0;  // since then
+  std::uint64_t previous_log_bytes_ = 0;
   bool has_withheld_part_ = false;
   std::uint64_t index_ = 0;  // of the last checkpoint
   std::uint64_t bytes_ = 0;  // that it wrote; 0 if it was restored

@@ -22,6 +22,7 @@ class UsageCharge {
   UsageCharge(const UsageCharge&) = delete;
   UsageCharge& operator=(const UsageCharge&) = delete;
 
+  bool is_in_memory() const { return is_in_memory_; }
   MessageIdQuota& id_quota() { return id_quota_; }
   // Call after the stream has changed.
   void update() {
