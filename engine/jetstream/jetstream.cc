@@ -32,7 +32,7 @@ std::string_view payload_of(const PublishCommand& publish) {
 // take the name or the subjects of a file stream.
 bool needs_store(const ApiCall& call, std::string_view subject) {
   return call.streams.find(call.name(0)) == nullptr || subject.starts_with("STREAM.CREATE.") ||
-         subject.starts_with("STREAM.UPDATE.");
+         subject.starts_with("STREAM.UPDATE.") || subject.starts_with("STREAM.SNAPSHOT.");
 }
 
 }  // namespace
@@ -55,6 +55,7 @@ void JetStream::start() {
 }
 
 void JetStream::stop() {
+  transfers_.clear();
   stop_listening();
   streams_.clear();
 }
@@ -140,6 +141,7 @@ void JetStream::listen(AccountStreams& streams) {
 }
 
 void JetStream::count_interest(const Account& account) const {
+  transfers_.count_interest(account);
   for (const auto& [number, home] : streams_.all()) {
     home->count_interest(account);
   }
@@ -185,6 +187,7 @@ void JetStream::end_round() {
   if (scrub_->wake_at() <= context_.step.now) {
     scrub_->go_on();
   }
+  transfers_.end_round();
   streams_.write_touched();
   if (wants_checkpoints_) {
     wants_checkpoints_ = false;
@@ -212,6 +215,7 @@ void JetStream::end_round() {
 void JetStream::halt(const std::string& reason) {
   state_ = State::failed;
   trouble_ = reason;
+  transfers_.clear();
   context_.step.log(LogLevel::error, "JetStream stopped: " + reason);
   stop_listening();
   for (const auto& [number, home] : streams_.all()) {
@@ -252,7 +256,8 @@ Instant JetStream::wake_at() const {
   if (state_ != State::serving) {
     return context_.drops.wake_at();
   }
-  return std::min({scrub_->wake_at(), census_.wake_at(), context_.drops.wake_at(),
+  return std::min({scrub_->wake_at(), census_.wake_at(), transfers_.wake_at(),
+                   context_.drops.wake_at(),
                    replication_ == nullptr ? Instant::never() : replication_->wake_at()});
 }
 
@@ -326,6 +331,9 @@ bool JetStream::serve(const Service& service, const MessageSource& source,
                     source, publish);
     case Ear::acknowledgement:
       return on_acknowledgement(*streams, publish);
+    case Ear::transfer:
+      return transfers_.on_message(streams->account, publish.subject, payload_of(publish),
+                                   publish.reply);
     case Ear::flow:
       return on_flow_answer(*streams, publish);
   }
@@ -357,7 +365,11 @@ bool JetStream::on_api(AccountStreams& streams, std::string_view subject,
     return begin_direct_get(context_, streams, subject.substr(direct_prefix.size()), call.body,
                             publish.reply);
   }
-  fill_asker(streams, source, call.asker);
+  // The advisories of a backup or restore name the client too.
+  if (context_.post.is_heard(streams.account, api_audit_subject) ||
+      subject.starts_with("STREAM.SNAPSHOT.") || subject.starts_with("STREAM.RESTORE.")) {
+    fill_asker(streams, source, call.asker);
+  }
   if (!context_.has_capacity_for_requests() || !put_off_.empty() || state_ == State::starting) {
     put_off(call, subject);
   } else {
@@ -369,9 +381,6 @@ bool JetStream::on_api(AccountStreams& streams, std::string_view subject,
 // Who watches the API is told who asked.
 void JetStream::fill_asker(const AccountStreams& streams, const MessageSource& source,
                            RequestInfo& asker) {
-  if (!context_.post.is_heard(streams.account, api_audit_subject)) {
-    return;
-  }
   context_.delivery.tell_server(source, asker);
   context_.delivery.tell_asker(source, true, asker);
   if (source.kind == ConnectionKind::route) {  // a route does not say which of its clients asked
@@ -493,7 +502,7 @@ void JetStream::on_request(ApiCall& call, std::string_view subject) {
   call.replication = replication_.get();
   for (const std::span<const ApiEndpoint> part :
        {lifecycle_endpoints(), cluster_endpoints(), placement_endpoints(), stream_endpoints(),
-        consumer_endpoints()}) {
+        consumer_endpoints(), transfer_endpoints()}) {
     for (const ApiEndpoint& endpoint : part) {
       if (call.is_for(endpoint, subject)) {
         context_.work += 100;

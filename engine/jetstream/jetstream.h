@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "engine/jetstream/api/call.h"
+#include "engine/jetstream/backup/transfers.h"
 #include "engine/jetstream/context/account_streams.h"
 #include "engine/jetstream/context/jetstream_context.h"
 #include "engine/jetstream/context/kept_message.h"
@@ -156,6 +157,7 @@ class JetStream {
   std::deque<OwnMessage> own_;
   std::size_t own_bytes_ = 0;
   MemoryCharge queue_memory_{context_.step.memory, MemoryUse::queues};
+  Transfers transfers_{context_, streams_};
   MemoryCensus census_{context_, streams_};
   bool wants_checkpoints_ = false;
 

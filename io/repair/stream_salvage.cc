@@ -195,6 +195,14 @@ void StreamSalvage::fill_to(std::uint64_t sequence) {
 }
 
 SaveCheckpoint StreamSalvage::finish(const std::function<void(const StoredEntry&)>& keep) {
+  if (StreamConfig config = stream_->stream().config();
+      std::exchange(config.is_restoring, false) && report_.lost_entries > 0) {
+    // The entry that completed its restore may be lost, and the server would then delete it.
+    const StreamIdentity identity{stream_->host().account().name(), stream_->stream().created(),
+                                  config};
+    stream_->apply_new(StreamIdentity::kind,
+                       [&identity](PackWriter& writer) { identity.write(writer); });
+  }
   const MessageTable& table = stream_->stream().messages();
   SalvageCursor messages(journal_, log_, SalvageCursor::Of::messages);
   for (std::uint64_t at = table.first(); at < table.end(); at = table.next(at + 1)) {

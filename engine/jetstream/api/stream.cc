@@ -155,22 +155,13 @@ void get_message(ApiCall& call) {
       messages.has(sequence) ? messages.at(sequence).size : 0);
 }
 
-// Of a later feature: said rather than left unanswered.
-void not_yet(ApiCall& call) {
-  ApiError error = api_errors::bad_request;
-  error.description = "backup and restore are not supported by this server yet";
-  call.refuse(error);
-}
-
 constexpr std::string_view no_page = R"(,"total":0,"offset":0,"limit":0)";
 
-constexpr std::array<ApiEndpoint, 6> endpoints = {{
+constexpr std::array<ApiEndpoint, 4> endpoints = {{
     {"STREAM.INFO.*", "stream_info", no_page, info},
     {"STREAM.PURGE.*", "stream_purge", R"(,"purged":0)", purge},
     {"STREAM.MSG.DELETE.*", "stream_msg_delete", "", delete_message},
     {"STREAM.MSG.GET.*", "stream_msg_get", "", get_message},
-    {"STREAM.SNAPSHOT.*", "stream_snapshot", "", not_yet},
-    {"STREAM.RESTORE.*", "stream_restore", R"(,"deliver_subject":"")", not_yet},
 }};
 
 }  // namespace

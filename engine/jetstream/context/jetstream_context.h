@@ -31,7 +31,7 @@ class MetaGroup;
 
 // What the subscriptions of JetStream in an account are for; of messages for streams see
 // StreamHost.
-enum class Ear : std::uint32_t { api, domain_api, acknowledgement, flow };
+enum class Ear : std::uint32_t { api, domain_api, acknowledgement, flow, transfer };
 
 struct JetStreamContext {
   // Of the API: requests may say which one they need (Nats-Required-Api-Level).

@@ -1,0 +1,169 @@
+#include "engine/jetstream/backup/archive_loader.h"
+
+#include <algorithm>
+
+#include "engine/base/text_number.h"
+#include "engine/jetstream/backup/backup_errors.h"
+#include "engine/jetstream/backup/saved_consumers.h"
+#include "engine/jetstream/backup/transfer.h"
+#include "engine/jetstream/context/account_room.h"
+#include "engine/jetstream/host/publish_admission.h"
+#include "engine/text/go_text.h"
+
+namespace rubus {
+
+namespace {
+
+constexpr std::size_t deletions_per_entry = 4096;
+// Expiry visits every run of ascending timestamps.
+constexpr std::uint64_t clock_steps_max = 10'000;
+// A stored message can exceed max_payload by the headers that a server has added.
+constexpr std::size_t added_headers_max = 4096;
+
+}  // namespace
+
+ArchiveLoader::ArchiveLoader(const ApiCall& request, std::uint64_t first_sequence)
+    : context_(request.context),
+      table_(request.table),
+      first_sequence_(first_sequence),
+      reader_(context_.step.memory.share(6, std::uint64_t{1} << 30U)) {}
+
+void ArchiveLoader::feed(std::string_view chunk) {
+  reader_.feed(chunk);
+  has_all_input_ = chunk.empty();
+  needs_input_ = false;
+}
+
+void ArchiveLoader::load(StreamHost& host) {
+  while (!error_.has_value() && !needs_input_ && !is_complete() &&
+         host.admission().has_capacity()) {
+    if (deletions_.sequences.size() >= (stage_ == Stage::consumers ? 1 : deletions_per_entry)) {
+      flush_deletions(host);
+    } else if (stage_ == Stage::records) {
+      load_record(host);
+    } else if (stage_ == Stage::deletions) {
+      apply_index(host);
+    } else {
+      load_consumer(host);
+    }
+  }
+}
+
+void ArchiveLoader::load_record(StreamHost& host) {
+  std::optional<archive::Record> record;
+  const std::size_t size = reader_.advance(record);
+  context_.work += 16 + size / Transfer::bytes_per_work;
+  if (size == 0 && has_all_input_) {
+    reader_.finish();
+  }
+  if (!reader_.error().empty()) {
+    error_ = api_errors::restore_failed.with(reader_.error());
+  } else if (size == 0 && has_all_input_) {
+    end_records(host);
+  } else if (!record.has_value()) {
+    needs_input_ = size == 0;
+  } else if (record->kind == archive::Record::Kind::message) {
+    store(host, record->message);
+  } else if (host.stream().messages().has(record->message.sequence)) {
+    deletions_.sequences.push_back(record->message.sequence);
+  }
+}
+
+std::optional<ApiError> ArchiveLoader::check_message(StreamHost& host, std::uint64_t sequence,
+                                                     const MessageView& message) {
+  const Stream& stream = host.stream();
+  const auto refusal = [sequence](const char* cause) {
+    return api_errors::restore_failed.with("message " + number_text(sequence) + cause);
+  };
+  if (sequence <= stream.last_sequence()) {
+    return refusal(" is below first_seq of the configuration");
+  }
+  const std::size_t max_payload = payload_limit(context_);
+  if (message.payload().size() > max_payload ||
+      message.body.size() > max_payload + added_headers_max) {
+    return refusal(" exceeds this server's max_payload");
+  }
+  if (message.time < stream.last_time() && ++clock_steps_ > clock_steps_max) {
+    return refusal(": timestamps decrease more than 10000 times");
+  }
+  // The stream's own limits do not apply yet, so every message adds its whole size.
+  const std::uint64_t size = stream.size_of(message);
+  if (auto error = judge_room(context_, host.streams(), stream.config().storage, size)) {
+    return error;
+  }
+  return host.admission().check_resources(message, size, 0);
+}
+
+void ArchiveLoader::store(StreamHost& host, const archive::Message& message) {
+  const Slice body = copy_body(message.data);
+  const MessageView view{message.time, message.subject, body.view(), message.header_size};
+  error_ = check_message(host, message.sequence, view);
+  if (!error_.has_value()) {
+    const PublishHeaders headers =
+        view.header_size == 0 ? PublishHeaders() : read_publish_headers(view.headers());
+    host.writer().store_at(message.sequence, view, headers, &body);
+  }
+}
+
+Slice ArchiveLoader::copy_body(std::string_view data) {
+  constexpr std::string_view line_end = "\r\n";
+  const std::size_t size = data.size() + line_end.size();
+  if (size > buffer_.size()) {
+    Block* const block = context_.step.pool.take(std::max<std::size_t>(size, 64U << 10U));
+    buffer_ = Slice::adopt(block, 0, block->capacity);
+    buffer_at_ = block->bytes();
+  }
+  buffer_at_ += data.copy(buffer_at_, data.size());
+  buffer_at_ += line_end.copy(buffer_at_, line_end.size());
+  Slice body = buffer_.part(0, size);
+  buffer_ = buffer_.part(size, buffer_.size() - size);
+  return body;
+}
+
+// Sequences of deleted messages at the end are never used again.
+void ArchiveLoader::end_records(StreamHost& host) {
+  const archive::Contents& contents = reader_.contents();
+  if (contents.state.last_sequence > host.stream().last_sequence()) {
+    host.writer().skip_to(contents.state.last_sequence);
+    host.writer().submit(SkippedEntry{host.stream().stamp(contents.state.last_time)});
+  }
+  stage_ = Stage::deletions;
+}
+
+void ArchiveLoader::apply_index(const StreamHost& host) {
+  const archive::Contents& contents = reader_.contents();
+  const MessageTable& messages = host.stream().messages();
+  const std::uint64_t sequence = messages.next(next_sequence_);
+  const bool was_purged = contents.has_newer_index && sequence < first_sequence_;
+  context_.work += 4;
+  if (sequence == messages.end() || (!was_purged && !contents.index.has_value())) {
+    stage_ = Stage::consumers;
+  } else if (was_purged || contents.index->is_deleted(sequence)) {
+    deletions_.sequences.push_back(sequence);
+  }
+  next_sequence_ = sequence + 1;
+}
+
+void ArchiveLoader::flush_deletions(StreamHost& host) {
+  std::sort(deletions_.sequences.begin(), deletions_.sequences.end());
+  host.writer().submit(deletions_);
+  context_.work += 16 * deletions_.sequences.size();
+  deletions_.sequences.clear();
+}
+
+void ArchiveLoader::load_consumer(StreamHost& host) {
+  if (next_consumer_ == reader_.contents().consumers.size()) {
+    host.flush_lazy_entries();
+    stage_ = Stage::complete;
+    return;
+  }
+  const archive::SavedConsumer& consumer = reader_.contents().consumers[next_consumer_++];
+  ApiCall call(context_, table_, host.streams());
+  context_.work += consumer.memory_bytes() + host.stream().messages().messages() / 16;
+  if (const std::optional<ApiError> error = add_saved_consumer(call, host, consumer)) {
+    error_ = api_errors::restore_failed.with("consumer " + go_quoted(consumer.asset.name) + ": " +
+                                             error->description);
+  }
+}
+
+}  // namespace rubus

@@ -1,0 +1,188 @@
+#include "engine/jetstream/backup/transfers.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "engine/jetstream/api/asset_info.h"
+#include "engine/jetstream/api/stream_assignment.h"
+#include "engine/jetstream/api/stream_lifecycle.h"
+#include "engine/jetstream/backup/backup_errors.h"
+#include "engine/jetstream/backup/backup_session.h"
+#include "engine/jetstream/backup/restore_session.h"
+#include "engine/jetstream/catalogue/feature_gate.h"
+#include "engine/jetstream/context/account_room.h"
+#include "engine/routing/subject.h"
+#include "engine/stream/stream_config_json.h"
+
+namespace rubus {
+
+namespace {
+
+constexpr std::string_view too_many_transfers = "too many backups and restores are in progress";
+
+bool refuses_level(ApiCall& call, const ApiErrorKind& kind) {
+  const bool is_too_low = feature_level(call.context) < feature::backups;
+  if (is_too_low) {
+    call.refuse(kind.with("this needs feature level 2; upgrade all servers first"));
+  }
+  return is_too_low;
+}
+
+void request_backup(ApiCall& call) { call.context.transfers->begin_backup(call); }
+
+// The meta leader assigns a hidden stream; its leader continues in Transfers::begin_restore().
+void request_restore(ApiCall& call) {
+  const MetaGroup* const metadata = call.find_metadata();
+  RestoreRequest request;
+  if (metadata == nullptr || call.refuses(read_request(call.body, call.is_strict(), request)) ||
+      refuses_level(call, api_errors::restore_failed)) {
+    return;
+  }
+  StreamConfig& config = request.config;
+  if (config.name.empty()) {
+    config.name = call.name(0);
+  }
+  const bool is_sealed = std::exchange(config.is_sealed, false);  // allowed, unlike in a create
+  if (call.refuses(check_new(call.name(0), config)) ||
+      call.refuses(complete(config, stream_rules(call, false)))) {
+    return;
+  }
+  if (metadata->latest().find(call.streams.account.name(), config.name) != GroupId()) {
+    call.refuse(api_errors::restore_name_in_use);
+    return;
+  }
+  config.is_sealed = is_sealed;
+  config.is_restoring = true;
+  if (std::optional<StreamWanted> wanted = assign_new_stream(call, std::move(config))) {
+    wanted->created = request.created.value_or(wanted->created);
+    propose_assignment(call, *std::move(wanted), StreamAnswer::created);
+  }
+}
+
+constexpr ApiEndpoint restore_endpoint{"STREAM.RESTORE.*", "stream_restore",
+                                       R"(,"deliver_subject":"")", request_restore};
+constexpr auto transfer_table = std::to_array<ApiEndpoint>(
+    {{"STREAM.SNAPSHOT.*", "stream_snapshot", "", request_backup}, restore_endpoint});
+
+}  // namespace
+
+std::span<const ApiEndpoint> transfer_endpoints() { return transfer_table; }
+
+Transfers::Transfers(JetStreamContext& context, StreamTable& table)
+    : context_(context), table_(table) {
+  context.transfers = this;
+  context.begin_restore = [this](StreamHost& host, const AssignmentReply& reply) {
+    begin_restore(host, reply);
+  };
+}
+
+Transfers::~Transfers() = default;
+
+void Transfers::clear() { by_stream_.clear(); }
+
+bool Transfers::has_capacity() const {
+  constexpr std::uint64_t budget_per_transfer = std::uint64_t{32} << 20U;
+  constexpr std::size_t with_ending_max = 256;
+  const auto active = static_cast<std::uint64_t>(
+      std::count_if(by_stream_.begin(), by_stream_.end(),
+                    [](const auto& each) { return each.second->is_active(); }));
+  return active <
+             std::clamp<std::uint64_t>(context_.step.memory.limit() / budget_per_transfer, 1, 32) &&
+         by_stream_.size() < with_ending_max;
+}
+
+void Transfers::begin_backup(ApiCall& call) {
+  BackupRequest request;
+  StreamHost* const host = call.find_stream();
+  if (host == nullptr || call.refuses(read_request(call.body, call.is_strict(), request)) ||
+      refuses_level(call, api_errors::backup_failed)) {
+    return;
+  }
+  if (!is_valid_literal(request.deliver_subject)) {
+    call.refuse(api_errors::backup_subject_invalid);
+  } else if (by_stream_.contains(host->number())) {
+    call.refuse(api_errors::backup_failed.with("snapshot in progress"));
+  } else if (!has_capacity()) {
+    call.refuse(api_errors::backup_failed.with(too_many_transfers));
+  } else {
+    host->flush_lazy_entries();
+    call.answer(host, [host](JsonWriter& json) {
+      write_stream_config(json, "config", host->stream().config(), nullptr);
+      write_stream_state(json, *host, {});
+    });
+    by_stream_[host->number()] =
+        std::make_unique<BackupSession>(context_, *host, request, call.origin().client);
+  }
+}
+
+void Transfers::begin_restore(StreamHost& host, const AssignmentReply& reply) {
+  ApiCall call(context_, table_, host.streams());
+  call.resume(restore_endpoint, reply.inbox, reply.origin);
+  RestoreRequest request;
+  read_request(call.body, false, request);  // the meta leader has validated it
+  const std::optional<ApiError> error =
+      has_capacity() ? judge_room(context_, host.streams(), host.stream().config().storage,
+                                  request.state.bytes)
+                     : api_errors::restore_failed.with(too_many_transfers);
+  if (call.refuses(error)) {
+    by_stream_[host.number()] =
+        std::make_unique<RestoreSession>(context_, host, error->description);
+    return;
+  }
+  auto session = std::make_unique<RestoreSession>(call, host, request.state);
+  call.answer(&host,
+              [&session](JsonWriter& json) { json.text("deliver_subject", session->subject()); });
+  by_stream_[host.number()] = std::move(session);
+}
+
+bool Transfers::on_message(const Account& account, std::string_view subject,
+                           std::string_view payload, std::string_view reply) {
+  for (const auto& [number, transfer] : by_stream_) {
+    if (&transfer->account() == &account && subject.starts_with(transfer->subject())) {
+      transfer->on_message(subject, payload, reply);
+      return true;
+    }
+  }
+  return false;
+}
+
+StreamHost* Transfers::find_host(std::uint32_t number) const {
+  StreamHost* const host = table_.find(number);
+  return host == nullptr || host->is_ended() ? nullptr : host;
+}
+
+void Transfers::advance() {
+  for (const std::uint32_t number : std::exchange(context_.led_restores, {})) {
+    const StreamHost* const host = find_host(number);
+    if (host != nullptr && host->stream().config().is_restoring && !by_stream_.contains(number)) {
+      by_stream_[number] = std::make_unique<RestoreSession>(
+          context_, *host, "interrupted by a restart or a leader change");
+    }
+  }
+  // The transfer that uses up a step's work goes last in the next step.
+  std::vector<std::uint32_t> order;
+  order.reserve(by_stream_.size());
+  for (const auto& each : by_stream_) {
+    order.push_back(each.first);
+  }
+  std::rotate(order.begin(), std::lower_bound(order.begin(), order.end(), next_turn_), order.end());
+  wake_at_ = Instant::never();
+  for (const std::uint32_t number : order) {
+    next_turn_ = context_.work <= JetStreamContext::work_max ? number + 1 : next_turn_;
+    const Instant due = by_stream_[number]->advance(find_host(number));
+    wake_at_ = std::min(wake_at_, due);
+    if (due == Instant::never()) {
+      by_stream_.erase(number);
+    }
+  }
+}
+
+void Transfers::count_interest(const Account& account) const {
+  for (const auto& [number, transfer] : by_stream_) {
+    if (&transfer->account() == &account) {
+      transfer->count_interest();
+    }
+  }
+}
+
+}  // namespace rubus
