@@ -102,6 +102,13 @@ add_library(rubus_io STATIC
   doctor/findings.cc
   doctor/machine_check.cc
   doctor/store_survey.cc
+  import/import_client.cc
+  import/import_command.cc
+  import/inventory.cc
+  import/peer_exchange.cc
+  import/source_files.cc
+  import/source_stream.cc
+  import/stream_upload.cc
   repair/journal_salvage.cc
   repair/offline_stream.cc
   repair/quorum_recovery.cc

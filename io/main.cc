@@ -12,6 +12,7 @@
 #include "io/config/config_start_checks.h"
 #include "io/config/language/config_world.h"
 #include "io/doctor/doctor_command.h"
+#include "io/import/import_command.h"
 #include "io/process/process_signal.h"
 #include "io/repair/recover_command.h"
 #include "io/repair/repair_command.h"
@@ -30,12 +31,12 @@ struct SubCommand {
 };
 
 constexpr SubCommand sub_commands[] = {
-    {"top", rubus::io::run_top},         {"doctor", rubus::io::run_doctor},
-    {"inspect", rubus::io::run_inspect}, {"pub", rubus::io::run_pub},
-    {"sub", rubus::io::run_sub},         {"request", rubus::io::run_request},
-    {"stream", rubus::io::run_stream},   {"bench", rubus::io::run_bench},
-    {"repair", rubus::io::run_repair},   {"incident", rubus::io::run_incident},
-    {"recover", rubus::io::run_recover},
+    {"top", rubus::io::run_top},           {"doctor", rubus::io::run_doctor},
+    {"inspect", rubus::io::run_inspect},   {"pub", rubus::io::run_pub},
+    {"sub", rubus::io::run_sub},           {"request", rubus::io::run_request},
+    {"stream", rubus::io::run_stream},     {"bench", rubus::io::run_bench},
+    {"repair", rubus::io::run_repair},     {"import", rubus::io::run_import},
+    {"incident", rubus::io::run_incident}, {"recover", rubus::io::run_recover},
 };
 
 int complain(const std::string& text) {

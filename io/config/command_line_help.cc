@@ -54,6 +54,7 @@ std::string help_text() {
       "    inspect             Verify a store and list its contents\n"
       "    repair              Rebuild the damaged store of a standalone server\n"
       "    recover             Restart a cluster from its last server\n"
+      "    import              Copy the streams of a stopped nats-server\n"
       "    pub, sub, request   Send and receive messages\n"
       "    stream              Manage, read and copy streams\n"
       "    bench               Benchmark a server\n";

@@ -13,6 +13,7 @@ add_executable(io_test
   process/server_identity_test.cc
   client/command_flags_test.cc
   client/server_words_test.cc
+  import/inventory_test.cc
   log/log_sink_test.cc
   doctor/cluster_check_test.cc
   doctor/disk_verdict_test.cc

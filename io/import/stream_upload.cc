@@ -1,0 +1,79 @@
+#include "io/import/stream_upload.h"
+
+#include <string>
+
+#include "engine/archive/archive_writer.h"
+#include "engine/jetstream/backup/backup_errors.h"
+#include "engine/text/go_text.h"
+#include "io/client/json_view.h"
+#include "io/import/import_error.h"
+
+namespace rubus::io {
+
+namespace {
+
+// Returns the subject for the chunks.
+std::string request_restore(ImportClient& client, const StreamReplica& plan,
+                            const ConfigOverrides& overrides) {
+  boost::json::object config = object_in(plan.asset.config).value_or(boost::json::object());
+  if (overrides.replicas != 0) {
+    config["num_replicas"] = overrides.replicas;
+  }
+  if (overrides.drops_placement) {
+    config.erase("placement");
+  }
+  const std::string body = R"({"config":)" + serialize(config) + R"(,"state":)" +
+                           archive::stream_state_json(plan.state) + R"(,"created":")" +
+                           go_time_text(plan.asset.created) + "\"}";
+  const StreamAnswer answer = client.request("$JS.API.STREAM.RESTORE." + plan.asset.name, body,
+                                             api_errors::restore_name_in_use.error_code);
+  if (answer.error != 0) {
+    throw TransientImportError("an earlier import of " + plan.asset.name + " has not ended yet");
+  }
+  return std::string(string_of(answer.value, "deliver_subject"));
+}
+
+}  // namespace
+
+bool is_on_target(ImportClient& client, const archive::Asset& stream) {
+  const StreamAnswer info = client.request("$JS.API.STREAM.INFO." + stream.name, {},
+                                           api_errors::stream_not_found.error_code);
+  if (info.error == 0 && string_of(info.value, "created") != go_time_text(stream.created)) {
+    throw ImportError("the target has a different stream with this name");
+  }
+  return info.error == 0;
+}
+
+void upload_stream(ImportClient& client, const StreamReplica& plan, const SourceStream& source,
+                   const ConfigOverrides& overrides, const SourceStream::Progress& progress) {
+  const std::string subject = request_restore(client, plan, overrides);
+  const std::size_t chunk_size = client.chunk_size();
+  archive::ArchiveWriter writer(archive::Format::natsarc, plan.asset, plan.state);
+  const auto send_output = [&] {
+    while (!writer.output().empty()) {
+      const std::string_view chunk = writer.output().substr(0, chunk_size);
+      client.request(subject, chunk);
+      writer.consume(chunk.size());
+    }
+  };
+  for (const ConsumerReplica& consumer : plan.consumers) {
+    writer.add(consumer.saved);
+    send_output();
+  }
+  std::uint64_t sent = 0;
+  const auto send_message = [&](const archive::Message& message) {
+    writer.add(message);
+    send_output();
+    ++sent;
+  };
+  source.for_each_message(send_message, [&] {
+    // A repeated header is ignored. It keeps the restore alive over blocks of deleted messages.
+    client.request(subject, archive::s2_stream_header);
+    progress(sent, plan.state.messages);
+  });
+  writer.finish();
+  send_output();
+  client.request(subject, {});
+}
+
+}  // namespace rubus::io

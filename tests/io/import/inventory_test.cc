@@ -1,0 +1,67 @@
+// Which replica of a stream or consumer an import chooses.
+#include "io/import/inventory.h"
+
+#include <gtest/gtest.h>
+
+namespace rubus::io {
+namespace {
+
+StreamReplica stream_at(std::uint64_t last, std::int64_t last_time, std::int64_t created = 1) {
+  StreamReplica stream;
+  stream.asset = {"S", {created}, "{}"};
+  stream.last_stored = stream.state.messages = last;
+  stream.state.extend_to(last, {last_time});
+  return stream;
+}
+
+StreamReplica with_consumer(StreamReplica stream, std::uint64_t delivered,
+                            std::int64_t created = 1) {
+  ConsumerReplica& consumer = stream.consumers.emplace_back();
+  consumer.saved.asset = {"C", {created}, "{}"};
+  consumer.saved.state.delivered = {delivered, delivered};
+  consumer.active = {created + 100};
+  return stream;
+}
+
+StreamPlan choice_of(const StreamReplica& a, const StreamReplica& b) {
+  return choose_replicas({{"a", {a}}, {"b", {b}}}).at(0);
+}
+
+TEST(ReplicaChoice, StreamAndConsumerAreChosenSeparately) {
+  const StreamPlan plan =
+      choice_of(with_consumer(stream_at(8, 80), 7), with_consumer(stream_at(9, 90), 3));
+  EXPECT_EQ(plan.peer, "b");
+  EXPECT_EQ(plan.stream.consumers.at(0).saved.state.delivered.stream, 7U);
+}
+
+TEST(ReplicaChoice, ADamagedReplicaYieldsOnlyToOneThatIsAsCurrent) {
+  StreamReplica damaged = stream_at(9, 90);
+  damaged.damage = "checksum";
+  EXPECT_EQ(choice_of(damaged, stream_at(9, 90)).peer, "b");
+  EXPECT_EQ(choice_of(damaged, stream_at(8, 80)).stream.damage, "checksum");
+}
+
+TEST(ReplicaChoice, DeletionsCountButMissingBlocksDoNot) {
+  StreamReplica smaller = stream_at(9, 90);
+  smaller.state.messages = 4;
+  EXPECT_EQ(choice_of(stream_at(9, 90), smaller).peer, "b");
+  smaller.warnings = 1;
+  EXPECT_EQ(choice_of(smaller, stream_at(9, 90)).peer, "b");
+}
+
+TEST(ReplicaChoice, ARecreatedAssetWinsButANewReplicaDoesNot) {
+  const StreamReplica old = with_consumer(stream_at(9, 90), 9);
+  const StreamPlan recreated = choice_of(old, stream_at(2, 600, 500));
+  EXPECT_TRUE(recreated.peer == "b" && recreated.stream.consumers.empty());
+  EXPECT_EQ(choice_of(old, stream_at(2, 20, 500)).peer, "a");
+  const auto delivered_beside = [&old](std::uint64_t delivered) {
+    return choice_of(old, with_consumer(stream_at(9, 90), delivered, 500))
+        .stream.consumers.at(0)
+        .saved.state.delivered.stream;
+  };
+  EXPECT_EQ(delivered_beside(2), 2U);
+  EXPECT_EQ(delivered_beside(0), 9U);
+}
+
+}  // namespace
+}  // namespace rubus::io
