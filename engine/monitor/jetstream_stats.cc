@@ -91,6 +91,7 @@ void write_jetstream_limits(JsonWriter& json, const JetstreamLimits& limits) {
   unusual("max_batch_size", limits.max_batch_size, usual.max_batch_size);
   unusual("max_batch_timeout", limits.max_batch_timeout.nanoseconds,
           usual.max_batch_timeout.nanoseconds);
+  json.number_if_set("max_ha_assets", limits.max_ha_assets);
   json.number_if_set("default_max_consumers", limits.default_max_consumers);
   json.end_object();
 }

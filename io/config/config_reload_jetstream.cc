@@ -12,7 +12,8 @@ namespace {
 auto all_of(const JetstreamLimits& l) {
   return std::tie(l.max_ack_pending, l.max_request_batch, l.max_duplicate_window,
                   l.default_max_consumers, l.max_batch_inflight_per_stream,
-                  l.max_batch_inflight_total, l.max_batch_size, l.max_batch_timeout);
+                  l.max_batch_inflight_total, l.max_batch_size, l.max_batch_timeout,
+                  l.max_ha_assets);
 }
 
 bool is_dynamic(std::int64_t bytes) { return bytes < 0; }
@@ -44,6 +45,9 @@ std::optional<std::string> jetstream_reload_refusal(const ServerConfig& old,
   }
   if (was.unique_tag != now.unique_tag) {
     return changed("JetStreamUniqueTag", was.unique_tag, now.unique_tag);
+  }
+  if (was.has_scoped_acks != now.has_scoped_acks) {
+    return changed("js_ack_fc_v2", was.has_scoped_acks, now.has_scoped_acks);
   }
   if (was.strict != now.strict) {
     return changed("NoJetStreamStrict", !was.strict, !now.strict);

@@ -42,5 +42,9 @@ class Case:
 NO_REFERENCE = Deliberate("nats-server elected no leader", "", diverges=True)
 
 DIFFERENCES = [
-    Deliberate("level", r"_nats\.level|api\.level"),
+    Deliberate("The API level is 4", r"_nats\.level|api\.level"),
+    Deliberate("An unused stream lists no deleted sequence 0", r"state\.(num_)?deleted$",
+               lambda c: [0] in c.their_fields.values()),
+    Deliberate("`up_to_seq` may lie beyond the end of a file stream, as of a memory stream", "",
+               lambda c: c.sent("up_to_seq") and "404 No Results" in c.their_fields.values()),
 ]

@@ -157,12 +157,7 @@ void read_window(L& limits, const Field& field) {
 void read_limits(JetStreamBlock& block, const Field& field) {
   static constexpr Directive<L> table[] = {
       {"max_ack_pending", [](L& l, const Field& f) { f.into(l.max_ack_pending); }},
-      {"max_ha_assets",
-       [](L&, const Field& f) {
-         if (f.integer().value_or(0) > 0) {
-           f.refuse();
-         }
-       }},
+      {"max_ha_assets", [](L& l, const Field& f) { f.into(l.max_ha_assets); }},
       {"max_request_batch", [](L& l, const Field& f) { f.into(l.max_request_batch); }},
       {"default_max_consumers", [](L& l, const Field& f) { f.into(l.default_max_consumers); }},
       {"duplicate_window", read_window},

@@ -72,8 +72,8 @@ TEST(ConfigJetStream, accounts_have_streams_where_they_say_so) {
 }
 
 TEST(ConfigJetStream, what_would_leave_data_otherwise_than_asked_is_refused_by_name) {
-  for (const std::string said : {"key: abc", "cipher: aes", "limits { max_ha_assets: 1 }",
-                                 "tpm { keys_file: x }", "extension_hint: will_extend"}) {
+  for (const std::string said :
+       {"key: abc", "cipher: aes", "tpm { keys_file: x }", "extension_hint: will_extend"}) {
     const std::string errors = all_of(read_text("jetstream { " + said + " }\n").errors);
     EXPECT_NE(errors.find("is known but not supported"), std::string::npos) << said;
   }
