@@ -1,5 +1,6 @@
-# Keys follow the upstream "nats" chart; see docs/kubernetes.md. Unknown or misplaced keys are
-# rejected. In config.merge, a string "<< $NAME >>" is written to the configuration unquoted.
+# The keys of the upstream "nats" chart; see docs/helm.md. Unknown keys are rejected.
+# `merge` is merged into the object or block that it stands in, and `patch` is a JSON Patch applied
+# after that. An empty `name` selects the default. Any value can be {$tplYaml: TEMPLATE}.
 
 global:
   image:
@@ -10,11 +11,13 @@ global:
 
 nameOverride:
 fullnameOverride:
+namespaceOverride:
 
-# Secret with the CA certificate for all tls blocks below.
+# Secret or ConfigMap with the CA certificate for all tls blocks below.
 tlsCA:
   enabled: false
   secretName:
+  configMapName:
   dir: /etc/nats-ca-cert
   key: ca.crt
 
@@ -27,15 +30,22 @@ config:
     # To scale down with volumes, remove the departing servers from JetStream, then set this to the
     # new replica count. Until then the upgrade fails and prints the commands to run.
     lowerReplicasTo:
+    noAdvertise: true      # do not announce pod addresses to clients
     routeURLs:             # route credentials; set both or neither
       user:
       password:
+      useFQDN: false       # routes name POD.SERVICE.NAMESPACE.svc.DOMAIN
+      k8sClusterDomain: cluster.local
     tls:
       enabled: false
       secretName:
       dir: /etc/nats-certs/cluster
       cert: tls.crt
       key: tls.key
+      merge: {}
+      patch: []
+    merge: {}
+    patch: []
 
   jetstream:
     enabled: false
@@ -46,13 +56,21 @@ config:
         enabled: true
         size: 10Gi         # an upgrade can increase this
         storageClassName:  # empty uses the default class; prefer local volumes
+        # For Argo CD and `helm template`, which cannot read the cluster (docs/kubernetes.md):
+        templateSize: 1Gi          # size in the StatefulSet's claim template; immutable
+        replicaStorageClasses: []  # class by ordinal, while the class is being changed
+        name:
+        merge: {}
+        patch: []
       # Defaults to 75% of the volume. Compaction needs the rest.
       maxSize:
     memoryStore:
       enabled: false
-      maxSize: 1Gi         # must be below the container's memory limit
+      maxSize: 1Gi         # needs a memory limit of about twice this
     # Set to true to confirm disabling volumes. The claims are kept, but their streams go offline.
     leaveStreamsBehind: false
+    merge: {}
+    patch: []
 
   nats:
     port: 4222
@@ -62,6 +80,8 @@ config:
       dir: /etc/nats-certs/nats
       cert: tls.crt
       key: tls.key
+      merge: {}
+      patch: []
 
   leafnodes:
     enabled: false
@@ -72,30 +92,59 @@ config:
       dir: /etc/nats-certs/leafnodes
       cert: tls.crt
       key: tls.key
+      merge: {}
+      patch: []
+    merge: {}
+    patch: []
 
   monitor:
     enabled: true
     port: 8222
+    tls:
+      enabled: false       # uses the certificate of config.nats.tls
+
+  # Not supported; enabling one is an error.
+  websocket: {enabled: false}
+  mqtt: {enabled: false}
+  gateway: {enabled: false}
+  resolver: {enabled: false}
+  profiling: {enabled: false}
 
   serverNamePrefix: ""
 
   # Additional server directives (docs/configuration.md). Servers reload users, accounts, limits and
   # logging within two minutes. Other changes, and adding the first user, cause a rolling restart.
+  # A string "<< $NAME >>" is written unquoted, and a key that ends in $include includes a file.
   merge: {}
+  patch: []
+
+# Files in configMap.merge.data appear next to the configuration, for $include.
+configMap: {name: null, merge: {}, patch: []}
+
+# The user `sys` of the system account, with a random password unless a Secret is named.
+systemUser:
+  enabled: true
+  existingSecret:
+  key: password
+  job: {merge: {}, patch: []}  # generates the password under Argo CD and `helm template`
 
 # Server container.
 container:
   image:
-    repository: nats       # "nats" selects the Rubus image and ignores the tag
+    repository: nats       # any nats-server image selects the Rubus image
     tag:
     digest:
     registry:
     pullPolicy:
     fullImageName:
   env: {}                  # NAME: text, or NAME: {valueFrom: ...}
-  # Default: requests of 50m CPU and 64Mi, and a memory limit of 256Mi (512Mi with JetStream).
+  # Default: requests of 50m CPU and 64Mi, and a memory limit of 256Mi, or with JetStream 512Mi
+  # plus twice the memory store.
   # A server that reaches a CPU limit is throttled for up to 100 ms at a time.
   resources: {}
+  ports: {nats: {}, leafnodes: {}, cluster: {}, monitor: {}}  # extra fields, such as hostPort
+  merge: {}
+  patch: []
 
 # Prometheus metrics, served by Rubus without a sidecar.
 promExporter:
@@ -104,9 +153,13 @@ promExporter:
   podMonitor:
     enabled: false
     interval: 30s
-    # Labels that Prometheus selects on. If empty, the chart looks them up in the cluster.
+    # Labels that Prometheus selects on.
     # kube-prometheus-stack expects `release: NAME-OF-ITS-RELEASE`.
     labels: {}
+    prometheusNamespace:   # or read them from the Prometheus in this namespace; "*" for any
+    name:
+    merge: {}
+    patch: []
   # Alert rules and the Grafana dashboard are installed only with the podMonitor.
   rules:
     enabled: true
@@ -116,12 +169,16 @@ promExporter:
 # Network access.
 service:
   enabled: true
-  ports:
+  ports:                   # also port, nodePort and other fields of a Service port
     nats: {enabled: true}
     leafnodes: {enabled: true}
     cluster: {enabled: false}
     monitor: {enabled: false}
   merge: {}                # merged into the Service, such as spec.type
+  patch: []
+  name:
+
+headlessService: {name: null, merge: {}, patch: []}
 
 networkPolicy:
   enabled: false
@@ -129,14 +186,18 @@ networkPolicy:
   clientsFrom: []
   monitoringFrom: []
 
-# Scheduling.
+# The name gets the suffix -disk or -mem.
+statefulSet: {name: null, merge: {}, patch: []}
+
 podTemplate:
+  configChecksumAnnotation: false  # restart the pods even for changes that they could reload
   # Maps a topologyKey to a constraint. Default: spread over nodes, strictly if volumes are enabled.
   topologySpreadConstraints: {}
   merge: {}                # merged into the pod, such as spec.nodeSelector
+  patch: []
 
-podDisruptionBudget:
-  enabled: true
+podDisruptionBudget: {enabled: true, name: null, merge: {}, patch: []}
+serviceAccount: {enabled: false, name: null, merge: {}, patch: []}
 
 # A pod with the `nats` CLI.
 natsBox:
@@ -144,7 +205,11 @@ natsBox:
   # CLI contexts; the chart adds `sys` for the system account. `merge` takes context fields.
   contexts:
     default:
+      creds: {contents: null, secretName: null, dir: null, key: nats.creds}
+      nkey: {contents: null, secretName: null, dir: null, key: nats.nk}
+      tls: {secretName: null, dir: null, cert: tls.crt, key: tls.key}
       merge: {}
+      patch: []
   defaultContextName: default
   container:
     image:
@@ -156,3 +221,13 @@ natsBox:
       fullImageName:
     env: {}
     resources: {}          # default: requests of 10m CPU and 32Mi, no limits
+    merge: {}
+    patch: []
+  podTemplate: {merge: {}, patch: []}
+  deployment: {name: null, merge: {}, patch: []}
+  contextsSecret: {name: null, merge: {}, patch: []}
+  contentsSecret: {name: null, merge: {}, patch: []}
+  serviceAccount: {enabled: false, name: null, merge: {}, patch: []}
+
+# Additional Kubernetes objects.
+extraResources: []

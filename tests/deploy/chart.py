@@ -82,7 +82,7 @@ def old_chart(folder, name):
 def objects_of(text):
     """(kind, name) -> object."""
     found = {}
-    for each in yaml.safe_load_all(text):
+    for each in yaml.load_all(text, yaml.CSafeLoader):
         if each:
             key = (each["kind"], each["metadata"]["name"])
             assert key not in found, f"twice: {key}"
@@ -99,6 +99,14 @@ def only(objects, kind):
     found = [each for (its_kind, _), each in objects.items() if its_kind == kind]
     assert len(found) == 1, f"{len(found)} objects are of kind {kind}"
     return found[0]
+
+
+def pod_spec(objects, kind="StatefulSet"):
+    return only(objects, kind)["spec"]["template"]["spec"]
+
+
+def container(objects, kind="StatefulSet"):
+    return pod_spec(objects, kind)["containers"][0]
 
 
 def server_config(stateful_set):

@@ -36,6 +36,8 @@ class Examples(unittest.TestCase):
                 release = chart.read_yaml(path)
                 objects = chart.render(release["spec"]["values"])
                 self.assertEqual(chart.only(objects, "StatefulSet")["spec"]["replicas"], 3)
+                self.assertEqual([key for key, each in objects.items()
+                                  if "monitoring.coreos.com" in each["apiVersion"]], [])
 
     def test_a_release_points_at_the_repository_beside_it(self):
         for path in glob.glob(os.path.join(chart.ROOT, "deploy", "flux", "*", "release.yaml")):

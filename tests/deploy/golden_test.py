@@ -17,14 +17,15 @@ from api_server import forbidden_change
 HERE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "golden")
 CASES = {
     "as_it_comes.yaml": "{}",
-    "three_nodes_with_volumes.yaml": chart.USER_VALUES,
+    "three_nodes_with_volumes.yaml": chart.USER_VALUES.replace(
+        "size: 5Gi", "size: 5Gi, templateSize: 5Gi"),  # as installed by 7ccc37e
 }
 
 
 def rendered(values):
-    """Without what is new each time, and without the dashboard, a file of its own."""
+    """Without the dashboard, a file of its own."""
     text = chart.template(values, extra=["--skip-tests"])
-    text = re.sub(r"(?m)^  password: .*$", "  password: NEW", text)
+    text = re.sub(r"\n+(?=\n---\n|\n\Z)", "", text)  # Helm versions differ in blank lines
     return re.sub(r"(?m)^(  rubus-.*\.json: \|\n)(    .*\n)+", r"\1    DASHBOARD\n", text)
 
 

@@ -10,6 +10,7 @@ bubblewrap.
 import argparse
 import base64
 import contextlib
+import copy
 import os
 import re
 import shutil
@@ -27,12 +28,35 @@ import server_process as sp  # noqa: E402
 from namespaces import inside, ip  # noqa: E402
 
 
+# The parts of the nats-box image that pods rely on.
+BOX_ENVIRONMENT = {"XDG_CONFIG_HOME": "/nsc/.config", "HOME": "/root"}
+BOX_FILES = ["--tmpfs", "/nsc", "--symlink", "/usr/bin/env", "/entrypoint.sh"]
+
+
+def data_of(source):
+    """The keys of a ConfigMap or Secret, as text."""
+    data = source.get("data") or {}
+    if source["kind"] == "Secret":
+        data = {key: base64.b64decode(text).decode() for key, text in data.items()}
+    return {**data, **source.get("stringData", {})}
+
+
 def server_argument():
     """PATH of `--server PATH`."""
     parser = argparse.ArgumentParser()
     parser.add_argument("--server", required=True)
     known, _ = parser.parse_known_args()
     return os.path.abspath(known.server)
+
+
+def install(program, path):
+    """Links the program to the path, or copies it to another file system."""
+    with contextlib.suppress(FileNotFoundError):
+        os.unlink(path)
+    try:
+        os.link(os.path.realpath(program), path)
+    except OSError:
+        shutil.copy(program, path)
 
 
 class Network:
@@ -79,18 +103,28 @@ class Pod:
         self.folder = os.path.join(place.folder, name)
         self.process, self.given = None, None
 
+    def with_container(self, container):
+        """The same pod, running another of its containers."""
+        other = copy.copy(self)
+        other.container, other.mounts = container, container.get("volumeMounts", [])
+        other.process = None
+        return other
+
     # ---- what the pod sees ----------------------------------------------------------------------
 
     def environment(self):
         """What its processes are given; for those that come later it is that of the first."""
-        found = {"PATH": "/usr/bin:/bin:/tools"}
+        found = {"PATH": "/usr/bin:/bin:/tools", **self.place.environment}
+        if "nats-box" in self.container["image"]:
+            found |= BOX_ENVIRONMENT
         for each in self.container.get("env", []):
             source = each.get("valueFrom", {})
             if "fieldRef" in source:
                 value = self.field(source["fieldRef"]["fieldPath"])
-            elif "secretKeyRef" in source:
-                secret = self.objects["Secret", source["secretKeyRef"]["name"]]
-                value = base64.b64decode(secret["data"][source["secretKeyRef"]["key"]]).decode()
+            elif source:
+                kind = "Secret" if "secretKeyRef" in source else "ConfigMap"
+                reference, = source.values()
+                value = data_of(self.objects[kind, reference["name"]])[reference["key"]]
             else:
                 value = re.sub(r"\$\((\w+)\)", lambda word: found[word.group(1)],
                                each.get("value", ""))
@@ -123,14 +157,13 @@ class Pod:
             return {item["path"]: self.field(item["fieldRef"]["fieldPath"])
                     for item in volume["downwardAPI"]["items"]}
         if "configMap" in volume:
-            return self.objects["ConfigMap", volume["configMap"]["name"]]["data"]
-        if "secret" not in volume:  # a folder, or a token that nothing here asks for
+            return data_of(self.objects["ConfigMap", volume["configMap"]["name"]])
+        if "serviceAccountToken" in volume:
+            return {"token": self.objects.token(self.spec["serviceAccountName"])}
+        if "secret" not in volume:  # a folder
             return {}
         secret = volume["secret"]  # one that is projected has another word for its name
-        secret = self.objects["Secret", secret.get("secretName") or secret["name"]]
-        return {**{key: base64.b64decode(text).decode()
-                   for key, text in secret.get("data", {}).items()},
-                **secret.get("stringData", {})}
+        return data_of(self.objects["Secret", secret.get("secretName") or secret["name"]])
 
     def field(self, path):
         """What a pod may know of itself: `metadata.name`, `metadata.annotations['x']`."""
@@ -139,13 +172,20 @@ class Pod:
         return value[key.removesuffix("']")] if key else value
 
     def sandbox(self):
-        user = str(self.spec.get("securityContext", {}).get("runAsUser", 0))
-        words = ["ip", "netns", "exec", self.namespace, "bwrap", "--ro-bind", "/usr", "/usr",
+        security = self.spec.get("securityContext", {}) | self.container.get("securityContext", {})
+        user = str(security.get("runAsUser", 0))
+        # The test's API server listens on the host's loopback, which pods cannot reach.
+        uses_api = "KUBERNETES_SERVICE_HOST" in str(self.container.get("command"))
+        network = [] if uses_api else ["ip", "netns", "exec", self.namespace]
+        words = [*network, "bwrap", "--ro-bind", "/usr", "/usr",
                  "--symlink", "usr/lib", "/lib", "--symlink", "usr/lib64", "/lib64",
                  "--symlink", "usr/bin", "/bin", "--proc", "/proc", "--dev", "/dev",
                  "--ro-bind", self.place.tools_of(self.container["image"]), "/tools",
                  "--ro-bind", self.place.hosts, "/etc/hosts",
                  "--ro-bind", "/etc/host.conf", "/etc/host.conf"]
+        if "nats-box" in self.container["image"]:
+            words += [*BOX_FILES, "--perms", "0700" if user == "0" else "0000", "--dir", "/root",
+                      "--chdir", self.container.get("workingDir", "/root")]
         for mount in self.mounts:
             option = "--ro-bind" if mount.get("readOnly") else "--bind"
             words += [option, self.volume(mount["name"]), mount["mountPath"]]
@@ -158,8 +198,8 @@ class Pod:
         os.makedirs(self.folder, exist_ok=True)
         command = self.container.get("command", ["nats-server"]) + self.container.get("args", [])
         self.given = self.environment()
-        self.process = sp.Server(self.sandbox()[0], self.sandbox()[1:] + ["--", *command],
-                                 name=self.name, env=self.given)
+        program, *words = self.sandbox()
+        self.process = sp.Server(program, [*words, "--", *command], name=self.name, env=self.given)
         return self
 
     def has_ended(self):
@@ -175,7 +215,7 @@ class Pod:
     def _run_inside(self, command):
         return subprocess.run(
             ["nsenter", "--target", str(self.first_process()), "--user", "--mount", "--pid",
-             "--net", "--preserve-credentials", "--", *command],
+             "--net", "--wd", "--preserve-credentials", "--", *command],
             env=self.given, capture_output=True, text=True, check=False, timeout=60)
 
     def has_context(self):
@@ -240,7 +280,9 @@ class Pods:
         self.is_own_folder = folder is None
         self.tools = os.path.join(self.folder, "tools")
         self.hosts = os.path.join(self.folder, "hosts")
-        self.servers, self.box = [], None
+        self.servers, self.box, self.environment = [], None, {}
+        if secret := objects.get(("Secret", "nats-system")):  # the chart's Job would do this
+            secret.setdefault("stringData", {"password": "generated"})
 
     def __enter__(self):
         try:
@@ -253,7 +295,7 @@ class Pods:
     def _start(self):
         os.makedirs(self.tools, exist_ok=True)
         for name, source in (("nats-server", self.server), ("nats", chart.tool("nats"))):
-            shutil.copy(source, os.path.join(self.tools, name))
+            install(source, os.path.join(self.tools, name))
         sets = [each for (kind, _), each in self.objects.items() if kind == "StatefulSet"]
         pods = [(f"{each['metadata']['name']}-{place}", each["spec"]["template"])
                 for each in sets for place in range(each["spec"]["replicas"])]

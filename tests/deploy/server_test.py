@@ -9,8 +9,6 @@ import os
 import sys
 import unittest
 
-import yaml
-
 import chart
 import pods
 
@@ -64,10 +62,8 @@ class Servers(unittest.TestCase):
                  "max_payload": 2000, "ping_interval": "77s", "ping_max": 7, "write_deadline": "7s",
                  "debug": True, "trace": True, "logtime": False, "server_tags": ["a"],
                  "server_metadata": {"a": "b"}}
-        with open(os.path.join(chart.CHART, "templates", "_config.tpl"), encoding="utf-8") as file:
-            live = file.read().split('define "rubus.live" -}}')[1].split("{{- end }}")[0]
-        at_start = {"no_auth_user", "no_system_account", "system_account"}
-        self.assertEqual(set(named) | at_start, set(yaml.safe_load(live)))
+        known = chart.read_yaml(os.path.join(chart.CHART, "files", "directives.yaml"))
+        self.assertEqual(set(named), set(known["reloaded"]))
         users = {"authorization": {"users": [{"user": "old", "password": "old"}]}}
         before = chart.render({"config": {"merge": users}})
         after = chart.render({"config": {"merge": named}})
@@ -80,25 +76,15 @@ class Servers(unittest.TestCase):
             self.assertIn('"max_payload": 2000', server.get(8222, "/varz"))
             running.wait_nats("--user=new", "--password=new", "rtt")
 
-    def test_the_server_accepts_whatever_the_chart_can_write(self):
-        """With all parts on, and with users of one's own in their various forms."""
-        own = ({"authorization": {"token": "t"}}, {"authorization": {"user": "u", "password": "p"}},
-               {"authorization": {"users": [{"user": "u", "password": "p"}]}},
-               {"accounts": {"A": {"users": [{"user": "a", "password": "a"}]}}},
-               {"max_payload": "<< 2MB >>", "server_tags": ["a", "b"]})
-        for merged in own:
-            with self.subTest(merged):
-                values = {"config": {"merge": merged, "leafnodes": {"enabled": True},
-                                     "cluster": {"enabled": True,
-                                                 "routeURLs": {"user": "r", "password": "p"}}}}
-                objects = chart.render(values)
-                text = chart.server_config(chart.only(objects, "StatefulSet"))
-                with pods.sp.Workspace() as place:
-                    path = place.file("rubus.conf", text)
-                    place.file("live.conf", chart.live_config(objects))
-                    code, out, errors = pods.sp.run_to_exit(
-                        SERVER, ["-t", "-c", path], env={"SERVER_NAME": "n", "SYS_PASSWORD": "s"})
-                    self.assertEqual(code, 0, out + errors + text)
+    def test_servers_form_a_mesh_with_a_route_password_that_no_pod_shows(self):
+        login = {"user": "the route", "password": 'open sesame+/@:%"\\'}
+        objects = chart.render({"config": {"cluster": {"enabled": True, "routeURLs": login}}})
+        self.assertNotIn("sesame", str([each for key, each in objects.items()
+                                        if key[0] != "Secret"]))
+        with pods.Pods(objects, SERVER) as running:
+            running.wait_ready()
+            pods.sp.wait_until(
+                lambda: running.servers[0].get(8222, "/routez").count("remote_id") >= 2, "the mesh")
 
 
 if __name__ == "__main__":

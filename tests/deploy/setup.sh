@@ -72,9 +72,9 @@ take_program() {  # out of the Debian package of its name, without the service t
 }
 
 build_flux_check
-# bwrap plays the pods; shellcheck is asked by actionlint.
+# bwrap plays the pods, which use curl and jq; shellcheck is asked by actionlint.
 packages=()
-for pair in bwrap:bubblewrap skopeo:skopeo shellcheck:shellcheck; do
+for pair in bwrap:bubblewrap skopeo:skopeo shellcheck:shellcheck curl:curl jq:jq; do
   command -v "${pair%:*}" >/dev/null || packages+=("${pair#*:}")
 done
 [ ${#packages[@]} -eq 0 ] || need_packages "${packages[@]}"

@@ -173,6 +173,17 @@ class Walls(Release):
         self.assertNotIn("patch pvc", self.upgrade(grown))
         self.assertEqual(set(self.volumes().values()), {"8Gi"})
 
+    def test_a_new_storage_class_applies_to_claims_that_are_replaced(self):
+        path = "config.jetstream.fileStore.pvc.storageClassName"
+        self.upgrade(changed(STREAMS, path, "slow"))
+        fast = changed(STREAMS, path, "fast")
+        self.upgrade_is_refused(fast, "delete statefulset nats-disk --cascade=orphan")
+        del self.api.objects["StatefulSet", "nats-disk"]
+        self.upgrade(fast)
+        self.lose_volume(1)
+        self.assertEqual(re.findall(r'(\S+) still has storage class "slow"', self.upgrade(fast)),
+                         ["data-nats-disk-0", "data-nats-disk-2"])
+
     def test_volumes_stay_in_their_class_when_the_values_no_longer_name_it(self):
         self.upgrade(changed(STREAMS, "config.jetstream.fileStore.pvc.storageClassName", "slow"))
         self.upgrade(STREAMS)
@@ -325,7 +336,10 @@ class Cluster(Release):
             "spec": {"podMonitorSelector": {"matchLabels": {"release": "stack"}},
                      "ruleSelector": {"matchLabels": {"release": "rules"}}}})
         metrics = {"promExporter": {"enabled": True, "podMonitor": {"enabled": True}}}
-        self.upgrade(metrics)
+        self.upgrade(metrics)  # reads no other namespace unless asked to
+        self.assertNotIn("release", self.api.objects["PodMonitor", "nats"]["metadata"]["labels"])
+        self.upgrade(changed(metrics, "promExporter.podMonitor.prometheusNamespace", "monitoring"))
+        self.upgrade(metrics)  # keeps what was found
         labels = {kind: self.api.objects[kind, "nats"]["metadata"]["labels"].get("release")
                   for kind in ("PodMonitor", "PrometheusRule")}
         self.assertEqual(labels, {"PodMonitor": "stack", "PrometheusRule": "rules"})

@@ -6,7 +6,7 @@ nothing else has; it must be found in what is rendered. Where there can be none 
 changing the value must change what is rendered.
 """
 
-import copy
+import base64
 import os
 import re
 import unittest
@@ -24,7 +24,7 @@ tlsCA: {enabled: true, secretName: ca}
 config:
   cluster:
     enabled: true
-    routeURLs: {user: route, password: secret}
+    routeURLs: {user: route, password: secret, useFQDN: true}
     tls: {enabled: true, secretName: one}
   jetstream: {enabled: true, memoryStore: {enabled: true}}
   nats: {tls: {enabled: true, secretName: two}}
@@ -32,6 +32,12 @@ config:
 container: {image: {repository: mirror/rubus}}
 promExporter: {enabled: true, podMonitor: {enabled: true}}
 networkPolicy: {enabled: true}
+serviceAccount: {enabled: true}
+natsBox:
+  serviceAccount: {enabled: true}
+  contexts:
+    default: {creds: {secretName: a}, nkey: {secretName: b}, tls: {secretName: c}}
+    inline: {nkey: {contents: d}}
 """
 # Leaves that take no plain text: what they are set to, around the sentinel.
 SHAPED = {
@@ -41,12 +47,10 @@ SHAPED = {
     "natsBox.container.env": lambda text: {"NAME": text},
     "container.resources": lambda text: {"limits": {text: "1"}},
     "natsBox.container.resources": lambda text: {"limits": {text: "1"}},
-    "config.merge": lambda text: {"server_tags": text},
-    "service.merge": lambda text: {"spec": {"type": text}},
-    "podTemplate.merge": lambda text: {"spec": {"nodeName": text}},
+    "extraResources": lambda text: [{"kind": "Extra", "metadata": {"name": text}}],
+    "config.jetstream.fileStore.pvc.replicaStorageClasses": lambda text: [text],
     "podTemplate.topologySpreadConstraints": lambda text: {text: {"maxSkew": 1}},
     "promExporter.podMonitor.labels": lambda text: {"release": text},
-    "natsBox.contexts.default.merge": lambda text: {"description": text},
     "networkPolicy.clientsFrom": lambda text: [{"podSelector": {"matchLabels": {"a": text}}}],
     "networkPolicy.monitoringFrom": lambda text: [{"podSelector": {"matchLabels": {"a": text}}}],
     "config.jetstream.fileStore.dir": lambda text: "/" + text,
@@ -55,20 +59,18 @@ SHAPED = {
 SHOWN = {
     "config.jetstream.fileStore.maxSize": ("12345", "max_file_store: 12345"),
     "config.jetstream.memoryStore.maxSize": ("12345", "max_memory_store: 12345"),
-    "config.jetstream.fileStore.pvc.size": ("77Gi", 'storage: "77Gi"'),
+    "config.jetstream.fileStore.pvc.size": ("77Gi", "storage: 77Gi"),
+    "config.jetstream.fileStore.pvc.templateSize": ("78Gi", "storage: 78Gi"),
     "config.cluster.replicas": (7, "replicas: 7"),
     "global.image.pullPolicy": ("Never", "imagePullPolicy: Never"),
     "container.image.pullPolicy": ("Always", "imagePullPolicy: Always"),
     "natsBox.container.image.pullPolicy": ("Always", "imagePullPolicy: Always"),
 }
 # Read only where a cluster is asked: upgrade_test.py has it.
-ASKS_THE_CLUSTER = {"config.jetstream.leaveStreamsBehind", "config.cluster.lowerReplicasTo"}
-
-
-def template_text(name):
-    """What stands in a definition of the chart's checks."""
-    with open(os.path.join(CHART, "templates", "_checks.tpl"), encoding="utf-8") as file:
-        return file.read().split(f'define "rubus.{name}" -}}}}')[1].split("{{- end }}")[0]
+ASKS_THE_CLUSTER = {"config.jetstream.leaveStreamsBehind", "config.cluster.lowerReplicasTo",
+                    "promExporter.podMonitor.prometheusNamespace"}
+UNSUPPORTED = ("websocket", "mqtt", "gateway", "resolver", "profiling")
+KEYS = dict(leaves(chart.read_yaml(os.path.join(CHART, "files", "keys.yaml"))))
 
 
 def sentinel(path, value, number):
@@ -81,6 +83,10 @@ def sentinel(path, value, number):
     if isinstance(value, int):
         return 54300 + number, str(54300 + number)
     text = f"sentinel{number}x"
+    if path[-1] == "patch":
+        return [{"op": "add", "path": f"/{text}", "value": 1}], text
+    if value == {} and name not in SHAPED:
+        return {text: 1}, text
     return SHAPED.get(name, lambda text: text)(text), text
 
 
@@ -89,15 +95,17 @@ class Values(unittest.TestCase):
         values = yaml.safe_load(ALL_ON)
         for path, value in settings.items():
             put(values, path, value)
-        # The password of the system user is new each time.
-        return re.sub(r"  password: \S+={0,2}\n", "", template(values), count=1)
+        text = template(values)
+        files = re.findall(r"live-\w+\.conf: (\S+)", text)
+        return text + "".join(base64.b64decode(each).decode() for each in files)
 
     def test_every_leaf_of_the_values_reaches_the_manifests(self):
         usual = self.render_with({})
         current = dict(leaves(VALUES)) | dict(leaves(yaml.safe_load(ALL_ON)))
         sentinels = {path: sentinel(path, value, number)
                      for number, (path, value) in enumerate(current.items())
-                     if ".".join(path) not in ASKS_THE_CLUSTER}
+                     if ".".join(path) not in ASKS_THE_CLUSTER
+                     and not set(path) & set(UNSUPPORTED)}
         # All at once; some go before others (a digest before a tag), which then are tried alone.
         together = self.render_with({path: wanted for path, (wanted, found) in sentinels.items()
                                      if found is not None})
@@ -111,45 +119,26 @@ class Values(unittest.TestCase):
                 self.assertTrue(found in self.render_with({path: wanted}),
                                 f"{'.'.join(path)} has no effect")
 
-    def test_the_schema_knows_the_values_and_nothing_else(self):
-        schema = chart.read_json(os.path.join(CHART, "values.schema.json"))
-        passing = {f"#/$defs/{name}" for name in ("elsewhere", "former", "idle", "moot", "notYet")}
-
-        def names(rule, path):
-            rule = {**rule, **(schema["$defs"][rule["$ref"].split("/")[-1]] if "$ref" in rule
-                               else {})}
-            for key, below in rule.get("properties", {}).items():
-                if below.get("$ref") not in passing:
-                    yield path + (key,)
-                    yield from names(below, path + (key,))
-
-        def keys(values, path):
-            for key, below in values.items():
-                yield path + (key,)
-                if isinstance(below, dict):
-                    yield from keys(below, path + (key,))
-
-        # Not values of the chart: what a parent sets, what the old chart's documentation says, and
-        # what is inside resources.
-        free = re.compile(r"enabled$|.*\.image\.resources|.*\.resources\.|natsBox\.contexts\.")
-        known = {".".join(path) for path in names(schema, ())}
-        written = {".".join(path) for path in keys(VALUES, ())}
-        self.assertEqual([name for name in sorted(known ^ written) if not free.match(name)], [])
+    def test_every_key_that_has_an_effect_is_in_the_values_file(self):
+        written = {path for path, _ in leaves(VALUES)}
+        self.assertEqual([path for path, kind in KEYS.items() if path not in written
+                          and not re.match("use |any|sidecar", kind)
+                          and not set(path) & {"*", "resources", "ports"}], [])
 
     def test_a_typo_anywhere_is_refused_with_its_path(self):
         parents = {path[:-1] for path, _ in leaves(VALUES)}
-        free = {("global",), ("natsBox", "contexts")}
+        free = {path for path in parents
+                if path + ("*",) in KEYS or path[:-1] == ("service", "ports")}
         values = {}
         for path in parents - free:
             put(values, path + ("tpyo",), 1)
         with self.assertRaises(Refused) as refused:
             template(values)
         for path in parents - free:
-            self.assertIn(f"at '/{'/'.join(path)}': additional properties 'tpyo' not allowed"
-                          .replace("'/'", "''"), str(refused.exception))
+            self.assertIn(".".join(path + ("tpyo",)) + " is not a value", str(refused.exception))
 
     def test_a_misplaced_key_is_refused_with_the_place_where_it_belongs(self):
-        table = yaml.safe_load(template_text("elsewhere"))
+        table = {".".join(path): kind[4:] for path, kind in KEYS.items() if kind.startswith("use ")}
         self.assertGreater(len(table), 30)
         values = {}
         for wrong in table:
@@ -164,20 +153,9 @@ class Values(unittest.TestCase):
         former = chart.read_yaml(os.path.join(chart.ROOT, "tests", "deploy", "old_chart",
                                               "values.yaml"))
         former["natsBox"]["container"]["image"]["tag"] = None
-        kinds = {key: each for key, each in render(former).items() if key[0] != "Secret"}
-        self.assertEqual(kinds, {key: each for key, each in render({
-            "natsBox": {"container": {"image": {"tag": None}}}}).items() if key[0] != "Secret"})
-
-    def test_what_only_the_former_chart_has_a_place_for_is_refused_unless_it_is_empty(self):
-        paths = yaml.safe_load(template_text("former"))
-        values = {"natsBox": {"contexts": {"mine": {"creds": {"secretName": "s"}}}}}
-        for path in paths:
-            put(values, path.split("."), {"a": [{"b": "c"}]})
-        with self.assertRaises(Refused) as refused:
-            template(values)
-        for path in paths:
-            self.assertIn(f"{path} belongs to the nats chart", str(refused.exception))
-        self.assertIn("natsBox.contexts.mine takes only merge", str(refused.exception))
+        self.assertEqual(render(former), render({
+            "natsBox": {"container": {"image": {"tag": None}}},
+            "podTemplate": {"configChecksumAnnotation": True}}))
 
     def test_resources_of_the_box_work_where_the_old_documentation_puts_them(self):
         limits = {"limits": {"memory": "99Mi"}}
@@ -199,6 +177,12 @@ class Values(unittest.TestCase):
         self.assertEqual(image(repository="mirror/rubus"), f"mirror/rubus:{about['appVersion']}")
         self.assertEqual(image(repository="r", tag=1.5, registry="host"), "host/r:1.5")
         self.assertEqual(image(repository="r", tag="1", digest="sha256:ab"), "r@sha256:ab")
+        self.assertEqual(image(repository="mirror/nats", tag="0.1.0"), "mirror/nats:0.1.0")
+        for upstream in ({"repository": "example.invalid/library/nats", "tag": "2.11-alpine"},
+                         {"repository": "mirror/nats-server"}, {"registry": "example.invalid"},
+                         {"fullImageName": "example.invalid/nats@sha256:ab"},
+                         {"repository": "mirror/broker", "tag": "2.10.1"}):
+            self.assertEqual(image(**upstream), own)
 
     def test_the_chart_has_the_version_of_the_server(self):
         with open(os.path.join(chart.ROOT, "io", "version.h"), encoding="ascii") as file:
@@ -207,24 +191,24 @@ class Values(unittest.TestCase):
         self.assertEqual((about["version"], about["appVersion"]), (version, version))
 
     def test_what_rubus_cannot_do_is_refused_when_it_is_asked_for(self):
-        for part in ("websocket", "mqtt", "gateway", "resolver", "profiling"):
+        for part in UNSUPPORTED:
             with self.subTest(part):
-                render({"config": {part: {"enabled": False}}})
                 with self.assertRaisesRegex(Refused, f"config.{part}.enabled: Rubus does not"):
                     template({"config": {part: {"enabled": True}}})
 
-    def test_without_the_schema_nonsense_is_refused_all_the_same(self):
-        unchecked = ["--skip-schema-validation"]
-        values = yaml.safe_load(ALL_ON)
+    def test_values_with_which_no_server_would_start_are_refused(self):
         for path, value, words in (
-                (("config", "jetstream", "fileStore", "pvc", "size"), "5GB", "is not a size"),
-                (("config", "cluster", "routeURLs", "password"), "", "or neither"),
-                (("config", "nats", "tls", "secretName"), "", "config.nats.tls.secretName")):
-            with self.subTest(path):
-                wrong = copy.deepcopy(values)
-                put(wrong, path, value)
-                with self.assertRaisesRegex(Refused, words):
-                    template(wrong, extra=unchecked)
+                ("config.jetstream.fileStore.pvc.size", "5GB", "size must be a Kubernetes"),
+                ("config.jetstream.enabled", "false", "enabled must be true or false"),
+                ("config.jetstream", True, "config.jetstream must be a map"),
+                ("config.nats.port", 70000, "port must be an integer from 1 to 65535"),
+                ("config.cluster.routeURLs.password", "", "or neither"),
+                ("config.nats.tls.secretName", "", "config.nats.tls.secretName"),
+                ("config.merge.websocket.port", 8080, "websocket: Rubus does not support"),
+                ("config.leafnodes.merge.remotes", [{"credentials": "a"}], "remotes.credentials"),
+                ("container", {"merge": {"command": ["sh"]}}, "command runs sh")):
+            with self.subTest(path), self.assertRaisesRegex(Refused, words):
+                self.render_with({tuple(path.split(".")): value})
 
 
 if __name__ == "__main__":

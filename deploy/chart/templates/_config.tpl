@@ -1,57 +1,52 @@
-{{/* The server's configuration: what the values mean, then config.merge over it. It is in two files:
-     what running servers take when it changes, and the rest, a change of which replaces the pods. */}}
+{{/* The server configuration as a map, in .rubus.config. _config-files.tpl writes it out. */}}
 
-{{- define "rubus.wholeConfig" -}}
-{{- $config := include "rubus.directives" . | fromYaml -}}
-{{- if hasKey $config "Error" }}{{ fail (get $config "Error") }}{{ end -}}
-{{- $own := deepCopy .Values.config.merge -}}
-{{- mergeOverwrite $config (include "rubus.users" . | fromYaml) $own | toYaml -}}
-{{- end }}
-
-{{/* What stands in live.conf: what running servers take, and, because it names accounts and users that
-     stand there, what they read at their start only. The latter is part of the pod, too (_pod.tpl).
-     Whatever is missing here costs a restart and nothing else. */}}
-{{- define "rubus.live" -}}
-[accounts, authorization, mappings, max_connections, max_control_line, max_payload, ping_interval,
- ping_max, write_deadline, debug, trace, logtime, server_tags, server_metadata,
- no_auth_user, no_system_account, system_account]
-{{- end }}
-
-{{/* The text of either file: {"ctx": $, "live": bool} */}}
-{{- define "rubus.config" -}}
-{{- $names := include "rubus.live" . | fromYamlArray -}}
-{{- $some := dict -}}
-{{- range $key, $value := include "rubus.wholeConfig" .ctx | fromYaml -}}
-{{- if eq (has $key $names) $.live }}{{ $_ := set $some $key $value }}{{ end -}}
+{{- define "rubus.prepareConfig" -}}
+{{- $config := include "rubus.customize" (list (include "rubus.directives" .) .Values.config "config") | fromJson -}}
+{{- $_ := set .rubus "configMap" (include "rubus.object" (dict "ctx" . "kind" "v1/ConfigMap"
+      "path" "configMap" "body" (dict "data" (dict "nats.conf" "rubus/placeholder"))) | fromYaml) -}}
+{{- $files := .rubus.configMap.data | default dict -}}
+{{- if not (has (get $files "nats.conf") (list "" "rubus/placeholder")) -}}
+  {{- /* A complete file of the user's own replaces everything but the work of the sidecars. */ -}}
+  {{- $_ := set $files "custom-nats.conf" (include "rubus.renamePods" (list . (get $files "nats.conf"))) -}}
+  {{- $_ := set $files "nats.conf" "rubus/placeholder" -}}
+  {{- $config = set (pick $config "reload_on_change" "prometheus" "pid_file") "~$include" "custom-nats.conf" -}}
 {{- end -}}
-{{- include "rubus.block" (dict "map" $some "indent" "") | trim -}}
+{{- $_ := set .rubus "config" (include "rubus.renamePods" (list . (toJson $config)) | fromJson) -}}
+{{- include "rubus.checkConfig" . -}}
+{{- include "rubus.addSystemUser" . -}}
+{{- include "rubus.splitConfig" . -}}
+{{- end }}
+
+{{/* Points URLs of this release's upstream pods at the pods that replace them: (list $ text). */}}
+{{- define "rubus.renamePods" -}}
+{{- $ctx := first . -}}
+{{- $pattern := printf `(//|@)%s(-\d+\.%s(:|\.%s[.:]))` (regexQuoteMeta $ctx.Values.statefulSet.name)
+      $ctx.Values.headlessService.name (include "rubus.namespace" $ctx) -}}
+{{- regexReplaceAll $pattern (last .) (printf "${1}%s${2}" (include "rubus.set" $ctx)) -}}
 {{- end }}
 
 {{- define "rubus.directives" -}}
 server_name: << $SERVER_NAME >>
-# Of live.conf and of certificates.
+pid_file: /var/run/nats/nats.pid
 reload_on_change: true
 # Long enough for the servers of another set to be ready before the first client has to move.
 lame_duck_grace_period: 20s
 lame_duck_duration: 40s
 {{- with .Values.config }}
-port: {{ .nats.port }}
-{{- include "rubus.tls" (dict "tls" .nats.tls "ctx" $) }}
+{{ include "rubus.listener" (list $ "nats") }}
 {{- if .monitor.enabled }}
-http_port: {{ .monitor.port }}
+{{ .monitor.tls.enabled | ternary "https_port" "http_port" }}: {{ .monitor.port }}
 {{- end }}
 {{- if .leafnodes.enabled }}
-leafnodes:
-  port: {{ .leafnodes.port }}
-  {{- include "rubus.tls" (dict "tls" .leafnodes.tls "ctx" $) | indent 2 }}
+{{- $block := print "no_advertise: true\n" (include "rubus.listener" (list $ "leafnodes")) }}
+leafnodes: {{ include "rubus.customize" (list $block .leafnodes "config.leafnodes") }}
 {{- end }}
 {{- if include "rubus.isCluster" $ }}
-cluster:
-  {{- include "rubus.clusterBlock" $ | nindent 2 }}
+{{- $section := .cluster.enabled | ternary .cluster dict }}
+cluster: {{ include "rubus.customize" (list (include "rubus.clusterBlock" $) $section "config.cluster") }}
 {{- end }}
 {{- if .jetstream.enabled }}
-jetstream:
-  {{- include "rubus.jetstreamBlock" .jetstream | nindent 2 }}
+jetstream: {{ include "rubus.customize" (list (include "rubus.jetstreamBlock" $) .jetstream "config.jetstream") }}
 {{- end }}
 {{- end }}
 {{- if .Values.promExporter.enabled }}
@@ -60,117 +55,110 @@ prometheus:
 {{- end }}
 {{- end }}
 
-{{- define "rubus.tls" }}
-{{- if .tls.enabled }}
-tls:
-  {{- $folder := trimSuffix "/" .tls.dir }}
-  cert_file: {{ printf "%s/%s" $folder .tls.cert | quote }}
-  key_file: {{ printf "%s/%s" $folder .tls.key | quote }}
-  {{- with .ctx.Values.tlsCA }}
-  {{- if .enabled }}
-  ca_file: {{ printf "%s/%s" (trimSuffix "/" .dir) .key | quote }}
+{{/* The port and tls block of config.NAME: (list $ name). */}}
+{{- define "rubus.listener" -}}
+{{- $listener := get (first .).Values.config (last .) -}}
+port: {{ $listener.port }}
+{{- with $listener.tls }}
+{{- if .enabled }}
+  {{- $block := dict }}
+  {{- if .secretName }}
+    {{- $_ := set $block "cert_file" (print .dir "/" (.cert | default "tls.crt") | clean) }}
+    {{- $_ := set $block "key_file" (print .dir "/" (.key | default "tls.key") | clean) }}
   {{- end }}
-  {{- end }}
+  {{- with include "rubus.caFile" (first $) }}{{ $_ := set $block "ca_file" . }}{{ end }}
+tls: {{ include "rubus.customize" (list $block . (printf "config.%s.tls" (last $))) }}
 {{- end }}
+{{- end }}
+{{- end }}
+
+{{- define "rubus.caFile" -}}
+{{- with .Values.tlsCA -}}
+{{- if and .enabled (or .secretName .configMapName) }}{{ print .dir "/" (.key | default "ca.crt") | clean }}{{ end -}}
+{{- end -}}
 {{- end }}
 
 {{- define "rubus.clusterBlock" -}}
-{{- $headless := printf "%s-headless" (include "rubus.fullname" .) -}}
-{{- with .Values.config.cluster -}}
-{{- $login := "" -}}
-{{- with .routeURLs }}
-{{- if .user }}{{ $login = printf "%s:%s@" (urlquery .user) (urlquery .password) }}{{ end -}}
-{{- end -}}
-name: {{ include "rubus.fullname" $ }}
-port: {{ .port }}
-no_advertise: true
-{{- if .routeURLs.user }}
-authorization:
-  user: {{ .routeURLs.user | quote }}
-  password: {{ .routeURLs.password | quote }}
+{{- $cluster := .Values.config.cluster -}}
+{{- $replicas := include "rubus.replicas" . | int -}}
+{{- $start := $cluster.tls.enabled | ternary "tls://" "nats://" -}}
+{{- $service := .Values.headlessService.name -}}
+name: {{ .Values.statefulSet.name | quote }}
+no_advertise: {{ $cluster.noAdvertise }}
+{{ include "rubus.listener" (list . "cluster") }}
+{{- with $cluster.routeURLs }}
+{{- if .useFQDN }}
+  {{- $service = join "." (list $service (include "rubus.namespace" $) "svc" .k8sClusterDomain | compact) }}
 {{- end }}
-{{- include "rubus.tls" (dict "tls" .tls "ctx" $) }}
-# The neighbours by name; and whoever else is there, as while one set takes over from another.
+{{- if ne (empty .user) (empty .password) }}
+  {{- fail "config.cluster.routeURLs: set both user and password, or neither" }}
+{{- else if .user }}
+  {{- /* urlquery writes a space as "+", which is a literal plus sign in this part of a URL. */}}
+  {{- $start = print $start (urlquery .user) ":" (urlquery .password) "@" | replace "+" "%20" }}
+authorization: {{ pick . "user" "password" | toJson }}
+{{- end }}
+{{- end }}
 routes:
-{{- range $place := until (include "rubus.replicas" $ | int) }}
-- {{ printf "nats://%s%s-%d.%s:%v" $login (include "rubus.set" $) $place $headless $.Values.config.cluster.port }}
+{{- range until $replicas }}
+- {{ printf "%s%s-%d.%s:%d" $start (include "rubus.set" $) . $service $cluster.port | quote }}
 {{- end }}
-- {{ printf "nats://%s%s:%v" $login $headless .port }}
-{{- if $.Values.config.jetstream.enabled }}
-jetstream_peers: {{ include "rubus.replicas" $ }}
+{{- if not $cluster.tls.enabled }}
+# Finds the pods of the set that this one replaces. Route certificates rarely cover this name.
+- {{ printf "%s%s:%d" $start $service $cluster.port | quote }}
 {{- end }}
-{{- end -}}
+{{- if or .Values.config.jetstream.enabled .Values.config.merge.jetstream }}
+jetstream_peers: {{ $replicas | min 16 | max 1 }}
+{{- end }}
 {{- end }}
 
 {{- define "rubus.jetstreamBlock" -}}
-store_dir: {{ .fileStore.dir | quote }}
-{{- with .fileStore }}
+{{- with .Values.config.jetstream.fileStore }}
+store_dir: {{ .dir | default "/data" | quote }}
 {{- if not .enabled }}
 max_file_store: 0
 {{- else if .maxSize }}
-max_file_store: {{ include "rubus.bytes" .maxSize }}
+max_file_store: {{ include "rubus.bytes" .maxSize | default (printf "<< %s >>" .maxSize) }}
 {{- else if .pvc.enabled }}
-max_file_store: {{ div (mul (include "rubus.bytes" .pvc.size) 3) 4 }}
+{{- $size := (include "rubus.claimTemplate" $ | fromJson).spec.resources.requests.storage }}
+max_file_store: {{ div (mul (include "rubus.bytes" $size) 3) 4 }}
 {{- end }}
 {{- end }}
-max_memory_store: {{ .memoryStore.enabled | ternary (include "rubus.bytes" .memoryStore.maxSize) 0 }}
+{{- with .Values.config.jetstream.memoryStore }}
+{{- if not .enabled }}
+max_memory_store: 0
+{{- else if .maxSize }}
+max_memory_store: {{ include "rubus.bytes" .maxSize | default (printf "<< %s >>" .maxSize) }}
 {{- end }}
-
-{{/* A user for the system account, unless the configuration manages it or lets in a single user
-     only. Where nobody is named, everybody may come in, as without any users. */}}
-{{- define "rubus.systemUser" -}}
-{{- $own := .Values.config.merge -}}
-{{- $login := $own.authorization | default dict -}}
-{{- $single := or $login.token $login.user $login.username $login.pass $login.password -}}
-{{- if not (or $single $own.system_account $own.no_system_account) }}sys{{ end -}}
+{{- end }}
 {{- end }}
 
-{{- define "rubus.users" -}}
-{{- $own := .Values.config.merge -}}
-{{- if include "rubus.systemUser" . -}}
-accounts:
-  $SYS:
-    users:
-    - user: sys
-      password: << $SYS_PASSWORD >>
-{{- if not (or $own.accounts $own.authorization $own.no_auth_user) }}
-authorization:
-  users:
-  - user: anybody
-    password: anybody
-no_auth_user: anybody
-{{- end }}
+{{/* Refuses configurations with which the server would not start. */}}
+{{- define "rubus.checkConfig" -}}
+{{- $config := .rubus.config -}}
+{{- $pattern := printf `(?i)^\.(%s)$` (join "|" .rubus.directives.unsupported) -}}
+{{- include "rubus.checkSupported" (dict "pattern" $pattern "path" "" "value" $config) -}}
+{{- range $name, $block := dict "nats" $config "cluster" $config.cluster "leafnodes" $config.leafnodes -}}
+  {{- if and (kindIs "map" $block) (kindIs "map" $block.tls) (not (regexMatch `"cert|\$include` (toJson $block.tls))) -}}
+    {{- fail (printf "config.%s.tls.secretName: required with TLS; name the Secret that holds the certificate" $name) -}}
+  {{- end -}}
+{{- end -}}
+{{- if and $config.https_port (not $config.tls) (not (contains "$include" (toJson $config))) -}}
+  {{- fail "config.monitor.tls.enabled: uses the client certificate, so it needs config.nats.tls" -}}
+{{- end -}}
+{{- if and $config.leafnodes .Values.config.jetstream.enabled (not .Values.config.cluster.enabled) (not .Values.config.merge.cluster) -}}
+  {{- include "rubus.notice" (list . (printf "This server is a cluster of one, named %q. Clusters joined by leaf nodes need distinct names: set config.merge.cluster.name." .Values.statefulSet.name)) -}}
 {{- end -}}
 {{- end }}
 
-{{/* A map in the server's grammar. */}}
-{{- define "rubus.block" -}}
-{{- $indent := .indent -}}
-{{- range $key, $value := .map }}
-{{ $indent }}{{ regexMatch "^[A-Za-z][A-Za-z0-9_]*$" $key | ternary $key (quote $key) }}
-{{- if kindIs "map" $value }} {
-{{- include "rubus.block" (dict "map" $value "indent" (print $indent "  ")) }}
-{{ $indent }}}
-{{- else }}: {{ include "rubus.value" (dict "value" $value "indent" $indent) }}
-{{- end }}
-{{- end }}
-{{- end }}
-
-{{- define "rubus.value" -}}
-{{- $indent := print .indent "  " -}}
-{{- if kindIs "slice" .value -}}
-[
-{{- range .value }}
-{{ $indent }}{{ include "rubus.value" (dict "value" . "indent" $indent) }}
-{{- end }}
-{{ .indent }}]
-{{- else if kindIs "map" .value -}}
-{
-{{- include "rubus.block" (dict "map" .value "indent" $indent) }}
-{{ .indent }}}
-{{- else if and (kindIs "string" .value) (regexMatch "^<<.*>>$" .value) -}}
-{{ .value | trimPrefix "<<" | trimSuffix ">>" | trim }}
-{{- else -}}
-{{ toRawJson .value }}
+{{- define "rubus.checkSupported" -}}
+{{- $isWebSocket := and (contains ".remotes.url" .path) (regexMatch "^wss?://" (toString .value)) -}}
+{{- if and .value (or $isWebSocket (regexMatch .pattern .path)) -}}
+  {{- fail (printf "server directive %s: Rubus does not support %s; remove it from merge or patch"
+        (trimPrefix "." .path) ($isWebSocket | ternary "WebSocket URLs" "this feature")) -}}
+{{- else if or (kindIs "map" .value) (kindIs "slice" .value) -}}
+  {{- range $key, $value := .value -}}
+    {{- $path := kindIs "string" $key | ternary (print $.path "." $key) $.path -}}
+    {{- include "rubus.checkSupported" (dict "pattern" $.pattern "path" $path "value" $value) -}}
+  {{- end -}}
 {{- end -}}
 {{- end }}

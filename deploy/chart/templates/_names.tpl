@@ -1,100 +1,97 @@
-{{/* Names and labels. They are those of the chart "nats", so that its releases can be taken over:
-     the Service keeps its name, and for a while it has pods of both charts behind it. */}}
+{{/* Names and labels. They are the upstream chart's, so that its releases can be taken over: the
+     Service keeps its name and briefly selects the pods of both charts. */}}
 
 {{- define "rubus.name" -}}
-{{ .Values.nameOverride | default "nats" | trunc 63 | trimSuffix "-" }}
+{{ .Values.nameOverride | default "nats" | toString | trunc 63 | trimSuffix "-" }}
 {{- end }}
 
 {{- define "rubus.fullname" -}}
-{{- $name := .Values.nameOverride | default "nats" -}}
+{{- $name := .Values.nameOverride | default "nats" | toString -}}
 {{- $full := contains $name .Release.Name | ternary .Release.Name (printf "%s-%s" .Release.Name $name) -}}
-{{ .Values.fullnameOverride | default $full | trunc 63 | trimSuffix "-" }}
+{{ .Values.fullnameOverride | default $full | toString | trunc 63 | trimSuffix "-" }}
 {{- end }}
 
+{{- define "rubus.namespace" -}}
+{{ .Values.namespaceOverride | default .Release.Namespace }}
+{{- end }}
+
+{{/* (list $ component) */}}
 {{- define "rubus.selector" -}}
-app.kubernetes.io/name: {{ include "rubus.name" . }}
-app.kubernetes.io/instance: {{ .Release.Name }}
-app.kubernetes.io/component: nats
+app.kubernetes.io/name: {{ include "rubus.name" (first .) | quote }}
+app.kubernetes.io/instance: {{ (first .).Release.Name | quote }}
+app.kubernetes.io/component: {{ last . }}
 {{- end }}
 
-{{- define "rubus.boxSelector" -}}
-app.kubernetes.io/name: {{ include "rubus.name" . }}
-app.kubernetes.io/instance: {{ .Release.Name }}
-app.kubernetes.io/component: nats-box
-{{- end }}
-
-{{- define "rubus.commonLabels" -}}
-{{- with .Values.global.labels }}
-{{- toYaml . }}
-{{ end -}}
+{{- define "rubus.versionLabels" -}}
 helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
-app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- end }}
 
+{{/* (list $ component). The chart's labels take precedence over global.labels. */}}
 {{- define "rubus.labels" -}}
-{{ include "rubus.commonLabels" . }}
-{{ include "rubus.selector" . }}
+{{- $ctx := first . -}}
+{{- merge (include "rubus.selector" . | fromYaml) (include "rubus.versionLabels" $ctx | fromYaml)
+      (dict "app.kubernetes.io/managed-by" $ctx.Release.Service) ($ctx.Values.global.labels | default dict) | toYaml -}}
 {{- end }}
 
-{{- define "rubus.boxLabels" -}}
-{{ include "rubus.commonLabels" . }}
-{{ include "rubus.boxSelector" . }}
+{{/* Distinguishes the two StatefulSets from each other and from the upstream chart's. */}}
+{{- define "rubus.setSelector" -}}
+{{ include "rubus.selector" (list . "nats") }}
+app.kubernetes.io/part-of: rubus
+rubus/store: {{ include "rubus.hasVolumes" . | empty | ternary "memory" "disk" }}
 {{- end }}
 
-{{/* A StatefulSet can neither get nor change volumes later. So there are two of them, one with
-     volumes and one without, of which one exists; neither has the name of the old chart's. */}}
 {{- define "rubus.hasVolumes" -}}
 {{- with .Values.config.jetstream -}}
 {{- if and .enabled .fileStore.enabled .fileStore.pvc.enabled }}true{{ end -}}
 {{- end -}}
 {{- end }}
 
-{{- define "rubus.diskSet" -}}{{ include "rubus.fullname" . | trunc 52 | trimSuffix "-" }}-disk{{- end }}
-
+{{/* A StatefulSet cannot gain volumes, so there is one with volumes and one without, and neither has
+     the upstream name. A set whose name exceeds 52 characters cannot create pods. */}}
 {{- define "rubus.set" -}}
-{{- if include "rubus.hasVolumes" . -}}
-{{ include "rubus.diskSet" . }}
-{{- else -}}
-{{ include "rubus.fullname" . | trunc 52 | trimSuffix "-" }}-mem
-{{- end -}}
+{{ .Values.statefulSet.name | trunc 47 | trimSuffix "-" }}-{{ include "rubus.hasVolumes" . | empty | ternary "mem" "disk" }}
 {{- end }}
 
-{{/* A server with streams is a cluster of one from the start: what a server kept alone would not be
-     served by a cluster that it joins later. */}}
+{{/* A single server with JetStream is a cluster of one, so that new pods can join it while it runs. */}}
 {{- define "rubus.isCluster" -}}
 {{- with .Values.config }}{{ if or .cluster.enabled .jetstream.enabled }}true{{ end }}{{ end -}}
 {{- end }}
 
 {{- define "rubus.replicas" -}}
-{{- with .Values.config.cluster }}{{ .enabled | ternary .replicas 1 | int }}{{ end -}}
+{{- $cluster := .Values.config.cluster -}}
+{{- (.Values.statefulSet.merge.spec).replicas | default ($cluster.enabled | ternary $cluster.replicas 1) | int -}}
 {{- end }}
 
-{{/* The version of this chart's server, or what somebody else's image is called. */}}
-{{- define "rubus.serverImage" -}}
-{{- $image := .Values.container.image -}}
-{{- if and (eq $image.repository "nats") (not $image.fullImageName) -}}
-{{ index .Chart.Annotations "rubus/image" }}:{{ .Chart.AppVersion }}
-{{- else -}}
-{{ include "rubus.image" (dict "image" $image "tag" .Chart.AppVersion "global" .Values.global) }}
-{{- end -}}
+{{- define "rubus.clientAddress" -}}
+{{- $service := .Values.service.enabled | ternary .Values.service .Values.headlessService -}}
+{{ $service.name }}:{{ (($service.ports).nats).port | default .Values.config.nats.port }}
 {{- end }}
 
-{{- define "rubus.image" -}}
-{{- $registry := .image.registry | default .global.image.registry -}}
-{{- $name := .image.repository -}}
-{{- if $registry }}{{ $name = printf "%s/%s" $registry $name }}{{ end -}}
-{{- $tagged := printf "%s:%s" $name (.image.tag | default .tag | toString) -}}
-{{- $exact := empty .image.digest | ternary $tagged (printf "%s@%v" $name .image.digest) -}}
-{{ .image.fullImageName | default $exact }}
+{{/* The enabled listeners as a YAML list of name, port and protocol. */}}
+{{- define "rubus.ports" -}}
+{{- range $name := list "nats" "leafnodes" "cluster" "monitor" }}
+{{- $listener := get $.Values.config $name }}
+{{- if or (eq $name "nats") $listener.enabled (and (eq $name "cluster") (include "rubus.isCluster" $)) }}
+{{- $protocols := eq $name "monitor" | ternary (list "http" "https") (list "tcp" "tls") }}
+- name: {{ $name }}
+  port: {{ $listener.port }}
+  protocol: {{ index $protocols ($listener.tls.enabled | ternary 1 0) }}
+{{- end }}
+{{- end }}
 {{- end }}
 
-{{/* A quantity of Kubernetes in bytes. */}}
-{{- define "rubus.bytes" -}}
-{{- $text := . | toString -}}
-{{- $factors := dict "" 1 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "Ki" 1024 "Mi" 1048576
-      "Gi" 1073741824 "Ti" 1099511627776 -}}
-{{- $unit := regexFind "[a-zA-Z]*$" $text -}}
-{{- if not (hasKey $factors $unit) }}{{ fail (printf "%q is not a size like 5Gi" $text) }}{{ end -}}
-{{ mulf (trimSuffix $unit $text | float64) (get $factors $unit) | int64 }}
+{{/* The upstream names, which $tplYaml values and parent charts include. */}}
+{{- define "nats.name" }}{{ include "rubus.name" . }}{{ end }}
+{{- define "nats.fullname" }}{{ include "rubus.fullname" . }}{{ end }}
+{{- define "nats.namespace" }}{{ include "rubus.namespace" . }}{{ end }}
+{{- define "nats.chart" }}{{ get (include "rubus.versionLabels" . | fromYaml) "helm.sh/chart" }}{{ end }}
+{{- define "nats.labels" }}{{ include "rubus.labels" (list . "nats") }}{{ end }}
+{{- define "nats.selectorLabels" }}{{ include "rubus.selector" (list . "nats") }}{{ end }}
+{{- define "natsBox.labels" }}{{ include "rubus.labels" (list . "nats-box") }}{{ end }}
+{{- define "natsBox.selectorLabels" }}{{ include "rubus.selector" (list . "nats-box") }}{{ end }}
+{{- define "nats.image" }}{{ include "rubus.image" (dict "image" . "global" .global) }}{{ end }}
+{{- define "nats.env" }}{{ include "rubus.environment" . }}{{ end }}
+{{- define "nats.metadataNamespace" }}
+{{- if .Values.namespaceOverride }}{{ dict "namespace" .Values.namespaceOverride | toYaml }}{{ end }}
 {{- end }}

@@ -1,20 +1,52 @@
-{{/* What keeps streams: the claims, and what may not happen to them. */}}
+{{/* The claims that hold streams, and the upgrades that would harm them. */}}
 
-{{/* {"ctx": $, "live": the claim that is there, or nothing}. What was left to the cluster stays. */}}
-{{- define "rubus.claim" -}}
-{{- with .ctx.Values.config.jetstream.fileStore.pvc -}}
-accessModes: [ReadWriteOnce]
-{{- with .storageClassName | default (dig "spec" "storageClassName" "" $.live) }}
-storageClassName: {{ . | quote }}
-{{- end }}
-resources:
-  requests:
-    storage: {{ include "rubus.heldSize" $ | default .size | quote }}
-{{- end }}
+{{- define "rubus.claimTemplate" -}}
+{{- with .Values.config.jetstream.fileStore.pvc -}}
+{{- $size := required "config.jetstream.fileStore.pvc.size is required" .size -}}
+{{- $spec := dict "accessModes" (list "ReadWriteOnce") "resources" (dict "requests" (dict "storage" $size)) -}}
+{{- with .storageClassName }}{{ $_ := set $spec "storageClassName" . }}{{ end -}}
+{{- include "rubus.customize" (list (dict "metadata" (pick . "name") "spec" $spec) . "config.jetstream.fileStore.pvc") -}}
+{{- end -}}
 {{- end }}
 
-{{/* The size of a claim that Helm cannot change, because somebody else has set it: the StatefulSet,
-     for a volume that was lost, or `kubectl`. Helm minds that from version 4 on; Flux has 3. */}}
+{{/* Sets .rubus.claim and .rubus.claimNames, from which volumes.yaml creates claims that can grow.
+     The set's template is immutable and only replaces lost claims, in a form that Helm can adopt. */}}
+{{- define "rubus.prepareClaims" -}}
+{{- $set := .rubus.statefulSet -}}
+{{- $pvc := .Values.config.jetstream.fileStore.pvc -}}
+{{- $volume := eq $pvc.name (print (include "rubus.fullname" .) "-js") | ternary "data" $pvc.name -}}
+{{- $names := list -}}
+{{- range $template := $set.spec.volumeClaimTemplates -}}
+  {{- if eq .metadata.name $pvc.name -}}
+    {{- $_ := set .metadata "name" $volume -}}
+    {{- $_ := set $.rubus "claim" (deepCopy .) -}}
+    {{- range until (int $set.spec.replicas) -}}
+      {{- $names = append $names (printf "%s-%s-%d" $volume $set.metadata.name .) -}}
+    {{- end -}}
+    {{- $_ := merge .metadata (dict "labels" (dict "app.kubernetes.io/managed-by" $.Release.Service)
+          "annotations" (dict "helm.sh/resource-policy" "keep" "meta.helm.sh/release-name" $.Release.Name
+            "meta.helm.sh/release-namespace" $.Release.Namespace)) -}}
+    {{- if not $.rubus.live.connected -}}
+      {{- $_ := set .spec.resources.requests "storage" ($pvc.templateSize | default "1Gi") -}}
+    {{- else if eq (dig "metadata" "name" "" $.rubus.live.diskSet) $set.metadata.name -}}
+      {{- range $.rubus.live.diskSet.spec.volumeClaimTemplates -}}
+        {{- if eq .metadata.name $volume -}}
+          {{- $_ := set (set $template "metadata" .metadata) "spec" .spec -}}
+        {{- end -}}
+      {{- end -}}
+    {{- end -}}
+    {{- $_ := set $.rubus "templateClass" .spec.storageClassName -}}
+    {{- range concat $set.spec.template.spec.containers ($set.spec.template.spec.initContainers | default list) -}}
+      {{- range .volumeMounts }}{{ if eq .name $pvc.name }}{{ $_ := set . "name" $volume }}{{ end }}{{ end -}}
+    {{- end -}}
+  {{- end -}}
+{{- end -}}
+{{- if not $set.spec.volumeClaimTemplates }}{{ $_ := unset $set.spec "volumeClaimTemplates" }}{{ end -}}
+{{- $_ := set .rubus "claimNames" $names -}}
+{{- end }}
+
+{{/* The size of a claim if the StatefulSet controller or kubectl set it: {ctx, live}. From version 4,
+     Helm applies on the server side, where changing another manager's field is a conflict. */}}
 {{- define "rubus.heldSize" -}}
 {{- if semverCompare ">=4-0" .ctx.Capabilities.HelmVersion.Version -}}
 {{- range dig "metadata" "managedFields" list .live -}}
@@ -25,84 +57,78 @@ resources:
 {{- end -}}
 {{- end }}
 
-{{/* The set of this release that keeps streams, whatever it is called; "" if there is none. `lookup`
-     finds nothing where no cluster is asked. */}}
-{{- define "rubus.liveDiskSet" -}}
-{{- range (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items -}}
-{{- $labels := dig "spec" "selector" "matchLabels" dict . -}}
-{{- if and (eq (get $labels "rubus/store") "disk") (eq (get $labels "app.kubernetes.io/instance") $.Release.Name) -}}
-{{ dict "name" .metadata.name "replicas" .spec.replicas | toJson }}
-{{- end -}}
-{{- end -}}
-{{- end }}
-
 {{- define "rubus.checkVolumes" -}}
-{{- with include "rubus.liveDiskSet" . | default "{}" | fromJson -}}
-{{- if not $.Values.config.jetstream.leaveStreamsBehind -}}
-{{- if not (include "rubus.hasVolumes" $) -}}
-{{- fail (printf "%s serves streams from its volumes, and disabling config.jetstream or its fileStore.pvc would take them offline. The volumes are kept. To proceed anyway, set config.jetstream.leaveStreamsBehind: true"
-      .name) -}}
-{{- else if ne .name (include "rubus.diskSet" $) -}}
-{{- fail (printf "%s serves streams from its volumes, and %s would start empty: leave nameOverride and fullnameOverride unchanged. The volumes are kept. To proceed anyway, set config.jetstream.leaveStreamsBehind: true"
-      .name (include "rubus.diskSet" $)) -}}
+{{- $wanted := .rubus.statefulSet.metadata.name -}}
+{{- with .rubus.live.diskSet -}}
+  {{- $name := .metadata.name -}}
+  {{- if eq $name $wanted -}}
+    {{- include "rubus.checkReplicas" $ -}}
+  {{- else if $.Values.config.jetstream.leaveStreamsBehind -}}
+    {{- include "rubus.checkKept" (dict "ctx" $ "prefix" (printf "data-%s-" $name)) -}}
+  {{- else if include "rubus.hasVolumes" $ -}}
+    {{- fail (printf "%s serves streams from its volumes, and %s would start empty: leave nameOverride, fullnameOverride and statefulSet.name unchanged. The volumes are kept. To proceed anyway, set config.jetstream.leaveStreamsBehind: true"
+          $name $wanted) -}}
+  {{- else -}}
+    {{- fail (printf "%s serves streams from its volumes, and disabling config.jetstream or its fileStore.pvc would take them offline. The volumes are kept. To proceed anyway, set config.jetstream.leaveStreamsBehind: true"
+          $name) -}}
+  {{- end -}}
 {{- end -}}
+{{- range .rubus.claimNames -}}
+  {{- with get $.rubus.live.claims . }}{{ include "rubus.checkClaim" (dict "ctx" $ "live" .) }}{{ end -}}
 {{- end -}}
-{{- if eq .name (include "rubus.set" $) -}}
-{{- include "rubus.checkReplicas" (dict "ctx" $ "live" .) -}}
-{{- else -}}
-{{- include "rubus.checkKept" (dict "ctx" $ "prefix" (printf "data-%s-" .name)) -}}
-{{- end -}}
-{{- end -}}
-{{- if include "rubus.hasVolumes" . }}{{ include "rubus.checkClaims" . }}{{ end -}}
 {{- end }}
 
-{{/* Claims that Helm would delete: a set whose template lacks the annotation makes them for lost volumes. */}}
+{{/* Helm would delete claims that an older set created without the annotation. */}}
 {{- define "rubus.checkKept" -}}
-{{- range (lookup "v1" "PersistentVolumeClaim" .ctx.Release.Namespace "").items -}}
-{{- if and (hasPrefix $.prefix .metadata.name) (ne (dig "annotations" "helm.sh/resource-policy" "" .metadata) "keep") -}}
-{{- fail (printf "volume %s would be deleted; to keep it, first run: kubectl -n %s annotate pvc %s helm.sh/resource-policy=keep"
-      .metadata.name .metadata.namespace .metadata.name) -}}
-{{- end -}}
+{{- range $name, $claim := .ctx.rubus.live.claims -}}
+  {{- if and (hasPrefix $.prefix $name) (ne (dig "annotations" "helm.sh/resource-policy" "" .metadata) "keep") -}}
+    {{- fail (printf "volume %s would be deleted; to keep it, first run: kubectl -n %s annotate pvc %s helm.sh/resource-policy=keep"
+          $name .metadata.namespace $name) -}}
+  {{- end -}}
 {{- end -}}
 {{- end }}
 
-{{/* Whoever goes without having been taken out is missed by all streams that have a copy there. */}}
+{{/* A server that leaves without being removed stays an offline replica of its streams. */}}
 {{- define "rubus.checkReplicas" -}}
-{{- $wanted := include "rubus.replicas" .ctx | int -}}
-{{- $there := int .live.replicas -}}
-{{- $confirmed := .ctx.Values.config.cluster.lowerReplicasTo | default 0 | int -}}
-{{- if and (lt $wanted $there) (ne $confirmed $wanted) -}}
-{{- $steps := list -}}
-{{- range $place := untilStep (sub $there 1 | int) (sub $wanted 1 | int) -1 -}}
-{{- $server := printf "%s%s-%d" $.ctx.Values.config.serverNamePrefix $.live.name $place -}}
-{{- $steps = append $steps (include "rubus.farewell" $server) -}}
-{{- end -}}
-{{- fail (printf "config.cluster.replicas: %d servers hold streams, and %d of them would be removed. First remove them from the JetStream cluster, in nats-box:\n  export NATS_URL=nats://%s-0.%s-headless:%v%s\nThen set config.cluster.lowerReplicasTo: %d. See docs/kubernetes.md"
-      $there (sub $there $wanted) .live.name (include "rubus.fullname" .ctx) .ctx.Values.config.nats.port
-      (join "" $steps) $wanted) -}}
+{{- $set := .rubus.statefulSet.metadata.name -}}
+{{- $wanted := int .rubus.statefulSet.spec.replicas -}}
+{{- $current := int .rubus.live.diskSet.spec.replicas -}}
+{{- if and $wanted (lt $wanted $current) (ne (int .Values.config.cluster.lowerReplicasTo) $wanted) -}}
+  {{- $steps := list -}}
+  {{- range untilStep $wanted $current 1 -}}
+    {{- $steps = prepend $steps (include "rubus.removalCommands" (printf "%s%s-%d" $.Values.config.serverNamePrefix $set .)) -}}
+  {{- end -}}
+  {{- fail (printf "config.cluster.replicas: %d servers hold streams, and %d of them would be removed. First remove them from the JetStream cluster, in nats-box:\n  export NATS_URL=nats://%s-0.%s:%v%s\nThen set config.cluster.lowerReplicasTo: %d, and delete their claims afterwards. See docs/kubernetes.md"
+        $current (sub $current $wanted) $set .Values.headlessService.name .Values.config.nats.port (join "" $steps) $wanted) -}}
 {{- end -}}
 {{- end }}
 
-{{- define "rubus.farewell" }}
+{{- define "rubus.removalCommands" }}
   for s in $(nats stream ls --names); do nats req '$JS.API.STREAM.PEER.REMOVE.'$s '{"peer":"{{ . }}"}'; done
   nats --context sys server report jetstream   # again, until {{ . }} has 0 streams
   nats --context sys req '$JS.API.SERVER.REMOVE' '{"peer":"{{ . }}"}'
 {{- end }}
 
-{{- define "rubus.checkClaims" -}}
-{{- $pvc := .Values.config.jetstream.fileStore.pvc -}}
-{{- range $place := until (include "rubus.replicas" . | int) -}}
-{{- $name := printf "data-%s-%d" (include "rubus.set" $) $place -}}
-{{- with lookup "v1" "PersistentVolumeClaim" $.Release.Namespace $name -}}
-{{- $size := .spec.resources.requests.storage -}}
-{{- if gt (include "rubus.bytes" $size | int64) (include "rubus.bytes" $pvc.size | int64) -}}
-{{- fail (printf "config.jetstream.fileStore.pvc.size: volume %s has %s and cannot shrink to %s"
-      $name $size $pvc.size) -}}
+{{/* Compares an existing claim with the values: {ctx, live}. */}}
+{{- define "rubus.checkClaim" -}}
+{{- $name := .live.metadata.name -}}
+{{- $kubectl := print "kubectl -n " (include "rubus.namespace" .ctx) -}}
+{{- $size := .live.spec.resources.requests.storage -}}
+{{- $class := .live.spec.storageClassName | default "" -}}
+{{- $wantedSize := .ctx.rubus.claim.spec.resources.requests.storage -}}
+{{- $wantedClass := .ctx.rubus.claim.spec.storageClassName | default $class -}}
+{{- $growth := sub (include "rubus.bytes" $wantedSize) (include "rubus.bytes" $size) -}}
+{{- if lt $growth 0 -}}
+  {{- fail (printf "config.jetstream.fileStore.pvc.size: volume %s has %s and cannot shrink to %v" $name $size $wantedSize) -}}
+{{- else if and $growth (include "rubus.heldSize" .) -}}
+  {{- include "rubus.notice" (list .ctx (printf "%s has size %s. Helm did not create it and cannot resize it. Run:\n  %s patch pvc %s -p '%s'"
+        $name $size $kubectl $name (printf `{"spec":{"resources":{"requests":{"storage":"%v"}}}}` $wantedSize))) -}}
 {{- end -}}
-{{- if and $pvc.storageClassName (ne $pvc.storageClassName (.spec.storageClassName | default "")) -}}
-{{- fail (printf "config.jetstream.fileStore.pvc.storageClassName: volume %s has storage class %q, which cannot be changed to %q"
-      $name (.spec.storageClassName | default "") $pvc.storageClassName) -}}
-{{- end -}}
-{{- end -}}
+{{- if eq $class $wantedClass -}}
+{{- else if eq $wantedClass (toString .ctx.rubus.templateClass) -}}
+  {{- include "rubus.notice" (list .ctx (printf "%s still has storage class %q. Replace it as in \"Changing the storage class\" in docs/kubernetes.md." $name $class)) -}}
+{{- else -}}
+  {{- fail (printf "config.jetstream.fileStore.pvc.storageClassName: volume %s has storage class %q, which cannot be changed to %q in place. To replace the volumes one at a time (docs/kubernetes.md), run this and upgrade again; the pods keep running:\n  %s delete statefulset %s --cascade=orphan"
+        $name $class $wantedClass $kubectl .ctx.rubus.statefulSet.metadata.name) -}}
 {{- end -}}
 {{- end }}

@@ -1,54 +1,21 @@
+{{- include "rubus.prepare" . }}
 {{- if .Values.natsBox.enabled }}
-{{- $name := printf "%s-box" (include "rubus.fullname" .) }}
-{{- $contexts := include "rubus.contexts" . | fromYaml }}
-apiVersion: v1
-kind: Secret
-metadata:
-  name: {{ $name }}-contexts
-  labels:
-    {{- include "rubus.boxLabels" . | nindent 4 }}
-type: Opaque
-stringData:
-  {{- range $context, $fields := $contexts }}
-  {{ $context }}.json: {{ toRawJson $fields | quote }}
+{{- $files := include "rubus.boxFiles" . | fromJson }}
+{{- range $name := list "contexts" "contents" }}
+  {{- if or (eq $name "contexts") $files.contents }}
+    {{- include "rubus.object" (dict "ctx" $ "kind" "v1/Secret" "path" (printf "natsBox.%sSecret" $name)
+          "component" "nats-box" "body" (dict "type" "Opaque" "stringData" (get $files $name))) }}
   {{- end }}
+{{- end }}
+{{- $pod := include "rubus.customize" (list (include "rubus.boxPod" (dict "ctx" . "files" $files))
+      .Values.natsBox.podTemplate "natsBox.podTemplate") | fromJson }}
+{{- $selector := dict "matchLabels" (include "rubus.selector" (list . "nats-box") | fromYaml) }}
+{{- $deployment := include "rubus.object" (dict "ctx" . "kind" "apps/v1/Deployment" "path" "natsBox.deployment"
+      "component" "nats-box" "body" (dict "spec" (dict "replicas" 1 "selector" $selector "template" $pod))) | fromYaml }}
+{{- $pod = $deployment.spec.template }}
+{{- $container := first $pod.spec.containers }}
+{{- range $pod.spec.containers }}{{ if eq .name "nats-box" }}{{ $container = . }}{{ end }}{{ end }}
+{{- include "rubus.finishBox" (dict "ctx" . "pod" $pod "container" $container) }}
 ---
-apiVersion: apps/v1
-kind: Deployment
-metadata:
-  name: {{ $name }}
-  labels:
-    {{- include "rubus.boxLabels" . | nindent 4 }}
-spec:
-  replicas: 1
-  selector:
-    matchLabels:
-      {{- include "rubus.boxSelector" . | nindent 6 }}
-  template:
-    metadata:
-      annotations:
-        checksum/contexts: {{ toJson $contexts | sha256sum }}
-      labels:
-        {{- include "rubus.boxSelector" . | nindent 8 }}
-        {{- with .Values.global.labels }}
-        {{- toYaml . | nindent 8 }}
-        {{- end }}
-    spec:
-      terminationGracePeriodSeconds: 5
-      {{- include "rubus.podBasics" . | nindent 6 }}
-      containers:
-      - {{ include "rubus.boxContainer" . | nindent 8 | trim }}
-      volumes:
-      - name: contexts
-        secret:
-          secretName: {{ $name }}-contexts
-      - name: home
-        emptyDir: {}
-      {{- with .Values.tlsCA }}
-      {{- if .enabled }}
-      - name: tls-ca
-        secret:
-          secretName: {{ .secretName | quote }}
-      {{- end }}
-      {{- end }}
+{{ toYaml $deployment }}
 {{- end }}

@@ -1,12 +1,12 @@
-# What running servers take when it changes, a minute or two after an upgrade. A secret, because users
-# have passwords.
-apiVersion: v1
-kind: Secret
-metadata:
-  name: {{ include "rubus.fullname" . }}-live
-  labels:
-    {{- include "rubus.labels" . | nindent 4 }}
-type: Opaque
-stringData:
-  live.conf: |
-    {{- include "rubus.config" (dict "ctx" . "live" true) | nindent 4 }}
+{{- /* Running servers reload these files a minute or two after an upgrade. */}}
+{{- include "rubus.prepare" . }}
+{{- /* With stringData, a server-side apply would leave removed files in the Secret. */}}
+{{- $data := dict }}
+{{- range $name, $text := omit .rubus.secretFiles "live.conf" }}{{ $_ := set $data $name (b64enc $text) }}{{ end }}
+{{- $body := dict "type" "Opaque" "stringData" (pick .rubus.secretFiles "live.conf") }}
+{{- with $data }}{{ $_ := set $body "data" . }}{{ end }}
+{{- include "rubus.object" (dict "ctx" . "kind" "v1/Secret" "name" (print (include "rubus.fullname" .) "-live") "body" $body) }}
+{{- with .rubus.configMap }}
+---
+{{ toYaml . }}
+{{- end }}

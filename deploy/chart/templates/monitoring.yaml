@@ -1,50 +1,33 @@
-{{- with .Values.promExporter }}
-{{- if and .enabled .podMonitor.enabled }}
-apiVersion: monitoring.coreos.com/v1
-kind: PodMonitor
-metadata:
-  name: {{ include "rubus.fullname" $ }}
-  labels:
-    {{- include "rubus.labels" $ | nindent 4 }}
-    {{- with include "rubus.selectedBy" (dict "ctx" $ "selector" "podMonitorSelector") }}
-    {{- . | nindent 4 }}
-    {{- end }}
-spec:
-  selector:
-    matchLabels:
-      {{- include "rubus.selector" $ | nindent 6 }}
-  podMetricsEndpoints:
-  - port: prom-metrics
-    interval: {{ .podMonitor.interval }}
-{{- if .rules.enabled }}
----
-apiVersion: monitoring.coreos.com/v1
-kind: PrometheusRule
-metadata:
-  name: {{ include "rubus.fullname" $ }}
-  labels:
-    {{- include "rubus.labels" $ | nindent 4 }}
-    {{- with include "rubus.selectedBy" (dict "ctx" $ "selector" "ruleSelector") }}
-    {{- . | nindent 4 }}
-    {{- end }}
-spec:
-  {{- $job := printf "%s/%s" $.Release.Namespace (include "rubus.fullname" $) }}
-  {{- $.Files.Get "files/rules.yaml" | replace "$JOB" $job
-        | replace "$REPLICAS" (include "rubus.replicas" $) | nindent 2 }}
+{{- include "rubus.prepare" . }}
+{{- $values := .Values.promExporter }}
+{{- if and $values.enabled $values.podMonitor.enabled }}
+{{- $name := include "rubus.fullname" . }}
+{{- $metadata := include "rubus.selectedBy" (dict "ctx" . "kind" "PodMonitor" "name" $values.podMonitor.name
+      "selector" "podMonitorSelector") | fromJson }}
+{{- $endpoint := dict "port" "prom-metrics" }}
+{{- with $values.podMonitor.interval }}{{ $_ := set $endpoint "interval" . }}{{ end }}
+{{- $spec := dict "podMetricsEndpoints" (list $endpoint)
+      "selector" (dict "matchLabels" (include "rubus.selector" (list . "nats") | fromYaml)) }}
+{{- $monitor := include "rubus.object" (dict "ctx" . "kind" "monitoring.coreos.com/v1/PodMonitor"
+      "path" "promExporter.podMonitor" "body" (dict "metadata" $metadata "spec" $spec)) }}
+{{- $monitor }}
+
+{{- /* Some collectors install the PodMonitor definition alone. */}}
+{{- $rule := "monitoring.coreos.com/v1/PrometheusRule" }}
+{{- $apis := .Capabilities.APIVersions }}
+{{- if and $values.rules.enabled (or ($apis.Has $rule) (not ($apis.Has "monitoring.coreos.com/v1/PodMonitor"))) }}
+  {{- $metadata := include "rubus.selectedBy" (dict "ctx" . "kind" "PrometheusRule" "name" $name "selector" "ruleSelector") | fromJson }}
+  {{- $source := (fromYaml $monitor).metadata }}
+  {{- $job := printf "%s/%s" ($source.namespace | default .Release.Namespace) $source.name }}
+  {{- $spec := .Files.Get "files/rules.yaml" | replace "$JOB" $job | replace "$REPLICAS" (include "rubus.replicas" .) | fromYaml }}
+  {{- include "rubus.object" (dict "ctx" . "kind" $rule "name" $name "body" (dict "metadata" $metadata "spec" $spec)) }}
 {{- end }}
-{{- if .dashboard.enabled }}
----
-# Grafana's sidecar looks for this label in all namespaces.
-apiVersion: v1
-kind: ConfigMap
-metadata:
-  name: {{ include "rubus.fullname" $ }}-dashboard
-  labels:
-    {{- include "rubus.labels" $ | nindent 4 }}
-    grafana_dashboard: "1"
-data:
-  rubus-{{ $.Release.Namespace }}-{{ include "rubus.fullname" $ }}.json: |
-    {{- $.Files.Get "files/dashboard.json" | trim | nindent 4 }}
-{{- end }}
+
+{{- if $values.dashboard.enabled }}
+  {{- /* Grafana's sidecar looks for this label in all namespaces. */}}
+  {{- $metadata := dict "labels" (dict "grafana_dashboard" "1") }}
+  {{- $data := dict (printf "rubus-%s-%s.json" (include "rubus.namespace" .) $name) (.Files.Get "files/dashboard.json") }}
+  {{- include "rubus.object" (dict "ctx" . "kind" "v1/ConfigMap" "name" (print $name "-dashboard")
+        "body" (dict "metadata" $metadata "data" $data)) }}
 {{- end }}
 {{- end }}

@@ -1,15 +1,15 @@
+{{- include "rubus.prepare" . }}
+{{- if .Values.networkPolicy.enabled }}
+{{- include "rubus.object" (dict "ctx" . "kind" "networking.k8s.io/v1/NetworkPolicy"
+      "name" (include "rubus.fullname" .) "body" (include "rubus.networkPolicy" . | fromYaml)) }}
+{{- end }}
+
+{{- define "rubus.networkPolicy" }}
 {{- with .Values.networkPolicy }}
-{{- if .enabled }}
-apiVersion: networking.k8s.io/v1
-kind: NetworkPolicy
-metadata:
-  name: {{ include "rubus.fullname" $ }}
-  labels:
-    {{- include "rubus.labels" $ | nindent 4 }}
 spec:
   podSelector:
     matchLabels:
-      {{- include "rubus.selector" $ | nindent 6 }}
+      {{- include "rubus.selector" (list $ "nats") | nindent 6 }}
   policyTypes: [Ingress]
   ingress:
   - ports:
@@ -27,7 +27,7 @@ spec:
     from:
     - podSelector:
         matchLabels:
-          {{- include "rubus.selector" $ | nindent 10 }}
+          {{- include "rubus.selector" (list $ "nats") | nindent 10 }}
   {{- end }}
   # The ports that such policies forget: metrics, and the dashboard.
   - ports:

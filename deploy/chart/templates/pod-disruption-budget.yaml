@@ -1,13 +1,6 @@
+{{- include "rubus.prepare" . }}
 {{- if .Values.podDisruptionBudget.enabled }}
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: {{ include "rubus.fullname" . }}
-  labels:
-    {{- include "rubus.labels" . | nindent 4 }}
-spec:
-  maxUnavailable: 1
-  selector:
-    matchLabels:
-      {{- include "rubus.selector" . | nindent 6 }}
+{{- $selector := dict "matchLabels" (include "rubus.selector" (list . "nats") | fromYaml) }}
+{{- include "rubus.object" (dict "ctx" . "kind" "policy/v1/PodDisruptionBudget" "path" "podDisruptionBudget"
+      "body" (dict "spec" (dict "maxUnavailable" 1 "selector" $selector))) }}
 {{- end }}

@@ -1,39 +1,25 @@
-{{- if .Values.service.enabled }}
-{{- $ports := list }}
+{{- include "rubus.prepare" . }}
+{{- $selector := include "rubus.selector" (list . "nats") | fromYaml }}
+{{- $all := list }}
+{{- $exposed := list }}
 {{- range include "rubus.ports" . | fromYamlArray }}
-{{- if (get $.Values.service.ports .name).enabled }}
-{{- $ports = append $ports (dict "name" .name "port" .port "targetPort" .name "protocol" "TCP"
-      "appProtocol" .protocol) }}
-{{- end }}
-{{- end }}
-{{- $service := dict "apiVersion" "v1" "kind" "Service"
-      "metadata" (dict "name" (include "rubus.fullname" .)
-        "labels" (include "rubus.labels" . | fromYaml))
-      "spec" (dict "selector" (include "rubus.selector" . | fromYaml) "ports" $ports) }}
-{{ mergeOverwrite $service (deepCopy .Values.service.merge) | toYaml }}
-{{- end }}
----
-# How servers find each other, ready or not.
-apiVersion: v1
-kind: Service
-metadata:
-  name: {{ include "rubus.fullname" . }}-headless
-  labels:
-    {{- include "rubus.labels" . | nindent 4 }}
-spec:
-  clusterIP: None
-  publishNotReadyAddresses: true
-  selector:
-    {{- include "rubus.selector" . | nindent 4 }}
-    {{- if .Values.config.jetstream.enabled }}
-    # Not those of the old chart: its streams would answer for ours until they are gone.
-    app.kubernetes.io/part-of: rubus
+  {{- /* A cluster of one is reached by pod address, and no Service lists its route port. */}}
+  {{- if or (ne .name "cluster") $.Values.config.cluster.enabled }}
+    {{- $port := dict "name" .name "port" .port "targetPort" .name "protocol" "TCP" "appProtocol" .protocol }}
+    {{- $all = append $all $port }}
+    {{- $given := get $.Values.service.ports .name }}
+    {{- if $given.enabled }}
+      {{- $exposed = append $exposed (merge (omit $given "enabled" "name" "targetPort" "appProtocol") $port) }}
     {{- end }}
-  ports:
-  {{- range include "rubus.ports" . | fromYamlArray }}
-  - name: {{ .name }}
-    port: {{ .port }}
-    targetPort: {{ .name }}
-    protocol: TCP
-    appProtocol: {{ .protocol }}
   {{- end }}
+{{- end }}
+{{- if .Values.service.enabled }}
+  {{- include "rubus.object" (dict "ctx" . "kind" "v1/Service" "path" "service"
+        "body" (dict "spec" (dict "selector" $selector "ports" $exposed))) }}
+{{- end }}
+
+{{- /* Servers find each other here, ready or not. With JetStream it excludes nats-server pods, whose
+       streams would answer in place of ours. */}}
+{{- if .Values.config.jetstream.enabled }}{{ $_ := set $selector "app.kubernetes.io/part-of" "rubus" }}{{ end }}
+{{- include "rubus.object" (dict "ctx" . "kind" "v1/Service" "path" "headlessService"
+      "body" (dict "spec" (dict "clusterIP" "None" "publishNotReadyAddresses" true "selector" $selector "ports" $all))) }}

@@ -1,18 +1,17 @@
-{{- /* The claims that the StatefulSet looks for, by the names it would give them. They stay when the
-       release goes or no longer has volumes, and are found again when it has. */}}
-{{- if include "rubus.hasVolumes" . }}
-{{- range $place := until (include "rubus.replicas" $ | int) }}
-{{- $name := printf "data-%s-%d" (include "rubus.set" $) $place }}
----
-apiVersion: v1
-kind: PersistentVolumeClaim
-metadata:
-  name: {{ $name }}
-  labels:
-    {{- include "rubus.labels" $ | nindent 4 }}
-  annotations:
-    helm.sh/resource-policy: keep
-spec:
-  {{- include "rubus.claim" (dict "ctx" $ "live" (lookup "v1" "PersistentVolumeClaim" $.Release.Namespace $name)) | nindent 2 }}
-{{- end }}
+{{- /* The claims, named as the StatefulSet would name them. They outlive the release. */}}
+{{- include "rubus.prepare" . }}
+{{- $keep := dict "helm.sh/resource-policy" "keep" "kustomize.toolkit.fluxcd.io/prune" "disabled"
+      "argocd.argoproj.io/sync-options" "Prune=false,Delete=false"
+      "argocd.argoproj.io/compare-options" "IgnoreExtraneous" }}
+{{- $classes := .Values.config.jetstream.fileStore.pvc.replicaStorageClasses }}
+{{- range $ordinal, $name := .rubus.claimNames }}
+  {{- $claim := merge (dict "metadata" (dict "name" $name)) (deepCopy $.rubus.claim) (dict "metadata" (dict "annotations" $keep)) }}
+  {{- $live := get $.rubus.live.claims $name | default dict }}
+  {{- with ($live.spec).storageClassName | default (and (lt $ordinal (len $classes)) (index $classes $ordinal)) }}
+    {{- $_ := set $claim.spec "storageClassName" . }}
+  {{- end }}
+  {{- with include "rubus.heldSize" (dict "ctx" $ "live" $live) }}
+    {{- $_ := set $claim.spec.resources.requests "storage" . }}
+  {{- end }}
+  {{- include "rubus.object" (dict "ctx" $ "kind" "v1/PersistentVolumeClaim" "name" $name "body" $claim) }}
 {{- end }}

@@ -23,4 +23,5 @@ spec:
           pvc: {size: 5Gi, storageClassName: local-path}
     promExporter:
       enabled: true
-      podMonitor: {enabled: true}
+      # Enable this once the Prometheus Operator's CRDs are installed.
+      podMonitor: {enabled: false}

@@ -3,56 +3,64 @@
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: nats
   labels:
-    helm.sh/chart: nats-0.1.0
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/component: nats
+    app.kubernetes.io/instance: nats
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: nats
-    app.kubernetes.io/instance: nats
-    app.kubernetes.io/component: nats
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: nats-0.1.0
+  name: nats
 spec:
   maxUnavailable: 1
   selector:
     matchLabels:
-      app.kubernetes.io/name: nats
-      app.kubernetes.io/instance: nats
       app.kubernetes.io/component: nats
-
+      app.kubernetes.io/instance: nats
+      app.kubernetes.io/name: nats
+---
+# Source: nats/templates/system-secret.yaml
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  labels:
+    app.kubernetes.io/component: password
+    app.kubernetes.io/instance: nats
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: nats
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: nats-0.1.0
+  name: nats-password
 ---
 # Source: nats/templates/box.yaml
 apiVersion: v1
 kind: Secret
 metadata:
-  name: nats-box-contexts
   labels:
-    helm.sh/chart: nats-0.1.0
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/component: nats-box
+    app.kubernetes.io/instance: nats
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: nats
-    app.kubernetes.io/instance: nats
-    app.kubernetes.io/component: nats-box
-type: Opaque
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: nats-0.1.0
+  name: nats-box-contexts
 stringData:
-  default.json: "{\"url\":\"nats://nats:4222\"}"
-  sys.json: "{\"password\":\"$SYS_PASSWORD\",\"url\":\"nats://nats:4222\",\"user\":\"sys\"}"
-
+  default.json: '{"url":"nats://nats:4222"}'
+  sys.json: '{"password":"$SYS_PASSWORD","url":"nats://nats:4222","user":"sys"}'
+type: Opaque
 ---
 # Source: nats/templates/live-config.yaml
-# What running servers take when it changes, a minute or two after an upgrade. A secret, because users
-# have passwords.
 apiVersion: v1
 kind: Secret
 metadata:
-  name: nats-live
   labels:
-    helm.sh/chart: nats-0.1.0
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/component: nats
+    app.kubernetes.io/instance: nats
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: nats
-    app.kubernetes.io/instance: nats
-    app.kubernetes.io/component: nats
-type: Opaque
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: nats-0.1.0
+  name: nats-live
 stringData:
   live.conf: |
     accounts {
@@ -74,24 +82,64 @@ stringData:
       ]
     }
     no_auth_user: "anybody"
-
+type: Opaque
 ---
 # Source: nats/templates/system-secret.yaml
 apiVersion: v1
 kind: Secret
 metadata:
-  name: nats-system
   labels:
-    helm.sh/chart: nats-0.1.0
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/component: nats
+    app.kubernetes.io/instance: nats
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: nats
-    app.kubernetes.io/instance: nats
-    app.kubernetes.io/component: nats
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: nats-0.1.0
+  name: nats-system
 type: Opaque
-data:
-  password: NEW
-
+---
+# Source: nats/templates/system-secret.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  labels:
+    app.kubernetes.io/component: password
+    app.kubernetes.io/instance: nats
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: nats
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: nats-0.1.0
+  name: nats-password
+rules:
+- apiGroups:
+  - ""
+  resourceNames:
+  - nats-system
+  resources:
+  - secrets
+  verbs:
+  - get
+  - patch
+---
+# Source: nats/templates/system-secret.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  labels:
+    app.kubernetes.io/component: password
+    app.kubernetes.io/instance: nats
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: nats
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: nats-0.1.0
+  name: nats-password
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
+  name: nats-password
+subjects:
+- kind: ServiceAccount
+  name: nats-password
 ---
 # Source: nats/templates/services.yaml
 apiVersion: v1
@@ -116,163 +164,177 @@ spec:
     app.kubernetes.io/component: nats
     app.kubernetes.io/instance: nats
     app.kubernetes.io/name: nats
-
 ---
 # Source: nats/templates/services.yaml
-# How servers find each other, ready or not.
 apiVersion: v1
 kind: Service
 metadata:
-  name: nats-headless
   labels:
-    helm.sh/chart: nats-0.1.0
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/component: nats
+    app.kubernetes.io/instance: nats
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: nats
-    app.kubernetes.io/instance: nats
-    app.kubernetes.io/component: nats
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: nats-0.1.0
+  name: nats-headless
 spec:
   clusterIP: None
+  ports:
+  - appProtocol: tcp
+    name: nats
+    port: 4222
+    protocol: TCP
+    targetPort: nats
+  - appProtocol: http
+    name: monitor
+    port: 8222
+    protocol: TCP
+    targetPort: monitor
   publishNotReadyAddresses: true
   selector:
-    app.kubernetes.io/name: nats
-    app.kubernetes.io/instance: nats
     app.kubernetes.io/component: nats
-  ports:
-  - name: nats
-    port: 4222
-    targetPort: nats
-    protocol: TCP
-    appProtocol: tcp
-  - name: monitor
-    port: 8222
-    targetPort: monitor
-    protocol: TCP
-    appProtocol: http
-
+    app.kubernetes.io/instance: nats
+    app.kubernetes.io/name: nats
 ---
 # Source: nats/templates/box.yaml
 apiVersion: apps/v1
 kind: Deployment
 metadata:
-  name: nats-box
   labels:
-    helm.sh/chart: nats-0.1.0
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/component: nats-box
+    app.kubernetes.io/instance: nats
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: nats
-    app.kubernetes.io/instance: nats
-    app.kubernetes.io/component: nats-box
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: nats-0.1.0
+  name: nats-box
 spec:
   replicas: 1
   selector:
     matchLabels:
-      app.kubernetes.io/name: nats
-      app.kubernetes.io/instance: nats
       app.kubernetes.io/component: nats-box
+      app.kubernetes.io/instance: nats
+      app.kubernetes.io/name: nats
   template:
     metadata:
       annotations:
-        checksum/contexts: 25c6f38417cfec62f3e226a9f6791e7d1ce60e78bf116ee501d6217da184c292
+        checksum/contexts: 868569523adf9ca82b80253dfbd4e7d7ba0ef55005cc91c8291c4e6086f17ad1
       labels:
-        app.kubernetes.io/name: nats
-        app.kubernetes.io/instance: nats
         app.kubernetes.io/component: nats-box
+        app.kubernetes.io/instance: nats
+        app.kubernetes.io/managed-by: Helm
+        app.kubernetes.io/name: nats
     spec:
-      terminationGracePeriodSeconds: 5
-      enableServiceLinks: false
       automountServiceAccountToken: false
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
-        fsGroup: 65532
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile:
-          type: RuntimeDefault
       containers:
-      - name: nats-box
-        image: natsio/nats-box:0.19.7
+      - args:
+        - sh
+        - -ec
+        - trap 'exit 0' INT TERM; sleep infinity & wait
         command:
         - sh
         - -ec
         - |
+          #!/bin/sh
+          # Installs the CLI contexts, then runs the arguments.
           umask 077
           mkdir -p "$XDG_CONFIG_HOME/nats/context"
+          # Escaped for JSON, then for sed.
+          password=$(printf %s "$SYS_PASSWORD" | sed 's/["\\]/\\&/g; s/[|&\\]/\\&/g')
           for file in /etc/nats-contexts/*.json; do
-            sed "s|[$]SYS_PASSWORD|$SYS_PASSWORD|" "$file" >"$XDG_CONFIG_HOME/nats/context/${file##*/}"
+            [ -f "$file" ] || continue
+            sed "s|[$]SYS_PASSWORD|$password|" "$file" >"$XDG_CONFIG_HOME/nats/context/${file##*/}"
           done
           printf %s "$DEFAULT_CONTEXT" >"$XDG_CONFIG_HOME/nats/context.txt"
-          trap 'exit 0' INT TERM
-          sleep infinity &
-          wait
+          exec "$@"
+        - box
         env:
-        - {name: HOME, value: /home/box}
-        - {name: XDG_CONFIG_HOME, value: /home/box/.config}
-        - {name: XDG_DATA_HOME, value: /home/box/.local}
-        - {name: NKEYS_PATH, value: /home/box/.nkeys}
         - name: DEFAULT_CONTEXT
-          value: "default"
+          value: default
+        - name: HOME
+          value: /home/box
+        - name: NKEYS_PATH
+          value: /home/box/.nkeys
+        - name: XDG_CONFIG_HOME
+          value: /home/box/.config
+        - name: XDG_DATA_HOME
+          value: /home/box/.local
         - name: SYS_PASSWORD
           valueFrom:
             secretKeyRef:
-              name: nats-system
               key: password
-        securityContext:
-          allowPrivilegeEscalation: false
-          readOnlyRootFilesystem: true
-          capabilities:
-            drop: [ALL]
+              name: nats-system
+        image: natsio/nats-box:0.19.7
+        name: nats-box
         resources:
           requests:
             cpu: 10m
             memory: 32Mi
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
         volumeMounts:
-        - name: contexts
-          mountPath: /etc/nats-contexts
-          readOnly: true
-        - name: home
-          mountPath: /home/box
+        - mountPath: /etc/nats-contexts
+          name: contexts
+        - mountPath: /home/box
+          name: scratch-0
+        - mountPath: /tmp
+          name: scratch-1
+        workingDir: /home/box
+      enableServiceLinks: false
+      securityContext:
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 65532
+        runAsNonRoot: true
+        runAsUser: 65532
+        seccompProfile:
+          type: RuntimeDefault
+      terminationGracePeriodSeconds: 5
       volumes:
       - name: contexts
         secret:
           secretName: nats-box-contexts
-      - name: home
-        emptyDir: {}
-
+      - emptyDir: {}
+        name: scratch-0
+      - emptyDir: {}
+        name: scratch-1
 ---
 # Source: nats/templates/stateful-set.yaml
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: nats-mem
   labels:
-    helm.sh/chart: nats-0.1.0
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/component: nats
+    app.kubernetes.io/instance: nats
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: nats
-    app.kubernetes.io/instance: nats
-    app.kubernetes.io/component: nats
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: nats-0.1.0
+  name: nats-mem
 spec:
+  podManagementPolicy: Parallel
+  replicas: 1
   selector:
     matchLabels:
-      app.kubernetes.io/name: nats
-      app.kubernetes.io/instance: nats
       app.kubernetes.io/component: nats
+      app.kubernetes.io/instance: nats
+      app.kubernetes.io/name: nats
       app.kubernetes.io/part-of: rubus
       rubus/store: memory
-  replicas: 1
   serviceName: nats-headless
-  podManagementPolicy: Parallel
-  updateStrategy:
-    type: RollingUpdate
   template:
     metadata:
       annotations:
         rubus/config: |
           http_port: 8222
+          ignore_unknown_credentials: true
           lame_duck_duration: "40s"
           lame_duck_grace_period: "20s"
+          pid_file: "/var/run/nats/nats.pid"
           port: 4222
           reload_on_change: true
           server_name: $SERVER_NAME
@@ -281,6 +343,7 @@ spec:
       labels:
         app.kubernetes.io/component: nats
         app.kubernetes.io/instance: nats
+        app.kubernetes.io/managed-by: Helm
         app.kubernetes.io/name: nats
         app.kubernetes.io/part-of: rubus
         rubus/store: memory
@@ -289,7 +352,7 @@ spec:
       containers:
       - args:
         - --config
-        - /etc/rubus/rubus.conf
+        - /etc/nats-config/nats.conf
         env:
         - name: POD_NAME
           valueFrom:
@@ -308,14 +371,14 @@ spec:
             exec:
               command:
               - nats-server
-              - --signal
-              - ldm=1
+              - --signal=ldm=/var/run/nats/nats.pid
         livenessProbe:
           failureThreshold: 6
           httpGet:
             path: /healthz?js-server-only=true
             port: monitor
           periodSeconds: 10
+          successThreshold: 1
           timeoutSeconds: 10
         name: nats
         ports:
@@ -331,6 +394,7 @@ spec:
             path: /healthz?js-enabled-only=true
             port: monitor
           periodSeconds: 5
+          successThreshold: 1
           timeoutSeconds: 5
         resources:
           limits:
@@ -350,11 +414,15 @@ spec:
             path: /healthz?js-caught-up-only=true
             port: monitor
           periodSeconds: 1
+          successThreshold: 1
           timeoutSeconds: 5
         volumeMounts:
-        - mountPath: /etc/rubus
+        - mountPath: /etc/nats-config
           name: config
-          readOnly: true
+        - mountPath: /var/run/nats
+          name: pid
+        - mountPath: /tmp
+          name: rubus-tmp
       enableServiceLinks: false
       securityContext:
         fsGroup: 65532
@@ -374,6 +442,7 @@ spec:
             app.kubernetes.io/part-of: rubus
             rubus/store: memory
         maxSkew: 1
+        nodeTaintsPolicy: Honor
         topologyKey: kubernetes.io/hostname
         whenUnsatisfiable: ScheduleAnyway
       volumes:
@@ -384,6 +453,106 @@ spec:
               items:
               - fieldRef:
                   fieldPath: metadata.annotations['rubus/config']
-                path: rubus.conf
+                path: nats.conf
           - secret:
               name: nats-live
+      - emptyDir: {}
+        name: pid
+      - emptyDir: {}
+        name: rubus-tmp
+  updateStrategy:
+    type: RollingUpdate
+---
+# Source: nats/templates/system-secret.yaml
+apiVersion: batch/v1
+kind: Job
+metadata:
+  annotations:
+    argocd.argoproj.io/hook: Sync
+    argocd.argoproj.io/hook-delete-policy: BeforeHookCreation,HookSucceeded
+  labels:
+    app.kubernetes.io/component: password
+    app.kubernetes.io/instance: nats
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: nats
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: nats-0.1.0
+  name: nats-password-1fd5aa
+spec:
+  backoffLimit: 1000
+  template:
+    metadata:
+      annotations:
+        linkerd.io/inject: disabled
+      labels:
+        app.kubernetes.io/component: password
+        app.kubernetes.io/instance: nats
+        app.kubernetes.io/name: nats
+        sidecar.istio.io/inject: "false"
+    spec:
+      containers:
+      - args:
+        - generate_password
+        - secrets/nats-system
+        command:
+        - sh
+        - -ec
+        - |
+          #!/bin/sh
+          # The steps of the chart's Jobs that use the Kubernetes API. Usage: job.sh FUNCTION [ARGUMENT]...
+          account=/var/run/secrets/kubernetes.io/serviceaccount
+          host=$KUBERNETES_SERVICE_HOST
+          case $host in *:*) host="[$host]" ;; esac
+
+          request() {  # RESOURCE/NAME [curl option]...
+            case $1 in statefulsets/*) api=apis/apps/v1 ;; *) api=api/v1 ;; esac
+            path=$api/namespaces/$(cat $account/namespace)/$1
+            shift
+            curl -sS --max-time 30 --cacert $account/ca.crt -H "Authorization: Bearer $(cat $account/token)" \
+              "$@" "https://$host:$KUBERNETES_SERVICE_PORT/$path"
+          }
+
+          update() {  # RESOURCE/NAME; the merge patch is on standard input
+            request "$1" --fail -X PATCH -H 'Content-Type: application/merge-patch+json' -d @- >/dev/null
+          }
+
+          generate_password() {  # secrets/NAME
+            secret=$(request "$1" --fail)
+            [ -z "$(printf %s "$secret" | jq -r '.data.password // empty')" ] || return 0
+            # A leading letter keeps the server from reading a number.
+            password=s$(od -An -N16 -tx1 /dev/urandom | tr -d ' \n')
+            [ ${#password} -eq 33 ]
+            # With the resource version, the update fails if another Job was faster.
+            printf '{"metadata":{"resourceVersion":%s},"stringData":{"password":"%s"}}' \
+              "$(printf %s "$secret" | jq .metadata.resourceVersion)" "$password" | update "$1"
+          }
+
+          "$@"
+        - password
+        image: natsio/nats-box:0.19.7
+        name: password
+        resources:
+          limits:
+            memory: 64Mi
+          requests:
+            cpu: 10m
+            memory: 16Mi
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
+        workingDir: /
+      enableServiceLinks: false
+      restartPolicy: OnFailure
+      securityContext:
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 65532
+        runAsNonRoot: true
+        runAsUser: 65532
+        seccompProfile:
+          type: RuntimeDefault
+      serviceAccountName: nats-password
+  ttlSecondsAfterFinished: 600

@@ -3,56 +3,64 @@
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: nats
   labels:
-    helm.sh/chart: nats-0.1.0
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/component: nats
+    app.kubernetes.io/instance: nats
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: nats
-    app.kubernetes.io/instance: nats
-    app.kubernetes.io/component: nats
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: nats-0.1.0
+  name: nats
 spec:
   maxUnavailable: 1
   selector:
     matchLabels:
-      app.kubernetes.io/name: nats
-      app.kubernetes.io/instance: nats
       app.kubernetes.io/component: nats
-
+      app.kubernetes.io/instance: nats
+      app.kubernetes.io/name: nats
+---
+# Source: nats/templates/system-secret.yaml
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  labels:
+    app.kubernetes.io/component: password
+    app.kubernetes.io/instance: nats
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: nats
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: nats-0.1.0
+  name: nats-password
 ---
 # Source: nats/templates/box.yaml
 apiVersion: v1
 kind: Secret
 metadata:
-  name: nats-box-contexts
   labels:
-    helm.sh/chart: nats-0.1.0
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/component: nats-box
+    app.kubernetes.io/instance: nats
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: nats
-    app.kubernetes.io/instance: nats
-    app.kubernetes.io/component: nats-box
-type: Opaque
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: nats-0.1.0
+  name: nats-box-contexts
 stringData:
-  default.json: "{\"url\":\"nats://nats:4222\"}"
-  sys.json: "{\"password\":\"$SYS_PASSWORD\",\"url\":\"nats://nats:4222\",\"user\":\"sys\"}"
-
+  default.json: '{"url":"nats://nats:4222"}'
+  sys.json: '{"password":"$SYS_PASSWORD","url":"nats://nats:4222","user":"sys"}'
+type: Opaque
 ---
 # Source: nats/templates/live-config.yaml
-# What running servers take when it changes, a minute or two after an upgrade. A secret, because users
-# have passwords.
 apiVersion: v1
 kind: Secret
 metadata:
-  name: nats-live
   labels:
-    helm.sh/chart: nats-0.1.0
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/component: nats
+    app.kubernetes.io/instance: nats
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: nats
-    app.kubernetes.io/instance: nats
-    app.kubernetes.io/component: nats
-type: Opaque
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: nats-0.1.0
+  name: nats-live
 stringData:
   live.conf: |
     accounts {
@@ -74,109 +82,156 @@ stringData:
       ]
     }
     no_auth_user: "anybody"
-
+type: Opaque
 ---
 # Source: nats/templates/system-secret.yaml
 apiVersion: v1
 kind: Secret
 metadata:
-  name: nats-system
   labels:
-    helm.sh/chart: nats-0.1.0
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/component: nats
+    app.kubernetes.io/instance: nats
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: nats
-    app.kubernetes.io/instance: nats
-    app.kubernetes.io/component: nats
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: nats-0.1.0
+  name: nats-system
 type: Opaque
-data:
-  password: NEW
-
 ---
 # Source: nats/templates/monitoring.yaml
-# Grafana's sidecar looks for this label in all namespaces.
 apiVersion: v1
-kind: ConfigMap
-metadata:
-  name: nats-dashboard
-  labels:
-    helm.sh/chart: nats-0.1.0
-    app.kubernetes.io/version: "0.1.0"
-    app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/name: nats
-    app.kubernetes.io/instance: nats
-    app.kubernetes.io/component: nats
-    grafana_dashboard: "1"
 data:
   rubus-messaging-nats.json: |
     DASHBOARD
-
+kind: ConfigMap
+metadata:
+  labels:
+    app.kubernetes.io/component: nats
+    app.kubernetes.io/instance: nats
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: nats
+    app.kubernetes.io/version: 0.1.0
+    grafana_dashboard: "1"
+    helm.sh/chart: nats-0.1.0
+  name: nats-dashboard
 ---
 # Source: nats/templates/volumes.yaml
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
+  annotations:
+    argocd.argoproj.io/compare-options: IgnoreExtraneous
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    helm.sh/resource-policy: keep
+    kustomize.toolkit.fluxcd.io/prune: disabled
+  labels:
+    app.kubernetes.io/component: nats
+    app.kubernetes.io/instance: nats
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: nats
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: nats-0.1.0
   name: data-nats-disk-0
-  labels:
-    helm.sh/chart: nats-0.1.0
-    app.kubernetes.io/version: "0.1.0"
-    app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/name: nats
-    app.kubernetes.io/instance: nats
-    app.kubernetes.io/component: nats
-  annotations:
-    helm.sh/resource-policy: keep
 spec:
-  accessModes: [ReadWriteOnce]
-  storageClassName: "seaweedfs"
+  accessModes:
+  - ReadWriteOnce
   resources:
     requests:
-      storage: "5Gi"
-
+      storage: 5Gi
+  storageClassName: seaweedfs
 ---
 # Source: nats/templates/volumes.yaml
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
+  annotations:
+    argocd.argoproj.io/compare-options: IgnoreExtraneous
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    helm.sh/resource-policy: keep
+    kustomize.toolkit.fluxcd.io/prune: disabled
+  labels:
+    app.kubernetes.io/component: nats
+    app.kubernetes.io/instance: nats
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: nats
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: nats-0.1.0
   name: data-nats-disk-1
-  labels:
-    helm.sh/chart: nats-0.1.0
-    app.kubernetes.io/version: "0.1.0"
-    app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/name: nats
-    app.kubernetes.io/instance: nats
-    app.kubernetes.io/component: nats
-  annotations:
-    helm.sh/resource-policy: keep
 spec:
-  accessModes: [ReadWriteOnce]
-  storageClassName: "seaweedfs"
+  accessModes:
+  - ReadWriteOnce
   resources:
     requests:
-      storage: "5Gi"
-
+      storage: 5Gi
+  storageClassName: seaweedfs
 ---
 # Source: nats/templates/volumes.yaml
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
-  name: data-nats-disk-2
+  annotations:
+    argocd.argoproj.io/compare-options: IgnoreExtraneous
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    helm.sh/resource-policy: keep
+    kustomize.toolkit.fluxcd.io/prune: disabled
   labels:
-    helm.sh/chart: nats-0.1.0
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/component: nats
+    app.kubernetes.io/instance: nats
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: nats
-    app.kubernetes.io/instance: nats
-    app.kubernetes.io/component: nats
-  annotations:
-    helm.sh/resource-policy: keep
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: nats-0.1.0
+  name: data-nats-disk-2
 spec:
-  accessModes: [ReadWriteOnce]
-  storageClassName: "seaweedfs"
+  accessModes:
+  - ReadWriteOnce
   resources:
     requests:
-      storage: "5Gi"
-
+      storage: 5Gi
+  storageClassName: seaweedfs
+---
+# Source: nats/templates/system-secret.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  labels:
+    app.kubernetes.io/component: password
+    app.kubernetes.io/instance: nats
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: nats
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: nats-0.1.0
+  name: nats-password
+rules:
+- apiGroups:
+  - ""
+  resourceNames:
+  - nats-system
+  resources:
+  - secrets
+  verbs:
+  - get
+  - patch
+---
+# Source: nats/templates/system-secret.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  labels:
+    app.kubernetes.io/component: password
+    app.kubernetes.io/instance: nats
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: nats
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: nats-0.1.0
+  name: nats-password
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
+  name: nats-password
+subjects:
+- kind: ServiceAccount
+  name: nats-password
 ---
 # Source: nats/templates/services.yaml
 apiVersion: v1
@@ -201,163 +256,175 @@ spec:
     app.kubernetes.io/component: nats
     app.kubernetes.io/instance: nats
     app.kubernetes.io/name: nats
-
 ---
 # Source: nats/templates/services.yaml
-# How servers find each other, ready or not.
 apiVersion: v1
 kind: Service
 metadata:
-  name: nats-headless
   labels:
-    helm.sh/chart: nats-0.1.0
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/component: nats
+    app.kubernetes.io/instance: nats
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: nats
-    app.kubernetes.io/instance: nats
-    app.kubernetes.io/component: nats
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: nats-0.1.0
+  name: nats-headless
 spec:
   clusterIP: None
+  ports:
+  - appProtocol: tcp
+    name: nats
+    port: 4222
+    protocol: TCP
+    targetPort: nats
+  - appProtocol: tcp
+    name: cluster
+    port: 6222
+    protocol: TCP
+    targetPort: cluster
+  - appProtocol: http
+    name: monitor
+    port: 8222
+    protocol: TCP
+    targetPort: monitor
   publishNotReadyAddresses: true
   selector:
-    app.kubernetes.io/name: nats
-    app.kubernetes.io/instance: nats
     app.kubernetes.io/component: nats
-    # Not those of the old chart: its streams would answer for ours until they are gone.
+    app.kubernetes.io/instance: nats
+    app.kubernetes.io/name: nats
     app.kubernetes.io/part-of: rubus
-  ports:
-  - name: nats
-    port: 4222
-    targetPort: nats
-    protocol: TCP
-    appProtocol: tcp
-  - name: cluster
-    port: 6222
-    targetPort: cluster
-    protocol: TCP
-    appProtocol: tcp
-  - name: monitor
-    port: 8222
-    targetPort: monitor
-    protocol: TCP
-    appProtocol: http
-
 ---
 # Source: nats/templates/box.yaml
 apiVersion: apps/v1
 kind: Deployment
 metadata:
-  name: nats-box
   labels:
-    helm.sh/chart: nats-0.1.0
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/component: nats-box
+    app.kubernetes.io/instance: nats
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: nats
-    app.kubernetes.io/instance: nats
-    app.kubernetes.io/component: nats-box
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: nats-0.1.0
+  name: nats-box
 spec:
   replicas: 1
   selector:
     matchLabels:
-      app.kubernetes.io/name: nats
-      app.kubernetes.io/instance: nats
       app.kubernetes.io/component: nats-box
+      app.kubernetes.io/instance: nats
+      app.kubernetes.io/name: nats
   template:
     metadata:
       annotations:
-        checksum/contexts: 25c6f38417cfec62f3e226a9f6791e7d1ce60e78bf116ee501d6217da184c292
+        checksum/contexts: 868569523adf9ca82b80253dfbd4e7d7ba0ef55005cc91c8291c4e6086f17ad1
       labels:
-        app.kubernetes.io/name: nats
-        app.kubernetes.io/instance: nats
         app.kubernetes.io/component: nats-box
+        app.kubernetes.io/instance: nats
+        app.kubernetes.io/managed-by: Helm
+        app.kubernetes.io/name: nats
     spec:
-      terminationGracePeriodSeconds: 5
-      enableServiceLinks: false
       automountServiceAccountToken: false
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
-        fsGroup: 65532
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile:
-          type: RuntimeDefault
       containers:
-      - name: nats-box
-        image: natsio/nats-box:0.19.7
+      - args:
+        - sh
+        - -ec
+        - trap 'exit 0' INT TERM; sleep infinity & wait
         command:
         - sh
         - -ec
         - |
+          #!/bin/sh
+          # Installs the CLI contexts, then runs the arguments.
           umask 077
           mkdir -p "$XDG_CONFIG_HOME/nats/context"
+          # Escaped for JSON, then for sed.
+          password=$(printf %s "$SYS_PASSWORD" | sed 's/["\\]/\\&/g; s/[|&\\]/\\&/g')
           for file in /etc/nats-contexts/*.json; do
-            sed "s|[$]SYS_PASSWORD|$SYS_PASSWORD|" "$file" >"$XDG_CONFIG_HOME/nats/context/${file##*/}"
+            [ -f "$file" ] || continue
+            sed "s|[$]SYS_PASSWORD|$password|" "$file" >"$XDG_CONFIG_HOME/nats/context/${file##*/}"
           done
           printf %s "$DEFAULT_CONTEXT" >"$XDG_CONFIG_HOME/nats/context.txt"
-          trap 'exit 0' INT TERM
-          sleep infinity &
-          wait
+          exec "$@"
+        - box
         env:
-        - {name: HOME, value: /home/box}
-        - {name: XDG_CONFIG_HOME, value: /home/box/.config}
-        - {name: XDG_DATA_HOME, value: /home/box/.local}
-        - {name: NKEYS_PATH, value: /home/box/.nkeys}
         - name: DEFAULT_CONTEXT
-          value: "default"
+          value: default
+        - name: HOME
+          value: /home/box
+        - name: NKEYS_PATH
+          value: /home/box/.nkeys
+        - name: XDG_CONFIG_HOME
+          value: /home/box/.config
+        - name: XDG_DATA_HOME
+          value: /home/box/.local
         - name: SYS_PASSWORD
           valueFrom:
             secretKeyRef:
-              name: nats-system
               key: password
-        securityContext:
-          allowPrivilegeEscalation: false
-          readOnlyRootFilesystem: true
-          capabilities:
-            drop: [ALL]
+              name: nats-system
+        image: natsio/nats-box:0.19.7
+        name: nats-box
         resources:
           requests:
             cpu: 10m
             memory: 32Mi
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
         volumeMounts:
-        - name: contexts
-          mountPath: /etc/nats-contexts
-          readOnly: true
-        - name: home
-          mountPath: /home/box
+        - mountPath: /etc/nats-contexts
+          name: contexts
+        - mountPath: /home/box
+          name: scratch-0
+        - mountPath: /tmp
+          name: scratch-1
+        workingDir: /home/box
+      enableServiceLinks: false
+      securityContext:
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 65532
+        runAsNonRoot: true
+        runAsUser: 65532
+        seccompProfile:
+          type: RuntimeDefault
+      terminationGracePeriodSeconds: 5
       volumes:
       - name: contexts
         secret:
           secretName: nats-box-contexts
-      - name: home
-        emptyDir: {}
-
+      - emptyDir: {}
+        name: scratch-0
+      - emptyDir: {}
+        name: scratch-1
 ---
 # Source: nats/templates/stateful-set.yaml
+# Notice: container.image: nats:2.11.10-alpine names nats-server, so the chart uses localhost/rubus:0.1.0. For a mirror, set container.image.repository to a name that contains "rubus".
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: nats-disk
   labels:
-    helm.sh/chart: nats-0.1.0
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/component: nats
+    app.kubernetes.io/instance: nats
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: nats
-    app.kubernetes.io/instance: nats
-    app.kubernetes.io/component: nats
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: nats-0.1.0
+  name: nats-disk
 spec:
+  podManagementPolicy: Parallel
+  replicas: 3
   selector:
     matchLabels:
-      app.kubernetes.io/name: nats
-      app.kubernetes.io/instance: nats
       app.kubernetes.io/component: nats
+      app.kubernetes.io/instance: nats
+      app.kubernetes.io/name: nats
       app.kubernetes.io/part-of: rubus
       rubus/store: disk
-  replicas: 3
   serviceName: nats-headless
-  podManagementPolicy: Parallel
-  updateStrategy:
-    type: RollingUpdate
   template:
     metadata:
       annotations:
@@ -375,6 +442,7 @@ spec:
             ]
           }
           http_port: 8222
+          ignore_unknown_credentials: true
           jetstream {
             max_file_store: 4026531840
             max_memory_store: 0
@@ -382,6 +450,7 @@ spec:
           }
           lame_duck_duration: "40s"
           lame_duck_grace_period: "20s"
+          pid_file: "/var/run/nats/nats.pid"
           port: 4222
           prometheus {
             port: 7777
@@ -393,6 +462,7 @@ spec:
       labels:
         app.kubernetes.io/component: nats
         app.kubernetes.io/instance: nats
+        app.kubernetes.io/managed-by: Helm
         app.kubernetes.io/name: nats
         app.kubernetes.io/part-of: rubus
         rubus/store: disk
@@ -401,7 +471,7 @@ spec:
       containers:
       - args:
         - --config
-        - /etc/rubus/rubus.conf
+        - /etc/nats-config/nats.conf
         env:
         - name: POD_NAME
           valueFrom:
@@ -420,14 +490,14 @@ spec:
             exec:
               command:
               - nats-server
-              - --signal
-              - ldm=1
+              - --signal=ldm=/var/run/nats/nats.pid
         livenessProbe:
           failureThreshold: 6
           httpGet:
             path: /healthz?js-server-only=true
             port: monitor
           periodSeconds: 10
+          successThreshold: 1
           timeoutSeconds: 10
         name: nats
         ports:
@@ -449,6 +519,7 @@ spec:
             path: /healthz?js-enabled-only=true
             port: monitor
           periodSeconds: 5
+          successThreshold: 1
           timeoutSeconds: 5
         resources:
           limits:
@@ -469,13 +540,17 @@ spec:
             path: /healthz?js-caught-up-only=true
             port: monitor
           periodSeconds: 1
+          successThreshold: 1
           timeoutSeconds: 5
         volumeMounts:
-        - mountPath: /etc/rubus
+        - mountPath: /etc/nats-config
           name: config
-          readOnly: true
+        - mountPath: /var/run/nats
+          name: pid
         - mountPath: /data
           name: data
+        - mountPath: /tmp
+          name: rubus-tmp
       enableServiceLinks: false
       securityContext:
         fsGroup: 65532
@@ -495,6 +570,7 @@ spec:
             app.kubernetes.io/part-of: rubus
             rubus/store: disk
         maxSkew: 1
+        nodeTaintsPolicy: Honor
         topologyKey: kubernetes.io/hostname
         whenUnsatisfiable: DoNotSchedule
       volumes:
@@ -505,85 +581,182 @@ spec:
               items:
               - fieldRef:
                   fieldPath: metadata.annotations['rubus/config']
-                path: rubus.conf
+                path: nats.conf
           - secret:
               name: nats-live
-  # For a volume that was lost and for replicas that somebody adds by hand; all others are made in
-  # volumes.yaml, where they can grow. What is made here must look as if it were made there, or Helm
-  # would not take it over. Kubernetes lets nobody change this, so a set keeps what it has.
+      - emptyDir: {}
+        name: pid
+      - emptyDir: {}
+        name: rubus-tmp
+  updateStrategy:
+    type: RollingUpdate
   volumeClaimTemplates:
   - metadata:
-      name: data
-      labels:
-        app.kubernetes.io/managed-by: Helm
       annotations:
         helm.sh/resource-policy: keep
         meta.helm.sh/release-name: nats
         meta.helm.sh/release-namespace: messaging
+      labels:
+        app.kubernetes.io/managed-by: Helm
+      name: data
     spec:
-      accessModes: [ReadWriteOnce]
-      storageClassName: "seaweedfs"
+      accessModes:
+      - ReadWriteOnce
       resources:
         requests:
-          storage: "5Gi"
+          storage: 5Gi
+      storageClassName: seaweedfs
+---
+# Source: nats/templates/system-secret.yaml
+apiVersion: batch/v1
+kind: Job
+metadata:
+  annotations:
+    argocd.argoproj.io/hook: Sync
+    argocd.argoproj.io/hook-delete-policy: BeforeHookCreation,HookSucceeded
+  labels:
+    app.kubernetes.io/component: password
+    app.kubernetes.io/instance: nats
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: nats
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: nats-0.1.0
+  name: nats-password-1fd5aa
+spec:
+  backoffLimit: 1000
+  template:
+    metadata:
+      annotations:
+        linkerd.io/inject: disabled
+      labels:
+        app.kubernetes.io/component: password
+        app.kubernetes.io/instance: nats
+        app.kubernetes.io/name: nats
+        sidecar.istio.io/inject: "false"
+    spec:
+      containers:
+      - args:
+        - generate_password
+        - secrets/nats-system
+        command:
+        - sh
+        - -ec
+        - |
+          #!/bin/sh
+          # The steps of the chart's Jobs that use the Kubernetes API. Usage: job.sh FUNCTION [ARGUMENT]...
+          account=/var/run/secrets/kubernetes.io/serviceaccount
+          host=$KUBERNETES_SERVICE_HOST
+          case $host in *:*) host="[$host]" ;; esac
 
+          request() {  # RESOURCE/NAME [curl option]...
+            case $1 in statefulsets/*) api=apis/apps/v1 ;; *) api=api/v1 ;; esac
+            path=$api/namespaces/$(cat $account/namespace)/$1
+            shift
+            curl -sS --max-time 30 --cacert $account/ca.crt -H "Authorization: Bearer $(cat $account/token)" \
+              "$@" "https://$host:$KUBERNETES_SERVICE_PORT/$path"
+          }
+
+          update() {  # RESOURCE/NAME; the merge patch is on standard input
+            request "$1" --fail -X PATCH -H 'Content-Type: application/merge-patch+json' -d @- >/dev/null
+          }
+
+          generate_password() {  # secrets/NAME
+            secret=$(request "$1" --fail)
+            [ -z "$(printf %s "$secret" | jq -r '.data.password // empty')" ] || return 0
+            # A leading letter keeps the server from reading a number.
+            password=s$(od -An -N16 -tx1 /dev/urandom | tr -d ' \n')
+            [ ${#password} -eq 33 ]
+            # With the resource version, the update fails if another Job was faster.
+            printf '{"metadata":{"resourceVersion":%s},"stringData":{"password":"%s"}}' \
+              "$(printf %s "$secret" | jq .metadata.resourceVersion)" "$password" | update "$1"
+          }
+
+          "$@"
+        - password
+        image: natsio/nats-box:0.19.7
+        name: password
+        resources:
+          limits:
+            memory: 64Mi
+          requests:
+            cpu: 10m
+            memory: 16Mi
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
+        workingDir: /
+      enableServiceLinks: false
+      restartPolicy: OnFailure
+      securityContext:
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 65532
+        runAsNonRoot: true
+        runAsUser: 65532
+        seccompProfile:
+          type: RuntimeDefault
+      serviceAccountName: nats-password
+  ttlSecondsAfterFinished: 600
 ---
 # Source: nats/templates/monitoring.yaml
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
-  name: nats
   labels:
-    helm.sh/chart: nats-0.1.0
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/component: nats
+    app.kubernetes.io/instance: nats
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: nats
-    app.kubernetes.io/instance: nats
-    app.kubernetes.io/component: nats
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: nats-0.1.0
+  name: nats
 spec:
+  podMetricsEndpoints:
+  - interval: 30s
+    port: prom-metrics
   selector:
     matchLabels:
-      app.kubernetes.io/name: nats
-      app.kubernetes.io/instance: nats
       app.kubernetes.io/component: nats
-  podMetricsEndpoints:
-  - port: prom-metrics
-    interval: 30s
-
+      app.kubernetes.io/instance: nats
+      app.kubernetes.io/name: nats
 ---
 # Source: nats/templates/monitoring.yaml
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
-  name: nats
   labels:
-    helm.sh/chart: nats-0.1.0
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/component: nats
+    app.kubernetes.io/instance: nats
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: nats
-    app.kubernetes.io/instance: nats
-    app.kubernetes.io/component: nats
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: nats-0.1.0
+  name: nats
 spec:
-  # The job and the number of servers are put in by templates/monitoring.yaml. The tests of these rules say when each
-  # one must speak and when it must not: tests/deploy/rules_test.yaml.
   groups:
   - name: rubus
     rules:
     - alert: NatsServerMissing
+      annotations:
+        summary: Only {{ $value }} of 3 NATS servers are up.
       expr: (sum(up{job="messaging/nats"}) or vector(0)) < 3
       for: 5m
       labels:
         severity: warning
-      annotations:
-        summary: Only {{ $value }} of 3 NATS servers are up.
     - alert: NatsMajorityMissing
+      annotations:
+        summary: At least half of 3 NATS servers are down; streams have no quorum.
       expr: (sum(up{job="messaging/nats"}) or vector(0)) * 2 <= 3
       for: 1m
       labels:
         severity: critical
-      annotations:
-        summary: At least half of 3 NATS servers are down; streams have no quorum.
     - alert: NatsMeshIncomplete
+      annotations:
+        summary: '{{ $labels.server_id }} has routes to only {{ $value }} servers
+          although more are up: check port 6222 between them.'
       expr: |
         (count by (server_id) (count by (server_id, remote_name) (rubus_route_round_trip_seconds{job="messaging/nats"}))
           or sum by (server_id) (nats_varz_routes{job="messaging/nats"} * 0))
@@ -591,56 +764,59 @@ spec:
       for: 5m
       labels:
         severity: warning
-      annotations:
-        summary: "{{ $labels.server_id }} has routes to only {{ $value }} servers although more are up: check port 6222 between them."
     - alert: NatsSlowConsumers
+      annotations:
+        summary: '{{ $labels.server_id }} disconnected slow consumers.'
       expr: increase(nats_varz_slow_consumers{job="messaging/nats"}[10m]) > 0
       labels:
         severity: warning
-      annotations:
-        summary: "{{ $labels.server_id }} disconnected slow consumers."
     - alert: NatsUnhealthy
+      annotations:
+        summary: '{{ $labels.server_id }} is unhealthy: /healthz?details=true on its
+          monitoring port says why.'
       expr: nats_healthz_status{job="messaging/nats"} > 0
       for: 5m
       labels:
         severity: warning
-      annotations:
-        summary: "{{ $labels.server_id }} is unhealthy: /healthz?details=true on its monitoring port says why."
     - alert: NatsConfigurationRefused
-      # A rollout takes as long as this: its servers refuse, until their turn, what needs a restart.
+      annotations:
+        summary: '{{ $labels.server_id }} refused its new configuration and may not
+          start with it; its log says why.'
       expr: rubus_config_refused{job="messaging/nats"} > 0
       for: 10m
       labels:
         severity: warning
-      annotations:
-        summary: "{{ $labels.server_id }} refused its new configuration and may not start with it; its log says why."
     - alert: NatsStorageNearlyFull
+      annotations:
+        summary: '{{ $labels.server_id }} has used more than 85 % of its JetStream
+          storage.'
       expr: |
         nats_server_total_message_bytes{job="messaging/nats"}
         > 0.85 * (nats_server_max_storage{job="messaging/nats"} + nats_server_max_memory{job="messaging/nats"})
       for: 5m
       labels:
         severity: warning
-      annotations:
-        summary: "{{ $labels.server_id }} has used more than 85 % of its JetStream storage."
     - alert: NatsDiskFull
+      annotations:
+        summary: 'The disk of {{ $labels.server_id }} is full: free space, or purge
+          or delete streams.'
       expr: rubus_jetstream_disk_full{job="messaging/nats"} > 0
       labels:
         severity: critical
-      annotations:
-        summary: "The disk of {{ $labels.server_id }} is full: free space, or purge or delete streams."
     - alert: NatsStreamsLost
+      annotations:
+        summary: '{{ $labels.server_id }} could not recover {{ $value }} streams;
+          its log says why.'
       expr: rubus_jetstream_lost_streams{job="messaging/nats"} > 0
       labels:
         severity: critical
-      annotations:
-        summary: "{{ $labels.server_id }} could not recover {{ $value }} streams; its log says why."
     - alert: NatsDiskSlow
+      annotations:
+        summary: '{{ $labels.server_id }} takes {{ $value | humanizeDuration }} per
+          flush: check its disk.'
       expr: |
         rate(rubus_jetstream_flush_seconds_total{job="messaging/nats"}[10m])
         / (rate(rubus_jetstream_flushes_total{job="messaging/nats"}[10m]) > 0) > 0.1
       for: 10m
       labels:
         severity: warning
-      annotations:
-        summary: "{{ $labels.server_id }} takes {{ $value | humanizeDuration }} per flush: check its disk."

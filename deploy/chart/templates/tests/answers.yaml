@@ -1,27 +1,17 @@
-{{- /* `helm test`: every server answers by its own name, and serves. */}}
-{{- if and .Values.natsBox.enabled .Values.config.monitor.enabled }}
-{{- $name := include "rubus.fullname" . }}
-apiVersion: v1
-kind: Pod
-metadata:
-  name: {{ $name }}-test
-  labels:
-    {{- include "rubus.commonLabels" . | nindent 4 }}
-  annotations:
-    helm.sh/hook: test
-    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
-spec:
-  restartPolicy: Never
-  {{- include "rubus.podBasics" . | nindent 2 }}
-  containers:
-  - name: test
-    image: {{ include "rubus.image" (dict "image" .Values.natsBox.container.image "global" .Values.global) }}
-    {{- include "rubus.containerSecurity" . | nindent 4 }}
-    command:
-    - sh
-    - -ec
-    - |
-      {{- range $place := until (include "rubus.replicas" . | int) }}
-      wget -qO- http://{{ include "rubus.set" $ }}-{{ $place }}.{{ $name }}-headless:{{ $.Values.config.monitor.port }}/healthz
-      {{- end }}
+{{- /* `helm test`: every server is healthy and reachable by its own name. */}}
+{{- include "rubus.prepare" . }}
+{{- $monitor := .Values.config.monitor }}
+{{- if and .Values.natsBox.enabled $monitor.enabled }}
+{{- $urls := list }}
+{{- range until (int .rubus.statefulSet.spec.replicas) }}
+  {{- $urls = append $urls (printf "%s://%s-%d.%s:%d/healthz" ($monitor.tls.enabled | ternary "https" "http")
+        (include "rubus.set" $) . $.Values.headlessService.name $monitor.port) }}
+{{- end }}
+{{- $container := include "rubus.scriptContainer" (dict "ctx" . "name" "test" "args" $urls
+      "script" `for url; do curl -fsS --insecure "$url"; done`) | fromYaml }}
+{{- $spec := mergeOverwrite (include "rubus.jobPod" . | fromJson)
+      (dict "restartPolicy" "Never" "automountServiceAccountToken" false "containers" (list $container)) }}
+{{- $hook := dict "helm.sh/hook" "test" "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" }}
+{{- include "rubus.object" (dict "ctx" . "kind" "v1/Pod" "name" (print (include "rubus.fullname" .) "-test")
+      "component" "test" "body" (dict "metadata" (dict "annotations" $hook) "spec" $spec)) }}
 {{- end }}

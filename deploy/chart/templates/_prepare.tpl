@@ -1,0 +1,40 @@
+{{/* Every template starts with this. It runs once: it replaces .Values with the expanded and
+     validated values, and stores what templates share in .rubus. */}}
+{{- define "rubus.prepare" -}}
+{{- if not (hasKey . "rubus") -}}
+  {{- $directives := .Files.Get "files/directives.yaml" | fromYaml -}}
+  {{- $_ := set . "rubus" (dict "notices" list "errors" list "directives" $directives) -}}
+  {{- include "rubus.prepareValues" . -}}
+  {{- include "rubus.lookUpRelease" . -}}
+  {{- include "rubus.prepareConfig" . -}}
+  {{- include "rubus.prepareStatefulSet" . -}}
+  {{- include "rubus.checkVolumes" . -}}
+{{- end -}}
+{{- end }}
+
+{{/* Without a cluster (Argo CD, `helm template`), lookup returns nothing, not even an empty list. */}}
+{{- define "rubus.lookUpRelease" -}}
+{{- $namespace := include "rubus.namespace" . -}}
+{{- $sets := lookup "apps/v1" "StatefulSet" $namespace "" -}}
+{{- $live := dict "connected" (not (empty $sets)) "diskSet" dict "upstreamSet" dict "claims" dict -}}
+{{- range $sets.items -}}
+  {{- $labels := dig "spec" "selector" "matchLabels" dict . -}}
+  {{- if eq (get $labels "app.kubernetes.io/instance") $.Release.Name -}}
+    {{- if eq (get $labels "rubus/store") "disk" -}}
+      {{- $_ := set $live "diskSet" . -}}
+    {{- else if eq .metadata.name $.Values.statefulSet.name -}}
+      {{- $_ := set $live "upstreamSet" . -}}
+    {{- end -}}
+  {{- end -}}
+{{- end -}}
+{{- range (lookup "v1" "PersistentVolumeClaim" $namespace "").items -}}
+  {{- $_ := set $live.claims .metadata.name . -}}
+{{- end -}}
+{{- $_ := set .rubus "live" $live -}}
+{{- end }}
+
+{{/* Adds a line to the release notes: (list $ text). */}}
+{{- define "rubus.notice" -}}
+{{- $state := (first .).rubus -}}
+{{- $_ := set $state "notices" (append $state.notices (last .) | uniq) -}}
+{{- end }}

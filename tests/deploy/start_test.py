@@ -1,0 +1,83 @@
+#!/usr/bin/env python3
+"""Each case of start_cases.yaml renders pods that pass `-t`, start and admit the right clients.
+
+Usage: start_test.py --server PATH [TEST]...
+"""
+
+import contextlib
+import json
+import pathlib
+import subprocess
+import sys
+import unittest
+
+import chart
+import pods
+
+CASES = chart.read_yaml(pathlib.Path(__file__).with_name("start_cases.yaml"))
+
+
+def account_of(server, login):
+    """The account in which a client with this login lands, or "refused"."""
+    client = pods.inside(server.namespace, lambda: pods.sp.Client(4222, login))
+    with contextlib.closing(client):
+        client.send("PING\r\n")
+        if "Authorization Violation" in client.line():
+            return "refused"
+        report = json.loads(server.get(8222, f"/connz?auth=1&cid={client.info['client_id']}"))
+        return report["connections"][0].get("account", "$G")
+
+
+class Start(unittest.TestCase):
+    def check(self, case):
+        with pods.Pods(chart.render(case["values"]), SERVER) as running:
+            server = running.servers[0]
+            server.process.wait_ready()
+            running.wait_ready()
+            server.execute("nats-server", "-t", *server.container["args"])
+            for account, logins in case["clients"].items():
+                for login in logins:
+                    self.assertEqual(account_of(server, login), account, login)
+            has_context = "sys.json" in running.objects["Secret", "nats-box-contexts"]["stringData"]
+            self.assertEqual(has_context, case["sys"])
+            if has_context:
+                self.assertIn(server.name, running.nats("--context=sys", "server", "list", "1"))
+            varz = json.loads(server.get(8222, "/varz"))
+            for key, value in case.get("varz", {}).items():
+                self.assertEqual(varz[key], value)
+            if varz["jetstream"].get("config"):
+                running.wait_nats("stream", "add", "S", "--subjects=s", "--defaults")
+
+    def test_cases(self):
+        for name, case in CASES.items():
+            with self.subTest(name):
+                self.check(case)
+
+    def test_mutual_tls_on_all_ports(self):
+        tls = {"enabled": True, "secretName": "tls", "merge": {"verify": True}}
+        objects = chart.render({
+            "tlsCA": {"enabled": True, "configMapName": "ca"},
+            "config": {"nats": {"tls": tls}, "monitor": {"tls": {"enabled": True}},
+                       "cluster": {"enabled": True, "tls": tls},
+                       "leafnodes": {"enabled": True, "tls": tls}},
+            "natsBox": {"contexts": {"default": {"tls": {"secretName": "tls"}}}}})
+        self.assertEqual(chart.container(objects)["startupProbe"]["httpGet"]["scheme"], "HTTPS")
+        pem = subprocess.run(
+            ["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-keyout", "-", "-subj",
+             "/CN=nats", "-addext", "subjectAltName=DNS:nats,DNS:*.nats-headless"],
+            check=True, capture_output=True, text=True).stdout
+        objects["Secret", "tls"] = {"kind": "Secret",
+                                    "stringData": {"tls.crt": pem, "tls.key": pem}}
+        objects["ConfigMap", "ca"] = {"kind": "ConfigMap", "data": {"ca.crt": pem}}
+        with pods.Pods(objects, SERVER) as running:
+            for server in running.servers:
+                server.process.wait_ready()
+            running.wait_nats("pub", "a", "b")
+            pods.sp.wait_until(lambda: running.wait_nats("--context=sys", "server", "ping", 3)
+                               .count("nats-mem-") == 3,
+                               f"the mesh:\n{running.servers[0].process.log()}")
+
+
+if __name__ == "__main__":
+    SERVER = pods.server_argument()
+    unittest.main(argv=sys.argv[:1] + sys.argv[3:])
