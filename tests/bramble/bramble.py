@@ -6,6 +6,7 @@ control plane, the servers in their pods, the `nats` tool and the client; the no
 (kubelet.py). Each chapter prints how long the client had to wait at most, and fails if too long.
 """
 
+import contextlib
 import copy
 import json
 import os
@@ -46,15 +47,46 @@ class Story:
 
     # ---- traffic --------------------------------------------------------------------------------
 
-    def start_traffic(self):
+    def run_client(self, script, *arguments):
+        """Starts a script with the official Python client, in a pod's network."""
         namespace, _ = self.kubelet.network.add_pod()
-        python = os.path.join(os.path.dirname(chart.tool("helm")), "..", "interop", "venv", "bin",
-                              "python")
-        self.client = subprocess.Popen(
+        python = os.path.join(chart.TOOLS, "interop", "venv", "bin", "python")
+        return subprocess.Popen(
             ["ip", "netns", "exec", namespace, "bwrap", "--bind", "/", "/", "--dev", "/dev",
              "--ro-bind", self.kubelet.hosts, "/etc/hosts", "--die-with-parent", "--",
-             python, os.path.join(HERE, "traffic.py"), "nats://nats:4222", self.report])
+             python, os.path.join(HERE, script), "nats://nats:4222", *arguments],
+            stdin=subprocess.PIPE)
+
+    def start_traffic(self):
+        with contextlib.suppress(FileNotFoundError):
+            os.unlink(self.report)
+        self.client = self.run_client("traffic.py", self.report)
         self.kubelet.wait(lambda: self.traffic()["answers"] > 10, "the client to have answers", 60)
+
+    @contextlib.contextmanager
+    def publishing(self, **replicas):
+        """Publishes to these streams throughout, and then verifies every acknowledged message."""
+        client = self.run_client("publisher.py", *(f"{name}:{n}" for name, n in replicas.items()))
+        try:
+            for name in replicas:
+                self.kubelet.wait(lambda name=name: self.stream(name)["state"]["messages"] >= 20,
+                                  f"messages in {name}", 60)
+            yield
+            client.stdin.close()
+            self.kubelet.wait(lambda: client.poll() is not None, "the publisher's check", 120)
+            assert client.returncode == 0, "acknowledged messages are missing"
+        finally:
+            client.kill()
+
+    def stream(self, name):
+        return json.loads(self.nats("stream", "info", name, "--json"))
+
+    def wait_replicas(self, name, count):
+        """Waits until the stream has this many replicas, all current."""
+        def is_current():
+            followers = self.stream(name)["cluster"].get("replicas", [])
+            return [each["current"] for each in followers] == [True] * (count - 1)
+        self.kubelet.wait(is_current, f"{count} current replicas of {name}", 120)
 
     def traffic(self):
         try:
@@ -63,6 +95,13 @@ class Story:
         except OSError:
             return {"answers": 0, "longest_s": 0}
 
+    def settle(self, ready, title):
+        """Waits until exactly these pods run, and all are ready."""
+        def running():
+            return [each for each in self.api.list("Pod") if each["status"]["phase"] != "Succeeded"]
+        self.kubelet.wait(lambda: self.kubelet.ready() == sorted(ready)
+                          and len(running()) == len(ready), title)
+
     def chapter(self, title, action, ready):
         """Does it, waits until exactly these pods are ready, and asks the client."""
         with open(self.report + ".reset", "w", encoding="ascii"):
@@ -70,8 +109,7 @@ class Story:
         self.kubelet.wait(lambda: not os.path.exists(self.report + ".reset"), "the client")
         begin = time.monotonic()
         action()
-        self.kubelet.wait(lambda: self.kubelet.ready() == sorted(ready)
-                          and len(self.api.list("Pod")) == len(ready), title)
+        self.settle(ready, title)
         took, seen = time.monotonic() - begin, self.traffic()["answers"]
         self.kubelet.wait(lambda: self.traffic()["answers"] > seen + 10, "answers after it", 60)
         seen = self.traffic()
@@ -108,7 +146,7 @@ class Story:
 
     def stored(self, count):
         """The stream still has all its messages."""
-        state = json.loads(self.nats("stream", "info", "KEPT", "--json"))["state"]
+        state = self.stream("KEPT")["state"]
         assert state["messages"] == count, f"{state['messages']} messages of {count}"
         print(f"  all {count} acknowledged messages are there", flush=True)
 
@@ -120,7 +158,13 @@ class Story:
             return str(refusal)
         raise AssertionError("a wrong value was taken")
 
+    def volumes_on(self, values):
+        self.chapter("volumes on", lambda: self.replaced(values), pods_of("-disk"))
+        assert len({each["spec"]["nodeName"] for each in self.api.list("Pod")
+                    if "disk" in each["metadata"]["name"]}) == 3, "two servers on one node"
+
     def tell(self):
+        self.plane.define("prometheus")
         self.upgrade({}, chart.old_chart(self.plane.folder, "core.yaml"))
         self.kubelet.wait(lambda: self.kubelet.ready() == sorted(pods_of("")), "the old release")
         self.start_traffic()
@@ -129,9 +173,7 @@ class Story:
         newer = changed(CORE, "container.image", {"repository": "mirror/rubus", "tag": "next"})
         self.chapter("a new image", lambda: self.replaced(newer), pods_of("-mem"))
         self.chapter("a server killed", lambda: self.kill("nats-mem-1"), pods_of("-mem"))
-        self.chapter("volumes on", lambda: self.replaced(STREAMS), pods_of("-disk"))
-        assert len({each["spec"]["nodeName"] for each in self.api.list("Pod")
-                    if "disk" in each["metadata"]["name"]}) == 3, "two servers on one node"
+        self.volumes_on(STREAMS)
         self.helm("test", "nats")
         self.nats("stream", "add", "KEPT", "--subjects=kept", "--replicas=3", "--defaults")
         self.nats("bench", "js", "pub", "sync", "kept", "--stream=KEPT", "--msgs=500",
@@ -192,12 +234,14 @@ class Story:
                 return not gone or re.search(rf"{gone[0]}\W+nats\W+0 ", said)
             self.kubelet.wait(done, line, 60)
         self.replaced(changed(values, "config.cluster.lowerReplicasTo", count))
+        for claim in self.api.list("PersistentVolumeClaim")[count:]:
+            self.api.ask("DELETE", "PersistentVolumeClaim", claim["metadata"]["name"])
 
     def drain(self):
         """A node without pods for a while, by the rules of the disruption budget."""
         node = self.api.get("Pod", "nats-disk-0")["spec"]["nodeName"]
         self.plane.kubectl("drain", node, "--delete-emptydir-data", "--timeout=100s")
-        assert "nats-disk-0" not in self.kubelet.ready()
+        assert node not in {each["spec"].get("nodeName") for each in self.api.list("Pod")}
         self.plane.kubectl("uncordon", node)
 
 

@@ -1,6 +1,6 @@
 module rubus/bramble/flux
 
-go 1.25.0
+go 1.26.0
 
 tool (
 	github.com/fluxcd/helm-controller
@@ -8,13 +8,13 @@ tool (
 )
 
 require (
-	github.com/fluxcd/helm-controller v1.4.5
-	github.com/fluxcd/source-controller v1.7.0
+	github.com/fluxcd/helm-controller v1.6.3
+	github.com/fluxcd/source-controller v1.9.0
 )
 
 // As the two have it themselves; a module that is only used says nothing of replacements.
 replace (
 	github.com/opencontainers/go-digest => github.com/opencontainers/go-digest v1.0.1-0.20231025023718-d50d2fec9c98
-	sigs.k8s.io/kustomize/api => sigs.k8s.io/kustomize/api v0.20.1
-	sigs.k8s.io/kustomize/kyaml => sigs.k8s.io/kustomize/kyaml v0.20.1
+	sigs.k8s.io/kustomize/api => sigs.k8s.io/kustomize/api v0.21.1
+	sigs.k8s.io/kustomize/kyaml => sigs.k8s.io/kustomize/kyaml v0.21.1
 )

@@ -26,6 +26,7 @@ class Follower:
 
     def __init__(self, plane, kubelet, example):
         self.plane, self.kubelet, self.folder = plane, kubelet, plane.folder
+        plane.define("flux")
         self.registry = Registry(self.folder)
         self.files = os.path.join(self.folder, "repository")
         shutil.copytree(os.path.join(EXAMPLES, example), self.files)
@@ -116,6 +117,7 @@ class Follower:
         """`source` is the object that Flux looks for new charts with."""
         self.push("0.1.0")
         if begins_with_old:
+            self.plane.define("prometheus")  # only the upstream release needs them
             self.push("1.3.16", chart.old_chart(self.folder, "core.yaml"), "old")
             self.follow("old", "1.3.16")
             self.kubelet.wait(lambda: self.kubelet.ready() == sorted(pods_of("")), "the old ones")

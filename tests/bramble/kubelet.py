@@ -14,9 +14,10 @@ import threading
 import time
 
 from plane import Plane, chart, is_leaving, is_ready, sp
-from pods import Network, Pod
+from pod_runner import PodRunner
+from pods import Network, Pod, install
 
-TICK_S, PULSE_S = 0.1, 10
+TICK_S, PULSE_S = 0.25, 10
 NODES = ("pi-1", "pi-2", "pi-3")
 
 
@@ -28,6 +29,10 @@ class Objects:
 
     def __getitem__(self, key):
         return self.api.get(*key)
+
+    def token(self, account):
+        return self.api.ask("POST", "ServiceAccount", account, "token",
+                            body={"spec": {}})["status"]["token"]
 
 
 def now():
@@ -43,15 +48,17 @@ def role_of(pod):
 class Kubelet:
     """A context manager; `folder` holds what pods have on disks."""
 
-    def __init__(self, api, folder, rubus):
-        self.api, self.folder, self.network = api, folder, Network()
-        self.objects, self.pods, self.volumes = Objects(api), {}, set()
+    def __init__(self, plane, folder, rubus, upstream):
+        self.plane, self.api, self.folder, self.network = plane, plane.api, folder, Network()
+        self.environment = {"KUBERNETES_SERVICE_HOST": "127.0.0.1",
+                            "KUBERNETES_SERVICE_PORT": plane.url.rsplit(":", 1)[1]}
+        self.objects, self.pods, self.volumes = Objects(self.api), {}, set()
         self.hosts, self.known_hosts = os.path.join(folder, "hosts"), None
         self.tools = {name: os.path.join(folder, name) for name in ("rubus", "nats")}
-        for name, server in (("rubus", rubus), ("nats", chart.tool("nats-server"))):
+        for name, server in (("rubus", rubus), ("nats", upstream or chart.tool("nats-server"))):
             os.makedirs(self.tools[name])
-            shutil.copy(server, os.path.join(self.tools[name], "nats-server"))
-            shutil.copy(chart.tool("nats"), self.tools[name])
+            install(server, os.path.join(self.tools[name], "nats-server"))
+            install(chart.tool("nats"), os.path.join(self.tools[name], "nats"))
         self._write_hosts([])
         self.is_over, self.problem, self.pulse_at = threading.Event(), None, 0
         self.thread = threading.Thread(target=self._run, daemon=True)
@@ -68,26 +75,32 @@ class Kubelet:
         self.is_over.set()
         self.thread.join(30)
         for pod in self.pods.values():
-            pod.process.kill()
+            pod.kill()
         self.network.close()
 
     def tools_of(self, image):
         return self.tools["rubus" if "rubus" in image else "nats"]
 
-    # ---- one look at everything, ten times a second ---------------------------------------------
+    # ---- one look at everything, four times a second --------------------------------------------
 
     def _run(self):
         while not self.is_over.wait(TICK_S):
-            try:
+            with self._recording_problems():
                 self._give_sign()
                 for each in self.api.list("PersistentVolumeClaim"):
                     self._serve(each)
                 for each in self.api.list("Pod"):
                     if "nodeName" in each["spec"]:
-                        self._care_for(each)
+                        with self._recording_problems():  # one pod must not hold up the others
+                            self._care_for(each)
                 self._write_hosts(self.api.list("EndpointSlice"))
-            except Exception as problem:  # kept for whoever waits; the next look may succeed
-                self.problem = problem
+
+    @contextlib.contextmanager
+    def _recording_problems(self):
+        try:
+            yield
+        except Exception as problem:  # shown on a timeout; the next attempt may succeed
+            self.problem = problem
 
     def _give_sign(self):
         """That the nodes live, or their pods would be sent away."""
@@ -121,39 +134,30 @@ class Kubelet:
 
     def _care_for(self, each):
         uid = each["metadata"]["uid"]
+        if is_leaving(each):
+            self._end(each, self.pods.get(uid))
+            return
         if uid not in self.pods:
             pod = Pod(each["metadata"]["name"], each, self.objects, self, None)
-            pod.leaves_by, pod.role = None, role_of(each)
-            self.pods[uid] = pod.start()
-        elif is_leaving(each):
-            self._end(each, self.pods[uid])
-        else:
-            self._tell_status(each, self.pods[uid])
+            shutil.rmtree(pod.folder, ignore_errors=True)  # of an earlier pod with this name
+            self.pods[uid] = PodRunner(pod, role_of(each))
+        self._tell_status(each, self.pods[uid].pod, *self.pods[uid].advance())
 
-    def _end(self, each, pod):
-        if pod.has_ended() or pod.leaves_by and time.monotonic() > pod.leaves_by:
-            pod.process.kill()
-            self.pods.pop(each["metadata"]["uid"])
-            self.api.ask("DELETE", "Pod", pod.name, body={"gracePeriodSeconds": 0})
-        elif pod.leaves_by is None:
-            patience = each["metadata"]["deletionGracePeriodSeconds"]
-            pod.leaves_by = time.monotonic() + patience
-            threading.Thread(target=pod.stop, daemon=True).start()
+    def _end(self, each, runner):
+        metadata = each["metadata"]
+        if runner:
+            if not runner.terminate(metadata["deletionGracePeriodSeconds"]):
+                return
+            self.pods.pop(metadata["uid"]).kill()
+        self.api.ask("DELETE", "Pod", metadata["name"], body={
+            "gracePeriodSeconds": 0, "preconditions": {"uid": metadata["uid"]}})
 
-    def _tell_status(self, each, pod):
-        if pod.has_ended() and each["spec"]["restartPolicy"] == "Never":
-            phase = "Failed" if pod.process.process.returncode else "Succeeded"
-            if each["status"]["phase"] != phase:
-                self.api.tell_status("Pod", pod.name, {"phase": phase})
-            return
-        if pod.has_ended():
-            pod.process.kill()
-            pod.start()
-        ready = pod.is_ready()
-        if ready == is_ready(each) and "podIP" in each["status"]:
+    def _tell_status(self, each, pod, phase, ready):
+        status = each["status"]
+        if (phase, ready) == (status["phase"], is_ready(each)) and "podIP" in status:
             return
         self.api.tell_status("Pod", pod.name, {
-            "phase": "Running", "podIP": pod.address, "podIPs": [{"ip": pod.address}],
+            "phase": phase, "podIP": pod.address, "podIPs": [{"ip": pod.address}],
             "conditions": [{"type": kind, "status": str(ready), "lastTransitionTime": now()}
                            for kind in ("Ready", "ContainersReady")],
             "containerStatuses": [
@@ -182,16 +186,18 @@ class Kubelet:
                       if is_ready(each) and not is_leaving(each))
 
     def pod(self, name):
-        return next(pod for pod in self.pods.values() if pod.role == name and not pod.leaves_by)
+        return next(each.pod for each in list(self.pods.values())
+                    if each.role == name and not each.kill_at)
 
     def wait(self, condition, what, deadline_s=300):
+        def paced():
+            return condition() or self.is_over.wait(TICK_S)
         try:
-            return sp.wait_until(condition, what, deadline_s)
+            return sp.wait_until(paced, what, deadline_s)
         except AssertionError as error:
-            logs = "\n".join(f"--- {pod.name}\n{pod.process.log()[-1500:]}"
-                             for pod in self.pods.values())
+            logs = "\n".join(pod.log() for pod in list(self.pods.values()))
             raise AssertionError(f"{error}; ready: {self.ready()}; last problem of the kubelet: "
-                                 f"{self.problem!r}\n{logs}") from error
+                                 f"{self.problem!r}\n{self.plane.describe()}\n{logs}") from error
 
 
 def pods_of(kind, count=3):
@@ -200,11 +206,11 @@ def pods_of(kind, count=3):
 
 
 @contextlib.contextmanager
-def bramble(namespace, rubus):
+def bramble(namespace, rubus, upstream=None):
     """(control plane, nodes), empty; all that they had is gone afterwards."""
     folder = tempfile.mkdtemp(prefix="rubus-bramble-")
     try:
-        with Plane(folder, namespace) as plane, Kubelet(plane.api, folder, rubus) as kubelet:
+        with Plane(folder, namespace) as plane, Kubelet(plane, folder, rubus, upstream) as kubelet:
             yield plane, kubelet
     finally:
         shutil.rmtree(folder, ignore_errors=True)

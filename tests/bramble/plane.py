@@ -4,13 +4,13 @@ They run as processes beside the test, on ports of their own, with their files i
 is what asks them, for one namespace.
 """
 
+import http.client
 import json
 import os
 import ssl
 import subprocess
 import sys
-import urllib.error
-import urllib.request
+import threading
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "..", "deploy"))
@@ -27,6 +27,7 @@ PLACES = {
     "PersistentVolumeClaim": "api/v1/namespaces/{}/persistentvolumeclaims",
     "Pod": "api/v1/namespaces/{}/pods",
     "Secret": "api/v1/namespaces/{}/secrets",
+    "ServiceAccount": "api/v1/namespaces/{}/serviceaccounts",
 }
 
 
@@ -40,19 +41,21 @@ class Api:
     def __init__(self, url, authority, token, namespace):
         self.url, self.token, self.namespace = url, token, namespace
         self.tls = ssl.create_default_context(cafile=authority)
+        self.local = threading.local()  # one connection per thread
 
     def ask(self, method, kind, *names, body=None):
         path = "/".join([PLACES[kind].format(self.namespace), *names])
         media = "strategic-merge-patch+json" if method == "PATCH" else "json"
-        request = urllib.request.Request(
-            f"{self.url}/{path}", method=method, data=json.dumps(body).encode() if body else None,
-            headers={"Authorization": f"Bearer {self.token}",
-                     "Content-Type": f"application/{media}"})
-        try:
-            with urllib.request.urlopen(request, timeout=30, context=self.tls) as answer:
-                return json.loads(answer.read())
-        except urllib.error.HTTPError as error:
-            raise Problem(f"{method} {path}: {error.read().decode()}") from error
+        connection = vars(self.local).pop("connection", None) or http.client.HTTPSConnection(
+            self.url.removeprefix("https://"), timeout=30, context=self.tls)
+        connection.request(method, f"/{path}", json.dumps(body) if body else None, {
+            "Authorization": f"Bearer {self.token}", "Content-Type": f"application/{media}"})
+        answer = connection.getresponse()
+        text = answer.read().decode()
+        self.local.connection = connection
+        if answer.status >= 300:
+            raise Problem(f"{method} {path}: {text}")
+        return json.loads(text)
 
     def list(self, kind):
         return self.ask("GET", kind)["items"]
@@ -125,16 +128,31 @@ class Plane:
         self._run("kube-controller-manager", kubeconfig=self.config, secure_port=0,
                   leader_elect="false", service_account_private_key_file=key,
                   root_ca_file=self.authority, flex_volume_plugin_dir=self.folder)
-        self._run("kube-scheduler", kubeconfig=self.config, secure_port=0, leader_elect="false")
+        # Scheduler 1.34 can retry a pod before its own cache shows the claim as bound, and then
+        # parks it for five minutes (kubernetes/kubernetes#93552). Back off first, and park briefly.
+        self._run("kube-scheduler", kubeconfig=self.config, secure_port=0, leader_elect="false",
+                  feature_gates="SchedulerPopFromBackoffQ=false",
+                  pod_max_in_unschedulable_pods_duration="5s")
         self.api = Api(self.url, self.authority, self.token, self.namespace)
-        self.kubectl("apply", "--server-side", "-f", os.path.join(chart.TOOLS, "kinds"))
         self.kubectl("create", "namespace", self.namespace)
-        for name, is_default in (("standard", "true"), ("local-path", "false")):
+        for name, is_default in (("seaweedfs", "true"), ("local-path", "false")):
             self.kubectl("create", "-f", "-", given=json.dumps({
                 "apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "metadata": {
                     "name": name, "annotations": {
                         "storageclass.kubernetes.io/is-default-class": is_default}},
                 "provisioner": "bramble/disk", "allowVolumeExpansion": True}))
+
+    def define(self, product):
+        """Installs the custom resource definitions of "flux" or "prometheus"."""
+        self.kubectl("apply", "--server-side", "-f", os.path.join(chart.TOOLS, "crds", product))
+        self.kubectl("wait", "--for=condition=Established", "crd", "--all")
+
+    def describe(self):
+        """What explains a pod that does not start."""
+        taints = "custom-columns=NODE:.metadata.name,TAINTS:.spec.taints[*].key"
+        events = self.kubectl("get", "events", "--sort-by=.metadata.creationTimestamp")
+        return "\n".join([self.kubectl("get", "statefulsets,jobs,pods,pvc,pv", "-o", "wide"),
+                          self.kubectl("get", "nodes", "-o", taints), *events.splitlines()[-40:]])
 
     def restrict(self):
         """From now on, pods must keep to the strictest policy that Kubernetes has."""

@@ -32,21 +32,23 @@ if missing; then
 fi
 
 # The kinds of objects that Prometheus' operator adds and the chart makes, and Flux with its own.
-if [ ! -d "$tools/kinds" ]; then
+if ! cmp -s "$here/flux.mod" "$tools/crds/flux.mod"; then
   PATH=$tools/go/bin:$PATH:/usr/local/go/bin
   place=$(mktemp -d)
   trap 'rm -rf "$place"' EXIT
   cp "$here/flux.mod" "$place/go.mod"
   cd "$place"
-  say "go build: Flux' controllers (ten minutes)"
-  go mod tidy 2>/dev/null
-  GOBIN=$tools/bin GOFLAGS=-mod=mod CGO_ENABLED=0 nice go install -ldflags '-s -w' tool
+  say "go build: Flux' controllers (five minutes)"
+  GOBIN=$tools/bin GOFLAGS=-mod=mod CGO_ENABLED=0 nice go install \
+    -gcflags 'all=-N -l -dwarf=false' -ldflags '-s -w' tool
   folder_of() { go mod download -json "$1" | sed -n 's/^.*"Dir": "\(.*\)".*$/\1/p'; }
-  mkdir kinds
+  mkdir -p crds/flux crds/prometheus
   cp "$(folder_of github.com/fluxcd/helm-controller)"/config/crd/bases/*.yaml \
-    "$(folder_of github.com/fluxcd/source-controller)"/config/crd/bases/*.yaml kinds
+    "$(folder_of github.com/fluxcd/source-controller)"/config/crd/bases/*.yaml crds/flux
   operator=$(folder_of github.com/prometheus-operator/prometheus-operator@v0.88.0)
   cp "$operator"/example/prometheus-operator-crd/*_{podmonitors,prometheuses,prometheusrules}.yaml \
-    kinds
-  mv kinds "$tools/kinds"
+    crds/prometheus
+  cp "$here/flux.mod" crds
+  rm -rf "$tools/crds"
+  mv crds "$tools/crds"
 fi
