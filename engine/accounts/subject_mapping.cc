@@ -12,31 +12,6 @@ namespace {
 
 constexpr std::uint32_t whole = 100;  // percent
 
-// What a destination must be beyond what SubjectTransform asks of it.
-bool check_destination(std::string_view destination, std::string& error) {
-  constexpr std::string_view problem = "invalid transform";
-  TokenCursor cursor(destination);
-  std::string_view token;
-  bool has_tail = false;
-  while (cursor.next(token)) {
-    if (token.empty() || has_tail) {
-      error = transform_error(problem, token);
-      return false;
-    }
-    if (looks_like_function(token)) {
-      if (!names_function(token)) {
-        error = transform_error("unknown function", token);
-        return false;
-      }
-    } else if (token.find_first_of("\t\n\f\r ") != std::string_view::npos) {
-      error = transform_error(problem, {});
-      return false;
-    }
-    has_tail = has_tail || token == ">";
-  }
-  return true;
-}
-
 bool check_weights(const MappingOptions& options, std::string& error) {
   const std::vector<MappingDestination>& all = options.destinations;
   for (std::size_t at = 0; at < all.size(); ++at) {

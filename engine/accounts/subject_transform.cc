@@ -166,6 +166,30 @@ void append_sized(TransformKind kind, std::string_view token, std::int32_t numbe
 
 }  // namespace
 
+bool check_destination(std::string_view destination, std::string& error) {
+  constexpr std::string_view problem = "invalid transform";
+  TokenCursor cursor(destination);
+  std::string_view token;
+  bool has_tail = false;
+  while (cursor.next(token)) {
+    if (token.empty() || has_tail) {
+      error = transform_error(problem, token);
+      return false;
+    }
+    if (looks_like_function(token)) {
+      if (!names_function(token)) {
+        error = transform_error("unknown function", token);
+        return false;
+      }
+    } else if (token.find_first_of("\t\n\f\r ") != std::string_view::npos) {
+      error = transform_error(problem, {});
+      return false;
+    }
+    has_tail = has_tail || token == ">";
+  }
+  return true;
+}
+
 void split_tokens(std::string_view subject, SubjectTransform::Tokens& tokens) {
   tokens.clear();
   TokenCursor cursor(subject);

@@ -57,6 +57,9 @@ class SubjectTransform {
   bool carries_tail_ = false;  // ends with '>'
 };
 
+// The rules for a configured destination, in addition to those of SubjectTransform::make().
+bool check_destination(std::string_view destination, std::string& error);
+
 // Splits at every '.'; an empty subject is one empty token.
 void split_tokens(std::string_view subject, SubjectTransform::Tokens& tokens);
 

@@ -14,7 +14,7 @@ struct Known {
 };
 
 // Sorted by name.
-constexpr std::array<Known, 16> known_headers = {{
+constexpr std::array<Known, 18> known_headers = {{
     {"KV-Operation", &PublishHeaders::key_operation},
     {"Nats-Batch-Commit", &PublishHeaders::batch_commit},
     {"Nats-Batch-Id", &PublishHeaders::batch_id},
@@ -31,6 +31,8 @@ constexpr std::array<Known, 16> known_headers = {{
     {"Nats-Required-Api-Level", &PublishHeaders::required_api_level},
     {"Nats-Rollup", &PublishHeaders::rollup},
     {"Nats-Schedule", &PublishHeaders::schedule},
+    {"Nats-Schedule-Next", &PublishHeaders::schedule_next},
+    {"Nats-Scheduler", &PublishHeaders::scheduler},
     {"Nats-TTL", &PublishHeaders::time_to_live},
 }};
 

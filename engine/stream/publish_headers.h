@@ -24,8 +24,10 @@ struct PublishHeaders {
   std::string_view batch_sequence;
   std::string_view batch_commit;
   std::string_view required_api_level;
-  std::string_view increment;  // counters and schedules: of streams that cannot be had yet
+  std::string_view increment;
   std::string_view schedule;
+  std::string_view schedule_next;
+  std::string_view scheduler;
 };
 
 PublishHeaders read_publish_headers(std::string_view block);

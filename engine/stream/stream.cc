@@ -58,6 +58,9 @@ std::uint32_t Stream::size_of(const MessageView& message) const {
 std::uint64_t Stream::store(const MessageView& message, const PublishHeaders& headers) {
   ensure(message.time >= last_time_, "time does not run backwards in a stream");
   const std::uint32_t size = size_of(message);
+  if (config_.allow_counters) {
+    counters_.before_store(messages_, message);
+  }
   const StreamSubject& subject = messages_.push(message.subject, size, message.time);
   const std::uint64_t sequence = subject.last;
   bytes_ += size;
@@ -70,8 +73,14 @@ std::uint64_t Stream::store(const MessageView& message, const PublishHeaders& he
       (!headers.marker_reason.empty() || headers.key_operation == "PURGE")) {
     markers_.insert(sequence);
   }
+  const StreamSubject* const ended_schedule =
+      config_.allow_schedules ? schedules_.on_stored(messages_, subject, message, headers)
+                              : nullptr;
   if (config_.is_restoring) {
     return sequence;  // the archive says what was removed
+  }
+  if (ended_schedule != nullptr && ended_schedule != &subject) {
+    purge_subject(*ended_schedule, {});
   }
   if (!headers.rollup.empty()) {
     const std::size_t before = removed_.size();
@@ -147,6 +156,11 @@ void Stream::roll_up(const StreamSubject& subject, std::uint64_t kept, std::stri
 
 // The message goes, whoever decided that.
 void Stream::take(std::uint64_t sequence) {
+  if (config_.allow_counters) {
+    counters_.before_remove(messages_, sequence);
+  } else if (config_.allow_schedules) {
+    schedules_.erase(sequence);
+  }
   const MessageFacts facts = messages_.remove(sequence);
   ensure(bytes_ >= facts.size, "what leaves a stream was counted");
   bytes_ -= facts.size;
@@ -280,6 +294,8 @@ void Stream::empty_at_once() {
   expiries_.clear();
   own_expiries_.clear();
   markers_.clear();
+  counters_ = CounterTable();
+  schedules_ = ScheduleTable();
 }
 
 bool Stream::stays_for_ever(std::uint64_t sequence) const {
@@ -366,6 +382,11 @@ void Stream::write(PackWriter& writer) const {
   for (const std::uint64_t sequence : markers_) {
     writer.number(sequence);
   }
+  if (config_.allow_counters) {
+    counters_.write(writer);
+  } else if (config_.allow_schedules) {
+    schedules_.write(writer);
+  }
 }
 
 bool Stream::read(PackReader& reader) {
@@ -391,6 +412,11 @@ bool Stream::read(PackReader& reader) {
   }
   for (std::uint64_t left = reader.count(); left > 0; --left) {
     markers_.insert(reader.number());
+  }
+  if (config_.allow_counters) {
+    counters_.read(reader);
+  } else if (config_.allow_schedules) {
+    schedules_.read(reader);
   }
   return !reader.failed();
 }

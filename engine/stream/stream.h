@@ -20,10 +20,12 @@
 #include "engine/base/sorted.h"
 #include "engine/stream/api_error.h"
 #include "engine/stream/batch_member.h"
+#include "engine/stream/counters.h"
 #include "engine/stream/duplicate_window.h"
 #include "engine/stream/message_table.h"
 #include "engine/stream/message_view.h"
 #include "engine/stream/publish_headers.h"
+#include "engine/stream/schedules.h"
 #include "engine/stream/stream_config.h"
 
 namespace rubus {
@@ -58,7 +60,8 @@ class Stream {
   std::uint64_t bytes() const { return bytes_; }
   // An estimate, without payloads and message ids.
   std::uint64_t memory_bytes() const {
-    return messages_.memory_bytes() + own_expiries_.size() * 56 + markers_.size() * 16;
+    return messages_.memory_bytes() + own_expiries_.size() * 56 + markers_.size() * 16 +
+           counters_.memory_bytes() + schedules_.memory_bytes();
   }
   std::uint64_t last_sequence() const { return messages_.end() - 1; }
   WallTime last_time() const { return last_time_; }  // 0: nothing was ever stored
@@ -72,6 +75,11 @@ class Stream {
   // Sequence and TTL of the messages in [first, end) that have a finite TTL of their own.
   std::vector<std::pair<std::uint64_t, Duration>> times_to_live(std::uint64_t first,
                                                                 std::uint64_t end) const;
+  const CounterTable& counters() const { return counters_; }
+  const ScheduleTable& schedules() const { return schedules_; }
+  // For the leader's own corrections, on which no entry depends.
+  CounterTable& counters() { return counters_; }
+  ScheduleTable& schedules() { return schedules_; }
   DuplicateWindow& message_ids() { return duplicates_; }
   PublishVerdict judge(const MessageView& message, const PublishHeaders& headers) const;
   // The first checks of judge(), which also apply to each message of a batch as it arrives.
@@ -167,6 +175,8 @@ class Stream {
       own_expiries_;              // the same by sequence; far(): it never expires
   std::vector<Run> runs_{Run()};  // ascending, never empty
   SortedSet<std::uint64_t> markers_;
+  CounterTable counters_;
+  ScheduleTable schedules_;
   std::uint64_t bytes_ = 0;
   WallTime last_time_;
   std::vector<Removed> removed_;

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -45,6 +46,13 @@ struct ConsumerLimits {
   friend bool operator==(const ConsumerLimits&, const ConsumerLimits&) = default;
 };
 
+struct TransformConfig {
+  std::string source;
+  std::string destination;
+
+  friend bool operator==(const TransformConfig&, const TransformConfig&) = default;
+};
+
 struct StreamConfig {
   std::string name;
   std::string description;
@@ -76,6 +84,12 @@ struct StreamConfig {
   Duration delete_marker_ttl;
   bool allow_atomic = false;   // batches that are stored whole or not at all
   bool allow_batched = false;  // fast batches
+  std::optional<TransformConfig> subject_transform;
+  std::optional<TransformConfig> republish;
+  bool republish_headers_only = false;
+  bool allow_counters = false;
+  bool allow_schedules = false;
+  bool is_async = false;  // persist_mode: a publish is acknowledged before its fsync
   Metadata metadata;
   // Internal, and only in the stored form: the stream is hidden and enforces no limits (ADR 45).
   bool is_restoring = false;

@@ -29,6 +29,38 @@ void write_placement(JsonWriter& json, const Placement& placement) {
   json.end_object();
 }
 
+// The fields of subject_transform and republish.
+struct TransformFields {
+  void store_in(StreamConfig& config) const {
+    config.subject_transform = has_transform ? std::optional(transform) : std::nullopt;
+    config.republish = has_republish ? std::optional(republish) : std::nullopt;
+    config.republish_headers_only = has_republish && headers_only;
+  }
+
+  TransformConfig transform;
+  TransformConfig republish;
+  bool has_transform = false;
+  bool has_republish = false;
+  bool headers_only = false;
+  GoField transform_fields[2] = {{"src", &transform.source}, {"dest", &transform.destination}};
+  GoField republish_fields[3] = {{"src", &republish.source},
+                                 {"dest", &republish.destination},
+                                 {"headers_only", &headers_only}};
+  const GoObject transform_object{"SubjectTransformConfig", transform_fields, &has_transform};
+  const GoObject republish_object{"RePublish", republish_fields, &has_republish};
+};
+
+void write_transform(JsonWriter& json, std::string_view key,
+                     const std::optional<TransformConfig>& transform, bool headers_only) {
+  if (transform.has_value()) {
+    json.begin_object(key);
+    json.text("src", transform->source);
+    json.text("dest", transform->destination);
+    json.truth_if_set("headers_only", headers_only);
+    json.end_object();
+  }
+}
+
 void write_consumer_limits(JsonWriter& json, const ConsumerLimits& limits) {
   json.begin_object("consumer_limits");
   json.number_if_set("inactive_threshold", limits.inactive_threshold.nanoseconds);
@@ -42,7 +74,8 @@ std::optional<ApiError> read_stream_request(std::string_view json, bool is_stric
                                             StreamRequest& request) {
   StreamConfig& config = request.config;
   std::int64_t replicas = config.replicas;
-  std::uint8_t only_default = 0;
+  std::uint8_t persist_mode = 0;
+  TransformFields transforms;
   const GoField placement_fields[] = {{"cluster", &config.placement.cluster},
                                       {"tags", &config.placement.tags},
                                       {"preferred", &config.placement.preferred}};
@@ -73,8 +106,8 @@ std::optional<ApiError> read_stream_request(std::string_view json, bool is_stric
       {"compression", go_word(compressions, config.compression, compressions.size(),
                               "unknown compression algorithm")},
       {"first_seq", &config.first_sequence},
-      {"subject_transform", GoUnsupported{}},
-      {"republish", GoUnsupported{}},
+      {"subject_transform", &transforms.transform_object},
+      {"republish", &transforms.republish_object},
       {"allow_direct", &config.allow_direct},
       {"mirror_direct", GoUnsupported{}},
       {"discard_new_per_subject", &config.discard_new_per_subject},
@@ -85,10 +118,10 @@ std::optional<ApiError> read_stream_request(std::string_view json, bool is_stric
       {"consumer_limits", &limits},
       {"allow_msg_ttl", &config.allow_message_ttl},
       {"subject_delete_marker_ttl", &config.delete_marker_ttl},
-      {"allow_msg_counter", GoUnsupported{}},
+      {"allow_msg_counter", &config.allow_counters},
       {"allow_atomic", &config.allow_atomic},
-      {"allow_msg_schedules", GoUnsupported{}},
-      {"persist_mode", go_word(persist_modes, only_default, 2)},
+      {"allow_msg_schedules", &config.allow_schedules},
+      {"persist_mode", go_word(persist_modes, persist_mode)},
       {"allow_batched", &config.allow_batched},
       {"metadata", &config.metadata},
       {"pedantic", &request.pedantic},
@@ -99,6 +132,8 @@ std::optional<ApiError> read_stream_request(std::string_view json, bool is_stric
   }
   constexpr std::int64_t replicas_max = std::numeric_limits<std::int32_t>::max();
   config.replicas = static_cast<std::int32_t>(std::clamp(replicas, -replicas_max, replicas_max));
+  transforms.store_in(config);
+  config.is_async = persist_modes[persist_mode] == "async";
   settle_metadata(config.metadata);
   return std::nullopt;
 }
@@ -126,6 +161,8 @@ void write_stream_config(JsonWriter& json, std::string_view key, const StreamCon
   }
   json.text("compression", word_of(compressions, config.compression));
   json.number_if_set("first_seq", config.first_sequence);
+  write_transform(json, "subject_transform", config.subject_transform, false);
+  write_transform(json, "republish", config.republish, config.republish_headers_only);
   json.truth("allow_direct", config.allow_direct);
   json.truth("mirror_direct", false);
   json.truth_if_set("discard_new_per_subject", config.discard_new_per_subject);
@@ -136,7 +173,10 @@ void write_stream_config(JsonWriter& json, std::string_view key, const StreamCon
   write_consumer_limits(json, config.consumer_limits);
   json.truth("allow_msg_ttl", config.allow_message_ttl);
   json.number_if_set("subject_delete_marker_ttl", config.delete_marker_ttl.nanoseconds);
+  json.truth_if_set("allow_msg_counter", config.allow_counters);
   json.truth_if_set("allow_atomic", config.allow_atomic);
+  json.truth_if_set("allow_msg_schedules", config.allow_schedules);
+  json.text_if_set("persist_mode", config.is_async ? "async" : "");
   json.truth_if_set("allow_batched", config.allow_batched);
   write_metadata(json, config.metadata, required_level(config), server);
   json.end_object();

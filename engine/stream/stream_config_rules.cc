@@ -8,6 +8,7 @@
 #include "engine/routing/subject.h"
 #include "engine/stream/asset_metadata.h"
 #include "engine/stream/asset_name.h"
+#include "engine/stream/stream_feature_rules.h"
 #include "engine/text/go_text.h"
 
 namespace rubus {
@@ -244,6 +245,17 @@ Refusal check_account(StreamConfig& config, const StreamRules& rules) {
   if (largest > 0 && config.max_bytes > largest) {
     return api_errors::max_bytes_exceeded;
   }
+  if (rules.max_consumers > 0 && config.max_consumers > rules.max_consumers) {
+    return api_errors::too_many_consumers;
+  }
+  return std::nullopt;
+}
+
+Refusal check_feature_level(StreamConfig& config, const StreamRules& rules) {
+  const std::string_view setting = first_level_2_setting(config);
+  if (!rules.has_feature_level_2 && !setting.empty()) {
+    return invalid(std::string(setting) + " requires feature level 2 on every server");
+  }
   return std::nullopt;
 }
 
@@ -285,7 +297,8 @@ std::optional<ApiError> check_new(std::string_view name, const StreamConfig& con
 std::optional<ApiError> complete(StreamConfig& config, const StreamRules& rules) {
   for (const Step step :
        {check_texts, complete_replicas, complete_bounds, complete_times, complete_features,
-        complete_subjects, check_account, complete_placement}) {
+        complete_message_features, complete_subjects, check_account, complete_transforms,
+        complete_placement, check_feature_level}) {
     if (Refusal refusal = step(config, rules)) {
       return refusal;
     }
@@ -316,6 +329,9 @@ std::optional<ApiError> check_update(const StreamConfig& now, StreamConfig& want
   if (now.allow_message_ttl && !wanted.allow_message_ttl) {
     return invalid("message TTL status can not be disabled");
   }
+  if (Refusal refusal = check_feature_update(now, wanted)) {
+    return refusal;
+  }
   if (wanted.is_sealed) {
     wanted.max_age = {};
     wanted.discard = Discard::new_messages;
@@ -338,7 +354,7 @@ int required_level(const StreamConfig& config) {
   if (config.allow_batched) {
     return 4;
   }
-  if (config.allow_atomic) {
+  if (config.allow_atomic || config.allow_counters || config.allow_schedules || config.is_async) {
     return 2;
   }
   return config.allow_message_ttl || config.delete_marker_ttl > Duration{} ? 1 : 0;

@@ -28,6 +28,8 @@ struct StreamRules {
   bool is_max_bytes_required = false;
   std::int64_t max_bytes_in_file = 0;
   std::int64_t max_bytes_in_memory = 0;
+  std::int64_t max_consumers = 0;
+  bool has_feature_level_2 = true;
 };
 
 // `name` is that of the request's subject.

@@ -163,7 +163,7 @@ std::uint64_t Stream::last_sequence_on(std::string_view pattern) const {
 
 std::optional<ApiError> Stream::judge_expectations(const MessageView& message,
                                                    const PublishHeaders& headers) const {
-  if (!headers.increment.empty()) {
+  if (!headers.increment.empty() && !config_.allow_counters) {
     return api_errors::counters_disabled;
   }
   if (!headers.expected_stream.empty() && headers.expected_stream != config_.name) {
@@ -188,10 +188,7 @@ std::optional<ApiError> Stream::judge_expectations(const MessageView& message,
       differs(headers.expected_last_sequence, last_sequence())) {
     return api_errors::wrong_last_sequence.with(number_text(last_sequence()));
   }
-  if (!headers.schedule.empty()) {
-    return api_errors::schedules_disabled;
-  }
-  return std::nullopt;
+  return check_schedule(*this, message, headers);
 }
 
 std::optional<ApiError> Stream::judge_form(const PublishHeaders& headers) const {

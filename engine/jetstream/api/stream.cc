@@ -6,6 +6,7 @@
 #include "engine/jetstream/api/call.h"
 #include "engine/jetstream/api/message_search.h"
 #include "engine/jetstream/api/requests.h"
+#include "engine/jetstream/catalogue/feature_gate.h"
 #include "engine/jetstream/host/stream_table.h"
 #include "engine/stream/stream_config_rules.h"
 #include "engine/text/base64_text.h"
@@ -175,6 +176,8 @@ StreamRules stream_rules(const ApiCall& call, bool is_pedantic) {
   rules.is_max_bytes_required = limits.max_bytes_required;
   rules.max_bytes_in_file = limits.disk_max_stream_bytes;
   rules.max_bytes_in_memory = limits.memory_max_stream_bytes;
+  rules.max_consumers = limits.max_consumers;
+  rules.has_feature_level_2 = feature_level(call.context) >= feature::stream_features;
   return rules;
 }
 

@@ -411,6 +411,8 @@ bool ConsumerHost::find_next(Ready& ready) {
       if (consumer_->is_looking()) {
         retry_after({});
       }
+      // With persist_mode async, a message that is not committed yet was acknowledged already.
+      is_delayed_ = is_delayed_ || (home_.stream().config().is_async && consumer_->left() > 0);
       read_ahead_.clear();
       return false;
     }

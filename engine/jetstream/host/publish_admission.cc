@@ -60,7 +60,9 @@ void PublishAdmission::on_publish(const PublishCommand& publish) {
   }
 }
 
-bool PublishAdmission::is_open() const { return !stream_.config().is_restoring && has_capacity(); }
+bool PublishAdmission::is_open() const {
+  return !stream_.config().is_restoring && stream_.counters().unloaded().empty() && has_capacity();
+}
 
 bool PublishAdmission::has_capacity() const {
   return host_.is_writable() && context_.work <= JetStreamContext::work_max && !is_congested();
@@ -100,7 +102,7 @@ void PublishAdmission::drain_queue() {
   while (!queue_.empty() && is_open()) {
     process(queue_.pop().command());
   }
-  if (!queue_.empty() && !is_congested()) {
+  if (!queue_.empty() && !is_congested() && stream_.counters().unloaded().empty()) {
     host_.go_on();
   }
 }
@@ -127,10 +129,19 @@ void PublishAdmission::on_leadership_lost() {
   drop_queue();
 }
 
+std::string_view PublishAdmission::stored_subject(std::string_view subject) {
+  const std::optional<TransformConfig>& transform = stream_.config().subject_transform;
+  if (!transform.has_value()) {
+    return subject;
+  }
+  const std::string_view rewritten = rewriter_.rewrite(*transform, subject, context_.tokens);
+  return rewritten.empty() ? subject : rewritten;
+}
+
 void PublishAdmission::process(const PublishCommand& publish) {
   MessageView message;
   message.time = host_.writer().stamp();
-  message.subject = publish.subject;
+  message.subject = stored_subject(publish.subject);
   message.body = publish.body;
   message.header_size = publish.header_size;
   const Slice* source = publish.source;
@@ -141,6 +152,17 @@ void PublishAdmission::process(const PublishCommand& publish) {
     plain.append(header_start.substr(0, header_start.size() - 2))
         .append(message.body.substr(line_end));
     message.header_size -= static_cast<std::uint32_t>(message.body.size() - plain.size());
+    message.body = plain;
+    source = nullptr;
+  }
+  if (stream_.config().allow_schedules &&
+      !header_value(message.headers(), "Nats-Schedule").empty() &&
+      header_value(message.headers(), "Nats-Rollup").empty()) {
+    // A schedule replaces the earlier one on its subject.
+    std::string body = replace_header(message.headers(), "Nats-Rollup", "sub");
+    const auto header_size = static_cast<std::uint32_t>(body.size());
+    plain = std::move(body.append(message.body.substr(message.header_size)));
+    message.header_size = header_size;
     message.body = plain;
     source = nullptr;
   }
@@ -161,6 +183,8 @@ void PublishAdmission::process(const PublishCommand& publish) {
   const Result result = store(message, headers, source);
   if (result.kind == PublishVerdict::Kind::refuse) {
     refuse(reply, result.error);
+  } else if (!result.counter_value.empty()) {
+    confirm(reply, result.sequence, R"(,"val":")" + result.counter_value + "\"");
   } else {
     confirm(reply, result.sequence,
             result.kind == PublishVerdict::Kind::duplicate ? ",\"duplicate\": true" : "");
@@ -170,6 +194,44 @@ void PublishAdmission::process(const PublishCommand& publish) {
 PublishAdmission::Result PublishAdmission::store(const MessageView& message,
                                                  const PublishHeaders& headers,
                                                  const Slice* source) {
+  if (!stream_.config().allow_counters || stream_.config().is_sealed) {
+    return validate_and_store(message, headers, source);
+  }
+  Counter counter = stream_.counters().current(stream_.messages(), message.subject);
+  MessageView counted = message;
+  std::string body;
+  if (std::optional<ApiError> error = add_to_counter(counter, counted, false, body)) {
+    return {PublishVerdict::Kind::refuse, 0, std::move(*error)};
+  }
+  Result result = validate_and_store(counted, headers, nullptr);
+  if (result.kind == PublishVerdict::Kind::store) {
+    result.counter_value = std::move(counter.value);
+  }
+  return result;
+}
+
+std::optional<ApiError> PublishAdmission::add_to_counters(std::deque<BatchMember>& members) const {
+  SortedMap<std::string_view, Counter> counters;
+  std::deque<BatchMember> counted;
+  for (const BatchMember& member : members) {
+    const auto [counter, is_new] = counters.try_emplace(member.view.subject);
+    if (is_new) {
+      counter->second = stream_.counters().current(stream_.messages(), member.subject);
+    }
+    MessageView message = member.view;
+    std::string body;
+    if (std::optional<ApiError> error = add_to_counter(counter->second, message, false, body)) {
+      return error;
+    }
+    counted.emplace_back(member.view, std::move(body), message.header_size);
+  }
+  members.swap(counted);
+  return std::nullopt;
+}
+
+PublishAdmission::Result PublishAdmission::validate_and_store(const MessageView& message,
+                                                              const PublishHeaders& headers,
+                                                              const Slice* source) {
   PublishVerdict verdict = stream_.judge(message, headers);
   if (verdict.kind != PublishVerdict::Kind::store) {
     return {verdict.kind, verdict.duplicate_of, std::move(verdict.error)};
@@ -183,6 +245,9 @@ PublishAdmission::Result PublishAdmission::store(const MessageView& message,
   const std::uint64_t sequence = host_.writer().store(message, headers, source);
   if (!headers.rollup.empty()) {
     host_.writer().complete_rollup(sequence, message.subject, headers.rollup);
+  }
+  if (!headers.scheduler.empty()) {
+    host_.writer().remove_if_unneeded(sequence);
   }
   return {PublishVerdict::Kind::store, sequence, {}};
 }
@@ -249,6 +314,11 @@ void PublishAdmission::publish_atomic(const MessageView& message, const PublishH
     return;
   }
   std::deque<BatchMember> members = atomic_batches_.take(headers.batch_id);
+  if (const auto error =
+          stream_.config().allow_counters ? add_to_counters(members) : std::nullopt) {
+    refuse(reply, *error);
+    return;
+  }
   std::uint64_t size = 0;
   std::size_t id_bytes = 0;
   for (BatchMember& member : members) {
@@ -280,7 +350,7 @@ void PublishAdmission::publish_fast(const MessageView& message, const PublishHea
   host_.wake_at(batch->until);
   const bool is_new = batch->expected == 1;
   if (request.operation == Operation::ping || (is_new && request.operation == Operation::start)) {
-    host_.answer(reply, FastBatches::word(*batch));
+    answer(reply, FastBatches::word(*batch));
   }
   if (request.operation == Operation::ping) {
     return;
@@ -290,7 +360,7 @@ void PublishAdmission::publish_fast(const MessageView& message, const PublishHea
     fast_batches_.end(request.batch);
   };
   const auto ends_by = [&](std::string_view report, std::uint64_t count) {
-    host_.answer(reply, report);
+    answer(reply, report);
     if (!request.goes_on) {
       end(count);
     }
@@ -314,7 +384,17 @@ void PublishAdmission::publish_fast(const MessageView& message, const PublishHea
   if (request.operation == Operation::commit) {
     end(request.sequence);
   } else if (const std::string ack = fast_batches_.word_after(request, *batch); !ack.empty()) {
-    host_.answer(reply, ack);
+    answer(reply, ack);
+  }
+}
+
+void PublishAdmission::answer(std::string_view reply, std::string_view text) {
+  // While the stream moves it has followers, and another leader may truncate its log.
+  if (stream_.config().is_async &&
+      (host_.group() == nullptr || host_.group()->followers().empty())) {
+    context_.post.send(host_.account(), reply, text);
+  } else {
+    host_.answer(reply, text);
   }
 }
 
@@ -330,7 +410,7 @@ void PublishAdmission::confirm(std::string_view reply, std::uint64_t sequence,
   ack_text_.append("\",\"seq\":");
   append_number(ack_text_, sequence);
   ack_text_.append(more).append("}");
-  host_.answer(reply, ack_text_);
+  answer(reply, ack_text_);
 }
 
 void PublishAdmission::confirm_batch(std::string_view reply, std::uint64_t sequence,
@@ -363,7 +443,7 @@ void PublishAdmission::refuse(std::string_view reply, const ApiError& error) {
     context_.post.send(host_.account(), reply, text);
     return;
   }
-  host_.answer(reply, text);
+  answer(reply, text);
 }
 
 }  // namespace rubus

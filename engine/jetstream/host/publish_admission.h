@@ -10,6 +10,7 @@
 #include "engine/jetstream/host/atomic_batches.h"
 #include "engine/jetstream/host/fast_batches.h"
 #include "engine/jetstream/host/publish_queue.h"
+#include "engine/jetstream/host/subject_rewriter.h"
 
 namespace rubus {
 
@@ -22,6 +23,7 @@ class PublishAdmission {
     PublishVerdict::Kind kind = PublishVerdict::Kind::store;
     std::uint64_t sequence = 0;  // of the message, or of the one that it duplicates
     ApiError error;
+    std::string counter_value = {};
   };
 
   PublishAdmission(JetStreamContext& context, StreamHost& host, MessageIdQuota& id_quota);
@@ -32,6 +34,8 @@ class PublishAdmission {
   void on_publish(const PublishCommand& publish);
   // Validates a message and stores it, without queueing or replying.
   Result store(const MessageView& message, const PublishHeaders& headers, const Slice* source);
+  // Applies subject_transform. The result is valid until the next call.
+  std::string_view stored_subject(std::string_view subject);
   // Checks the limits of memory, disk, account and server for `bytes` of messages from `first` on.
   std::optional<ApiError> check_resources(const MessageView& first, std::uint64_t bytes,
                                           std::size_t id_bytes);
@@ -46,6 +50,10 @@ class PublishAdmission {
 
  private:
   bool is_congested() const;
+  Result validate_and_store(const MessageView& message, const PublishHeaders& headers,
+                            const Slice* source);
+  std::optional<ApiError> add_to_counters(std::deque<BatchMember>& members) const;
+  void answer(std::string_view reply, std::string_view text);
   bool has_memory_for(const MessageView& message) const;
   bool is_out_of_space() const;
   void enqueue(const PublishCommand& publish);
@@ -68,6 +76,7 @@ class PublishAdmission {
   PublishQueue queue_;
   AtomicBatches atomic_batches_;
   FastBatches fast_batches_;
+  SubjectRewriter rewriter_;
   std::string ack_text_;  // reused
 };
 

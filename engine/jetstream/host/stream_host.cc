@@ -101,12 +101,16 @@ void StreamHost::on_publish(const PublishCommand& publish) { admission_->on_publ
 void StreamHost::on_durable(std::uint64_t index) {
   log_.on_durable(index);
   commits_.on_commit(index);
+  writer_.republisher().on_commit(context_, account(), committed());
   replies_.on_commit(index, committed());
   commits_.free_payloads(index);
   if (role_ == StreamRole::draining && log_.is_settled()) {
     save_checkpoint();
   }
   wake_readers();
+  if (jobs_.is_waiting() && serves()) {
+    jobs_.run();  // before publishers fill the window again
+  }
   admission_->drain_queue();
 }
 
@@ -117,11 +121,12 @@ void StreamHost::on_timer() {
     return;
   }
   expiry_->expire();
+  jobs_.run();
   for (ConsumerHost* const inactive : state_.consumers().on_timer()) {
     advisories().consumer_action(inactive->state(), "delete");
     remove_consumer(*inactive);
   }
-  wake_at(expiry_->next_due());
+  wake_at(std::min(expiry_->next_due(), jobs_.next_due()));
 }
 
 void StreamHost::end_round() {
@@ -138,7 +143,7 @@ void StreamHost::write_round() {
   writer_.write_progress();
   commits_.end_round();
   if (serves()) {
-    wake_at(expiry_->next_due());
+    wake_at(std::min(expiry_->next_due(), jobs_.next_due()));
   }
 }
 

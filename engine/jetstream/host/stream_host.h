@@ -23,6 +23,7 @@
 #include "engine/jetstream/host/state/log_replay.h"
 #include "engine/jetstream/host/state/replica_state.h"
 #include "engine/jetstream/host/state/stream_checkpoints.h"
+#include "engine/jetstream/host/stored_message_jobs.h"
 #include "engine/jetstream/host/stream_log.h"
 #include "engine/jetstream/host/stream_scheduler.h"
 #include "engine/jetstream/host/stream_subscriptions.h"
@@ -74,9 +75,12 @@ class StreamHost {
   // The sequence of the last committed message.
   std::uint64_t committed() const { return commits_.sequence(); }
   std::uint64_t uncommitted_bytes() const {
-    return commits_.uncommitted_bytes() + replies_.bytes_awaiting_commit();
+    return commits_.uncommitted_bytes() + replies_.bytes_awaiting_commit() +
+           writer_.republisher().bytes();
   }
-  std::uint64_t held_reply_bytes() const { return replies_.bytes(); }
+  std::uint64_t held_reply_bytes() const {
+    return replies_.bytes() + writer_.republisher().bytes();
+  }
   void write_progress() { writer_.write_progress(); }
   void flush_lazy_entries();
 
@@ -218,6 +222,7 @@ class StreamHost {
   // The producers of entries. They use the parts above.
   const std::unique_ptr<PublishAdmission> admission_;
   const std::unique_ptr<StreamExpiry> expiry_;
+  StoredMessageJobs jobs_{context_, *this, state_.mutable_stream()};
 };
 
 }  // namespace rubus

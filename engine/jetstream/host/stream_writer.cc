@@ -58,7 +58,8 @@ std::uint64_t StreamWriter::store(const MessageView& message, const PublishHeade
   }
   const std::uint64_t sequence = stream.last_sequence() + 1;
   if (stream.config().retention == Retention::interest &&
-      !state_.consumers().wants(message.subject)) {
+      !state_.consumers().wants(message.subject) &&
+      !(stream.config().allow_schedules && !headers.scheduler.empty())) {
     const bool logs_id = !(headers.message_id.empty() && stream.last_message_id().empty()) &&
                          feature_level(context_) >= feature::skipped_message_ids;
     submit(SkippedEntry{message.time, logs_id ? std::optional(headers.message_id) : std::nullopt});
@@ -92,6 +93,10 @@ void StreamWriter::append_message(const MessageView& message, const PublishHeade
                                   const Slice* source) {
   const std::uint64_t sequence = state_.stream().last_sequence() + 1;
   begin_entry();
+  if (const StreamConfig& config = state_.stream().config();
+      config.republish.has_value() && !config.is_restoring) {
+    republisher_.add(context_, account_, state_.stream(), message, sequence);
+  }
   const Slice body =
       source == nullptr
           ? Slice::copy_of(context_.step.pool, message.body)
@@ -140,6 +145,14 @@ void StreamWriter::remove_unneeded() {
       }
     }
     submit(entry);
+  }
+}
+
+void StreamWriter::remove_if_unneeded(std::uint64_t sequence) {
+  const Stream& stream = state_.stream();
+  if (stream.config().retention == Retention::interest && stream.messages().has(sequence) &&
+      !state_.is_needed(sequence)) {
+    submit(DeletedEntry{sequence, false});
   }
 }
 

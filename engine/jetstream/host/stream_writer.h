@@ -7,6 +7,7 @@
 
 #include "engine/base/ensure.h"
 #include "engine/jetstream/host/progress_log.h"
+#include "engine/jetstream/host/republisher.h"
 #include "engine/jetstream/host/state/replica_state.h"
 #include "engine/jetstream/host/stream_log.h"
 #include "engine/jetstream/host/stream_scheduler.h"
@@ -53,6 +54,10 @@ class StreamWriter {
   void complete_rollup(std::uint64_t sequence, std::string_view subject, std::string_view rollup);
   // Applies interest retention to messages that were stored under another policy.
   void remove_unneeded();
+  // After store() of a message that advances a schedule, which interest retention cannot skip.
+  void remove_if_unneeded(std::uint64_t sequence);
+  Republisher& republisher() { return republisher_; }
+  const Republisher& republisher() const { return republisher_; }
 
   void put_consumer(const ConsumerEntry& entry);
   void restore_consumer(const RestoredConsumerEntry& entry);
@@ -96,6 +101,7 @@ class StreamWriter {
   ReplicaState& state_;
   StreamScheduler& scheduler_;
   ProgressLog progress_;
+  Republisher republisher_;
 };
 
 }  // namespace rubus

@@ -89,7 +89,8 @@ bool LogReplay::replay_message(const StoredEntry& entry) {
   if (!message.has_value()) {
     return false;
   }
-  if (state_.is_standalone_interest() && !state_.stream().config().is_restoring) {
+  if (state_.is_standalone_interest() && !state_.stream().config().is_restoring &&
+      !state_.stream().config().allow_schedules) {
     evict_unneeded_for(*message);
   }
   const PublishHeaders headers =

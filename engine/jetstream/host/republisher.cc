@@ -1,0 +1,41 @@
+#include "engine/jetstream/host/republisher.h"
+
+#include "engine/jetstream/readers/status_block.h"
+#include "engine/text/go_text.h"
+
+namespace rubus {
+
+void Republisher::add(JetStreamContext& context, const Account& account, const Stream& stream,
+                      const MessageView& message, std::uint64_t sequence) {
+  const StreamConfig& config = stream.config();
+  const std::string_view subject =
+      rewriter_.rewrite(*config.republish, message.subject, context.tokens);
+  if (!context.post.is_heard(account, subject)) {
+    return;
+  }
+  const std::string_view own = message.headers();
+  const StreamSubject* const known = stream.messages().subjects().find(message.subject);
+  std::string headers(own.ends_with("\r\n\r\n") ? own.substr(0, own.size() - 2) : "NATS/1.0\r\n");
+  headers.append("Nats-Stream: ").append(config.name).append("\r\n");
+  headers.append("Nats-Subject: ").append(message.subject).append("\r\n");
+  append_header(headers, "Nats-Sequence", sequence);
+  headers.append("Nats-Time-Stamp: ").append(go_time_text(message.time)).append("\r\n");
+  append_header(headers, "Nats-Last-Sequence", known == nullptr ? 0 : known->last);
+  if (config.republish_headers_only) {
+    append_header(headers, "Nats-Msg-Size", message.payload().size());
+  }
+  std::string packed;
+  PackWriter(packed).text(headers.append("\r\n"));
+  held_.hold(sequence, subject,
+             packed.append(config.republish_headers_only ? "" : message.payload()));
+}
+
+void Republisher::on_commit(JetStreamContext& context, Account& account, std::uint64_t sequence) {
+  held_.release(sequence, [&](std::string_view subject, std::string_view packed) {
+    PackReader reader(packed);
+    const std::string_view headers = reader.text();
+    context.post.send(account, subject, {}, headers, reader.rest());
+  });
+}
+
+}  // namespace rubus

@@ -1,0 +1,27 @@
+// Republisher: publishes a copy of each stored message once it is committed, at most once.
+// The copies are bounded by the stream's window of uncommitted bytes.
+#pragma once
+
+#include <cstdint>
+
+#include "engine/jetstream/context/jetstream_context.h"
+#include "engine/jetstream/host/held_answers.h"
+#include "engine/jetstream/host/subject_rewriter.h"
+#include "engine/stream/stream.h"
+
+namespace rubus {
+
+class Republisher {
+ public:
+  // Call before the stream stores the message.
+  void add(JetStreamContext& context, const Account& account, const Stream& stream,
+           const MessageView& message, std::uint64_t sequence);
+  void on_commit(JetStreamContext& context, Account& account, std::uint64_t sequence);
+  std::uint64_t bytes() const { return held_.bytes(); }
+
+ private:
+  SubjectRewriter rewriter_;
+  HeldAnswers held_;  // by sequence: packed headers, then the payload
+};
+
+}  // namespace rubus

@@ -1,0 +1,181 @@
+#include "engine/jetstream/host/stored_message_jobs.h"
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "engine/jetstream/host/publish_admission.h"
+#include "engine/jetstream/host/stream_host.h"
+
+namespace rubus {
+
+namespace {
+
+constexpr std::size_t batch_messages = 128;
+constexpr std::uint64_t batch_bytes = std::uint64_t{256} << 10U;
+constexpr Duration poll_interval = milliseconds(5);  // for a commit or for capacity
+constexpr Duration refusal_retry = seconds(5);
+
+}  // namespace
+
+Instant StoredMessageJobs::next_due() const {
+  if (!stream_.counters().unloaded().empty()) {
+    return retry_at_;
+  }
+  const ScheduleTable::Queue& queue = stream_.schedules().queue();
+  if (queue.empty() || stream_.config().is_sealed) {
+    return Instant::never();
+  }
+  // At most a minute from now, because the wall clock may be set.
+  const WallTime wall = context_.step.wall;
+  const WallTime due = std::clamp(queue.begin()->first, wall, wall + seconds(60));
+  return std::max(retry_at_, context_.step.now + (due - wall));
+}
+
+void StoredMessageJobs::run() {
+  if (reads_ != nullptr && !reads_->in_flight.empty()) {
+    retry_at_ = context_.step.now + seconds(1);  // the last read wakes the host
+    return;
+  }
+  const bool is_done = stream_.config().allow_counters ? load_counters() : run_schedules();
+  retry_at_ = is_done ? Instant() : context_.step.now + poll_interval;
+  if (is_done) {
+    reads_.reset();
+  }
+}
+
+// The view is valid until reads_ is reset.
+StoredMessageJobs::Read StoredMessageJobs::read(std::uint64_t sequence, MessageView& message) {
+  if (reads_ == nullptr) {
+    reads_ = std::make_shared<Reads>();
+  }
+  const MessageTable& messages = stream_.messages();
+  if (const auto found = reads_->done.find(sequence); found != reads_->done.end()) {
+    if (const std::optional<MessageView> view = read_message(found->second.view())) {
+      message = *view;
+      return Read::ready;
+    }
+    if (!messages.has(sequence) || host_.give_up(sequence)) {
+      return Read::lost;
+    }
+    reads_->done.erase(found);  // another replica may supply it
+    return Read::waiting;
+  }
+  if (!messages.has(sequence)) {
+    return Read::lost;
+  }
+  if (sequence <= host_.committed() && context_.may_read() &&
+      reads_->in_flight.insert(sequence).second) {
+    const auto on_read = [weak = std::weak_ptr(reads_), &host = host_,
+                          sequence](MessagesRead& result) {
+      if (const std::shared_ptr<Reads> reads = weak.lock()) {
+        reads->in_flight.erase(sequence);
+        reads->done[sequence] = result.messages.empty() ? Slice() : result.messages.front().bytes;
+        host.go_on();
+      }
+    };
+    reads_->bytes += messages.at(sequence).size;
+    context_.read(host_.log_id(), sequence, sequence, 1, on_read, messages.at(sequence).size);
+  }
+  return Read::waiting;
+}
+
+// False if it has to be called again with the same reads.
+bool StoredMessageJobs::load_counters() {
+  if (stream_.counters().unloaded().empty()) {
+    return true;
+  }
+  const std::uint64_t sequence = *stream_.counters().unloaded().begin();
+  MessageView message;
+  const Read result = read(sequence, message);
+  if (result == Read::waiting) {
+    return false;
+  }
+  stream_.counters().load(sequence, result == Read::ready ? Counter::of(message) : Counter{{}, {}});
+  host_.go_on();
+  return true;
+}
+
+StoredMessageJobs::Read StoredMessageJobs::read_schedule(std::uint64_t sequence,
+                                                         MessageView& schedule,
+                                                         MessageView& content) {
+  const Read result = read(sequence, schedule);
+  content = schedule;
+  const StreamSubject* const source =
+      stream_.messages().subjects().find(header_value(schedule.headers(), "Nats-Schedule-Source"));
+  if (result != Read::ready || source == nullptr) {
+    return result;
+  }
+  // The choice is kept, because the last message of a busy subject is never committed yet.
+  std::uint64_t& chosen = reads_->contents.try_emplace(sequence, source->last).first->second;
+  const Read of_source = read(chosen, content);
+  if (of_source == Read::lost && chosen != source->last) {
+    chosen = source->last;
+    return Read::waiting;
+  }
+  return of_source == Read::lost ? Read::ready : of_source;
+}
+
+// Reads a batch of due schedules in parallel, and produces their messages in order.
+bool StoredMessageJobs::run_schedules() {
+  std::vector<std::uint64_t> batch;
+  for (const auto& [due, sequence] : stream_.schedules().queue()) {
+    if (due > context_.step.wall || batch.size() == batch_messages || stream_.config().is_sealed) {
+      break;
+    }
+    batch.push_back(sequence);
+  }
+  bool is_waiting = false;
+  bool has_produced = false;
+  for (const std::uint64_t sequence : batch) {
+    const bool is_read = reads_ != nullptr && reads_->done.contains(sequence);
+    if ((has_produced && !is_read) || (is_waiting && reads_->bytes > batch_bytes)) {
+      break;
+    }
+    MessageView schedule;
+    MessageView content;
+    const Read result = read_schedule(sequence, schedule, content);
+    is_waiting = is_waiting || result == Read::waiting || !host_.admission().is_open();
+    if (result == Read::lost) {
+      stream_.schedules().erase(sequence);
+    } else if (!is_waiting && stream_.schedules().due(sequence).has_value()) {
+      produce(sequence, schedule, content);
+      has_produced = true;
+    }
+  }
+  return has_produced || !is_waiting;
+}
+
+void StoredMessageJobs::produce(std::uint64_t sequence, const MessageView& schedule,
+                                const MessageView& content) {
+  const WallTime wall = context_.step.wall;
+  std::string body = scheduled_headers(schedule, content, *stream_.schedules().due(sequence), wall);
+  MessageView message;
+  message.time = host_.writer().stamp();
+  message.subject =
+      host_.admission().stored_subject(header_value(schedule.headers(), "Nats-Schedule-Target"));
+  message.header_size = static_cast<std::uint32_t>(body.size());
+  message.body = body.append(content.payload()).append("\r\n");
+  if (message.subject == schedule.subject) {  // by subject_transform; it could never end
+    stream_.schedules().erase(sequence);
+    context_.drops.add(host_.account().name(), stream_.config().name,
+                       "the target of a schedule maps to its own subject");
+    return;
+  }
+  // The stored message sets the real time, on every replica.
+  stream_.schedules().set(sequence, wall + refusal_retry);
+  const std::optional<ApiError> error =
+      is_valid_literal(message.subject)  // a restored schedule was never validated
+          ? host_.admission().check_resources(message, stream_.size_of(message), 0)
+          : ApiError(api_errors::bad_request);
+  if (error.has_value()) {
+    context_.drops.add(host_.account().name(), stream_.config().name,
+                       "a scheduled message is postponed: " + error->description);
+  } else {
+    StreamWriter& writer = host_.writer();
+    writer.remove_if_unneeded(
+        writer.store(message, read_publish_headers(message.headers()), nullptr));
+  }
+}
+
+}  // namespace rubus

@@ -1,0 +1,48 @@
+// StoredMessageJobs: the leader's work that starts with reading a stored message. It produces the
+// messages of due schedules, and reloads counters whose last message was deleted.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+
+#include "engine/base/sorted.h"
+#include "engine/jetstream/context/jetstream_context.h"
+#include "engine/stream/stream.h"
+
+namespace rubus {
+
+class StreamHost;
+
+class StoredMessageJobs {
+ public:
+  StoredMessageJobs(JetStreamContext& context, StreamHost& host, Stream& stream)
+      : context_(context), host_(host), stream_(stream) {}
+
+  // Does a bounded amount of work. Only while the host serves.
+  void run();
+  Instant next_due() const;
+  bool is_waiting() const { return reads_ != nullptr; }
+
+ private:
+  struct Reads {
+    SortedMap<std::uint64_t, Slice> done;  // empty bytes: unreadable
+    SortedSet<std::uint64_t> in_flight;
+    SortedMap<std::uint64_t, std::uint64_t> contents;  // the source message of each schedule
+    std::uint64_t bytes = 0;
+  };
+  enum class Read : std::uint8_t { waiting, ready, lost };
+
+  Read read(std::uint64_t sequence, MessageView& message);
+  bool load_counters();
+  bool run_schedules();
+  Read read_schedule(std::uint64_t sequence, MessageView& schedule, MessageView& content);
+  void produce(std::uint64_t sequence, const MessageView& schedule, const MessageView& content);
+
+  JetStreamContext& context_;
+  StreamHost& host_;
+  Stream& stream_;
+  std::shared_ptr<Reads> reads_;  // a read that completes after it is gone does nothing
+  Instant retry_at_;
+};
+
+}  // namespace rubus
