@@ -46,6 +46,7 @@ if(TARGET rubus)
   add_stream_test(cluster_streams streams)
   add_stream_test(cluster_streams_trouble streams_trouble)
   add_stream_test(cluster_healing healing)
+  add_stream_test(cluster_placement placement)
   add_stream_test(cluster_accounts accounts)
   add_stream_test(cluster_accounts_2_shards accounts --shards 2 ReloadedLimits Messages
                   -k limit -k pong -k consumes -k trace)

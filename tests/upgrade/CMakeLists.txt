@@ -2,6 +2,8 @@
 if(TARGET rubus)
   add_test(NAME cluster_old_stores COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/old_stores_test.py
                                            --servers $<TARGET_FILE:rubus>)
-  set_tests_properties(cluster_old_stores PROPERTIES
+  add_test(NAME cluster_growth COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/growth_test.py
+                                       --servers $<TARGET_FILE:rubus>)
+  set_tests_properties(cluster_old_stores cluster_growth PROPERTIES
     LABELS cluster TIMEOUT 180 RESOURCE_LOCK cluster_ports)
 endif()

@@ -1,0 +1,160 @@
+"""Moving replicas and leaders, removing servers, and answers that cover the whole cluster."""
+
+import collections
+import json
+import shutil
+
+from cluster_case import main, sp
+from streams_test import StreamCase
+
+ACCOUNTS = '''
+accounts {
+  SYS { users: [ { user: sys, password: sys } ] }
+  APP { jetstream { max_file: 1000000 }, users: [ { user: app, password: app } ] }
+}
+system_account: SYS
+no_auth_user: app
+server_tags: ["n:NUMBER", "zone:same"]
+'''
+
+
+class Placement(StreamCase):
+    def start(self, store="", top=ACCOUNTS):
+        nodes = self.stream_mesh(top=top, store=store)
+        self.client, self.system = nodes[0].connect(), nodes[0].connect("sys")
+        sp.wait_until(lambda: all(node.rollout()[0] == 200 for node in nodes), "all to be members")
+        return nodes
+
+    def call(self, client, request, **body):
+        """The error code, or 0."""
+        answer = self.ask(client, request, json.dumps(body) if body else "")
+        return answer.get("error", {}).get("err_code", 0)
+
+    def stream_on_each_node(self, **config):
+        homes = {self.create(self.client, name, 1, **config)["cluster"]["leader"]: name
+                 for name in "ABC"}
+        for name in "abc":
+            self.publish(self.client, name + ".x", "kept")
+        return [homes[node.name] for node in self.nodes]
+
+    def wait_streams(self, node, count):
+        sp.wait_until(lambda: node.server.get_json("/jsz")["streams"] == count,
+                      f"{node.name} to hold {count} streams")
+
+    def watch(self, subject, user=None):
+        watcher = self.nodes[0].connect(user)
+        watcher.sub("$JS.EVENT.ADVISORY." + subject, "events")
+        for node in self.nodes[1:]:
+            self.assert_bus_works(node.connect(user), watcher)
+        return lambda: json.loads(watcher.message().payload)
+
+    def test_every_node_gives_the_answer_of_the_cluster(self):
+        nodes = self.start()
+        names = self.stream_on_each_node()
+        for name in "CD":
+            self.call(self.client, f"CONSUMER.CREATE.{names[1]}.{name}", stream_name=names[1],
+                      config={"durable_name": name})
+        for name in "abc":
+            self.publish(self.client, name + ".x", "x" * 300_000)
+        for client in self.clients(nodes):
+            info = self.ask(client, "INFO")
+            self.assertEqual([info["streams"], info["consumers"], info["storage"] // 1000],
+                             [3, 2, 900])
+            self.assertEqual(self.call(client, "STREAM.UNKNOWN"), 10003)
+            self.assertEqual(self.call(client, "SERVER.EVACUATE", peer="n1"), 10003)
+            client.sub("status", "status")
+            for request in ("CONSUMER.MSG.NEXT.A.NONE", "DIRECT.GET.A"):
+                client.pub("$JS.API." + request, '{"seq":1}', reply="status")
+                self.assertIn(b"NATS/1.0 503", client.message().headers)
+        meta_leader = nodes[0].server.get_json("/jsz")["meta_cluster"]["leader"]
+        informed = names[[node.name for node in nodes].index(meta_leader)]
+        refusal = self.request(self.client, informed.lower() + ".x", "x" * 300_000)
+        self.assertEqual(json.loads(refusal.payload)["error"]["err_code"], 10002)
+        self.assertEqual(
+            self.call(self.client, "STREAM.CREATE.R", name="R", num_replicas=3, max_bytes=400_000),
+            10047)
+
+        detail = nodes[1].server.get_json("/jsz?consumers=1&raft=1&acc=APP")["account_details"][0]
+        groups = detail["stream_detail"][0]["consumer_raft_groups"]
+        self.assertEqual(len({each["raft_group"] for each in groups}), 2)
+
+        def remote_messages():
+            streams = nodes[0].server.get_json("/jsz?remote-streams=1")["remote_streams"]
+            return {each["name"]: each.get("state", {}).get("messages") for each in streams}
+        sp.wait_until(lambda: remote_messages() == dict.fromkeys(names[1:], 2), "remote streams")
+
+        audited, deleted = self.watch("API"), self.watch("STREAM.DELETED.*")
+        for request, body in (("STREAM.CREATE.N", {"name": "N"}), ("STREAM.LIST", {}), ("INFO", {}),
+                              ("STREAM.UPDATE.N", {"name": "N"}), ("STREAM.DELETE.N", {})):
+            self.assertEqual(self.call(self.client, request, **body), 0)
+            self.assertEqual(audited()["subject"], "$JS.API." + request)
+        self.assertTrue(self.ask(self.system, "ACCOUNT.PURGE.APP")["initiated"])
+        self.assertEqual([deleted()["stream"] for _ in range(4)], list("NABC"))
+        for node in nodes:
+            self.wait_streams(node, 0)
+
+    def test_move_cancel_evacuate_and_remove(self):
+        first, second, third = self.start()
+        name = self.stream_on_each_node()[0]
+        self.assertEqual(self.call(self.client, f"STREAM.CANCEL_MOVE.{name}"), 10129)
+        self.assertEqual(
+            self.call(self.system, f"ACCOUNT.STREAM.MOVE.APP.{name}", server=third.name), 10040)
+        # In one write, so that the move cannot finish first.
+        self.system.sub("cancelled", "cancelled").send(
+            f'PUB $JS.API.ACCOUNT.STREAM.MOVE.APP.{name} 16\r\n{{"tags":["n:2"]}}\r\n'
+            f"PUB $JS.API.ACCOUNT.STREAM.CANCEL_MOVE.APP.{name} cancelled 0\r\n\r\n")
+        self.assertIn("config", json.loads(self.system.message().payload))
+        self.ask(self.client, f"STREAM.INFO.{name}",
+                 until=lambda a: a.get("cluster") == {"name": "CL", "leader": first.name})
+        self.wait_streams(third, 1)
+        self.assertEqual(self.call(self.system, f"ACCOUNT.STREAM.MOVE.APP.{name}", tags=["n:2"]), 0)
+        self.wait_streams(first, 0)
+
+        self.create(self.client)
+        self.assertEqual(self.call(self.system, "SERVER.EVACUATE", peer=second.name), 0)
+        self.wait_streams(second, 1)  # no other server can take its replica of S
+        self.assertNotEqual(self.create(self.client, "NEW", 1)["cluster"]["leader"], second.name)
+
+        removed = self.watch("SERVER.REMOVED", "sys")
+        self.assertEqual(self.call(self.system, "SERVER.REMOVE", peer=third.name), 0)
+        self.assertEqual(removed()["server"], third.name)
+        third.kill()
+        third.start()
+        sp.wait_until(lambda: "was removed" in third.server.get("/healthz")[2], "it to say so")
+        for each in "ABC":
+            self.assertEqual(self.read_all(self.client, each), {1: "kept"})
+        third.kill()
+        shutil.rmtree(third.store)
+        third.start()
+        self.wait_whole(self.client)
+
+    def test_placement_respects_unique_tags_and_capacity(self):
+        first, _, _ = self.start('unique_tag: "zone:", max_file_store: 500000',
+                                 ACCOUNTS.replace("1000000", "-1"))
+        answer = self.ask(self.client, "STREAM.CREATE.S", '{"name":"S","num_replicas":2}')
+        self.assertIn("server tag not unique", answer["error"]["description"])
+        name = self.stream_on_each_node(max_bytes=300_000)[0]
+        self.assertEqual(
+            self.call(self.client, f"STREAM.PEER.EVACUATE.{name}", peer=first.name), 10075)
+        for request in ("SERVER.EVACUATE", "SERVER.REMOVE"):
+            answer = self.ask(self.system, request, json.dumps({"peer": first.name}))
+            self.assertRegex(answer["error"]["description"], f"{name}.*insufficient storage")
+
+    def test_leaders_spread_after_a_restart(self):
+        nodes = self.start()
+        for number in range(6):
+            self.create(self.client, f"S{number}")
+        nodes[2].kill()
+
+        def leaders(answer):
+            return collections.Counter(each["cluster"].get("leader")
+                                       for each in answer.get("streams", []))
+        self.ask(self.client, "STREAM.LIST",
+                 until=lambda a: leaders(a)["n1"] + leaders(a)["n2"] == 6)
+        nodes[2].start()
+        self.ask(self.client, "STREAM.LIST",
+                 until=lambda a: leaders(a) == {"n1": 2, "n2": 2, "n3": 2})
+
+
+if __name__ == "__main__":
+    main()

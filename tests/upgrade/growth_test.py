@@ -1,0 +1,119 @@
+"""A standalone server grows into a cluster, and a cluster restarts from its last server."""
+
+import json
+import os
+import shutil
+import subprocess
+
+from upgrade_case import FIXTURES, UpgradeCase, main, sp
+
+
+class Growth(UpgradeCase):
+    def stop_all(self):
+        for node in self.nodes:
+            node.kill()
+        self.nodes = []
+
+    def rubus(self, *words):
+        return subprocess.run([self.nodes[0].binary, *words], capture_output=True, text=True,
+                              timeout=60, check=False)
+
+    def unpack(self, fixture):
+        shutil.unpack_archive(os.path.join(FIXTURES, fixture + ".tar.xz"), self.workspace.path)
+        with open(self.workspace.file("expected.json"), encoding="utf-8") as file:
+            return json.load(file)
+
+    def test_a_store_of_7ccc37e_grows_to_three_replicas(self):
+        expected = self.unpack("7ccc37e-standalone")
+        first, second, _ = self.start_servers(3)
+        client = second.connect()
+        early = self.ask(client, "STREAM.CREATE.EVENTS", json.dumps({"name": "EVENTS"}))
+        self.assertIn(early["error"]["err_code"], (10008, 10058))
+        self.assertEqual({name: self.summary(client, name) for name in expected}, expected)
+        first.kill()
+        first.start()
+        for name in expected:
+            config = self.must(client, f"STREAM.INFO.{name}")["config"]
+            self.must(client, f"STREAM.UPDATE.{name}", {**config, "num_replicas": 3})
+        for name in expected:
+            self.ask(client, f"STREAM.INFO.{name}", until=lambda a: "desired" not in a["cluster"])
+            self.wait_whole(client, name)
+        first.kill()
+        self.assertEqual({name: self.summary(client, name) for name in expected}, expected)
+        self.assertTrue(self.publish(client, "events.0", "again", "0-0")[0]["duplicate"])
+        self.assertEqual(self.publish(client, "events.0", "new", "new")[0]["seq"], 21)
+        first.start()
+        self.assertEqual(self.read_all(self.lead_from(first, "EVENTS"), "EVENTS")[21], "new")
+
+    def test_a_conflict_keeps_both_streams(self):
+        expected = self.unpack("7ccc37e-cluster")
+        client = self.start_servers(1)[0].connect()
+        for name, subject in (("EVENTS", "own"), ("OVERLAP", "events.0"), ("FREE", "free")):
+            self.create(client, name, 1, subjects=[subject])
+            self.publish(client, subject, "standalone")
+        self.stop_all()
+        first, second, _ = self.start_servers(3)
+        client = second.connect()
+        self.assertEqual(self.read_all(client, "FREE"), {1: "standalone"})
+        self.assertEqual(self.summary(client, "EVENTS"), expected["EVENTS"])
+        first.server.wait_for(r"'\$G > EVENTS' is kept but not served: .* with this name")
+        conflicts = first.server.get_json("/jsz")["conflicting_streams"]
+        self.assertEqual(sorted(each["name"] for each in conflicts), ["EVENTS", "OVERLAP"])
+
+        other = self.start_servers(1)[0]
+        copied = self.rubus("stream", "copy", "EVENTS", "--from-store", first.store, "--standalone",
+                            "-s", f"nats://127.0.0.1:{other.client_port}")
+        self.assertEqual(copied.returncode, 0, copied.stderr)
+        self.assertEqual(self.read_all(other.connect(), "EVENTS"), {1: "standalone"})
+
+        for name in ("EVENTS", "FREE"):
+            self.must(client, f"STREAM.DELETE.{name}")
+        first.kill()
+        first.start()
+        for name in ("EVENTS", "OVERLAP"):
+            self.assertEqual(self.read_all(client, name), {1: "standalone"})
+        self.assertNotIn("FREE", self.must(client, "STREAM.NAMES")["streams"])
+
+    def test_recover_makes_the_last_server_the_cluster(self):
+        nodes = survivor, second, third = self.stream_mesh(top='server_tags: ["n:NUMBER"]')
+        client = survivor.connect()
+        self.create(client, "ELSEWHERE", 1, placement={"tags": ["n:1"]})
+        self.create(client, "MEMORY", storage="memory")
+        self.create(client)
+        client = self.lead_from(survivor, "S")
+        self.add_consumer(client, "S", "C")
+        for text in "abc":
+            self.publish(client, "s.x", text)
+        self.fetch(client, "S", "C", ack=True)
+        expected = self.summary(client, "S")
+        self.assertEqual(self.rubus("recover", survivor.store, "--force").returncode, 10)
+        for node in reversed(nodes):
+            node.kill()
+
+        plan = self.rubus("recover", survivor.store)
+        self.assertEqual(plan.returncode, 1)
+        self.assertIn("S': kept up to sequence 3; later messages may be missing", plan.stdout)
+        self.assertIn("ELSEWHERE': LOST", plan.stdout)
+        for _ in range(2):
+            done = self.rubus("recover", survivor.store, "--force")
+            self.assertEqual(done.returncode, 0, done.stderr)
+        client = survivor.start().connect()
+        self.assertEqual(self.summary(client, "S"), expected)
+        self.assertEqual(self.publish(client, "s.x", "d")[0]["seq"], 4)
+        self.assertEqual(self.publish(client, "memory.x", "new")[0]["seq"], 1)
+
+        second.start()
+        sp.wait_until(lambda: "rubus recover" in second.server.get("/healthz")[2], "the refusal")
+        self.assertEqual(survivor.server.get_json("/jsz")["meta_cluster"]["cluster_size"], 1)
+        second.kill()
+        for node in (second, third):
+            shutil.rmtree(node.store)
+            node.start()
+        self.wait_whole(client)
+        second.kill()
+        client = self.lead_from(second.start(), "S")
+        self.assertEqual(self.fetch(client, "S", "C", ack=True), "b")
+
+
+if __name__ == "__main__":
+    main()
