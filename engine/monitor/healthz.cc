@@ -412,11 +412,9 @@ MonitorReply answer_healthz(const MonitorFacts& facts, Query& query) {
 }
 
 void look_after_consumers(const JetStream& jetstream) {
-  StreamWalk walk(jetstream, accounts_with_streams(jetstream), StreamWalk::Depth::consumers);
-  for (StreamWalk::Found found = walk.next(); found != StreamWalk::Found::nothing;
-       found = walk.next()) {
-    if (found == StreamWalk::Found::consumer) {
-      walk.consumer().overdue();
+  for (const auto& [number, host] : jetstream.streams().all()) {
+    for (const auto& [name, consumer] : host->consumers()) {
+      consumer->overdue();
     }
   }
 }

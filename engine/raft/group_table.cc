@@ -13,6 +13,9 @@ namespace {
 // Of orphaned groups so many campaign in this time; the others wait their turn.
 constexpr Duration campaign_window = milliseconds(10);
 constexpr std::size_t campaigns_max = 32;
+// With so many unfinished elections the servers are overloaded, and more would only depose leaders.
+// Then one group campaigns per window.
+constexpr std::size_t elections_max = 64;
 
 // A frame of this size counts as bulk data. It is not queued behind `bulk_queue_bytes_max`, which
 // leaves the rest of the connection's queue to heartbeats, votes and small appends.
@@ -62,6 +65,7 @@ void GroupTable::remove(GroupId id) {
   Row& row = *found->second;
   deadlines_.erase({row.wakes_at, id});
   by_log_.erase(row.group.log_id());
+  elections_ -= row.is_electing ? 1U : 0U;
   context_.events.push_back({RaftEventKind::group_removed, id, row.group.term(), {}, 0, {}});
   pulses_.claim({id, 0, 0}, {});
   touched_.erase(std::remove(touched_.begin(), touched_.end(), id), touched_.end());
@@ -237,8 +241,12 @@ void GroupTable::look_at_clock() {
       continue;
     }
     const bool is_orphan = row.group.role() != RaftRole::leader && row.group.due_at() <= now;
-    if (is_orphan && ++campaigns_ > campaigns_max) {
-      row.wakes_at = campaigns_since_ + campaign_window;
+    // The first group is the one that all others depend on.
+    if (is_orphan && id != rows_.begin()->first &&
+        ++campaigns_ > (elections_ < elections_max ? campaigns_max : 1)) {
+      const auto windows =
+          static_cast<std::int64_t>(std::max<std::size_t>(1, (campaigns_ - 1) / campaigns_max));
+      row.wakes_at = campaigns_since_ + campaign_window * windows;
       deadlines_.emplace(row.wakes_at, id);
       continue;
     }
@@ -338,6 +346,11 @@ void GroupTable::on(const StoreFailed& /*event*/) {
 void GroupTable::finish(Row& row) {
   row.is_touched = false;
   row.group.finish_step();
+  elections_ -= row.is_electing ? 1U : 0U;
+  row.is_electing =
+      row.group.role() == RaftRole::candidate ||
+      (row.group.role() == RaftRole::leader && row.group.applied() < row.group.log().last().index);
+  elections_ += row.is_electing ? 1U : 0U;
   const GroupId id = row.group.id();
   const Instant wakes_at = next_tick(row.group.wake_at());
   // One that wakes too early looks again; that is cheaper than to move the deadline each time.

@@ -109,6 +109,7 @@ class GroupTable {
     RaftGroup group;
     Instant wakes_at = Instant::never();  // as in deadlines_
     bool is_touched = false;
+    bool is_electing = false;  // counted in elections_
     bool has_claimed = false;  // towards somebody
     bool rests = false;        // has no deadline; what pulses said since is told when it is touched
   };
@@ -142,6 +143,7 @@ class GroupTable {
   Instant timeouts_deferred_until_;  // zero: they are not deferred
   Instant campaigns_since_;
   std::size_t campaigns_ = 0;
+  std::size_t elections_ = 0;  // candidates, and leaders that have not yet committed in their term
 };
 
 }  // namespace rubus
