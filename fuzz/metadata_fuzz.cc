@@ -4,6 +4,7 @@
 #include <string>
 
 #include "engine/jetstream/catalogue/greeting.h"
+#include "engine/jetstream/catalogue/node_report.h"
 #include "engine/meta/catalogue.h"
 #include "engine/stream/duplicate_window.h"
 #include "fuzz/target.h"
@@ -28,7 +29,8 @@ void run_target(std::string_view input) {
   if (const std::optional<Greeting> greeting = read_greeting(input)) {
     const std::optional<Greeting> again = read_greeting(greeting_frame(*greeting));
     law(again.has_value() && again->supported_level == greeting->supported_level &&
-            again->room == greeting->room && again->tags == greeting->tags,
+            again->cluster_id == greeting->cluster_id && again->room == greeting->room &&
+            again->tags == greeting->tags,
         "an announcement keeps its level, capacity and tags");
   }
   if (DuplicateWindow ids(1); ids.restore_part(0, input)) {
@@ -38,6 +40,11 @@ void run_target(std::string_view input) {
     ids.write(writer);
     DuplicateWindow again(2);
     law(again.restore_part(0, bytes) && again.bytes() == ids.bytes(), "saved ids come back");
+  }
+  if (const std::optional<NodeReport> report = read_node_report(input)) {
+    const std::string frame = node_report_frame(*report);
+    const std::optional<NodeReport> again = read_node_report(frame);
+    law(again.has_value() && node_report_frame(*again) == frame, "a report keeps its content");
   }
   Catalogue catalogue;
   if (CatalogueCommand command; read_catalogue_entry(input, command)) {

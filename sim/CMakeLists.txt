@@ -63,6 +63,7 @@ add_library(rubus_sim_world STATIC
   scenario/load_swarm.cc
   scenario/shrink.cc
   scenario/stand_ins.cc
+  scenario/growth_swarm.cc
   scenario/stream_swarm.cc
   scenario/swarm.cc
   world/canary.cc

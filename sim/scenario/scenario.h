@@ -61,6 +61,7 @@ struct Knobs {
   std::int64_t append_only = 0;  // 1: a chunked disk like SeaweedFS, and the journal mode for it
   std::int64_t store_mb = -1;    // room for streams; the less, the sooner the journal is cleaned
   std::int64_t lifetimes = 0;    // 1: LifetimeCheck replaces the exact stream model
+  std::int64_t grows = 0;        // 1: node 0 is standalone until its first restart
   std::int64_t old_starts = 0;   // bit N - 1: the Nth process of each node has feature level 0
 
   bool is_old_start(std::uint32_t nth) const {
@@ -110,6 +111,7 @@ inline constexpr auto knob_names = std::to_array<KnobName>({
     {"infer_peers", &Knobs::infer_peers},
     {"store_mb", &Knobs::store_mb},
     {"lifetimes", &Knobs::lifetimes},
+    {"grows", &Knobs::grows},
     {"old_starts", &Knobs::old_starts},
 });
 

@@ -149,7 +149,8 @@ Options node_options(const Scenario& scenario, const NodeStart& start) {
   options.jetstream.max_feature_level = scenario.knobs.is_old_start(start.epoch) ? 0 : -1;
   options.shard = {start.shard, static_cast<std::uint32_t>(node.shards)};
   // Alone a server has no cluster port.
-  if (scenario.nodes.size() > 1 || !node.routes.empty()) {
+  const bool is_before_growth = scenario.knobs.grows != 0 && start.node == 0 && start.epoch == 1;
+  if (!is_before_growth && (scenario.nodes.size() > 1 || !node.routes.empty())) {
     set_cluster(scenario, node, options);
   }
   return options;

@@ -52,6 +52,9 @@ std::string compare_replicas(Nodes& nodes) {
       const std::uint64_t last = parse_unsigned(take_between(stream, " last=", " ")).value_or(0);
       const std::string_view holds =
           stream.substr(std::min(stream.find(" messages="), stream.size()));
+      if (log < groups_max) {
+        continue;  // an adopted log does not tell its group
+      }
       const auto [other, is_new] =
           known.try_emplace({log % groups_max, last}, Replica{node.number(), std::string(holds)});
       if (!is_new && other->second.holds != holds) {

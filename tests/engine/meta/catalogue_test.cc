@@ -40,6 +40,51 @@ std::string written(const Catalogue& catalogue) {
 
 }  // namespace
 
+TEST(Catalogue, a_log_is_adopted_once_even_after_deletion_and_a_checkpoint) {
+  Catalogue catalogue = three_nodes();
+  catalogue.apply(4, FeatureLevelRaised{2});
+  const StreamAdopted offer{{1}, {7}, "A", {5}, wanted("S", {{1}}).config};
+  EXPECT_EQ(catalogue.apply(5, offer), GroupId{5});
+  EXPECT_EQ(catalogue.apply(6, StreamAdopted{{2}, {7}, "A", {5}, offer.config}), GroupId());
+  catalogue.apply(7, StreamUnwanted{{5}, "A", {}});
+  const std::string bytes = written(catalogue);
+  PackReader reader(bytes);
+  ASSERT_TRUE(catalogue.read(reader));
+  EXPECT_EQ(catalogue.apply(8, offer), GroupId());
+  EXPECT_EQ(catalogue.find_adopted({1}, {7}), GroupId{5});
+}
+
+TEST(Catalogue, a_move_ends_only_with_its_latest_assignment) {
+  Catalogue catalogue = three_nodes();
+  catalogue.apply(4, FeatureLevelRaised{2});
+  StreamWanted command = wanted("S", {{1}});
+  command.group = catalogue.apply(5, command);
+  command.members = {{2}};
+  catalogue.apply(6, command);
+  command.members = {{3}};
+  catalogue.apply(7, command);
+  catalogue.apply(8, MoveFinished{command.group, 6});
+  const std::string bytes = written(catalogue);
+  PackReader reader(bytes);
+  ASSERT_TRUE(catalogue.read(reader));
+  ASSERT_TRUE(catalogue.is_moving_off({1}));
+  EXPECT_EQ(catalogue.find_move(command.group)->members, std::vector<MemberId>{{1}});
+  catalogue.apply(9, MoveFinished{command.group, 7});
+  EXPECT_FALSE(catalogue.is_moving_off({1}));
+}
+
+TEST(Catalogue, replicas_go_to_different_unique_tags) {
+  Catalogue catalogue = three_nodes();
+  catalogue.apply(4, NodeKnown{{2}, "n2", "h", {"az:1"}});
+  catalogue.apply(5, NodeKnown{{3}, "n3", "h", {"az:1"}});
+  catalogue.apply(6, NodeKnown{{4}, "n4", "h", {"az:2"}});
+  const std::vector<MemberId> all{{1}, {2}, {3}, {4}};
+  EXPECT_EQ(place(catalogue, all, {2, {}, {}, {}, {}, "AZ"}), (std::vector<MemberId>{{2}, {4}}));
+  EXPECT_EQ(place(catalogue, all, {2, {}, {"az:1"}, {}, {}, "az"}),
+            (std::vector<MemberId>{{2}, {3}}));
+  EXPECT_TRUE(place(catalogue, all, {3, {}, {}, {}, {}, "az"}).empty());
+}
+
 TEST(Catalogue, a_command_is_read_as_it_was_written) {
   CatalogueCommand read;
   ASSERT_TRUE(read_catalogue_entry(catalogue_entry(wanted("S", {{2}, {1}})), read));
