@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "engine/base/text_number.h"
+#include "sim/scenario/growth_swarm.h"
 #include "sim/scenario/swarm_drawer.h"
 
 namespace rubus::sim {
@@ -483,7 +484,11 @@ Scenario Drawer::draw() {
 }  // namespace
 
 Scenario stream_scenario(std::uint64_t seed, const StreamSize& size) {
-  return Drawer(seed, size).draw();
+  Scenario scenario = Drawer(seed, size).draw();
+  if (size.nodes > 2 && seed % 10 == 9) {
+    return with_growth(std::move(scenario));
+  }
+  return scenario;
 }
 
 }  // namespace rubus::sim
