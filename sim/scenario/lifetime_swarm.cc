@@ -32,6 +32,7 @@ class LifetimeDrawer {
   void id_episode();
   void interest_episode();
   void interest_step();
+  void feature_episode();
   void job_episode();
   void job_pulls(std::string_view policy);
   void sensor_episode();
@@ -182,6 +183,35 @@ void LifetimeDrawer::interest_episode() {
   request("STREAM.INFO.KEPT");
 }
 
+// Counters and schedules, with a restart in the middle of their work (StreamFeatureCheck).
+void LifetimeDrawer::feature_episode() {
+  const auto store_with = [this](std::string subject, std::string headers) {
+    store(std::move(subject), {}, 0);
+    scenario_.steps.back().body = std::move(headers);
+  };
+  configure("CREATE", "COUNT",
+            R"("allow_msg_counter":true,"subject_transform":{"src":"COUNT.*","dest":"total"},)"
+            R"("republish":{"src":"total","dest":"copy"})");
+  configure("CREATE", "TIMED", R"("allow_msg_schedules":true)");
+  add(StepKind::subscribe, "copy").sid = "copy";
+  wait(2000);
+  const std::string schedule = "Nats-Schedule-Target:TIMED.out,Nats-Schedule:";
+  store_with("TIMED.every", schedule + "@every~1s");
+  for (std::uint64_t round = 0; round < 12; ++round) {
+    store_with("COUNT.a", "Nats-Incr:1");
+    if (random_.below(8) == 0) {
+      store("IDS.large", {}, 1'000'000);  // causes checkpoints
+    }
+    store_with("TIMED." + number_text(round), schedule + "@at~2020-01-01T00:00:00Z");
+    at_us_ -= static_cast<std::int64_t>(random_.below(20'000));
+    if (random_.below(4) == 0) {
+      restart({all_[random_.below(all_.size())]});
+    }
+  }
+  request("STREAM.PURGE.TIMED", R"({"filter":"TIMED.every"})");
+  wait(2000);
+}
+
 // Two overlapping pull requests, which end before the next step.
 void LifetimeDrawer::job_pulls(std::string_view policy) {
   constexpr AckWish acks[] = {AckWish::none, AckWish::plain, AckWish::refuse, AckWish::later,
@@ -304,6 +334,8 @@ Scenario LifetimeDrawer::draw() {
   }
   if (random_.below(2) == 0) {
     job_episode();
+  } else if (random_.below(2) == 0) {
+    feature_episode();
   }
   return std::move(scenario_);
 }

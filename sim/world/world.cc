@@ -88,6 +88,7 @@ void World::attach_checks() {
     if (stage_.scenario.knobs.lifetimes != 0) {
       stage_.checks.push_back(&lifetimes_.emplace(stage_.scenario));
       stage_.checks.push_back(&deliveries_);
+      stage_.checks.push_back(&stream_features_);
     } else if (StreamCheck::applies_to(stage_.scenario)) {
       stage_.checks.push_back(&streams_.emplace());
     }

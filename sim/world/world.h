@@ -18,6 +18,7 @@
 #include "sim/check/exact_check.h"
 #include "sim/check/lifetime_check.h"
 #include "sim/check/stream_check.h"
+#include "sim/check/stream_feature_check.h"
 #include "sim/check/stream_set_check.h"
 #include "sim/world/clients.h"
 #include "sim/world/errands.h"
@@ -69,6 +70,7 @@ class World {
   std::optional<ClusterCheck> cluster_;
   std::optional<LifetimeCheck> lifetimes_;
   DeliveryCheck deliveries_;
+  StreamFeatureCheck stream_features_;
   std::optional<StreamCheck> streams_;
   std::optional<StreamSetCheck> stream_sets_;
   std::optional<Workloads> workloads_;

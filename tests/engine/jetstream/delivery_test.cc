@@ -72,7 +72,7 @@ TEST_P(Restarts, keep_every_deadline) {
   stage.wait(milliseconds(100));
   for (int sequence = 2; sequence <= 4; ++sequence) {
     ack(sequence - 1);
-    EXPECT_EQ(stage.wait(milliseconds(9800)), "");
+    EXPECT_EQ(messages_in(stage.wait(milliseconds(9800))), 0U);
     EXPECT_TRUE(has(stage.wait(milliseconds(200)), "$JS.ACK.S.C.2." + std::to_string(sequence)));
   }
 }
@@ -122,7 +122,7 @@ TEST_F(Deliveries, a_new_ack_wait_applies_to_pending_messages_but_not_to_a_nak_d
   configure(R"("ack_wait":2000000000)");
   EXPECT_EQ(messages_in(stage.wait(seconds(3))), 1U);
   configure(R"("ack_wait":3600000000000)");
-  EXPECT_EQ(stage.wait(seconds(60)), "");
+  EXPECT_EQ(messages_in(stage.wait(seconds(60))), 0U);
 }
 
 TEST_F(Deliveries, a_new_filter_releases_messages_of_an_interest_stream) {
@@ -218,6 +218,11 @@ TEST_F(Deliveries, a_work_queue_keeps_a_message_until_its_source_has_it) {
   EXPECT_TRUE(holds("S", 0));
 }
 
+TEST_F(Deliveries, a_reset_of_a_missing_consumer_is_refused) {
+  stage->add_stream("S");
+  EXPECT_TRUE(has(stage->ask("$JS.API.CONSUMER.RESET.S.C", ""), "10014"));
+}
+
 TEST_F(Deliveries, a_direct_consumer_is_not_listed) {
   stage->add_stream("S");
   EXPECT_FALSE(has(create("D", R"("direct":true,"deliver_subject":"inbox.d")"), "error"));
@@ -225,11 +230,13 @@ TEST_F(Deliveries, a_direct_consumer_is_not_listed) {
 }
 
 TEST_F(Deliveries, the_account_limit_on_consumers_overrides_a_higher_one_of_the_stream) {
+  set_up(0, R"("max_deliver":5)", R"(,"max_consumers":5)");
   AccountOptions& account = stage.options.accounts.emplace_back();
   account.name = "$G";
   account.jetstream.emplace().max_consumers = 1;
   stage.restart();
-  set_up(0, R"("max_deliver":5)", R"(,"max_consumers":5)");
+  EXPECT_TRUE(
+      has(stage->ask("$JS.API.STREAM.CREATE.T", R"({"name":"T","max_consumers":2})"), "10026"));
   EXPECT_TRUE(has(create("D", ""), "10026"));
 }
 

@@ -1,0 +1,159 @@
+// Goal: counters, schedules, transforms, republish and async acks, also across restarts.
+// Method: one shard with a simulated disk and virtual time, which starts at 2023-11-14T22:13:21Z.
+#include <gtest/gtest.h>
+
+#include <string>
+
+#include "engine/schedule/schedule_pattern.h"
+#include "engine/text/decimal.h"
+#include "engine/text/go_text.h"
+#include "tests/engine/has.h"
+#include "tests/engine/jetstream/restartable_stage.h"
+
+namespace rubus::test {
+namespace {
+
+class StreamFeatures : public testing::Test {
+ protected:
+  std::string put(const std::string& subject, const std::string& headers,
+                  const std::string& payload = {}) {
+    const std::string block = "NATS/1.0\r\n" + headers + "\r\n\r\n";
+    return stage->send("HPUB " + subject + " inbox.a " + std::to_string(block.size()) + " " +
+                       std::to_string(block.size() + payload.size()) + "\r\n" + block + payload +
+                       "\r\n");
+  }
+  void add_schedules(const std::string& more = {}) {
+    stage->add_stream(
+        "S", R"(,"allow_msg_schedules":true,"republish":{"src":"S.t","dest":"inbox.t"})" + more);
+  }
+  void schedule(const std::string& subject, const std::string& pattern) {
+    ASSERT_FALSE(has(put(subject, "Nats-Schedule-Target: S.t\r\nNats-Schedule: " + pattern, "job"),
+                     "error"));
+  }
+  std::size_t produced_in(Duration length) { return count_of(stage.wait(length), "Scheduler:"); }
+  std::string info() { return stage->ask("$JS.API.STREAM.INFO.S", ""); }
+
+  RestartableStage stage;
+};
+
+TEST_F(StreamFeatures, a_counter_continues_from_the_last_message_that_remains) {
+  stage->add_stream("S", R"(,"allow_msg_counter":true)");
+  put("S.a", "Nats-Incr: 5");
+  stage.checkpoint();
+  stage.restart();
+  EXPECT_TRUE(has(put("S.a", "Nats-Incr: -7"), R"("val":"-2")"));
+  stage.restart();
+  EXPECT_TRUE(has(put("S.a", "Nats-Incr: 1"), R"("val":"-1")"));
+  stage->ask("$JS.API.STREAM.MSG.DELETE.S", R"({"seq":3})");
+  put("S.a", "Nats-Incr: 10");
+  EXPECT_TRUE(has(stage.wait(milliseconds(20)), R"("val":"8")"));
+  stage->ask("$JS.API.STREAM.PURGE.S", "");
+  EXPECT_TRUE(has(put("S.a", "Nats-Incr: 1"), R"("val":"1")"));
+}
+
+TEST_F(StreamFeatures, a_counter_adds_a_batch_in_full_and_a_duplicate_once) {
+  stage->add_stream("S", R"(,"allow_msg_counter":true,"allow_atomic":true)");
+  put("S.a", "Nats-Incr: 1\r\nNats-Batch-Id: b\r\nNats-Batch-Sequence: 1");
+  put("S.a", "Nats-Incr: 2\r\nNats-Batch-Id: b\r\nNats-Batch-Sequence: 2\r\nNats-Batch-Commit: 1");
+  put("S.a", "Nats-Incr: 4\r\nNats-Msg-Id: x");
+  put("S.a", "Nats-Incr: 4\r\nNats-Msg-Id: x");
+  EXPECT_TRUE(has(put("S.a", "Nats-Incr: 0"), R"("val":"7")"));
+}
+
+TEST_F(StreamFeatures, delayed_messages_are_produced_once_and_on_time) {
+  add_schedules();
+  for (int number = 0; number < 300; ++number) {
+    schedule("S." + std::to_string(number), "@at 2023-11-14T22:13:31Z");
+  }
+  stage.checkpoint();
+  stage.restart();
+  EXPECT_EQ(produced_in(milliseconds(8900)), 0U);
+  EXPECT_EQ(produced_in(milliseconds(200)), 300U);
+  stage.restart();
+  EXPECT_EQ(produced_in(seconds(20)), 0U);
+  EXPECT_TRUE(has(info(), R"("messages":300,)"));
+}
+
+TEST_F(StreamFeatures, a_repeating_schedule_samples_its_source_until_it_is_cancelled) {
+  add_schedules();
+  schedule("S.s", "@every 10s\r\nNats-Schedule-Source: S.sensor");
+  EXPECT_TRUE(has(stage.wait(seconds(11)), "job"));
+  stage->ask("S.sensor", "reading");
+  stage.restart();
+  EXPECT_EQ(produced_in(seconds(7)), 0U);
+  EXPECT_TRUE(has(stage.wait(seconds(2)), "reading"));
+  put("S.other", "Nats-Scheduler: S.s\r\nNats-Schedule-Next: purge");
+  EXPECT_EQ(produced_in(seconds(30)), 0U);
+}
+
+TEST_F(StreamFeatures, a_schedule_ends_even_if_no_consumer_is_interested_in_its_target) {
+  add_schedules(R"(,"retention":"interest")");
+  stage->ask("$JS.API.CONSUMER.CREATE.S.C",
+             R"({"stream_name":"S","config":{"durable_name":"C","filter_subject":"S.s"}})");
+  schedule("S.s", "@at 2020-01-01T00:00:00Z");
+  stage.wait(seconds(20));
+  stage.restart();
+  EXPECT_TRUE(has(info(), R"("messages":0,"bytes":0,"first_seq":3,)"));
+}
+
+TEST_F(StreamFeatures, republish_sees_the_transformed_subject_and_waits_for_the_commit) {
+  stage->add_stream("S", R"(,"subject_transform":{"src":"S.*.*","dest":"x.$2"},)"
+                         R"("republish":{"src":"x.*","dest":"inbox.$1"})");
+  EXPECT_TRUE(has(stage->ask("S.a.b", "m"), "Nats-Subject: x.b"));
+  stage->shard.stall_disk(true);
+  EXPECT_EQ(stage->ask("S.a.b", "m"), "");
+}
+
+TEST_F(StreamFeatures, only_an_async_stream_acknowledges_before_the_fsync) {
+  stage->add_stream("S", R"(,"persist_mode":"async")");
+  stage->add_stream("T");
+  stage->shard.stall_disk(true);
+  EXPECT_TRUE(has(stage->ask("S.a", "m"), R"("seq":1)"));
+  EXPECT_EQ(stage->ask("T.a", "m"), "");
+  stage->shard.stall_disk(false);
+  stage.restart();
+  EXPECT_TRUE(has(info(), R"("messages":1,)"));
+}
+
+TEST_F(StreamFeatures, feature_level_1_refuses_them_by_name) {
+  stage.options.jetstream.max_feature_level = 1;
+  stage.restart();
+  EXPECT_TRUE(has(stage->ask("$JS.API.STREAM.CREATE.S", R"({"name":"S","allow_msg_counter":true})"),
+                  "allow_msg_counter requires feature level 2"));
+}
+
+std::string next_time(std::string_view text, std::string_view zone, std::string_view after) {
+  WallTime time;
+  EXPECT_EQ(go_parse_time(after, time), "");
+  const std::optional<SchedulePattern> pattern = SchedulePattern::parse(text, zone);
+  const std::optional<WallTime> next = pattern.has_value() ? pattern->next(time) : std::nullopt;
+  return next.has_value() ? go_time_text(*next) : "none";
+}
+
+TEST(SchedulePatterns, follow_the_calendar_and_daylight_saving) {
+  const std::string_view saturday = "2027-03-27T12:00:00Z";  // Europe changes the next night
+  EXPECT_EQ(next_time("*/20 5-7 * * * *", "", saturday), "2027-03-27T12:05:00Z");
+  EXPECT_EQ(next_time("0 0 0 29 FEB *", "", saturday), "2028-02-29T00:00:00Z");
+  EXPECT_EQ(next_time("0 0 0 1 * tue", "", saturday), "2027-03-30T00:00:00Z");
+  EXPECT_EQ(next_time("@daily", "Europe/Paris", saturday), "2027-03-27T23:00:00Z");
+  EXPECT_EQ(next_time("0 0 0 * * mon", "Europe/Paris", saturday), "2027-03-28T22:00:00Z");
+  EXPECT_EQ(next_time("0 30 2 * * *", "Europe/Paris", saturday), "2027-03-29T00:30:00Z");
+  EXPECT_EQ(next_time("@yearly", "Australia/Sydney", saturday), "2027-12-31T13:00:00Z");
+  EXPECT_EQ(next_time("@monthly", "Europe/Dublin", saturday), "2027-03-31T23:00:00Z");
+  EXPECT_EQ(next_time("@hourly", "Asia/Kolkata", saturday), "2027-03-27T12:30:00Z");
+  for (const char* const text : {"0 0 0 30 2 *", "60 * * * * *", "*/0 * * * * *", "* * * * *"}) {
+    EXPECT_EQ(next_time(text, "", saturday), "none") << text;
+  }
+}
+
+TEST(Decimals, add_like_integers) {
+  for (int a = -110; a <= 110; ++a) {
+    for (const int b : {-1000, -101, -100, -9, 0, 1, 99, 100, 999}) {
+      EXPECT_EQ(Decimal::parse(std::to_string(a))->plus(*Decimal::parse(std::to_string(b))).text(),
+                std::to_string(a + b));
+    }
+  }
+}
+
+}  // namespace
+}  // namespace rubus::test
