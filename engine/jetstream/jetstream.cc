@@ -46,7 +46,7 @@ JetStream::~JetStream() = default;
 void JetStream::start() {
   if (context_.step.options->jetstream.enabled && context_.step.options->shard.index == 0) {
     state_ = State::starting;
-    context_.metadata = &standalone_;
+    context_.metadata = &standalone_.group();
     if (context_.step.options->cluster.enabled) {
       replication_ = std::make_unique<Replication>(context_, streams_, members_);
     }

@@ -10,15 +10,14 @@ void StandaloneMetaGroup::rebuild() {
   catalogue_.skip_to(applied);  // group ids are never reused
   for (const auto& [account, streams] : streams_.accounts()) {
     for (const auto& [name, host] : streams->by_name) {
-      commit(StreamWanted{
-          {}, account, host->stream().created(), host->stream().config(), {only_member}, {}});
+      commit(StreamWanted{{},
+                          account,
+                          host->stream().created(),
+                          host->stream().config(),
+                          {MetaGroup::only_member},
+                          {}});
     }
   }
-}
-
-SortedMap<MemberId, StorageRoom> StandaloneMetaGroup::rooms() const {
-  const JetstreamOptions& options = context_.step.options->jetstream;
-  return {{only_member, {options.max_memory_bytes, options.max_file_bytes}}};
 }
 
 void StandaloneMetaGroup::propose(const CatalogueCommand& command) {

@@ -5,15 +5,13 @@
 // Source: engine/decisions/0029-a-cluster-of-one.md.
 #pragma once
 
-#include <vector>
-
 #include "engine/jetstream/catalogue/meta_group.h"
 
 namespace rubus {
 
 class StreamTable;
 
-class StandaloneMetaGroup final : public MetaGroup {
+class StandaloneMetaGroup {
  public:
   StandaloneMetaGroup(JetStreamContext& context, StreamTable& streams)
       : context_(context), streams_(streams) {}
@@ -21,20 +19,10 @@ class StandaloneMetaGroup final : public MetaGroup {
   // From the streams that the store has recovered.
   void rebuild();
 
-  bool leads() const override { return true; }
-  MemberId leader() const override { return only_member; }
-  const Catalogue& certain() const override { return catalogue_; }
-  const Catalogue& latest() const override { return catalogue_; }
-  bool expects_streams() const override { return false; }
-  std::vector<MemberId> present() const override { return {only_member}; }
-  SortedMap<MemberId, StorageRoom> rooms() const override;
-  std::vector<MemberId> avoided() const override { return {}; }
-  void propose(const CatalogueCommand& command) override;
-  void submit(const CatalogueCommand& command) override { propose(command); }
+  MetaGroup& group() { return group_; }
 
  private:
-  static constexpr MemberId only_member{1};
-
+  void propose(const CatalogueCommand& command);
   GroupId commit(const CatalogueCommand& command) {
     return catalogue_.apply(catalogue_.applied() + 1, command);
   }
@@ -42,6 +30,8 @@ class StandaloneMetaGroup final : public MetaGroup {
   JetStreamContext& context_;
   StreamTable& streams_;
   Catalogue catalogue_;
+  MetaGroup group_{context_, catalogue_,
+                   [this](const CatalogueCommand& command) { propose(command); }};
 };
 
 }  // namespace rubus

@@ -140,6 +140,18 @@ class Placement(StreamCase):
             answer = self.ask(self.system, request, json.dumps({"peer": first.name}))
             self.assertRegex(answer["error"]["description"], f"{name}.*insufficient storage")
 
+    def test_outdated_metadata_does_not_undo_an_update(self):
+        nodes = self.start("max_file_store: 8MB")
+        config = self.create(self.client, "S", 1, max_msgs=1, placement={"tags": ["n:0"]})["config"]
+        for _ in range(3):  # fills segments, so the metadata checkpoint has max_msgs 1
+            self.publish(self.client, "s.x", "x" * 100_000)
+        self.publish(self.client, "s.x", "small")
+        self.assertEqual(self.call(self.client, "STREAM.UPDATE.S", **{**config, "max_msgs": 9}), 0)
+        self.publish(self.client, "s.x", "second")
+        for node in nodes:
+            node.kill()
+        self.assertEqual(self.read_all(nodes[0].start().connect()), {4: "small", 5: "second"})
+
     def test_leaders_spread_after_a_restart(self):
         nodes = self.start()
         for number in range(6):

@@ -546,8 +546,16 @@ void CatalogueKeeper::replace_gone() {
   }
   for (const GroupId id : incomplete) {  // one by one, so that each reservation counts
     StreamWanted wanted = current_assignment(id, *latest_.find(id));
-    if (!place_replicas(context_, wanted).has_value()) {
+    const std::optional<ApiError> error = place_replicas(context_, wanted);
+    if (!error.has_value()) {
       propose(wanted);
+    } else if (std::cmp_greater_equal(latest_.nodes().size(), wanted.config.replicas) &&
+               context_.step.now >= next_placement_log_) {
+      next_placement_log_ = context_.step.now + seconds(30);
+      context_.step.log(LogLevel::warning,
+                        "JetStream cannot restore the replicas of stream " +
+                            in_quotes(wanted.account + " > " + wanted.config.name) + ": " +
+                            error->description);
     }
   }
   whole_at_ = latest_.applied();

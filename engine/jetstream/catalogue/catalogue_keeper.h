@@ -27,7 +27,7 @@
 
 namespace rubus {
 
-class CatalogueKeeper final : public MetaGroup {
+class CatalogueKeeper {
  public:
   CatalogueKeeper(JetStreamContext& context, GroupTable& groups, MemberLinks& links)
       : context_(context), groups_(groups), links_(links) {}
@@ -40,11 +40,11 @@ class CatalogueKeeper final : public MetaGroup {
   void begin();
 
   // ---- questions --------------------------------------------------------------------------------
-  const Catalogue& certain() const override { return certain_; }
-  const Catalogue& latest() const override { return latest_; }
+  const Catalogue& certain() const { return certain_; }
+  const Catalogue& latest() const { return latest_; }
   const RaftGroup& group() const { return *groups_.find(catalogue_group); }
-  bool leads() const override { return is_leading_ && group().is_leading(); }
-  MemberId leader() const override { return leader_; }  // 0: nobody is known to lead
+  bool leads() const { return is_leading_ && group().is_leading(); }
+  MemberId leader() const { return leader_; }  // 0: nobody is known to lead
   // What this node knows is not older than what was certain when the present leader began.
   bool is_current() const;
   // Somebody took this server out of the cluster; below feature level 2, until it restarts.
@@ -56,10 +56,10 @@ class CatalogueKeeper final : public MetaGroup {
   // The loss of one more server may cost more than that server: this one is no full member yet, its
   // former self still is, or a stream changes its members.
   bool is_moving_in() const;
-  std::vector<MemberId> present() const override;  // nodes that can be reached, with this one
-  SortedMap<MemberId, StorageRoom> rooms() const override;  // of these
-  std::vector<MemberId> avoided() const override;
-  bool expects_streams() const override {
+  std::vector<MemberId> present() const;           // nodes that can be reached, with this one
+  SortedMap<MemberId, StorageRoom> rooms() const;  // of these
+  std::vector<MemberId> avoided() const;
+  bool expects_streams() const {
     return expects_streams_ && latest_.feature_level() >= feature::stream_adoption;
   }
   void set_expects_streams(bool expects) { expects_streams_ = expects; }
@@ -80,8 +80,8 @@ class CatalogueKeeper final : public MetaGroup {
 
   // ---- what is done -----------------------------------------------------------------------------
   // leads() is true.
-  void propose(const CatalogueCommand& command) override;
-  void submit(const CatalogueCommand& command) override;
+  void propose(const CatalogueCommand& command);
+  void submit(const CatalogueCommand& command);
   bool on_proposal(std::string_view frame);
   void mark_evacuated(MemberId member) {
     propose(NodeEvacuated{member, std::string(process_of(member))});
@@ -172,6 +172,7 @@ class CatalogueKeeper final : public MetaGroup {
   SortedMap<MemberId, Greeting> greetings_;
   std::string halt_reason_;
   std::int64_t cluster_id_ = 0;
+  Instant next_placement_log_;
   Instant next_refusal_log_;  // a refused peer reconnects again and again
   MemberId chosen_;           // who is to begin
   Greeting told_;             // as others know it

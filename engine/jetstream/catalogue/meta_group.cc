@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/jetstream/catalogue/catalogue_keeper.h"
 #include "engine/jetstream/context/jetstream_context.h"
 #include "engine/meta/placement.h"
 #include "engine/meta/promises.h"
@@ -46,6 +47,46 @@ bool apply_max_ha_assets(const JetStreamContext& context, const StreamWanted& wa
 }
 
 }  // namespace
+
+MetaGroup::MetaGroup(const JetStreamContext& context, CatalogueKeeper& cluster)
+    : context_(context),
+      certain_(cluster.certain()),
+      latest_(cluster.latest()),
+      cluster_(&cluster) {}
+
+bool MetaGroup::leads() const { return cluster_ == nullptr || cluster_->leads(); }
+
+MemberId MetaGroup::leader() const {
+  return cluster_ == nullptr ? only_member : cluster_->leader();
+}
+
+bool MetaGroup::expects_streams() const {
+  return cluster_ != nullptr && cluster_->expects_streams();
+}
+
+std::vector<MemberId> MetaGroup::present() const {
+  return cluster_ == nullptr ? std::vector<MemberId>{only_member} : cluster_->present();
+}
+
+SortedMap<MemberId, StorageRoom> MetaGroup::rooms() const {
+  if (cluster_ != nullptr) {
+    return cluster_->rooms();
+  }
+  const JetstreamOptions& options = context_.step.options->jetstream;
+  return {{only_member, {options.max_memory_bytes, options.max_file_bytes}}};
+}
+
+std::vector<MemberId> MetaGroup::avoided() const {
+  return cluster_ == nullptr ? std::vector<MemberId>() : cluster_->avoided();
+}
+
+void MetaGroup::propose(const CatalogueCommand& command) {
+  cluster_ == nullptr ? commit_(command) : cluster_->propose(command);
+}
+
+void MetaGroup::submit(const CatalogueCommand& command) {
+  cluster_ == nullptr ? commit_(command) : cluster_->submit(command);
+}
 
 StreamWanted current_assignment(GroupId group, const CatalogueStream& stream) {
   return {group, stream.account, stream.created, stream.config, stream.members, {}};

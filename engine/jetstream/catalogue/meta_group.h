@@ -2,8 +2,10 @@
 // Source: engine/decisions/0029-a-cluster-of-one.md.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "engine/meta/catalogue.h"
@@ -12,34 +14,43 @@
 
 namespace rubus {
 
+class CatalogueKeeper;
 struct JetStreamContext;
 
 class MetaGroup {
  public:
-  MetaGroup() = default;
-  MetaGroup(const MetaGroup&) = delete;
-  MetaGroup& operator=(const MetaGroup&) = delete;
-  MetaGroup(MetaGroup&&) = delete;
-  MetaGroup& operator=(MetaGroup&&) = delete;
-  virtual ~MetaGroup() = default;
+  using Commit = std::function<void(const CatalogueCommand&)>;
+  static constexpr MemberId only_member{1};
 
-  virtual bool leads() const = 0;
-  virtual MemberId leader() const = 0;           // 0: unknown
-  virtual const Catalogue& certain() const = 0;  // committed
-  virtual const Catalogue& latest() const = 0;   // with this leader's proposals
+  MetaGroup(const JetStreamContext& context, CatalogueKeeper& cluster);
+  // A group of one. `commit` applies a command to `catalogue` and carries it out.
+  MetaGroup(const JetStreamContext& context, const Catalogue& catalogue, Commit commit)
+      : context_(context), certain_(catalogue), latest_(catalogue), commit_(std::move(commit)) {}
+
+  bool leads() const;
+  MemberId leader() const;                               // 0: unknown
+  const Catalogue& certain() const { return certain_; }  // committed
+  const Catalogue& latest() const { return latest_; }    // with this leader's proposals
   // True while a server is about to add its standalone streams, so that no name is known to be
   // free.
-  virtual bool expects_streams() const = 0;
+  bool expects_streams() const;
 
-  virtual std::vector<MemberId> present() const = 0;           // connected servers and this one
-  virtual SortedMap<MemberId, StorageRoom> rooms() const = 0;  // their capacities
-  virtual std::vector<MemberId> avoided() const = 0;           // evacuated, or with a full disk
+  std::vector<MemberId> present() const;           // connected servers and this one
+  SortedMap<MemberId, StorageRoom> rooms() const;  // their capacities
+  std::vector<MemberId> avoided() const;           // evacuated, or with a full disk
 
   // Requires leads(). Invalidates pointers into both catalogues.
-  virtual void propose(const CatalogueCommand& command) = 0;
+  void propose(const CatalogueCommand& command);
   // From any server, once feature::node_reports is committed. The command may be lost or be applied
   // twice: repeat it until certain() shows its effect.
-  virtual void submit(const CatalogueCommand& command) = 0;
+  void submit(const CatalogueCommand& command);
+
+ private:
+  const JetStreamContext& context_;
+  const Catalogue& certain_;
+  const Catalogue& latest_;
+  CatalogueKeeper* cluster_ = nullptr;  // null in a group of one
+  Commit commit_;
 };
 
 // The command that assigns the stream as it is, for the caller to change.

@@ -18,7 +18,9 @@ inline GroupId stored_group(const LogFound& found) {
   if (is_shared(found.log)) {
     return group_of(found.log);
   }
-  const auto state = std::ranges::find(found.parts, raft_state_key, &CheckpointPart::key);
+  const auto state =
+      std::find_if(found.parts.begin(), found.parts.end(),
+                   [](const CheckpointPart& part) { return part.key == raft_state_key; });
   if (state == found.parts.end()) {
     return {};
   }

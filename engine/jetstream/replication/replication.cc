@@ -73,7 +73,7 @@ Replication::Replication(JetStreamContext& context, StreamTable& streams, Member
       repair_(context, streams, groups_, links),
       space_(context, groups_, links) {
   context_.catalogue = &catalogue_;
-  context_.metadata = &catalogue_;
+  context_.metadata = &meta_group_;
   context_.groups = &groups_;
   context_.want_message = [this](GroupId group, std::uint64_t sequence) {
     repair_.want(group, sequence);

@@ -145,6 +145,7 @@ class Replication {
   MemberLinks& links_;
   GroupTable groups_;
   CatalogueKeeper catalogue_;
+  MetaGroup meta_group_{context_, catalogue_};
   SnapshotDesk snapshots_;
   RollCall roll_call_;
   MessageRepair repair_;
