@@ -34,7 +34,7 @@ struct Replica {
 
 }  // namespace
 
-std::string compare_replicas(Nodes& nodes) {
+std::string compare_replicas(Nodes& nodes, bool compares_ids) {
   // A node that got a stream back keeps another log of the same group.
   constexpr std::uint64_t groups_max = std::uint64_t{1} << 40U;
   std::map<std::pair<std::uint64_t, std::uint64_t>, Replica> known;  // by group and last entry
@@ -50,8 +50,10 @@ std::string compare_replicas(Nodes& nodes) {
       std::string_view stream = take_between(text, stream_mark, stream_mark);
       const std::uint64_t log = parse_unsigned(take_between(stream, " log=", " ")).value_or(0);
       const std::uint64_t last = parse_unsigned(take_between(stream, " last=", " ")).value_or(0);
-      const std::string_view holds =
-          stream.substr(std::min(stream.find(" messages="), stream.size()));
+      std::string holds(stream.substr(std::min(stream.find(" messages="), stream.size())));
+      if (const std::size_t ids = holds.find(" ids="); !compares_ids && ids != std::string::npos) {
+        holds.erase(ids, holds.find(' ', ids + 1) - ids);
+      }
       if (log < groups_max) {
         continue;  // an adopted log does not tell its group
       }

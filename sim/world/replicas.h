@@ -12,6 +12,7 @@ namespace rubus::sim {
 
 // The first stream of which two servers have applied the same entries and hold different things;
 // empty: there is none.
-std::string compare_replicas(Nodes& nodes);
+// Under memory pressure each replica releases expired message ids by itself, so they may differ.
+std::string compare_replicas(Nodes& nodes, bool compares_ids);
 
 }  // namespace rubus::sim

@@ -365,7 +365,8 @@ void World::judge() {
   }
   if (!stage_.has_failed() && (has_streams(stage_.scenario) || workloads_ || script_) &&
       nodes_.size() > 1) {
-    if (const std::string what = compare_replicas(nodes_); !what.empty()) {
+    if (const std::string what = compare_replicas(nodes_, stage_.scenario.knobs.lifetimes == 0);
+        !what.empty()) {
       stage_.violate(what);
     }
   }
