@@ -1,4 +1,6 @@
 // $JS.API.CONSUMER.…: consumers are made, changed, shown, paused and removed.
+#include "engine/jetstream/api/consumer.h"
+
 #include <algorithm>
 
 #include "engine/consumer/consumer_config_json.h"
@@ -6,7 +8,6 @@
 #include "engine/consumer/consumer_feature_rules.h"
 #include "engine/jetstream/api/asset_info.h"
 #include "engine/jetstream/api/call.h"
-#include "engine/jetstream/api/consumer.h"
 #include "engine/jetstream/api/page.h"
 #include "engine/jetstream/api/requests.h"
 #include "engine/jetstream/catalogue/feature_gate.h"
