@@ -32,17 +32,17 @@ std::size_t ArchiveReader::parse(std::optional<Record>& record) {
     }
     return plain.size();
   }
-  if (parser_ == nullptr) {
+  if (!tar_.has_value() && !natsarc_.has_value()) {
     if (plain.size() < natsarc_magic.size()) {
       return 0;
     }
     if (plain.starts_with(natsarc_magic)) {
-      parser_ = make_natsarc_parser(contents_, size_max_);
+      natsarc_.emplace(contents_, size_max_);
       return natsarc_magic.size();
     }
-    parser_ = make_tar_parser(contents_, size_max_);
+    tar_.emplace(contents_, size_max_);
   }
-  return parser_->parse(plain, record);
+  return tar_.has_value() ? tar_->parse(plain, record) : natsarc_->parse(plain, record);
 }
 
 std::size_t ArchiveReader::decompress() {

@@ -4,12 +4,12 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 
-#include "engine/archive/content_parser.h"
+#include "engine/archive/natsarc_parser.h"
+#include "engine/archive/tar_parser.h"
 
 namespace rubus::archive {
 
@@ -38,7 +38,8 @@ class ArchiveReader {
 
   const std::size_t size_max_;
   Contents contents_;
-  std::unique_ptr<ContentParser> parser_;  // once the format is known
+  std::optional<TarParser> tar_;  // one of the two, once the format is known
+  std::optional<NatsarcParser> natsarc_;
   std::string input_;
   std::size_t input_at_ = 0;
   std::uint64_t offset_ = 0;  // of input_at_ in the archive

@@ -1,9 +1,10 @@
-// ContentParser: reads the decompressed bytes of an archive. Each format has one.
+// ContentParser: what the parsers of both formats share. Each has parse(input, record), which reads
+// one item of the decompressed archive and returns its size, or 0 if it is incomplete or invalid.
+// It sets `record` for a message or a tombstone. Messages have ascending sequences.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
-#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -31,13 +32,6 @@ class ContentParser {
   // `size_max` limits a message, a metadata file, and the memory of all consumers.
   ContentParser(Contents& contents, std::size_t size_max)
       : contents_(contents), size_max_(size_max) {}
-  virtual ~ContentParser() = default;
-  ContentParser(const ContentParser&) = delete;
-  ContentParser& operator=(const ContentParser&) = delete;
-
-  // Parses one item and returns its size; 0 if it is incomplete or invalid. Sets `record` if the
-  // item is a message or a tombstone. Messages have ascending sequences.
-  virtual std::size_t parse(std::string_view input, std::optional<Record>& record) = 0;
 
  protected:
   Contents& contents() { return contents_; }
@@ -52,8 +46,5 @@ class ContentParser {
   Contents& contents_;
   const std::size_t size_max_;
 };
-
-std::unique_ptr<ContentParser> make_tar_parser(Contents& contents, std::size_t size_max);
-std::unique_ptr<ContentParser> make_natsarc_parser(Contents& contents, std::size_t size_max);
 
 }  // namespace rubus::archive

@@ -1,43 +1,10 @@
-// Reads the archives of nats-server up to 2.14: a tar file of the stream's directory. Paths only
-// select a parser; no file is created.
+#include "engine/archive/tar_parser.h"
+
 #include <utility>
 
-#include "engine/archive/content_parser.h"
 #include "engine/archive/tar.h"
 
 namespace rubus::archive {
-
-namespace {
-
-class TarParser final : public ContentParser {
- public:
-  using ContentParser::ContentParser;
-
-  std::size_t parse(std::string_view input, std::optional<Record>& record) override {
-    return block_left_ > 0 ? parse_record(input, record) : parse_file(input);
-  }
-
- private:
-  std::size_t parse_record(std::string_view input, std::optional<Record>& record);
-  std::size_t parse_file(std::string_view input);
-  bool begin_block(std::uint64_t size);
-  void read_file(std::string_view content);
-  void read_consumer_part(std::string_view name, std::string_view file, std::string_view content);
-  std::optional<Asset> read_metadata(std::string_view content);
-  void end();
-
-  std::string stream_;
-  std::string path_;
-  std::string pax_path_;           // of the next file
-  std::size_t padding_ = 0;        // before the next header
-  std::string checksum_;           // that the next meta.sum must have
-  std::optional<Asset> consumer_;  // until its o.dat arrives
-
-  std::uint64_t block_number_ = 0;
-  std::uint64_t block_left_ = 0;
-  HashKey block_key_{};
-  std::uint64_t last_message_ = 0;
-};
 
 std::size_t TarParser::parse_record(std::string_view input, std::optional<Record>& record) {
   if (block_left_ < record_overhead || record_size(input) > block_left_) {
@@ -180,12 +147,6 @@ void TarParser::end() {
     index.reset();
   }
   contents().has_ended = true;
-}
-
-}  // namespace
-
-std::unique_ptr<ContentParser> make_tar_parser(Contents& contents, std::size_t size_max) {
-  return std::make_unique<TarParser>(contents, size_max);
 }
 
 }  // namespace rubus::archive

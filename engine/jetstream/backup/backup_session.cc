@@ -93,7 +93,7 @@ bool BackupSession::may_start(const StreamHost& host) {
 }
 
 std::string BackupSession::check(const StreamHost* host) {
-  if (host == nullptr) {
+  if (host == nullptr || host->is_ended()) {
     return "500 the stream was deleted or changed its leader";
   }
   if (!reader_.error().empty()) {
@@ -136,7 +136,7 @@ std::string BackupSession::send_chunks() {
 }
 
 Instant BackupSession::end(StreamHost* host, const std::string& failure) {
-  if (host != nullptr) {
+  if (host != nullptr && !host->is_ended()) {
     reader_.unpin(*host);
   }
   const std::string status = failure.empty() ? "204" : failure;

@@ -11,15 +11,14 @@
 
 namespace rubus {
 
-class BackupSession final : public Transfer {
+class BackupSession : public Transfer {
  public:
   // Everything in the host's log must be on its way to a commit.
   BackupSession(JetStreamContext& shared, StreamHost& host, const BackupRequest& request,
                 std::string client);
 
-  void on_message(std::string_view ack_subject, std::string_view payload,
-                  std::string_view reply) override;
-  Instant advance(StreamHost* host) override;
+  void on_message(std::string_view ack_subject, std::string_view payload, std::string_view reply);
+  Instant advance(StreamHost* host);
 
  private:
   bool may_start(const StreamHost& host);

@@ -29,7 +29,8 @@ std::string restore_result(const Write& write_members) {
 
 // Also true during a leadership transfer, which can still fail.
 bool is_led_here(const StreamHost* host) {
-  return host != nullptr && (host->group() == nullptr || host->group()->role() == RaftRole::leader);
+  return host != nullptr && !host->is_ended() &&
+         (host->group() == nullptr || host->group()->role() == RaftRole::leader);
 }
 
 }  // namespace
@@ -129,8 +130,9 @@ void RestoreSession::acknowledge_chunk() {
 
 // The data is committed, so the request stays valid if another server becomes the leader.
 Instant RestoreSession::activate(StreamHost* host) {
-  const bool is_hidden = host == nullptr || host->stream().config().is_restoring;
-  if (is_hidden && (host == nullptr || now() - active_at_ > restore_stall_timeout)) {
+  const bool is_gone = host == nullptr || host->is_ended();
+  const bool is_hidden = is_gone || host->stream().config().is_restoring;
+  if (is_gone || (is_hidden && now() - active_at_ > restore_stall_timeout)) {
     fail(api_errors::cluster_not_available, "the meta group did not confirm it");
     return next_step();
   }
@@ -154,10 +156,11 @@ Instant RestoreSession::activate(StreamHost* host) {
   return Instant::never();
 }
 
-// The client hears of the failure once the name is free again, unless that takes long.
+// The client hears of the failure once the stream is gone, unless that takes long.
 Instant RestoreSession::clean_up(const StreamHost* host) {
   const bool must_delete = is_led_here(host) && host->stream().config().is_restoring;
-  if (!reply_.empty() && (!must_delete || now() - active_at_ > seconds(2))) {
+  const bool is_deleting = must_delete || (host != nullptr && host->is_ended());
+  if (!reply_.empty() && (!is_deleting || now() - active_at_ > seconds(2))) {
     context().post.send(account(), std::exchange(reply_, {}),
                         restore_result([this](JsonWriter& json) { write(json, error_); }));
     has_client_ = false;

@@ -11,17 +11,17 @@
 
 namespace rubus {
 
-class RestoreSession final : public Transfer {
+class RestoreSession : public Transfer {
  public:
   RestoreSession(const ApiCall& request, const StreamHost& host,
                  const archive::StreamState& expected);
   // Only deletes the stream: its restore was refused, or its client talked to an earlier leader.
   RestoreSession(JetStreamContext& shared, const StreamHost& host, std::string_view cause);
 
-  void on_message(std::string_view chunk_subject, std::string_view payload,
-                  std::string_view reply) override;
-  Instant advance(StreamHost* host) override;
-  bool is_active() const override { return loader_.has_value(); }
+  void on_message(std::string_view chunk_subject, std::string_view payload, std::string_view reply);
+  Instant advance(StreamHost* host);
+  // False once it has released its buffers and only waits to end.
+  bool is_active() const { return loader_.has_value(); }
 
  private:
   enum class Stage : std::uint8_t { loading, activating, deleting };

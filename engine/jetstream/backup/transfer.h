@@ -1,4 +1,6 @@
-// Transfer: a backup or restore in progress on this server.
+// Transfer: what BackupSession and RestoreSession share. In both, on_message() only notes a message
+// and advance(host) does the work. `host` is null if the replica no longer exists. advance()
+// returns when to be called again at the latest, or Instant::never() if the transfer has ended.
 #pragma once
 
 #include <cstdint>
@@ -24,22 +26,12 @@ class Transfer {
   // Listens on "$JS.SNAPSHOT.<kind>.<stream>.<token><suffix>". `client` is JSON.
   Transfer(JetStreamContext& context, const StreamHost& host, std::string_view kind,
            std::string_view suffix, std::string client);
-  virtual ~Transfer() = default;
   Transfer(const Transfer&) = delete;
   Transfer& operator=(const Transfer&) = delete;
 
   const std::string& subject() const { return subject_; }
   Account& account() const { return account_; }
   void count_interest() const { subscription_.count_interest(); }
-
-  // Only notes the message; the work is done in advance().
-  virtual void on_message(std::string_view to, std::string_view payload,
-                          std::string_view reply) = 0;
-  // `host` is null if the replica no longer exists. Returns when to be called again at the latest,
-  // or Instant::never() if the transfer has ended.
-  virtual Instant advance(StreamHost* host) = 0;
-  // False once it has released its buffers and only waits to end.
-  virtual bool is_active() const { return true; }
 
  protected:
   JetStreamContext& context() const { return context_; }

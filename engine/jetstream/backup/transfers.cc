@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <variant>
 
 #include "engine/jetstream/api/asset_info.h"
 #include "engine/jetstream/api/stream_assignment.h"
@@ -68,6 +69,29 @@ constexpr auto transfer_table = std::to_array<ApiEndpoint>(
 
 std::span<const ApiEndpoint> transfer_endpoints() { return transfer_table; }
 
+struct Transfers::Session {
+  template <class Kind, class... Arguments>
+  explicit Session(std::in_place_type_t<Kind> type, Arguments&&... arguments)
+      : kind(type, std::forward<Arguments>(arguments)...) {}
+
+  const Transfer& common() const {
+    return *std::visit([](const Transfer& each) { return &each; }, kind);
+  }
+  bool is_active() const {
+    const auto* const restore = std::get_if<RestoreSession>(&kind);
+    return restore == nullptr || restore->is_active();
+  }
+
+  std::variant<BackupSession, RestoreSession> kind;
+};
+
+template <class Kind, class... Arguments>
+Kind& Transfers::add(std::uint32_t stream, Arguments&&... arguments) {
+  auto session =
+      std::make_unique<Session>(std::in_place_type<Kind>, std::forward<Arguments>(arguments)...);
+  return std::get<Kind>((by_stream_[stream] = std::move(session))->kind);
+}
+
 Transfers::Transfers(JetStreamContext& context, StreamTable& table)
     : context_(context), table_(table) {
   context.transfers = this;
@@ -110,8 +134,7 @@ void Transfers::begin_backup(ApiCall& call) {
       write_stream_config(json, "config", host->stream().config(), nullptr);
       write_stream_state(json, *host, {});
     });
-    by_stream_[host->number()] =
-        std::make_unique<BackupSession>(context_, *host, request, call.origin().client);
+    add<BackupSession>(host->number(), context_, *host, request, call.origin().client);
   }
 }
 
@@ -125,38 +148,31 @@ void Transfers::begin_restore(StreamHost& host, const AssignmentReply& reply) {
                                   request.state.bytes)
                      : api_errors::restore_failed.with(too_many_transfers);
   if (call.refuses(error)) {
-    by_stream_[host.number()] =
-        std::make_unique<RestoreSession>(context_, host, error->description);
+    add<RestoreSession>(host.number(), context_, host, error->description);
     return;
   }
-  auto session = std::make_unique<RestoreSession>(call, host, request.state);
+  const RestoreSession& session = add<RestoreSession>(host.number(), call, host, request.state);
   call.answer(&host,
-              [&session](JsonWriter& json) { json.text("deliver_subject", session->subject()); });
-  by_stream_[host.number()] = std::move(session);
+              [&session](JsonWriter& json) { json.text("deliver_subject", session.subject()); });
 }
 
 bool Transfers::on_message(const Account& account, std::string_view subject,
                            std::string_view payload, std::string_view reply) {
-  for (const auto& [number, transfer] : by_stream_) {
-    if (&transfer->account() == &account && subject.starts_with(transfer->subject())) {
-      transfer->on_message(subject, payload, reply);
+  for (const auto& [number, session] : by_stream_) {
+    if (&session->common().account() == &account &&
+        subject.starts_with(session->common().subject())) {
+      std::visit([&](auto& each) { each.on_message(subject, payload, reply); }, session->kind);
       return true;
     }
   }
   return false;
 }
 
-StreamHost* Transfers::find_host(std::uint32_t number) const {
-  StreamHost* const host = table_.find(number);
-  return host == nullptr || host->is_ended() ? nullptr : host;
-}
-
 void Transfers::advance() {
   for (const std::uint32_t number : std::exchange(context_.led_restores, {})) {
-    const StreamHost* const host = find_host(number);
+    const StreamHost* const host = table_.find(number);
     if (host != nullptr && host->stream().config().is_restoring && !by_stream_.contains(number)) {
-      by_stream_[number] = std::make_unique<RestoreSession>(
-          context_, *host, "interrupted by a restart or a leader change");
+      add<RestoreSession>(number, context_, *host, "interrupted by a restart or a leader change");
     }
   }
   // The transfer that uses up a step's work goes last in the next step.
@@ -169,7 +185,9 @@ void Transfers::advance() {
   wake_at_ = Instant::never();
   for (const std::uint32_t number : order) {
     next_turn_ = context_.work <= JetStreamContext::work_max ? number + 1 : next_turn_;
-    const Instant due = by_stream_[number]->advance(find_host(number));
+    const Instant due =
+        std::visit([host = table_.find(number)](auto& each) { return each.advance(host); },
+                   by_stream_[number]->kind);
     wake_at_ = std::min(wake_at_, due);
     if (due == Instant::never()) {
       by_stream_.erase(number);
@@ -178,9 +196,9 @@ void Transfers::advance() {
 }
 
 void Transfers::count_interest(const Account& account) const {
-  for (const auto& [number, transfer] : by_stream_) {
-    if (&transfer->account() == &account) {
-      transfer->count_interest();
+  for (const auto& [number, session] : by_stream_) {
+    if (&session->common().account() == &account) {
+      session->common().count_interest();
     }
   }
 }

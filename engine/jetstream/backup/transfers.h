@@ -9,7 +9,6 @@
 
 namespace rubus {
 
-class Transfer;
 struct AssignmentReply;
 
 std::span<const ApiEndpoint> transfer_endpoints();
@@ -39,14 +38,17 @@ class Transfers {
   void clear();
 
  private:
+  struct Session;
+
+  template <class Kind, class... Arguments>
+  Kind& add(std::uint32_t stream, Arguments&&... arguments);
   void begin_restore(StreamHost& host, const AssignmentReply& reply);
   bool has_capacity() const;
-  StreamHost* find_host(std::uint32_t number) const;
   void advance();
 
   JetStreamContext& context_;
   StreamTable& table_;
-  SortedMap<std::uint32_t, std::unique_ptr<Transfer>> by_stream_;
+  SortedMap<std::uint32_t, std::unique_ptr<Session>> by_stream_;
   std::uint32_t next_turn_ = 0;
   Instant wake_at_ = Instant::never();
 };

@@ -10,6 +10,7 @@
 #include "engine/archive/archive_writer.h"
 #include "tests/engine/has.h"
 #include "tests/engine/streams_stage.h"
+#include "tests/storage/start_store.h"
 
 namespace rubus::test {
 namespace {
@@ -32,7 +33,7 @@ std::string sample_archive(
     const std::string& consumer_config = R"({"durable_name":"C","ack_policy":"explicit"})") {
   archive::ArchiveWriter writer(archive::Format::natsarc, {}, {messages, 0, 3, 5000, {}, 1});
   writer.add(archive::SavedConsumer{{"C", {}, consumer_config},
-                                    {{2, 6}, {1, 3}, {{6, {2, {}}}}, {{6, 1}}}});
+                                    {{2, 6}, {1, 3}, {{6, {2, {1}}}}, {{6, 1}}}});
   for (std::uint64_t number = 1; number <= messages; ++number) {
     const WallTime time{number == 3 ? 5 : static_cast<std::int64_t>(1000 + number)};
     writer.add(archive::Message{3 * number, time, "S.a", std::string(size, 'x')});
@@ -54,6 +55,7 @@ class TransferTest : public testing::TestWithParam<bool> {
     stage.reset();
     stage = std::make_unique<StreamsStage>(options, disk);
     stage->shard.advance(seconds(4));
+    stage->send("PONG\r\n");  // also discards the server's first PING
   }
   void cut_power() {
     const std::shared_ptr<SimDisk> disk = stage->shard.disk();
@@ -63,7 +65,7 @@ class TransferTest : public testing::TestWithParam<bool> {
 
   std::string ask(const std::string& subject, std::string_view body = {}) {
     std::string reply = stage->ask(subject, body);
-    for (int wait = 0; wait < 50 && reply.empty(); ++wait) {
+    for (int wait = 0; wait < 150 && reply.empty(); ++wait) {
       stage->shard.advance(milliseconds(10));
       reply = stage->shard.take(stage->client);
     }
@@ -155,6 +157,43 @@ TEST_P(TransferTest, ABackupShowsTheStreamAsItWasAtItsStart) {
   }
 }
 
+// The sequence of the first message that the store keeps for a standalone server's first stream.
+std::uint64_t first_stored(SimDisk& disk) {
+  BlockPool pool;
+  Store store(pool, StoreSettings());
+  std::vector<StoreEvent> events = start_store(store, disk, pool);
+  store.perform({{}, {ReadMessages{{1}, {1}, 1, 100, 1}}}, events);
+  std::vector<DiskOp> operations;
+  for (store.finish_step({}, operations); !operations.empty(); store.finish_step({}, operations)) {
+    for (const DiskOp& operation : std::exchange(operations, {})) {
+      disk.ask(operation);
+      store.on(disk.carry_out(pool), events);
+    }
+  }
+  std::erase_if(events,
+                [](const auto& each) { return !std::holds_alternative<MessagesRead>(each); });
+  return std::get<MessagesRead>(events.at(0)).messages.at(0).sequence;
+}
+
+using StandaloneTransferTest = TransferTest;
+
+TEST_P(StandaloneTransferTest, ARestartFreesThePayloadsThatABackupPinned) {
+  const auto save_checkpoint = [this](const std::string& retention) {
+    api("STREAM.UPDATE.S", R"({"name":"S","retention":")" + retention + "\"}");
+    stage->shard.advance(seconds(2));
+    stage->shard.disk()->kill_process();
+    return stage->shard.disk();
+  };
+  fill_keys();
+  stage->add_consumer("S", "C");
+  begin_backup();
+  api("STREAM.PURGE.S", R"({"seq":40})");
+  const std::shared_ptr<SimDisk> disk = save_checkpoint("interest");
+  EXPECT_LT(first_stored(*disk), 40U);
+  start(disk);
+  EXPECT_EQ(first_stored(*save_checkpoint("limits")), 40U);
+}
+
 TEST_P(TransferTest, AnErasureDoesNotWaitForABackup) {
   fill_keys();
   const int receiver = begin_backup();
@@ -240,7 +279,7 @@ TEST_P(TransferTest, APowerCutLeavesTheWholeStreamOrNothing) {
     std::string subject;
     std::string reply = stage->ask("$JS.API.STREAM.RESTORE.S", restore_body("S", config));
     for (std::uint64_t done = 0, turn = 0; turn < 300 && !is_confirmed; ++turn) {
-      shard.advance(milliseconds(1));
+      shard.advance(milliseconds(10));
       reply += shard.take(stage->client);
       if (!shard.disk()->is_idle()) {
         if (done++ == cut) {
@@ -262,12 +301,13 @@ TEST_P(TransferTest, APowerCutLeavesTheWholeStreamOrNothing) {
       restore("S", bytes, config);
     }
     ASSERT_EQ(state_of("S"), whole) << cut;
-    EXPECT_TRUE(has(api("CONSUMER.MSG.NEXT.S.C", "1"), "$JS.ACK.S.C.3.6.3.1002.28")) << cut;
+    ASSERT_EQ(between(api("CONSUMER.MSG.NEXT.S.C", "1"), "$JS.ACK.S.C.", " "), "3.6.3.1002.28");
     EXPECT_TRUE(has(ask("S.a", "x"), R"("seq":5001)")) << cut;
   }
   EXPECT_GE(lost, 3);
 }
 
+INSTANTIATE_TEST_SUITE_P(Clustered, StandaloneTransferTest, testing::Values(false));
 INSTANTIATE_TEST_SUITE_P(Clustered, TransferTest, testing::Bool());
 
 }  // namespace

@@ -1,0 +1,146 @@
+"""Backup and restore with the nats CLI, between Rubus and nats-server and under faults."""
+
+import json
+import random
+from pathlib import Path
+
+from backup_case import PEER, BackupCase, header, main, rubus, sp
+
+
+class Backups(BackupCase):
+    def copy_account(self, source, target):
+        self.nats(source, "account", "backup", "--force", "--check", f"from-{source.name}")
+        self.nats(target, "account", "restore", f"from-{source.name}")
+
+    def test_an_account_moves_from_nats_server_and_back(self):
+        (first,), (own,), (last,) = map(self.servers, (PEER, rubus(), PEER))
+        self.add_samples(first.connect())
+        expected = self.describe_all(first.connect())
+        self.copy_account(first, own)
+        self.assert_holds(own.connect(), expected)
+        own.kill()
+        self.assert_holds(own.start().connect(), expected)
+        self.copy_account(own, last)
+        self.assert_holds(last.connect(), expected)
+        last.server.stop()
+        self.assert_holds(last.start().connect(), expected)
+        self.assert_events_continue(own.connect())
+        self.assert_events_continue(last.connect())
+
+    def test_message_ttls_run_on_after_a_restore(self):
+        (own,), (other,), (peer,) = map(self.servers, (rubus(), rubus(), PEER))
+        client = own.connect()
+        self.add_stream(client, "S", allow_msg_ttl=True)
+        self.put(client, "S.kept")
+        self.put(client, "S.brief", "x", header("Nats-TTL: 2"))
+        self.nats(own, "stream", "backup", "S", "saved")
+        for node in (other, peer):
+            self.nats(node, "stream", "restore", "saved")
+        for node in (other, peer):
+            self.ask(node.connect(), "STREAM.INFO.S", until=lambda a: a["state"]["messages"] == 1)
+
+    def test_delivery_counts_move_in_both_directions(self):
+        nodes = [self.servers(binary)[0] for binary in (PEER, rubus(), PEER)]
+        client = nodes[0].connect()
+        self.add_stream(client, "S")
+        self.put(client, "S.a")
+        self.add_consumer(client, "S", "C", ack_wait=10**8)
+        for turn, node in enumerate(nodes):
+            if turn:
+                self.copy_account(nodes[turn - 1], node)
+            client = node.connect()
+            for count in (2 * turn + 1, 2 * turn + 2):
+                message = self.request(client, "$JS.API.CONSUMER.MSG.NEXT.S.C", "1", wait_s=20)
+                self.assertEqual(message.reply.split(".")[-5], str(count))
+
+    def test_a_corrupt_message_fails_the_backup(self):
+        (node,) = self.servers(rubus())
+        client = node.connect()
+        self.add_stream(client, "S")
+        self.put(client, "S.a", b"needle" * 100)
+        for _ in range(20):  # pushes it out of the caches
+            self.put(client, "S.a", bytes(1_000_000))
+        for path in filter(Path.is_file, Path(node.store).rglob("*")):
+            if (at := path.read_bytes().find(b"needle" * 2)) >= 0:
+                with path.open("r+b") as file:
+                    file.seek(at)
+                    file.write(b"damage")
+        output = self.nats(node, "stream", "backup", "S", "saved", succeeds=False)
+        self.assertIn("message 1 is corrupt", output)
+        self.must(client, "STREAM.MSG.DELETE.S", {"seq": 1, "no_erase": True})
+        self.nats(node, "stream", "backup", "S", "saved")
+
+    def test_every_replica_has_a_restored_stream(self):
+        nodes = self.servers(rubus(), 3)
+        client = nodes[0].connect()
+        self.add_events(client, 3)
+        expected = self.describe_all(client)
+        follower = nodes[nodes.index(self.leader(client, "EVENTS")) - 1]
+        watcher = follower.connect().sub("$JS.EVENT.ADVISORY.STREAM.*.EVENTS").sync()
+        self.nats(follower, "stream", "backup", "EVENTS", "saved")
+        self.assertIn("already", self.nats(follower, "stream", "restore", "saved", succeeds=False))
+        self.must(client, "STREAM.DELETE.EVENTS")
+        self.nats(follower, "stream", "restore", "saved")
+        events = {}
+        while "RESTORE_COMPLETE" not in events:
+            message = watcher.message()
+            events[message.subject.split(".")[4]] = json.loads(message.payload)
+        self.assertEqual(events["SNAPSHOT_CREATE"]["state"]["messages"], 15)
+        self.assertNotIn("error", events["SNAPSHOT_COMPLETE"])
+        self.assertEqual(events["RESTORE_CREATE"]["client"]["acc"], "$G")
+        self.assertEqual(events["RESTORE_COMPLETE"]["bytes"], self.archive().stat().st_size)
+        for node in nodes:
+            node.kill()
+        for node in nodes:
+            node.start()
+        for node in nodes:
+            self.assert_holds(self.lead_from(node, "EVENTS"), expected)
+        self.assert_events_continue(nodes[0].connect())
+
+    def archive(self):
+        return next(Path(self.workspace.file("saved")).glob("*.s2"))
+
+    def save_large_stream(self, node, replicas=1):
+        client = node.connect()
+        self.add_stream(client, "S", replicas)
+        for number in range(12):
+            self.put(client, "S.a", random.Random(number).randbytes(100_000))
+        self.nats(node, "stream", "backup", "S", "saved")
+        self.must(client, "STREAM.DELETE.S")
+        return client
+
+    def test_a_bad_archive_is_refused_and_leaves_nothing(self):
+        (node,) = self.servers(rubus())
+        client = self.save_large_stream(node)
+        good = self.archive().read_bytes()
+        flipped = bytearray(good)
+        flipped[900_000] ^= 1
+        for content, cause in ((good[:-5], "truncated"), (b"", "truncated"),
+                               (flipped, "checksum mismatch"), (b"hello", "not a stream backup")):
+            self.archive().write_bytes(content)
+            self.assertIn(cause, self.nats(node, "stream", "restore", "saved", succeeds=False))
+            self.assertEqual(self.names(client), [])
+            self.assertEqual(self.must(client, "INFO")["storage"], 0)
+        self.archive().write_bytes(good)
+        self.nats(node, "stream", "restore", "saved")
+        self.assertEqual(self.must(client, "STREAM.INFO.S")["state"]["messages"], 12)
+
+    def test_a_restore_that_loses_its_leader_is_removed(self):
+        nodes = self.servers(rubus(), 3)
+        client = self.save_large_stream(nodes[0], 3)
+        request = json.loads(Path(self.workspace.file("saved/backup.json")).read_text())
+        subject = self.must(client, "STREAM.RESTORE.S", request)["deliver_subject"]
+        chunk = self.archive().read_bytes()[:500_000]
+        self.assertEqual(self.request(client, subject, chunk, wait_s=20).payload, b"")
+        self.assertEqual(self.names(client), [])
+        self.assertTrue(client.has_no_responders("S.a"))
+        leader = sp.wait_until(lambda: [node for node in nodes
+                                        if "Restore started" in node.server.log()], "a restore")[0]
+        leader.kill()
+        survivor = nodes[nodes.index(leader) - 1].connect()
+        self.add_stream(survivor, "S")
+        self.assertEqual(self.put(survivor, "S.a")["seq"], 1)
+
+
+if __name__ == "__main__":
+    main()
