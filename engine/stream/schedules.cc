@@ -38,8 +38,10 @@ std::optional<ApiError> check_new_schedule(const StreamConfig& config, const Mes
                                            const PublishHeaders& headers) {
   const auto header = [&](std::string_view name) { return header_value(message.headers(), name); };
   const auto is_other_subject = [&](std::string_view subject) {
-    return subject != message.subject && is_valid_literal(subject) &&
-           std::any_of(config.subjects.begin(), config.subjects.end(),
+    return subject != message.subject && is_valid_literal(subject);
+  };
+  const auto is_in_stream = [&](std::string_view subject) {
+    return std::any_of(config.subjects.begin(), config.subjects.end(),
                        [&](const std::string& each) { return subject_matches(each, subject); });
   };
   if (!config.allow_schedules) {
@@ -67,6 +69,12 @@ std::optional<ApiError> check_new_schedule(const StreamConfig& config, const Mes
     return invalid_target;
   }
   if (!source.empty() && (source == target || !is_other_subject(source))) {
+    return invalid_source;
+  }
+  if (!is_in_stream(target)) {
+    return invalid_target;
+  }
+  if (!source.empty() && !is_in_stream(source)) {
     return invalid_source;
   }
   return headers.rollup == "sub" ? std::nullopt : std::optional<ApiError>(invalid_rollup);

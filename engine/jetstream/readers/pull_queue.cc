@@ -12,6 +12,7 @@ namespace {
 // Requests that a consumer may have with the memory budget used up.
 constexpr std::size_t guaranteed_requests = 64;
 constexpr std::size_t pin_id_size = 22;
+constexpr std::int64_t lowest_priority = 10;  // after all that a request can name
 
 }  // namespace
 
@@ -81,7 +82,9 @@ void PullQueue::add(std::string_view body, std::string_view reply) {
   if (status.empty()) {
     status = pull_refusal(consumer_.config(), request);
   }
-  if (status.empty() && has_pull_options(body)) {
+  if (!has_pull_options(body)) {
+    request.priority = lowest_priority;
+  } else if (status.empty()) {
     status = priority_refusal(consumer_.config(), request);
   }
   if (status.empty() && !pin_.id.empty() && !request.pin.empty()) {

@@ -184,6 +184,7 @@ TEST_F(Deliveries, no_wait_stays_at_max_ack_pending) {
 TEST_F(Deliveries, the_lowest_priority_number_is_served_first) {
   set_up(0, R"("priority_policy":"prioritized","priority_groups":["g"])");
   stage->send("SUB low 5\r\nSUB high 6\r\n");
+  pull("9");  // no priority at all comes last
   pull(R"({"batch":9,"group":"g","priority":5})", "low");
   pull(R"({"batch":2,"group":"g","priority":1})", "high");
   for (const char* const line : {"MSG S.a 6 ", "MSG S.a 6 ", "MSG S.a 5 "}) {
