@@ -4,6 +4,7 @@ import contextlib
 import filecmp
 import json
 import os
+import shutil
 import time
 
 from client import AckLog
@@ -101,6 +102,31 @@ def transfer_object(run, mib):
         copy.unlink(missing_ok=True)
 
 
+def backup_and_restore(run):
+    """An R3 stream of incompressible 4 KiB messages, through a follower."""
+    cluster, stream, size = run.cluster, run.stream(), 4096
+    mib = min(2048, run.options.volume * 2 // 5) if run.options.timing else 4
+    acks = AckLog(stream, size)
+    with cluster.client(cluster.leader(stream), timeout=60) as client:
+        for _ in range(mib):
+            errors = acks.publish(client, [os.urandom(size) for _ in range(MIB // size)])
+            assert not errors, dict(errors)
+    pod = cluster.follower(stream)
+    run.sensor.take_longest_wait()  # filling the stream is not measured
+
+    def timed(verb, arguments):
+        start = time.monotonic()
+        cluster.nats(pod, f"stream {verb} {arguments}")
+        run.figure(f"{verb} {mib} MiB, MiB/s", mib / (time.monotonic() - start))
+    try:
+        timed("backup", f"{stream} saved")
+        cluster.delete_stream(stream)
+        timed("restore", "saved")
+    finally:
+        shutil.rmtree(cluster.folder / "saved", ignore_errors=True)
+    run.verify(acks)
+
+
 PHASES = [
     Phase("trickle", trickle),
     Phase("benchmarks", benchmarks),
@@ -108,4 +134,5 @@ PHASES = [
     Phase("stalled", stalled_subscribers),
     Phase("object", lambda run: transfer_object(run, run.options.sizes.object_mib)),
     Phase("large-object", lambda run: transfer_object(run, 2048), is_large=True),
+    Phase("backup", backup_and_restore, is_large=True),
 ]

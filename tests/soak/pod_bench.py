@@ -70,7 +70,8 @@ def wear(run):
     run.figure("device flushes per hour", max(flushes))
 
 
-SHARED = ("benchmarks", "flood", "stalled", "large-object", "kill-leader", "volume-outage")
+SHARED = ("benchmarks", "flood", "stalled", "large-object", "backup", "kill-leader",
+          "volume-outage")
 PHASES = [*(phase for phase in load_phases.PHASES + fault_phases.PHASES if phase.name in SHARED),
           Phase("single", single_publishes), Phase("wear", wear, disks=("loop",))]
 

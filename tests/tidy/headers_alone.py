@@ -20,6 +20,7 @@ _PROVIDES = {
                  "lower_bound max min none_of reverse sort stable_sort upper_bound",
     "array": "array to_array",
     "atomic": "atomic memory_order_relaxed memory_order_acquire memory_order_release",
+    "bit": "endian",
     "charconv": "to_chars from_chars chars_format",
     "chrono": "milliseconds nanoseconds microseconds seconds steady_clock system_clock "
               "duration_cast",
@@ -51,6 +52,7 @@ _PROVIDES = {
     "set": "set multiset",
     "span": "span",
     "sstream": "ostringstream istringstream stringstream ostream istream",
+    "stdexcept": "runtime_error",
     "string": "string to_string string_view",
     "string_view": "string_view",
     "system_error": "error_code generic_category system_error",

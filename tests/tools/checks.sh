@@ -120,6 +120,22 @@ command_upgrade() {
   exec python3 tests/upgrade/rolling_upgrade.py --old "$old" --new "$root/build/release/rubus" "$@"
 }
 
+command_backups() {
+  [ $# -eq 0 ] || refuse "backups: takes no arguments, got '$1'"
+  local series part
+  setup_build
+  setup_control
+  build release rubus
+  for series in 2.11 2.12 2.14; do
+    setup_old_peer $series
+    for part in backup import; do
+      say "$part with nats-server $series"
+      RUBUS_PEER=$tools/nats-server-$series/nats-server \
+        python3 "tests/backup/${part}_test.py" --servers build/release/rubus
+    done
+  done
+}
+
 command_artifacts() {
   [ $# -eq 0 ] || refuse "artifacts: takes no arguments, got '$1'"
   local version=0.0.1 release

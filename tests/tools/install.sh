@@ -143,20 +143,26 @@ nats_server_version=v2.15.2
 nats_cli_version=v0.5.1
 refresh=no  # yes: install the newest versions instead
 
-install_go_tool() {  # name of the binary, module path, version
-  local name=$1 module=$2 version=$3 go
+install_go_tool() {  # name of the binary, module path, version, folder (optional)
+  local name=$1 module=$2 version=$3 folder=${4:-$tools/bin} go
   # The binary holds the version it was made from.
   [ "$refresh" = no ] || version=latest
-  [ "$version" != latest ] && [ -x "$tools/bin/$name" ] &&
+  [ "$version" != latest ] && [ -x "$folder/$name" ] &&
     grep -aq "^mod.*$(printf '\t')$version$(printf '\t')" "$tools/bin/$name" && return 0
   setup_go || return 1
   go=$(find_go)
   say "go install $module@$version"
-  mkdir -p "$tools/bin"
-  GOBIN=$tools/bin GOFLAGS='' CGO_ENABLED=0 "$go" install "$module@$version" >"$log" 2>&1 || {
+  mkdir -p "$folder"
+  GOBIN=$folder GOFLAGS='' CGO_ENABLED=0 "$go" install "$module@$version" >"$log" 2>&1 || {
     tail -n 5 "$log" >&2
     return 1
   }
+}
+
+setup_old_peer() {  # 2.11, 2.12 or 2.14; installs $tools/nats-server-SERIES/nats-server
+  local -A versions=([2.11]=v2.11.17 [2.12]=v2.12.15 [2.14]=v2.14.1)
+  refresh=no install_go_tool nats-server github.com/nats-io/nats-server/v2 "${versions[$1]}" \
+    "$tools/nats-server-$1"
 }
 
 setup_control() {

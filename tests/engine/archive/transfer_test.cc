@@ -297,6 +297,7 @@ TEST_P(TransferTest, APowerCutLeavesTheWholeStreamOrNothing) {
     cut_power();
     if (state_of("S").empty() && !is_confirmed) {
       ++lost;
+      stage->shard.advance(seconds(11));  // a request that survived waits for its client
       EXPECT_TRUE(has(api("INFO"), R"("storage":0)")) << cut;
       restore("S", bytes, config);
     }
