@@ -7,6 +7,7 @@
 #include "engine/jetstream/catalogue/meta_group.h"
 #include "engine/jetstream/catalogue/stored_group.h"
 #include "engine/raft/own_entry.h"
+#include "engine/seam/memory_log_id.h"
 #include "engine/text/go_text.h"
 
 namespace rubus::io {
@@ -109,14 +110,18 @@ void QuorumRecovery::plan(StoredLogs& store, WallTime now) {
 std::string QuorumRecovery::plan_stream(StoredLogs& store, GroupId group,
                                         const CatalogueStream& stream) {
   const auto found = replicas_.find(group);
-  if (found == replicas_.end() || found->second.last_index == 0) {
+  if (found == replicas_.end() ||
+      (found->second.last_index == 0 && !is_replicated_memory_log(found->second.log))) {
     return "LOST, this server has no copy; it stays offline until you delete it";
   }
   Replica& replica = found->second;
-  make_only_voter(replica);
   StreamWanted assignment = current_assignment(group, stream);
   assignment.members = {self_};
   append(replicas_[catalogue_group], catalogue_entry(assignment));
+  if (is_replicated_memory_log(replica.log)) {
+    return "EMPTY, its messages and consumers were in memory";
+  }
+  make_only_voter(replica);
   if (!replica.is_complete) {
     return "INCOMPLETE, this replica was damaged or still catching up";
   }

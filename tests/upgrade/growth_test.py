@@ -94,6 +94,7 @@ class Growth(UpgradeCase):
         self.assertEqual(plan.returncode, 1)
         self.assertIn("S': kept up to sequence 3; later messages may be missing", plan.stdout)
         self.assertIn("ELSEWHERE': LOST", plan.stdout)
+        self.assertIn("MEMORY': EMPTY", plan.stdout)
         for _ in range(2):
             done = self.rubus("recover", survivor.store, "--force")
             self.assertEqual(done.returncode, 0, done.stderr)
@@ -110,6 +111,7 @@ class Growth(UpgradeCase):
             shutil.rmtree(node.store)
             node.start()
         self.wait_whole(client)
+        self.wait_whole(client, "MEMORY")
         second.kill()
         client = self.lead_from(second.start(), "S")
         self.assertEqual(self.fetch(client, "S", "C", ack=True), "b")
