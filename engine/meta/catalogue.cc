@@ -21,6 +21,7 @@ enum class CommandKind : std::uint8_t {
   stream_adopted = 6,
   move_finished = 7,
   node_evacuated = 8,
+  barrier_reached = 9,
   memory_stream_reseeded = 10,
   restore_ended = 15,
 };
@@ -47,6 +48,17 @@ RequestOrigin read_origin(PackReader& reader) {
     origin.client = reader.text();
   }
   return origin;
+}
+
+NodeKnown read_known_node(PackReader& reader) {
+  NodeKnown known;
+  known.member = {reader.number()};
+  known.server_name = reader.text();
+  known.hash = reader.text();
+  while (!reader.rest().empty()) {
+    known.tags.emplace_back(reader.text());
+  }
+  return known;
 }
 
 StreamAdopted read_adoption(PackReader& reader) {
@@ -154,6 +166,10 @@ void write_one(PackWriter& writer, const RestoreEnded& command) {
   writer.number(command.group.value);
   writer.truth(command.is_complete);
 }
+void write_one(PackWriter& writer, const BarrierReached& command) {
+  writer.byte(static_cast<std::uint8_t>(CommandKind::barrier_reached));
+  writer.number(command.token);
+}
 void write_one(PackWriter& writer, const NodeEvacuated& command) {
   writer.byte(static_cast<std::uint8_t>(CommandKind::node_evacuated));
   writer.number(command.member.value);
@@ -174,17 +190,9 @@ std::string catalogue_entry(const CatalogueCommand& command) {
 bool read_catalogue_entry(std::string_view bytes, CatalogueCommand& command) {
   PackReader reader(bytes);
   switch (static_cast<CommandKind>(reader.byte())) {
-    case CommandKind::node_known: {
-      NodeKnown known;
-      known.member = {reader.number()};
-      known.server_name = reader.text();
-      known.hash = reader.text();
-      while (!reader.rest().empty()) {
-        known.tags.emplace_back(reader.text());
-      }
-      command = std::move(known);
+    case CommandKind::node_known:
+      command = read_known_node(reader);
       break;
-    }
     case CommandKind::node_gone: {
       NodeGone gone;
       gone.member = {reader.number()};
@@ -231,6 +239,9 @@ bool read_catalogue_entry(std::string_view bytes, CatalogueCommand& command) {
       break;
     case CommandKind::memory_stream_reseeded:
       command = MemoryStreamReseeded{{reader.number()}, reader.number(), {reader.number()}};
+      break;
+    case CommandKind::barrier_reached:
+      command = BarrierReached{reader.number()};
       break;
     case CommandKind::node_evacuated:
       command = NodeEvacuated{{reader.number()}, std::string(reader.text())};

@@ -78,6 +78,10 @@ struct MoveFinished {
   GroupId group;
   std::uint64_t assigned_at = 0;
 };
+// Changes nothing. A server that applies its own token has applied all that committed before.
+struct BarrierReached {
+  std::uint64_t token = 0;
+};
 // While this process of the member runs, placement prefers every other server.
 struct NodeEvacuated {
   MemberId member;
@@ -98,7 +102,8 @@ struct MemoryStreamReseeded {
 
 using CatalogueCommand =
     std::variant<NodeKnown, NodeGone, StreamWanted, StreamUnwanted, FeatureLevelRaised,
-                 StreamAdopted, MoveFinished, NodeEvacuated, RestoreEnded, MemoryStreamReseeded>;
+                 StreamAdopted, MoveFinished, BarrierReached, NodeEvacuated, RestoreEnded,
+                 MemoryStreamReseeded>;
 
 // An entry of the group's log.
 std::string catalogue_entry(const CatalogueCommand& command);
@@ -192,6 +197,9 @@ class Catalogue {
     return {};
   }
   GroupId apply_one(std::uint64_t index, const NodeEvacuated& command);
+  static GroupId apply_one(std::uint64_t /*index*/, const BarrierReached& /*command*/) {
+    return {};
+  }
   void write_sections(PackWriter& writer) const;
   bool read_section(PackReader& reader);
 

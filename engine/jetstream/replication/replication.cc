@@ -372,7 +372,7 @@ void Replication::on_news(LeaderChanged& news) {
       home->advisories().leader_elected(home->group(), &consumer->state());
     }
   }
-  led_.insert(news.group);
+  led_[news.group] = home == nullptr ? 0 : barrier_.next();
   unsettled_.insert(news.group);
   bring_in_line(news.group);
 }

@@ -28,6 +28,7 @@
 #include "engine/jetstream/replication/leader_transfers.h"
 #include "engine/jetstream/replication/memory/memory_replicas.h"
 #include "engine/jetstream/replication/message_repair.h"
+#include "engine/jetstream/replication/metadata_barrier.h"
 #include "engine/jetstream/replication/report_exchange.h"
 #include "engine/jetstream/replication/roll_call.h"
 #include "engine/jetstream/replication/snapshot_desk.h"
@@ -160,7 +161,9 @@ class Replication {
   MemoryReplicas memory_{context_, streams_, links_, memory_callbacks()};
   SortedSet<GroupId> checkpoints_due_;
   SortedMap<GroupId, std::vector<AssignmentReply>> owed_;
-  SortedSet<GroupId> led_;                  // their streams have applied the whole log and serve
+  MetadataBarrier barrier_{context_};
+  // Streams that serve here, each with the barrier that it passes before an update.
+  SortedMap<GroupId, std::uint64_t> led_;
   SortedSet<GroupId> unsettled_;            // led here, not yet as the catalogue wants them
   SortedMap<ReadTicket, GroupId> undoing_;  // their checkpoints are being read
   std::string arriving_;                    // of a snapshot of the catalogue

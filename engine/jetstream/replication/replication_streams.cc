@@ -25,6 +25,9 @@ bool Replication::has_current_metadata() const {
 
 void Replication::carry_out(const std::vector<CatalogueKeeper::Change>& changes) {
   for (const CatalogueKeeper::Change& change : changes) {
+    if (barrier_.on_committed(change.command)) {
+      reassigned_.insert(unsettled_.begin(), unsettled_.end());
+    }
     if (const auto* const reseeded = std::get_if<MemoryStreamReseeded>(&change.command)) {
       memory_.on_decision(*reseeded);
     }
@@ -151,6 +154,11 @@ void Replication::bring_in_line(GroupId id) {
   }
   if (!known->is_leading() || !led_.contains(id)) {
     return;  // not ready yet, or in a leadership transfer that may still fail
+  }
+  if (const StreamHost* const host = home_of(id); host != nullptr &&
+                                                  !(host->stream().config() == wanted->config) &&
+                                                  !barrier_.has_passed(led_[id])) {
+    return;
   }
   std::vector<AssignmentReply> replies;
   if (const auto owed = owed_.find(id); owed != owed_.end()) {
