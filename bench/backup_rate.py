@@ -32,8 +32,9 @@ def payloads(kind: str, size: int) -> Iterator[bytes]:
         yield from (data[at:at + size] for at in range(0, len(data) - size, size))
 
 
-def request(client: BusClient, subject: str, body: bytes = b"") -> dict:
-    reply = json.loads(client.pub(subject, body, reply="reply").message(120).payload)
+def request(client: BusClient, subject: str, body: bytes = b"") -> dict[str, object]:
+    message = client.pub(subject, body, reply="reply").message(120)
+    reply: dict[str, object] = json.loads(message.payload)
     assert "error" not in reply, reply
     return reply
 

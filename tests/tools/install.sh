@@ -148,7 +148,7 @@ install_go_tool() {  # name of the binary, module path, version, folder (optiona
   # The binary holds the version it was made from.
   [ "$refresh" = no ] || version=latest
   [ "$version" != latest ] && [ -x "$folder/$name" ] &&
-    grep -aq "^mod.*$(printf '\t')$version$(printf '\t')" "$tools/bin/$name" && return 0
+    grep -aq "^mod.*$(printf '\t')$version$(printf '\t')" "$folder/$name" && return 0
   setup_go || return 1
   go=$(find_go)
   say "go install $module@$version"
