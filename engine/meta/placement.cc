@@ -26,7 +26,7 @@ bool has(const std::vector<MemberId>& members, MemberId member) {
 void keep_unique_tags(const Catalogue& catalogue, const PlacementRequest& request,
                       std::vector<Candidate>& candidates) {
   const auto has_prefix = [&prefix = request.unique_tag](std::string_view tag) {
-    return equals_ignoring_case(tag.substr(0, prefix.size()), prefix);
+    return equals_ignoring_case(prefix, tag.substr(0, prefix.size()));
   };
   if (request.unique_tag.empty() || std::ranges::any_of(request.tags, has_prefix)) {
     return;

@@ -57,7 +57,8 @@ void expect_halt(const std::string& entry, const std::string& reason) {
     stage.add_stream("S");
     stage.shard.advance(seconds(1));
     ASSERT_TRUE(has(stage.answer("S.a", "x"), R"("seq":1)"));
-    ASSERT_TRUE(has(stage.document("/jsz", ""), R"("feature_level": 1)"));
+    ASSERT_TRUE(has(stage.document("/jsz", ""),
+                    R"("feature_level": )" + std::to_string(newest_feature_level)));
     disk = stage.shard.disk();
   }
   disk->kill_process();
