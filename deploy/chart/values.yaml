@@ -69,6 +69,14 @@ config:
       maxSize: 1Gi         # needs a memory limit of about twice this
     # Set to true to confirm disabling volumes. The claims are kept, but their streams go offline.
     leaveStreamsBehind: false
+    # Imports the streams of the upstream release that this one replaces (docs/kubernetes.md).
+    import:
+      enabled:             # empty detects such a release; under Argo CD, set true for the upgrade
+      accounts: {}         # ACCOUNT: {NATS_USER: ..., NATS_PASSWORD: ...}, as in container.env
+      url:                 # default: the headless Service
+      args: []             # more flags for `rubus import`
+      merge: {}            # for each Job
+      patch: []
     merge: {}
     patch: []
 

@@ -20,6 +20,8 @@ RESOURCES = (
     ("v1", "pods", "Pod"), ("v1", "persistentvolumeclaims", "PersistentVolumeClaim"),
     ("v1", "serviceaccounts", "ServiceAccount"),
     ("apps/v1", "statefulsets", "StatefulSet"), ("apps/v1", "deployments", "Deployment"),
+    ("batch/v1", "jobs", "Job"), ("rbac.authorization.k8s.io/v1", "roles", "Role"),
+    ("rbac.authorization.k8s.io/v1", "rolebindings", "RoleBinding"),
     ("policy/v1", "poddisruptionbudgets", "PodDisruptionBudget"),
     ("monitoring.coreos.com/v1", "podmonitors", "PodMonitor"),
     ("monitoring.coreos.com/v1", "prometheusrules", "PrometheusRule"),

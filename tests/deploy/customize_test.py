@@ -113,6 +113,11 @@ class Effects(unittest.TestCase):
         objects = render("config: {jetstream: {enabled: true, memoryStore: {enabled: true}}}")
         self.assertEqual(container(objects)["resources"]["limits"], {"memory": "2560Mi"})
 
+    def test_values_reused_from_an_older_chart_lack_new_keys(self):
+        older = {"systemUser": None, "statefulSet": None, "configMap": None,
+                 "config": {"cluster": {"enabled": True, "noAdvertise": None}}}
+        self.assertEqual(render(older), render(chart.CORE_VALUES))
+
     def test_a_long_name_leaves_space_for_the_revision_hash(self):
         objects = render({"fullnameOverride": "n" * 48, "config": {"jetstream": {"enabled": True}}})
         self.assertEqual(len(only(objects, "StatefulSet")["metadata"]["name"]), 52)

@@ -26,7 +26,7 @@ config:
     enabled: true
     routeURLs: {user: route, password: secret, useFQDN: true}
     tls: {enabled: true, secretName: one}
-  jetstream: {enabled: true, memoryStore: {enabled: true}}
+  jetstream: {enabled: true, memoryStore: {enabled: true}, import: {enabled: true, url: u}}
   nats: {tls: {enabled: true, secretName: two}}
   leafnodes: {enabled: true, tls: {enabled: true, secretName: three}}
 container: {image: {repository: mirror/rubus}}
@@ -47,6 +47,8 @@ SHAPED = {
     "natsBox.container.env": lambda text: {"NAME": text},
     "container.resources": lambda text: {"limits": {text: "1"}},
     "natsBox.container.resources": lambda text: {"limits": {text: "1"}},
+    "config.jetstream.import.args": lambda text: [text],
+    "config.jetstream.import.accounts": lambda text: {text: {}},
     "extraResources": lambda text: [{"kind": "Extra", "metadata": {"name": text}}],
     "config.jetstream.fileStore.pvc.replicaStorageClasses": lambda text: [text],
     "podTemplate.topologySpreadConstraints": lambda text: {text: {"maxSkew": 1}},
@@ -69,6 +71,8 @@ SHOWN = {
 # Read only where a cluster is asked: upgrade_test.py has it.
 ASKS_THE_CLUSTER = {"config.jetstream.leaveStreamsBehind", "config.cluster.lowerReplicasTo",
                     "promExporter.podMonitor.prometheusNamespace"}
+VOLUME_SWITCHES = {("config", "jetstream", *path, "enabled")
+                   for path in ((), ("fileStore",), ("fileStore", "pvc"))}
 UNSUPPORTED = ("websocket", "mqtt", "gateway", "resolver", "profiling")
 KEYS = dict(leaves(chart.read_yaml(os.path.join(CHART, "files", "keys.yaml"))))
 
@@ -95,6 +99,8 @@ class Values(unittest.TestCase):
         values = yaml.safe_load(ALL_ON)
         for path, value in settings.items():
             put(values, path, value)
+        if settings.keys() & VOLUME_SWITCHES:
+            values["config"]["jetstream"]["import"]["enabled"] = False  # it needs volumes
         text = template(values)
         files = re.findall(r"live-\w+\.conf: (\S+)", text)
         return text + "".join(base64.b64decode(each).decode() for each in files)

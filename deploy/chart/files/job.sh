@@ -27,4 +27,15 @@ generate_password() {  # secrets/NAME
     "$(printf %s "$secret" | jq .metadata.resourceVersion)" "$password" | update "$1"
 }
 
+wait_until_deleted() {  # RESOURCE/NAME...
+  for object; do
+    echo "Waiting until $object is deleted"
+    until [ "$(request "$object" -o /dev/null -w '%{http_code}')" = 404 ]; do sleep 1; done
+  done
+}
+
+finish_import() {  # configmaps/NAME
+  echo '{"data":{"finished":"true"}}' | update "$1"
+}
+
 "$@"

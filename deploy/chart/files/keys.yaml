@@ -1,5 +1,6 @@
 # The keys that values may have, checked by _values.tpl after $tplYaml is expanded.
 # A leaf names a type, or with "use" the right place of a misplaced key. "*" matches any key.
+# When absent, as a new key is with --reuse-values, a flag is false, an optOut true and a choice null.
 
 global:
   "*": any  # keys of parent charts
@@ -17,7 +18,7 @@ configMap: *object
 podDisruptionBudget: &optionalObject {<<: *object, enabled: flag}
 serviceAccount: *optionalObject
 extraResources: list
-systemUser: {enabled: flag, existingSecret: text, key: text, job: &part {merge: map, patch: list}}
+systemUser: {enabled: optOut, existingSecret: text, key: text, job: &part {merge: map, patch: list}}
 networkPolicy: {enabled: flag, clientsFrom: list, monitoringFrom: list}
 
 config:
@@ -33,7 +34,7 @@ config:
     port: port
     replicas: count
     lowerReplicasTo: any
-    noAdvertise: flag
+    noAdvertise: optOut
     routeURLs: {user: text, password: text, useFQDN: flag, k8sClusterDomain: text}
     tls: *tls
     name: use config.cluster.merge.name
@@ -55,6 +56,7 @@ config:
       storageClassName: use config.jetstream.fileStore.pvc.storageClassName
     memoryStore: {enabled: flag, maxSize: size, size: use config.jetstream.memoryStore.maxSize}
     leaveStreamsBehind: flag
+    import: {<<: *part, enabled: choice, url: text, args: list, accounts: {"*": env}}
     pvc: use config.jetstream.fileStore.pvc
     size: use config.jetstream.fileStore.pvc.size
     storageClassName: use config.jetstream.fileStore.pvc.storageClassName

@@ -9,6 +9,7 @@
   {{- include "rubus.prepareConfig" . -}}
   {{- include "rubus.prepareStatefulSet" . -}}
   {{- include "rubus.checkVolumes" . -}}
+  {{- include "rubus.prepareImport" . -}}
 {{- end -}}
 {{- end }}
 

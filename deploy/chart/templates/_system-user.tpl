@@ -64,7 +64,7 @@ valueFrom:
   secretKeyRef:
     {{- if .Values.systemUser.existingSecret }}
     name: {{ .Values.systemUser.existingSecret | quote }}
-    key: {{ .Values.systemUser.key | quote }}
+    key: {{ .Values.systemUser.key | default "password" | quote }}
     {{- else }}
     name: {{ include "rubus.fullname" . }}-system
     key: password

@@ -128,12 +128,12 @@
 {{- else if eq .type "env" -}}
   {{- if not (regexMatch `^($|\{|\[[{\]])` $text) }}{{ $expected = "a map, or a list of name and value" }}{{ end -}}
   {{- $value = $value | default dict -}}
-{{- else if eq .type "flag" "choice" -}}
+{{- else if eq .type "flag" "optOut" "choice" -}}
   {{- /* Upstream reads the string "false" as true, so its meaning is unclear. */ -}}
   {{- if not (has (toJson $value | lower) (list "true" `"true"` "1" "false" "0" "null" `""`)) -}}
     {{- $expected = "true or false, without quotes" -}}
   {{- end -}}
-  {{- if or $text (eq .type "flag") }}{{ $value = not (empty $value) }}{{ end -}}
+  {{- $value = empty $text | ternary (index (dict "flag" false "optOut" true) .type) (not (empty $value)) -}}
 {{- else if eq .type "port" "count" -}}
   {{- $least := eq .type "port" | ternary 1 0 -}}
   {{- $most := eq .type "port" | ternary 65535 99 -}}

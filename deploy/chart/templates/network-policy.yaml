@@ -20,6 +20,11 @@ spec:
     {{- with .clientsFrom }}
     from:
       {{- toYaml . | nindent 6 }}
+      {{- if $.rubus.importClaims }}
+      - podSelector:
+          matchLabels:
+            {{- include "rubus.selector" (list $ "import") | nindent 12 }}
+      {{- end }}
     {{- end }}
   {{- if include "rubus.isCluster" $ }}
   - ports:

@@ -477,7 +477,7 @@ metadata:
     app.kubernetes.io/name: nats
     app.kubernetes.io/version: 0.1.0
     helm.sh/chart: nats-0.1.0
-  name: nats-password-1fd5aa
+  name: nats-password-0ec655
 spec:
   backoffLimit: 1000
   template:
@@ -525,6 +525,17 @@ spec:
             # With the resource version, the update fails if another Job was faster.
             printf '{"metadata":{"resourceVersion":%s},"stringData":{"password":"%s"}}' \
               "$(printf %s "$secret" | jq .metadata.resourceVersion)" "$password" | update "$1"
+          }
+
+          wait_until_deleted() {  # RESOURCE/NAME...
+            for object; do
+              echo "Waiting until $object is deleted"
+              until [ "$(request "$object" -o /dev/null -w '%{http_code}')" = 404 ]; do sleep 1; done
+            done
+          }
+
+          finish_import() {  # configmaps/NAME
+            echo '{"data":{"finished":"true"}}' | update "$1"
           }
 
           "$@"

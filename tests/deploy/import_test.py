@@ -1,0 +1,86 @@
+#!/usr/bin/env python3
+"""When the chart imports an upstream release's streams, and with which logins.
+
+tests/bramble/migration.py runs the import itself.
+"""
+
+import unittest
+
+import chart
+from pods import data_of
+from upgrade_test import STREAMS, Release, changed
+
+IMPORTING = changed(STREAMS, "config.jetstream.import.enabled", True)
+
+
+def import_pods(objects):
+    return [each["spec"]["template"]["spec"] for (kind, name), each in sorted(objects.items())
+            if kind == "Job" and "-import-" in name]
+
+
+class Detection(Release):
+    def setUp(self):
+        super().setUp()
+        self.upgrade({}, self.old_chart("streams.yaml"))
+        for ordinal in range(4):  # the last is left from a larger cluster
+            self.api.add({"apiVersion": "v1", "kind": "PersistentVolumeClaim", "spec": {},
+                          "metadata": {"name": f"nats-js-nats-{ordinal}"}})
+
+    def test_jobs_and_gate_stay_until_the_import_has_finished(self):
+        for replicas in (3, 5):
+            self.upgrade(changed(STREAMS, "config.cluster.replicas", replicas))
+            self.assertEqual(
+                [pod["volumes"][0]["persistentVolumeClaim"]
+                 for pod in import_pods(self.api.objects)],
+                [{"claimName": f"nats-js-nats-{n}", "readOnly": True} for n in range(3)])
+            self.assertIn("wait-for-import", str(chart.pod_spec(self.api.objects)))
+        self.api.objects["ConfigMap", "nats-import"]["data"]["finished"] = "true"
+        for _ in range(2):
+            self.upgrade(changed(STREAMS, "config.cluster.replicas", 5))
+            self.assertEqual(import_pods(self.api.objects), [])
+            self.assertNotIn("wait-for-import", str(chart.pod_spec(self.api.objects)))
+
+    def test_stale_volumes_are_not_served_unasked_after_a_rollback(self):
+        self.upgrade(STREAMS)
+        self.helm("rollback", "nats", "1")
+        self.upgrade_is_refused(STREAMS, "delete pvc data-nats-disk-0 data-nats-disk-1")
+        notes = self.upgrade(changed(STREAMS, "config.jetstream.import.enabled", False))
+        self.assertIn("imports no streams", notes)
+
+    def test_an_import_that_cannot_connect_is_refused_while_nats_server_runs(self):
+        for merge, words in (({"$include": "users.conf"}, "import.accounts: "),
+                             ({"authorization": {"token": "$2a$11$hash"}}, r"accounts.\$G: "),
+                             ({"tls": {"cert_file": "a", "key_file": "b"}}, "import.url: ")):
+            self.upgrade_is_refused(changed(STREAMS, "config.merge", merge), words)
+        self.assertEqual(self.sets(), ["nats"])
+
+
+class Jobs(unittest.TestCase):
+    def test_each_account_is_imported_with_its_own_login(self):
+        values = changed(IMPORTING, "config.merge.accounts", {
+            "A": {"jetstream": "enabled", "users": [
+                {"user": "reader", "password": "r", "permissions": {"publish": "none"}},
+                {"user": "a", "password": "sesame"}]},
+            "B": {"jetstream": {}, "users": [{"user": "b", "password": "<< $NATS_PASSWORD >>"}]},
+            "CORE": {"users": [{"user": "c", "password": "c"}]}})
+        objects = chart.render(changed(values, "container.env.NATS_PASSWORD", "of-b"))
+        _, first, second = import_pods(objects)[0]["initContainers"]
+        self.assertEqual(first["args"][:6], ["import", "/data", "--account", "A", "--peers", "3"])
+        self.assertEqual(data_of(objects["Secret", "nats-import"]),
+                         {"0-NATS_USER": "a", "0-NATS_PASSWORD": "sesame", "1-NATS_USER": "b"})
+        self.assertNotIn("sesame", str(first))
+        self.assertIn({"name": "SERVER_NATS_PASSWORD", "value": "of-b"}, second["env"])
+        self.assertIn({"name": "NATS_PASSWORD", "value": "$(SERVER_NATS_PASSWORD)"}, second["env"])
+
+    def test_jobs_read_as_the_user_of_nats_server(self):
+        for user, path in ((0, "podTemplate.merge.spec.securityContext.fsGroup"),
+                           (1000, "podTemplate.merge.spec.securityContext.runAsUser"),
+                           (1000, "container.merge.securityContext.runAsUser")):
+            pod = import_pods(chart.render(changed(IMPORTING, path, 1000)))[0]
+            security = pod["securityContext"]
+            self.assertEqual((security["runAsUser"], security["runAsNonRoot"]), (user, user != 0))
+            self.assertNotIn("fsGroup", security)
+
+
+if __name__ == "__main__":
+    unittest.main()
