@@ -201,6 +201,11 @@ class Dashboard(ProcessCase):
         documents["/jsz"] = json.dumps(jsz)
         self.wait_for_text("who lacks something", "#stores tbody",
                            "apfel is away, birne is behind")
+        jsz["remote_streams"] = [{"account": "ORDERS", "name": "ELSEWHERE", "leader": "birne",
+                                  "replicas": 1, "state": {"messages": 77}}]
+        documents["/jsz"] = json.dumps(jsz)
+        self.wait_for_text("a stream of another server", "#stores tbody",
+                           r"ELSEWHERE\s*ORDERS\s*77")
 
     def documents_of_streams(self, last, now="2026-01-02T00:00:00Z"):
         documents = self.documents_of_a_cluster("", "")
