@@ -1,6 +1,6 @@
-// Backup archives. The input is read as an archive, and as the content of one, which gets it past
-// the S2 checksum. Properties: the result does not depend on the chunk size; messages are valid and
-// ascend; what was accepted survives both formats; compression is lossless.
+// Backup archives. The input is read as an archive, and again with its S2 checksums corrected.
+// Properties: the result does not depend on the chunk size; messages are valid and ascend; what was
+// accepted survives both formats; compression is lossless.
 #include <optional>
 #include <string>
 #include <vector>
@@ -74,19 +74,33 @@ void check_archive(std::string_view bytes) {
   }
 }
 
+// The content up to and including the first frame with an error. Without any, `input` itself.
+std::string content_of(std::string_view input) {
+  std::string content;
+  for (std::string_view rest = input; content.size() < item_size_max;) {
+    const std::size_t size = archive::read_s2_frame(rest, content).size;
+    if (size == 0) {
+      break;
+    }
+    rest.remove_prefix(size);
+  }
+  return content.empty() ? std::string(input) : content.substr(0, item_size_max / 4);
+}
+
 }  // namespace
 
 void run_target(std::string_view input) {
   check_archive(input);
   std::string compressed(archive::s2_stream_header);
-  archive::append_s2_frames(compressed, input);
+  const std::string content = content_of(input);
+  archive::append_s2_frames(compressed, content);
   std::string plain;
   for (std::string_view rest = compressed; !rest.empty();) {
     const archive::Parsed frame = archive::read_s2_frame(rest, plain);
     law(frame.size > 0, "a written frame can be read", frame.error);
     rest.remove_prefix(frame.size);
   }
-  law(plain == input, "compression is lossless");
+  law(plain == content, "compression is lossless");
   check_archive(compressed);
 }
 

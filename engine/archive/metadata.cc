@@ -15,7 +15,7 @@ namespace rubus::archive {
 namespace {
 
 constexpr std::string_view consumer_file_header = "\x16\x02";  // magic and version
-constexpr std::int64_t second = seconds(1).nanoseconds;
+constexpr std::int64_t nanoseconds_per_second = seconds(1).nanoseconds;
 
 WallTime valid_or_zero(WallTime time) { return is_valid_time(time) ? time : WallTime(); }
 
@@ -191,8 +191,8 @@ std::optional<ConsumerState> read_consumer_file(std::string_view file, std::size
     ConsumerState::Pending& pending = state.pending[at_most(sequence_max, state.ack_floor.stream)];
     pending.consumer_sequence = at_most(sequence_max, state.ack_floor.consumer);
     const std::uint64_t time = base_time - static_cast<std::uint64_t>(reader.signed_number());
-    pending.since =
-        valid_or_zero({time >> 33U == 0 ? static_cast<std::int64_t>(time) * second : 0});
+    pending.since = valid_or_zero(
+        {time >> 33U == 0 ? static_cast<std::int64_t>(time) * nanoseconds_per_second : 0});
   }
   for (left = at_most(entries_max); left > 0 && !reader.failed(); --left) {
     const std::uint64_t sequence = at_most(sequence_max, state.ack_floor.stream);
@@ -210,12 +210,13 @@ std::string consumer_file(const ConsumerState& state) {
   }
   writer.number(state.pending.size());
   if (!state.pending.empty()) {
-    const std::int64_t base_time = state.pending.begin()->second.since.nanoseconds / second;
+    const std::int64_t base_time =
+        state.pending.begin()->second.since.nanoseconds / nanoseconds_per_second;
     writer.signed_number(base_time);
     for (const auto& [sequence, pending] : state.pending) {
       writer.number(sequence - state.ack_floor.stream);
       writer.number(pending.consumer_sequence - state.ack_floor.consumer);
-      writer.signed_number(base_time - pending.since.nanoseconds / second);
+      writer.signed_number(base_time - pending.since.nanoseconds / nanoseconds_per_second);
     }
   }
   writer.number(state.redeliveries.size());

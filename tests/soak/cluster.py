@@ -21,6 +21,7 @@ class Cluster:
         self.folder, self.options = sandbox.folder, options
         self.volumes = volumes.KINDS[options.disk](sandbox, options.capacity)
         self.pods = [Pod(index, sandbox, self.volumes, options) for index in range(REPLICAS)]
+        self.restores = 0  # each repeats the name of a deleted stream
         self.restart(self.pods)
 
     def service(self):
@@ -98,7 +99,7 @@ class Cluster:
             "corruption reports": output.count("is corrupt"),  # no phase damages a file
             "crashes": sum(pod.crashes for pod in self.pods),
             "liveness kills": sum(pod.liveness_kills for pod in self.pods),
-            "leader changes": len(elections) - len(set(elections))})
+            "leader changes": len(elections) - len(set(elections)) - self.restores})
 
     def nats(self, pod, arguments):
         """Runs the CLI and returns its output. Without timing checks it gets a long timeout."""

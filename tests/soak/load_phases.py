@@ -122,6 +122,7 @@ def backup_and_restore(run):
         timed("backup", f"{stream} saved")
         cluster.delete_stream(stream)
         timed("restore", "saved")
+        cluster.restores += 1
     finally:
         shutil.rmtree(cluster.folder / "saved", ignore_errors=True)
     run.verify(acks)

@@ -230,6 +230,26 @@ TEST_P(TransferTest, AStreamIsHiddenWhileItIsRestored) {
   EXPECT_TRUE(has(result, R"("messages":4)") && has(result, R"("sealed":true)")) << result;
 }
 
+TEST_P(TransferTest, RestoredMessagesAreNotProcessedAgain) {
+  const std::string config = R"(,"allow_msg_counter":true,"republish":{"src":">","dest":"out.>"})";
+  const auto increment = [this] {
+    const int publisher = stage->shard.connect(R"({"verbose":false,"headers":true})");
+    stage->shard.send(publisher, "HPUB S.a inbox.a 27 27\r\nNATS/1.0\r\nNats-Incr: +5\r\n\r\n\r\n");
+    stage->shard.advance(milliseconds(100));
+    return between(stage->shard.take(stage->client), R"("val":")", "\"");
+  };
+  api("STREAM.CREATE.S", R"({"name":"S","subjects":["S.>"])" + config + "}");
+  ASSERT_EQ(increment(), "5");
+  const std::string bytes = receive_backup(begin_backup());
+  api("STREAM.DELETE.S");
+  const int watcher = stage->shard.connect();
+  stage->shard.send(watcher, "SUB out.> 1\r\n");
+  restore("S", bytes, config);
+  EXPECT_FALSE(has(stage->shard.take(watcher), "out.S.a"));
+  EXPECT_EQ(increment(), "10");
+  EXPECT_TRUE(has(stage->shard.take(watcher), "out.S.a"));
+}
+
 TEST_P(TransferTest, AnAbandonedRestoreLeavesNothing) {
   ask(begin_restore("S"), sample_archive(6, 10));
   stage->shard.advance(seconds(11));
