@@ -97,12 +97,13 @@ TEST(Bootstrap, one_seed_route_per_server_forms_a_cluster) {
       const RunResult result = create_stream_with(routes, seed);
       ASSERT_TRUE(result.is_good()) << testing::PrintToString(routes) << " seed " << seed << ": "
                                     << result.violations.front();
+      ASSERT_GT(result.acknowledged, 0U) << testing::PrintToString(routes) << " seed " << seed;
     }
   }
 }
 
 TEST(Bootstrap, two_seeds_that_do_not_name_each_other_form_no_cluster) {
-  EXPECT_FALSE(create_stream_with({"node0", "node1", "node0,node1"}, 2).is_good());
+  EXPECT_EQ(create_stream_with({"node0", "node1", "node0,node1"}, 2).acknowledged, 0U);
 }
 
 }  // namespace

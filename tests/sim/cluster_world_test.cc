@@ -53,8 +53,8 @@ TEST(ClusterWorld, two_nodes_bring_a_message_across) {
 
 TEST(ClusterWorld, a_subscription_confirmed_by_pong_is_known_to_every_shard) {
   std::string text =
-      "scenario 1\nseed 1\nknob turn_us 300\nnode shards=3\n"
-      "client latency_us=1\nclient latency_us=1\n0 0 open\n0 1 open\n";
+      "scenario 1\nseed 1\nknob turn_us 0\nnode shards=3\n"
+      "client latency_us=1 jitter_us=0\nclient latency_us=1 jitter_us=0\n0 0 open\n0 1 open\n";
   for (int round = 0; round < 100; ++round) {
     const int at = 40'000'000 + round * 10'000;
     const std::string name = std::to_string(round);
@@ -64,7 +64,7 @@ TEST(ClusterWorld, a_subscription_confirmed_by_pong_is_known_to_every_shard) {
         .append(" sid=")
         .append(name);
     text.append("\n").append(std::to_string(at)).append(" 0 ping\n");
-    text.append(std::to_string(at + round * 20))
+    text.append(std::to_string(at + round % 50))
         .append(" 1 publish ")
         .append(name)
         .append(" bytes=20\n");

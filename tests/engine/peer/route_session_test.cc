@@ -467,9 +467,14 @@ TEST(Sibling, the_other_shards_tell_of_their_own_clients_only) {
   const int client = harness.connect();
   EXPECT_EQ(harness.take(first), "INFO {\"connections_of\":\"$G\",\"connections\":1}\r\n");
   harness.take(third);
+  harness.take(client);
   harness.send(client, "SUB bar 1\r\nPING\r\n");
-  EXPECT_EQ(harness.take(first), "RS+ $G bar\r\n");
-  EXPECT_EQ(harness.take(third), "RS+ $G bar\r\n");
+  for (const int sibling : {first, third}) {
+    EXPECT_EQ(harness.take(sibling), "RS+ $G bar\r\nPING\r\n");
+    EXPECT_EQ(harness.take(client), "");
+    harness.send(sibling, "PONG\r\n");
+  }
+  EXPECT_TRUE(harness.take(client).starts_with("PONG\r\n"));
 }
 
 TEST(Sibling, clients_of_all_shards_are_told_the_addresses_of_the_cluster) {
