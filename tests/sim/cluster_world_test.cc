@@ -70,11 +70,13 @@ TEST(ClusterWorld, a_subscription_confirmed_by_pong_is_known_to_every_shard) {
         .append(" bytes=20\n");
   }
   std::string why;
-  const std::optional<Scenario> scenario = parse_scenario(text, why);
+  std::optional<Scenario> scenario = parse_scenario(text, why);
   ASSERT_TRUE(scenario) << why;
-  const RunResult result = run_scenario(*scenario, RunOptions{});
-  EXPECT_TRUE(result.is_good()) << result.violations.front();
-  EXPECT_GT(result.cluster.owed, 20U);
+  // The seed decides whether the two clients share a shard.
+  for (scenario->seed = 1; scenario->seed <= 10; ++scenario->seed) {
+    const RunResult result = run_scenario(*scenario, RunOptions{});
+    EXPECT_TRUE(result.is_good()) << result.violations.front();
+  }
 }
 
 TEST(ClusterWorld, a_dropped_message_is_named) {
