@@ -31,7 +31,8 @@ inline constexpr FeatureLevel consumer_events = 2;
 inline constexpr FeatureLevel stream_features = 2;  // its stream settings
 // RestoreEnded, EntryKind::consumer_restored, withheld payloads in checkpoints.
 inline constexpr FeatureLevel backups = 2;
-inline constexpr FeatureLevel skipped_message_ids = 2;  // SkippedEntry::message_id
+inline constexpr FeatureLevel skipped_message_ids = 2;   // SkippedEntry::message_id
+inline constexpr FeatureLevel timed_stream_updates = 2;  // StreamUpdateEntry::time
 // Memory streams off the disk: MemoryStreamReseeded, NodeFrame::replica_status.
 inline constexpr FeatureLevel memory_logs = 2;
 }  // namespace feature

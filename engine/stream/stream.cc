@@ -58,6 +58,7 @@ std::uint32_t Stream::size_of(const MessageView& message) const {
 std::uint64_t Stream::store(const MessageView& message, const PublishHeaders& headers) {
   ensure(message.time >= last_time_, "time does not run backwards in a stream");
   const std::uint32_t size = size_of(message);
+  const bool keeps_excess = config_.discard == Discard::new_messages && exceeds_limits();
   if (config_.allow_counters) {
     counters_.before_store(messages_, message);
   }
@@ -92,7 +93,9 @@ std::uint64_t Stream::store(const MessageView& message, const PublishHeaders& he
   while (on_subject > 0 && subject.messages > on_subject) {
     take(messages_.first_of(subject));
   }
-  keep_limits();
+  if (!keeps_excess) {
+    keep_limits();
+  }
   return sequence;
 }
 
@@ -183,18 +186,25 @@ void Stream::mark_purged(std::size_t count) {
   }
 }
 
-void Stream::keep_limits() {
+bool Stream::exceeds_limits() const {
   const auto exceeds = [](std::uint64_t value, std::int64_t most) {
     return most > 0 && value > static_cast<std::uint64_t>(most);
   };
-  while (exceeds(messages_.messages(), config_.max_messages) ||
-         (exceeds(bytes_, config_.max_bytes) && !messages_.empty())) {
+  return exceeds(messages_.messages(), config_.max_messages) ||
+         (exceeds(bytes_, config_.max_bytes) && !messages_.empty());
+}
+
+void Stream::keep_limits() {
+  while (exceeds_limits()) {
     take(messages_.first());
   }
 }
 
-void Stream::configure(StreamConfig config) {
+void Stream::configure(StreamConfig config, std::optional<WallTime> time) {
   ensure(config.name == config_.name, "a stream keeps its name");
+  if (time.has_value()) {  // a longer window must not revive ids
+    duplicates_.forget_before(*time - config_.duplicate_window);
+  }
   config_ = std::move(config);
   const std::uint64_t on_subject =
       static_cast<std::uint64_t>(std::max<std::int64_t>(0, config_.max_messages_per_subject));
@@ -213,7 +223,9 @@ void Stream::configure(StreamConfig config) {
       }
     }
   }
-  keep_limits();
+  if (!time.has_value() || config_.discard == Discard::old_messages) {
+    keep_limits();
+  }
 }
 
 bool Stream::remove(std::uint64_t sequence) {

@@ -4,9 +4,9 @@
 // carry out what a log says and never refuse, so that every replica and every restart comes to the
 // same state. Nothing here knows who asks, or where the bytes are. What leaves the stream is listed
 // in removed(), for consumers and for the store; whoever reads the list clears it.
-// Invariants: after each operation the stream is within its limits; bytes() is the sum over its
-// messages; timestamps decrease only across set_clock_back().
-// Source: jetstream_api.md sections 3 and 10.
+// Invariants: after each operation the stream is within its limits, unless they were lowered under
+// `discard: new`; bytes() is the sum over its messages; timestamps decrease only across
+// set_clock_back(). Source: jetstream_api.md sections 3 and 10.
 #pragma once
 
 #include <cstdint>
@@ -95,7 +95,8 @@ class Stream {
   const std::string& last_message_id() const { return last_message_id_; }
   // Stored messages keep their timestamps; message ids stay known for at most one more window.
   void set_clock_back(WallTime time);
-  void configure(StreamConfig config);
+  // With a `time`, a stream that discards new messages keeps what exceeds its new limits.
+  void configure(StreamConfig config, std::optional<WallTime> time = std::nullopt);
   // purge() applies `keep` to each subject of a filter, as stored log entries require. A request
   // counts over all matches; this returns the command that does so.
   PurgeCommand resolve_keep(PurgeCommand request) const;
@@ -147,6 +148,7 @@ class Stream {
   void take(std::uint64_t sequence);
   void roll_up(const StreamSubject& subject, std::uint64_t kept, std::string_view value);
   void mark_purged(std::size_t count);
+  bool exceeds_limits() const;
   void keep_limits();
   void empty_at_once();
   bool stays_for_ever(std::uint64_t sequence) const;

@@ -217,8 +217,7 @@ std::optional<ApiError> Stream::judge_room(const MessageView& message,
   if (config_.discard != Discard::new_messages) {
     return std::nullopt;
   }
-  std::uint64_t count = messages_.messages();
-  std::uint64_t bytes = bytes_ + size_of(message);
+  const std::uint64_t bytes = bytes_ + size_of(message);
   if (config_.max_messages_per_subject > 0) {
     const StreamSubject* const subject = messages_.subjects().find(message.subject);
     if (subject != nullptr &&
@@ -227,11 +226,11 @@ std::optional<ApiError> Stream::judge_room(const MessageView& message,
         return api_errors::store_failed.with("maximum messages per subject exceeded");
       }
       // It takes the place of the oldest on its subject.
-      --count;
-      bytes -= messages_.at(messages_.first_of(*subject)).size;
+      const bool grows = size_of(message) > messages_.at(messages_.first_of(*subject)).size;
+      return judge_total(config_, 0, grows ? bytes : 0);
     }
   }
-  return judge_total(config_, count + 1, bytes);
+  return judge_total(config_, messages_.messages() + 1, bytes);
 }
 
 }  // namespace rubus

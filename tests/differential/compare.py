@@ -6,7 +6,7 @@ import dataclasses
 import json
 import re
 
-from deliberate import DIFFERENCES, NO_REFERENCE, Case
+from deliberate import DIFFERENCES, NO_REFERENCE, Case, History
 
 ABSENT = "(absent)"
 TIME = re.compile(rb"2\d\d\d-\d\d-\d\dT[\d:.]+Z|(?<=\.)\d{19}(?=\.)")
@@ -89,17 +89,17 @@ def fields_of(step, messages):
     return fields
 
 
-def compare_step(played, ours, others):
+def compare_step(history, ours, others):
     """The fields whose value no reference has, and the listed difference that explains them."""
     cases = None
     for theirs, is_undisturbed in others:
         def differs(path, theirs=theirs):
             return ours.get(path, ABSENT) != theirs.get(path, ABSENT) and not any(
-                each.covers(Case(path, played, ours, theirs))
+                each.covers(Case(path, history, ours, theirs))
                 for each in DIFFERENCES if not each.diverges)
         if cases is None:
-            cases = [Case(path, played, ours, theirs) for path in ours | theirs if differs(path) and
-                     not (is_undisturbed and CLUSTER_ONLY.search(path))]
+            cases = [Case(path, history, ours, theirs) for path in ours | theirs
+                     if differs(path) and not (is_undisturbed and CLUSTER_ONLY.search(path))]
         else:
             cases = [case for case in cases
                      if is_undisturbed and CLUSTER_ONLY.search(case.path) or differs(case.path)]
@@ -124,8 +124,9 @@ def first_difference(sequence, trace, references, undisturbed=()):
         if not runs:
             return Difference(played, {}, trace, NO_REFERENCE)
         if trace[index] != runs[0][0][index]:
-            fields, listed = compare_step(played, fields_of(step, trace[index]), (
-                (fields_of(step, run[index]), is_undisturbed) for run, is_undisturbed in runs))
+            fields, listed = compare_step(
+                History(played, trace), fields_of(step, trace[index]),
+                ((fields_of(step, run[index]), is_undisturbed) for run, is_undisturbed in runs))
             if fields:
                 return Difference(played, fields, trace, listed)
     return None

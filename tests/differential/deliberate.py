@@ -1,6 +1,7 @@
 """The deliberate differences from nats-server. docs/compatibility.md states each reason."""
 
 import dataclasses
+import functools
 import re
 
 
@@ -16,10 +17,22 @@ class Deliberate:
 
 
 @dataclasses.dataclass
+class History:
+    sequence: object
+    trace: list  # of Rubus
+
+    @functools.cached_property
+    def lines(self):
+        """For each step, what was sent and the subjects of what Rubus sent back."""
+        return [f"{step} -> {[(each.subject, each.reply) for each in messages]}"
+                for step, messages in zip(self.sequence.steps, self.trace, strict=False)]
+
+
+@dataclasses.dataclass
 class Case:
     """A field that differs in the last step of a sequence, with all fields of both servers."""
     path: str
-    sequence: object
+    history: History
     our_fields: dict
     their_fields: dict
 
@@ -33,18 +46,85 @@ class Case:
 
     def sent(self, pattern):
         """Whether the last step matches."""
-        return re.search(pattern, str(self.sequence.steps[-1]))
+        return re.search(pattern, self.history.lines[-1])
 
-    def ever_sent(self, pattern):
-        return re.search(pattern, str(self.sequence.steps))
+    def after(self, *patterns):
+        """Whether steps match in this order. One step may match several patterns."""
+        left = list(patterns)
+        for line in self.history.lines:
+            while left and re.search(left[0], line):
+                left.pop(0)
+        return not left
+
+    def sibling(self, name):
+        """Rubus's value of another field of the same object."""
+        return self.our_fields.get(f"{self.path.rpartition('.')[0]}.{name}")
+
+    def changed_filter(self):
+        filters = {(name, *re.findall(r'"filter_subjects?":(".*?"|\[.*?\])', line)[:1])
+                   for line in self.history.lines
+                   for name in re.findall(r"CONSUMER\.CREATE\.S\.(\w+)", line)}
+        return len(filters) > len({each[0] for each in filters})
 
 
 NO_REFERENCE = Deliberate("nats-server elected no leader", "", diverges=True)
+
+DELIVERY, PURGE = r"JS\.ACK\.S\.", r"STREAM\.PURGE|Nats-Rollup"
+REMOVAL = PURGE + r'|MSG\.DELETE|Nats-TTL|"max_(msgs\w*|bytes|age)":\d|"interest"'
+PROGRESS = (r"^(pull|out\.P)|\.(delivered|ack_floor)\.|\.num_(\w*pending|redelivered|waiting)|"
+            r"NAKED|TERMINATED|MAX_DELIVERIES|METRIC")
+STATE = r"\.state\.|\.purged|\.storage$"
+
+
+def only_pending_differs(c):
+    """Of two ack subjects, or of num_pending itself."""
+    return c.path.endswith("num_pending") or (
+        str(c.ours).rpartition(".")[0] == str(c.theirs).rpartition(".")[0])
+
 
 DIFFERENCES = [
     Deliberate("The API level is 4", r"_nats\.level|api\.level"),
     Deliberate("An unused stream lists no deleted sequence 0", r"state\.(num_)?deleted$",
                lambda c: [0] in c.their_fields.values()),
-    Deliberate("`up_to_seq` may lie beyond the end of a file stream, as of a memory stream", "",
+    Deliberate("`up_to_seq` may lie beyond the end", "",
                lambda c: c.sent("up_to_seq") and "404 No Results" in c.their_fields.values()),
+    Deliberate("A reset is answered and audited like any request", "",
+               lambda c: c.sent("CONSUMER.RESET") and not c.their_fields),
+    Deliberate("A reset is answered and audited like any request", r"api\.(total|errors)",
+               lambda c: c.after("CONSUMER.RESET")),
+    Deliberate("A trace-only message gets no reply", "^reply",
+               lambda c: c.sent("Trace-Only") and not c.our_fields),
+    Deliberate("A publish is validated alike on one server and three", r"error\.err_code",
+               lambda c: c.ours in (10165, 10166) and c.sent("TTL': '(soon|0)'") or
+               c.ours == 10077 and c.theirs is None and c.after('"interest"'), diverges=True),
+    Deliberate("An advisory is sent once", "TERMINATED",
+               lambda c: c.ours is None and c.sent(r"\+TERM") and
+               c.after(DELIVERY, f"TERMINATED|acknowledge|{PURGE}", r"\+TERM")),
+    Deliberate("An advisory is sent once", "CONSUMER.PAUSE",
+               lambda c: c.ours is None and c.sent(r"API\.CONSUMER\.CREATE")),
+    Deliberate("A termination counts every delivery", r"TERMINATED.*deliveries",
+               lambda c: c.theirs and c.ours == c.theirs + 1 and not c.sent(r"\+TERM")),
+    Deliberate("A consumer's position moves only with its own messages",
+               r"(delivered|ack_floor)\.stream_seq|reset_seq",
+               lambda c: c.after(r"CONSUMER\.CREATE", PURGE) or
+               c.sibling("consumer_seq") == 0 and c.after("filter_subject")),
+    Deliberate("`num_pending` is exact", r"num_pending|\.ack$",
+               lambda c: only_pending_differs(c) and c.after("last_per_subject") and
+               c.after(REMOVAL + "|restart|step_down|RESET")),
+    Deliberate("A purge affects only the purged messages", PROGRESS,
+               lambda c: c.after(DELIVERY, PURGE), diverges=True),
+    Deliberate("Removing a message acknowledges no others", f"{PROGRESS}|{STATE}",
+               lambda c: c.after('"ack_policy":"all"', "TERMINATED") and c.after(REMOVAL),
+               diverges=True),
+    Deliberate("`last_per_subject` continues past a removed message", PROGRESS,
+               lambda c: c.after(r"CREATE\.S\..*last_per_subject") and c.after(REMOVAL),
+               diverges=True),
+    Deliberate("A new filter applies from the last delivery on", PROGRESS + r"|CONSUMER\.DELETED",
+               Case.changed_filter, diverges=True),
+    Deliberate("An interest stream drops unneeded messages at once", STATE + "|num_pending",
+               lambda c: (c.sent(r'STREAM\.UPDATE.*"interest"') and c.after(r"CONSUMER\.CREATED") or
+                          c.after('"interest"', "RESET")), diverges=True),
+    Deliberate("Consumers share their stream's leader and replicas",
+               r"LEADER_ELECTED|cluster\.(raft_group|system_account|traffic_account)",
+               lambda c: c.sent("'(step_down|restart)'") or c.after("inactive_threshold")),
 ]

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "engine/base/ensure.h"
+#include "engine/jetstream/catalogue/feature_gate.h"
 #include "engine/jetstream/host/publish_admission.h"
 #include "engine/jetstream/host/stream_expiry.h"
 
@@ -27,7 +28,7 @@ void StreamHost::begin() {
   if (group() == nullptr) {
     log_.open(stream().config().storage == StorageKind::memory);
   }
-  writer_.submit(StreamIdentity{account().name(), stream().created(), stream().config()});
+  writer_.submit(StreamUpdateEntry{{account().name(), stream().created(), stream().config()}});
   commits_.catch_up();
   if (group() == nullptr) {
     listen();
@@ -170,7 +171,11 @@ void StreamHost::configure(StreamConfig config) {
   const bool has_new_subjects =
       config.subjects != stream().config().subjects || stream().config().is_restoring;
   const bool has_new_retention = config.retention != stream().config().retention;
-  writer_.submit(StreamIdentity{account().name(), stream().created(), std::move(config)});
+  StreamUpdateEntry entry{{account().name(), stream().created(), std::move(config)}};
+  if (feature_level(context_) >= feature::timed_stream_updates) {
+    entry.time = stream().stamp(context_.step.wall);
+  }
+  writer_.submit(entry);
   if (has_new_retention && stream().config().retention == Retention::interest) {
     writer_.remove_unneeded();
   }

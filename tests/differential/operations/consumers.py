@@ -54,6 +54,8 @@ def create_consumer(g, name=None):
         if g.streams[g.stream].get("retention") != "workqueue" or g.chance(0.1):
             config |= g.some({"ack_policy": ["all", "all", "none"]}, 0.3)
             config |= random_start(g) if g.chance(0.35) else {}
+        if config.get("deliver_policy") == "last_per_subject" and "filter_subjects" not in config:
+            config.setdefault("filter_subject", "s.>")
         if g.chance(0.1):
             config |= {"name": config.pop("durable_name"), "inactive_threshold": LONG}
         if name == "P":

@@ -117,8 +117,9 @@ def message_expires(g):
 @operation(1, "streams", "consumers")
 def stream_ages(g):
     if g.allows("wait") and "subject_delete_marker_ttl" not in g.streams[g.stream]:
-        yield Step([stream_update(g, max_age=SHORT, duplicate_window=SHORT)], "wait",
-                   then=[stream_update(g)])
+        yield Step([{"do": "cancel_pulls"}], "wait")
+        yield stream_update(g, max_age=SHORT, duplicate_window=SHORT)
+        yield stream_update(g)
 
 
 @operation(3, "streams", "consumers", "accounts")

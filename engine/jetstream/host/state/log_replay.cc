@@ -52,7 +52,7 @@ bool LogReplay::dispatch(const StoredEntry& entry) {
     case EntryKind::sequences_skipped:
       return decode_and_apply<SkipToEntry>(reader);
     case EntryKind::stream_config:
-      return decode_and_apply<StreamIdentity>(reader);
+      return decode_and_apply<StreamUpdateEntry>(reader);
     case EntryKind::purged:
       return decode_and_apply<PurgedEntry>(reader);
     case EntryKind::deleted:

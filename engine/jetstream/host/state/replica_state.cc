@@ -74,11 +74,11 @@ bool ReplicaState::execute(const ClockSetBackEntry& entry) {
   return true;
 }
 
-bool ReplicaState::execute(const StreamIdentity& entry) {
-  if (entry.config.name != stream_.config().name) {
+bool ReplicaState::execute(const StreamUpdateEntry& entry) {
+  if (entry.identity.config.name != stream_.config().name) {
     return false;
   }
-  stream_.configure(entry.config);
+  stream_.configure(entry.identity.config, entry.time);
   return true;
 }
 

@@ -74,7 +74,7 @@ class ReplicaState {
   bool execute(const SkippedEntry& entry);
   bool execute(const SkipToEntry& entry);
   bool execute(const ClockSetBackEntry& entry);
-  bool execute(const StreamIdentity& entry);
+  bool execute(const StreamUpdateEntry& entry);
   bool execute(const PurgedEntry& entry);
   bool execute(const DeletedEntry& entry);
   bool execute(const ExpiredEntry& entry);

@@ -27,6 +27,21 @@ std::optional<StreamIdentity> read_stream_identity(std::string_view bytes) {
   return identity;
 }
 
+void StreamUpdateEntry::write(PackWriter& writer) const {
+  identity.write(writer);
+  if (time.has_value()) {
+    writer.signed_number(time->nanoseconds);
+  }
+}
+
+bool StreamUpdateEntry::read(PackReader& reader) {
+  const bool is_valid = identity.read(reader);
+  if (!reader.is_done()) {
+    time = WallTime{reader.signed_number()};
+  }
+  return is_valid && time.value_or(WallTime()).nanoseconds >= 0;
+}
+
 void SkippedEntry::write(PackWriter& writer) const {
   writer.signed_number(time.nanoseconds);
   if (message_id.has_value()) {

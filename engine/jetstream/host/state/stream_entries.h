@@ -28,6 +28,16 @@ struct StreamIdentity {
 // `bytes` starts with the kind and may continue after the identity.
 std::optional<StreamIdentity> read_stream_identity(std::string_view bytes);
 
+// A StreamIdentity as a log entry. From feature level 2 on, an update also has a time.
+struct StreamUpdateEntry {
+  static constexpr EntryKind kind = StreamIdentity::kind;
+  StreamIdentity identity;
+  std::optional<WallTime> time = std::nullopt;
+
+  void write(PackWriter& writer) const;
+  bool read(PackReader& reader);
+};
+
 // Encoded as described in message_view.h.
 struct MessageEntry {
   std::uint64_t sequence;
