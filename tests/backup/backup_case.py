@@ -3,6 +3,7 @@
 RUBUS_PEER names the nats-server binary; the default is the one that ./dev setup installs.
 """
 
+import functools
 import json
 import os
 import random
@@ -45,6 +46,12 @@ class BackupCase(upgrade_case.UpgradeCase):
         node.store = self.workspace.file(node.name)
         jetstream = f'jetstream {{ store_dir: "{node.store}", {store} }}\n'
         return [node.configure(cluster=None, top=jetstream + top).start()]
+
+    def request(self, client, subject, *arguments, **options):
+        """A nats-server cluster can confirm a consumer before every node knows its subjects."""
+        once = functools.partial(super().request, client, subject, *arguments, **options)
+        is_for_consumer = subject.startswith(("$JS.API.CONSUMER.MSG.NEXT.", "$JS.ACK."))
+        return sp.wait_until(once, subject) if is_for_consumer else once()
 
     def nats(self, node, *arguments, succeeds=True):
         done = subprocess.run(
