@@ -192,7 +192,12 @@ bool AccountImports::on_request(std::uint32_t number, const MessageSource& sourc
   if (!reply.empty() && reply.substr(0, acknowledgement_prefix.size()) != acknowledgement_prefix) {
     ServiceResponses& responses = exporter.responses(accounts_);
     key = responses.expect(importer_, reply, asked.terms);
-    message.set_reply(responses.subject_of(*key));
+    const bool is_pull_to_first_shard =
+        accounts_.step.options->shard.index != 0 &&
+        message.command().subject.starts_with("$JS.API.CONSUMER.MSG.NEXT.") &&
+        is_valid_literal(reply);
+    message.set_reply(is_pull_to_first_shard ? responses.subject_naming_requester(*key)
+                                             : responses.subject_of(*key));
   }
   const RequestInfo info = info_for(asked, source);
   message.set_headers(accounts_.step.pool,

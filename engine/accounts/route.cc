@@ -1,19 +1,29 @@
 #include "engine/accounts/route.h"
 
 #include "engine/accounts/service_responses.h"
+#include "engine/peer_links.h"
 
 namespace rubus {
 
 // A Route serves one reply subject here, so the importer never changes.
-const MatchResult& Route::follow_import(const Account& exporter) {
-  if (wanted_.services.size() != 1 ||
-      wanted_.services.front()->service->kind != ServiceKind::import_response) {
+const MatchResult& Route::follow_import(Accounts& accounts, const Account& exporter) {
+  std::pair<const Account*, std::string_view> requester;
+  const bool is_on_this_shard =
+      wanted_.services.size() == 1 &&
+      wanted_.services.front()->service->kind == ServiceKind::import_response;
+  if (is_on_this_shard) {
+    requester = exporter.known_responses()->requester_of(subject_);
+  } else if (wanted_.peers.size() == 1 &&
+             peer_kind_of(*wanted_.peers.front()) == ConnectionKind::sibling) {
+    requester = ServiceResponses::requester_named_in(accounts, subject_);
+  }
+  const auto [importer, reply] = requester;
+  if (importer == nullptr && !is_on_this_shard) {
     return wanted_;
   }
   if (in_importer_ == nullptr) {
     in_importer_ = std::make_unique<Route>();
   }
-  const auto [importer, reply] = exporter.known_responses()->requester_of(subject_);
   if (importer == nullptr) {
     *in_importer_ = Route();
     return in_importer_->wanted_;

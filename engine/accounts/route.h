@@ -31,13 +31,14 @@ class Route {
 
   // Like find(), but follows the reply subject of a service import back to the requester's account,
   // to tell whether the requester still reads. Messages must still be sent to find()'s result.
-  const MatchResult& find_requester(const Account& account, std::string_view reply) {
+  const MatchResult& find_requester(Accounts& accounts, const Account& account,
+                                    std::string_view reply) {
     const MatchResult& direct = find(account, reply);
-    return direct.services.empty() ? direct : follow_import(account);
+    return reply.starts_with("_R_.") ? follow_import(accounts, account) : direct;
   }
 
  private:
-  const MatchResult& follow_import(const Account& exporter);
+  const MatchResult& follow_import(Accounts& accounts, const Account& exporter);
 
   const Account* account_ = nullptr;  // only compared
   std::string subject_;

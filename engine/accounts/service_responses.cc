@@ -16,6 +16,7 @@ namespace {
 
 constexpr std::size_t prefix_digits = 6;
 constexpr std::size_t key_digits = 10;
+constexpr std::string_view account_name_digits = "0123456789abcdef";
 constexpr std::uint64_t keys = 839'299'365'868'340'224U;  // 62 to the power of key_digits
 
 void append_digits(std::string& text, std::uint64_t number, std::size_t count) {
@@ -26,6 +27,7 @@ void append_digits(std::string& text, std::uint64_t number, std::size_t count) {
 }
 
 std::optional<std::uint64_t> number_of(std::string_view text) {
+  text = text.substr(0, text.find('.'));
   if (text.size() != key_digits) {
     return std::nullopt;
   }
@@ -74,6 +76,32 @@ std::string ServiceResponses::subject_of(Key key) const {
   std::string subject = prefix_;
   append_digits(subject, key, key_digits);
   return subject;
+}
+
+std::string ServiceResponses::subject_naming_requester(Key key) const {
+  const Response* const response = pending_.find(key);
+  ensure(response != nullptr, "the response is expected");
+  std::string subject = subject_of(key).append(".");
+  for (const char byte : response->importer->name()) {
+    subject.push_back(account_name_digits[static_cast<unsigned char>(byte) / 16U]);
+    subject.push_back(account_name_digits[static_cast<unsigned char>(byte) % 16U]);
+  }
+  return subject.append(".").append(response->reply);
+}
+
+std::pair<const Account*, std::string_view> ServiceResponses::requester_named_in(
+    Accounts& accounts, std::string_view subject) {
+  constexpr std::size_t begin = std::string_view("_R_.").size() + prefix_digits + key_digits + 2;
+  const std::size_t end = subject.find('.', begin);
+  if (end == std::string_view::npos) {
+    return {};
+  }
+  std::string name;
+  for (std::size_t at = begin; at + 1 < end; at += 2) {
+    name.push_back(static_cast<char>(account_name_digits.find(subject[at]) * 16 +
+                                     account_name_digits.find(subject[at + 1])));
+  }
+  return {accounts.find(name), subject.substr(end + 1)};
 }
 
 ServiceResponses::Key ServiceResponses::expect(Account& importer, std::string_view reply,

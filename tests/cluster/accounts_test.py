@@ -167,7 +167,7 @@ class Messages(ServerCase):
         self.check_imports(self.clients(self.stream_mesh(top=IMPORTS), "b"), 3)
 
     def test_an_abandoned_pull_of_another_account_takes_no_message(self):
-        reader = self.single(IMPORTS).connect("b")
+        reader = self.clients([self.single(IMPORTS)] * 2, "b")[1]  # on the second shard, if any
         self.create(reader, replicas=1)
         self.ask(reader, "CONSUMER.CREATE.S.C", json.dumps(
             {"stream_name": "S", "config": {"durable_name": "C", "ack_policy": "explicit"}}))

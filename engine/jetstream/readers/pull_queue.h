@@ -75,7 +75,7 @@ class PullQueue {
 
  private:
   const MatchResult& requester(Pull& pull) {
-    return pull.route.find_requester(account_, pull.reply);
+    return pull.route.find_requester(context_.accounts, account_, pull.reply);
   }
   using Pulls = std::deque<std::unique_ptr<Pull>>;
 
