@@ -53,6 +53,20 @@ class Backups(BackupCase):
                 message = self.request(client, "$JS.API.CONSUMER.MSG.NEXT.S.C", "1", wait_s=20)
                 self.assertEqual(message.reply.split(".")[-5], str(count))
 
+    def test_a_replicated_memory_stream_is_restored(self):
+        node = self.servers(rubus(), 3)[0]
+        client = node.connect()
+        self.add_stream(client, "S", 3, storage="memory")
+        self.add_consumer(client, "S", "C", ack_wait=10**12)
+        for ack in (True, False):
+            self.put(client, "S.a")
+            self.fetch(client, "S", "C", ack=ack)
+        expected = self.describe_all(client)
+        self.nats(node, "account", "backup", "--force", "saved")
+        self.must(client, "STREAM.DELETE.S")
+        self.nats(node, "account", "restore", "saved")
+        self.assert_holds(client, expected)
+
     def test_a_corrupt_message_fails_the_backup(self):
         (node,) = self.servers(rubus())
         client = node.connect()
