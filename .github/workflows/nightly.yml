@@ -22,6 +22,7 @@ jobs:
           - {name: tsan, command: ./dev sanitize thread}
           - {name: cross, command: ./dev cross}
           - {name: mutants, command: ./dev mutants}
+          - {name: differential, command: ./dev differential}
           - {name: upheaval, command: ./dev upheaval --seconds 300}
           - {name: upgrade, command: ./dev upgrade}
           - {name: backups, command: ./dev backups}
@@ -48,6 +49,7 @@ jobs:
           if-no-files-found: ignore
           path: |
             build/cross
+            build/differential
             build/fuzz-findings
             build/sanitizer-reports
             build/simulation

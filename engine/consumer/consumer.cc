@@ -215,7 +215,7 @@ std::optional<NextMessage> Consumer::next(const Stream& stream, std::uint64_t la
   is_looking_ = false;
   collect_due(now);
   while (!pending_.queued().empty()) {
-    const PendingMessage message = *pending_.find(*pending_.queued().begin());
+    const PendingMessage message = *pending_.find(pending_.next_queued());
     if (!pending_.is_last_delivery(message.deliveries)) {
       return NextMessage{message.sequence, message.deliveries + 1};
     }

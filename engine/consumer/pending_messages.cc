@@ -28,7 +28,7 @@ std::optional<PendingMessage> PendingMessages::find(std::uint64_t sequence) cons
 }
 
 std::uint64_t PendingMessages::memory_bytes() const {
-  return entries_.size() * 72 + (queued_.size() + exhausted_.size()) * 16;
+  return entries_.size() * 80 + queued_.size() * 40 + exhausted_.size() * 16;
 }
 
 Duration PendingMessages::timeout(const Entry& entry) const {
@@ -48,9 +48,16 @@ bool PendingMessages::is_last_delivery(std::uint32_t deliveries) const {
   return config_.max_deliver > 0 && deliveries >= config_.max_deliver;
 }
 
+void PendingMessages::enqueue(Entries::value_type& each, Instant time) {
+  each.second.queued_at = time;
+  queued_.insert(each.first);
+  queue_order_.emplace(time, each.first);
+}
+
 void PendingMessages::unlist(const Entries::value_type& each) {
   if (each.second.is_stopped) {
     queued_.erase(each.first);
+    queue_order_.erase({each.second.queued_at, each.first});
     exhausted_.erase(each.first);
   }
 }
@@ -73,7 +80,7 @@ void PendingMessages::put(const PendingMessage& message, const EventTime& time) 
   entry.started = time.now - age;
   entry.is_stopped = entry.is_nak && length == Duration();
   if (entry.is_stopped) {
-    queued_.insert(message.sequence);
+    enqueue(*at, entry.started);
   } else {
     next_due_ = std::min(next_due_, entry.started + length);
   }
@@ -89,6 +96,7 @@ void PendingMessages::erase(std::uint64_t sequence) {
 void PendingMessages::clear() {
   entries_.clear();
   queued_.clear();
+  queue_order_.clear();
   exhausted_.clear();
   next_due_ = Instant::never();
 }
@@ -115,7 +123,7 @@ std::vector<PendingMessage> PendingMessages::collect_due(Instant now) {
       at_limit.push_back(describe(each));
     } else {
       entry.is_stopped = true;
-      queued_.insert(each.first);
+      enqueue(each, now);
     }
   }
   return at_limit;
@@ -124,8 +132,8 @@ std::vector<PendingMessage> PendingMessages::collect_due(Instant now) {
 void PendingMessages::exhaust(std::uint64_t sequence) {
   const auto found = entries_.find(sequence);
   ensure(found != entries_.end(), "only a pending message reaches max_deliver");
+  unlist(*found);
   found->second.is_stopped = true;
-  queued_.erase(sequence);
   exhausted_.insert(sequence);
 }
 

@@ -105,6 +105,8 @@ def compare_step(history, ours, others):
                      if is_undisturbed and CLUSTER_ONLY.search(case.path) or differs(case.path)]
         if not cases:
             return {}, None
+    if any(case.path.endswith("cluster.leader") and case.theirs is None for case in cases):
+        return {"leader": ("elected", ABSENT)}, NO_REFERENCE
     cases.sort(key=lambda case: not case.path.endswith(("err_code", "status")))
     listed = next((each for each in DIFFERENCES if any(map(each.covers, cases))), None)
     return {case.path: (ours.get(case.path, ABSENT), case.their_fields.get(case.path, ABSENT))
@@ -118,7 +120,7 @@ def first_difference(sequence, trace, references, undisturbed=()):
         played = dataclasses.replace(sequence, steps=sequence.steps[:index + 1])
         if trace[index] is None:
             return Difference(played, {"leader": (ABSENT, "elected")}, trace)
-        if step.event == "restart" and '"storage":"memory"' in str(played.steps):
+        if step.event == "restart" and '"storage":"memory"' in str(played.steps[0]):
             runs = [run for run in runs if not run[1]]  # this restart has to be visible
         runs = [run for run in runs if run[0][index] is not None]
         if not runs:

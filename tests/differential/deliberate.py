@@ -82,6 +82,12 @@ def only_pending_differs(c):
         str(c.ours).rpartition(".")[0] == str(c.theirs).rpartition(".")[0])
 
 
+def leader_moved(c):
+    return any("STREAM.LEADER_ELECTED" in path and
+               (path not in c.their_fields and not ("#0" in path and c.sent("STREAM.CREATED")) or
+                c.sent("'step_down'")) for path in c.our_fields)
+
+
 DIFFERENCES = [
     Deliberate("The API level is 4", r"_nats\.level|api\.level"),
     Deliberate("An unused stream lists no deleted sequence 0", r"state\.(num_)?deleted$",
@@ -109,8 +115,24 @@ DIFFERENCES = [
                lambda c: c.after(r"CONSUMER\.CREATE", PURGE) or
                c.sibling("consumer_seq") == 0 and c.after("filter_subject")),
     Deliberate("`num_pending` is exact", r"num_pending|\.ack$",
-               lambda c: only_pending_differs(c) and c.after("last_per_subject") and
-               c.after(REMOVAL + "|restart|step_down|RESET")),
+               lambda c: only_pending_differs(c) and (
+                   c.after("opt_start_seq|RESET") or
+                   c.after("last_per_subject") and c.after(REMOVAL + "|restart|step_down"))),
+    Deliberate("The ack floor passes dead letters and removed messages", r"ack_floor\.\w+_seq",
+               lambda c: c.after("MAX_DELIVERIES") and (c.ours or 0) > (c.theirs or 0) or
+               c.after(r"STREAM\.UPDATE.*TERMINATED")),
+    Deliberate("A restart is invisible to a consumer", PROGRESS,
+               lambda c: c.after("opt_start_seq|RESET", "'restart'"), diverges=True),
+    Deliberate("A cancelled pull is never pinned", r"\.PINNED",
+               lambda c: c.ours is None and c.after("'(step_down|restart)'"), diverges=True),
+    Deliberate("An audit event always has the request", r"API#\d\.request",
+               lambda c: c.theirs is None and c.path.replace("request", "type") in c.their_fields),
+    Deliberate("Stream leaders spread by themselves", "LEADER_ELECTED|^reply",
+               lambda c: leader_moved(c) and c.theirs is None and (
+                   "LEADER" in c.path or re.search("stream_(create|update)", c.our_fields.get(
+                       re.sub(r"(#\d+).*", r"\1.type", c.path), "")))),
+    Deliberate("Stream leaders spread by themselves", "",
+               lambda c: leader_moved(c) and not c.sent("'(step_down|restart)'"), diverges=True),
     Deliberate("A purge affects only the purged messages", PROGRESS,
                lambda c: c.after(DELIVERY, PURGE), diverges=True),
     Deliberate("Removing a message acknowledges no others", f"{PROGRESS}|{STATE}",

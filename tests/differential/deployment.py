@@ -32,9 +32,9 @@ class Topology:
 
 
 TOPOLOGIES = {each.name: each for each in (
-    Topology("cluster", 15, nodes=3),
-    Topology("cluster-import", 5, nodes=3, imports=True),
-    Topology("single", 50),
+    Topology("cluster", 8, nodes=3),
+    Topology("cluster-import", 2, nodes=3, imports=True),
+    Topology("single", 60),
     Topology("shards", 15, shards=2),
     Topology("import", 10, imports=True),
     Topology("shards-import", 5, shards=2, imports=True))}

@@ -84,6 +84,13 @@ command_sanitize() {
   fi
 }
 
+command_differential() {
+  setup_build
+  setup_control
+  [[ " $* " =~ \ (--server|--help|-h)[\ =] ]] || build release rubus
+  exec python3 tests/differential/differential.py --server "$root/build/release/rubus" "$@"
+}
+
 command_upheaval() {
   local seconds
   seconds=$(number_option --seconds 30 "$@")

@@ -1,0 +1,112 @@
+"""Fixed values for faults that random sequences found, and for options that they do not set."""
+
+import json
+
+import deployment  # noqa: F401  (puts the cluster harness on the path)
+from cluster_case import main, sp
+from streams_test import StreamCase
+
+
+class Regressions(StreamCase):
+    def start(self, top="", user=None):
+        top += f'\njetstream {{ store_dir: "{self.workspace.file("store")}" }}'
+        self.client = self.node().configure(cluster=None, top=top).start().connect(user)
+
+    def crash(self):
+        self.nodes[0].kill()
+        self.nodes[0].start().server.wait_for("JetStream is ready")
+        self.client = self.nodes[0].connect()
+
+    def api(self, subject, **body):
+        return self.ask(self.client, subject, json.dumps(body))
+
+    def put(self, subject, header="Color: red"):
+        headers = f"NATS/1.0\r\n{header}\r\n\r\n".encode()
+        return json.loads(self.request(self.client, subject, "x", headers, sp.DEADLINE_S).payload)
+
+    def filled(self, replicas=1, **fields):
+        config = self.create(self.client, replicas=replicas, **fields)["config"]
+        for key in ("a", "b", "c.d", "e"):
+            self.put("s." + key)
+        self.api("CONSUMER.CREATE.S.C", stream_name="S",
+                 config={"durable_name": "C", "ack_policy": "explicit"})
+        return config
+
+    def fetch(self):
+        return self.request(self.client, "$JS.API.CONSUMER.MSG.NEXT.S.C", wait_s=sp.DEADLINE_S)
+
+    def assert_subjects(self, *expected):
+        """Now, and after replaying the log."""
+        for _ in range(2):
+            state = self.api("STREAM.INFO.S", subjects_filter=">")["state"]
+            self.assertEqual(tuple(state["subjects"]), expected)
+            self.crash()
+
+    def test_equal_inboxes_of_two_accounts_get_their_own_replies(self):
+        self.start("accounts { A { jetstream: on, users: [{user: a, password: a}] }\n"
+                   "B { jetstream: on, users: [{user: b, password: b}] } }", "a")
+        for client in (self.client, self.nodes[0].connect("b")):
+            client.sub("inbox").pub("$JS.API.INFO", reply="inbox")
+            self.assertIn(b"account_info", client.message().payload)
+
+    def test_lower_limits_delete_nothing_under_discard_new(self):
+        self.start()
+        config = self.filled(discard="new", max_msgs_per_subject=1)
+        self.api("STREAM.UPDATE.S", **config | {"max_msgs": 2})
+        self.assertEqual(self.put("s.b")["seq"], 5)
+        self.assertIn("error", self.put("s.new"))
+        self.assert_subjects("s.a", "s.b", "s.c.d", "s.e")
+
+    def test_a_switch_to_interest_removes_only_acknowledged_messages(self):
+        self.start()
+        config = self.filled()
+        self.fetch()
+        self.request(self.client, self.fetch().reply)
+        self.api("STREAM.UPDATE.S", **config | {"retention": "interest"})
+        self.assert_subjects("s.a", "s.c.d", "s.e")
+
+    def test_keep_and_rollup_expand_wildcards(self):
+        self.start()
+        self.filled(allow_rollup_hdrs=True)
+        self.assertEqual(self.api("STREAM.PURGE.S", filter="s.*", keep=2)["purged"], 1)
+        self.put("s.*", "Nats-Rollup: sub")
+        self.assert_subjects("s.*", "s.c.d")
+
+    def test_the_id_of_a_skipped_message_survives_a_crash(self):
+        self.start()
+        self.create(self.client, replicas=1, retention="interest")
+        self.put("s.a", "Nats-Msg-Id: 1")
+        self.crash()
+        self.assertTrue(self.put("s.a", "Nats-Msg-Id: 1")["duplicate"])
+
+    def test_a_key_expires_before_the_marker_ttl_with_a_history_of_one(self):
+        self.start()
+        self.filled(max_msgs_per_subject=1, subject_delete_marker_ttl=3600 * 10**9)
+        self.put("s.a", "Nats-TTL: 1s")
+        sp.wait_until(lambda: self.api("STREAM.INFO.S")["state"]["last_seq"] == 6, "the marker")
+
+    def test_redeliveries_follow_the_order_of_naks(self):
+        self.start()
+        self.filled()
+        for message in reversed([self.fetch(), self.fetch()]):
+            self.request(self.client, message.reply, "-NAK")
+        self.assertEqual([self.fetch().subject, self.fetch().subject], ["s.b", "s.a"])
+
+    def test_scoped_acks_and_max_ha_assets_in_a_cluster(self):
+        nodes = self.stream_mesh(top="feature_flags { js_ack_fc_v2: true }",
+                                 store="limits { max_ha_assets: 1 }")
+        self.client = nodes[0].connect()
+        self.filled(replicas=3)
+        for node in nodes:
+            self.client = node.connect()
+            reply = self.fetch().reply
+            self.assertRegex(reply, r"^\$JS\.ACK\._\.szMpdrwD\.S\.C(\.\d+){5}$")
+            self.request(self.client, reply)
+        self.assertEqual(self.api("CONSUMER.INFO.S.C")["ack_floor"]["stream_seq"], 3)
+        refused = self.api("STREAM.CREATE.T", name="T", num_replicas=3)
+        self.assertEqual(refused["error"]["err_code"], 10005)
+        self.create(self.client, "T", 1)
+
+
+if __name__ == "__main__":
+    main()
