@@ -70,7 +70,9 @@ ServiceResponses& Account::responses(Accounts& accounts) {
 // Wishes of clients and peers follow into the accounts that export what is wanted.
 void Account::follow_imports(Subscription& subscription) {
   if (imports_->has_streams() &&
-      (subscription.kind == SubscriptionKind::client || is_leaf_wish(subscription))) {
+      (subscription.kind == SubscriptionKind::client || is_leaf_wish(subscription) ||
+       (subscription.kind == SubscriptionKind::service &&
+        subscription.service->kind == ServiceKind::inbox))) {
     imports_->add_shadows(subscription);
   }
 }

@@ -108,7 +108,16 @@ void Accounts::set_up(Account& account, const std::vector<ImportProblem>& proble
   const AccountOptions& own = found == nullptr ? none : *found;
   account.limits = own.limits;
   account.tell_connections();
-  account.set_mappings(own.mappings, step.cluster_name);
+  std::vector<MappingOptions> mappings = own.mappings;
+  if (const JetstreamOptions& jetstream = step.options->jetstream;
+      jetstream.enabled && !jetstream.domain.empty() && !account.is_system()) {
+    // A client writes to a bucket of another domain under that domain's API prefix.
+    const std::string source = "$JS." + jetstream.domain + ".API.$KV.>";
+    if (std::ranges::find(mappings, source, &MappingOptions::source) == mappings.end()) {
+      mappings.push_back({source, {{"$KV.>", 100, {}}}});
+    }
+  }
+  account.set_mappings(mappings, step.cluster_name);
   const std::vector<ImportProblem> own_problems =
       found == nullptr ? std::vector<ImportProblem>()
                        : problems_of(problems, static_cast<std::size_t>(found - effective_.data()));

@@ -53,9 +53,13 @@ std::optional<AckSubject> read_ack_subject(std::string_view subject) {
     return std::nullopt;
   }
   const std::size_t first = 2 + (count == tokens_of_old_form ? 0 : added_by_new_form);
-  return AckSubject{tokens[first], tokens[first + 1], parse_unsigned(tokens[first + 3]),
+  return AckSubject{tokens[first],
+                    tokens[first + 1],
+                    parse_unsigned(tokens[first + 3]),
                     parse_unsigned(tokens[first + 4]).value_or(0),
-                    static_cast<std::uint32_t>(parse_unsigned(tokens[first + 2]).value_or(0))};
+                    static_cast<std::uint32_t>(parse_unsigned(tokens[first + 2]).value_or(0)),
+                    tokens[first + 5],
+                    tokens[first + 6]};
 }
 
 Ack read_ack(std::string_view payload) {

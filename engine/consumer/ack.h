@@ -20,6 +20,8 @@ struct AckSubject {
   std::optional<std::uint64_t> sequence;  // of the stream; nothing: no number stands there
   std::uint64_t consumer_sequence = 0;
   std::uint32_t deliveries = 0;
+  std::string_view time = {};
+  std::string_view pending = {};
 };
 
 // Nothing: no message is named like that.

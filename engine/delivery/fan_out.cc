@@ -7,6 +7,7 @@
 #include "engine/delivery/stored_subject.h"
 #include "engine/peer/peer_link.h"
 #include "engine/peer/route_backlog.h"
+#include "engine/routing/inbox_service.h"
 
 namespace rubus {
 
@@ -88,6 +89,9 @@ bool offer_imported(const FanOut& fan, const Subscription& original, Account& im
   message.set_subject(shadow.rule->here_of(fan.publish.subject));
   if (original.kind == SubscriptionKind::client) {
     return original.session->deliver(original, message.command(), fan.source.client);
+  }
+  if (original.kind == SubscriptionKind::service) {
+    return deliver_to_inbox(*original.service, message.command());
   }
   return offer_imported(fan, original, shadow.home->importer(), message.command().subject);
 }

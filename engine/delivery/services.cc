@@ -4,6 +4,7 @@
 #include "engine/accounts/service_responses.h"
 #include "engine/delivery.h"
 #include "engine/delivery/stored_subject.h"
+#include "engine/routing/inbox_service.h"
 #include "engine/wire/flow_control.h"
 #include "engine/wire/header_edit.h"
 
@@ -40,6 +41,8 @@ bool Delivery::call(const Service& service, const MessageSource& source,
       return service.account->known_responses()->on_response(source, publish);
     case ServiceKind::system_request:
       return ask_system(service, source, publish);
+    case ServiceKind::inbox:
+      return deliver_to_inbox(service, publish);
     case ServiceKind::stream:
     case ServiceKind::jetstream: {
       const bool is_stream = service.kind == ServiceKind::stream;

@@ -9,6 +9,7 @@
 #include "engine/jetstream/api/stream_lifecycle.h"
 #include "engine/jetstream/context/ack_scope.h"
 #include "engine/jetstream/host/advisories.h"
+#include "engine/jetstream/host/sourcing/stream_sources.h"
 #include "engine/jetstream/quarantine.h"
 #include "engine/jetstream/replication/replication.h"
 #include "engine/routing/subject.h"
@@ -111,6 +112,11 @@ void JetStream::set_up_accounts() {
 void JetStream::on_options() {
   if (state_ != State::off) {
     set_up_accounts();
+  }
+  for (const auto& [number, host] : streams_.all()) {
+    if (host->sources() != nullptr) {
+      host->sources()->renew_imports();
+    }
   }
 }
 

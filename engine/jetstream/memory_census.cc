@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "engine/base/text_number.h"
+#include "engine/jetstream/host/sourcing/stream_sources.h"
 
 namespace rubus {
 
@@ -38,6 +39,7 @@ void MemoryCensus::count() {
     for (const auto& [name, consumer] : host->consumers()) {
       bytes += consumer->memory_bytes();
     }
+    bytes += host->sources() == nullptr ? 0 : host->sources()->memory_bytes();
     total += bytes;
     visited += 4 * (1 + host->consumers().size()) + stream.messages().page_count();
     if (bytes > largest_bytes) {

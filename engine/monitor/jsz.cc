@@ -5,6 +5,7 @@
 #include <optional>
 
 #include "engine/jetstream/api/asset_info.h"
+#include "engine/jetstream/host/sourcing/stream_sources.h"
 #include "engine/monitor/jetstream_stats.h"
 #include "engine/monitor/meta_group.h"
 #include "engine/monitor/stream_walk.h"
@@ -179,6 +180,9 @@ class AccountsWriter {
       write_stream_config(json_, "config", stream.config(), nullptr);
     }
     write_stream_state(json_, walk_.stream(), {});
+    if (const StreamSources* const sources = walk_.stream().sources()) {
+      sources->write_info(json_);
+    }
   }
   void end_stream() {
     if (has_consumers_) {

@@ -16,6 +16,7 @@ enum class ServiceKind : std::uint8_t {
   system_request,   // $SYS.REQ.…
   stream,           // what a stream stores
   jetstream,        // requests to the API of JetStream, acknowledgements
+  inbox,            // inbox_service.h
 };
 
 struct Service {

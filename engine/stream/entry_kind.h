@@ -24,6 +24,7 @@ enum class EntryKind : std::uint8_t {
   memory_consumers_lost = 14,  // a standalone server restarted; their messages stay
   // From feature level 2 on.
   sequences_skipped = 20,  // the next message gets this sequence
+  source_position = 21,    // how far a source was copied
   consumer_restored = 30,  // a consumer begins at the position from a backup
 };
 

@@ -14,7 +14,7 @@ struct Known {
 };
 
 // Sorted by name.
-constexpr std::array<Known, 18> known_headers = {{
+constexpr std::array<Known, 19> known_headers = {{
     {"KV-Operation", &PublishHeaders::key_operation},
     {"Nats-Batch-Commit", &PublishHeaders::batch_commit},
     {"Nats-Batch-Id", &PublishHeaders::batch_id},
@@ -33,6 +33,7 @@ constexpr std::array<Known, 18> known_headers = {{
     {"Nats-Schedule", &PublishHeaders::schedule},
     {"Nats-Schedule-Next", &PublishHeaders::schedule_next},
     {"Nats-Scheduler", &PublishHeaders::scheduler},
+    {"Nats-Stream-Source", &PublishHeaders::stream_source},
     {"Nats-TTL", &PublishHeaders::time_to_live},
 }};
 

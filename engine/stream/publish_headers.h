@@ -28,6 +28,7 @@ struct PublishHeaders {
   std::string_view schedule;
   std::string_view schedule_next;
   std::string_view scheduler;
+  std::string_view stream_source;
 };
 
 PublishHeaders read_publish_headers(std::string_view block);

@@ -83,7 +83,7 @@ std::uint64_t Stream::store(const MessageView& message, const PublishHeaders& he
   if (ended_schedule != nullptr && ended_schedule != &subject) {
     purge_subject(*ended_schedule, {});
   }
-  if (!headers.rollup.empty()) {
+  if (!headers.rollup.empty() && config_.allow_rollup) {
     const std::size_t before = removed_.size();
     roll_up(subject, sequence, headers.rollup);
     mark_purged(removed_.size() - before);

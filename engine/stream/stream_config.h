@@ -8,6 +8,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -53,6 +54,23 @@ struct TransformConfig {
   friend bool operator==(const TransformConfig&, const TransformConfig&) = default;
 };
 
+// The origin of a mirror, or one source.
+struct SourceConfig {
+  std::string name;
+  std::uint64_t start_sequence = 0;
+  std::optional<WallTime> start_time;
+  std::string filter;
+  std::vector<TransformConfig> transforms;
+  bool is_external = false;   // in another account or domain, reached by the two prefixes
+  bool has_consumer = false;  // the user has created the origin's consumer
+  std::string api_prefix;
+  std::string deliver_prefix;
+  std::string consumer;
+  std::string consumer_subject;
+
+  friend bool operator==(const SourceConfig&, const SourceConfig&) = default;
+};
+
 struct StreamConfig {
   std::string name;
   std::string description;
@@ -90,9 +108,16 @@ struct StreamConfig {
   bool allow_counters = false;
   bool allow_schedules = false;
   bool is_async = false;  // persist_mode: a publish is acknowledged before its fsync
+  bool mirror_direct = false;
+  std::optional<SourceConfig> mirror;
+  std::vector<SourceConfig> sources;
   Metadata metadata;
   // Internal, and only in the stored form: the stream is hidden and enforces no limits (ADR 45).
   bool is_restoring = false;
+
+  std::span<const SourceConfig> origins() const {
+    return mirror.has_value() ? std::span(&*mirror, 1) : std::span(sources);
+  }
 
   friend bool operator==(const StreamConfig&, const StreamConfig&) = default;
 };

@@ -4,6 +4,7 @@
 #include <array>
 #include <limits>
 
+#include "engine/stream/source_config_json.h"
 #include "engine/stream/stream_config_rules.h"
 #include "engine/text/go_json.h"
 #include "engine/text/json_writer.h"
@@ -76,6 +77,8 @@ std::optional<ApiError> read_stream_request(std::string_view json, bool is_stric
   std::int64_t replicas = config.replicas;
   std::uint8_t persist_mode = 0;
   TransformFields transforms;
+  const GoElements mirror = mirror_reader(config);
+  const GoElements sources = sources_reader(config);
   const GoField placement_fields[] = {{"cluster", &config.placement.cluster},
                                       {"tags", &config.placement.tags},
                                       {"preferred", &config.placement.preferred}};
@@ -101,15 +104,15 @@ std::optional<ApiError> read_stream_request(std::string_view json, bool is_stric
       {"no_ack", &config.no_ack},
       {"duplicate_window", &config.duplicate_window},
       {"placement", &placement},
-      {"mirror", GoUnsupported{}},
-      {"sources", GoUnsupported{}},
+      {"mirror", &mirror},
+      {"sources", &sources},
       {"compression", go_word(compressions, config.compression, compressions.size(),
                               "unknown compression algorithm")},
       {"first_seq", &config.first_sequence},
       {"subject_transform", &transforms.transform_object},
       {"republish", &transforms.republish_object},
       {"allow_direct", &config.allow_direct},
-      {"mirror_direct", GoUnsupported{}},
+      {"mirror_direct", &config.mirror_direct},
       {"discard_new_per_subject", &config.discard_new_per_subject},
       {"sealed", &config.is_sealed},
       {"deny_delete", &config.deny_delete},
@@ -159,12 +162,13 @@ void write_stream_config(JsonWriter& json, std::string_view key, const StreamCon
   if (config.has_placement) {
     write_placement(json, config.placement);
   }
+  write_mirror_and_sources(json, config);
   json.text("compression", word_of(compressions, config.compression));
   json.number_if_set("first_seq", config.first_sequence);
   write_transform(json, "subject_transform", config.subject_transform, false);
   write_transform(json, "republish", config.republish, config.republish_headers_only);
   json.truth("allow_direct", config.allow_direct);
-  json.truth("mirror_direct", false);
+  json.truth("mirror_direct", config.mirror_direct);
   json.truth_if_set("discard_new_per_subject", config.discard_new_per_subject);
   json.truth("sealed", config.is_sealed);
   json.truth("deny_delete", config.deny_delete);

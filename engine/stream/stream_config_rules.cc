@@ -8,6 +8,7 @@
 #include "engine/routing/subject.h"
 #include "engine/stream/asset_metadata.h"
 #include "engine/stream/asset_name.h"
+#include "engine/stream/source_rules.h"
 #include "engine/stream/stream_feature_rules.h"
 #include "engine/text/go_text.h"
 
@@ -111,7 +112,7 @@ Refusal complete_times(StreamConfig& config, const StreamRules& rules) {
   if (config.max_age != Duration{} && config.max_age < window_min) {
     return invalid("max age needs to be >= 100ms");
   }
-  if (config.duplicate_window == Duration{}) {
+  if (config.duplicate_window == Duration{} && config.origins().empty()) {
     if (Refusal refusal = complete_duplicate_window(config, rules)) {
       return refusal;
     }
@@ -127,7 +128,7 @@ Refusal complete_times(StreamConfig& config, const StreamRules& rules) {
     return invalid("duplicates window can not be larger then server limit of " +
                    go_duration_text(rules.duplicate_window_max));
   }
-  if (window < window_min) {
+  if (window != Duration{} && window < window_min) {
     return invalid("duplicates window needs to be >= 100ms");
   }
   return std::nullopt;
@@ -209,7 +210,7 @@ std::size_t first_that_meets(std::span<const std::string> subjects, PatternSet& 
 }
 
 Refusal complete_subjects(StreamConfig& config, const StreamRules& /*rules*/) {
-  if (config.subjects.empty()) {
+  if (config.subjects.empty() && config.origins().empty()) {
     config.subjects.push_back(config.name);
     return std::nullopt;
   }
@@ -291,25 +292,28 @@ std::optional<ApiError> check_new(std::string_view name, const StreamConfig& con
   if (config.is_sealed) {
     return invalid("stream configuration for create can not be sealed");
   }
+  if (config.mirror_direct && !config.mirror.has_value()) {
+    return invalid("stream has no mirror but does have mirror direct");
+  }
   return std::nullopt;
 }
 
 std::optional<ApiError> complete(StreamConfig& config, const StreamRules& rules) {
   for (const Step step :
        {check_texts, complete_replicas, complete_bounds, complete_times, complete_features,
-        complete_message_features, complete_subjects, check_account, complete_transforms,
-        complete_placement, check_feature_level}) {
+        complete_message_features, check_mirror_and_sources, complete_subjects, check_account,
+        complete_transforms, complete_placement, check_feature_level}) {
     if (Refusal refusal = step(config, rules)) {
       return refusal;
     }
   }
-  ensure(!config.subjects.empty() && config.replicas > 0, "a complete stream has subjects");
+  ensure(config.replicas > 0, "a complete stream has replicas");
   return std::nullopt;
 }
 
 std::optional<ApiError> check_update(const StreamConfig& now, StreamConfig& wanted) {
   ensure(now.name == wanted.name, "an update is for the stream of that name");
-  ensure(!wanted.subjects.empty(), "only a complete configuration can be judged");
+  ensure(wanted.replicas > 0, "only a complete configuration can be judged");
   if (wanted.storage != now.storage) {
     return invalid("stream configuration update can not change storage type");
   }
@@ -328,6 +332,9 @@ std::optional<ApiError> check_update(const StreamConfig& now, StreamConfig& want
   }
   if (now.allow_message_ttl && !wanted.allow_message_ttl) {
     return invalid("message TTL status can not be disabled");
+  }
+  if (Refusal refusal = check_mirror_update(now, wanted)) {
+    return refusal;
   }
   if (Refusal refusal = check_feature_update(now, wanted)) {
     return refusal;

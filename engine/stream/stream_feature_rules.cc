@@ -28,18 +28,6 @@ std::optional<ApiError> first_error(Cases cases) {
   return text.empty() ? std::nullopt : std::optional(api_errors::stream_invalid_config.with(text));
 }
 
-// An empty destination leaves subjects as they are.
-bool is_valid_transform(const TransformConfig& transform, std::string& error) {
-  if (std::max(transform.source.size(), transform.destination.size()) > pattern_size_max) {
-    error = "patterns above 1024 bytes are not supported";
-    return false;
-  }
-  return transform.destination.empty() ||
-         (check_destination(transform.destination, error) &&
-          SubjectTransform::make(transform.source, transform.destination, TransformUse::mapping,
-                                 error));
-}
-
 std::optional<ApiError> complete_republish(StreamConfig& config, bool is_pedantic) {
   TransformConfig& republish = *config.republish;
   if (republish.source.empty()) {
@@ -66,6 +54,18 @@ std::optional<ApiError> complete_republish(StreamConfig& config, bool is_pedanti
 }
 
 }  // namespace
+
+// An empty destination leaves subjects as they are.
+bool is_valid_transform(const TransformConfig& transform, std::string& error) {
+  if (std::max(transform.source.size(), transform.destination.size()) > pattern_size_max) {
+    error = "patterns above 1024 bytes are not supported";
+    return false;
+  }
+  return transform.destination.empty() ||
+         (check_destination(transform.destination, error) &&
+          SubjectTransform::make(transform.source, transform.destination, TransformUse::mapping,
+                                 error));
+}
 
 std::optional<ApiError> complete_message_features(StreamConfig& config, const StreamRules& rules) {
   const bool counts = config.allow_counters;
@@ -120,6 +120,9 @@ std::string_view first_level_2_setting(const StreamConfig& config) {
   return first_true({
       {config.subject_transform.has_value(), "subject_transform"},
       {config.republish.has_value(), "republish"},
+      {config.mirror.has_value(), "mirror"},
+      {config.mirror_direct, "mirror_direct"},
+      {!config.sources.empty(), "sources"},
       {config.allow_counters, "allow_msg_counter"},
       {config.allow_schedules, "allow_msg_schedules"},
       {config.is_async, "persist_mode async"},

@@ -9,6 +9,7 @@
 
 namespace rubus {
 
+bool is_valid_transform(const TransformConfig& transform, std::string& error);
 std::optional<ApiError> complete_message_features(StreamConfig& config, const StreamRules& rules);
 std::optional<ApiError> complete_transforms(StreamConfig& config, const StreamRules& rules);
 std::optional<ApiError> check_feature_update(const StreamConfig& now, const StreamConfig& wanted);

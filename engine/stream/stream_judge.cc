@@ -166,6 +166,10 @@ std::optional<ApiError> Stream::judge_expectations(const MessageView& message,
   if (!headers.increment.empty() && !config_.allow_counters) {
     return api_errors::counters_disabled;
   }
+  if (!headers.stream_source.empty() && !config_.sources.empty()) {
+    // It would move the position of a source.
+    return ApiErrorKind{400, 10227, "message stream source header is not allowed"};
+  }
   if (!headers.expected_stream.empty() && headers.expected_stream != config_.name) {
     return api_errors::expected_stream_differs;
   }

@@ -49,6 +49,7 @@ class GoDecoder {
   void operator()(const GoWord& word);
   void operator()(GoUnsupported /*nothing*/);
   void operator()(const GoObject* object);
+  void operator()(const GoElements* elements);
 
  private:
   // False: the value is null, or of another type, which is told; then it is behind us.
@@ -243,6 +244,18 @@ void GoDecoder::operator()(const GoObject* object) {
     reader_.skip_value();
   }
   struct_ = outer;
+}
+
+void GoDecoder::operator()(const GoElements* elements) {
+  const GoElements::Read read_one = [this](const GoObject& object) { (*this)(&object); };
+  if (elements->list_type.empty() && reader_.peek() != JsonKind::null) {
+    elements->add(read_one);
+  } else if (expect(JsonKind::array, elements->list_type)) {
+    reader_.begin_array();
+    while (stopped_.empty() && reader_.next_element()) {
+      elements->add(read_one);
+    }
+  }
 }
 
 std::string syntax_complaint(const GoJsonSyntax& syntax, bool is_strict) {

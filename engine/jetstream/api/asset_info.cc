@@ -7,6 +7,7 @@
 #include "engine/consumer/consumer_config_json.h"
 #include "engine/jetstream/catalogue/catalogue_keeper.h"
 #include "engine/jetstream/catalogue/replicas.h"
+#include "engine/jetstream/host/sourcing/stream_sources.h"
 #include "engine/jetstream/host/stream_host.h"
 #include "engine/stream/stream_config_json.h"
 #include "engine/text/go_text.h"
@@ -90,6 +91,31 @@ void write_move(JsonWriter& json, const JetStreamContext& context, GroupId group
   }
   json.end_array();
   json.end_object();
+}
+
+// The stream and its mirrors, if it has any.
+void write_alternates(JsonWriter& json, const JetStreamContext& context, const StreamHost& host) {
+  const std::string& own = host.stream().config().name;
+  std::vector<std::string_view> names{own};
+  for (const auto& [group, stream] : context.catalogue->certain().streams()) {
+    const StreamConfig& config = stream.config;
+    if (config.mirror.has_value() && config.mirror->name == own && config.name != own &&
+        stream.account == host.account().name()) {
+      names.emplace_back(config.name);
+    }
+  }
+  if (names.size() == 1) {
+    return;
+  }
+  json.begin_array("alternates");
+  for (const std::string_view name : names) {
+    json.begin_object({});
+    json.text("name", name);
+    json.text_if_set("domain", context.step.options->jetstream.domain);
+    json.text("cluster", context.step.cluster_name);
+    json.end_object();
+  }
+  json.end_array();
 }
 
 }  // namespace
@@ -184,6 +210,12 @@ bool write_stream_info(JsonWriter& json, const JetStreamContext& context, const 
     json.begin_object("cluster");
     json.text("leader", context.step.options->identity.server_name);
     json.end_object();
+  }
+  if (home.sources() != nullptr) {
+    home.sources()->write_info(json);
+  }
+  if (context.catalogue != nullptr && wishes.form == InfoForm::info) {
+    write_alternates(json, context, home);
   }
   json.text("ts", go_time_text(context.step.wall));
   return !json.is_full();

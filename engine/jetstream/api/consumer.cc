@@ -11,6 +11,7 @@
 #include "engine/jetstream/api/page.h"
 #include "engine/jetstream/api/requests.h"
 #include "engine/jetstream/catalogue/feature_gate.h"
+#include "engine/jetstream/host/sourcing/origin_protocol.h"
 #include "engine/jetstream/host/stream_host.h"
 #include "engine/text/go_json.h"
 #include "engine/text/go_text.h"
@@ -88,9 +89,25 @@ std::optional<ApiError> judge_room(const ApiCall& call, const StreamHost& home,
   return std::nullopt;
 }
 
+void write_identity(JsonWriter& json, const ApiCall& call, const StreamHost& host) {
+  if (!header_value(call.headers, wants_identity_header).empty()) {
+    json.text("stream_identity", stream_identity_text(host.stream().created()));
+  }
+}
+
+std::optional<ApiError> check_identity(const ApiCall& call, const StreamHost& host) {
+  const std::string_view expected = header_value(call.headers, stream_identity_header);
+  if (expected.empty()) {
+    return std::nullopt;
+  }
+  const std::string actual = stream_identity_text(host.stream().created());
+  return expected == actual ? std::nullopt : std::optional(stream_identity_mismatch.with(actual));
+}
+
 void tell(ApiCall& call, StreamHost& home, ConsumerHost& host) {
   call.answer(&home, [&](JsonWriter& json) {
     write_consumer_info(json, call.context, home, host, InfoForm::change);
+    write_identity(json, call, home);
   });
 }
 
@@ -150,7 +167,7 @@ void make(ApiCall& call, const ConsumerAddress& address) {
     return;
   }
   StreamHost* const home = call.find_stream();
-  if (home == nullptr) {
+  if (home == nullptr || call.refuses(check_identity(call, *home))) {
     return;
   }
   ConsumerConfig& config = request.config;
@@ -311,6 +328,7 @@ void reset(ApiCall& call) {
   call.answer(home, [&](JsonWriter& json) {
     write_consumer_info(json, call.context, *home, *host, InfoForm::info);
     json.number("reset_seq", sequence);
+    write_identity(json, call, *home);
   });
   host->pump();
 }

@@ -232,9 +232,13 @@ bool begin_direct_get(JetStreamContext& context, AccountStreams& streams, std::s
   const std::size_t dot = std::min(names.size(), names.find('.'));
   const std::string_view stream = names.substr(0, dot);
   const StreamHost* const home = streams.find(stream);
-  if (home == nullptr || !home->stream().config().allow_direct ||
+  if (home == nullptr ||
+      !(home->stream().config().allow_direct || home->stream().config().mirror_direct) ||
       home->stream().config().is_restoring) {
     return false;
+  }
+  if (home->group() != nullptr && home->group()->role() != RaftRole::leader) {
+    return true;  // every server hears a request under the domain prefix
   }
   MessageGetRequest request;
   std::string fault;

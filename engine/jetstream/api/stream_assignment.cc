@@ -51,7 +51,11 @@ bool apply_assignment(JetStreamContext& context, StreamTable& table, LogId log,
     if (account == nullptr) {
       return false;
     }
-    host = &table.begin(*account, log, assigned.config, assigned.created);
+    // A memory stream that starts empty again reuses sequences, so its sources must see a new one.
+    const bool is_restarted =
+        is_replicated_memory_log(log) && context.groups->find_by_log(log)->log().term_at(1) > 1;
+    host = &table.begin(*account, log, assigned.config,
+                        is_restarted ? context.step.wall : assigned.created);
     if (host->group() != nullptr) {
       host->lead();
       host->advisories().leader_elected(host->group());

@@ -9,6 +9,7 @@
 #include "engine/jetstream/host/stream_table.h"
 #include "engine/meta/promises.h"
 #include "engine/routing/pattern_set.h"
+#include "engine/stream/source_rules.h"
 #include "engine/stream/stream_config_json.h"
 #include "engine/text/quoted.h"
 
@@ -57,13 +58,26 @@ bool is_unrecovered(const ApiCall& call, std::string_view name) {
          call.table.has_lost(call.streams, name);
 }
 
+std::optional<ApiError> complete_request(const ApiCall& call, StreamRequest& request) {
+  if (auto error = complete(request.config, stream_rules(call, request.pedantic))) {
+    return error;
+  }
+  const Catalogue& catalogue = call.context.metadata->latest();
+  const auto find = [&](std::string_view name) {
+    const CatalogueStream* const stream =
+        catalogue.find(catalogue.find(call.streams.account.name(), name));
+    return stream == nullptr ? nullptr : &stream->config;
+  };
+  return complete_from_origins(request.config, find, request.pedantic);
+}
+
 void create_stream(ApiCall& call) {
   const MetaGroup* const metadata = call.find_metadata();
   StreamRequest request;
   if (metadata == nullptr ||
       call.refuses(read_stream_request(call.body, call.is_strict(), request)) ||
       call.refuses(check_new(call.name(0), request.config)) ||
-      call.refuses(complete(request.config, stream_rules(call, request.pedantic)))) {
+      call.refuses(complete_request(call, request))) {
     return;
   }
   const GroupId group = metadata->latest().find(call.streams.account.name(), call.name(0));
@@ -84,7 +98,7 @@ void update_stream(ApiCall& call) {
   StreamRequest request;
   if (metadata == nullptr ||
       call.refuses(read_stream_request(call.body, call.is_strict(), request)) ||
-      call.refuses(complete(request.config, stream_rules(call, request.pedantic))) ||
+      call.refuses(complete_request(call, request)) ||
       call.refuses(check_name(call.name(0), request.config))) {
     return;
   }

@@ -6,6 +6,7 @@
 #include "engine/base/ensure.h"
 #include "engine/jetstream/catalogue/feature_gate.h"
 #include "engine/jetstream/host/publish_admission.h"
+#include "engine/jetstream/host/sourcing/stream_sources.h"
 #include "engine/jetstream/host/stream_expiry.h"
 
 namespace rubus {
@@ -63,6 +64,9 @@ void StreamHost::follow() {
 }
 
 void StreamHost::announce_consumer_deletions() {
+  if (sources_ != nullptr) {
+    sources_->on_stream_deleted();
+  }
   for (const auto& [name, consumer] : consumers()) {
     advisories().consumer_action(consumer->state(), "delete");
   }
@@ -87,13 +91,40 @@ void StreamHost::listen() {
     return;
   }
   subscriptions_.subscribe(stream().config(), number_, group() != nullptr, streams().ack_scope);
+  configure_sources();
 }
 
-void StreamHost::stop_listening() { subscriptions_.clear(); }
+void StreamHost::configure_sources() {
+  if (sources_ == nullptr && !stream().config().origins().empty()) {
+    sources_ = std::make_unique<StreamSources>(context_, *this);
+  }
+  if (sources_ != nullptr) {
+    sources_->configure();
+  }
+}
+
+void StreamHost::run_sources() {
+  if (sources_ == nullptr) {
+    return;
+  }
+  if (serves()) {
+    sources_->run();
+  } else {
+    wake_at(context_.step.now + milliseconds(100));  // a leadership transfer may fail
+  }
+}
+
+void StreamHost::stop_listening() {
+  subscriptions_.clear();
+  sources_.reset();
+}
 
 void StreamHost::count_interest(const Account& of) const {
   if (&of == &account()) {
     subscriptions_.count_interest();
+    if (sources_ != nullptr) {
+      sources_->count_interest();
+    }
   }
 }
 
@@ -113,11 +144,13 @@ void StreamHost::on_durable(std::uint64_t index) {
     jobs_.run();  // before publishers fill the window again
   }
   admission_->drain_queue();
+  run_sources();
 }
 
 void StreamHost::on_timer() {
   scheduler_.on_timer();
   admission_->on_timer();
+  run_sources();
   if (!serves()) {
     return;
   }
@@ -186,8 +219,10 @@ void StreamHost::configure(StreamConfig config) {
     save_checkpoint();  // ReplicaState::is_logged() has changed for memory consumers
   }
   if (has_new_subjects && leads()) {
-    stop_listening();
+    subscriptions_.clear();
     listen();
+  } else if (leads()) {
+    configure_sources();
   }
   go_on();
 }

@@ -33,6 +33,7 @@ namespace rubus {
 
 class PublishAdmission;
 class StreamExpiry;
+class StreamSources;
 
 enum class StreamRole : std::uint8_t {
   follower,
@@ -61,6 +62,8 @@ class StreamHost {
   const StreamCheckpoints& checkpoints() const { return checkpoints_; }
   StreamWriter& writer() { return writer_; }
   PublishAdmission& admission() { return *admission_; }
+  // Null unless this replica leads a mirror or a stream with sources.
+  const StreamSources* sources() const { return sources_.get(); }
   DamagedMessages& damaged() { return damaged_; }
   StreamAdvisories advisories() const { return {context_, account(), stream()}; }
   bool keeps_payloads_in_memory() const { return state_.usage().is_in_memory(); }
@@ -202,6 +205,8 @@ class StreamHost {
     return group() == nullptr && stream().config().storage == StorageKind::file;
   }
   void write_round();
+  void configure_sources();
+  void run_sources();
   void schedule_drops();
 
   JetStreamContext& context_;
@@ -222,6 +227,7 @@ class StreamHost {
   // The producers of entries. They use the parts above.
   const std::unique_ptr<PublishAdmission> admission_;
   const std::unique_ptr<StreamExpiry> expiry_;
+  std::unique_ptr<StreamSources> sources_;
   StoredMessageJobs jobs_{context_, *this, state_.mutable_stream()};
 };
 

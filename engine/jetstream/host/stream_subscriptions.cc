@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "engine/accounts/account_imports.h"
 #include "engine/jetstream/context/jetstream_context.h"
 
 namespace rubus {
@@ -30,11 +31,23 @@ void StreamSubscriptions::subscribe(const StreamConfig& config, std::uint32_t st
 }
 
 void StreamSubscriptions::add(ServiceKind kind, std::uint32_t number, std::string_view subject) {
+  auto service = std::make_unique<Service>(Service{kind, &account_, number});
+  add(*service, subject);
+  entries_.back().service = std::move(service);
+}
+
+void StreamSubscriptions::add(const Service& service, std::string_view subject) {
   set_advertised(true);
-  Entry& entry = entries_.emplace_back();
-  entry.service = std::make_unique<Service>(Service{kind, &account_, number});
-  entry.subscription = Subscription::create_for_service(entry.service.get(), subject);
-  account_.insert(entry.subscription);
+  entries_.push_back({nullptr, Subscription::create_for_service(&service, subject)});
+  account_.insert(entries_.back().subscription);
+}
+
+void StreamSubscriptions::renew_imports() const {
+  for (const Entry& entry : entries_) {
+    if (account_.imports() != nullptr) {
+      account_.imports()->renew_shadows(*entry.subscription);
+    }
+  }
 }
 
 void StreamSubscriptions::clear() {

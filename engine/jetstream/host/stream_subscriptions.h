@@ -22,6 +22,11 @@ class StreamSubscriptions {
   void subscribe(const StreamConfig& config, std::uint32_t stream_number, bool is_replicated,
                  const std::string& ack_scope);
   void add(ServiceKind kind, std::uint32_t number, std::string_view subject);
+  // `service` must outlive the subscription.
+  void add(const Service& service, std::string_view subject);
+  bool empty() const { return entries_.empty(); }
+  // For inboxes, after the imports of the account have changed.
+  void renew_imports() const;
   void clear();
   // Withdrawn subscriptions still receive messages, but other servers stop sending them.
   void set_advertised(bool is_advertised);

@@ -42,7 +42,8 @@ void PushTarget::request_flow_reply() {
 }
 
 bool PushTarget::on_flow_reply(std::string_view subject) {
-  constexpr std::uint64_t window_max = std::uint64_t{32} << 20U;
+  // A mirror or source has to queue the whole window.
+  const std::uint64_t window_max = (consumer_.config().feeds_stream() ? 4U : 32U) << 20U;
   if (flow_.reply.empty() || subject != flow_.reply) {
     return false;
   }

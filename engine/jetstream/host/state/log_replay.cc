@@ -51,6 +51,8 @@ bool LogReplay::dispatch(const StoredEntry& entry) {
       return decode_and_apply<SkippedEntry>(reader);
     case EntryKind::sequences_skipped:
       return decode_and_apply<SkipToEntry>(reader);
+    case EntryKind::source_position:
+      return decode_and_apply<SourcePosition>(reader);
     case EntryKind::stream_config:
       return decode_and_apply<StreamUpdateEntry>(reader);
     case EntryKind::purged:

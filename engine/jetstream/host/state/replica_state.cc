@@ -24,6 +24,11 @@ bool ReplicaState::execute(const MessageEntry& entry) {
   if (entry.sequence != stream_.last_sequence() + 1 || entry.message.time < stream_.last_time()) {
     return false;
   }
+  if (!entry.headers.stream_source.empty() && !stream_.config().sources.empty()) {
+    if (const auto position = read_source_header(entry.headers.stream_source)) {
+      execute(*position);
+    }
+  }
   const std::uint64_t sequence = stream_.store(entry.message, entry.headers);
   if (consumers_.empty()) {
     return true;
@@ -55,6 +60,11 @@ bool ReplicaState::execute(const SkippedEntry& entry) {
   if (entry.message_id.has_value()) {
     stream_.record_message_id(*entry.message_id);
   }
+  return true;
+}
+
+bool ReplicaState::execute(const SourcePosition& entry) {
+  source_positions_.set(entry, stream_.config());
   return true;
 }
 

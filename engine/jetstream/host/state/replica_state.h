@@ -10,6 +10,7 @@
 
 #include "engine/jetstream/host/state/consumer_set.h"
 #include "engine/jetstream/host/state/payload_pin.h"
+#include "engine/jetstream/host/state/source_positions.h"
 #include "engine/jetstream/host/state/stream_entries.h"
 #include "engine/jetstream/host/state/usage_charge.h"
 #include "engine/jetstream/host/stream_log.h"
@@ -46,6 +47,8 @@ class ReplicaState {
   ConsumerSet& consumers() { return consumers_; }
   const UsageCharge& usage() const { return usage_; }
   UsageCharge& usage() { return usage_; }
+  const SourcePositions& source_positions() const { return source_positions_; }
+  SourcePositions& source_positions() { return source_positions_; }
   ReleasedPayloads& released() { return released_; }
   const PayloadPin& pin() const { return pin_; }
   void pin_messages() { pin_.begin(stream_.messages().first(), stream_.messages().end()); }
@@ -73,6 +76,7 @@ class ReplicaState {
   bool execute(const DiscardedMessage& message);
   bool execute(const SkippedEntry& entry);
   bool execute(const SkipToEntry& entry);
+  bool execute(const SourcePosition& entry);
   bool execute(const ClockSetBackEntry& entry);
   bool execute(const StreamUpdateEntry& entry);
   bool execute(const PurgedEntry& entry);
@@ -100,6 +104,7 @@ class ReplicaState {
   ConsumerSet consumers_;
   UsageCharge usage_;
   ReleasedPayloads released_;
+  SourcePositions source_positions_;
   PayloadPin pin_;
   std::vector<std::uint64_t> finished_;
 };

@@ -25,6 +25,7 @@ constexpr std::uint64_t gone_key(std::uint64_t first) { return first << 1U | 1U;
 constexpr std::uint64_t first_ids_key = std::uint64_t{0xFF} << 56U;
 // The removed messages whose payloads a backup still pinned. A restart frees them.
 constexpr std::uint64_t withheld_key = std::uint64_t{0xFD} << 56U;
+constexpr std::uint64_t source_positions_key = withheld_key + 1;
 
 std::string encode_withheld(const SequenceSet& withheld) {
   std::string bytes;
@@ -112,6 +113,9 @@ void StreamCheckpoints::save() {
   if (std::exchange(has_withheld_part_, !withheld.empty()) || !withheld.empty()) {
     checkpoint.parts.push_back({withheld_key, encode_withheld(withheld)});
   }
+  if (!state_.source_positions().empty()) {
+    checkpoint.parts.push_back({source_positions_key, state_.source_positions().encode()});
+  }
   checkpoint.parts.push_back({root_key, encode_root()});
   bytes_ = 0;
   for (const CheckpointPart& part : checkpoint.parts) {
@@ -140,6 +144,12 @@ bool StreamCheckpoints::restore(std::uint64_t index, std::vector<CheckpointPart>
   ensure(!parts.empty() && parts.front().key == root_key,
          "a checkpoint was recognised by its root");
   for (std::size_t at = 1; at < parts.size(); ++at) {
+    if (parts[at].key == source_positions_key) {
+      if (!state_.source_positions().decode(parts[at].bytes)) {
+        return false;
+      }
+      continue;
+    }
     if (parts[at].key == withheld_key) {
       if (!release_withheld(parts[at].bytes)) {
         return false;

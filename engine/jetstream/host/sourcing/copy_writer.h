@@ -1,0 +1,46 @@
+// CopyWriter: stores the messages of one origin, each at most once. A mirror keeps their sequences
+// and timestamps. A source gives them new ones and adds the Nats-Stream-Source header.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "engine/jetstream/context/jetstream_context.h"
+#include "engine/jetstream/host/sourcing/copy_queue.h"
+#include "engine/jetstream/host/subject_rewriter.h"
+
+namespace rubus {
+
+class StreamHost;
+
+class CopyWriter {
+ public:
+  CopyWriter(JetStreamContext& context, StreamHost& host, const SourceConfig& source);
+
+  bool is_mirror() const { return is_mirror_; }
+  const SourcePosition& position() const { return position_; }
+  // The origin's consumer starts after `skipped`.
+  void begin(std::uint64_t skipped, const std::string& identity);
+  // The origin was recreated: a source copies it from the start.
+  void restart();
+  // After an error nothing has changed, and the message can be offered again.
+  std::optional<ApiError> store(const QueuedCopy& copy);
+  // Logs the position if the stored messages do not imply it.
+  void save_position();
+
+ private:
+  std::string_view transform(std::string_view subject);
+  void rewrite_headers(MessageView& message);
+  std::optional<ApiError> admit_and_store(const QueuedCopy& copy);
+
+  JetStreamContext& context_;
+  StreamHost& host_;
+  const SourceConfig& source_;
+  const bool is_mirror_;
+  SourcePosition position_;
+  std::vector<SubjectRewriter> rewriters_;  // one per transform
+  std::string body_;                        // reused until save_position()
+};
+
+}  // namespace rubus

@@ -1,0 +1,62 @@
+// What a mirror or source exchanges with its origin: the ordinary consumer API, used as nats-server
+// uses it, so that either side may be a nats-server.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "engine/jetstream/host/state/source_positions.h"
+#include "engine/stream/api_error.h"
+#include "engine/wire/publish_command.h"
+
+namespace rubus {
+
+// An origin refuses a request that names the identity of an earlier stream with the same name.
+inline constexpr std::string_view stream_identity_header = "Nats-Stream-Identity";
+inline constexpr ApiErrorKind stream_identity_mismatch{
+    400, 10225, "consumer's stream identity does not match: {msg}"};
+// Asks a Rubus origin for its identity in the body. nats-server sends it as a header.
+inline constexpr std::string_view wants_identity_header = "Rubus-Wants-Identity";
+std::string stream_identity_text(WallTime created);
+
+struct OriginRequest {
+  std::string subject;
+  std::string headers;
+  std::string body;
+};
+struct OriginConsumer {
+  std::string name;
+  std::string deliver_subject;
+  Metadata metadata;
+  bool is_legacy = false;  // the origin is below API level 4
+};
+std::string origin_api_subject(const SourceConfig& source, std::string_view operation);
+// Creates the consumer so that it starts after `position`, or resets the user's own.
+OriginRequest consumer_request(const SourceConfig& source, const OriginConsumer& consumer,
+                               const SourcePosition& position);
+
+struct OriginResponse {
+  std::optional<ApiError> error;
+  std::string identity;
+  bool acks_by_flow_control = false;
+  std::uint64_t skipped = 0;  // the consumer starts after this sequence
+  std::uint64_t pending = 0;
+};
+std::optional<OriginResponse> read_origin_response(std::string_view headers, std::string_view body);
+
+struct OriginDelivery {
+  std::string_view subject;  // of the stored message
+  std::uint64_t sequence = 0;
+  std::uint64_t consumer_sequence = 0;
+  WallTime time;
+  std::uint64_t pending = 0;
+};
+std::optional<OriginDelivery> read_origin_delivery(const PublishCommand& publish);
+
+// Appends the header block, without its final empty line and without the conditions and batch
+// marks that applied to the origin only.
+void append_copied_headers(std::string& block, std::string_view headers, bool keeps_source);
+
+}  // namespace rubus

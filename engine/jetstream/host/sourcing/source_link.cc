@@ -1,0 +1,268 @@
+#include "engine/jetstream/host/sourcing/source_link.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "engine/base/text_number.h"
+#include "engine/jetstream/host/publish_admission.h"
+#include "engine/jetstream/host/stream_host.h"
+#include "engine/stream/source_config_json.h"
+#include "engine/text/quoted.h"
+#include "engine/wire/header_edit.h"
+
+namespace rubus {
+
+namespace {
+
+constexpr Duration origin_silence_max = seconds(4);  // heartbeats come every second
+constexpr Duration refused_copy_retry = milliseconds(100);
+constexpr std::size_t inbox_token_size = 12;
+constexpr std::uint64_t copy_work = 20;  // see JetStreamContext::work
+
+}  // namespace
+
+SourceLink::SourceLink(JetStreamContext& context, StreamHost& host, SourceConfig source,
+                       std::string consumer_name)
+    : context_(context),
+      host_(host),
+      source_(std::move(source)),
+      consumer_name_(std::move(consumer_name)),
+      writer_(context, host, source_),
+      queue_(context.step),
+      inbox_(host.account(),
+             [this](const PublishCommand& publish) {
+               on_message(publish);
+               return true;
+             }),
+      subscriptions_(host.account()),
+      next_warning_(now() + seconds(10)) {}
+
+ApiError SourceLink::setup_error(std::string_view text) const {
+  return ApiErrorKind{500, writer_.is_mirror() ? 10029 : 10045, text};
+}
+
+// Only records what arrived; see InboxService.
+void SourceLink::on_message(const PublishCommand& publish) {
+  const MessageView message{{}, publish.subject, publish.body, publish.header_size};
+  if (state_ == State::requesting) {
+    response_ = read_origin_response(message.headers(), message.payload());
+    if (!response_.has_value()) {
+      response_.emplace().error = setup_error("invalid consumer create response");
+    }
+  } else if (!is_broken_) {
+    heard_at_ = now();
+    deadline_ = now() + origin_silence_max;
+    is_broken_ = publish.reply.starts_with("$JS.ACK.")
+                     ? !accept_delivery(publish)
+                     : !accept_status(message.headers(), publish.reply);
+  }
+  host_.go_on();
+}
+
+bool SourceLink::accept_delivery(const PublishCommand& publish) {
+  const std::optional<OriginDelivery> delivery = read_origin_delivery(publish);
+  if (!delivery.has_value() || delivery->consumer_sequence != deliveries_ + 1 || queue_.is_full()) {
+    return false;
+  }
+  ++deliveries_;
+  delivered_sequence_ = std::max(delivered_sequence_, delivery->sequence);
+  pending_ = delivery->pending;
+  failures_ = stalls_ = 0;
+  queue_.push(*delivery, publish);
+  return true;
+}
+
+// A flow control request or a heartbeat. Any other status ends the consumer.
+bool SourceLink::accept_status(std::string_view headers, std::string_view reply) {
+  if (!headers.starts_with("NATS/1.0 100")) {
+    return false;
+  }
+  if (reply.empty()) {
+    if (parse_unsigned(header_value(headers, "Nats-Last-Consumer")) != deliveries_) {
+      return false;
+    }
+    failures_ = 0;
+    reply = header_value(headers, "Nats-Consumer-Stalled");
+    pending_ = reply.empty() && !source_.has_consumer ? 0 : pending_;
+    stalls_ = reply.empty() || flow_reply_.has_value() ? 0 : stalls_ + 1;
+  }
+  const bool is_known = flow_reply_.has_value() && flow_reply_->subject == reply;
+  if (!is_known && reply.starts_with("$JS.FC.") && reply.size() < 1024 &&
+      reply.find_first_of(" \t\r\n") == std::string_view::npos) {
+    flow_reply_ = FlowReply{std::string(reply), deliveries_, delivered_sequence_, std::nullopt};
+  }
+  return true;
+}
+
+void SourceLink::run() {
+  if (response_.has_value()) {
+    on_response(*std::exchange(response_, std::nullopt));
+  }
+  store_queued();
+  reply_to_flow_control();
+  if (is_broken_ || (state_ == State::streaming && now() >= deadline_)) {
+    disconnect();
+  } else if (state_ == State::requesting && now() >= deadline_) {
+    fail(setup_error("the origin did not answer the consumer request"));
+  } else if (stalls_ >= 3) {
+    report(ApiErrorKind{500, 10228, "stream source consumer stalled on flow control"});
+  }
+  if (state_ == State::idle && !queue_.empty()) {
+    return;  // the next consumer starts after these
+  }
+  if (state_ == State::idle && now() >= deadline_) {
+    request();
+  }
+  host_.wake_at(deadline_);
+}
+
+void SourceLink::request() {
+  const std::string token = context_.tokens.token(inbox_token_size);
+  deliver_subject_ = source_.has_consumer
+                         ? source_.consumer_subject
+                         : (source_.deliver_prefix.empty() ? "$JS" : source_.deliver_prefix) +
+                               (writer_.is_mirror() ? ".M." : ".S.") + token;
+  const std::string label = writer_.is_mirror() ? "_nats.mirror." : "_nats.src.";
+  const OriginConsumer consumer{is_legacy_ ? consumer_name_ + "_" + token : consumer_name_,
+                                deliver_subject_,
+                                {{label + "acc", host_.account().name()},
+                                 {label + "domain", context_.step.options->jetstream.domain},
+                                 {label + "stream", host_.stream().config().name}},
+                                is_legacy_};
+  const OriginRequest message = consumer_request(source_, consumer, writer_.position());
+  const std::string reply = "$JSC.R." + token;
+  subscriptions_.add(inbox_, reply);
+  state_ = State::requesting;
+  deadline_ = now() + seconds(std::min<std::int64_t>(2 + failures_, 8));
+  if (!context_.post.send(host_.account(), message.subject, reply, message.headers, message.body)) {
+    fail(setup_error("no responders on " + message.subject));
+  }
+}
+
+void SourceLink::on_response(const OriginResponse& response) {
+  const int code = response.error.has_value() ? response.error->error_code : 0;
+  if (code == stream_identity_mismatch.error_code && !writer_.position().identity.empty()) {
+    writer_.restart();
+    disconnect();
+  } else if (!is_legacy_ && (code == api_errors::api_level_required.error_code ||
+                             code == api_errors::invalid_json.error_code)) {
+    subscriptions_.clear();
+    is_legacy_ = true;
+    request();
+  } else if (response.error.has_value()) {
+    fail(*response.error);
+  } else if (source_.has_consumer && !response.acks_by_flow_control) {
+    fail(writer_.is_mirror()
+             ? ApiErrorKind{400, 10214, "stream mirror consumer requires flow control ack policy"}
+             : ApiErrorKind{400, 10217, "stream source consumer requires flow control ack policy"});
+  } else {
+    writer_.begin(response.skipped, response.identity);
+    may_be_durable_ = response.acks_by_flow_control;
+    pending_ = response.pending;
+    error_.reset();
+    heard_at_ = now();
+    state_ = State::streaming;
+    deadline_ = now() + origin_silence_max;
+    subscriptions_.clear();
+    subscriptions_.add(inbox_, deliver_subject_);
+  }
+}
+
+// A message that the stream refuses stays first in the queue, because skipping it would leave a
+// gap.
+void SourceLink::store_queued() {
+  if (queue_.empty()) {
+    return;
+  }
+  while (!queue_.empty() && host_.admission().is_open()) {
+    if (std::optional<ApiError> error = writer_.store(queue_.front())) {
+      report(*std::move(error));
+      break;
+    }
+    error_.reset();
+    context_.work += copy_work;
+    queue_.pop();
+  }
+  writer_.save_position();
+  if (context_.work > JetStreamContext::work_max) {
+    host_.go_on();
+  } else if (!queue_.empty()) {
+    host_.wake_at(now() + refused_copy_retry);
+  }
+}
+
+void SourceLink::reply_to_flow_control() {
+  if (!flow_reply_.has_value() || deliveries_ - queue_.size() < flow_reply_->deliveries) {
+    return;
+  }
+  if (!flow_reply_->index.has_value()) {
+    host_.flush_lazy_entries();
+    flow_reply_->index = host_.last_index();
+  }
+  // A consumer without acks removes nothing from the origin, so it need not wait for the commit.
+  if (may_be_durable_ && host_.durable_index() < *flow_reply_->index) {
+    return;
+  }
+  const FlowReply reply = *std::exchange(flow_reply_, std::nullopt);
+  const std::string headers =
+      set_header(set_header({}, "Nats-Last-Consumer", number_text(reply.deliveries)),
+                 "Nats-Last-Stream", number_text(reply.sequence));
+  context_.post.send(host_.account(), reply.subject, {}, headers, {});
+}
+
+void SourceLink::disconnect() {
+  if (state_ == State::streaming && deliveries_ == 0 && failures_ > 1) {
+    report(setup_error(
+        "the origin's deliveries do not arrive; check the imports and permissions for " +
+        deliver_subject_));
+  }
+  subscriptions_.clear();
+  state_ = State::idle;
+  // At once the first time, then after 0.1 s and up to 3.1 s.
+  deadline_ = now() + milliseconds(100 * ((std::int64_t{1} << std::min(failures_, 5U)) - 1));
+  ++failures_;
+  deliveries_ = delivered_sequence_ = 0;
+  stalls_ = 0;
+  is_broken_ = is_legacy_ = false;
+  flow_reply_.reset();
+}
+
+void SourceLink::fail(ApiError error) {
+  report(std::move(error));
+  disconnect();
+}
+
+void SourceLink::report(ApiError error) {
+  if (now() >= next_warning_) {
+    next_warning_ = now() + seconds(60);
+    context_.step.log(LogLevel::warning, "JetStream stream '" + host_.account().name() + " > " +
+                                             host_.stream().config().name + "' cannot copy from '" +
+                                             source_.name +
+                                             "' and keeps trying: " + in_quotes(error.description));
+  }
+  error_ = std::move(error);
+}
+
+void SourceLink::delete_consumer() {
+  if (may_be_durable_ && !source_.has_consumer) {
+    context_.post.send(host_.account(),
+                       origin_api_subject(source_, "DELETE") + "." + consumer_name_,
+                       "$JSC.R." + context_.tokens.token(inbox_token_size), {}, {});
+  }
+}
+
+void SourceLink::write_info(JsonWriter& json, std::string_view key) const {
+  json.begin_object(key);
+  json.text("name", source_.name);
+  write_source_external(json, source_);
+  json.number("lag", lag());
+  json.number_if_set("seq", writer_.is_mirror() ? 0 : writer_.position().sequence);
+  json.number("active", heard_at_.has_value() ? (now() - *heard_at_).nanoseconds : -1);
+  if (error_.has_value()) {
+    write(json, *error_);
+  }
+  write_source_filters(json, source_);
+  json.end_object();
+}
+
+}  // namespace rubus

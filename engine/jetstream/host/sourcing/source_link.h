@@ -1,0 +1,92 @@
+// SourceLink: the leader's connection to the origin of a mirror or of one source. See ADR 34.
+//
+//   idle ──request──▶ requesting ──response──▶ streaming
+//     ▲                   │ error, timeout         │ gap, silence, full queue
+//     └───────────────────┴────────────────────────┘
+//
+// Every connection has a new consumer that starts after the last stored message. Deliveries are
+// accepted only in the order of their consumer sequences, so a lost one ends the connection.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "engine/jetstream/host/sourcing/copy_writer.h"
+#include "engine/jetstream/host/stream_subscriptions.h"
+#include "engine/routing/inbox_service.h"
+
+namespace rubus {
+
+class SourceLink {
+ public:
+  SourceLink(JetStreamContext& context, StreamHost& host, SourceConfig source,
+             std::string consumer_name);
+  SourceLink(const SourceLink&) = delete;
+  SourceLink& operator=(const SourceLink&) = delete;
+
+  const SourceConfig& source() const { return source_; }
+  const std::string& consumer_name() const { return consumer_name_; }
+  const StreamSubscriptions& subscriptions() const { return subscriptions_; }
+  std::uint64_t lag() const { return pending_ + queue_.size(); }
+  bool has_connected() const { return heard_at_.has_value(); }
+  void write_info(JsonWriter& json, std::string_view key) const;
+
+  // Does what is due and arms the stream's timer. The stream must be serving.
+  void run();
+  // A work queue or interest origin keeps a durable consumer, and its messages, until then.
+  void delete_consumer();
+
+ private:
+  enum class State : std::uint8_t { idle, requesting, streaming };
+  // Sent once the deliveries before the request are committed: it may acknowledge them.
+  struct FlowReply {
+    std::string subject;
+    std::uint64_t deliveries = 0;
+    std::uint64_t sequence = 0;
+    std::optional<std::uint64_t> index;  // of the log, once they are stored
+  };
+
+  Instant now() const { return context_.step.now; }
+  ApiError setup_error(std::string_view text) const;
+  void on_message(const PublishCommand& publish);
+  bool accept_delivery(const PublishCommand& publish);
+  bool accept_status(std::string_view headers, std::string_view reply);
+  void request();
+  void on_response(const OriginResponse& response);
+  void store_queued();
+  void reply_to_flow_control();
+  void disconnect();
+  void fail(ApiError error);
+  void report(ApiError error);
+
+  JetStreamContext& context_;
+  StreamHost& host_;
+  const SourceConfig source_;
+  const std::string consumer_name_;
+  CopyWriter writer_;
+  CopyQueue queue_;
+  InboxService inbox_;
+  StreamSubscriptions subscriptions_;
+
+  State state_ = State::idle;
+  Instant deadline_;            // of the state
+  std::uint32_t failures_ = 0;  // connections since the last progress
+  bool is_legacy_ = false;
+  bool may_be_durable_ = true;
+  std::string deliver_subject_;
+  std::optional<OriginResponse> response_;
+
+  std::uint64_t deliveries_ = 0;  // accepted on this connection
+  std::uint64_t delivered_sequence_ = 0;
+  bool is_broken_ = false;
+  std::optional<FlowReply> flow_reply_;
+  std::uint32_t stalls_ = 0;  // heartbeats in a row that missed a flow control reply
+
+  std::uint64_t pending_ = 0;
+  std::optional<Instant> heard_at_;
+  std::optional<ApiError> error_;
+  Instant next_warning_;
+};
+
+}  // namespace rubus

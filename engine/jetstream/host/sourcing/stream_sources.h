@@ -1,0 +1,38 @@
+// StreamSources: the links of a stream to its origins. It exists only on the leader of a mirror or
+// of a stream with sources.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "engine/jetstream/host/sourcing/mirror_direct.h"
+#include "engine/jetstream/host/sourcing/source_link.h"
+
+namespace rubus {
+
+class StreamSources {
+ public:
+  StreamSources(JetStreamContext& context, StreamHost& host) : context_(context), host_(host) {}
+
+  // Follows the stream's configuration. Unchanged sources stay connected.
+  void configure();
+  void run();
+  void on_stream_deleted();
+  void count_interest() const;
+  void renew_imports() const;
+  std::uint64_t memory_bytes() const { return links_.size() * (sizeof(SourceLink) + 2048); }
+  // The "mirror" or "sources" member of stream info.
+  void write_info(JsonWriter& json) const;
+
+ private:
+  std::string consumer_name(const SourceConfig& source) const;
+
+  JetStreamContext& context_;
+  StreamHost& host_;
+  std::vector<std::unique_ptr<SourceLink>> links_;  // in the order of the configuration
+  std::optional<MirrorDirect> direct_;
+  std::size_t first_ = 0;  // rotates, so that one busy source cannot starve the others
+};
+
+}  // namespace rubus

@@ -1,0 +1,96 @@
+#include "engine/jetstream/host/state/source_positions.h"
+
+#include <algorithm>
+#include <array>
+
+#include "engine/base/text_number.h"
+#include "engine/jetstream/context/short_hash.h"
+#include "engine/stream/source_rules.h"
+
+namespace rubus {
+
+void SourcePosition::write(PackWriter& writer) const {
+  writer.text(key);
+  writer.number(sequence);
+  writer.text(identity);
+}
+
+bool SourcePosition::read(PackReader& reader) {
+  key = reader.text();
+  sequence = reader.number();
+  identity = reader.text();
+  return !reader.failed();
+}
+
+std::string source_key(const SourceConfig& source) {
+  std::string key = source.name;
+  if (source.is_external) {
+    key.append(":").append(short_hash(source.api_prefix));
+  }
+  if (source.has_consumer) {
+    key.append(":C=").append(short_hash(source.consumer));
+  }
+  return key.append(" ").append(source_selection(source));
+}
+
+void append_source_header(std::string& text, const SourcePosition& position,
+                          std::string_view subject) {
+  const std::size_t space = position.key.find(' ');
+  text.append(position.key, 0, space + 1);
+  append_number(text, position.sequence);
+  text.append(position.key, space).append(" ").append(subject);
+  if (!position.identity.empty()) {
+    text.append(" ").append(position.identity);
+  }
+}
+
+std::optional<SourcePosition> read_source_header(std::string_view value) {
+  std::array<std::string_view, 6> words;
+  for (std::string_view& word : words) {
+    word = value.substr(0, value.find(' '));
+    value.remove_prefix(std::min(value.size(), word.size() + 1));
+  }
+  const std::optional<std::uint64_t> sequence = parse_unsigned(words[1]);
+  if (!sequence.has_value() || words[3].empty()) {
+    return std::nullopt;
+  }
+  SourcePosition position{std::string(words[0]), *sequence, std::string(words[5])};
+  position.key.append(" ").append(words[2]).append(" ").append(words[3]);
+  return position;
+}
+
+SourcePosition SourcePositions::find(const std::string& key) const {
+  const auto found = positions_.find(key);
+  return found == positions_.end() ? SourcePosition{key, 0, {}} : found->second;
+}
+
+void SourcePositions::set(const SourcePosition& position, const StreamConfig& config) {
+  constexpr std::size_t removed_max = 64;
+  positions_[position.key] = position;
+  if (positions_.size() > 2 * config.sources.size() + removed_max) {
+    SortedSet<std::string> configured;
+    for (const SourceConfig& source : config.sources) {
+      configured.insert(source_key(source));
+    }
+    erase_if(positions_, [&](const auto& each) { return !configured.contains(each.first); });
+  }
+}
+
+std::string SourcePositions::encode() const {
+  std::string bytes;
+  PackWriter writer(bytes);
+  for (const auto& [key, position] : positions_) {
+    position.write(writer);
+  }
+  return bytes;
+}
+
+bool SourcePositions::decode(std::string_view bytes) {
+  PackReader reader(bytes);
+  for (SourcePosition position; !reader.is_done() && position.read(reader);) {
+    positions_[position.key] = position;
+  }
+  return reader.is_done();
+}
+
+}  // namespace rubus

@@ -1,0 +1,49 @@
+// SourcePositions: how far a stream has copied each of its sources. The Nats-Stream-Source header
+// of a stored message advances the position, so that no crash can separate the two.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "engine/base/packed.h"
+#include "engine/base/sorted.h"
+#include "engine/stream/entry_kind.h"
+#include "engine/stream/stream_config.h"
+
+namespace rubus {
+
+// As an entry, it records messages that were read but not stored, or that the origin was recreated.
+struct SourcePosition {
+  static constexpr EntryKind kind = EntryKind::source_position;
+  std::string key;  // source_key()
+  std::uint64_t sequence = 0;
+  std::string identity;  // of the origin; empty if it reports none
+
+  void write(PackWriter& writer) const;
+  bool read(PackReader& reader);
+};
+
+// "ORIGIN FILTERS DESTINATIONS"
+std::string source_key(const SourceConfig& source);
+// The header's value: "ORIGIN SEQUENCE FILTERS DESTINATIONS SUBJECT [IDENTITY]".
+void append_source_header(std::string& text, const SourcePosition& position,
+                          std::string_view subject);
+std::optional<SourcePosition> read_source_header(std::string_view value);
+
+class SourcePositions {
+ public:
+  bool empty() const { return positions_.empty(); }
+  SourcePosition find(const std::string& key) const;
+  // The position of a removed source is kept while there is capacity, in case it is added again.
+  void set(const SourcePosition& position, const StreamConfig& config);
+
+  std::string encode() const;
+  bool decode(std::string_view bytes);
+
+ private:
+  SortedMap<std::string, SourcePosition> positions_;
+};
+
+}  // namespace rubus

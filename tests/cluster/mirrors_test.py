@@ -1,0 +1,173 @@
+"""Mirrors and sources. The tests of Domains also run with nats-server on either side."""
+
+import base64
+import json
+
+from cluster_case import main, sp
+from streams_test import StreamCase
+
+ACCOUNTS = """
+accounts {
+  A { jetstream: enabled, users: [{user: a, password: a}], exports: [
+    {service: "$JS.API.CONSUMER.>"}, {service: "$JS.FC.>"}, {stream: "to.b.>"}] }
+  B { jetstream: enabled, users: [{user: b, password: b}], imports: [
+    {service: {account: A, subject: "$JS.API.CONSUMER.>"}, to: "A.API.CONSUMER.>"},
+    {service: {account: A, subject: "$JS.FC.>"}}, {stream: {account: A, subject: "to.b.>"}}] }
+}
+no_auth_user: a
+"""
+
+
+class CopyCase(StreamCase):
+    def alone(self, store="", top=""):
+        node = self.node()
+        folder = self.workspace.file(node.name)
+        return node.configure(cluster=None,
+                              top=f'jetstream {{ store_dir: "{folder}", {store} }}\n{top}').start()
+
+    def copy(self, client, name, replicas=1, **config):
+        return self.create(client, name, replicas, subjects=[], **config)["config"]
+
+    def fill(self, client, subject, payloads):
+        for payload in payloads:
+            self.publish(client, subject, payload, sp.random.getrandbits(64))
+
+    def wait_count(self, client, name, count):
+        return self.ask(client, f"STREAM.INFO.{name}",
+                        until=lambda info: info.get("state", {}).get("messages") == count)
+
+    def expect(self, client, name, payloads):
+        self.wait_count(client, name, len(payloads))
+        self.assertEqual(list(self.read_all(client, name).values()), list(payloads))
+
+    def get(self, client, name, sequence):
+        return self.ask(client, f"STREAM.MSG.GET.{name}", json.dumps({"seq": sequence}))["message"]
+
+    def update(self, client, config, **changes):
+        answer = self.ask(client, f"STREAM.UPDATE.{config['name']}", json.dumps(config | changes))
+        self.assertNotIn("error", answer)
+
+
+class Local(CopyCase):
+    def test_filters_transforms_start_points_and_promotion(self):
+        client = self.alone().connect()
+        self.create(client, "S", 1, first_seq=1001)
+        for letter in "abab":
+            self.fill(client, "s." + letter, letter)
+        config = self.copy(client, "M", mirror={"name": "S", "filter_subject": "s.b"})
+        self.copy(client, "SEQ", mirror={"name": "S", "opt_start_seq": 1004})
+        self.copy(client, "T", sources=[{
+            "name": "S", "opt_start_time": self.get(client, "S", 1002)["time"],
+            "subject_transforms": [{"src": "s.*", "dest": "t.{{ wildcard(1) }}"}]}])
+        for name, payloads in (("M", "bb"), ("SEQ", "b"), ("T", "bab")):
+            self.expect(client, name, payloads)
+        self.assertEqual(self.get(client, "M", 1004), self.get(client, "S", 1004))
+        self.assertEqual(self.get(client, "T", 1)["subject"], "t.b")
+        self.assertIn(b"Nats-Stream-Source: S 1002 s.* t.{{wildcard(1)}} s.b ",
+                      base64.b64decode(self.get(client, "T", 1)["hdrs"]))
+        self.update(client, config, mirror=None, subjects=["m"])
+        self.fill(client, "s.b", "x")
+        self.assertEqual(self.publish(client, "m", "own")[0]["seq"], 1005)
+
+    def test_a_full_or_purged_copy_neither_skips_nor_repeats(self):
+        node = self.alone()
+        client = node.connect()
+        self.create(client, "S", 1)
+        self.fill(client, "s.a", "abc")
+        self.copy(client, "T", sources=[{"name": "S"}], max_msgs=2, discard="new")
+        self.assertEqual(self.wait_count(client, "T", 2)["sources"][0]["error"]["err_code"], 10077)
+        self.ask(client, "STREAM.PURGE.T")
+        node.kill()
+        self.expect(node.start().connect(), "T", "c")
+
+    def test_counters_add_up(self):
+        client = self.alone().connect()
+        for name in "AB":
+            self.create(client, name, 1, allow_msg_counter=True)
+            for _ in range(2):
+                self.request(client, name.lower() + ".n", "", b"NATS/1.0\r\nNats-Incr: 2\r\n\r\n")
+        self.copy(client, "T", allow_msg_counter=True, sources=[
+            {"name": name, "subject_transforms": [{"src": name.lower() + ".n", "dest": "n"}]}
+            for name in "AB"])
+        self.expect(client, "T", [f'{{"val":"{total}"}}' for total in (2, 4, 6, 8)])
+
+    def test_across_accounts_and_nodes(self):
+        nodes = self.stream_mesh(top=ACCOUNTS)
+        own, other = nodes[0].connect(), nodes[1].connect("b")
+        self.create(own, allow_direct=True)
+        self.fill(own, "s.a", ["x" * 500_000] * 10 + ["last"])  # needs flow control
+        self.copy(other, "M", 3,
+                  mirror={"name": "S", "external": {"api": "A.API", "deliver": "to.b"}})
+        self.copy(own, "M", mirror={"name": "S"})
+        for client in (own, other):
+            self.wait_count(client, "M", 11)
+            self.assertEqual(self.get(client, "M", 11), self.get(own, "S", 11))
+        self.assertEqual(len(self.ask(own, "STREAM.INFO.S")["alternates"]), 2)
+        self.ask(own, "STREAM.DELETE.S")
+        answer = sp.wait_until(lambda: self.request(own, "$JS.API.DIRECT.GET.S.s.a"), "the mirror")
+        self.assertEqual(answer.payload, b"last")
+
+
+class Domains(CopyCase):
+    def setUp(self):
+        super().setUp()
+        port = sp.free_port()
+        self.hub = self.alone("domain: hub", f'leafnodes {{ listen: "127.0.0.1:{port}" }}')
+        self.leaf = self.alone("domain: leaf",
+                               f'leafnodes {{ remotes: [{{url: "nats://127.0.0.1:{port}"}}] }}')
+        self.there, self.here = self.hub.connect(), self.leaf.connect()
+        sp.wait_until(lambda: self.request(self.here, "$JS.hub.API.INFO"), "the leaf connection")
+
+    def origin(self, name, **more):
+        return {"name": name, "external": {"api": "$JS.hub.API"}, **more}
+
+    def test_copies_resume_after_a_restart(self):
+        self.create(self.there, "S", 1)
+        for name in "QD":
+            self.create(self.there, name, 1, retention="workqueue")
+        consumer = {"name": "C", "deliver_subject": "to.leaf"}
+        self.ask(self.there, "CONSUMER.CREATE.D.C", json.dumps({"stream_name": "D", "config": {
+            "durable_name": "C", "ack_policy": "flow_control", **consumer}}))
+        self.copy(self.here, "M", mirror=self.origin("S"))
+        self.copy(self.here, "TS", sources=[self.origin("S")])
+        self.copy(self.here, "TQ", sources=[self.origin("Q")])
+        self.copy(self.here, "MD", mirror=self.origin("D", consumer=consumer))
+        for payloads in ("ab", "abcd"):
+            for subject in ("s.a", "q.a", "d.a"):
+                self.fill(self.there, subject, payloads[-2:])
+            if payloads == "abcd":
+                self.here = self.leaf.start().connect()
+            for name in ("M", "TS", "TQ", "MD"):
+                self.expect(self.here, name, payloads)
+            if payloads == "ab":
+                self.leaf.kill()
+        self.assertEqual(self.get(self.here, "M", 4), self.get(self.there, "S", 4))
+        for name in "QD":
+            self.wait_count(self.there, name, 0)
+        self.ask(self.here, "STREAM.DELETE.TQ")
+        self.ask(self.there, "STREAM.INFO.Q", until=lambda a: a["state"]["consumer_count"] == 0)
+
+    def test_a_recreated_source_is_copied_from_its_start(self):
+        if not self.leaf.is_rubus:
+            self.skipTest("nats-server needs API level 5 of the origin for this")
+        self.create(self.there, "S", 1)
+        self.fill(self.there, "s.a", "ab")
+        self.copy(self.here, "T", sources=[self.origin("S")])
+        self.expect(self.here, "T", "ab")
+        self.ask(self.there, "STREAM.DELETE.S")
+        self.create(self.there, "S", 1)
+        self.fill(self.there, "s.a", "c")
+        self.expect(self.here, "T", "abc")
+
+    def test_a_bucket_is_written_remotely_and_read_locally(self):
+        self.create(self.there, "KV_B", 1, subjects=["$KV.B.>"], allow_direct=True)
+        self.copy(self.here, "KV_M", mirror=self.origin("KV_B"), mirror_direct=True)
+        self.fill(self.here, "$JS.hub.API.$KV.B.k", ["x" * 500_000] * 10 + ["last"])
+        self.wait_count(self.here, "KV_M", 11)
+        self.hub.kill()
+        self.assertEqual(self.request(self.here, "$JS.API.DIRECT.GET.KV_B.$KV.B.k").payload,
+                         b"last")
+
+
+if __name__ == "__main__":
+    main()
