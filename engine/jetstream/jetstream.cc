@@ -36,6 +36,14 @@ bool needs_store(const ApiCall& call, std::string_view subject) {
          subject.starts_with("STREAM.UPDATE.") || subject.starts_with("STREAM.SNAPSHOT.");
 }
 
+// True if no import, client or peer can answer in place of the service that was called.
+bool has_one_listener(const Account& account, std::string_view subject) {
+  MatchResult match;
+  account.index().match(subject, match);
+  return match.services.size() == 1 && match.plain.empty() && match.peers.empty() &&
+         match.queues.empty();
+}
+
 }  // namespace
 
 JetStream::JetStream(StepContext& step, Accounts& accounts, Delivery& delivery,
@@ -279,8 +287,11 @@ bool JetStream::on_message(const Service& service, const MessageSource& source,
     return true;
   }
   // The sender's server saw a subscription with wildcards, so it did not report "no responders".
-  if (source.kind == ConnectionKind::route && service.kind == ServiceKind::jetstream &&
-      state_ == State::serving && static_cast<Ear>(service.number) != Ear::domain_api) {
+  const bool owes_status =
+      source.kind == ConnectionKind::route || (source.kind == ConnectionKind::sibling &&
+                                               has_one_listener(*service.account, publish.subject));
+  if (owes_status && service.kind == ServiceKind::jetstream && state_ == State::serving &&
+      static_cast<Ear>(service.number) != Ear::domain_api) {
     context_.post.send(*service.account, publish.reply, {},
                        "NATS/1.0 503\r\nNats-Subject: " + std::string(publish.subject) + "\r\n\r\n",
                        {});

@@ -156,6 +156,9 @@ class Messages(ServerCase):
         self.create(readers[0], replicas=replicas)
         self.publish(readers[0], "s.x", "one")
         for number, reader in enumerate(readers):
+            reader.sub(f"none{number}", "none").pub(
+                "$JS.API.CONSUMER.MSG.NEXT.S.missing", "1", reply=f"none{number}")
+            self.assertRegex(reader.message().headers, b"^NATS/1.0 503")
             reader.sub(f"from.d.{number}", "push").sync()
             self.consume(reader, f"push{number}", deliver_subject=f"d.{number}")
             self.consume(reader, f"pull@{number}")
