@@ -4,13 +4,14 @@ nats-server runs with its defaults, so it confirms a restore before fsync.
 """
 
 import argparse
+import contextlib
 import json
 import os
 import random
 import subprocess
 import sys
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
@@ -73,13 +74,24 @@ def run_cli(server: sp.Server, client: BusClient, mib: int, *words: str) -> dict
             f"{words[0]}, longest wait of another client, ms": longest_wait * 1000}
 
 
-def measure(binary: str, options: argparse.Namespace) -> dict[str, float]:
+def peak_mib(server: sp.Server) -> float:
+    return int(Path(f"/proc/{server.pid}/status").read_text().split("VmHWM:")[1].split()[0]) / 1024
+
+
+@contextlib.contextmanager
+def filled_server(binary: str, options: argparse.Namespace
+                  ) -> Iterator[tuple[sp.Workspace, sp.Server, BusClient]]:
     with (sp.Workspace() as workspace,
           sp.Server(binary, ["-js", "-sd", workspace.file("store"), "-a", "127.0.0.1",
                              "-p", sp.free_port()]) as server,
           BusClient(server.wait_ready().port).sub("reply") as client):
         request(client, "$JS.API.STREAM.CREATE.OTHER", b'{"name": "OTHER"}')
         fill(client, options)
+        yield workspace, server, client
+
+
+def measure(binary: str, options: argparse.Namespace) -> dict[str, float]:
+    with filled_server(binary, options) as (workspace, server, client):
         state, saved = request(client, "$JS.API.STREAM.INFO.S")["state"], workspace.file("saved")
         os.sync()
         figures = run_cli(server, client, options.mib, "backup", "S", saved)
@@ -87,13 +99,13 @@ def measure(binary: str, options: argparse.Namespace) -> dict[str, float]:
         os.sync()
         figures |= run_cli(server, client, options.mib, "restore", saved)
         assert request(client, "$JS.API.STREAM.INFO.S")["state"] == state, "the stream has changed"
-        peak = Path(f"/proc/{server.pid}/status").read_text().split("VmHWM:")[1].split()[0]
         return figures | {"archive, MiB": next(Path(saved).glob("*.s2")).stat().st_size / MIB,
-                          "peak memory with publishing, MiB": int(peak) / 1024}
+                          "peak memory with publishing, MiB": peak_mib(server)}
 
 
-def main() -> None:
-    parser = argparse.ArgumentParser(prog="./dev bench backup", description=__doc__)
+def compare(command: str, description: str,
+            run: Callable[[str, argparse.Namespace], dict[str, float]]) -> None:
+    parser = argparse.ArgumentParser(prog=f"./dev bench {command}", description=description)
     parser.add_argument("--server", default=str(ROOT / "build/release/rubus"))
     parser.add_argument("--peer", default=str(TOOLS / "bin/nats-server"))
     parser.add_argument("--mib", type=int, default=2048, help="payload in total (%(default)s)")
@@ -102,7 +114,7 @@ def main() -> None:
     options = parser.parse_args()
     if options.mib < 1 or not 1 <= options.size <= MIB:
         parser.error("--mib must be positive, and --size between 1 and 1048576")
-    own, peer = measure(options.server, options), measure(options.peer, options)
+    own, peer = run(options.server, options), run(options.peer, options)
     print(f"{options.mib} MiB of {options.size}-byte {options.payload} messages\n")
     print("| Figure | Rubus | nats-server |\n|---|--:|--:|")
     for name, value in own.items():
@@ -110,4 +122,4 @@ def main() -> None:
 
 
 if __name__ == "__main__":
-    main()
+    compare("backup", __doc__, measure)

@@ -2,7 +2,7 @@
 # binary NAME_fuzz; otherwise it becomes NAME_fuzz_replay, which runs the committed corpus as a test
 # with any compiler.
 set(fuzz_targets schedule_counter_fuzz
-  archive_fuzz nats_store_fuzz
+  archive_fuzz nats_store_fuzz sourcing_fuzz
   client_parser_fuzz header_block_fuzz jetstream_fuzz json_fuzz leaf_protocol_fuzz
   nkey_fuzz peer_inputs_fuzz peer_json_fuzz raft_frame_fuzz route_protocol_fuzz server_words_fuzz
   repair_fuzz shard_inputs_fuzz store_fuzz subject_fuzz metadata_fuzz subject_mapping_fuzz)

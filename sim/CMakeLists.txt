@@ -59,6 +59,7 @@ add_library(rubus_sim_world STATIC
   scenario/cluster_swarm.cc
   scenario/deadlines.cc
   scenario/jepsen.cc
+  scenario/copy_swarm.cc
   scenario/lifetime_swarm.cc
   scenario/load_swarm.cc
   scenario/shrink.cc
@@ -87,6 +88,8 @@ add_library(rubus_sim_world STATIC
   world/storage_faults.cc
   world/stream_users.cc
   world/trace.cc
+  world/copy_workload.cc
+  world/requester.cc
   world/workloads.cc
   world/world.cc
   commands/describe_difference.cc

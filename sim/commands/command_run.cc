@@ -8,6 +8,7 @@
 #include "sim/commands/commands.h"
 #include "sim/commands/totals.h"
 #include "sim/scenario/cluster_swarm.h"
+#include "sim/scenario/copy_swarm.h"
 #include "sim/scenario/lifetime_swarm.h"
 #include "sim/scenario/load_swarm.h"
 #include "sim/scenario/stream_swarm.h"
@@ -27,6 +28,7 @@ struct Plan {
   bool draws_clusters = false;
   bool draws_streams = false;
   bool draws_lifetimes = false;
+  bool draws_copies = false;
   std::uint32_t load_nodes = 0;  // nonzero with --load
   bool goes_on = false;
   bool is_quick = false;  // each once, and a failure is told in a line
@@ -34,6 +36,9 @@ struct Plan {
   std::uint64_t last = 0;
 
   Scenario draw(std::uint64_t seed) const {
+    if (draws_copies) {
+      return copy_scenario(seed);
+    }
     if (draws_lifetimes) {
       return lifetime_scenario(seed, stream_size.nodes);
     }
@@ -104,6 +109,13 @@ std::string read_plan(Flags& flags, Plan& plan) {
                       bounded("rounds", plan.cluster_size.rounds_max, usual.rounds_max),
                       bounded("nodes", plan.cluster_size.nodes_max, usual.nodes)};
   plan.last = plan.draws_clusters ? 200 : 1000;
+  plan.draws_copies = flags.find("copies") != nullptr;
+  for (const char* other : {"load", "clusters", "streams", "lifetimes", "nodes", "clients", "steps",
+                            "shards", "rounds"}) {
+    if (plan.draws_copies && flags.find(other) != nullptr) {
+      return std::string("--copies cannot be combined with --") + other;
+    }
+  }
   plan.draws_lifetimes = flags.find("lifetimes") != nullptr;
   for (const char* other :
        {"load", "clusters", "streams", "clients", "steps", "shards", "rounds"}) {
@@ -168,7 +180,7 @@ int run_file(const std::string& path, const Plan& plan, const Flags& flags) {
   }
   if (scenario->script != nullptr) {
     for (const char* other : {"minutes", "clients", "steps", "nodes", "shards", "rounds", "report",
-                              "clusters", "streams", "load", "lifetimes", "all-marks"}) {
+                              "clusters", "streams", "load", "lifetimes", "copies", "all-marks"}) {
       if (flags.find(other) != nullptr) {
         return wrong_usage(std::string("--") + other + " does not apply to " + path);
       }
@@ -229,10 +241,11 @@ namespace {
 int run_with(const std::vector<std::string>& words, bool prints_report) {
   Flags flags;
   Plan plan;
-  if (!flags.read(words,
-                  {"seed", "seeds", "scenario", "minutes", "clients", "steps", "nodes", "shards",
-                   "rounds", "canary", "record", "report"},
-                  {"clusters", "streams", "load", "lifetimes", "survey", "quick", "all-marks"}) ||
+  if (!flags.read(
+          words,
+          {"seed", "seeds", "scenario", "minutes", "clients", "steps", "nodes", "shards", "rounds",
+           "canary", "record", "report"},
+          {"clusters", "streams", "load", "lifetimes", "copies", "survey", "quick", "all-marks"}) ||
       flags.operands().size() > (flags.find("scenario") == nullptr ? 1U : 0U)) {
     return wrong_usage(flags.why().empty() ? "run takes one scenario" : flags.why());
   }

@@ -23,6 +23,7 @@ run                  Run random scenarios, each twice to check determinism. Shri
   --clusters         Core messaging in clusters with faults (default: one server)
   --streams          JetStream with faults
   --load             Floods and stalled subscribers under CPU and memory limits
+  --copies           Mirrors, sources and memory streams on three nodes and a leaf node
   --lifetimes        Expiry, wrong clocks, message ids, memory consumers and upgrades
   --nodes N          Nodes with --streams, --lifetimes (1) or --load (3); maximum with --clusters
   --clients N, --steps N, --shards N, --rounds N

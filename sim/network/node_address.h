@@ -13,6 +13,7 @@ namespace rubus::sim {
 
 inline constexpr std::uint16_t client_port = 4222;
 inline constexpr std::uint16_t cluster_port = 6222;
+inline constexpr std::uint16_t leaf_port = 7422;
 
 Address node_address(std::uint32_t node, std::uint32_t version, std::uint16_t port);
 // Whose address this is, whichever version; nullopt: nobody's.

@@ -62,6 +62,8 @@ struct Knobs {
   std::int64_t store_mb = -1;    // room for streams; the less, the sooner the journal is cleaned
   std::int64_t lifetimes = 0;    // 1: LifetimeCheck replaces the exact stream model
   std::int64_t grows = 0;        // 1: node 0 is standalone until its first restart
+  std::int64_t leaf = 0;         // 1: the last node is a leaf node of the others, in its own domain
+  std::int64_t copies = 0;       // 1: CopyWorkload replaces the clients
   std::int64_t old_starts = 0;   // bit N - 1: the Nth process of each node has feature level 0
 
   bool is_old_start(std::uint32_t nth) const {
@@ -112,6 +114,8 @@ inline constexpr auto knob_names = std::to_array<KnobName>({
     {"store_mb", &Knobs::store_mb},
     {"lifetimes", &Knobs::lifetimes},
     {"grows", &Knobs::grows},
+    {"leaf", &Knobs::leaf},
+    {"copies", &Knobs::copies},
     {"old_starts", &Knobs::old_starts},
 });
 
@@ -301,6 +305,10 @@ inline bool is_of_streams(const ScenarioStep& step) {
   return step.kind == StepKind::api || step.kind == StepKind::store || step.kind == StepKind::pull;
 }
 bool has_streams(const Scenario& scenario);  // somebody uses them
+// Without the leaf node.
+inline std::size_t cluster_size(const Scenario& scenario) {
+  return scenario.nodes.size() - (scenario.knobs.leaf != 0 && scenario.nodes.size() > 1 ? 1 : 0);
+}
 inline bool is_cluster(const Scenario& scenario) {
   return scenario.nodes.size() > 1 || scenario.nodes.front().shards > 1;
 }

@@ -99,29 +99,29 @@ void Errands::dial(Node& node, std::uint32_t shard, const DialPeer& wish) {
   }
   const Duration round =
       target == &node ? microseconds(20) : network.latency(node.number(), target->number()) * 2;
-  if (!target->is_listening() || wish.address.port != cluster_port ||
-      wish.kind != ConnectionKind::route) {
+  if (!target->is_listening() ||
+      wish.address.port != (wish.kind == ConnectionKind::leaf ? leaf_port : cluster_port)) {
     return node.tell_later(round, shard, dial_failed(wish.ticket, "connection refused"));
   }
-  stage_.agenda.add(stage_.now + round, [this, &node, shard, ticket = wish.ticket, target,
+  stage_.agenda.add(stage_.now + round, [this, &node, shard, wish, target,
                                          epochs = std::pair(node.epoch(), target->epoch())] {
     if (!node.is_up(epochs.first)) {
       return;
     }
     if (!target->is_up(epochs.second) || !target->is_listening()) {
-      return node.tell_later({}, shard, dial_failed(ticket, "connection reset by peer"));
+      return node.tell_later({}, shard, dial_failed(wish.ticket, "connection reset by peer"));
     }
-    connect(node, shard, ticket, *target);
+    connect(node, shard, wish, *target);
   });
 }
 
-void Errands::connect(Node& node, std::uint32_t shard, DialTicket ticket, Node& target) {
+void Errands::connect(Node& node, std::uint32_t shard, const DialPeer& dialed, Node& target) {
   const WireEnd dialer{true, node.number(), node.epoch(), shard, true, false};
   const WireEnd acceptor{true, target.number(), target.epoch(), 0, true, false};
-  Wire& wire = stage_.network.make(ConnectionKind::route, dialer, acceptor);
-  wire.ticket = ticket;
+  Wire& wire = stage_.network.make(dialed.kind, dialer, acceptor);
+  wire.ticket = dialed.ticket;
   wire.addresses[0] = node.address(static_cast<std::uint16_t>(30'000 + wire.number % 30'000));
-  wire.addresses[1] = target.address(cluster_port);
+  wire.addresses[1] = target.address(dialed.address.port);
   target.attach(wire, 1);
   node.attach(wire, 0);
 }

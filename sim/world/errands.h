@@ -33,7 +33,7 @@ class Errands {
   void resolve(Node& node, std::uint32_t shard, const ResolveHost& wish);
   void dial(Node& node, std::uint32_t shard, const DialPeer& wish);
   void count_dial(const Node& node, const Address& address);
-  void connect(Node& node, std::uint32_t shard, DialTicket ticket, Node& target);
+  void connect(Node& node, std::uint32_t shard, const DialPeer& dialed, Node& target);
   void check(Node& node, std::uint32_t shard, const Job& job);
   void gather(Node& node, std::uint32_t shard, const Output& output);
   void take_reply(Node& node, const MonitorReply& reply);

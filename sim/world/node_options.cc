@@ -111,7 +111,7 @@ void set_cluster(const Scenario& scenario, const ScenarioNode& node, Options& op
   cluster.ping_max = static_cast<std::uint32_t>(knobs.peer_ping_max);
   cluster.write_deadline = milliseconds(knobs.peer_write_deadline_ms);
   cluster.jetstream_peers =
-      knobs.infer_peers != 0 ? 0 : static_cast<std::uint32_t>(scenario.nodes.size());
+      knobs.infer_peers != 0 ? 0 : static_cast<std::uint32_t>(cluster_size(scenario));
   if (!node.password.empty()) {
     cluster.username = "route";
     cluster.password = node.password;
@@ -123,6 +123,24 @@ void set_cluster(const Scenario& scenario, const ScenarioNode& node, Options& op
     url.username = cluster.username;
     url.password = cluster.password;
     cluster.routes.push_back(std::move(url));
+  }
+}
+
+void set_leaf_nodes(const Scenario& scenario, bool is_leaf, Options& options) {
+  LeafOptions& leaf = options.leaf;
+  options.jetstream.domain = is_leaf ? "leaf" : "hub";
+  leaf.ping_interval = milliseconds(scenario.knobs.peer_ping_ms);
+  if (!is_leaf) {
+    leaf.enabled = true;
+    leaf.host = options.identity.host;
+    leaf.port = leaf_port;
+    return;
+  }
+  LeafRemote& remote = leaf.remotes.emplace_back();
+  for (std::size_t hub = 0; hub < cluster_size(scenario); ++hub) {
+    RemoteUrl& url = remote.urls.emplace_back();
+    url.host = "node" + number_text(hub);
+    url.port = leaf_port;
   }
 }
 
@@ -148,9 +166,13 @@ Options node_options(const Scenario& scenario, const NodeStart& start) {
   set_users(scenario, node, options);
   options.jetstream.max_feature_level = scenario.knobs.is_old_start(start.epoch) ? 0 : -1;
   options.shard = {start.shard, static_cast<std::uint32_t>(node.shards)};
+  const bool is_leaf = start.node >= cluster_size(scenario);
+  if (scenario.knobs.leaf != 0) {
+    set_leaf_nodes(scenario, is_leaf, options);
+  }
   // Alone a server has no cluster port.
   const bool is_before_growth = scenario.knobs.grows != 0 && start.node == 0 && start.epoch == 1;
-  if (!is_before_growth && (scenario.nodes.size() > 1 || !node.routes.empty())) {
+  if (!is_before_growth && !is_leaf && (cluster_size(scenario) > 1 || !node.routes.empty())) {
     set_cluster(scenario, node, options);
   }
   return options;

@@ -39,7 +39,7 @@ std::string compare_replicas(Nodes& nodes, bool compares_ids) {
   constexpr std::uint64_t groups_max = std::uint64_t{1} << 40U;
   std::map<std::pair<std::uint64_t, std::uint64_t>, Replica> known;  // by group and last entry
   for (Node& node : nodes) {
-    if (!node.is_up()) {
+    if (!node.is_up() || !node.options(0).cluster.enabled) {
       continue;
     }
     std::string all;

@@ -51,12 +51,14 @@ World::World(const Scenario& scenario, const RunOptions& options)
   stage_.network.on_arrival = [this, is_node, node_at](Wire& wire, std::size_t end) {
     is_node(wire, end) ? node_at(wire, end).on_arrival(wire, end)
     : script_          ? script_->on_ready(wire)
+    : copies_          ? void()
     : workloads_       ? workloads_->on_readable(wire)
                        : clients_.on_arrival(wire);
   };
   stage_.network.on_space = [this, is_node, node_at](Wire& wire, std::size_t end) {
     is_node(wire, end) ? node_at(wire, end).on_space(wire, end)
     : script_          ? script_->on_ready(wire)
+    : copies_          ? void()
     : workloads_       ? workloads_->on_writable(wire)
                        : clients_.on_space(wire);
   };
@@ -64,6 +66,7 @@ World::World(const Scenario& scenario, const RunOptions& options)
     wire.ends[end].has_socket = false;
     is_node(wire, end) ? node_at(wire, end).on_reset(wire, end)
     : script_          ? script_->on_ready(wire)
+    : copies_          ? void()
     : workloads_       ? workloads_->on_readable(wire)
                        : clients_.on_reset(wire);
   };
@@ -81,6 +84,8 @@ void World::attach_checks() {
   }
   if (stage_.scenario.script != nullptr) {
     stage_.checks.push_back(&script_.emplace(stage_, nodes_, faults_));
+  } else if (stage_.scenario.knobs.copies != 0) {
+    stage_.checks.push_back(&copies_.emplace(stage_, nodes_));
   } else if (!stage_.scenario.workloads.empty()) {
     stage_.checks.push_back(&workloads_.emplace(stage_, nodes_));
   } else if (has_streams(stage_.scenario)) {
@@ -247,7 +252,7 @@ void World::rest(Duration time) {
 
 // All steps, the end of every fault, and what it takes the servers to find each other again.
 void World::settle() {
-  if (script_ || (workloads_ && stage_.scenario.steps.empty())) {
+  if (script_ || copies_ || (workloads_ && stage_.scenario.steps.empty())) {
     return;
   }
   if (!stage_.scenario.steps.empty()) {
@@ -266,8 +271,10 @@ void World::settle() {
 
 // Everybody is there and reads; everybody asks.
 void World::probe() {
-  if (script_ || workloads_) {
-    while (!stage_.has_failed() && !(script_ ? script_->is_done() : workloads_->is_done())) {
+  if (script_ || workloads_ || copies_) {
+    while (!stage_.has_failed() && !(script_   ? script_->is_done()
+                                     : copies_ ? copies_->is_done()
+                                               : workloads_->is_done())) {
       happen();
     }
     return rest(seconds(2));
@@ -363,7 +370,7 @@ void World::judge() {
   if (!stage_.has_failed() && !script_) {
     check_memory();
   }
-  if (!stage_.has_failed() && (has_streams(stage_.scenario) || workloads_ || script_) &&
+  if (!stage_.has_failed() && (has_streams(stage_.scenario) || workloads_ || script_ || copies_) &&
       nodes_.size() > 1) {
     if (const std::string what = compare_replicas(nodes_, stage_.scenario.knobs.lifetimes == 0);
         !what.empty()) {

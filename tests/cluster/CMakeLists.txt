@@ -46,6 +46,16 @@ if(TARGET rubus)
   add_stream_test(cluster_streams streams)
   add_stream_test(cluster_streams_trouble streams_trouble)
   add_stream_test(cluster_healing healing)
+  add_stream_test(cluster_mirrors mirrors)
+  if(RUBUS_NATS_SERVER)
+    add_test(NAME cluster_mirrors_to_nats COMMAND python3 mirrors_test.py Domains
+             --servers $<TARGET_FILE:rubus>,${RUBUS_NATS_SERVER})
+    add_test(NAME cluster_mirrors_from_nats COMMAND python3 mirrors_test.py Domains
+             --servers ${RUBUS_NATS_SERVER},$<TARGET_FILE:rubus>)
+    set_tests_properties(cluster_mirrors_to_nats cluster_mirrors_from_nats PROPERTIES
+      LABELS cluster TIMEOUT 300 RESOURCE_LOCK cluster_ports
+      WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
+  endif()
   add_stream_test(cluster_placement placement)
   add_stream_test(cluster_accounts accounts)
   add_stream_test(cluster_accounts_2_shards accounts --shards 2 ReloadedLimits Messages

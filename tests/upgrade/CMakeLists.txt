@@ -4,6 +4,9 @@ if(TARGET rubus)
                                            --servers $<TARGET_FILE:rubus>)
   add_test(NAME cluster_growth COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/growth_test.py
                                        --servers $<TARGET_FILE:rubus>)
-  set_tests_properties(cluster_old_stores cluster_growth PROPERTIES
+  add_test(NAME cluster_memory_streams
+           COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/memory_streams_test.py
+                   --servers $<TARGET_FILE:rubus>)
+  set_tests_properties(cluster_old_stores cluster_memory_streams cluster_growth PROPERTIES
     LABELS cluster TIMEOUT 180 RESOURCE_LOCK cluster_ports)
 endif()
