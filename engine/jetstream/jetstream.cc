@@ -400,10 +400,12 @@ void JetStream::fill_asker(const AccountStreams& streams, const MessageSource& s
                            RequestInfo& asker) {
   context_.delivery.tell_server(source, asker);
   context_.delivery.tell_asker(source, true, asker);
-  if (source.kind == ConnectionKind::route) {  // a route does not say which of its clients asked
+  // Neither a route nor a shard says which of its clients asked.
+  if (source.kind == ConnectionKind::route || source.kind == ConnectionKind::sibling) {
     RequestInfo remote;
     remote.account = streams.account.name();
-    remote.server = asker.server;
+    remote.server =
+        asker.server.empty() ? context_.step.options->identity.server_name : asker.server;
     remote.cluster = asker.cluster;
     asker = std::move(remote);
   }

@@ -56,6 +56,9 @@ class Case:
                 left.pop(0)
         return not left
 
+    def is_cluster(self):
+        return '"cluster":{"name"' in str(self.history.trace)
+
     def sibling(self, name):
         """Rubus's value of another field of the same object."""
         return self.our_fields.get(f"{self.path.rpartition('.')[0]}.{name}")
@@ -123,6 +126,11 @@ DIFFERENCES = [
                c.after(r"STREAM\.UPDATE.*TERMINATED")),
     Deliberate("A restart is invisible to a consumer", PROGRESS,
                lambda c: c.after("opt_start_seq|RESET", "'restart'"), diverges=True),
+    Deliberate("API counts are current on every server", r"api\.(total|errors)",
+               lambda c: c.is_cluster() and c.after("'(step_down|restart)'")),
+    Deliberate("A memory stream loses its consumers when all replicas restart", "",
+               lambda c: c.is_cluster() and
+               c.after('CREATE.S.*"memory"', r"CONSUMER\.CREATED", "'restart'"), diverges=True),
     Deliberate("A cancelled pull is never pinned", r"\.PINNED",
                lambda c: c.ours is None and c.after("'(step_down|restart)'"), diverges=True),
     Deliberate("An audit event always has the request", r"API#\d\.request",

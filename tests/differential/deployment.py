@@ -28,7 +28,7 @@ class Topology:
 
     @property
     def batch_size(self):
-        return 250 if self.nodes == 1 else 100
+        return 250 if self.nodes == 1 else 50
 
 
 TOPOLOGIES = {each.name: each for each in (

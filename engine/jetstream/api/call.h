@@ -79,7 +79,11 @@ class ApiCall {
   // Reads the request and finds its stream; null: refused already.
   template <class Request>
   StreamHost* read_for_stream(Request& request) {
-    return refuses(read_request(body, is_strict(), request)) ? nullptr : find_stream();
+    return refuses_malformed(read_request(body, is_strict(), request)) ? nullptr : find_stream();
+  }
+  // refuses() for a check that every server of a cluster makes: only one of them replies.
+  bool refuses_malformed(const std::optional<ApiError>& error) {
+    return home_ != nullptr || answers_for_cluster() ? refuses(error) : error.has_value();
   }
 
   // `write(json)` adds the members behind the type. With `home` the answer waits until everything

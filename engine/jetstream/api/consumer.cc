@@ -162,8 +162,8 @@ void change(ApiCall& call, StreamHost& home, ConsumerHost& host, ConsumerRequest
 
 void make(ApiCall& call, const ConsumerAddress& address) {
   ConsumerRequest request;
-  if (call.refuses(read_consumer_request(call.body, call.is_strict(), request)) ||
-      call.refuses(settle_names(address, request))) {
+  if (call.refuses_malformed(read_consumer_request(call.body, call.is_strict(), request)) ||
+      call.refuses_malformed(settle_names(address, request))) {
     return;
   }
   StreamHost* const home = call.find_stream();
@@ -257,7 +257,7 @@ void list(ApiCall& call) {
 }
 
 void info(ApiCall& call) {
-  if (call.refuses(check_empty(call.body))) {
+  if (call.refuses_malformed(check_empty(call.body))) {
     return;
   }
   StreamHost* const home = call.find_stream();
@@ -271,7 +271,7 @@ void info(ApiCall& call) {
 }
 
 void remove(ApiCall& call) {
-  if (call.refuses(check_empty(call.body))) {
+  if (call.refuses_malformed(check_empty(call.body))) {
     return;
   }
   StreamHost* const home = call.find_stream();
@@ -317,7 +317,7 @@ void reset(ApiCall& call) {
   const GoField fields[] = {{"seq", &sequence}};
   if (host == nullptr ||
       (!call.body.empty() &&
-       call.refuses(read_body(call.body, {"JSApiConsumerResetRequest", fields}))) ||
+       call.refuses_malformed(read_body(call.body, {"JSApiConsumerResetRequest", fields}))) ||
       call.refuses(check_reset(host->state().config(), home->stream(), sequence)) ||
       call.refuses(check_feature_level(call, api_errors::invalid_reset, "consumer reset"))) {
     return;
@@ -338,7 +338,7 @@ void unpin(ApiCall& call) {
   std::string group;
   const GoField fields[] = {{"group", &group}};
   if (home == nullptr ||
-      call.refuses(read_body(call.body, {"JSApiConsumerUnpinRequest", fields}))) {
+      call.refuses_malformed(read_body(call.body, {"JSApiConsumerUnpinRequest", fields}))) {
     return;
   }
   if (group.empty()) {

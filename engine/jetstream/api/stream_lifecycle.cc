@@ -58,8 +58,9 @@ bool is_unrecovered(const ApiCall& call, std::string_view name) {
          call.table.has_lost(call.streams, name);
 }
 
-std::optional<ApiError> complete_request(const ApiCall& call, StreamRequest& request) {
-  if (auto error = complete(request.config, stream_rules(call, request.pedantic))) {
+std::optional<ApiError> complete_request(const ApiCall& call, StreamRequest& request,
+                                         const StreamRules& rules) {
+  if (auto error = complete(request.config, rules)) {
     return error;
   }
   const Catalogue& catalogue = call.context.metadata->latest();
@@ -77,7 +78,7 @@ void create_stream(ApiCall& call) {
   if (metadata == nullptr ||
       call.refuses(read_stream_request(call.body, call.is_strict(), request)) ||
       call.refuses(check_new(call.name(0), request.config)) ||
-      call.refuses(complete_request(call, request))) {
+      call.refuses(complete_request(call, request, stream_rules(call, request.pedantic)))) {
     return;
   }
   const GroupId group = metadata->latest().find(call.streams.account.name(), call.name(0));
@@ -93,12 +94,23 @@ void create_stream(ApiCall& call) {
   }
 }
 
+// That a stream is missing takes precedence over the account's limits.
+StreamRules update_rules(const ApiCall& call, bool is_pedantic) {
+  StreamRules rules = stream_rules(call, is_pedantic);
+  if (call.context.metadata->latest().find(call.streams.account.name(), call.name(0)) ==
+      GroupId()) {
+    rules.is_max_bytes_required = false;
+    rules.max_consumers = rules.max_bytes_in_file = rules.max_bytes_in_memory = 0;
+  }
+  return rules;
+}
+
 void update_stream(ApiCall& call) {
   const MetaGroup* const metadata = call.find_metadata();
   StreamRequest request;
   if (metadata == nullptr ||
       call.refuses(read_stream_request(call.body, call.is_strict(), request)) ||
-      call.refuses(complete_request(call, request)) ||
+      call.refuses(complete_request(call, request, update_rules(call, request.pedantic))) ||
       call.refuses(check_name(call.name(0), request.config))) {
     return;
   }

@@ -9,6 +9,7 @@ LIMITS = {"max_streams": [1, 2], "max_consumers": [1, 2], "max_ack_pending": [2,
 
 @setup("accounts", 10)
 def open_account(g):
+    g.replicas = 1  # a nats-server cluster learns its usage late; a single server knows it
     g.limits = [{"max_file": 100_000, "max_mem": 100_000} | g.some(LIMITS, 0.3) for _ in range(2)]
     if g.chance(0.5):
         yield subscribe("$JS.EVENT.ADVISORY.API")
