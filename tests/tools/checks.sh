@@ -44,6 +44,7 @@ streams 100 rubus-sim run --streams
 replication 100 rubus-sim run --streams --nodes 3
 lifetimes 20 rubus-sim run --lifetimes
 replicated-lifetimes 20 rubus-sim run --lifetimes --nodes 3
+copies 10 rubus-sim run --copies
 load 4 rubus-sim run --load
 raft 400 raft_simulation
 store 400 store_simulation
@@ -124,6 +125,7 @@ command_upgrade() {
   fi
   [ -x "$old" ] || build_previous_release "$old"
   build release rubus
+  RUBUS_OLD=$old python3 tests/upgrade/memory_streams_test.py --servers "$root/build/release/rubus"
   exec python3 tests/upgrade/rolling_upgrade.py --old "$old" --new "$root/build/release/rubus" "$@"
 }
 
