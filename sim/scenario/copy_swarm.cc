@@ -19,6 +19,8 @@ Scenario copy_scenario(std::uint64_t seed) {
   scenario.knobs.disk_us = 100 + below(20'000);
   scenario.knobs.peer_latency_us = 100 + below(5'000);
   scenario.knobs.store_mb = 8;  // small segments, so checkpoints and snapshots are frequent
+  // A connection that returns before the heartbeats are missed leaves a gap in the deliveries.
+  scenario.knobs.peer_ping_ms = seed % 4 == 0 ? 1000 : 300;
   scenario.nodes.resize(4);
   scenario.nodes[0].routes = scenario.nodes[1].routes =
       scenario.nodes[2].routes = {"node0", "node1", "node2"};

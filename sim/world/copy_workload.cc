@@ -54,7 +54,11 @@ void CopyWorkload::tick() {
   const bool is_publish_due = ++ticks_ % 16 == 0 && stage_.now < publish_until_;
   const Observed* busy = nullptr;
   for (Observed& stream : streams_) {
-    if (is_publish_due && stream.origins.front() == stream.name && stream.client.is_idle()) {
+    // Only checkpoints hold the position of a source that has been idle.
+    const bool is_paused =
+        stream.name == "SENSOR" && stage_.scenario.seed % 2 == 1 && stream.acknowledged.size() >= 5;
+    if (is_publish_due && !is_paused && stream.origins.front() == stream.name &&
+        stream.client.is_idle()) {
       publish(stream);
     }
     stream.client.poll();
