@@ -261,7 +261,10 @@ void SourceLink::write_info(JsonWriter& json, std::string_view key) const {
   if (error_.has_value()) {
     write(json, *error_);
   }
-  write_source_filters(json, source_);
+  // Like nats-server, a mirror reports its filters from its first request on.
+  if (!writer_.is_mirror() || !deliver_subject_.empty()) {
+    write_source_filters(json, source_);
+  }
   json.end_object();
 }
 
