@@ -60,7 +60,7 @@ class Reconstruction {
   void write_load(std::int64_t length);
   void write_fault(const Cause& cause);
   std::string action(const Cause& cause);
-  std::string target(std::size_t node, std::int64_t at) const;
+  std::string target(std::size_t node, const Cause& cause) const;
   void comment(const std::string& text) {
     text_.append("# ").append(visible_text(text)).append("\n");
   }
@@ -218,13 +218,14 @@ void Reconstruction::write_load(std::int64_t length) {
 }
 
 // The role in the busiest stream just before the fault: a node that stops hands over first.
-std::string Reconstruction::target(std::size_t node, std::int64_t at) const {
+std::string Reconstruction::target(std::size_t node, const Cause& cause) const {
+  const std::int64_t lame_duck = cause.kind == Cause::Kind::stop ? 150 * second_us : 0;
   const Stream& stream = streams_.front();
   std::optional<std::size_t> leader;
   for (const Leadership& each : timeline_.leaderships) {
     const bool is_handover = each.previous == node && each.reason == "leadership transfer";
     if (each.stream == stream.original &&
-        each.span.from <= at - (is_handover ? 2 * second_us : 0)) {
+        each.span.from <= cause.span.from - (is_handover ? lame_duck : 0)) {
       leader = each.node;
     }
   }
@@ -236,7 +237,7 @@ std::string Reconstruction::target(std::size_t node, std::int64_t at) const {
 
 // Empty if the simulator has no such fault.
 std::string Reconstruction::action(const Cause& cause) {
-  const std::string node = target(cause.node, cause.span.from);
+  const std::string node = target(cause.node, cause);
   switch (cause.kind) {
     case Cause::Kind::crash:
       return "crash " + node;
@@ -253,9 +254,8 @@ std::string Reconstruction::action(const Cause& cause) {
     case Cause::Kind::partition:
       return "partition " + node;
     case Cause::Kind::link:
-      return cause.node == cause.peer
-                 ? ""
-                 : "cut_link " + node + " and " + target(cause.peer, cause.span.from);
+      return cause.node == cause.peer ? ""
+                                      : "cut_link " + node + " and " + target(cause.peer, cause);
     case Cause::Kind::slow_disk:
       return cause.amount >= cause.span.length() / 4 * 3
                  ? "stall_disk " + node
