@@ -47,7 +47,6 @@ class GoDecoder {
   void operator()(std::vector<Duration>* place) { read_list(*place, "[]time.Duration"); }
   void operator()(GoMap* place);
   void operator()(const GoWord& word);
-  void operator()(GoUnsupported /*nothing*/);
   void operator()(const GoObject* object);
   void operator()(const GoElements* elements);
 
@@ -204,13 +203,6 @@ void GoDecoder::operator()(const GoWord& word) {
     stopped_ = "can not unmarshal " + go_quoted(raw);
   } else {
     stopped_.append(word.complaint).append(word.complaint.ends_with(' ') ? raw : "");
-  }
-}
-
-void GoDecoder::operator()(GoUnsupported /*nothing*/) {
-  const std::string_view raw = raw_value();
-  if (raw != "null" && raw != "false" && raw != "0" && raw != "\"\"" && raw != "[]") {
-    refuse_as_unsupported();
   }
 }
 

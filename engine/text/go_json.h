@@ -55,9 +55,6 @@ std::string_view word_of(std::span<const std::string_view> words, Enum value) {
   return words[index];
 }
 
-// Of a feature that does not exist here yet: nothing but Go's zero value may be said.
-struct GoUnsupported {};
-
 // A list of objects, or an optional one. `add` is called for each and passes its places to `read`.
 struct GoElements {
   using Read = std::function<void(const GoObject&)>;
@@ -65,10 +62,10 @@ struct GoElements {
   std::function<void(const Read& read)> add;
 };
 
-using GoPlace = std::variant<bool*, std::string*, std::int32_t*, std::int64_t*, GoInt,
-                             std::uint64_t*, Duration*, std::optional<WallTime>*,
-                             std::vector<std::string>*, std::vector<Duration>*, GoMap*, GoWord,
-                             GoUnsupported, const GoObject*, const GoElements*>;
+using GoPlace =
+    std::variant<bool*, std::string*, std::int32_t*, std::int64_t*, GoInt, std::uint64_t*,
+                 Duration*, std::optional<WallTime>*, std::vector<std::string>*,
+                 std::vector<Duration>*, GoMap*, GoWord, const GoObject*, const GoElements*>;
 
 struct GoField {
   std::string_view key;  // in lower case

@@ -97,11 +97,6 @@ class References(unittest.TestCase):
         self.assert_same(re.findall(table_row, read("io/commands/stream_commands.cc")),
                          {usage[2] for usage in documented if usage[1] == "stream"}, "cli.md")
 
-    def test_every_refused_api_field_is_listed(self):
-        self.assert_within(re.findall(r'"(\w+)", GoUnsupported', sources("engine/**/*.cc")),
-                           code_spans(section("docs/compatibility.md", "Refused features")),
-                           "add these to compatibility.md")
-
     def test_quoted_log_messages_exist(self):
         self.assert_within(first_column(section("docs/troubleshooting.md", "Log messages")),
                            sources("engine/**/*.cc", "storage/**/*.cc", "io/**/*.cc", "io/**/*.h"),
