@@ -22,7 +22,7 @@ void Departure::enter_lame_duck_mode() {
   context_.output->stop_listening = true;
   context_.log(LogLevel::info, "Entering lame duck mode, stop accepting new clients");
   system_.on_lame_duck();
-  jetstream_.hand_over();
+  hand_over_by_ = jetstream_.hand_over() ? context_.now + seconds(1) : Instant::never();
   const Options& options = *context_.options;
   const std::uint64_t open = context_.counters.connections;
   // Clients leave one by one over what is left of the duration, at most a second apart.
@@ -60,6 +60,10 @@ void Departure::begin() {
 }
 
 bool Departure::go_on() {
+  if (hand_over_by_ != Instant::never() &&
+      (context_.now >= hand_over_by_ || !jetstream_.hand_over())) {
+    hand_over_by_ = Instant::never();
+  }
   if (shut_down_by_ == Instant::never() ||
       (context_.now < shut_down_by_ && jetstream_.hand_over())) {
     return false;
@@ -69,7 +73,7 @@ bool Departure::go_on() {
 }
 
 void Departure::shut_down() {
-  shut_down_by_ = Instant::never();
+  shut_down_by_ = hand_over_by_ = Instant::never();
   jetstream_.shut_down();
   system_.on_shutdown();
   system_.flush();
@@ -101,7 +105,8 @@ bool Departure::lets_in(ConnectionKind kind) {
 
 // In lame duck mode routes stay while clients do, so that these miss nothing.
 void Departure::close_links_last() {
-  if (!is_under_way_ || shut_down_by_ != Instant::never() || has_clients()) {
+  if (!is_under_way_ || shut_down_by_ != Instant::never() || has_clients() ||
+      hand_over_by_ != Instant::never()) {
     return;
   }
   close_peers();

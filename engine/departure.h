@@ -6,6 +6,7 @@
 // close with the process.
 #pragma once
 
+#include <algorithm>
 #include "engine/connections.h"
 #include "engine/jetstream/jetstream.h"
 #include "engine/member_links.h"
@@ -32,7 +33,7 @@ class Departure {
   bool is_under_way() const { return is_under_way_; }
   // Whether such a link may stay that another server or shard opens now.
   bool lets_in(ConnectionKind kind);
-  Instant wake_at() const { return shut_down_by_; }
+  Instant wake_at() const { return std::min(shut_down_by_, hand_over_by_); }
 
   void enter_lame_duck_mode();
   void begin();
@@ -60,6 +61,7 @@ class Departure {
   SystemServices& system_;
   bool is_under_way_ = false;
   Instant shut_down_by_ = Instant::never();  // others come to lead streams before
+  Instant hand_over_by_ = Instant::never();  // in lame duck mode, peers stay connected until then
   bool is_finished_ = false;
 };
 
