@@ -2,7 +2,7 @@
 # binary NAME_fuzz; otherwise it becomes NAME_fuzz_replay, which runs the committed corpus as a test
 # with any compiler.
 set(fuzz_targets schedule_counter_fuzz
-  archive_fuzz nats_store_fuzz sourcing_fuzz
+  incident_fuzz scenario_fuzz archive_fuzz nats_store_fuzz sourcing_fuzz
   client_parser_fuzz header_block_fuzz jetstream_fuzz json_fuzz leaf_protocol_fuzz
   nkey_fuzz peer_inputs_fuzz peer_json_fuzz raft_frame_fuzz route_protocol_fuzz server_words_fuzz
   repair_fuzz shard_inputs_fuzz store_fuzz subject_fuzz metadata_fuzz subject_mapping_fuzz)
@@ -51,13 +51,14 @@ target_link_libraries(rubus_fuzz_support PUBLIC rubus_shard rubus_sim_disk)
 
 foreach(target IN LISTS fuzz_targets)
   string(REPLACE "_fuzz" "" name ${target})
+  file(GLOB source ${target}.cc formats/${target}.cc)
   if(RUBUS_FUZZ)
     set(program ${target})
-    add_executable(${program} ${target}.cc)
+    add_executable(${program} ${source})
     target_link_options(${program} PRIVATE -fsanitize=fuzzer)
   else()
     set(program ${target}_replay)
-    add_executable(${program} ${target}.cc)
+    add_executable(${program} ${source})
     add_test(NAME ${program}
              COMMAND ${program} ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name})
     set_tests_properties(${program} PROPERTIES LABELS fuzz TIMEOUT 120)
@@ -65,6 +66,8 @@ foreach(target IN LISTS fuzz_targets)
   target_link_libraries(${program} PRIVATE rubus_fuzz_support)
   if(name STREQUAL "config")
     target_link_libraries(${program} PRIVATE rubus_config)
+  elseif(name MATCHES "^(incident|scenario)$")
+    target_link_libraries(${program} PRIVATE rubus_sim_formats)
   elseif(name STREQUAL "repair")
     target_sources(${program} PRIVATE ../io/repair/journal_salvage.cc ../io/repair/offline_stream.cc
                    ../io/repair/store_repair.cc ../io/repair/stream_salvage.cc)

@@ -403,8 +403,18 @@ def store_seeds():
         write("store", f"lying_record_{kind}", bytes([0, 0, kind, 255, 254, 253, 252, 4]) + b"text")
 
 
+def incident_seeds() -> None:
+    for target, pattern in (("scenario", "sim/examples/*-s*.scn"),
+                            ("scenario", "tests/scenarios/a_l*.scn"),
+                            ("incident", "tests/incident/fixtures/*.json")):
+        for path in glob.glob(os.path.join(HERE, "..", pattern)):
+            with open(path, "rb") as file:
+                write(target, os.path.basename(path), file.read())
+
+
 def main():
     remove_old_seeds()
+    incident_seeds()
     store_seeds()
     repair_seeds()
     server_words_seeds()

@@ -103,7 +103,7 @@ std::optional<NodeHistory> parse_node_history(std::string_view text, std::size_t
 }
 
 std::string incident_text(const Incident& incident) {
-  std::string text = R"({"rubus_incident":1,"nodes":[)";
+  std::string text = R"({"incident_format":1,"nodes":[)";
   for (const NodeHistory& node : incident.nodes) {
     text.append(&node == incident.nodes.data() ? "\n" : ",\n").append(node_history_text(node));
   }
@@ -119,7 +119,7 @@ std::optional<Incident> parse_incident(std::string_view text, std::size_t& unkno
   error.clear();
   reader.begin_object();
   while (error.empty() && reader.next_member(key)) {
-    if (key == "rubus_incident") {
+    if (key == "incident_format") {
       reader.read_integer(version);
     } else if (key == "nodes") {
       error = read_incident_nodes(reader, incident, unknown);
@@ -131,7 +131,7 @@ std::optional<Incident> parse_incident(std::string_view text, std::size_t& unkno
     error = "the incident file has format " + number_text(static_cast<std::uint64_t>(version)) +
             "; this build reads format 1";
   } else if (version != 1) {
-    error = "not an incident file: \"rubus_incident\" is missing";
+    error = "not an incident file: \"incident_format\" is missing";
   } else if (error.empty() && (reader.failed() || !reader.at_end())) {
     error = "the incident file is malformed or truncated";
   }

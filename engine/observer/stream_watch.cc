@@ -84,7 +84,8 @@ void StreamWatch::update(const StreamHost& host, Progress& progress,
   }
   progress.committed = committed;
   progress.leads = leads;
-  const bool is_waiting = leads && host.stream().last_sequence() > committed;
+  const bool is_waiting =
+      leads && !host.stream().config().is_async && host.stream().last_sequence() > committed;
   progress.waiting_since =
       is_waiting ? std::min(progress.waiting_since, clock_.now) : Instant::never();
   if (is_waiting && clock_.now - progress.waiting_since >= stall_threshold) {

@@ -8,19 +8,17 @@ add_test(NAME incident_unit_test COMMAND incident_unit_test)
 set_tests_properties(incident_unit_test PROPERTIES LABELS unit TIMEOUT 120)
 
 function(add_incident_test part label)
-  add_test(NAME incident_${part} COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/${part}_test.py ${ARGN})
+  add_test(NAME incident_${part}
+           COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/${part}_test.py ${ARGN})
   set_tests_properties(incident_${part} PROPERTIES LABELS ${label} TIMEOUT 300
                        ENVIRONMENT RUBUS_SIM=$<TARGET_FILE:rubus_sim>)
 endfunction()
 
 add_incident_test(scenarios sim)
 if(TARGET rubus)
-  add_library(stall_disk MODULE stall_disk.cc)
   add_incident_test(page process)
   add_incident_test(cluster cluster --servers $<TARGET_FILE:rubus>)
   add_incident_test(recordings cluster --servers $<TARGET_FILE:rubus>)
-  set_property(TEST incident_cluster APPEND PROPERTY
-               ENVIRONMENT RUBUS_STALL_DISK=$<TARGET_FILE:stall_disk>)
   set_tests_properties(incident_cluster incident_recordings PROPERTIES RESOURCE_LOCK incident_ports)
   set_tests_properties(incident_page incident_cluster PROPERTIES
                        FIXTURES_REQUIRED dashboard_browser)

@@ -3,7 +3,8 @@
 With RUBUS_KEEP=FOLDER, the incident, its page, a picture of it and its scenario are copied there.
 """
 
-import fcntl
+import contextlib
+import ctypes
 import json
 import os
 import re
@@ -15,9 +16,29 @@ import time
 from incident_case import IncidentCase, TcpLink, main, sp
 
 ACCOUNTS = """
+shards: 1
 accounts { SYS { users: [{user: admin, password: secret-password}] } }
 system_account: SYS
 """
+
+
+@contextlib.contextmanager
+def stalled_disk(server):
+    """Suspends the server's disk threads, as a disk that hangs would. Its event loop runs on."""
+    seize, interrupt, detach, any_thread = 0x4206, 0x4207, 17, 0x40000000
+    libc = ctypes.CDLL(None, use_errno=True)
+
+    def ptrace(request, thread):
+        if libc.ptrace(request, thread, None, None) != 0:
+            raise OSError(ctypes.get_errno(), "ptrace")
+
+    with contextlib.ExitStack() as stack:
+        for thread in {int(name) for name in os.listdir(f"/proc/{server.pid}/task")} - {server.pid}:
+            ptrace(seize, thread)
+            ptrace(interrupt, thread)
+            os.waitpid(thread, any_thread)
+            stack.callback(ptrace, detach, thread)
+        yield
 
 
 class Incidents(IncidentCase):
@@ -33,10 +54,6 @@ class Incidents(IncidentCase):
             self.addCleanup(link.close)
         for node in nodes:
             node.store = self.path(node.name)
-            node.lock = self.workspace.file(node.name + ".lock", "")
-            sanitizer = os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"
-            node.wrap = ["env", "LD_PRELOAD=" + os.environ["RUBUS_STALL_DISK"],
-                         "RUBUS_STALL_LOCK=" + node.lock, "ASAN_OPTIONS=" + sanitizer]
             node.configure(
                 routes=[f"nats-route://127.0.0.1:{link.port}"
                         for (dialer, _), link in self.links.items() if dialer is node],
@@ -85,8 +102,7 @@ class Incidents(IncidentCase):
         self.traffic(others[0], 3)
         # With one node down, every commit needs this follower's disk.
         leader, stalled = self.roles(others)
-        with open(stalled.lock, encoding="utf-8") as lock:
-            fcntl.flock(lock, fcntl.LOCK_EX)
+        with stalled_disk(stalled.server):
             self.traffic(leader, 2)
             self.assertRegex(stalled.server.get("/metrics")[2], r"disk_waiting_seconds\S+ [1-9]")
         self.traffic(leader, 1)

@@ -81,7 +81,8 @@ class Schema {
 };
 
 TEST(RecordingEncoding, changes_only_with_the_version) {
-  constexpr std::array<std::uint64_t, 4> pinned = {4749457305533513779U, 17561394943674645148U, 11166422014300836443U, 16288610686026483445U};
+  constexpr std::array<std::uint64_t, 4> pinned = {4749457305533513779U, 17561394943674645148U,
+                                                   11166422014300836443U, 16288610686026483445U};
   ASSERT_EQ(pinned.size(), recording_version) << "pin the new version, and the previous one again";
   for (unsigned version = 1; version <= recording_version; ++version) {
     Schema schema(version);
@@ -103,6 +104,27 @@ TEST(RecordingEncoding, of_values_and_records_is_fixed) {
   writer.append_batch({Instant{1'000'000}, WallTime{-5}, inputs}, bytes);
   writer.append_end(7, bytes);
   EXPECT_EQ(hash_of(bytes), 17473564549050408726U) << "raise recording_version";
+}
+
+// Release 182c3c7 wrote version 2 without the JetStream options. Each field here is a zero byte.
+TEST(RecordingEncoding, both_layouts_of_version_2_are_told_apart) {
+  for (const unsigned layout : {1U, 2U}) {
+    std::string options;
+    for (Options decoded; !decode_options(options, decoded, layout); options.push_back('\0')) {
+      ASSERT_LT(options.size(), 1000U);
+    }
+    const std::string body = std::string(21, '\0') + options;
+    std::string file = "RUBUSREC";
+    for (const std::uint64_t number : std::array<std::uint64_t, 3>{2, body.size(), hash_of(body)}) {
+      for (unsigned shift = 0; shift < 32; shift += 8) {
+        file.push_back(static_cast<char>(number >> shift));
+      }
+    }
+    RecordingReader reader(file.append(body));
+    RecordingHeader header;
+    EXPECT_TRUE(reader.read_header(header)) << reader.why();
+    EXPECT_EQ(reader.version(), layout);
+  }
 }
 
 TEST(RecordingEncoding, a_newer_version_still_names_its_build) {

@@ -71,13 +71,14 @@ class Page(IncidentCase):
     def check_seeds(self):
         self.open("--seed", 3, "--streams", "--nodes", 3, "--rounds", 1)
         self.assertTrue(self.texts("rect.leadership") and self.texts("rect.latency"))
-        self.open("--seed", 3, "--canary", "corrupt", status=1)
+        self.open("--seed", 3, "--clusters", "--nodes", 2, "--rounds", 1, "--canary", "duplicate",
+                  status=1)
         self.assertEqual(len(self.texts("rect.violation")), 1)
 
     def check_names_stay_text(self):
         event = {"kind": "commit_stalled", "stream": MARKUP, "duration_us": 1_000_000}
         self.path("odd.json").write_text(json.dumps(
-            {"rubus_incident": 1, "nodes": [{"name": MARKUP, "events": [event]}]}))
+            {"incident_format": 1, "nodes": [{"name": MARKUP, "events": [event]}]}))
         self.assertNotIn("\x1b", self.open("odd.json"))
         self.assertEqual(self.texts("text.lane")[0], MARKUP)
         self.assertEqual(self.texts("img"), [])

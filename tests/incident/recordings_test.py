@@ -78,9 +78,10 @@ class Recordings(IncidentCase):
 
     def test_older_recordings_are_printed_and_name_their_build(self):
         """Each is shard 0 of two: a client published to `greeting`, and /connz was read."""
-        for build in ("182c3c7", "7ccc37e", "3e00423"):
+        fixtures = {path.stem: path for path in HERE.glob("fixtures/*.rec")}
+        self.assertIn("7ccc37e", fixtures)
+        for build, fixture in fixtures.items():
             with self.subTest(build):
-                fixture = HERE / "fixtures" / f"{build}.rec"
                 story = self.sim("replay", "--story", fixture)
                 for text in ("PUB greeting", "SnapshotTaken", "ShutdownRequested"):
                     self.assertIn(text, story)
