@@ -370,7 +370,8 @@ bool MessageTable::restore_page(std::uint64_t first, std::string_view rows, std:
   PackReader reader(rows);
   std::vector<MessagePage::Name> names;
   PackReader marks(gone);
-  const bool is_ordered = first >= end_;
+  // An empty table starts at first_seq, which an update may have raised since.
+  const bool is_ordered = empty() || first >= end_;
   if (first == 0 || !is_ordered || !place.page->read_rows(reader, names) ||
       (!gone.empty() && !place.page->read_gone(marks)) || place.page->live() == 0) {
     return false;
@@ -398,7 +399,7 @@ bool MessageTable::restore_page(std::uint64_t first, std::string_view rows, std:
 }
 
 bool MessageTable::restore_end(std::uint64_t end) {
-  if (end < end_) {
+  if (end < (empty() ? 1 : end_)) {
     return false;
   }
   subjects_.end_restore();

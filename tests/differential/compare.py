@@ -60,6 +60,8 @@ def headers_of(block):
     headers = {"status": status[9:]} if status[9:] else {}
     for line in lines:
         name, _, value = line.partition(":")
+        if name == "Nats-Stream-Source":
+            value = " ".join(value.split()[:5])  # then comes a hash of the origin's creation time
         headers[name] = f"{headers.get(name, '')} {value.strip()}".strip()
     return headers
 

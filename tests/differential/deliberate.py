@@ -76,12 +76,13 @@ DELIVERY, PURGE = r"JS\.ACK\.S\.", r"STREAM\.PURGE|Nats-Rollup"
 REMOVAL = PURGE + r'|MSG\.DELETE|Nats-TTL|"max_(msgs\w*|bytes|age)":\d|"interest"'
 PROGRESS = (r"^(pull|out\.P)|\.(delivered|ack_floor)\.|\.num_(\w*pending|redelivered|waiting)|"
             r"NAKED|TERMINATED|MAX_DELIVERIES|METRIC")
+TOTAL_LIMIT = r'"max_(msgs|bytes)":\d'
 STATE = r"\.state\.|\.purged|\.storage$"
 
 
 def only_pending_differs(c):
     """Of two ack subjects, or of num_pending itself."""
-    return c.path.endswith("num_pending") or (
+    return c.path.endswith("num_pending") or "$JS.ACK" in str(c.ours) and (
         str(c.ours).rpartition(".")[0] == str(c.theirs).rpartition(".")[0])
 
 
@@ -117,7 +118,7 @@ DIFFERENCES = [
                r"(delivered|ack_floor)\.stream_seq|reset_seq",
                lambda c: c.after(r"CONSUMER\.CREATE", PURGE) or
                c.sibling("consumer_seq") == 0 and c.after("filter_subject")),
-    Deliberate("`num_pending` is exact", r"num_pending|\.ack$",
+    Deliberate("`num_pending` is exact", r"num_pending|\.ack$|Nats-Subject$",
                lambda c: only_pending_differs(c) and (
                    c.after("opt_start_seq|RESET") or
                    c.after("last_per_subject") and c.after(REMOVAL + "|restart|step_down"))),
@@ -125,14 +126,16 @@ DIFFERENCES = [
                lambda c: c.after("MAX_DELIVERIES") and (c.ours or 0) > (c.theirs or 0) or
                c.after(r"STREAM\.UPDATE.*TERMINATED")),
     Deliberate("A restart is invisible to a consumer", PROGRESS,
-               lambda c: c.after("opt_start_seq|RESET", "'restart'"), diverges=True),
+               lambda c: c.after("opt_start_seq|RESET", "'restart'") or
+               c.after("PINNED", "'restart'"), diverges=True),
     Deliberate("API counts are current on every server", r"api\.(total|errors)",
                lambda c: c.is_cluster() and c.after("'(step_down|restart)'")),
     Deliberate("A memory stream loses its consumers when all replicas restart", "",
                lambda c: c.is_cluster() and
                c.after('CREATE.S.*"memory"', r"CONSUMER\.CREATED", "'restart'"), diverges=True),
-    Deliberate("A cancelled pull is never pinned", r"\.PINNED",
-               lambda c: c.ours is None and c.after("'(step_down|restart)'"), diverges=True),
+    Deliberate("A cancelled pull has no effect", r"\.PINNED|MAX_DELIVERIES",
+               lambda c: c.ours is None and not c.sent("'wait'") and
+               c.after("'pull'", "'(step_down|restart|cancel_pulls)'"), diverges=True),
     Deliberate("An audit event always has the request", r"API#\d\.request",
                lambda c: c.theirs is None and c.path.replace("request", "type") in c.their_fields),
     Deliberate("Stream leaders spread by themselves", "LEADER_ELECTED|^reply",
@@ -143,6 +146,28 @@ DIFFERENCES = [
                lambda c: leader_moved(c) and not c.sent("'(step_down|restart)'"), diverges=True),
     Deliberate("A purge affects only the purged messages", PROGRESS,
                lambda c: c.after(DELIVERY, PURGE), diverges=True),
+    Deliberate("A purge affects only the purged messages", STATE,
+               lambda c: c.after('"interest"') and c.after("MAX_DELIVERIES", PURGE), diverges=True),
+    Deliberate("`num_pending` is exact", "status",
+               lambda c: c.ours in ("408 Requests Pending", "404 No Messages") and
+               c.after("opt_start_seq|RESET"), diverges=True),
+    Deliberate("A reset starts at the reported ack floor", "reset_seq",
+               lambda c: c.after("MAX_DELIVERIES"), diverges=True),
+    Deliberate("Stream limits apply after rollups and limits per subject", "",
+               lambda c: c.after(TOTAL_LIMIT, "Nats-Rollup': '(sub|all)") or
+               c.sent(r'UPDATE.*_per_subject":\d') and c.sent(TOTAL_LIMIT), diverges=True),
+    Deliberate("A key expires even if its marker does not fit", "",
+               lambda c: c.after("marker_ttl", "TTL': '1s'") and
+               c.after(r'"max_(msg_size|bytes)":\d', "TTL': '1s'"), diverges=True),
+    Deliberate("`deliver_policy: last` starts at the last stored message", PROGRESS,
+               lambda c: c.after(REMOVAL, '"deliver_policy":"last"'), diverges=True),
+    Deliberate("A pause ends `no_wait` pulls at once", "^pull.*status",
+               lambda c: c.ours == "404 No Messages" and c.sent("PAUSE"), diverges=True),
+    Deliberate("An invalid request is refused before state is consulted", "^reply",
+               lambda c: 10122 in c.our_fields.values() and 10027 in c.their_fields.values() or
+               10169 in c.our_fields.values() and "duplicate" in str(c.their_fields)),
+    Deliberate("Shards close their clients independently", "^pull",
+               lambda c: c.ours is None and "409 Server Shutdown" in c.their_fields.values()),
     Deliberate("Removing a message acknowledges no others", f"{PROGRESS}|{STATE}",
                lambda c: c.after('"ack_policy":"all"', "TERMINATED") and c.after(REMOVAL),
                diverges=True),
@@ -151,7 +176,7 @@ DIFFERENCES = [
                diverges=True),
     Deliberate("A new filter applies from the last delivery on", PROGRESS + r"|CONSUMER\.DELETED",
                Case.changed_filter, diverges=True),
-    Deliberate("An interest stream drops unneeded messages at once", STATE + "|num_pending",
+    Deliberate("An interest stream drops unneeded messages at once", STATE + "|num_pending|success",
                lambda c: (c.sent(r'STREAM\.UPDATE.*"interest"') and c.after(r"CONSUMER\.CREATED") or
                           c.after('"interest"', "RESET")), diverges=True),
     Deliberate("Consumers share their stream's leader and replicas",

@@ -65,6 +65,14 @@ class Regressions(StreamCase):
         self.api("STREAM.UPDATE.S", **config | {"retention": "interest"})
         self.assert_subjects("s.a", "s.c.d", "s.e")
 
+    def test_a_stream_survives_an_update_of_first_seq(self):
+        self.start()
+        self.api("STREAM.UPDATE.S", **self.filled() | {"first_seq": 100})
+        self.nodes[0].server.stop()  # saves a checkpoint
+        self.crash()
+        self.assert_subjects("s.a", "s.b", "s.c.d", "s.e")
+        self.assertEqual(self.put("s.a")["seq"], 5)
+
     def test_keep_and_rollup_expand_wildcards(self):
         self.start()
         self.filled(allow_rollup_hdrs=True)

@@ -233,7 +233,8 @@ bool begin_direct_get(JetStreamContext& context, AccountStreams& streams, std::s
   const std::string_view stream = names.substr(0, dot);
   const StreamHost* const home = streams.find(stream);
   if (home == nullptr ||
-      !(home->stream().config().allow_direct || home->stream().config().mirror_direct) ||
+      !(home->stream().config().allow_direct ||
+        (home->stream().config().mirror_direct && home->stream().config().mirror.has_value())) ||
       home->stream().config().is_restoring) {
     return false;
   }

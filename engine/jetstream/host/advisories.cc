@@ -57,6 +57,9 @@ void StreamAdvisories::stream_action(std::string_view action) const {
 }
 
 void StreamAdvisories::consumer_action(const Consumer& consumer, std::string_view action) const {
+  if (consumer.config().is_direct) {
+    return;  // internal to a mirror or source
+  }
   advise(std::string("CONSUMER.").append(past_tense(action)), consumer.name(), "consumer_action",
          [action](JsonWriter& json) { json.text("action", action); });
 }
@@ -71,7 +74,7 @@ void StreamAdvisories::leader_elected(const RaftGroup* group, const Consumer* co
   };
   if (consumer == nullptr) {
     advise("STREAM.LEADER_ELECTED", {}, "stream_leader_elected", write);
-  } else if (consumer->config().replicas != 1) {
+  } else if (consumer->config().replicas != 1 && !consumer->config().is_direct) {
     advise("CONSUMER.LEADER_ELECTED", consumer->name(), "consumer_leader_elected", write);
   }
 }
