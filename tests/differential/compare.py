@@ -49,6 +49,8 @@ def flatten(value, path, fields):
             elif key not in SKIPPED:
                 flatten(each, f"{path}.{key}", fields)
     elif value and isinstance(value, list) and isinstance(value[0], dict):
+        if path.endswith("alternates"):  # ordered by distance, which is equal here
+            value = sorted(value, key=str)
         for index, each in enumerate(value):
             flatten(each, f"{path}.{index}", fields)
     else:

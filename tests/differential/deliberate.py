@@ -94,7 +94,7 @@ def leader_moved(c):
 
 DIFFERENCES = [
     Deliberate("The API level is 4", r"_nats\.level|api\.level"),
-    Deliberate("An unused stream lists no deleted sequence 0", r"state\.(num_)?deleted$",
+    Deliberate("An unused stream has no sequences", r"state\.(num_)?deleted$",
                lambda c: [0] in c.their_fields.values()),
     Deliberate("`up_to_seq` may lie beyond the end", "",
                lambda c: c.sent("up_to_seq") and "404 No Results" in c.their_fields.values()),
@@ -120,7 +120,7 @@ DIFFERENCES = [
                c.sibling("consumer_seq") == 0 and c.after("filter_subject")),
     Deliberate("`num_pending` is exact", r"num_pending|\.ack$|Nats-Subject$",
                lambda c: only_pending_differs(c) and (
-                   c.after("opt_start_seq|RESET") or
+                   c.after(r"opt_start_seq|RESET|PURGE.*filter.*[*>]") or
                    c.after("last_per_subject") and c.after(REMOVAL + "|restart|step_down"))),
     Deliberate("The ack floor passes dead letters and removed messages", r"ack_floor\.\w+_seq",
                lambda c: c.after("MAX_DELIVERIES") and (c.ours or 0) > (c.theirs or 0) or
@@ -152,7 +152,7 @@ DIFFERENCES = [
                lambda c: c.ours in ("408 Requests Pending", "404 No Messages") and
                c.after("opt_start_seq|RESET"), diverges=True),
     Deliberate("A reset starts at the reported ack floor", "reset_seq",
-               lambda c: c.after("MAX_DELIVERIES"), diverges=True),
+               lambda c: c.after('MAX_DELIVERIES|filter_subject|"interest"'), diverges=True),
     Deliberate("Stream limits apply after rollups and limits per subject", "",
                lambda c: c.after(TOTAL_LIMIT, "Nats-Rollup': '(sub|all)") or
                c.sent(r'UPDATE.*_per_subject":\d') and c.sent(TOTAL_LIMIT), diverges=True),
@@ -161,6 +161,15 @@ DIFFERENCES = [
                c.after(r'"max_(msg_size|bytes)":\d', "TTL': '1s'"), diverges=True),
     Deliberate("`deliver_policy: last` starts at the last stored message", PROGRESS,
                lambda c: c.after(REMOVAL, '"deliver_policy":"last"'), diverges=True),
+    Deliberate("A redelivery keeps its place in the queue", "^pull",
+               lambda c: c.after("-NAK|'wait'", "MSG.NEXT.*max_bytes") and
+               c.sent(r"ACK\.S\.\w\.[2-9]"), diverges=True),
+    Deliberate("Activity means what clients do", r"ack_floor\.last_active",
+               lambda c: c.ours is None and c.after("MAX_DELIVERIES")),
+    Deliberate("Activity means what clients do", r"CONSUMER\.DELETED",
+               lambda c: c.ours is None and c.sent(r"repeat=.*\+WPI"), diverges=True),
+    Deliberate("An unused stream has no sequences", r"state\.first_seq",
+               lambda c: (c.ours, c.theirs) == (0, 1) and c.sibling("last_seq") == 0),
     Deliberate("A pause ends `no_wait` pulls at once", "^pull.*status",
                lambda c: c.ours == "404 No Messages" and c.sent("PAUSE"), diverges=True),
     Deliberate("An invalid request is refused before state is consulted", "^reply",
@@ -178,7 +187,8 @@ DIFFERENCES = [
                Case.changed_filter, diverges=True),
     Deliberate("An interest stream drops unneeded messages at once", STATE + "|num_pending|success",
                lambda c: (c.sent(r'STREAM\.UPDATE.*"interest"') and c.after(r"CONSUMER\.CREATED") or
-                          c.after('"interest"', "RESET")), diverges=True),
+                          c.after('"interest"', "RESET") or
+                          c.after('"interest"') and c.after('"ack_policy":"none"')), diverges=True),
     Deliberate("Consumers share their stream's leader and replicas",
                r"LEADER_ELECTED|cluster\.(raft_group|system_account|traffic_account)",
                lambda c: c.sent("'(step_down|restart)'") or c.after("inactive_threshold")),

@@ -47,7 +47,11 @@ def run_topology(options, topology, seeds):
     sequences = (transcript.load(options.replay) if options.replay else
                  [sequence.generate(seed, options.theme) for seed in seeds])
     search = Search(options.server, options.reference, topology)
-    frequency = search.run(sequences, not options.no_confirm)
+    try:
+        frequency = search.run(sequences, not options.no_confirm)
+    except (AssertionError, OSError) as error:
+        print(f"{topology.name}: FAILED: {error!r}".replace("\\n", "\n"), flush=True)
+        return 1
     signatures = sorted(search.found, key=frequency.get, reverse=True)
     search.shrink(signatures[:options.shrink])
     report = "".join(f"{topology.name}, seed {search.found[each].sequence.seed}, "

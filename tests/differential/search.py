@@ -57,7 +57,7 @@ class Search:
         for difference, runs in zip(differences, traces, strict=True):
             ours, theirs, others = zip(*runs, strict=True)
             again = [first_difference(difference.sequence, each, theirs, others) for each in ours]
-            yield any(each and not each.listed and each.signature == difference.signature
+            yield any(each and not each.listed and each.sequence == difference.sequence
                       for each in again)
 
     def run(self, sequences, confirms=True):
