@@ -261,8 +261,8 @@ void SourceLink::write_info(JsonWriter& json, std::string_view key) const {
   if (error_.has_value()) {
     write(json, *error_);
   }
-  // Like nats-server, a mirror reports its filters from its first request on.
-  if (!writer_.is_mirror() || !deliver_subject_.empty()) {
+  // Like nats-server, a mirror reports filter_subject from its first request on.
+  if (!writer_.is_mirror() || source_.filter.empty() || !deliver_subject_.empty()) {
     write_source_filters(json, source_);
   }
   json.end_object();
