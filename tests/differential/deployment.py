@@ -83,11 +83,14 @@ class Deployment(contextlib.ExitStack):
         for node in self.nodes:
             node.server.wait_for("Server is ready", START_DEADLINE_S)
 
-    def is_healthy(self):
+    def health_problems(self):
         """Ignores streams: a sequence whose stream is lost reports that itself."""
-        return len(self.nodes) == 1 or all(
-            sp.http_get(node.monitor_port, "/healthz?js-meta-only=true")[0] == 200 and
-            len(node.peers()) == len(self.nodes) - 1 for node in self.nodes)
+        problems = []
+        for node in self.nodes if len(self.nodes) > 1 else ():
+            status, _, body = sp.http_get(node.monitor_port, "/healthz?js-meta-only=true")
+            if status != 200 or len(node.peers()) != len(self.nodes) - 1:
+                problems.append(f"{node.binary} {node.name}: {body}, routes to {node.peers()}")
+        return problems
 
     def stop(self):
         for node in self.nodes:

@@ -63,19 +63,15 @@ class Player:
         for session in self.sessions:
             session.awaited.clear()
 
-    def poll(self, condition, what):
-        end = time.monotonic() + START_DEADLINE_S
-        while not condition():
-            assert time.monotonic() < end, (
-                f"{what}:\n{self.deployment.nodes[0].server.log()[-3000:]}")
-            self.read_for(0.2)
-
     def configure(self):
         self.deployment.configure([session.limits for session in self.sessions])
 
     def start(self, sessions):
         self.deployment.start()
-        self.poll(self.deployment.is_healthy, "the servers did not become healthy")
+        end = time.monotonic() + START_DEADLINE_S
+        while problems := self.deployment.health_problems():
+            assert time.monotonic() < end, problems
+            self.read_for(0.2)
         for session in sessions:
             session.connect()
         if self.is_cluster:
@@ -166,4 +162,8 @@ def play(binary, topology, sequences, quiet_s):
     None stands for the steps from a failed election on.
     """
     with Deployment(binary, topology) as deployment:
-        return Player(deployment, sequences, quiet_s).play()
+        try:
+            return Player(deployment, sequences, quiet_s).play()
+        except OSError as error:
+            logs = [node.server.log()[-1500:] for node in deployment.nodes if node.server]
+            raise AssertionError(f"{binary}: {error}; logs: {logs}") from error
