@@ -43,8 +43,9 @@ TEST(Recording, gives_back_what_was_written) {
        kind = reader.next(pool)) {
     if (kind == RecordingReader::Kind::batch) {
       ++batches;
+      // The first batch reloads options under which payloads matter.
       EXPECT_EQ(std::get<BytesReceived>(reader.batch().inputs.at(1)).bytes.view(),
-                "PUB a 6\r\n......\r\n");
+                batches == 1 ? "PUB a 6\r\n......\r\n" : "PUB a 6\r\nhidden\r\n");
     } else {
       ++digests;
       EXPECT_EQ(reader.digest().step, digests * recording_digest_interval);
@@ -99,7 +100,7 @@ TEST(Recording, another_version_is_named) {
   RecordingReader reader(file);
   RecordingHeader header;
   EXPECT_FALSE(reader.read_header(header));
-  EXPECT_EQ(reader.why(), "recording version 9 is not supported: this build reads 2 to 3");
+  EXPECT_EQ(reader.why(), "recording version 9 is not supported: this build reads 2 to 4");
 }
 
 }  // namespace

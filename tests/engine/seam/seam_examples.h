@@ -67,7 +67,11 @@ inline Options full_options() {
                        "/js",
                        {},
                        true,
-                       {1, 2, seconds(3), 4, 5, 6, 7, seconds(8)}};
+                       {1, 2, seconds(3), 4, 5, 6, 7, seconds(8)},
+                       true,
+                       1,
+                       "zone:",
+                       true};
   options.shard = {1, 2};
   options.lame_duck_duration = seconds(1);
   options.lame_duck_grace_period = seconds(2);
