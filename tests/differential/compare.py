@@ -117,7 +117,7 @@ def compare_step(history, ours, others):
             for case in cases}, listed
 
 
-def first_difference(sequence, trace, references, undisturbed=()):
+def first_difference(sequence, trace, references, undisturbed=(), imports=False):
     """Compares with runs of nats-server in the same topology and on one undisturbed server."""
     runs = [(each, False) for each in references] + [(each, True) for each in undisturbed]
     for index, step in enumerate(sequence.steps):
@@ -131,7 +131,7 @@ def first_difference(sequence, trace, references, undisturbed=()):
             return Difference(played, {}, trace, NO_REFERENCE)
         if trace[index] != runs[0][0][index]:
             fields, listed = compare_step(
-                History(played, trace), fields_of(step, trace[index]),
+                History(played, trace, imports), fields_of(step, trace[index]),
                 ((fields_of(step, run[index]), is_undisturbed) for run, is_undisturbed in runs))
             if fields:
                 return Difference(played, fields, trace, listed)

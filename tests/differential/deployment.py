@@ -72,6 +72,7 @@ class Deployment(contextlib.ExitStack):
         for node in self.nodes:
             top = (f'jetstream {{ store_dir: "{self.workspace.file(node.name)}", '
                    f"max_mem: 1GB, max_file: 1GB }}\naccounts: {json.dumps(accounts, indent=1)}\n")
+            top += "authorization { timeout: 60 }\n"  # a loaded machine can miss the default
             if node.is_rubus:
                 top += f"shards: {self.topology.shards}\n"
             node.configure(routes=[each.url for each in self.nodes], top=top,

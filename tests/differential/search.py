@@ -2,6 +2,7 @@
 
 import collections
 import dataclasses
+import functools
 from concurrent.futures import ThreadPoolExecutor
 
 from compare import first_difference
@@ -25,6 +26,7 @@ class Search:
     def __init__(self, server, reference, topology):
         self.topology = topology
         self.sides = [(server, topology), (reference, topology), (reference, UNDISTURBED)]
+        self.difference = functools.partial(first_difference, imports=topology.imports)
         self.counts = collections.Counter()
         self.found = {}  # signature: Difference
 
@@ -41,13 +43,13 @@ class Search:
     def compare(self, sequences):
         """A Difference or None for each. Only those that differ need the second reference."""
         traces = self.traces(self.sides[:2], sequences, QUIET_S)
-        results = [first_difference(sequence, ours, [theirs])
+        results = [self.difference(sequence, ours, [theirs])
                    for sequence, (ours, theirs) in zip(sequences, traces, strict=True)]
         differing = [index for index, each in enumerate(results) if each and not each.listed]
         second = self.traces(self.sides[2:], [sequences[index] for index in differing], QUIET_S)
         for index, (other,) in zip(differing, second, strict=True):
             ours, theirs = traces[index]
-            results[index] = first_difference(sequences[index], ours, [theirs], [other])
+            results[index] = self.difference(sequences[index], ours, [theirs], [other])
         return results
 
     def reproduces(self, differences):
@@ -56,7 +58,7 @@ class Search:
         traces = chunks(self.traces(self.sides, copies, CAREFUL_QUIET_S), COPIES)
         for difference, runs in zip(differences, traces, strict=True):
             ours, theirs, others = zip(*runs, strict=True)
-            again = [first_difference(difference.sequence, each, theirs, others) for each in ours]
+            again = [self.difference(difference.sequence, each, theirs, others) for each in ours]
             yield any(each and not each.listed and each.sequence == difference.sequence
                       for each in again)
 
