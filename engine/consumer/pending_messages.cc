@@ -28,7 +28,7 @@ std::optional<PendingMessage> PendingMessages::find(std::uint64_t sequence) cons
 }
 
 std::uint64_t PendingMessages::memory_bytes() const {
-  return entries_.size() * 80 + queued_.size() * 40 + exhausted_.size() * 16;
+  return entries_.size() * 72 + queued_.size() * 40 + exhausted_.size() * 16;
 }
 
 Duration PendingMessages::timeout(const Entry& entry) const {
@@ -48,16 +48,15 @@ bool PendingMessages::is_last_delivery(std::uint32_t deliveries) const {
   return config_.max_deliver > 0 && deliveries >= config_.max_deliver;
 }
 
-void PendingMessages::enqueue(Entries::value_type& each, Instant time) {
-  each.second.queued_at = time;
+void PendingMessages::enqueue(const Entries::value_type& each) {
   queued_.insert(each.first);
-  queue_order_.emplace(time, each.first);
+  queue_order_.emplace(each.second.since, each.first);
 }
 
 void PendingMessages::unlist(const Entries::value_type& each) {
   if (each.second.is_stopped) {
     queued_.erase(each.first);
-    queue_order_.erase({each.second.queued_at, each.first});
+    queue_order_.erase({each.second.since, each.first});
     exhausted_.erase(each.first);
   }
 }
@@ -80,7 +79,7 @@ void PendingMessages::put(const PendingMessage& message, const EventTime& time) 
   entry.started = time.now - age;
   entry.is_stopped = entry.is_nak && length == Duration();
   if (entry.is_stopped) {
-    enqueue(*at, entry.started);
+    enqueue(*at);
   } else {
     next_due_ = std::min(next_due_, entry.started + length);
   }
@@ -123,7 +122,7 @@ std::vector<PendingMessage> PendingMessages::collect_due(Instant now) {
       at_limit.push_back(describe(each));
     } else {
       entry.is_stopped = true;
-      enqueue(each, now);
+      enqueue(each);
     }
   }
   return at_limit;

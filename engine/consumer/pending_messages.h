@@ -66,7 +66,7 @@ class PendingMessages {
   // Queues what is due for redelivery. Returns the messages that have reached max_deliver instead.
   std::vector<PendingMessage> collect_due(Instant now);
   const SortedSet<std::uint64_t>& queued() const { return queued_; }
-  // The one that has been queued longest, so that a message that always fails starves no other.
+  // The one with the oldest `since`, so a message that always fails starves no other.
   std::uint64_t next_queued() const { return queue_order_.begin()->second; }
   bool is_last_delivery(std::uint32_t deliveries) const;
   // Stops the timer for good. The message stays here until the log makes it a dead letter.
@@ -77,7 +77,6 @@ class PendingMessages {
   struct Entry {
     std::uint64_t consumer_sequence = 0;
     Instant started;
-    Instant queued_at;
     WallTime since;
     Duration nak_delay;
     std::uint32_t deliveries = 0;
@@ -88,13 +87,13 @@ class PendingMessages {
 
   static PendingMessage describe(const Entries::value_type& each);
   Duration timeout(const Entry& entry) const;
-  void enqueue(Entries::value_type& each, Instant time);
+  void enqueue(const Entries::value_type& each);
   void unlist(const Entries::value_type& each);
 
   const ConsumerConfig& config_;
   Entries entries_;
   SortedSet<std::uint64_t> queued_;
-  SortedSet<std::pair<Instant, std::uint64_t>> queue_order_;
+  SortedSet<std::pair<WallTime, std::uint64_t>> queue_order_;
   SortedSet<std::uint64_t> exhausted_;
   Instant next_due_ = Instant::never();  // no deadline is earlier
 };

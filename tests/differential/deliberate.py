@@ -170,8 +170,10 @@ DIFFERENCES = KNOWN_DEFECTS + [
                c.after(r'"max_(msg_size|bytes)":\d', "TTL': '1s'"), diverges=True),
     Deliberate("`deliver_policy: last` starts at the last stored message", PROGRESS,
                lambda c: c.after(REMOVAL, '"deliver_policy":"last"'), diverges=True),
-    Deliberate("A redelivery keeps its place in the queue", "^pull",
-               lambda c: c.after("-NAK|'wait'", "MSG.NEXT.*max_bytes") and
+    Deliberate("Redeliveries follow the time of the last delivery or NAK", "^pull",
+               lambda c: (c.after("-NAK|'wait'", "MSG.NEXT.*max_bytes") or
+                          c.after(r"-NAK|\+WPI", "timer_fires") and
+                          c.our_fields.keys() == c.their_fields.keys()) and
                c.sent(r"ACK\.S\.\w\.[2-9]"), diverges=True),
     Deliberate("Activity means what clients do", r"ack_floor\.last_active",
                lambda c: c.ours is None and c.after("MAX_DELIVERIES|TERMINATED")),
