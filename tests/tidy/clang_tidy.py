@@ -19,17 +19,31 @@ PROGRAM = "clang-tidy-22"
 ANALYZER = ["-Xclang", "-analyzer-config", "-Xclang", "mode=shallow,max-nodes=2000"]
 
 
-def translation_units(paths: list[str]) -> list[list[str]]:
-    """Groups x.h with x.cc, so that one run checks both. The first of a group is compiled."""
-    units: dict[str, list[str]] = {}
-    for path in sorted(paths):
-        units.setdefault(os.path.splitext(path)[0], []).append(path)
-    return list(units.values())
+def translation_units(paths: list[str], build: Path) -> list[list[str]]:
+    """Groups files, because parsing shared headers takes most of the time.
+
+    Sources are grouped and ordered as in the unity build, x.h goes with x.cc, and the remaining
+    headers of a folder go together.
+    """
+    sources = {path for path in paths if not path.endswith(".h")}
+    units = []
+    for group in sorted(build.glob("unity/*.cc")):
+        members = re.findall(r'^#include "(.+\.cc)"', group.read_text(), re.M)
+        if unit := [path for path in members if path in sources]:
+            units.append(unit)
+            sources -= set(unit)
+    units += [[path] for path in sources]
+    by_stem = {os.path.splitext(path)[0]: unit for unit in units for path in unit}
+    by_folder: dict[str, list[str]] = {}
+    for header in sorted(path for path in paths if path.endswith(".h")):
+        unit = by_stem.get(header[:-2]) or by_folder.setdefault(os.path.dirname(header), [])
+        unit.append(header)
+    return sorted([*units, *by_folder.values()])
 
 
 class ClangTidy:
     def __init__(self, tree: Tree, build: Path, cache: Path) -> None:
-        self.tree, self.cache = tree, cache
+        self.tree, self.build, self.cache = tree, build, cache
         entries = json.loads((build / "compile_commands.json").read_text())
         self.commands = {os.path.relpath(each["file"], tree.root): each["command"]
                          for each in entries}
@@ -54,11 +68,24 @@ class ClangTidy:
                     pending += [name, os.path.normpath(Path(path).parent / name)]
         return found
 
+    def main_file(self, unit: list[str]) -> str:
+        members = [path for path in unit if not path.endswith(".h")] or unit
+        if len(members) == 1:
+            return members[0]
+        lines = [line for path in members
+                 for line in re.findall(r"^#include .*", self.tree.text(path), re.M)]
+        lines += [f'#include "{path}"' for path in members]
+        # The static analyzer enters included sources only from a file with this prefix.
+        main = self.build / f"UnifiedSource-{members[0].replace('/', '-')}.cc"
+        main.write_text("\n".join(lines) + "\n")
+        return str(main)
+
     def check(self, unit: list[str]) -> str:
         """The findings; empty if there are none."""
         command = [PROGRAM, "--quiet", "--warnings-as-errors=*", "--header-filter=.*",
                    "--line-filter=" + json.dumps([{"name": path} for path in unit]),
-                   unit[0], "--", *self.flags(unit[0])]
+                   "--config-file=.clang-tidy", self.main_file(unit), "--", "-I.",
+                   *self.flags(unit[0])]
         key = [self.version, shlex.join(command).replace(self.tree.root, "."),
                *map(self.tree.text, sorted(self.inputs(unit)))]
         stamp = self.cache / hashlib.sha256(json.dumps(key).encode()).hexdigest()

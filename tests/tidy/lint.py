@@ -59,7 +59,7 @@ def reports(tree: Tree, paths: list[str], build: Path) -> Iterator[str]:
     if cpp:
         checker = ClangTidy(tree, build, TOOLS / "clang-tidy-results")
         with ThreadPoolExecutor(int(os.environ.get("RUBUS_JOBS") or os.cpu_count() or 1)) as pool:
-            yield from pool.map(checker.check, translation_units(cpp))
+            yield from pool.map(checker.check, translation_units(cpp, build))
 
 
 def main() -> int:

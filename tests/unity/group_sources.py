@@ -129,6 +129,9 @@ def main() -> None:
         units = ";".join(str(write_group(folder, target, group)) for group in groups)
         settings.append(f'set(unity_sources_{target} "{units}")')
     write_if_changed(folder / "groups.cmake", settings)
+    for path in folder.glob("*.cc"):
+        if not any(str(path) in setting for setting in settings):
+            path.unlink()
 
 
 if __name__ == "__main__":
