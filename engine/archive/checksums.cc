@@ -218,7 +218,7 @@ std::uint64_t highway_hash(const HashKey& key, std::initializer_list<std::string
     }
     const std::size_t whole = part.size() / sizeof packet * sizeof packet;
     if (whole > 0) {
-      state.add_packets(part.data(), whole);
+      state.add_packets(&part.front(), whole);
     }
     filled = part.copy(packet, sizeof packet, whole);
   }

@@ -52,7 +52,7 @@ HashKey block_key(std::string_view stream, std::uint64_t number) {
 }
 
 std::size_t record_size(std::string_view input) {
-  return input.size() < 4 ? 0 : load<std::uint32_t>(input.data()) & ~headers_bit;
+  return input.size() < 4 ? 0 : load<std::uint32_t>(&input.front()) & ~headers_bit;
 }
 
 Parsed read_record(std::string_view input, const HashKey& key, Record& record) {

@@ -222,7 +222,7 @@ Parsed read_s2_frame(std::string_view input, std::string& output) {
   if (input.size() < 4) {
     return {};
   }
-  const auto type = load<std::uint8_t>(input.data());
+  const auto type = load<std::uint8_t>(&input.front());
   const std::size_t size = 4 + load<std::size_t>(input.data() + 1, 3);
   const bool has_data = type < s2_first_skippable;
   if (size > s2_block_size_max + 64 ||

@@ -91,7 +91,7 @@ void StreamIndex::read_bitmaps(PackReader& reader) {
   std::string_view nodes = reader.take(load<std::uint32_t>(header.data() + 2) * node_size);
   for (; !nodes.empty(); nodes.remove_prefix(node_size)) {
     Bitmap& bitmap = deleted_.emplace_back();
-    bitmap.base = load<std::uint64_t>(nodes.data());
+    bitmap.base = load<std::uint64_t>(&nodes.front());
     std::memcpy(bitmap.bytes.data(), nodes.data() + 8, bitmap.bytes.size());
   }
   Bitmap* const begin = deleted_.data() + deleted_at_.back();

@@ -108,7 +108,7 @@ std::size_t StreamWatch::close_period(std::size_t which, std::vector<HistoryEven
   }
   std::vector<std::pair<std::uint64_t, std::uint32_t>> active;  // messages and stream number
   for (auto& [number, progress] : streams_) {
-    const Activity activity = std::exchange(progress.activity[which], {});
+    const StreamActivity activity = std::exchange(progress.activity[which], {});
     if (activity.has_advanced && jetstream_.streams().find(number) != nullptr) {
       active.emplace_back(activity.led_messages, number);
     }

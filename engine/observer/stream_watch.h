@@ -17,6 +17,12 @@ namespace rubus {
 class JetStream;
 class StreamHost;
 
+// What a stream has done in the current period.
+struct StreamActivity {
+  bool has_advanced = false;
+  std::uint64_t led_messages = 0;
+};
+
 class StreamWatch {
  public:
   StreamWatch(const JetStream& jetstream, const DiskWatch& disk, const EventClock& clock)
@@ -32,17 +38,12 @@ class StreamWatch {
   std::size_t memory_bytes() const { return streams_.size() / 64 * 64 * 128; }
 
  private:
-  // What a stream has done in the current period.
-  struct Activity {
-    bool has_advanced = false;
-    std::uint64_t led_messages = 0;
-  };
   struct Progress {
     std::uint64_t committed = 0;
     bool leads = false;
     Instant waiting_since = Instant::never();
     Episode stall{EventKind::commit_stalled};
-    std::array<Activity, 2> activity;  // as periods_
+    std::array<StreamActivity, 2> activity;  // as periods_
   };
   struct Period {
     Instant start;
