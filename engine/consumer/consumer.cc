@@ -8,8 +8,11 @@ namespace rubus {
 
 namespace {
 
-// Some hundred microseconds on a small machine.
-constexpr std::size_t looked_at_max = 20'000;
+MessageFilter filter_for(const ConsumerConfig& config, const Stream& stream) {
+  std::vector<std::string> patterns = config.filter_subjects;
+  patterns.push_back(config.filter_subject);
+  return {stream.messages(), std::move(patterns)};
+}
 
 void write_pending(PackWriter& writer, const PendingMessage& message) {
   writer.number(message.sequence);
@@ -32,9 +35,12 @@ PendingMessage read_pending(PackReader& reader) {
 
 Consumer::Consumer(std::uint32_t number, std::string name, ConsumerConfig config, WallTime created,
                    const Stream& stream)
-    : number_(number), name_(std::move(name)), config_(std::move(config)), created_(created) {
+    : number_(number),
+      name_(std::move(name)),
+      config_(std::move(config)),
+      created_(created),
+      filter_(filter_for(config_, stream)) {
   ensure(!name_.empty(), "a consumer has a name");
-  wanted_.set(config_, stream.messages().subjects());
   begin(stream);
 }
 
@@ -76,45 +82,37 @@ void Consumer::begin_with_last(const Stream& stream) {
       last = std::max(last, subject.last);
       return true;
     };
-    if (wanted_.wants_all()) {
+    if (filter_.matches_all()) {
       messages.subjects().for_each_matching(">", look_at);
     }
-    for (const std::string& pattern : wanted_.patterns()) {
+    for (const std::string& pattern : filter_.patterns()) {
       messages.subjects().for_each_matching(pattern, look_at);
     }
     next_ = last == 0 ? next_ : last;
     return;
   }
-  for (std::uint64_t at = messages.first(); at < messages.end(); at = messages.next(at + 1)) {
-    const SubjectNumber subject = messages.at(at).subject;
-    if (wanted_.wants(subject) && messages.subjects().at(subject).last == at) {
-      first_round_.push_back(at);
-    }
-  }
+  first_round_ = filter_.last_per_subject();
 }
 
 std::uint64_t Consumer::count_from(const Stream& stream, std::uint64_t sequence) const {
-  const MessageTable& messages = stream.messages();
-  if (sequence >= messages.end()) {
-    return 0;
+  return sequence >= stream.messages().end() ? 0 : filter_.count_from(sequence);
+}
+
+bool Consumer::tracks_unmatched() const {
+  if (filter_.matches_all()) {
+    return false;
   }
-  if (wanted_.wants_all()) {
-    return messages.messages_from(sequence);
+  const MessageTable& messages = filter_.messages();
+  const auto is_unmatched = [&](std::uint64_t sequence) {
+    return messages.has(sequence) && !filter_.matches(messages.at(sequence).subject);
+  };
+  bool found = std::ranges::any_of(first_round_, is_unmatched);
+  pending_.for_each(
+      [&](const PendingMessage& each) { found = found || is_unmatched(each.sequence); });
+  for (const auto& [sequence, letter] : dead_letters_) {
+    found = found || is_unmatched(sequence);
   }
-  std::uint64_t count = 0;
-  if (sequence <= messages.first() && wanted_.patterns().size() == 1) {
-    messages.subjects().for_each_matching(wanted_.patterns().front(),
-                                          [&count](const StreamSubject& subject) {
-                                            count += subject.messages;
-                                            return true;
-                                          });
-    return count;
-  }
-  for (std::uint64_t at = messages.next(sequence); at < messages.end();
-       at = messages.next(at + 1)) {
-    count += wanted_.wants(messages.at(at).subject) ? 1 : 0;
-  }
-  return count;
+  return found;
 }
 
 void Consumer::configure(ConsumerConfig config, const Stream& stream) {
@@ -123,8 +121,8 @@ void Consumer::configure(ConsumerConfig config, const Stream& stream) {
   config_ = std::move(config);
   pending_.on_configured();
   if (has_new_filter) {
-    wanted_.set(config_, stream.messages().subjects());
-    ahead_ = next_;
+    filter_ = filter_for(config_, stream);
+    cursor_ = {};
     left_ = count_from(stream, next_);
     for (std::size_t at = first_round_at_; at < first_round_.size(); ++at) {
       left_ += stream.messages().has(first_round_[at]) ? 1 : 0;
@@ -141,7 +139,8 @@ void Consumer::reset(std::uint64_t sequence, const Stream& stream) {
   dead_letters_.clear();
   first_round_.clear();
   first_round_at_ = 0;
-  next_ = ahead_ = std::max<std::uint64_t>(sequence, 1);
+  cursor_ = {};
+  next_ = std::max<std::uint64_t>(sequence, 1);
   delivered_ = {0, next_ - 1, std::nullopt};
   ack_floor_ = delivered_;
   left_ = count_from(stream, next_);
@@ -150,10 +149,9 @@ void Consumer::reset(std::uint64_t sequence, const Stream& stream) {
 // ---- news of the stream -------------------------------------------------------------------------
 
 void Consumer::on_stored(std::uint64_t sequence, const StreamSubject& subject) {
-  if (subject.messages == 1) {
-    wanted_.learn(subject);
+  if (sequence >= next_ && filter_.matches(subject.number) && ++left_ == 1) {
+    cursor_.skip_to(sequence);
   }
-  left_ += sequence >= next_ && wanted_.wants(subject.number) ? 1 : 0;
 }
 
 bool Consumer::is_in_first_round(std::uint64_t sequence) const {
@@ -163,7 +161,7 @@ bool Consumer::is_in_first_round(std::uint64_t sequence) const {
 }
 
 void Consumer::on_removed(const Stream::Removed& removed) {
-  const bool was_left = removed.sequence >= next_ ? wanted_.wants(removed.subject)
+  const bool was_left = removed.sequence >= next_ ? filter_.matches(removed.subject)
                                                   : is_in_first_round(removed.sequence);
   if (was_left) {
     ensure(left_ > 0, "a message that leaves unread was counted");
@@ -194,7 +192,8 @@ void Consumer::on_emptied(std::uint64_t next) {
   first_round_at_ = 0;
   left_ = 0;
   next = std::max(next, next_);
-  next_ = ahead_ = next;
+  cursor_ = {};
+  next_ = next;
   delivered_.stream = next - 1;
   ack_floor_.consumer = delivered_.consumer;
   ack_floor_.stream = next - 1;
@@ -238,29 +237,15 @@ std::optional<NextMessage> Consumer::next_new(const Stream& stream, std::uint64_
     }
     ++first_round_at_;
   }
-  ahead_ = std::max(ahead_, next_);
-  const std::vector<std::string>& patterns = wanted_.patterns();
-  if (patterns.size() == 1 && !has_wildcard(patterns.front())) {
-    const StreamSubject* const subject = messages.subjects().find(patterns.front());
-    ahead_ = subject == nullptr ? messages.end() : messages.next_of(*subject, ahead_);
-  } else {
-    ahead_ = messages.next(ahead_);
-    for (std::size_t looked_at = 0; ahead_ <= last && !wanted_.wants(messages.at(ahead_).subject);
-         ++looked_at) {
-      if (looked_at == looked_at_max) {
-        is_looking_ = true;
-        return std::nullopt;
-      }
-      ahead_ = messages.next(ahead_ + 1);
-    }
-  }
-  return ahead_ <= last ? std::optional(NextMessage{ahead_, 1}) : std::nullopt;
+  const std::optional<std::uint64_t> found = cursor_.next(filter_, next_);
+  is_looking_ = !found.has_value();
+  return found && *found <= last ? std::optional(NextMessage{*found, 1}) : std::nullopt;
 }
 
 void Consumer::pass_over(const Stream& stream, std::uint64_t sequence) {
   const MessageTable& messages = stream.messages();
   for (std::uint64_t at = messages.next(next_); at < sequence; at = messages.next(at + 1)) {
-    left_ -= left_ > 0 && wanted_.wants(messages.at(at).subject) ? 1 : 0;
+    left_ -= left_ > 0 && filter_.matches(messages.at(at).subject) ? 1 : 0;
     next_ = at + 1;
   }
 }
@@ -372,8 +357,8 @@ std::optional<PendingMessage> Consumer::find_pending(std::uint64_t sequence) con
 
 std::uint64_t Consumer::memory_bytes() const {
   std::uint64_t bytes = pending_.memory_bytes() + dead_letters_.size() * 40 +
-                        first_round_.size() * 8 + config_.description.size() +
-                        config_.priority_groups.size() * 64;
+                        first_round_.size() * 8 + cursor_.memory_bytes() +
+                        config_.description.size() + config_.priority_groups.size() * 64;
   for (const auto& [key, value] : config_.metadata) {
     bytes += 64 + key.size() + value.size();
   }
@@ -390,7 +375,7 @@ std::size_t Consumer::redelivered() const {
 }
 
 bool Consumer::is_done_with(std::uint64_t sequence, SubjectNumber subject) const {
-  if (!wanted_.wants(subject)) {
+  if (!filter_.matches(subject)) {
     return true;
   }
   return sequence < next_ && !is_in_first_round(sequence) && !pending_.contains(sequence) &&
@@ -501,7 +486,8 @@ bool Consumer::read(PackReader& reader, Instant now, WallTime wall) {
     const WallTime last_active{reader.signed_number()};
     pair->last_active = last_active.nanoseconds == 0 ? std::nullopt : std::optional(last_active);
   }
-  next_ = ahead_ = reader.number();
+  cursor_ = {};
+  next_ = reader.number();
   left_ = reader.number();
   first_round_.clear();
   first_round_at_ = 0;

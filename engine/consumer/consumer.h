@@ -22,8 +22,8 @@
 #include "engine/consumer/consumer_config.h"
 #include "engine/consumer/consumer_event.h"
 #include "engine/consumer/pending_messages.h"
-#include "engine/consumer/wanted_subjects.h"
 #include "engine/stream/stream.h"
+#include "engine/stream/subject_filter.h"
 
 namespace rubus {
 
@@ -79,8 +79,10 @@ class Consumer {
   std::size_t unacknowledged() const { return pending_.size() - pending_.exhausted().size(); }
   std::size_t redelivered() const;
   std::uint64_t memory_bytes() const;  // an estimate
-  bool wants(SubjectNumber subject) const { return wanted_.wants(subject); }
-  const WantedSubjects& wanted() const { return wanted_; }
+  bool wants(SubjectNumber subject) const { return filter_.matches(subject); }
+  const MessageFilter& filter() const { return filter_; }
+  // True if it still tracks a message that only an earlier filter matched.
+  bool tracks_unmatched() const;
 
   void configure(ConsumerConfig config, const Stream& stream);
 
@@ -182,14 +184,12 @@ class Consumer {
   const std::string name_;
   ConsumerConfig config_;
   WallTime created_;
-  WantedSubjects wanted_;
+  MessageFilter filter_;
 
   SequencePair delivered_;
   SequencePair ack_floor_;
-  std::uint64_t next_ = 1;   // what is below it was handed out or was not wanted then
-  std::uint64_t ahead_ = 1;  // between the two nothing is wanted. Only this node knows it: looking
-                             // ahead is no entry of the log, so nothing that replicas share may
-                             // follow from it
+  std::uint64_t next_ = 1;  // what is below it was handed out or was not wanted then
+  MatchCursor cursor_;      // not replicated
   std::uint64_t left_ = 0;
   // Of deliver policy last_per_subject: the messages to begin with, and which of them is next.
   std::vector<std::uint64_t> first_round_;

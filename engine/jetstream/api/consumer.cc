@@ -117,7 +117,9 @@ std::optional<ApiError> judge_filters(ApiCall& call, const StreamHost& home,
                                       const ConsumerConfig& config) {
   constexpr std::uint64_t looked_at_max = 5'000'000;
   const SubjectTable& subjects = home.stream().messages().subjects();
-  call.context.work += subjects.size();
+  if (config.filter_subject.empty() || has_wildcard(config.filter_subject)) {
+    call.context.work += subjects.size();
+  }
   std::uint64_t looked_at = 0;
   for (const std::string& filter : config.filter_subjects) {
     if (config.filter_subjects.size() == 1 || !has_wildcard(filter)) {

@@ -256,6 +256,10 @@ void ConsumerHost::on_timer() {
   if (is_shut_down_) {
     return;
   }
+  if (config().is_push() && is_idle() && !is_unheard_ && !was_paused_ && next_due() > now()) {
+    home_.wake_at(next_due());  // the timer was another consumer's
+    return;
+  }
   consumer_->collect_due(now());
   pulls_.on_timer();
   push_.on_timer();
@@ -294,8 +298,8 @@ void ConsumerHost::announce_given_up() {
 
 std::uint64_t ConsumerHost::memory_bytes() const {
   constexpr std::uint64_t fixed_bytes = 2816;
-  return fixed_bytes + consumer_->memory_bytes() + home_.stream().messages().subjects().size() / 8 +
-         pulls_.memory_bytes() + read_ahead_.memory_bytes();
+  return fixed_bytes + consumer_->memory_bytes() + pulls_.memory_bytes() +
+         read_ahead_.memory_bytes();
 }
 
 std::size_t ConsumerHost::waiting() {
@@ -316,6 +320,11 @@ Duration ConsumerHost::overdue() {
 }
 
 // ---- delivery -----------------------------------------------------------------------------------
+
+bool ConsumerHost::is_idle() const {
+  return !consumer_->has_next() && !is_delayed_ && home_.serves() &&
+         home_.durable_index() >= begins_at_;
+}
 
 void ConsumerHost::pump() {
   if (!home_.serves() || is_shut_down_) {

@@ -49,6 +49,8 @@ class ConsumerHost {
   // ---- life cycle -------------------------------------------------------------------------------
   // Delivers what can be delivered now.
   void pump();
+  // True if pump() has nothing to do until the consumer's state changes or a client asks.
+  bool is_idle() const;
   void on_timer();
   Instant next_due() const;
   void on_configured();

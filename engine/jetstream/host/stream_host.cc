@@ -152,6 +152,9 @@ void StreamHost::on_timer() {
   admission_->on_timer();
   run_sources();
   if (!serves()) {
+    if (has_leader_role() && !log_.may_append()) {
+      wake_at(context_.step.now + milliseconds(100));  // a leadership transfer may fail
+    }
     return;
   }
   expiry_->expire();

@@ -18,7 +18,7 @@ class ReadAhead {
     constexpr std::uint64_t bytes_min = std::uint64_t{4} << 10U;
     constexpr std::uint64_t bytes_max = std::uint64_t{256} << 10U;
     // A filter may match few of the messages that follow.
-    const std::uint64_t count_max = consumer.wanted().wants_all() ? 4096 : 64;
+    const std::uint64_t count_max = consumer.filter().matches_all() ? 4096 : 64;
     const std::uint64_t average =
         stream.bytes() / std::max<std::uint64_t>(1, stream.messages().messages()) + 64;
     return static_cast<std::uint32_t>(

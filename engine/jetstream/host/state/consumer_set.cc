@@ -26,15 +26,29 @@ std::vector<ConsumerHost*> ConsumerSet::in_memory() const {
 }
 
 bool ConsumerSet::wants(std::string_view subject) const {
-  return std::any_of(by_name_.begin(), by_name_.end(), [subject](const auto& each) {
-    return each.second->state().wanted().wants_name(subject);
+  return std::ranges::any_of(by_filter_.find(subject), [&](std::uint32_t number) {
+    return find(number)->state().filter().matches(subject);
   });
 }
 
-bool ConsumerSet::needs(std::uint64_t sequence, SubjectNumber subject) const {
-  return !std::all_of(by_name_.begin(), by_name_.end(), [&](const auto& each) {
-    return each.second->state().is_done_with(sequence, subject);
+bool ConsumerSet::needs(std::uint64_t sequence, const StreamSubject& subject) const {
+  return std::ranges::any_of(by_filter_.find(subject.name()), [&](std::uint32_t number) {
+    return !find(number)->state().is_done_with(sequence, subject.number);
   });
+}
+
+// A consumer that tracks messages outside its filter has to learn of every removal.
+void ConsumerSet::index(const Consumer& consumer) {
+  const std::vector<std::string> unfiltered;
+  by_filter_.add(consumer.number(),
+                 consumer.tracks_unmatched() ? unfiltered : consumer.filter().patterns());
+  mark_active(consumer.number());
+}
+
+void ConsumerSet::unindex(const Consumer& consumer) {
+  by_filter_.remove(consumer.number(), {});
+  by_filter_.remove(consumer.number(), consumer.filter().patterns());
+  active_.erase(consumer.number());
 }
 
 void ConsumerSet::add(std::unique_ptr<Consumer> state) {
@@ -42,6 +56,7 @@ void ConsumerSet::add(std::unique_ptr<Consumer> state) {
   std::string name = state->name();
   counts_.listed += state->config().is_direct ? 0U : 1U;
   counts_.limited += state->config().feeds_stream() ? 0U : 1U;
+  index(*state);
   auto consumer = std::make_unique<ConsumerHost>(context_, host_, std::move(state));
   last_number_ = std::max(last_number_, number);
   by_number_[number] = consumer.get();
@@ -50,25 +65,31 @@ void ConsumerSet::add(std::unique_ptr<Consumer> state) {
 
 void ConsumerSet::configure(ConsumerHost& consumer, const ConsumerConfig& config,
                             const Stream& stream) {
+  unindex(consumer.state());
   consumer.state().configure(config, stream);
+  index(consumer.state());
   consumer.on_configured();
 }
 
 void ConsumerSet::remove(const ConsumerHost& consumer) {
   counts_.listed -= consumer.state().config().is_direct ? 0U : 1U;
   counts_.limited -= consumer.state().config().feeds_stream() ? 0U : 1U;
+  unindex(consumer.state());
   by_number_.erase(consumer.state().number());
   by_name_.erase(std::string(consumer.state().name()));
 }
 
 void ConsumerSet::on_stored(std::uint64_t sequence, const StreamSubject& subject) {
-  for (const auto& [name, consumer] : by_name_) {
-    consumer->state().on_stored(sequence, subject);
+  for (const std::uint32_t number : by_filter_.find(subject.name())) {
+    find(number)->state().on_stored(sequence, subject);
+    mark_active(number);
   }
 }
 
-void ConsumerSet::on_removed(const Stream::Removed& removed) {
-  for (const auto& [name, consumer] : by_name_) {
+void ConsumerSet::on_removed(const Stream::Removed& removed, std::string_view subject) {
+  for (const std::uint32_t number : by_filter_.find(subject)) {
+    ConsumerHost* const consumer = find(number);
+    mark_active(number);
     consumer->state().on_removed(removed);
     if (is_replaying_) {
       consumer->state().given_up().clear();
@@ -79,6 +100,7 @@ void ConsumerSet::on_removed(const Stream::Removed& removed) {
 void ConsumerSet::on_emptied(std::uint64_t next_sequence) {
   for (const auto& [name, consumer] : by_name_) {
     consumer->state().on_emptied(next_sequence);
+    mark_active(consumer->state().number());
     if (is_replaying_) {
       consumer->state().given_up().clear();
     }
@@ -88,6 +110,7 @@ void ConsumerSet::on_emptied(std::uint64_t next_sequence) {
 void ConsumerSet::begin_serving() {
   for (const auto& [name, consumer] : by_name_) {
     consumer->begin_serving();
+    mark_active(consumer->state().number());
   }
 }
 
@@ -110,8 +133,14 @@ void ConsumerSet::shut_down() {
 }
 
 void ConsumerSet::pump() {
-  for (const auto& [name, consumer] : by_name_) {
-    consumer->pump();
+  for (auto at = active_.begin(); at != active_.end();) {
+    const std::uint32_t number = *at;
+    ConsumerHost* const consumer = find(number);
+    consumer->pump();  // may mark others
+    if (consumer->is_idle()) {
+      active_.erase(number);
+    }
+    at = active_.upper_bound(number);
   }
 }
 
@@ -119,6 +148,9 @@ std::vector<ConsumerHost*> ConsumerSet::on_timer() {
   std::vector<ConsumerHost*> inactive;
   for (const auto& [name, consumer] : by_name_) {
     consumer->on_timer();
+    if (!consumer->is_idle()) {
+      mark_active(consumer->state().number());
+    }
     if (consumer->is_abandoned()) {
       inactive.push_back(consumer.get());
     }

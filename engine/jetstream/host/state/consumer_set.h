@@ -9,6 +9,7 @@
 
 #include "engine/base/sorted.h"
 #include "engine/jetstream/host/consumer_host.h"
+#include "engine/stream/filter_index.h"
 
 namespace rubus {
 
@@ -35,14 +36,14 @@ class ConsumerSet {
   // True if the filter of any consumer matches.
   bool wants(std::string_view subject) const;
   // True if any consumer has yet to receive or acknowledge the message.
-  bool needs(std::uint64_t sequence, SubjectNumber subject) const;
+  bool needs(std::uint64_t sequence, const StreamSubject& subject) const;
 
   // State changes, on every replica. They send nothing.
   void add(std::unique_ptr<Consumer> state);
   void configure(ConsumerHost& consumer, const ConsumerConfig& config, const Stream& stream);
   void remove(const ConsumerHost& consumer);
   void on_stored(std::uint64_t sequence, const StreamSubject& subject);
-  void on_removed(const Stream::Removed& removed);
+  void on_removed(const Stream::Removed& removed, std::string_view subject);
   void on_emptied(std::uint64_t next_sequence);
   // While set, removals queue no advisories: the leader that wrote the entry has sent them.
   void set_replaying(bool is_replaying) { is_replaying_ = is_replaying; }
@@ -52,15 +53,22 @@ class ConsumerSet {
   void end_serving();
   void notify_deleted();
   void shut_down();
+  // Visits only consumers that have changed or were not idle at their last visit.
   void pump();
+  void mark_active(std::uint32_t number) { active_.insert(number); }
   // Returns the consumers that have passed their inactive threshold.
   std::vector<ConsumerHost*> on_timer();
 
  private:
+  void index(const Consumer& consumer);
+  void unindex(const Consumer& consumer);
+
   JetStreamContext& context_;
   StreamHost& host_;
   SortedMap<std::uint32_t, ConsumerHost*> by_number_;
   ByName by_name_;
+  FilterIndex by_filter_;
+  SortedSet<std::uint32_t> active_;
   std::uint32_t last_number_ = 0;
   Counts counts_;
   bool is_replaying_ = false;

@@ -180,6 +180,7 @@ bool ReplicaState::execute(const AckStep& step) {
 
 bool ReplicaState::execute(const EventStep& step) {
   step.consumer.apply(step.event, stream_, EventTime::recorded(step.wall, step_.now, step_.wall));
+  consumers_.mark_active(step.consumer.number());
   if (step.event.may_release_messages()) {
     remove_without_interest();
   }
@@ -216,10 +217,11 @@ void ReplicaState::propagate_removals() {
     release(first, stream_.last_sequence());
   }
   for (const Stream::Removed& removed : stream_.removed()) {
-    consumers_.on_removed(removed);
+    consumers_.on_removed(removed, stream_.messages().subjects().at(removed.subject).name());
     release(removed.sequence, removed.sequence);
   }
   stream_.removed().clear();
+  stream_.saved_messages().release_dropped_subjects();
   usage_.update();
 }
 

@@ -66,7 +66,8 @@ class ReplicaState {
   }
   // True if any consumer needs this stored message.
   bool is_needed(std::uint64_t sequence) const {
-    return consumers_.needs(sequence, stream_.messages().at(sequence).subject);
+    const MessageTable& messages = stream_.messages();
+    return consumers_.needs(sequence, messages.subjects().at(messages.at(sequence).subject));
   }
   // True if the message exists and the consumer has yet to receive or acknowledge it.
   bool is_outstanding(const Consumer& consumer, std::uint64_t sequence) const;
