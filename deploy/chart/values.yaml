@@ -57,7 +57,7 @@ config:
         size: 10Gi         # an upgrade can increase this
         storageClassName:  # empty uses the default class; prefer local volumes
         # For Argo CD and `helm template`, which cannot read the cluster (docs/kubernetes.md):
-        templateSize: 1Gi          # size in the StatefulSet's claim template; immutable
+        templateSize:              # set to the size at installation before increasing size
         replicaStorageClasses: []  # class by ordinal, while the class is being changed
         name:
         merge: {}

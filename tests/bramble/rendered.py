@@ -38,7 +38,7 @@ class Rendered(Story):
         assert len(password) >= 32
         self.start_traffic()
         with self.publishing(EVENTS=3):
-            values = changed(values, f"{PVC}.size", "8Gi")
+            values = changed(changed(values, f"{PVC}.size", "8Gi"), f"{PVC}.templateSize", "5Gi")
             self.chapter("rendered volumes grown", lambda: self.replaced(values), pods_of("-disk"))
             assert self.claims() == [("seaweedfs", "8Gi")] * 3
             self.chapter("a rendered volume replaced", lambda: self.replace_volume(values),

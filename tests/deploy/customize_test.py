@@ -141,7 +141,8 @@ class WithoutCluster(unittest.TestCase):
         self.assertFalse({"data", "stringData"} & set(secret))
 
     def test_volumes_can_grow_and_are_not_pruned(self):
-        before, after = (render(chart.USER_VALUES.replace("5Gi", size)) for size in ("5Gi", "8Gi"))
+        before, after = (render(chart.USER_VALUES.replace("5Gi", size))
+                         for size in ("5Gi", "8Gi, templateSize: 5Gi"))
         self.assertEqual({forbidden_change(before[key], after[key]) for key in before}, {None})
         claim = after["PersistentVolumeClaim", "data-nats-disk-2"]
         self.assertEqual(claim["spec"]["resources"]["requests"], {"storage": "8Gi"})

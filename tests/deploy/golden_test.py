@@ -17,8 +17,7 @@ from api_server import forbidden_change
 HERE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "golden")
 CASES = {
     "as_it_comes.yaml": "{}",
-    "three_nodes_with_volumes.yaml": chart.USER_VALUES.replace(
-        "size: 5Gi", "size: 5Gi, templateSize: 5Gi"),  # as installed by 7ccc37e
+    "three_nodes_with_volumes.yaml": chart.USER_VALUES,
 }
 
 

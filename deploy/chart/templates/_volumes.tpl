@@ -27,7 +27,7 @@
           "annotations" (dict "helm.sh/resource-policy" "keep" "meta.helm.sh/release-name" $.Release.Name
             "meta.helm.sh/release-namespace" $.Release.Namespace)) -}}
     {{- if not $.rubus.live.connected -}}
-      {{- $_ := set .spec.resources.requests "storage" ($pvc.templateSize | default "1Gi") -}}
+      {{- $_ := set .spec.resources.requests "storage" ($pvc.templateSize | default .spec.resources.requests.storage) -}}
     {{- else if eq (dig "metadata" "name" "" $.rubus.live.diskSet) $set.metadata.name -}}
       {{- range $.rubus.live.diskSet.spec.volumeClaimTemplates -}}
         {{- if eq .metadata.name $volume -}}
