@@ -56,8 +56,8 @@ std::string SourceLine::position(std::string_view word) const {
   const auto starts_character = [](char byte) {
     return (static_cast<unsigned char>(byte) & 0xC0U) != 0x80U;
   };
-  const auto before =
-      std::count_if(text.data(), (is_inside ? word : words[0]).data(), starts_character);
+  const auto offset = (is_inside ? word : words[0]).data() - text.data();
+  const auto before = std::count_if(text.begin(), text.begin() + offset, starts_character);
   return "line " + std::to_string(number) + ", column " + std::to_string(before + 1) + ": ";
 }
 
