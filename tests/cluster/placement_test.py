@@ -121,6 +121,8 @@ class Placement(StreamCase):
         third.kill()
         third.start()
         sp.wait_until(lambda: "was removed" in third.server.get("/healthz")[2], "it to say so")
+        answer = self.ask(self.system, "SERVER.REMOVE", json.dumps({"peer": second.name}))
+        self.assertIn("cannot leave this server", answer["error"]["description"])  # S needs it
         for each in "ABC":
             self.assertEqual(self.read_all(self.client, each), {1: "kept"})
         third.kill()

@@ -162,6 +162,13 @@ std::optional<ApiError> move_replicas_off(JetStreamContext& context, MemberId me
       groups.push_back(group);
     }
   }
+  // Removed servers that could not be replaced still count as voters.
+  const auto keeps_quorum = [&](const auto& voters) {
+    const auto stays = [&](MemberId each) {
+      return each != member && metadata.latest().find(each) != nullptr;
+    };
+    return 2 * std::ranges::count_if(voters, stays) > std::ssize(voters);
+  };
   std::uint64_t moved = 0;
   std::optional<ApiError> failure;
   for (const GroupId group : groups) {
@@ -170,7 +177,7 @@ std::optional<ApiError> move_replicas_off(JetStreamContext& context, MemberId me
         !error.has_value()) {
       metadata.propose(wanted);
       ++moved;
-    } else if (wanted.members.size() <= 2) {
+    } else if (!keeps_quorum(wanted.members)) {
       error->description = "stream " + in_quotes(wanted.account + " > " + wanted.config.name) +
                            " cannot leave this server: " + error->description;
       failure = std::move(error);
