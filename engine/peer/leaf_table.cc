@@ -47,7 +47,7 @@ Timer timer_of(std::uint32_t number, Instant deadline) {
 Authorization leaf_authorization(const Options& options) {
   Authorization authorization = options.authorization;
   authorization.users.clear();
-  if (!options.leaf.users.empty() || !options.leaf.account.empty()) {
+  if (!options.leaf.users.empty() || !options.leaf.account.empty() || options.tls.map) {
     authorization.admits_anonymous = authorization.ignores_unknown_credentials = false;
   }
   if (options.leaf.users.empty()) {
