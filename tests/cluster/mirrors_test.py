@@ -49,6 +49,26 @@ class CopyCase(StreamCase):
 
 
 class Local(CopyCase):
+    def test_a_mirror_does_not_drain_a_recreated_work_queue(self):
+        node = self.alone()
+        client = node.connect()
+        consumer = {"name": "C", "deliver_subject": "to.mirror"}
+
+        def create_origin(payloads):
+            self.create(client, "Q", 1, retention="workqueue")
+            self.fill(client, "q.a", payloads)
+            self.ask(client, "CONSUMER.CREATE.Q.C", json.dumps({"stream_name": "Q", "config": {
+                "durable_name": "C", "ack_policy": "flow_control", **consumer}}))
+        create_origin("ab")
+        self.copy(client, "M", mirror={"name": "Q", "consumer": consumer})
+        self.expect(client, "M", "ab")
+        self.ask(client, "STREAM.DELETE.Q")
+        create_origin("c")
+        node.kill()
+        client = node.start().connect()
+        self.ask(client, "STREAM.INFO.M", until=lambda info: "ahead of its origin" in str(info))
+        self.expect(client, "Q", "c")
+
     def test_filters_transforms_start_points_and_promotion(self):
         client = self.alone().connect()
         self.create(client, "S", 1, first_seq=1001)

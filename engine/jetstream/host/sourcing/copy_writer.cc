@@ -54,6 +54,11 @@ void CopyWriter::save_position() {
 std::optional<ApiError> CopyWriter::store(const QueuedCopy& copy) {
   // A purge can move the end of a mirror.
   const std::uint64_t copied = is_mirror_ ? host_.stream().last_sequence() : position_.sequence;
+  if (is_mirror_ && source_.has_consumer && copy.sequence <= copied &&
+      copy.message.time > host_.stream().last_time()) {
+    // Not a redelivery. Skipping it would acknowledge it, and the origin would remove it.
+    return ApiErrorKind{500, 10029, "the mirror is ahead of its origin; recreate the mirror"};
+  }
   if (copy.sequence <= copied || copy.sequence < source_.start_sequence) {
     return std::nullopt;
   }
