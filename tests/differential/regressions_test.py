@@ -42,6 +42,22 @@ class Regressions(StreamCase):
             self.assertEqual(tuple(state["subjects"]), expected)
             self.crash()
 
+    def test_quotes_in_names_stay_text_in_a_publish_ack(self):
+        self.start()
+        self.api('STREAM.CREATE.a"b', name='a"b', subjects=["s"], allow_atomic=True)
+        ack = self.put("s", 'Nats-Batch-Id: c"d\r\nNats-Batch-Sequence: 1\r\nNats-Batch-Commit: 1')
+        self.assertEqual(ack, {"stream": 'a"b', "seq": 1, "batch": 'c"d', "count": 1})
+
+    def test_a_removal_reaches_a_consumer_whose_filter_has_changed(self):
+        self.start()
+        self.filled()
+        self.fetch()
+        self.api("CONSUMER.CREATE.S.C", stream_name="S",
+                 config={"durable_name": "C", "ack_policy": "explicit", "filter_subject": "s.e"})
+        self.api("STREAM.MSG.DELETE.S", seq=1)
+        info = self.ask(self.client, "CONSUMER.INFO.S.C")
+        self.assertEqual((info["num_ack_pending"], info["num_pending"]), (0, 1))
+
     def test_equal_inboxes_of_two_accounts_get_their_own_replies(self):
         self.start("accounts { A { jetstream: on, users: [{user: a, password: a}] }\n"
                    "B { jetstream: on, users: [{user: b, password: b}] } }", "a")

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/base/json_reader.h"
 #include "engine/base/text_number.h"
 #include "engine/jetstream/context/account_room.h"
 #include "engine/jetstream/host/stream_host.h"
@@ -333,7 +334,13 @@ void PublishAdmission::publish_atomic(const MessageView& message, const PublishH
   if (error.has_value()) {
     refuse(reply, *error);
   } else {
-    confirm_batch(reply, host_.writer().store_batch(members), headers.batch_id, members.size());
+    const std::uint64_t last = host_.writer().store_batch(members);
+    for (std::size_t at = 0; at < members.size(); ++at) {
+      if (!members[at].headers.scheduler.empty()) {
+        host_.writer().remove_if_unneeded(last - members.size() + 1 + at);
+      }
+    }
+    confirm_batch(reply, last, headers.batch_id, members.size());
   }
 }
 
@@ -403,11 +410,11 @@ void PublishAdmission::confirm(std::string_view reply, std::uint64_t sequence,
   if (reply.empty()) {
     return;
   }
-  ack_text_.assign("{\"stream\":\"").append(stream_.config().name);
+  append_json_string(ack_text_.assign("{\"stream\":"), stream_.config().name);
   if (const std::string& domain = context_.step.options->jetstream.domain; !domain.empty()) {
-    ack_text_.append("\",\"domain\":\"").append(domain);
+    append_json_string(ack_text_.append(",\"domain\":"), domain);
   }
-  ack_text_.append("\",\"seq\":");
+  ack_text_.append(",\"seq\":");
   append_number(ack_text_, sequence);
   ack_text_.append(more).append("}");
   answer(reply, ack_text_);
@@ -415,8 +422,9 @@ void PublishAdmission::confirm(std::string_view reply, std::uint64_t sequence,
 
 void PublishAdmission::confirm_batch(std::string_view reply, std::uint64_t sequence,
                                      std::string_view id, std::uint64_t count) {
-  std::string more = ",\"batch\":\"";
-  more.append(id).append("\",\"count\":");
+  std::string more = ",\"batch\":";
+  append_json_string(more, id);
+  more.append(",\"count\":");
   append_number(more, count);
   confirm(reply, sequence, more);
 }
