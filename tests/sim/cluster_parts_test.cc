@@ -181,7 +181,7 @@ TEST(ClusterScenario, what_does_not_fit_is_named_with_its_line) {
         "5 net crash nodes=2", "5 net crash color=red", "5 net cut us=x"}) {
     std::string why;
     EXPECT_FALSE(parse_scenario(head + std::string(bad) + "\n", why)) << bad;
-    EXPECT_EQ(why.substr(0, 7), "line 5:") << bad;
+    EXPECT_EQ(why.substr(0, 15), "line 5, column ") << bad;
   }
 }
 

@@ -223,6 +223,13 @@ TEST_F(SiblingTest, a_shard_hears_a_sibling_while_local_publishers_fill_every_ba
   join();
   const auto reader = client();
   reader->send("SUB news 1\r\nPING\r\n");
+  std::string heard;
+  until([&] {  // the client's PONG waits for the sibling's
+    char bytes[256];
+    heard.append(bytes, out_.read(bytes, sizeof bytes));
+    return heard.find("PING\r\n") != std::string::npos;
+  });
+  say("PONG\r\n");
   until([&] { return reader->has("PONG\r\n"); });
   std::vector<Busy> all = busy_clients();
   constexpr int turns = 20;
