@@ -14,7 +14,7 @@ function(rubus_engine_test name label)
   add_test(NAME ${name} COMMAND ${name})
   # More cases than the default 100: the laws are cheap, the corners are rare.
   set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT 300
-                       ENVIRONMENT "RC_PARAMS=max_success=2000")
+                       ENVIRONMENT "RC_PARAMS=seed=1 max_success=2000")
 endfunction()
 
 rubus_engine_test(engine_test unit

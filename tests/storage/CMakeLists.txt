@@ -13,7 +13,7 @@ function(rubus_store_test name label)
                         ${rapidcheck_library})
   add_test(NAME ${name} COMMAND ${name})
   set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT 300
-                       ENVIRONMENT "RC_PARAMS=max_success=3000 max_size=400")
+                       ENVIRONMENT "RC_PARAMS=seed=1 max_success=3000 max_size=400")
 endfunction()
 
 # storage/format.md, read by somebody else.

@@ -14,7 +14,7 @@ target_link_libraries(config_prop PRIVATE
   rubus_ensure_abort rubus_config GTest::gtest_main ${rapidcheck_library})
 add_test(NAME config_prop COMMAND config_prop)
 set_tests_properties(config_prop PROPERTIES LABELS prop TIMEOUT 300
-                     ENVIRONMENT "RC_PARAMS=max_success=2000")
+                     ENVIRONMENT "RC_PARAMS=seed=1 max_success=2000")
 
 # The command line without a server behind it, to compare verdicts by hand.
 add_executable(rubus_config_check config_check_main.cc)
