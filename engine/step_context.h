@@ -65,12 +65,13 @@ struct StepContext {
   SortedMap<JobTicket, ConnectionId> jobs;  // who waits for which answer
   std::uint64_t jobs_made = 0;
 
-  std::string cluster_name;                // empty: not clustered
-  bool is_cluster_renamed = false;         // leaf connections are to be made anew
-  std::vector<std::string> connect_urls;   // of this server and its peers, sorted
-  bool connect_urls_changed = false;       // clients are to be told behind the present input
-  std::vector<std::string> leafnode_urls;  // of other servers of the cluster, sorted
-  bool leafnode_urls_changed = false;      // leaf nodes are to be told
+  std::string cluster_name;                 // empty: not clustered
+  bool is_cluster_renamed = false;          // leaf connections are to be made anew
+  std::vector<std::string> connect_urls;    // of this server and its peers, sorted
+  std::vector<std::string> websocket_urls;  // the same for WebSocket clients
+  bool connect_urls_changed = false;        // clients are to be told behind the present input
+  std::vector<std::string> leafnode_urls;   // of other servers of the cluster, sorted
+  bool leafnode_urls_changed = false;       // leaf nodes are to be told
   bool lame_duck = false;
 
   // Hands a slow check to the shell; on_job_done() of `asker` follows. False: too many are under

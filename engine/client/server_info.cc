@@ -5,6 +5,8 @@
 namespace rubus {
 
 std::string build_info(const Options& options, const InfoFacts& facts) {
+  const WebSocketOptions& websocket = options.websocket;
+  const TlsOptions& tls = facts.is_websocket ? websocket.listener.tls : options.tls;
   std::string line = "INFO ";
   JsonMembers member(line);
   member.text("server_id", options.identity.server_id);
@@ -12,13 +14,13 @@ std::string build_info(const Options& options, const InfoFacts& facts) {
   member.text("version", options.identity.version);
   member.number("proto", 1);
   member.text("go", options.identity.toolchain);
-  member.text("host", options.identity.host);
-  member.number("port", options.identity.port);
+  member.text("host", facts.is_websocket ? websocket.advertised_host : options.identity.host);
+  member.number("port", facts.is_websocket ? websocket.advertised_port : options.identity.port);
   member.truth("headers", options.headers);
   member.truth_if_set("auth_required", facts.auth_required);
-  member.truth_if_set("tls_required", options.tls.policy == TlsPolicy::required);
-  member.truth_if_set("tls_verify", options.tls.verify);
-  member.truth_if_set("tls_available", options.tls.policy == TlsPolicy::optional);
+  member.truth_if_set("tls_required", tls.policy == TlsPolicy::required);
+  member.truth_if_set("tls_verify", tls.verify);
+  member.truth_if_set("tls_available", tls.policy == TlsPolicy::optional);
   member.number("max_payload", facts.max_payload.value_or(options.limits.max_payload));
   member.truth_if_set("jetstream", options.jetstream.enabled);
   member.number("client_id", static_cast<std::int64_t>(facts.client_id));

@@ -20,6 +20,7 @@ struct InfoFacts {
   std::string_view nonce;    // empty: none
   std::string_view cluster;  // empty: not clustered
   std::vector<std::string> connect_urls;
+  bool is_websocket = false;
   bool auth_required = false;
   bool connect_info = false;        // the INFO after the first PING
   std::string_view remote_account;  // with connect_info

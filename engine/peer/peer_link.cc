@@ -36,6 +36,7 @@ Traffic& totals_of(Counters& counters, ConnectionKind kind, Traffic& uncounted) 
       return counters.leaf_traffic;
     case ConnectionKind::sibling:
     case ConnectionKind::client:
+    case ConnectionKind::mqtt:
       break;
   }
   return uncounted;
@@ -326,6 +327,7 @@ std::string PeerLink::label() const {
       break;
     case ConnectionKind::sibling:
     case ConnectionKind::client:
+    case ConnectionKind::mqtt:
       text.append(" - shard:");
       break;
   }

@@ -12,6 +12,7 @@ bool PeerLink::may_take(const MessageSource& source) const {
   }
   switch (source.kind) {
     case ConnectionKind::client:
+    case ConnectionKind::mqtt:
       return true;
     case ConnectionKind::route:
       // Another server of the cluster joins the same hub itself.
@@ -41,6 +42,7 @@ std::uint64_t PeerLink::visible(const Interest& interest, const LeafInterest& ow
     case ConnectionKind::leaf:
       break;
     case ConnectionKind::client:
+    case ConnectionKind::mqtt:
       ensure(false, "a client is no peer");
   }
   std::uint64_t sum = interest.local + interest.imports + interest.siblings;

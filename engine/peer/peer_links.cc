@@ -22,6 +22,7 @@ InterestSide side_of_peer(const Subscription& subscription) {
     case ConnectionKind::leaf:
       return peer.is_spoke ? InterestSide::leaf_hub : InterestSide::leaf_direct;
     case ConnectionKind::client:
+    case ConnectionKind::mqtt:
       break;
   }
   ensure(false, "a client is no peer");

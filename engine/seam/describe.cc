@@ -64,6 +64,8 @@ std::string_view name_of(ConnectionKind kind) {
   switch (kind) {
     case ConnectionKind::client:
       return "client";
+    case ConnectionKind::mqtt:
+      return "mqtt";
     case ConnectionKind::route:
       return "route";
     case ConnectionKind::leaf:

@@ -27,7 +27,7 @@ inline constexpr unsigned enum_values<TlsStage> = 3;
 template <>
 inline constexpr unsigned enum_values<TlsPolicy> = 3;
 template <>
-inline constexpr unsigned enum_values<ConnectionKind> = 4;
+inline constexpr unsigned enum_values<ConnectionKind> = 5;
 template <>
 inline constexpr unsigned enum_values<ResponseType> = 3;
 
@@ -85,15 +85,31 @@ void fields(V& visit, S& value) {
 
 // ---- inputs -------------------------------------------------------------------------------------
 
+template <class V, Of<TransportFacts> S>
+void fields(V& visit, S& value) {
+  auto& [is_websocket, is_compressed, tls, cookie_jwt, cookie_username, cookie_password,
+         cookie_token, forwarded_for, memory_bytes] = value;
+  visit("is_websocket", is_websocket);
+  visit("is_compressed", is_compressed);
+  visit("tls", tls);
+  visit("cookie_jwt", cookie_jwt);
+  visit("cookie_username", cookie_username);
+  visit("cookie_password", cookie_password);
+  visit("cookie_token", cookie_token);
+  visit("forwarded_for", forwarded_for);
+  visit("memory_bytes", memory_bytes);
+}
+
 template <class V, Of<ConnectionOpened> S>
 void fields(V& visit, S& value) {
-  auto& [connection, remote, nonce, kind, dial, sibling] = value;
+  auto& [connection, remote, nonce, kind, dial, sibling, transport] = value;
   visit("connection", connection);
   visit("remote", remote);
   visit("nonce", nonce);
   visit("kind", kind);
   visit("dial", dial);
   visit("sibling", sibling);
+  field_since(5, visit, "transport", transport);
 }
 
 template <class V, Of<HostAddresses> S>

@@ -30,6 +30,22 @@ enum class ConnectionKind : std::uint8_t {
   route,    // another server of the cluster
   leaf,     // a leaf node or its hub
   sibling,  // another shard of this process; never lost while both live
+  mqtt,     // an MQTT client; always on shard 0
+};
+
+// The result of the TLS and HTTP handshakes on the WebSocket and MQTT ports. The shell completes
+// them before it reports the connection, so the session never asks for StartTls.
+struct TransportFacts {
+  bool is_websocket = false;
+  bool is_compressed = false;           // permessage-deflate
+  std::shared_ptr<const TlsFacts> tls;  // null: unencrypted
+  // Values of the configured cookies. They replace empty fields of CONNECT.
+  std::string cookie_jwt;
+  std::string cookie_username;
+  std::string cookie_password;
+  std::string cookie_token;
+  std::string forwarded_for;       // from X-Forwarded-For; unverified, so only for log lines
+  std::uint64_t memory_bytes = 0;  // what the shell holds for it; the session charges the budget
 };
 
 struct ConnectionOpened {
@@ -37,8 +53,9 @@ struct ConnectionOpened {
   Address remote;
   Nonce nonce{};  // fresh entropy of the shell
   ConnectionKind kind = ConnectionKind::client;
-  DialTicket dial;            // none: accepted
-  std::uint32_t sibling = 0;  // of kind sibling: which shard
+  DialTicket dial;                                    // none: accepted
+  std::uint32_t sibling = 0;                          // of kind sibling: which shard
+  std::shared_ptr<const TransportFacts> transport{};  // null: a plain TCP socket
 };
 
 // Every address of a host name, in the order of the resolver; none if there was trouble.
@@ -170,7 +187,7 @@ using Input = std::variant<ConnectionOpened, BytesReceived, BytesSent, Connectio
                            JobDone, OptionsChanged, LameDuckRequested, ShutdownRequested,
                            MonitorAsked, HostResolved, DialFailed, ProcessSampled, SnapshotAsked,
                            SnapshotTaken, ReloadDone, DiskDone, HistoryLoaded>;
-static_assert(sizeof(Input) <= 56, "an input stays within a cache line");
+static_assert(sizeof(Input) <= 72, "large values go behind a pointer");
 
 struct InputBatch {
   Instant now;

@@ -271,7 +271,7 @@ bool is_whole(const Input& input) {
 }  // namespace
 
 bool may_elide_payloads(const Options& options) {
-  return !options.jetstream.enabled &&
+  return !options.jetstream.enabled && !options.mqtt_listener.enabled &&
          std::all_of(options.accounts.begin(), options.accounts.end(), [](const auto& account) {
            return account.service_imports.empty() && account.mappings.empty();
          });
@@ -290,6 +290,7 @@ namespace {
 PayloadScanner::Flavour flavour_of(ConnectionKind kind) {
   switch (kind) {
     case ConnectionKind::client:
+    case ConnectionKind::mqtt:
       return PayloadScanner::Flavour::client;
     case ConnectionKind::route:
     case ConnectionKind::sibling:

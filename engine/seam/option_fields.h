@@ -59,6 +59,38 @@ void fields(V& visit, S& value) {
   visit("timeout", timeout);
 }
 
+template <class V, Of<ListenerOptions> S>
+void fields(V& visit, S& value) {
+  auto& [enabled, host, port, tls, token, username, password, no_auth_user,
+         authentication_timeout] = value;
+  visit("enabled", enabled);
+  visit("host", host);
+  visit("port", port);
+  visit("tls", tls);
+  visit("token", token);
+  visit("username", username);
+  visit("password", password);
+  visit("no_auth_user", no_auth_user);
+  visit("authentication_timeout", authentication_timeout);
+}
+
+template <class V, Of<WebSocketOptions> S>
+void fields(V& visit, S& value) {
+  auto& [listener, advertise, advertised_host, advertised_port, connect_urls, ping_interval,
+         handshake_timeout, compression, same_origin, allowed_origins, jwt_cookie] = value;
+  visit("listener", listener);
+  visit("advertise", advertise);
+  visit("advertised_host", advertised_host);
+  visit("advertised_port", advertised_port);
+  visit("connect_urls", connect_urls);
+  visit("ping_interval", ping_interval);
+  visit("handshake_timeout", handshake_timeout);
+  visit("compression", compression);
+  visit("same_origin", same_origin);
+  visit("allowed_origins", allowed_origins);
+  visit("jwt_cookie", jwt_cookie);
+}
+
 template <class V, Of<Limits> S>
 void fields(V& visit, S& value) {
   auto& [max_payload, max_pending, max_control_line, max_connections, max_subscriptions,
@@ -130,12 +162,14 @@ void fields(V& visit, S& value) {
 
 template <class V, Of<RemoteUrl> S>
 void fields(V& visit, S& value) {
-  auto& [host, port, username, password, tls] = value;
+  auto& [host, port, username, password, tls, is_websocket, path] = value;
   visit("host", host);
   visit("port", port);
   visit("username", username);
   visit("password", password);
   visit("tls", tls);
+  field_since(5, visit, "is_websocket", is_websocket);
+  field_since(5, visit, "path", path);
 }
 
 template <class V, Of<SubjectFilter> S>
@@ -195,7 +229,7 @@ void fields(V& visit, S& value) {
 template <class V, Of<LeafRemote> S>
 void fields(V& visit, S& value) {
   auto& [urls, account, deny_imports, deny_exports, is_hub, no_randomize, ignores_discovered, tls,
-         first_info_timeout] = value;
+         first_info_timeout, websocket_compression, websocket_no_masking] = value;
   visit("urls", urls);
   visit("account", account);
   visit("deny_imports", deny_imports);
@@ -205,6 +239,8 @@ void fields(V& visit, S& value) {
   visit("ignores_discovered", ignores_discovered);
   visit("tls", tls);
   visit("first_info_timeout", first_info_timeout);
+  field_since(5, visit, "websocket_compression", websocket_compression);
+  field_since(5, visit, "websocket_no_masking", websocket_no_masking);
 }
 
 template <class V, Of<LeafOptions> S>
@@ -340,7 +376,8 @@ void fields(V& visit, S& value) {
 template <class V, Of<JetstreamOptions> S>
 void fields(V& visit, S& value) {
   auto& [enabled, strict, domain, max_memory_bytes, max_file_bytes, store_dir, sync_interval,
-         sync_always, limits, append_only, max_feature_level, unique_tag, has_scoped_acks] = value;
+         sync_always, limits, append_only, max_feature_level, unique_tag, has_scoped_acks,
+         writes_tar_backups] = value;
   visit("enabled", enabled);
   visit("strict", strict);
   visit("domain", domain);
@@ -354,13 +391,14 @@ void fields(V& visit, S& value) {
   field_since(3, visit, "max_feature_level", max_feature_level);
   field_since(4, visit, "unique_tag", unique_tag);
   field_since(4, visit, "has_scoped_acks", has_scoped_acks);
+  field_since(5, visit, "writes_tar_backups", writes_tar_backups);
 }
 
 template <class V, Of<Options> S>
 void fields(V& visit, S& value) {
   auto& [identity, limits, authorization, accounts, system_account, cluster, leaf, jetstream, shard,
          tls, trace, monitor, lame_duck_duration, lame_duck_grace_period, headers,
-         fast_producer_stall, match_cache, memory_budget] = value;
+         fast_producer_stall, match_cache, memory_budget, websocket, mqtt_listener] = value;
   visit("identity", identity);
   visit("limits", limits);
   visit("authorization", authorization);
@@ -379,6 +417,8 @@ void fields(V& visit, S& value) {
   visit("fast_producer_stall", fast_producer_stall);
   visit("match_cache", match_cache);
   field_since(3, visit, "memory_budget", memory_budget);
+  field_since(5, visit, "websocket", websocket);
+  field_since(5, visit, "mqtt_listener", mqtt_listener);
 }
 
 }  // namespace rubus

@@ -70,7 +70,9 @@ struct RemoteUrl {
   std::uint16_t port = 0;
   std::string username;  // username without password: a token (leaf nodes only)
   std::string password;
-  bool tls = false;  // tls:// or a tls block
+  bool tls = false;           // tls:// or a tls block
+  bool is_websocket = false;  // ws:// or wss:// (leaf nodes only)
+  std::string path{};         // of a WebSocket URL
 };
 
 // What may cross a link: of subjects that local clients want (import) or publish (export).
@@ -131,6 +133,8 @@ struct LeafRemote {
   bool ignores_discovered = false;  // dials the configured urls only
   PeerTls tls;
   Duration first_info_timeout = seconds(1);
+  bool websocket_compression = false;
+  bool websocket_no_masking = false;
 };
 
 struct LeafOptions {
@@ -237,6 +241,35 @@ struct TlsOptions {
   Duration timeout = seconds(2);
 };
 
+// What the websocket and mqtt blocks have in common.
+struct ListenerOptions {
+  bool enabled = false;
+  std::string host;
+  std::uint16_t port = 0;
+  TlsOptions tls;  // off or required
+  // If any of these four is set, they replace the server's for clients of this listener.
+  std::string token;
+  std::string username;
+  std::string password;
+  std::string no_auth_user;
+  Duration authentication_timeout;  // 0: the server's
+};
+
+struct WebSocketOptions {
+  ListenerOptions listener;
+  std::string advertise;        // as configured
+  std::string advertised_host;  // as INFO announces them
+  std::uint16_t advertised_port = 0;
+  std::vector<std::string> connect_urls;  // "host:port" of this server's listener
+  Duration ping_interval;                 // 0: the server's
+  // The shell applies the rest, and /varz shows it.
+  Duration handshake_timeout;  // 0: the default
+  bool compression = false;
+  bool same_origin = false;
+  std::vector<std::string> allowed_origins;
+  std::string jwt_cookie;
+};
+
 struct Limits {
   std::int64_t max_payload = 1'048'576;  // -1: unlimited
   std::int64_t max_pending = 67'108'864;
@@ -287,6 +320,7 @@ struct JetstreamOptions {
   std::int64_t max_feature_level = -1;  // -1: the highest that this build supports
   std::string unique_tag;        // replicas go to servers that differ in the tag with this prefix
   bool has_scoped_acks = false;  // the feature flag js_ack_fc_v2
+  bool writes_tar_backups = false;  // backup_format: tar
 };
 
 // What clients and monitoring are told about this server; decides nothing.
@@ -346,6 +380,8 @@ struct Options {
   bool fast_producer_stall = true;  // false: no_fast_producer_stall
   bool match_cache = true;          // false: disable_sublist_cache
   std::uint64_t memory_budget = 0;  // of all shards together; 0: no limit
+  WebSocketOptions websocket;
+  ListenerOptions mqtt_listener;
 };
 
 }  // namespace rubus

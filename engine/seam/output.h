@@ -8,6 +8,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -27,6 +28,7 @@ struct ReadAppetite {
 struct CloseConnection {
   ConnectionId connection;
   bool after_flush = false;  // queued bytes leave first (bounded by the shell's linger time)
+  CloseReason reason = CloseReason::client_closed;  // for the close frame of a WebSocket
 };
 
 enum class TlsStart : std::uint8_t {
@@ -86,6 +88,14 @@ struct ResolveHost {
   std::string host;
 };
 
+// The shell completes TLS and the HTTP upgrade as part of the dial.
+struct WebSocketDial {
+  std::string path;
+  bool tls = false;
+  bool compression = false;
+  bool no_masking = false;
+};
+
 // Answered by ConnectionOpened with this ticket, or by DialFailed. The bytes that follow are plain
 // until StartTls says otherwise.
 struct DialPeer {
@@ -95,6 +105,7 @@ struct DialPeer {
   std::string host;                // as configured: the name a certificate must bear
   std::uint32_t leaf_remote = 0;   // of kind leaf: which of LeafOptions.remotes, for its TLS files
   Duration patience = seconds(3);  // after that the dial has failed
+  std::optional<WebSocketDial> websocket{};
 };
 
 struct Output {

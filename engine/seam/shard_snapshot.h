@@ -186,6 +186,9 @@ struct ConnectionRecord {
   std::shared_ptr<const TlsFacts> tls_facts;             // null: no TLS
   std::vector<SubscriptionRecord> subscription_records;  // if they are asked for, or were kept
   bool is_cut = false;                                   // there was no room for all of these
+  bool is_websocket = false;
+  std::uint8_t mqtt_version = 0;  // the protocol level; 0: not MQTT
+  std::string mqtt_client;        // the client identifier
 
   bool is_closed() const { return stop.nanoseconds != 0; }
 };

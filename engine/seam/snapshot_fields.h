@@ -74,7 +74,8 @@ template <class V, Of<ConnectionRecord> S>
 void fields(V& visit, S& value) {
   auto& [number, remote, start, last_activity, stop, reason, round_trip, pending_bytes, traffic,
          subscriptions, stalls, name, lang, version, user, account, tls_version, tls_cipher,
-         tls_first, is_leaf, tls_facts, subscription_records, is_cut] = value;
+         tls_first, is_leaf, tls_facts, subscription_records, is_cut, is_websocket, mqtt_version,
+         mqtt_client] = value;
   visit("number", number);
   visit("remote", remote);
   visit("start", start);
@@ -98,6 +99,9 @@ void fields(V& visit, S& value) {
   visit("tls_facts", tls_facts);
   visit("subscription_records", subscription_records);
   field_since(2, visit, "is_cut", is_cut);
+  field_since(5, visit, "is_websocket", is_websocket);
+  field_since(5, visit, "mqtt_version", mqtt_version);
+  field_since(5, visit, "mqtt_client", mqtt_client);
 }
 
 template <class V, Of<AccountRecord> S>

@@ -26,6 +26,7 @@ const char* handshake_name(ConnectionKind kind) {
     case ConnectionKind::leaf:
       return "TLS leafnode handshake";
     case ConnectionKind::client:
+    case ConnectionKind::mqtt:
     case ConnectionKind::sibling:
       return "TLS handshake";
   }
@@ -86,6 +87,7 @@ std::shared_ptr<const TlsContext> ShardLoop::accepting_tls(ConnectionKind kind) 
       return tls_.route;
     case ConnectionKind::leaf:
       return tls_.leaf;
+    case ConnectionKind::mqtt:
     case ConnectionKind::sibling:
       return nullptr;
   }

@@ -15,6 +15,7 @@ LinkShape shape_of(const Scenario& scenario, ConnectionKind kind, std::uint32_t 
   LinkShape shape;
   switch (kind) {
     case ConnectionKind::client:
+    case ConnectionKind::mqtt:
       return scenario.links[client];
     case ConnectionKind::route:
     case ConnectionKind::leaf:
