@@ -19,6 +19,10 @@ namespace rubus {
 
 class ClientSession;
 
+namespace mqtt {
+class SessionLinks;
+}
+
 // A connection that logged in or ended, or an account whose number of connections changed; in the
 // order in which it happened.
 struct SessionNews {
@@ -41,6 +45,7 @@ struct SessionContext {
   // a fan-out may be walking over them.
   std::vector<ClientSession*> leaving;
   std::vector<ConnectionId> slow_links;  // over their bound; closed behind the present input
+  mqtt::SessionLinks* mqtt_links = nullptr;
 
   void tell_connected(ConnectionRecord connection) {
     news.push_back({SessionNews::Kind::connected, {}, std::move(connection)});

@@ -12,7 +12,7 @@ namespace rubus {
 // A server that announces no level has level 0.
 using FeatureLevel = std::uint32_t;
 
-inline constexpr FeatureLevel newest_feature_level = 2;
+inline constexpr FeatureLevel newest_feature_level = 3;
 
 // The level that each feature needs.
 namespace feature {
@@ -35,6 +35,7 @@ inline constexpr FeatureLevel skipped_message_ids = 2;   // SkippedEntry::messag
 inline constexpr FeatureLevel timed_stream_updates = 2;  // StreamUpdateEntry::time
 // Memory streams off the disk: MemoryStreamReseeded, NodeFrame::replica_status.
 inline constexpr FeatureLevel memory_logs = 2;
+inline constexpr FeatureLevel mqtt_sessions = 3;  // EntryKind::mqtt and its checkpoint part
 }  // namespace feature
 
 }  // namespace rubus

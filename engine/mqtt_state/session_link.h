@@ -1,0 +1,155 @@
+// The interface between an MQTT connection and the replicated state of its account (ADR 57).
+//
+// Every connection, clean or persistent, opens a SessionLink after authentication. Calls on the
+// link only queue work. Callbacks come later from the engine's top level, never from inside a call
+// or a fan-out; they may publish, subscribe, call the link and close it. Links survive elections.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "engine/base/time.h"
+#include "engine/wire/publish_command.h"
+
+namespace rubus {
+class Account;
+}
+
+namespace rubus::mqtt {
+
+// A message in its NATS form, after permissions and account mappings. The receiver copies it.
+struct StateMessage {
+  std::string_view subject;
+  std::string_view reply;
+  std::string_view headers;  // a whole block, or empty
+  std::string_view payload;
+  std::uint8_t qos = 0;
+  bool retain = false;
+  // Seconds. In a delivery it is the time that remains, and overrides what the headers say.
+  std::optional<std::uint32_t> expiry;
+};
+
+struct StateSubscription {
+  std::string filter;   // as the client wrote it, with any $share prefix; unique in a session
+  std::string subject;  // "a.>" also matches "a"; a leading wildcard does not match a leading '$'
+  std::uint32_t identifier = 0;  // 0: none
+  std::uint8_t qos = 0;
+  bool is_shared = false;
+  bool no_local = false;
+  bool retain_as_published = false;
+};
+
+inline constexpr std::uint32_t session_never_expires = 0xFFFF'FFFF;
+
+struct SessionRequest {
+  std::string_view client_id;
+  bool clean_start = true;
+  bool is_version_5 = false;
+  std::uint32_t expiry = 0;  // seconds
+  std::uint16_t receive_maximum = 0xFFFF;
+  std::optional<StateMessage> will;
+  std::uint32_t will_delay = 0;  // seconds
+};
+
+// The values are MQTT 5 reason codes.
+enum class StateResult : std::uint8_t {
+  success = 0x00,
+  refused = 0x83,
+  unavailable = 0x88,
+  taken_over = 0x8E,
+  packet_id_not_found = 0x92,
+  quota_exceeded = 0x97,
+};
+
+struct StateDelivery {
+  StateMessage message;  // with the QoS and the retain flag to send
+  std::span<const std::uint32_t> identifiers;
+  // Not 0: from the queue of a persistent session, within the Receive Maximum; send it now.
+  // 0: treat it like a live message, in the same queue as those.
+  std::uint16_t packet_id = 0;
+  bool is_duplicate = false;
+};
+
+class SessionClient {
+ public:
+  // Send CONNACK and make `subscriptions` live. If `is_persistent`, the link owns all outgoing
+  // packet ids, and live messages go out at QoS 0.
+  virtual void on_session_opened(bool is_present, bool is_persistent,
+                                 std::vector<StateSubscription> subscriptions) = 0;
+  // Send CONNACK or DISCONNECT, and close. The link is already closed and must not be used.
+  virtual void on_session_lost(StateResult result, std::string_view reason) = 0;
+  // One for each subscribe() and unsubscribe(), in order, before the retained messages.
+  virtual void on_subscription_changed(StateResult result) = 0;
+  // Fan the message out now. After close() the link does that itself.
+  virtual void on_publish_live(const PublishCommand& publish) = 0;
+  // One for each publish() above QoS 0, in order: send PUBACK or PUBREC.
+  virtual void on_published(std::uint16_t packet_id, std::uint8_t qos, StateResult result,
+                            std::string_view reason) = 0;
+  // One for each release(): send PUBCOMP.
+  virtual void on_released(std::uint16_t packet_id, StateResult result) = 0;
+  // Returns false to discard the message, for example if it is denied or too large.
+  virtual bool on_delivery(const StateDelivery& delivery) = 0;
+  virtual void on_send_pubrel(std::uint16_t packet_id) = 0;
+  // SessionLink::is_congested() returned true earlier: read again.
+  virtual void on_link_drained() = 0;
+  // False while the client has a backlog. Retained and queued messages then wait.
+  virtual bool wants_deliveries() const = 0;
+
+ protected:
+  ~SessionClient() = default;
+};
+
+enum class SessionEnd : std::uint8_t {
+  discard_will,
+  publish_will,
+  server_shutdown,  // the will is published unless the client soon connects again
+};
+
+// Only close() may be called before on_session_opened().
+class SessionLink {
+ public:
+  // For every message with QoS 1 or 2 or the retain flag, and for all others while
+  // has_pending_publishes(), which keeps their order. The link detects repeated QoS 2 packet ids.
+  virtual void publish(const StateMessage& message, std::uint16_t packet_id) = 0;
+  bool has_pending_publishes() const { return pending_publishes_ != 0; }
+  virtual void release(std::uint16_t packet_id) = 0;  // PUBREL
+  // Ask after publish(), release(), subscribe() and unsubscribe(). If true, stop reading until
+  // on_link_drained().
+  virtual bool is_congested() = 0;
+
+  // For every permitted filter of every session. Make the subscription live first.
+  virtual void subscribe(const StateSubscription& subscription, bool sends_retained) = 0;
+  virtual void unsubscribe(std::string_view filter) = 0;
+
+  // For deliveries with a packet id. Both return false if the id is not in flight.
+  virtual bool acknowledge(std::uint16_t packet_id) = 0;  // PUBACK, PUBCOMP, PUBREC with an error
+  virtual bool received(std::uint16_t packet_id) = 0;     // PUBREC; on_send_pubrel() follows
+
+  // True if the session state delivers this live message. Shared subscriptions must then skip it,
+  // and so must a persistent session if one of its other matching subscriptions is above QoS 0.
+  virtual bool is_delivered_by_state(const PublishCommand& publish) const = 0;
+
+  // The last call; safe inside a fan-out. Earlier publishes still complete. `expiry` replaces the
+  // session's.
+  virtual void close(SessionEnd end, std::optional<std::uint32_t> expiry) = 0;
+
+ protected:
+  ~SessionLink() = default;
+  std::uint32_t pending_publishes_ = 0;
+};
+
+class SessionLinks {
+ public:
+  // on_session_opened() or on_session_lost() follows within ten seconds.
+  virtual SessionLink& open(Account& account, const SessionRequest& request,
+                            SessionClient& client) = 0;
+
+ protected:
+  ~SessionLinks() = default;
+};
+
+}  // namespace rubus::mqtt
