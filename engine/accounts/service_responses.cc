@@ -54,7 +54,8 @@ ServiceResponses::ServiceResponses(Accounts& accounts, Account& exporter)
     : accounts_(accounts),
       exporter_(exporter),
       service_{ServiceKind::import_response, &exporter, 0},
-      prefix_("_R_.") {
+      prefix_("_R_."),
+      memory_(accounts.step.memory, MemoryUse::replies) {
   append_digits(prefix_, accounts.step.service_replies.next(), prefix_digits);
   prefix_.append(".");
   subscription_ = Subscription::create_for_service(&service_, prefix_ + ">");
@@ -107,7 +108,8 @@ std::pair<const Account*, std::string_view> ServiceResponses::requester_named_in
 ServiceResponses::Key ServiceResponses::expect(Account& importer, std::string_view reply,
                                                std::shared_ptr<const ResponseTerms> terms) {
   const std::size_t units = units_of(reply);
-  while (units_ + units > units_max) {
+  while (units_ + units > units_max ||
+         (units_ > units_min && !accounts_.step.memory.admits_reply(memory_.bytes()))) {
     forget_oldest();
   }
   const Key key = fresh_key();
@@ -118,6 +120,7 @@ ServiceResponses::Key ServiceResponses::expect(Account& importer, std::string_vi
   share.expiries.insert({deadline, key});
   share.units += units;
   units_ += units;
+  memory_.set(units_ * unit_bytes);
   arm(share);
   return key;
 }
@@ -157,6 +160,7 @@ void ServiceResponses::forget(Key key) {
   const std::size_t units = units_of(found->reply);
   share->second.units -= units;
   units_ -= units;
+  memory_.set(units_ * unit_bytes);
   pending_.erase(key);
 }
 

@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "engine/base/lookup.h"
+#include "engine/base/memory_budget.h"
 #include "engine/base/sorted.h"
 #include "engine/base/time.h"
 #include "engine/routing/message_source.h"
@@ -42,6 +43,8 @@ class ServiceResponses {
   // A response takes one unit, and one for each unit_bytes of its reply subject.
   static constexpr std::size_t units_max = 65'536;
   static constexpr std::size_t unit_bytes = 256;
+  // The memory budget can lower the limit to this.
+  static constexpr std::size_t units_min = 256;
   using Key = std::uint64_t;
 
   ServiceResponses(Accounts& accounts, Account& exporter);
@@ -128,6 +131,7 @@ class ServiceResponses {
   LookupMap<Key, Response> pending_;
   SortedMap<std::string, Share> shares_;  // by importer
   std::size_t units_ = 0;                 // of all shares
+  MemoryCharge memory_;
   Instant armed_ = Instant::never();
 };
 

@@ -18,6 +18,7 @@ enum class MemoryUse : std::uint8_t {
   streams,      // message indexes, subjects, consumer state, memory streams
   message_ids,  // duplicate windows
   queues,       // requests and replies that wait, outside the block pool
+  replies,      // reply subjects of service imports and allow_responses
 };
 
 class MemoryBudget {
@@ -44,7 +45,8 @@ class MemoryBudget {
   std::uint64_t buffers() const { return pool_.bytes_in_use() + used(MemoryUse::queues); }
   // Memory that stays until a client or a retention limit removes something.
   std::uint64_t state() const {
-    return used(MemoryUse::clients) + used(MemoryUse::streams) + used(MemoryUse::message_ids);
+    return used(MemoryUse::clients) + used(MemoryUse::streams) + used(MemoryUse::message_ids) +
+           used(MemoryUse::replies);
   }
   std::uint64_t used() const { return state() + buffers(); }
 
@@ -52,6 +54,10 @@ class MemoryBudget {
   // first, so that an operator can still connect and purge them.
   bool admits_stream_state(std::uint64_t bytes) const { return state() + bytes <= limit_ / 3 * 2; }
   bool admits_client_state(std::uint64_t bytes) const { return state() + bytes <= limit_ / 4 * 3; }
+  // Whether a reply table of this size may grow. One table gets at most half of the common share.
+  bool admits_reply(std::uint64_t table_bytes) const {
+    return table_bytes + used(MemoryUse::replies) < limit_ / 12;
+  }
   // Buffers fill half of what state leaves them: caches and read-ahead shrink.
   bool is_loaded() const { return buffers() > limit_ / 16 && used() + buffers() > limit_; }
   // Senders are slowed down.
@@ -63,7 +69,7 @@ class MemoryBudget {
  private:
   const BlockPool& pool_;
   std::uint64_t limit_ = unlimited;
-  std::array<std::uint64_t, 4> used_{};
+  std::array<std::uint64_t, 5> used_{};
 };
 
 // What one owner has charged; released with it.
