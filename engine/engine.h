@@ -69,6 +69,7 @@ class Engine {
   void on(const HistoryLoaded& /*loaded*/) {}  // the observer takes it
   void on(const OptionsChanged& changed);
   void on(const ReloadDone& done);
+  void on(const AccountsResolved& /*resolved*/) {}
   void on(const LameDuckRequested& requested);
   void on(const ShutdownRequested& requested);
   void on(const MonitorAsked& asked);

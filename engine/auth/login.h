@@ -25,6 +25,7 @@ struct Credentials {
   std::string password;
   std::string nkey;
   std::string signature;
+  std::string jwt{};
 };
 
 enum class LoginVerdict : std::uint8_t { accepted, rejected, needs_job };

@@ -20,7 +20,18 @@ constexpr std::array<std::string_view, std::variant_size_v<Input>> input_names =
     "ConnectionOpened", "BytesReceived",  "BytesSent",         "ConnectionClosed",  "TlsChanged",
     "JobDone",          "OptionsChanged", "LameDuckRequested", "ShutdownRequested", "MonitorAsked",
     "HostResolved",     "DialFailed",     "ProcessSampled",    "SnapshotAsked",     "SnapshotTaken",
-    "ReloadDone",       "DiskDone",       "HistoryLoaded"};
+    "ReloadDone",       "DiskDone",       "HistoryLoaded",     "AccountsResolved"};
+
+constexpr std::array<std::string_view, 10> job_names = {"bcrypt",          "ed25519",
+                                                        "callout_request", "callout_response",
+                                                        "sign_with_seed",  "sign_with_credentials",
+                                                        "account_push",    "account_merge",
+                                                        "account_delete",  "account_fetch"};
+
+std::string_view name_of(ResolverKind kind) {
+  constexpr std::array<std::string_view, 5> names = {"none", "memory", "full", "cache", "url"};
+  return names.at(static_cast<std::size_t>(kind));
+}
 
 std::string_view name_of(CloseCause cause) {
   switch (cause) {
@@ -326,7 +337,7 @@ void describe_connections(const Output& output, std::string& text) {
     text.push_back('\n');
   }
   for (const Job& job : output.jobs) {
-    text.append(job.kind == JobKind::bcrypt_check ? "  job bcrypt " : "  job ed25519 ");
+    text.append("  job ").append(job_names.at(static_cast<std::size_t>(job.kind))).append(" ");
     append_number(text, job.ticket.value);
     text.push_back('\n');
   }

@@ -184,9 +184,10 @@ void fields(V& visit, S& value) {
 
 template <class V, Of<JobDone> S>
 void fields(V& visit, S& value) {
-  auto& [ticket, accepted] = value;
+  auto& [ticket, accepted, result] = value;
   visit("ticket", ticket);
   visit("accepted", accepted);
+  field_since(5, visit, "result", result);
 }
 
 template <class V, Of<OptionsChanged> S>

@@ -122,6 +122,7 @@ struct TlsChanged {
 struct JobDone {
   JobTicket ticket;
   bool accepted = false;
+  std::string result{};  // see JobKind; the reason if the job failed
 };
 
 struct OptionsChanged {
@@ -183,10 +184,20 @@ struct HistoryLoaded {
   std::string records;
 };
 
+struct ResolvedAccount {
+  std::string key;
+  std::string jwt;  // empty: the account was deleted
+};
+
+// Account JWTs that the shell has verified and stored. Every shard receives them in the same order.
+struct AccountsResolved {
+  std::vector<ResolvedAccount> accounts;
+};
+
 using Input = std::variant<ConnectionOpened, BytesReceived, BytesSent, ConnectionClosed, TlsChanged,
                            JobDone, OptionsChanged, LameDuckRequested, ShutdownRequested,
                            MonitorAsked, HostResolved, DialFailed, ProcessSampled, SnapshotAsked,
-                           SnapshotTaken, ReloadDone, DiskDone, HistoryLoaded>;
+                           SnapshotTaken, ReloadDone, DiskDone, HistoryLoaded, AccountsResolved>;
 static_assert(sizeof(Input) <= 72, "large values go behind a pointer");
 
 struct InputBatch {

@@ -271,7 +271,8 @@ bool is_whole(const Input& input) {
 }  // namespace
 
 bool may_elide_payloads(const Options& options) {
-  return !options.jetstream.enabled && !options.mqtt_listener.enabled &&
+  return !options.jetstream.enabled && !options.authorization.operators.is_enabled() &&
+         !options.mqtt_listener.enabled &&
          std::all_of(options.accounts.begin(), options.accounts.end(), [](const auto& account) {
            return account.service_imports.empty() && account.mappings.empty();
          });

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "engine/seam/fields.h"
+#include "engine/seam/operator_fields.h"
 #include "engine/seam/options.h"
 
 namespace rubus {
@@ -37,7 +38,7 @@ void fields(V& visit, S& value) {
 template <class V, Of<Authorization> S>
 void fields(V& visit, S& value) {
   auto& [token, username, password, users, no_auth_user, timeout, admits_anonymous,
-         ignores_unknown_credentials] = value;
+         ignores_unknown_credentials, operators] = value;
   visit("token", token);
   visit("username", username);
   visit("password", password);
@@ -46,6 +47,7 @@ void fields(V& visit, S& value) {
   visit("timeout", timeout);
   field_since(4, visit, "admits_anonymous", admits_anonymous);
   field_since(4, visit, "ignores_unknown_credentials", ignores_unknown_credentials);
+  field_since(5, visit, "operators", operators);
 }
 
 template <class V, Of<TlsOptions> S>
@@ -229,7 +231,8 @@ void fields(V& visit, S& value) {
 template <class V, Of<LeafRemote> S>
 void fields(V& visit, S& value) {
   auto& [urls, account, deny_imports, deny_exports, is_hub, no_randomize, ignores_discovered, tls,
-         first_info_timeout, websocket_compression, websocket_no_masking] = value;
+         first_info_timeout, websocket_compression, websocket_no_masking, credentials_file,
+         nkey_seed] = value;
   visit("urls", urls);
   visit("account", account);
   visit("deny_imports", deny_imports);
@@ -241,6 +244,8 @@ void fields(V& visit, S& value) {
   visit("first_info_timeout", first_info_timeout);
   field_since(5, visit, "websocket_compression", websocket_compression);
   field_since(5, visit, "websocket_no_masking", websocket_no_masking);
+  field_since(5, visit, "credentials_file", credentials_file);
+  field_since(5, visit, "nkey_seed", nkey_seed);
 }
 
 template <class V, Of<LeafOptions> S>
@@ -346,7 +351,7 @@ void fields(V& visit, S& value) {
 template <class V, Of<AccountOptions> S>
 void fields(V& visit, S& value) {
   auto& [name, stream_exports, service_exports, stream_imports, service_imports, mappings, limits,
-         jetstream] = value;
+         jetstream, jetstream_tiers] = value;
   visit("name", name);
   visit("stream_exports", stream_exports);
   visit("service_exports", service_exports);
@@ -355,6 +360,7 @@ void fields(V& visit, S& value) {
   visit("mappings", mappings);
   visit("limits", limits);
   field_since(2, visit, "jetstream", jetstream);
+  field_since(5, visit, "jetstream_tiers", jetstream_tiers);
 }
 
 template <class V, Of<JetstreamLimits> S>

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "engine/base/time.h"
+#include "engine/seam/operator_options.h"
 
 namespace rubus {
 
@@ -60,8 +61,11 @@ struct Authorization {
   bool admits_anonymous = false;  // to $G, although the system account has users
   // A client whose credentials name no configured user counts as one without credentials.
   bool ignores_unknown_credentials = false;
+  OperatorOptions operators{};
 
-  bool is_required() const { return !token.empty() || !username.empty() || !users.empty(); }
+  bool is_required() const {
+    return !token.empty() || !username.empty() || !users.empty() || operators.is_enabled();
+  }
 };
 
 // Where another server listens, and what to say there.
@@ -135,6 +139,8 @@ struct LeafRemote {
   Duration first_info_timeout = seconds(1);
   bool websocket_compression = false;
   bool websocket_no_masking = false;
+  std::string credentials_file{};  // the shell reads it at each connect
+  std::string nkey_seed{};
 };
 
 struct LeafOptions {
@@ -219,6 +225,12 @@ struct AccountJetstream {
   bool max_bytes_required = false;  // a stream must say how large it may become
 };
 
+// The limits of an account's streams that have this many replicas.
+struct JetstreamTier {
+  std::int64_t replicas = 1;
+  AccountJetstream limits;
+};
+
 struct AccountOptions {
   std::string name;
   std::vector<StreamExport> stream_exports;
@@ -227,7 +239,8 @@ struct AccountOptions {
   std::vector<ServiceImport> service_imports;
   std::vector<MappingOptions> mappings;
   AccountLimits limits;
-  std::optional<AccountJetstream> jetstream;  // none: the account has no streams
+  std::optional<AccountJetstream> jetstream;     // none: the account has no streams
+  std::vector<JetstreamTier> jetstream_tiers{};  // if any, they replace the limits of `jetstream`
 };
 
 enum class TlsPolicy : std::uint8_t { off, required, optional };

@@ -43,7 +43,20 @@ struct StartTls {
   TlsStart start = TlsStart::after_flush;
 };
 
-enum class JobKind : std::uint8_t { bcrypt_check, ed25519_verify };
+enum class JobKind : std::uint8_t {
+  bcrypt_check,
+  ed25519_verify,
+  callout_request,
+  callout_response,
+  // `secret` is a nonce. The result is "public-key signature user-JWT"; a seed has no JWT.
+  sign_with_seed,         // `hash` is a user seed
+  sign_with_credentials,  // `hash` is the path of a credentials file
+  // For the account resolver. A change arrives as AccountsResolved before JobDone.
+  account_push,    // `secret` is a JWT that replaces one issued at the same time or earlier
+  account_merge,   // `secret` is a JWT from another server; it replaces only an earlier one
+  account_delete,  // `secret` is the operator's request; the result is the number deleted
+  account_fetch,   // `secret` is an account key; the result is the unverified JWT from the URL
+};
 
 // Slow pure work. bcrypt_check: secret against hash. ed25519_verify: signature (64 bytes) over
 // message by key (32 bytes).

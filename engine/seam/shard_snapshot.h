@@ -45,6 +45,7 @@ enum class CloseReason : std::uint8_t {
   authentication_expired,
   no_responders_requires_headers,
   kicked,
+  credentials_revoked,
 };
 struct TlsFacts;
 
@@ -161,6 +162,15 @@ struct SubscriptionRoom {
   }
 };
 
+struct JwtFacts {
+  std::string jwt;  // empty for a bearer token, which is a secret
+  std::string issuer;
+  std::string user_name;
+  std::string account_name;
+  std::vector<std::string> tags;
+  WallTime expires;  // 0: never
+};
+
 // One connection as /connz shows it, open or closed.
 struct ConnectionRecord {
   ClientNumber number;
@@ -187,8 +197,9 @@ struct ConnectionRecord {
   std::vector<SubscriptionRecord> subscription_records;  // if they are asked for, or were kept
   bool is_cut = false;                                   // there was no room for all of these
   bool is_websocket = false;
-  std::uint8_t mqtt_version = 0;  // the protocol level; 0: not MQTT
-  std::string mqtt_client;        // the client identifier
+  std::uint8_t mqtt_version = 0;        // the protocol level; 0: not MQTT
+  std::string mqtt_client;              // the client identifier
+  std::shared_ptr<const JwtFacts> jwt;  // null: it did not log in with a JWT
 
   bool is_closed() const { return stop.nanoseconds != 0; }
 };

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "engine/seam/fields.h"
+#include "engine/seam/operator_fields.h"
 #include "engine/seam/shard_snapshot.h"
 
 namespace rubus {
@@ -75,7 +76,7 @@ void fields(V& visit, S& value) {
   auto& [number, remote, start, last_activity, stop, reason, round_trip, pending_bytes, traffic,
          subscriptions, stalls, name, lang, version, user, account, tls_version, tls_cipher,
          tls_first, is_leaf, tls_facts, subscription_records, is_cut, is_websocket, mqtt_version,
-         mqtt_client] = value;
+         mqtt_client, jwt] = value;
   visit("number", number);
   visit("remote", remote);
   visit("start", start);
@@ -102,6 +103,7 @@ void fields(V& visit, S& value) {
   field_since(5, visit, "is_websocket", is_websocket);
   field_since(5, visit, "mqtt_version", mqtt_version);
   field_since(5, visit, "mqtt_client", mqtt_client);
+  field_since(5, visit, "jwt", jwt);
 }
 
 template <class V, Of<AccountRecord> S>

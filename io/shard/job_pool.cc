@@ -59,6 +59,15 @@ bool run_job(const Job& job) {
       return check_bcrypt(job);
     case JobKind::ed25519_verify:
       return verify_ed25519(job);
+    case JobKind::callout_request:
+    case JobKind::callout_response:
+    case JobKind::sign_with_seed:
+    case JobKind::sign_with_credentials:
+    case JobKind::account_push:
+    case JobKind::account_merge:
+    case JobKind::account_delete:
+    case JobKind::account_fetch:
+      return false;
   }
   ensure(false, "a job is of a known kind");
   return false;

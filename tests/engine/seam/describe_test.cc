@@ -20,7 +20,7 @@ TEST(Describe, an_input_shows_its_kind_and_fields) {
             R"(BytesReceived{connection=3/1 bytes="PUB \"a\" 1\r\n\x01"})");
   EXPECT_EQ(described(ConnectionClosed{{3, 1}, CloseCause::read_error}),
             "ConnectionClosed{connection=3/1 cause=read_error}");
-  EXPECT_EQ(described(JobDone{{5}, true}), "JobDone{ticket={value=5} accepted=yes}");
+  EXPECT_EQ(described(JobDone{{5}, true}), "JobDone{ticket={value=5} accepted=yes result=\"\"}");
   EXPECT_EQ(described(LameDuckRequested{}), "LameDuckRequested{}");
 }
 

@@ -142,6 +142,7 @@ inline OwnedBatch full_batch(BlockPool& pool, std::string_view bytes) {
       ReloadDone{std::make_shared<const ReloadTrouble>(ReloadTrouble{"bad file"})});
   batch.inputs.emplace_back(ReloadDone{nullptr});
   batch.inputs.emplace_back(HistoryLoaded{"records"});
+  batch.inputs.emplace_back(AccountsResolved{{{"A", "jwt"}, {"B", ""}}});
   batch.inputs.emplace_back(
       DiskDone{{20}, DiskStatus::done, Slice::copy_of(pool, "entry"), nullptr});
   const DiskListing listing{{{{DiskFileKind::marks, 1}, 512}}, {"core"}, 99};
