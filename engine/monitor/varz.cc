@@ -101,6 +101,25 @@ void write_leaf(JsonWriter& json, const LeafOptions& leaf) {
   json.end_object();
 }
 
+void write_websocket(JsonWriter& json, const WebSocketOptions& websocket) {
+  json.begin_object("websocket");
+  if (const ListenerOptions& listener = websocket.listener; listener.enabled) {
+    json.text_if_set("host", listener.host);
+    json.number_if_set("port", std::uint64_t{listener.port});
+    json.text_if_set("advertise", websocket.advertise);
+    json.text_if_set("no_auth_user", listener.no_auth_user);
+    json.text_if_set("jwt_cookie", websocket.jwt_cookie);
+    json.number_if_set("handshake_timeout", websocket.handshake_timeout.nanoseconds);
+    write_seconds_if_set(json, "auth_timeout", listener.authentication_timeout);
+    json.truth_if_set("no_tls", listener.tls.policy == TlsPolicy::off);
+    json.truth_if_set("tls_map", listener.tls.map);
+    json.truth_if_set("same_origin", websocket.same_origin);
+    json.texts_if_any("allowed_origins", websocket.allowed_origins);
+    json.truth_if_set("compression", websocket.compression);
+  }
+  json.end_object();
+}
+
 void write_limits(JsonWriter& json, const MonitorFacts& facts) {
   const Options& options = *facts.context.options;
   const Limits& limits = options.limits;
@@ -123,7 +142,7 @@ void write_limits(JsonWriter& json, const MonitorFacts& facts) {
   json.empty_object("gateway");
   write_leaf(json, options.leaf);
   json.empty_object("mqtt");
-  json.empty_object("websocket");
+  write_websocket(json, options.websocket);
   write_jetstream(json, facts.jetstream, options.jetstream, MetaForm::document);
   json.literal("tls_timeout", seconds_text(options.tls.timeout));
   json.number("write_deadline", limits.write_deadline.nanoseconds);
@@ -216,6 +235,7 @@ MonitorReply answer_varz(const MonitorFacts& facts) {
   json.begin_object({});
   write_identity(json, *context.options);
   json.texts_if_any("connect_urls", facts.peers.connect_urls);
+  json.texts_if_any("ws_connect_urls", facts.context.websocket_urls);
   write_limits(json, facts);
   write_process(json, context, facts.process);
   write_counters(json, counters, facts);

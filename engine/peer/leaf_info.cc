@@ -22,7 +22,7 @@ std::string host_and_port(std::string_view host, std::uint16_t port) {
 }  // namespace
 
 bool read_leaf_info(std::string_view json, LeafInfo& info) {
-  const std::array<JsonField, 23> fields = {{{"server_id", &info.server_id},
+  const std::array<JsonField, 24> fields = {{{"server_id", &info.server_id},
                                              {"server_name", &info.server_name},
                                              {"version", &info.version},
                                              {"proto", &info.protocol},
@@ -44,7 +44,8 @@ bool read_leaf_info(std::string_view json, LeafInfo& info) {
                                              {"import", &info.import_filter},
                                              {"export", &info.export_filter},
                                              {"info_on_connect", &info.info_on_connect},
-                                             {"leafnode_urls", &info.leafnode_urls}}};
+                                             {"leafnode_urls", &info.leafnode_urls},
+                                             {"ws_connect_urls", &info.websocket_urls}}};
   return read_json_fields(json, fields);
 }
 
@@ -106,6 +107,7 @@ std::string leaf_info_line(const LeafInfo& info, const Options& options) {
   }
   member.truth_if_set("info_on_connect", info.info_on_connect);
   member.texts_if_any("leafnode_urls", info.leafnode_urls);
+  member.texts_if_any("ws_connect_urls", info.websocket_urls);
   member.end();
   return line.append(" \r\n");
 }

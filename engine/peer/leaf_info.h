@@ -40,6 +40,7 @@ struct LeafInfo {
   std::optional<SubjectFilter> export_filter;  // what the leaf may publish
   bool info_on_connect = false;                // CONNECT will be answered
   std::vector<std::string> leafnode_urls;
+  std::vector<std::string> websocket_urls;
 };
 
 struct LeafConnect {

@@ -16,6 +16,7 @@ LeafSession::LeafSession(SessionContext& context, LeafTable& table, const Connec
       table_(table),
       dial_(opened.dial),
       nonce_(opened.nonce),
+      transport_(opened.transport),
       link_(context, opened, number) {
   link_.wire.write_deadline = context.step.options->leaf.write_deadline;
 }

@@ -137,7 +137,9 @@ class LeafSession {
   LeafTable& table_;
   const DialTicket dial_;
   const Nonce nonce_;
+  const std::shared_ptr<const TransportFacts> transport_;  // null unless it is a WebSocket
   PeerLink link_;
+  MemoryCharge transport_memory_{context_.step.memory, MemoryUse::clients};
   Phase phase_ = Phase::awaiting_connect;
   bool is_counted_ = false;                               // in its account
   CloseReason reason_ = CloseReason::protocol_violation;  // set before close() where it is not that

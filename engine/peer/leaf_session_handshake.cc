@@ -37,6 +37,17 @@ const AccountOptions* find_options(const Options& options, std::string_view acco
 void LeafSession::open() {
   table_.on_opened(*this);
   link_.log(LogLevel::info, "Leafnode connection created");
+  if (transport_ != nullptr) {
+    tls_facts_ = transport_->tls;
+    transport_memory_.set(transport_->memory_bytes);
+    if (is_dialed() || context_.step.memory.admits_client_state(0)) {
+      begin();
+    } else {
+      reason_ = CloseReason::maximum_connections;
+      refuse("maximum connections exceeded");
+    }
+    return;
+  }
   if (is_dialed()) {
     const LeafRemote* remote = table_.remote_of(dial_);
     if (remote == nullptr) {
@@ -79,7 +90,7 @@ void LeafSession::on_tls(const TlsChanged& changed) {
 void LeafSession::begin() {
   if (!is_dialed()) {
     const PeerTls& tls = context_.step.options->leaf.tls;
-    if (!tls.enabled || tls.handshake_first) {
+    if (!tls.enabled || tls.handshake_first || transport_ != nullptr) {
       send_info(greeting());
     }
     phase_ = Phase::awaiting_connect;
@@ -104,6 +115,9 @@ LeafInfo LeafSession::greeting() const {
   LeafInfo info = table_.own_info();
   info.client_id = static_cast<std::int64_t>(number().value);
   info.nonce = nonce_text(nonce_);
+  if (transport_ != nullptr) {
+    info.tls_required = info.tls_verify = false;
+  }
   return info;
 }
 
@@ -331,7 +345,7 @@ void LeafSession::on_info(std::string_view json) {
   if (!is_dialed()) {
     return;
   }
-  table_.learn_urls(dial_, info.leafnode_urls);
+  table_.learn_urls(dial_, transport_ != nullptr ? info.websocket_urls : info.leafnode_urls);
   if (phase_ == Phase::awaiting_info) {
     on_hub_info(std::move(info));
   } else if (phase_ == Phase::awaiting_answer && info.connect_info) {
@@ -356,7 +370,7 @@ void LeafSession::on_hub_info(LeafInfo info) {
   link_.remote_id = info_.server_id;
   link_.remote_name = info_.server_name;
   const bool wants_tls = remote->tls.enabled || url->tls;
-  if (tls_facts_ == nullptr && (wants_tls || info_.tls_required)) {
+  if (transport_ == nullptr && tls_facts_ == nullptr && (wants_tls || info_.tls_required)) {
     if (!info_.tls_required) {
       close("this remote requires TLS, but the hub does not offer it", true);
     } else if (!link_.parser.is_between_lines()) {

@@ -20,7 +20,8 @@ constexpr Duration jitter_max = milliseconds(100);
 
 bool is_same(const RemoteUrl& a, const RemoteUrl& b) {
   return a.host == b.host && a.port == b.port && a.username == b.username &&
-         a.password == b.password && a.tls == b.tls;
+         a.password == b.password && a.tls == b.tls && a.is_websocket == b.is_websocket &&
+         a.path == b.path;
 }
 
 bool is_same(const LeafRemote& a, const LeafRemote& b) {
@@ -252,6 +253,12 @@ void LeafTable::dial(std::uint32_t number, Remote& remote) {
   wish.address.port = url.port;
   wish.host = certificate_name(url.host, remote.options.urls);
   wish.leaf_remote = remote.place;
+  if (url.is_websocket) {
+    const LeafRemote& options = remote.options;
+    wish.websocket = {url.path, url.tls, options.websocket_compression,
+                      options.websocket_no_masking};
+    wish.patience = std::max(wish.patience, options.tls.timeout + options.first_info_timeout);
+  }
   remote.phase = Phase::dialing;
   step_.output->dials.push_back(std::move(wish));
 }
@@ -360,6 +367,9 @@ std::string LeafTable::loop_subject(const Account& account) {
 
 LeafInfo LeafTable::own_info() const {
   LeafInfo info = own_leaf_info(*step_.options, step_.cluster_name);
+  if (!step_.options->leaf.no_advertise) {
+    info.websocket_urls = step_.websocket_urls;
+  }
   for (const std::string& url : step_.leafnode_urls) {
     if (std::find(info.leafnode_urls.begin(), info.leafnode_urls.end(), url) ==
         info.leafnode_urls.end()) {

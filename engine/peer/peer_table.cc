@@ -379,18 +379,20 @@ std::vector<std::string> PeerTable::named_servers() const {
   return {ids.begin(), ids.end()};
 }
 
-std::vector<std::string> PeerTable::connect_urls() const {
+std::vector<std::string> PeerTable::connect_urls(ConnectionType type) const {
+  const bool is_websocket = type == ConnectionType::websocket;
   const Options& options = *step_.options;
   if (!options.cluster.enabled || options.cluster.no_advertise) {
     return {};
   }
   std::vector<std::string> urls;
   if (!step_.lame_duck) {
-    urls = options.identity.connect_urls;
+    urls = is_websocket ? options.websocket.connect_urls : options.identity.connect_urls;
   }
   for (const auto& [id, member] : members_) {
     if (!member->is_lame_duck()) {
-      const std::vector<std::string>& theirs = member->info().connect_urls;
+      const std::vector<std::string>& theirs =
+          is_websocket ? member->info().websocket_urls : member->info().connect_urls;
       urls.insert(urls.end(), theirs.begin(), theirs.end());
     }
   }
@@ -400,8 +402,10 @@ std::vector<std::string> PeerTable::connect_urls() const {
 }
 
 void PeerTable::tell_clients() {
-  std::vector<std::string> urls = connect_urls();
-  if (urls != step_.connect_urls) {
+  std::vector<std::string> urls = connect_urls(ConnectionType::standard);
+  std::vector<std::string> websocket_urls = connect_urls(ConnectionType::websocket);
+  if (urls != step_.connect_urls || websocket_urls != step_.websocket_urls) {
+    step_.websocket_urls = std::move(websocket_urls);
     step_.connect_urls = std::move(urls);
     step_.connect_urls_changed = true;
   }

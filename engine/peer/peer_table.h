@@ -79,7 +79,7 @@ class PeerTable {
   // As MemberLinks::named_servers().
   std::vector<std::string> named_servers() const;
   // Client addresses of this server and its members, for INFO.
-  std::vector<std::string> connect_urls() const;
+  std::vector<std::string> connect_urls(ConnectionType type) const;
 
   template <class V>
   void visit(V& v) const;

@@ -34,7 +34,7 @@ bool read_member(std::string_view text, MemberId& member) {
 bool read_route_info(std::string_view json, RouteInfo& info) {
   std::int64_t pool_index = -1;
   std::string member;
-  const std::array<JsonField, 30> fields = {{
+  const std::array<JsonField, 31> fields = {{
       {"server_id", &info.server_id},
       {"server_name", &info.server_name},
       {"version", &info.version},
@@ -51,6 +51,7 @@ bool read_route_info(std::string_view json, RouteInfo& info) {
       {"cluster_dynamic", &info.is_cluster_dynamic},
       {"compression", &info.compression},
       {"connect_urls", &info.connect_urls},
+      {"ws_connect_urls", &info.websocket_urls},
       {"leafnode_urls", &info.leafnode_urls},
       {"auth_required", &info.auth_required},
       {"tls_required", &info.tls_required},
@@ -112,6 +113,7 @@ std::string build_route_info(const RouteInfo& info) {
   member.text_if_set("cluster", info.cluster);
   member.truth_if_set("cluster_dynamic", info.is_cluster_dynamic);
   member.texts_if_any("connect_urls", info.connect_urls);
+  member.texts_if_any("ws_connect_urls", info.websocket_urls);
   member.truth_if_set("ldm", info.lame_duck);
   member.text_if_set("compression", info.compression);
   write_filter(member, "import", info.import_filter);
@@ -177,6 +179,7 @@ RouteInfo own_route_info(const Options& options, std::string_view cluster_name) 
   info.tls_verify = cluster.tls.enabled && cluster.tls.verify;
   if (!cluster.no_advertise) {
     info.connect_urls = options.identity.connect_urls;
+    info.websocket_urls = options.websocket.connect_urls;
   }
   if (options.leaf.enabled) {
     info.leafnode_urls = own_leaf_info(options, cluster_name).leafnode_urls;

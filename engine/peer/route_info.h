@@ -33,6 +33,7 @@ struct RouteInfo {
   std::string cluster;
   std::string compression;
   std::vector<std::string> connect_urls;
+  std::vector<std::string> websocket_urls;
   std::vector<std::string> leafnode_urls;
   bool is_cluster_dynamic = false;
   bool auth_required = false;

@@ -234,6 +234,7 @@ void RouteSession::on_later_info(RouteInfo info) {
     return;
   }
   info_.connect_urls = std::move(info.connect_urls);
+  info_.websocket_urls = std::move(info.websocket_urls);
   info_.lame_duck = info.lame_duck;
   info_.member = info.member;
   context_.members.reconsider();

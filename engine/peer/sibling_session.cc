@@ -30,6 +30,7 @@ void SiblingSession::send_cluster() {
   RouteInfo told;
   told.cluster = context_.step.cluster_name;
   told.connect_urls = context_.step.connect_urls;
+  told.websocket_urls = context_.step.websocket_urls;
   link_.wire.send(build_route_info(told));
 }
 
@@ -61,9 +62,11 @@ void SiblingSession::on_info(std::string_view json) {
   const bool is_read = read_route_info(json, told);
   ensure(is_read && context_.step.options->shard.index != 0, "the first shard tells the others");
   if (told.connect_urls != context_.step.connect_urls ||
+      told.websocket_urls != context_.step.websocket_urls ||
       told.cluster != context_.step.cluster_name) {
     context_.step.cluster_name = std::move(told.cluster);
     context_.step.connect_urls = std::move(told.connect_urls);
+    context_.step.websocket_urls = std::move(told.websocket_urls);
     context_.step.connect_urls_changed = true;
   }
 }
