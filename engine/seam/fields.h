@@ -162,8 +162,8 @@ void fields(V& visit, S& value) {
 
 template <class V, Of<TlsFacts> S>
 void fields(V& visit, S& value) {
-  auto& [version, cipher, emails, dns_names, subject, subject_short, spki_sha256, cert_sha256] =
-      value;
+  auto& [version, cipher, emails, dns_names, subject, subject_short, spki_sha256, cert_sha256,
+         verified_chain] = value;
   visit("version", version);
   visit("cipher", cipher);
   visit("emails", emails);
@@ -172,6 +172,7 @@ void fields(V& visit, S& value) {
   visit("subject_short", subject_short);
   visit("spki_sha256", spki_sha256);
   visit("cert_sha256", cert_sha256);
+  field_since(5, visit, "verified_chain", verified_chain);
 }
 
 template <class V, Of<TlsChanged> S>

@@ -35,10 +35,20 @@ void fields(V& visit, S& value) {
   visit("connection_types", connection_types);
 }
 
+template <class V, Of<CalloutOptions> S>
+void fields(V& visit, S& value) {
+  auto& [issuer, account, auth_users, allowed_accounts, xkey] = value;
+  visit("issuer", issuer);
+  visit("account", account);
+  visit("auth_users", auth_users);
+  visit("allowed_accounts", allowed_accounts);
+  visit("xkey", xkey);
+}
+
 template <class V, Of<Authorization> S>
 void fields(V& visit, S& value) {
   auto& [token, username, password, users, no_auth_user, timeout, admits_anonymous,
-         ignores_unknown_credentials, operators] = value;
+         ignores_unknown_credentials, operators, callout] = value;
   visit("token", token);
   visit("username", username);
   visit("password", password);
@@ -48,6 +58,7 @@ void fields(V& visit, S& value) {
   field_since(4, visit, "admits_anonymous", admits_anonymous);
   field_since(4, visit, "ignores_unknown_credentials", ignores_unknown_credentials);
   field_since(5, visit, "operators", operators);
+  field_since(5, visit, "callout", callout);
 }
 
 template <class V, Of<TlsOptions> S>
@@ -283,22 +294,26 @@ void fields(V& visit, S& value) {
 
 template <class V, Of<ServiceExport> S>
 void fields(V& visit, S& value) {
-  auto& [subject, response_type, is_private, accounts, account_token_position, response_threshold] =
-      value;
+  auto& [subject, response_type, is_private, accounts, account_token_position, response_threshold,
+         allows_trace, latency_subject, latency_sampling] = value;
   visit("subject", subject);
   visit("response_type", response_type);
   visit("is_private", is_private);
   visit("accounts", accounts);
   visit("account_token_position", account_token_position);
   visit("response_threshold", response_threshold);
+  field_since(5, visit, "allows_trace", allows_trace);
+  field_since(5, visit, "latency_subject", latency_subject);
+  field_since(5, visit, "latency_sampling", latency_sampling);
 }
 
 template <class V, Of<StreamImport> S>
 void fields(V& visit, S& value) {
-  auto& [account, subject, to] = value;
+  auto& [account, subject, to, allows_trace] = value;
   visit("account", account);
   visit("subject", subject);
   visit("to", to);
+  field_since(5, visit, "allows_trace", allows_trace);
 }
 
 template <class V, Of<ServiceImport> S>
@@ -351,7 +366,7 @@ void fields(V& visit, S& value) {
 template <class V, Of<AccountOptions> S>
 void fields(V& visit, S& value) {
   auto& [name, stream_exports, service_exports, stream_imports, service_imports, mappings, limits,
-         jetstream, jetstream_tiers] = value;
+         jetstream, jetstream_tiers, trace_destination, trace_sampling, callout] = value;
   visit("name", name);
   visit("stream_exports", stream_exports);
   visit("service_exports", service_exports);
@@ -361,6 +376,9 @@ void fields(V& visit, S& value) {
   visit("limits", limits);
   field_since(2, visit, "jetstream", jetstream);
   field_since(5, visit, "jetstream_tiers", jetstream_tiers);
+  field_since(5, visit, "trace_destination", trace_destination);
+  field_since(5, visit, "trace_sampling", trace_sampling);
+  field_since(5, visit, "callout", callout);
 }
 
 template <class V, Of<JetstreamLimits> S>

@@ -51,6 +51,17 @@ struct User {
   std::uint8_t connection_types = 0;       // bit set of ConnectionType; 0: all
 };
 
+// authorization.auth_callout, or the `authorization` claim of an account JWT.
+struct CalloutOptions {
+  std::string issuer;                   // account nkey that signs responses; unused in a JWT
+  std::string account;                  // where the service listens; empty: $G; unused in a JWT
+  std::vector<std::string> auth_users;  // log in without the service
+  // Configured: the accounts whose users the service checks; empty: all.
+  // In a JWT: the accounts in which the service may place users; "*": all.
+  std::vector<std::string> allowed_accounts;
+  std::string xkey;  // the service's public curve key; empty: requests are not encrypted
+};
+
 struct Authorization {
   std::string token;     // plain or bcrypt
   std::string username;  // the single user
@@ -62,9 +73,11 @@ struct Authorization {
   // A client whose credentials name no configured user counts as one without credentials.
   bool ignores_unknown_credentials = false;
   OperatorOptions operators{};
+  std::optional<CalloutOptions> callout = {};
 
   bool is_required() const {
-    return !token.empty() || !username.empty() || !users.empty() || operators.is_enabled();
+    return !token.empty() || !username.empty() || !users.empty() || operators.is_enabled() ||
+           callout.has_value();
   }
 };
 
@@ -179,12 +192,16 @@ struct ServiceExport {
   std::vector<std::string> accounts;
   std::uint32_t account_token_position = 0;
   Duration response_threshold = seconds(120);
+  bool allows_trace = false;
+  std::string latency_subject = {};      // empty: no latency metrics
+  std::uint32_t latency_sampling = 100;  // percent; 0: only requests with tracing headers
 };
 
 struct StreamImport {
   std::string account;  // who exports
   std::string subject;  // there
   std::string to;       // here; empty: the same subject (a prefix is already folded in)
+  bool allows_trace = false;
 };
 
 struct ServiceImport {
@@ -241,6 +258,9 @@ struct AccountOptions {
   AccountLimits limits;
   std::optional<AccountJetstream> jetstream;     // none: the account has no streams
   std::vector<JetstreamTier> jetstream_tiers{};  // if any, they replace the limits of `jetstream`
+  std::string trace_destination = {};            // for messages with a sampled traceparent header
+  std::uint32_t trace_sampling = 100;            // percent
+  std::optional<CalloutOptions> callout = {};    // operator mode only
 };
 
 enum class TlsPolicy : std::uint8_t { off, required, optional };
