@@ -30,9 +30,10 @@ void sort_newest_first(std::vector<Session*>& sessions) {
   });
 }
 
-void close_excess_account_clients(std::uint32_t shard, const std::vector<ClientSession*>& clients) {
+void close_excess_account_clients(std::uint32_t shard,
+                                  const std::vector<ClientConnection*>& clients) {
   SortedMap<std::string, std::uint64_t> places;
-  for (ClientSession* const client : clients) {
+  for (ClientConnection* const client : clients) {
     const Account* const account = client->account();
     if (account == nullptr || account->limits.connections_max < 0) {
       continue;
@@ -51,7 +52,7 @@ void close_excess_account_clients(std::uint32_t shard, const std::vector<ClientS
 }
 
 void close_excess_server_clients(const Accounts& accounts,
-                                 const std::vector<ClientSession*>& clients) {
+                                 const std::vector<ClientConnection*>& clients) {
   const StepContext& step = accounts.step;
   const std::uint32_t own = step.options->shard.index;
   ShardCounts counts;
@@ -62,7 +63,7 @@ void close_excess_server_clients(const Accounts& accounts,
   }
   counts[own] = step.counters.connections;
   const std::uint64_t places = places_of_shard(own, counts, step.options->limits.max_connections);
-  for (ClientSession* const client : clients) {
+  for (ClientConnection* const client : clients) {
     if (step.counters.connections > places && !client->is_closing()) {
       client->close_with_error("maximum connections exceeded", CloseReason::maximum_connections);
     }
@@ -93,8 +94,8 @@ void close_excess_leaf_nodes(const Connections& connections) {
 void close_excess_connections(const Options& before, const Accounts& accounts,
                               const Connections& connections) {
   const Options& options = *accounts.step.options;
-  std::vector<ClientSession*> clients;
-  connections.for_each_client([&clients](ClientSession& client) {
+  std::vector<ClientConnection*> clients;
+  connections.for_each_client([&clients](ClientConnection& client) {
     if (!client.is_closing()) {
       clients.push_back(&client);
     }

@@ -12,7 +12,7 @@ void Connections::ensure_free(std::size_t slot) const {
          "a slot is used by one connection at a time");
 }
 
-void Connections::add(std::unique_ptr<ClientSession> session) {
+void Connections::add(OwnedClient session) {
   const std::size_t slot = session->id().slot;
   ensure_free(slot);
   if (slot >= clients_.size()) {
@@ -35,7 +35,7 @@ void Connections::remove(ConnectionId connection) {
   }
 }
 
-ClientSession* Connections::find_client(std::uint64_t number) const {
+ClientConnection* Connections::find_client(std::uint64_t number) const {
   const auto found = std::find_if(clients_.begin(), clients_.end(), [number](const auto& each) {
     return each != nullptr && !each->is_closing() && each->number().value == number;
   });

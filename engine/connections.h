@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "engine/base/ids.h"
-#include "engine/client/client_session.h"
+#include "engine/client_connection.h"
 #include "engine/peer/leaf_session.h"
 #include "engine/peer/peer_records.h"
 #include "engine/peer/route_session.h"
@@ -22,12 +22,12 @@
 
 namespace rubus {
 
-using SessionSlots = std::span<const std::unique_ptr<ClientSession>>;
+using SessionSlots = std::span<const OwnedClient>;
 
 class Connections {
  public:
   // Null: the slot is another's, or a peer's.
-  ClientSession* find_client(ConnectionId connection) const {
+  ClientConnection* find_client(ConnectionId connection) const {
     const std::size_t slot = connection.slot;
     return slot < clients_.size() && clients_[slot] != nullptr && clients_[slot]->id() == connection
                ? clients_[slot].get()
@@ -36,7 +36,7 @@ class Connections {
   // A leaf connection that joined; null: none has this number.
   LeafSession* find_leaf(std::uint64_t number) const;
   // Of clients that are not closing; null: none has this number.
-  ClientSession* find_client(std::uint64_t number) const;
+  ClientConnection* find_client(std::uint64_t number) const;
 
   // Calls `use` with the session of a peer's connection; false if there is none.
   template <class Use>
@@ -56,7 +56,7 @@ class Connections {
   // `client` or `peer` with the session; nobody if the connection has gone.
   template <class UseClient, class UsePeer>
   void with(ConnectionId connection, const UseClient& client, const UsePeer& peer) const {
-    if (ClientSession* const found = find_client(connection); found != nullptr) [[likely]] {
+    if (ClientConnection* const found = find_client(connection); found != nullptr) [[likely]] {
       client(*found);
     } else {
       with_peer(connection, peer);
@@ -64,7 +64,7 @@ class Connections {
   }
   template <class Use>
   void for_each_client(const Use& use) const {
-    for (const std::unique_ptr<ClientSession>& session : clients_) {
+    for (const OwnedClient& session : clients_) {
       if (session != nullptr) {
         use(*session);
       }
@@ -84,7 +84,7 @@ class Connections {
   }
 
   // A slot is used by one connection at a time.
-  void add(std::unique_ptr<ClientSession> session);
+  void add(OwnedClient session);
   template <class Session>
   void add(std::unique_ptr<Session> session) {
     const std::size_t slot = session->id().slot;
@@ -114,7 +114,7 @@ class Connections {
 
   void ensure_free(std::size_t slot) const;
 
-  std::vector<std::unique_ptr<ClientSession>> clients_;
+  std::vector<OwnedClient> clients_;
   std::vector<Seat> peers_;
   std::size_t open_ = 0;
   std::size_t clients_open_ = 0;

@@ -31,7 +31,7 @@ void Departure::enter_lame_duck_mode() {
   const Duration gap{std::min(seconds(1).nanoseconds,
                               open == 0 ? 0 : rest.nanoseconds / static_cast<std::int64_t>(open))};
   std::int64_t place = 0;
-  connections_.for_each_client([&](ClientSession& session) {
+  connections_.for_each_client([&](ClientConnection& session) {
     if (!session.is_closing()) {
       session.send_lame_duck_info();
       session.leave_after(options.lame_duck_grace_period + gap * place);
@@ -78,7 +78,7 @@ void Departure::shut_down() {
   system_.on_shutdown();
   system_.flush();
   connections_.for_each_client(
-      [](ClientSession& session) { session.close(CloseReason::server_shutdown, true); });
+      [](ClientConnection& session) { session.close(CloseReason::server_shutdown, true); });
   close_peers();
 }
 

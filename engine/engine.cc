@@ -37,7 +37,7 @@ Engine::~Engine() {
   jetstream_.stop();
   system_.stop();
   connections_.for_each_peer([](auto& session) { session.link().leave(); });
-  connections_.for_each_client([](ClientSession& session) { session.drop_subscriptions(); });
+  connections_.for_each_client([](ClientConnection& session) { session.drop_subscriptions(); });
 }
 
 // Accounts come with the configuration; those that left stay until a restart, without users.
@@ -60,7 +60,7 @@ void Engine::renew_shadows(Account& account) {
       account.imports()->renew_shadows(*at);
     }
   };
-  connections_.for_each_client([&](ClientSession& session) {
+  connections_.for_each_client([&](ClientConnection& session) {
     if (session.account() == &account) {
       renew(session.first_subscription());
     }
@@ -80,7 +80,7 @@ void Engine::begin_linking() {
     return;
   }
   for (Account* const account : accounts_.join()) {
-    connections_.for_each_client([account](const ClientSession& session) {
+    connections_.for_each_client([account](const ClientConnection& session) {
       if (session.account() == account) {
         session.count_interest();
       }
@@ -123,7 +123,7 @@ void Engine::take_inputs(std::span<const Input> inputs) {
 
 void Engine::resume_publishers() {
   while (const std::optional<ConnectionId> synced = links_.take_synced_client()) {
-    if (ClientSession* const session = connections_.find_client(*synced)) {
+    if (ClientConnection* const session = connections_.find_client(*synced)) {
       session->on_shards_synced();
       settle();
     }
@@ -134,7 +134,7 @@ void Engine::resume_publishers() {
       return;
     }
     connections_.with(
-        waiter->connection, [](ClientSession& session) { session.resume(); },
+        waiter->connection, [](ClientConnection& session) { session.resume(); },
         [&credit = waiter->credit](auto& peer) {
           credit.empty() ? peer.link().resume() : peer.link().send(credit);
         });
@@ -159,7 +159,7 @@ void Engine::end_step() {
   auto first_other = output.sendable.begin();
   for (ConnectionId& connection : output.sendable) {
     connections_.with(
-        connection, [](ClientSession& session) { session.after_step(); },
+        connection, [](ClientConnection& session) { session.after_step(); },
         [&](auto& peer) {
           peer.link().wire.after_step();
           if (peer.link().carries_logs) {
@@ -210,7 +210,7 @@ void Engine::fire_timers() {
       peer_table_.on_timer(due);
     } else {
       connections_.with(
-          due.connection, [&due](ClientSession& session) { session.on_timer(due); },
+          due.connection, [&due](ClientConnection& session) { session.on_timer(due); },
           [&due](auto& peer) { peer.on_timer(due); });
     }
     settle();
@@ -272,7 +272,7 @@ void Engine::tell_connect_urls() {
   }
   context_.connect_urls_changed = false;
   context_.reached.mark(Reached::connect_urls_told);
-  connections_.for_each_client([](ClientSession& session) { session.send_news_info(); });
+  connections_.for_each_client([](ClientConnection& session) { session.send_news_info(); });
   connections_.for_each_peer([](auto& peer) {
     if constexpr (std::is_same_v<std::decay_t<decltype(peer)>, SiblingSession>) {
       peer.send_cluster();
@@ -283,7 +283,7 @@ void Engine::tell_connect_urls() {
 
 void Engine::drop_leaving() {
   // A session that leaves drops subscriptions only; nothing new can begin to leave meanwhile.
-  for (ClientSession* session : sessions_.leaving) {
+  for (ClientConnection* session : sessions_.leaving) {
     session->drop_subscriptions();
   }
   sessions_.leaving.clear();
@@ -300,10 +300,10 @@ void Engine::on(const ConnectionOpened& opened) {
     open_peer(opened);
     return;
   }
-  connections_.add(std::make_unique<ClientSession>(sessions_, opened, next_number()));
+  connections_.add(make_client(sessions_, opened, next_number()));
   ++context_.counters.connections;
   ++context_.counters.connections_total;
-  ClientSession& session = *connections_.find_client(opened.connection);
+  ClientConnection& session = *connections_.find_client(opened.connection);
   session.open();
   if (departure_.is_under_way()) {
     // Accepted in the very batch that said to stop: nobody else will tell it to leave.
@@ -333,13 +333,13 @@ void Engine::open_peer(const ConnectionOpened& opened) {
 void Engine::on(const BytesReceived& received) {
   connections_.with(
       received.connection,
-      [&received](ClientSession& session) { session.on_bytes(received.bytes); },
+      [&received](ClientConnection& session) { session.on_bytes(received.bytes); },
       [&received](auto& peer) { peer.on_bytes(received.bytes); });
 }
 
 void Engine::on(const BytesSent& sent) {
   connections_.with(
-      sent.connection, [&sent](ClientSession& session) { session.on_sent(sent.count); },
+      sent.connection, [&sent](ClientConnection& session) { session.on_sent(sent.count); },
       [this, &sent](auto& peer) {
         peer.on_sent(sent.count);
         if (!is_route_behind(context_, peer.link())) {
@@ -350,7 +350,7 @@ void Engine::on(const BytesSent& sent) {
 
 void Engine::on(const ConnectionClosed& closed) {
   connections_.with(
-      closed.connection, [&closed](ClientSession& session) { session.on_gone(closed.cause); },
+      closed.connection, [&closed](ClientConnection& session) { session.on_gone(closed.cause); },
       [&closed](auto& peer) { peer.on_gone(closed.cause); });
   drop_leaving();
   connections_.remove(closed.connection);
@@ -358,7 +358,7 @@ void Engine::on(const ConnectionClosed& closed) {
 
 void Engine::on(const TlsChanged& changed) {
   connections_.with(
-      changed.connection, [&changed](ClientSession& session) { session.on_tls(changed); },
+      changed.connection, [&changed](ClientConnection& session) { session.on_tls(changed); },
       [&changed](auto& peer) { peer.on_tls(changed); });
 }
 
@@ -370,7 +370,7 @@ void Engine::on(const JobDone& done) {
   const ConnectionId connection = found->second;
   context_.jobs.erase(found);
   connections_.with(
-      connection, [&done](ClientSession& session) { session.on_job_done(done.accepted); },
+      connection, [&done](ClientConnection& session) { session.on_job_done(done.accepted); },
       [&done](auto& peer) { peer.on_job_done(done.accepted); });
 }
 
@@ -381,7 +381,7 @@ void Engine::on(const OptionsChanged& changed) {
   update_accounts();
   accounts_.log_left_imports();
   jetstream_.on_options();
-  connections_.for_each_client([this, &before](ClientSession& session) {
+  connections_.for_each_client([this, &before](ClientConnection& session) {
     session.on_options(*before);
     drop_leaving();
   });
@@ -429,7 +429,7 @@ std::size_t Engine::gather(ConnectionId connection, std::span<ByteView> views) c
   std::size_t count = 0;
   connections_.with(
       connection,
-      [&count, views](const ClientSession& session) {
+      [&count, views](const ClientConnection& session) {
         count = session.may_send() ? session.outbound().gather(views) : 0;
       },
       [&count, views](const auto& peer) {
@@ -471,7 +471,7 @@ std::uint64_t Engine::digest() const {
   for (const auto& [name, account] : accounts_.all()) {
     account->visit(visitor);
   }
-  connections_.for_each_client([&visitor](const ClientSession& each) { each.visit(visitor); });
+  connections_.for_each_client([&visitor](const ClientConnection& each) { each.visit(visitor); });
   connections_.for_each_peer([&visitor](const auto& peer) { peer.visit(visitor); });
   return digest.value();
 }
@@ -498,7 +498,7 @@ void Engine::describe(std::string& text) const {
   for (const auto& [name, account] : accounts_.all()) {
     describe_part(text, "account[" + name + "]", [&part = account](auto& v) { part->visit(v); });
   }
-  connections_.for_each_client([&text](const ClientSession& session) {
+  connections_.for_each_client([&text](const ClientConnection& session) {
     describe_part(text, "client[" + number_text(session.number().value) + "]",
                   [&session](auto& v) { session.visit(v); });
   });

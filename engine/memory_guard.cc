@@ -66,7 +66,7 @@ bool MemoryGuard::close_largest() {
     backlogs.push_back({bytes, wire.id()});
     total += bytes;
   };
-  connections_.for_each_client([&add](const ClientSession& client) {
+  connections_.for_each_client([&add](const ClientConnection& client) {
     add(client.wire(), client.is_closing() ? 0 : client.backlog_bytes());
   });
   connections_.for_each_peer([&add](const auto& peer) {
@@ -94,7 +94,7 @@ bool MemoryGuard::close_largest() {
                                " bytes used up; closing the connection with the largest backlog (" +
                                number_text(worst->bytes) + " bytes)";
     connections_.with(
-        worst->connection, [&reason](ClientSession& client) { client.close_as_slow(reason); },
+        worst->connection, [&reason](ClientConnection& client) { client.close_as_slow(reason); },
         [&reason](auto& peer) {
           peer.link().log(LogLevel::warning, reason);
           peer.on_slow();

@@ -17,7 +17,7 @@
 
 namespace rubus {
 
-class ClientSession;
+class ClientConnection;
 
 namespace mqtt {
 class SessionLinks;
@@ -43,7 +43,7 @@ struct SessionContext {
   std::vector<SessionNews> news;
   // Sessions that began to close in this input; their subscriptions are dropped behind it, because
   // a fan-out may be walking over them.
-  std::vector<ClientSession*> leaving;
+  std::vector<ClientConnection*> leaving;
   std::vector<ConnectionId> slow_links;  // over their bound; closed behind the present input
   mqtt::SessionLinks* mqtt_links = nullptr;
 

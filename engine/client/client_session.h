@@ -24,6 +24,7 @@
 #include "engine/client/client_parser.h"
 #include "engine/client/connect_options.h"
 #include "engine/client/server_info.h"
+#include "engine/client_connection.h"
 #include "engine/routing/match_cache.h"
 #include "engine/seam/close_reason.h"
 #include "engine/seam/input.h"
@@ -33,17 +34,13 @@
 
 namespace rubus {
 
-class ClientSession {
+class ClientSession : public ClientConnection {
  public:
   ClientSession(SessionContext& context, const ConnectionOpened& opened, ClientNumber number);
-  ~ClientSession();
-  ClientSession(const ClientSession&) = delete;
-  ClientSession& operator=(const ClientSession&) = delete;
 
   // What happened (inputs).
   void open();
   void on_bytes(const Slice& bytes);
-  void on_sent(std::uint64_t count);
   void on_tls(const TlsChanged& changed);
   void on_job_done(bool accepted);
   void on_timer(const Timer& timer);
@@ -52,52 +49,24 @@ class ClientSession {
 
   // What others want of it.
   bool deliver(Subscription& subscription, const PublishCommand& publish,
-               const ClientSession* from);
+               const ClientConnection* from);
   // True if a plain subscription here takes the "no responders" status.
   bool send_no_responders(std::string_view reply, std::string_view subject);
   void send_lame_duck_info();
   // The addresses of the cluster changed.
   void send_news_info();
-  // The account begins to count who wants what.
-  void count_interest() const;
-  void leave_after(Duration delay) { wire_.arm(TimerKind::lame_duck, delay); }
   void close(CloseReason reason, bool after_flush);
   // Logs the error and sends it to the client first.
   void close_with_error(std::string_view error, CloseReason reason);
-  void close_as_slow(std::string_view reason);
   void drop_subscriptions();
   void remove_subscription(Subscription* subscription);
-  void after_step() { wire_.after_step(); }
 
   // What others ask.
-  bool is_closing() const { return phase_ == Phase::closing; }
-  ConnectionId id() const { return wire_.id(); }
-  ClientNumber number() const { return number_; }
-  const Account* account() const { return account_; }
   const User* user() const { return user_.get(); }  // null: no named user
-  const ByteQueue& outbound() const { return wire_.outbound(); }
-  const Wire& wire() const { return wire_; }
-  // What may still leave: nothing once the connection closes without a flush.
-  bool may_send() const { return !is_closing() || is_flushed_close_; }
   std::size_t subscriptions() const { return by_sid_.size(); }
-  const Subscription* first_subscription() const { return owned_.first(); }
-  Subscription* first_subscription() { return owned_.first(); }
   ConnectionRecord record() const;
+  void log(LogLevel level, std::string_view text) const;
 
-  // To be read no further for a moment, or until no sibling shard is full any more.
-  void request_stall(bool awaits_sibling) {
-    stall_requested_ = true;
-    awaits_sibling_ = awaits_sibling_ || awaits_sibling;
-  }
-
-  // Its messages reached so many in this step that the next are for the step behind it.
-  void request_rest() { rest_requested_ = true; }
-
-  // Back-pressure: no input is parsed or read until resume(). False if it is paused already.
-  bool throttle() {
-    rest_requested_ = true;
-    return !std::exchange(is_throttled_, true);
-  }
   void resume();
   // Every other shard knows this client's subscriptions: answers its PING and resumes.
   void on_shards_synced();
@@ -146,7 +115,7 @@ class ClientSession {
   const PublishCommand& mapped_publish(const PublishCommand& written);
   bool may_publish(const PublishCommand& publish);
   [[gnu::noinline]] bool deliver_bare(Subscription& subscription, const PublishCommand& publish,
-                                      const ClientSession* from);
+                                      const ClientConnection* from);
   void on_subscribe(const SubscribeCommand& command);
   bool may_subscribe(const SubscribeCommand& command);
   void on_unsubscribe(const UnsubscribeCommand& command);
@@ -172,7 +141,6 @@ class ClientSession {
   void begin_tls();
   void begin_plain();
   void on_ping_timer();
-  void on_write_timer();
   void settle_reading();
 
   void send(std::string_view text);
@@ -180,12 +148,7 @@ class ClientSession {
   InfoFacts info_facts() const;
   void send_error(std::string_view text);
   void send_ok();
-  void count_slow();
-  bool has_memory_for(std::uint64_t bytes, std::string_view what);
-  void check_pending();
-  void log(LogLevel level, std::string_view text) const;
   std::string label() const;
-  bool traces() const { return context_.step.options->trace.trace; }
   void trace_in(std::string_view verb, std::string_view arguments) const;
   void trace_publish(const PublishCommand& publish) const;
   void trace_out(std::string_view text) const;
@@ -193,45 +156,29 @@ class ClientSession {
   // Of the server and the account, whichever is lower; negative: none.
   std::int64_t max_payload() const;
 
-  SessionContext& context_;
-  const ClientNumber number_;
-  const Address remote_;
   const Nonce nonce_;
-  const WallTime start_;
-  WallTime last_activity_;
 
   Phase phase_ = Phase::awaiting_connect;
   bool has_connected_ = false;    // a CONNECT (or a login without one) was accepted
   bool answers_connect_ = false;  // the login in progress came with a CONNECT
   bool connect_info_sent_ = false;
-  bool is_flushed_close_ = false;
-  bool stall_requested_ = false;
-  bool awaits_sibling_ = false;
-  bool rest_requested_ = false;
   bool is_last_run_ = false;
-  bool is_throttled_ = false;
   bool has_unsynced_interest_ = false;  // SUB or UNSUB since the last PING
   bool tls_first_ = false;
   bool headers_ = false;  // negotiated
 
   ClientParser parser_;
-  Wire wire_;
-  std::uint64_t stalls_ = 0;
   ConnectOptions connect_;
   std::shared_ptr<const TlsFacts> tls_facts_;
 
-  Account* account_ = nullptr;
   std::unique_ptr<User> user_;  // as configured when it logged in; null: no named user
   std::unique_ptr<PendingLogin> pending_login_;
   std::string login_secret_;  // the configured secret it was accepted by, for reloads
   std::unique_ptr<PermissionSet> permissions_;
   LastRoute last_route_;
   std::unique_ptr<MappedPublish> mapped_;  // used within on_publish() alone
-  Intake intake_;
-  MemoryCharge memory_{context_.step.memory, MemoryUse::clients};
 
   LookupSet<Subscription*, SidHash, SidEqual> by_sid_;
-  OwnedSubscriptions owned_;
 };
 
 template <class V>

@@ -432,7 +432,7 @@ void ClientSession::send_connect_info() {
 }
 
 bool ClientSession::deliver(Subscription& subscription, const PublishCommand& publish,
-                            const ClientSession* from) {
+                            const ClientConnection* from) {
   if (publish.has_headers && !headers_) [[unlikely]] {
     return deliver_bare(subscription, publish, from);
   }
@@ -472,7 +472,7 @@ bool ClientSession::deliver(Subscription& subscription, const PublishCommand& pu
 // To a client that knows no headers. Apart, so that others do not pay for the room that a rewritten
 // message needs.
 bool ClientSession::deliver_bare(Subscription& subscription, const PublishCommand& publish,
-                                 const ClientSession* from) {
+                                 const ClientConnection* from) {
   RewrittenPublish bare(publish);
   bare.drop_headers();
   return deliver(subscription, bare.command(), from);

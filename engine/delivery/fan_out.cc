@@ -33,8 +33,8 @@ bool is_filling(const StepContext& context, const Wire& wire) {
 }
 
 // False: this receiver misses the message. One that falls behind slows its publishers down.
-bool has_room(const FanOut& fan, const ClientSession& to) {
-  ClientSession* const from = fan.source.client;
+bool has_room(const FanOut& fan, const ClientConnection& to) {
+  ClientConnection* const from = fan.source.client;
   if (is_filling(fan.step, to.wire())) [[unlikely]] {
     if (!fan.step.options->fast_producer_stall) {
       return false;
@@ -100,8 +100,14 @@ bool offer(const FanOut& fan, Subscription& subscription) {
   if (subscription.kind == SubscriptionKind::shadow) [[unlikely]] {
     return offer_shadow(fan, subscription);
   }
-  ClientSession& to = *subscription.session;
-  return has_room(fan, to) && to.deliver(subscription, fan.shown, fan.source.client);
+  ClientConnection& to = *subscription.session;
+  if (!has_room(fan, to)) {
+    return false;
+  }
+  if (to.protocol() == ClientProtocol::nats) [[likely]] {
+    return static_cast<ClientSession&>(to).deliver(subscription, fan.shown, fan.source.client);
+  }
+  return to.deliver(subscription, fan.shown, fan.source.client);
 }
 
 // The link gets the message when all who want it are known.
@@ -244,7 +250,7 @@ void slow_down(const FanOut& fan, const PeerLink& link) {
 }
 
 void wait_for_route(const FanOut& fan, const PeerLink& link) {
-  ClientSession* const client = fan.source.client;
+  ClientConnection* const client = fan.source.client;
   if (client != nullptr && fan.step.options->fast_producer_stall && client->throttle()) {
     const GateId gate = gate_of_route(link);
     if (!fan.step.flow->is_closed(gate)) {

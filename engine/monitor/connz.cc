@@ -93,7 +93,7 @@ std::vector<ListedConnection> collect(const MonitorFacts& facts, const Asked& as
     }
   };
   if (asked.open) {
-    for (const ClientSession* session : open_sessions(facts)) {
+    for (const ClientConnection* session : open_sessions(facts)) {
       add({session, nullptr, session->number()});
     }
     for (const LeafRecord& leaf : facts.peers.leafs) {

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/client/client_session.h"
+#include "engine/client_connection.h"
 
 namespace rubus {
 
@@ -34,7 +34,7 @@ std::optional<ConnectionOrder> parse_connection_order(std::string_view text);
 // A connection in a /connz answer: a client of this shard, or a record: closed, of another shard,
 // or of a leaf node.
 struct ListedConnection {
-  const ClientSession* session = nullptr;
+  const ClientConnection* session = nullptr;
   const ConnectionRecord* record = nullptr;
   ClientNumber number;
 

@@ -104,14 +104,14 @@ void write_by_kind(JsonWriter& json, std::string_view key, std::uint64_t clients
                    std::uint64_t routes, std::uint64_t leafs);
 
 // The connections that are not closing, oldest first.
-inline std::vector<const ClientSession*> open_sessions(const MonitorFacts& facts) {
-  std::vector<const ClientSession*> open;
-  for (const std::unique_ptr<ClientSession>& session : facts.sessions) {
+inline std::vector<const ClientConnection*> open_sessions(const MonitorFacts& facts) {
+  std::vector<const ClientConnection*> open;
+  for (const OwnedClient& session : facts.sessions) {
     if (session != nullptr && !session->is_closing()) {
       open.push_back(session.get());
     }
   }
-  std::sort(open.begin(), open.end(), [](const ClientSession* a, const ClientSession* b) {
+  std::sort(open.begin(), open.end(), [](const ClientConnection* a, const ClientConnection* b) {
     return a->number() < b->number();
   });
   return open;

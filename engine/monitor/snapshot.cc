@@ -46,7 +46,7 @@ std::vector<AccountRecord> own_accounts(const MonitorFacts& facts) {
   // Neighbours often have the same account.
   const Account* last = nullptr;
   AccountRecord* record = nullptr;
-  for (const std::unique_ptr<ClientSession>& session : facts.sessions) {
+  for (const OwnedClient& session : facts.sessions) {
     if (session == nullptr || session->is_closing() || session->account() == nullptr) {
       continue;
     }
@@ -108,7 +108,7 @@ bool wants_streams(const MonitorQuestion& question) {
          is_set(query.text("streams")) || is_set(query.text("consumers"));
 }
 
-bool is_of(std::string_view account, const ClientSession& session) {
+bool is_of(std::string_view account, const ClientConnection& session) {
   return account.empty() || (session.account() != nullptr && session.account()->name() == account);
 }
 
@@ -130,7 +130,7 @@ std::shared_ptr<const ShardSnapshot> take_snapshot(const MonitorFacts& facts,
   snapshot->accounts = own_accounts(facts);
   SubscriptionRoom room;
   if (wanted.open) {
-    for (const ClientSession* session : open_sessions(facts)) {
+    for (const ClientConnection* session : open_sessions(facts)) {
       if (!is_of(wanted.account, *session)) {
         continue;
       }

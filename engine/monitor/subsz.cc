@@ -22,7 +22,7 @@ class Finder {
  public:
   explicit Finder(const Asked& asked) : asked_(asked) {}
 
-  void look_at(const ClientSession& session) {
+  void look_at(const ClientConnection& session) {
     if (session.account() == nullptr ||
         !begin(session.account()->name(), session.number(), session.subscriptions())) {
       return;
@@ -93,7 +93,7 @@ class Finder {
 };
 
 void look_at_all(Finder& finder, const MonitorFacts& facts) {
-  for (const ClientSession* session : open_sessions(facts)) {
+  for (const ClientConnection* session : open_sessions(facts)) {
     finder.look_at(*session);
   }
   for (const LeafRecord& leaf : facts.peers.leafs) {

@@ -16,7 +16,7 @@ namespace rubus {
 struct ServiceStep;
 
 struct MessageSource {
-  ClientSession* client = nullptr;  // null: a peer's, or the engine's own
+  ClientConnection* client = nullptr;  // null: a peer's, or the engine's own
   PeerLink* peer = nullptr;
   ConnectionKind kind = ConnectionKind::client;  // client for the engine's own, too
   OriginNumber origin = 0;                       // leaf cluster that published it
@@ -25,7 +25,7 @@ struct MessageSource {
   bool all_queues = false;           // the subject was mapped here: every group is served here
   const ServiceStep* via = nullptr;  // the service import it came through, if any
 
-  static MessageSource of(ClientSession& session) {
+  static MessageSource of(ClientConnection& session) {
     MessageSource source;
     source.client = &session;
     return source;

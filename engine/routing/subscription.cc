@@ -19,7 +19,7 @@ Subscription* Subscription::make(std::string_view subject, std::string_view queu
   return made;
 }
 
-Subscription* Subscription::create(ClientSession* session, std::string_view subject,
+Subscription* Subscription::create(ClientConnection* session, std::string_view subject,
                                    std::string_view queue, std::string_view sid) {
   Subscription* const made = make(subject, queue, sid);
   made->session = session;
@@ -34,7 +34,7 @@ Subscription* Subscription::create_for_peer(PeerLink* peer, std::string_view sub
   return made;
 }
 
-Subscription* Subscription::create_shadow(const Shadow* shadow, ClientSession* session,
+Subscription* Subscription::create_shadow(const Shadow* shadow, ClientConnection* session,
                                           std::string_view subject, std::string_view queue) {
   Subscription* const made = make(subject, queue, {});
   made->kind = SubscriptionKind::shadow;

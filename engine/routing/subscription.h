@@ -14,7 +14,7 @@
 
 namespace rubus {
 
-class ClientSession;
+class ClientConnection;
 class PeerLink;
 struct Service;
 struct Shadow;
@@ -25,7 +25,7 @@ enum class SubscriptionKind : std::uint8_t { client, shadow, peer, service };
 using OriginNumber = std::uint32_t;
 
 struct Subscription {
-  ClientSession* session = nullptr;  // of kinds client and shadow
+  ClientConnection* session = nullptr;  // of kinds client and shadow
   union {
     PeerLink* peer = nullptr;  // of kind peer
     const Service* service;    // of kind service
@@ -48,13 +48,13 @@ struct Subscription {
   std::uint16_t forwarded_units = 0;  // of kind peer: see PublishWindows
 
   // Allocate once; destroy() frees. The control line bounds the texts.
-  static Subscription* create(ClientSession* session, std::string_view subject,
+  static Subscription* create(ClientConnection* session, std::string_view subject,
                               std::string_view queue, std::string_view sid);
   // `account` stands where a client's subscription has its sid.
   static Subscription* create_for_peer(PeerLink* peer, std::string_view subject,
                                        std::string_view queue, std::string_view account);
   // For the session of the original, if it has one.
-  static Subscription* create_shadow(const Shadow* shadow, ClientSession* session,
+  static Subscription* create_shadow(const Shadow* shadow, ClientConnection* session,
                                      std::string_view subject, std::string_view queue);
   static Subscription* create_for_service(const Service* service, std::string_view subject);
   static void destroy(Subscription* subscription);

@@ -340,7 +340,7 @@ void SystemServices::on_connection_command(const Request& request) {
     return;
   }
   const bool is_kick = request.zone == SystemZone::kick;
-  ClientSession* const session = connections_.find_client(cid);
+  ClientConnection* const session = connections_.find_client(cid);
   LeafSession* const leaf = is_kick ? connections_.find_leaf(cid) : nullptr;
   if (session == nullptr && leaf == nullptr) {
     answer(request,
@@ -360,7 +360,7 @@ void SystemServices::on_connection_command(const Request& request) {
 void SystemServices::on_user_info(const Request& request, const MessageSource& source,
                                   const PublishCommand& publish) {
   const RequesterSaid said = requester_of(publish);
-  const ClientSession* session = nullptr;
+  const ClientConnection* session = nullptr;
   if (said.id != 0) {
     const bool is_here = said.server == context_.options->identity.server_name;
     session = is_here ? connections_.find_client(said.id) : nullptr;

@@ -50,7 +50,7 @@ RequesterSaid requester_of(const PublishCommand& publish) {
   return said;
 }
 
-std::string user_info_text(const ClientSession& session) {
+std::string user_info_text(const ClientConnection& session) {
   const ConnectionRecord record = session.record();
   std::string text;
   JsonWriter json(text, JsonStyle::compact);

@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <string>
 
-#include "engine/client/client_session.h"
+#include "engine/client_connection.h"
 #include "engine/wire/publish_command.h"
 
 namespace rubus {
@@ -19,6 +19,6 @@ struct RequesterSaid {
 RequesterSaid requester_of(const PublishCommand& publish);
 
 // {user, account, account_name, permissions}
-std::string user_info_text(const ClientSession& session);
+std::string user_info_text(const ClientConnection& session);
 
 }  // namespace rubus

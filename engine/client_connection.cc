@@ -1,0 +1,151 @@
+#include "engine/client_connection.h"
+
+#include <algorithm>
+#include <bit>
+
+#include "engine/base/ensure.h"
+#include "engine/base/text_number.h"
+#include "engine/routing/subscription_record.h"
+#include "engine/wire/flow_control.h"
+
+namespace rubus {
+
+namespace {
+
+// Of this shard. Clients are handed to the shard with the fewest, so together they take no more
+// than one client per shard beyond what is configured.
+std::uint64_t connections_max(const Options& options) {
+  const std::int64_t all = std::max<std::int64_t>(options.limits.max_connections, 0);
+  const std::int64_t shards = options.shard.count;
+  return static_cast<std::uint64_t>((all + shards - 1) / shards);
+}
+
+constexpr Duration stall_length = milliseconds(5);
+constexpr std::size_t large_payload_bytes = 32'768;
+
+}  // namespace
+
+ClientConnection::ClientConnection(ClientProtocol spoken, SessionContext& context,
+                                   const ConnectionOpened& opened, ClientNumber assigned)
+    : context_(context),
+      protocol_(spoken),
+      wire_(context.step, opened.connection),
+      number_(assigned),
+      remote_(opened.remote),
+      start_(context.step.wall),
+      last_activity_(context.step.wall) {}
+
+ClientConnection::~ClientConnection() {
+  ensure(owned_.empty(), "a session ends without subscriptions");
+}
+
+void ClientConnection::on_write_timer() {
+  if (wire_.on_write_timer() == WriteVerdict::fine) {
+    return;
+  }
+  count_slow();
+  log(LogLevel::info,
+      "Slow Consumer Detected: WriteDeadline of " +
+          number_text(static_cast<std::uint64_t>(wire_.write_deadline.nanoseconds / 1'000'000)) +
+          "ms exceeded with " + number_text(wire_.outbound().size()) + " total bytes");
+  close(CloseReason::slow_consumer_write_deadline, false);
+}
+
+void ClientConnection::count_interest() const {
+  for (const Subscription* at = owned_.first(); at != nullptr; at = at->owner_next) {
+    account_->count_interest(*at);
+  }
+}
+
+void ClientConnection::count_slow() {
+  ++context_.step.counters.slow_consumers;
+  if (account_ != nullptr) {
+    ++account_->slow_consumers;
+  }
+}
+
+void ClientConnection::close_as_slow(std::string_view reason) {
+  count_slow();
+  log(LogLevel::info, reason);
+  close(CloseReason::slow_consumer_pending_bytes, false);
+}
+
+// The last part of the clients' share is for small clients, so that one with very many
+// subscriptions does not lock out all others.
+bool ClientConnection::has_memory_for(std::uint64_t bytes, std::string_view what) {
+  const MemoryBudget& budget = context_.step.memory;
+  const std::uint64_t own = memory_.bytes() + bytes;
+  const bool is_small = own < 2 * tls_connection_bytes;
+  if (is_small ? budget.admits_client_state(bytes) ||
+                     budget.used(MemoryUse::clients) < budget.limit() / 16
+               : budget.admits_stream_state(bytes + own / 4) ||
+                     budget.used(MemoryUse::clients) < budget.limit() / 32) {
+    return true;
+  }
+  // Logged at powers of two: a client may retry without end.
+  if (const std::uint64_t refusals = ++context_.step.counters.memory_refusals;
+      std::has_single_bit(refusals)) {
+    log(LogLevel::error,
+        "Refused a " + std::string(what) + ": the memory budget is used up (" +
+            number_text(refusals) +
+            " refusals so far); raise the memory limit or reduce connections and subscriptions");
+  }
+  return false;
+}
+
+void ClientConnection::close_as_overfull() {
+  close_as_slow("Slow Consumer Detected: MaxPending of " +
+                number_text(static_cast<std::uint64_t>(context_.step.options->limits.max_pending)) +
+                " Exceeded");
+}
+
+void ClientConnection::settle_intake(bool is_waiting, std::size_t missing) {
+  if (is_closing()) {
+    return;
+  }
+  const auto is_stalled = [this]() { return wire_.is_armed(TimerKind::stall); };
+  if (stall_requested_ && !is_stalled()) {
+    ++context_.step.counters.stalled_clients;
+    ++stalls_;
+    wire_.arm(TimerKind::stall, stall_length);
+  } else if (awaits_sibling_ && !is_stalled() && context_.links.has_full_sibling()) {
+    wire_.arm(TimerKind::stall, stall_length);
+  }
+  stall_requested_ = false;
+  awaits_sibling_ = awaits_sibling_ && is_stalled();
+  if (missing < large_payload_bytes) {
+    context_.step.flow->end_large(id());
+  } else if (!is_stalled() && !context_.step.flow->may_receive_large(id(), missing)) {
+    wire_.arm(TimerKind::stall, stall_length * 4);
+  }
+  const bool pause = is_waiting || is_stalled() || is_throttled_;
+  intake_.settle(context_.step, wire_.id(), pause, missing);
+}
+
+void ClientConnection::finish_close(CloseReason reason, bool after_flush) {
+  is_closing_ = true;
+  ConnectionRecord closed = record();
+  closed.stop = context_.step.wall;
+  closed.reason = reason;
+  closed.subscription_records = record_last_subscriptions(owned_.first());
+  log(LogLevel::debug, std::string("Client connection closed: ").append(close_reason_text(reason)));
+  wire_.disarm_all();
+  intake_.clear();
+  // Bytes that were gathered stay in place until ConnectionClosed, even if none of them leaves.
+  is_flushed_close_ = after_flush;
+  ensure(context_.step.counters.connections > 0, "open connections are counted");
+  --context_.step.counters.connections;
+  if (account_ != nullptr) {
+    account_->remove_client();
+    account_->left_traffic.add(wire_.traffic);
+  }
+  context_.tell_ended(std::move(closed));
+  context_.leaving.push_back(this);
+  context_.step.output->closes.push_back({wire_.id(), after_flush});
+}
+
+bool ClientConnection::exceeds_max_connections() const {
+  return context_.step.counters.connections > connections_max(*context_.step.options);
+}
+
+}  // namespace rubus
