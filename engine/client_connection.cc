@@ -141,7 +141,7 @@ void ClientConnection::finish_close(CloseReason reason, bool after_flush) {
   }
   context_.tell_ended(std::move(closed));
   context_.leaving.push_back(this);
-  context_.step.output->closes.push_back({wire_.id(), after_flush});
+  context_.step.output->closes.push_back({wire_.id(), after_flush, reason});
 }
 
 bool ClientConnection::exceeds_max_connections() const {

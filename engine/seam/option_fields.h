@@ -418,11 +418,24 @@ void fields(V& visit, S& value) {
   field_since(5, visit, "writes_tar_backups", writes_tar_backups);
 }
 
+template <class V, Of<MqttOptions> S>
+void fields(V& visit, S& value) {
+  auto& [max_keepalive, max_topic_alias, max_ack_pending, stream_replicas, max_queued_messages,
+         max_queued_bytes, max_retained_messages] = value;
+  visit("max_keepalive", max_keepalive);
+  visit("max_topic_alias", max_topic_alias);
+  visit("max_ack_pending", max_ack_pending);
+  visit("stream_replicas", stream_replicas);
+  visit("max_queued_messages", max_queued_messages);
+  visit("max_queued_bytes", max_queued_bytes);
+  visit("max_retained_messages", max_retained_messages);
+}
+
 template <class V, Of<Options> S>
 void fields(V& visit, S& value) {
   auto& [identity, limits, authorization, accounts, system_account, cluster, leaf, jetstream, shard,
          tls, trace, monitor, lame_duck_duration, lame_duck_grace_period, headers,
-         fast_producer_stall, match_cache, memory_budget, websocket, mqtt_listener] = value;
+         fast_producer_stall, match_cache, memory_budget, websocket, mqtt_listener, mqtt] = value;
   visit("identity", identity);
   visit("limits", limits);
   visit("authorization", authorization);
@@ -443,6 +456,7 @@ void fields(V& visit, S& value) {
   field_since(3, visit, "memory_budget", memory_budget);
   field_since(5, visit, "websocket", websocket);
   field_since(5, visit, "mqtt_listener", mqtt_listener);
+  field_since(5, visit, "mqtt", mqtt);
 }
 
 }  // namespace rubus

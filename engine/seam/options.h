@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "engine/base/time.h"
+#include "engine/seam/mqtt_options.h"
 #include "engine/seam/operator_options.h"
 
 namespace rubus {
@@ -415,6 +416,7 @@ struct Options {
   std::uint64_t memory_budget = 0;  // of all shards together; 0: no limit
   WebSocketOptions websocket;
   ListenerOptions mqtt_listener;
+  MqttOptions mqtt;
 };
 
 }  // namespace rubus
