@@ -22,6 +22,8 @@ namespace rubus {
 class Account;
 struct RequestInfo;
 struct Service;
+class ServiceLatency;
+class Tracer;
 
 // What the fan-out under way keeps, so that none of them allocates.
 struct FanOutState {
@@ -31,6 +33,7 @@ struct FanOutState {
     Account* importer = nullptr;
     std::string subject;
     std::vector<std::string_view> queues;  // groups that the peer shall serve
+    bool allows_trace = false;
   };
 
   std::uint64_t asked = 0;               // receivers, in this step
@@ -66,6 +69,9 @@ class Delivery {
   // A message that goes on in an account under a new name, as if published there: the account's
   // mappings apply once more.
   bool republish(Account& account, const MessageSource& source, RewrittenPublish& message);
+  // Publishes in the server's name, without mappings. Not for use during a fan-out.
+  bool publish_internal(Account& account, std::string_view subject, std::string_view payload,
+                        std::string_view reply = {}, std::string_view headers = {});
 
   // A client that publishes goes on in the next step once this one has asked `asked_max` receivers:
   // others are not to wait for one that reaches thousands with each message.
@@ -87,6 +93,8 @@ class Delivery {
   std::function<bool(const Service&, const MessageSource&, const PublishCommand&)> ask_system;
   // The same for streams and their API.
   std::function<bool(const Service&, const MessageSource&, const PublishCommand&)> ask_jetstream;
+  Tracer* tracer = nullptr;           // owned by the engine
+  ServiceLatency* latency = nullptr;  // owned by the engine
 
  private:
   static constexpr std::uint64_t check_interval = 256;
@@ -97,6 +105,8 @@ class Delivery {
                   const PublishCommand& shown, const MatchResult& wanted);
   bool call_services(const MessageSource& source, const PublishCommand& publish,
                      const std::vector<Subscription*>& services);
+  bool call_traced(const Service& service, const MessageSource& source,
+                   const PublishCommand& publish);
   bool call(const Service& service, const MessageSource& source, const PublishCommand& publish);
 
   StepContext& step_;

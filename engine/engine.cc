@@ -3,13 +3,17 @@
 #include <algorithm>
 
 #include "engine/accounts/account_imports.h"
+#include "engine/accounts/service_latency.h"
 #include "engine/base/digest.h"
 #include "engine/base/ensure.h"
 #include "engine/base/visit.h"
 #include "engine/connection_limits.h"
+#include "engine/jetstream/host/publish_trace.h"
 #include "engine/jetstream/replication/replication.h"
 #include "engine/observer/observer.h"
 #include "engine/peer/route_backlog.h"
+#include "engine/system/server_json.h"
+#include "engine/tracer.h"
 
 namespace rubus {
 
@@ -25,6 +29,18 @@ Engine::Engine(const Options& options, std::uint64_t seed, WallTime started, Blo
                                    const PublishCommand& publish) {
     return jetstream_.on_message(service, source, publish);
   };
+  tracer_ = std::make_unique<Tracer>(accounts_, seed);
+  tracer_->write_server = [this](JsonWriter& json, std::uint64_t sequence) {
+    write_server(json, "server", context_, sequence);
+  };
+  tracer_->inspect_stream = [this](const Service& stream, const PublishCommand& publish,
+                                   MessageTrace& trace) {
+    return trace_stream_publish(jetstream_.streams().find(stream.number), context_.wall, publish,
+                                trace);
+  };
+  latency_ = std::make_unique<ServiceLatency>(accounts_, seed);
+  delivery_.tracer = tracer_.get();
+  delivery_.latency = latency_.get();
   update_accounts();
 }
 
@@ -36,6 +52,7 @@ Engine::~Engine() {
   context_.store = &nobody;
   jetstream_.stop();
   system_.stop();
+  latency_->stop();
   connections_.for_each_peer([](auto& session) { session.link().leave(); });
   connections_.for_each_client([](ClientConnection& session) { session.drop_subscriptions(); });
 }
@@ -112,6 +129,10 @@ void Engine::take_inputs(std::span<const Input> inputs) {
     settle();
   }
   fire_timers();
+  if (latency_->wake_at() <= context_.now) {
+    latency_->expire();
+    settle();
+  }
   resume_publishers();
   if (memory_guard_.enforce()) {
     settle();
@@ -169,8 +190,8 @@ void Engine::end_step() {
   }
   memory_guard_.end_step();
   departure_.finish();
-  output.wake_at = std::min(
-      {context_.timers.next(), jetstream_.wake_at(), departure_.wake_at(), flow_.wake_at()});
+  output.wake_at = std::min({context_.timers.next(), jetstream_.wake_at(), departure_.wake_at(),
+                             flow_.wake_at(), latency_->wake_at()});
   context_.output = nullptr;
   context_.store = nullptr;
 }
@@ -222,6 +243,7 @@ void Engine::settle() {
   do {
     pass_news();
     system_.flush();
+    latency_->flush();
     drop_leaving();
     close_slow_links();
     tell_connect_urls();
@@ -457,6 +479,8 @@ void Engine::visit_context(V& v) const {
   context_.counters.visit(v);
   desk_.visit(v);
   system_.visit(v);
+  tracer_->visit(v);
+  latency_->visit(v);
   jetstream_.visit(v);
   if (const Replication* const shared = jetstream_.replication()) {
     shared->visit(v);

@@ -100,6 +100,8 @@ class Engine {
   PeerLinks links_;
   Delivery delivery_{context_};
   Accounts accounts_{context_, links_, delivery_};
+  std::unique_ptr<Tracer> tracer_;
+  std::unique_ptr<ServiceLatency> latency_;
   MemberLinks member_links_;
   SessionContext sessions_{context_, accounts_, links_, delivery_, member_links_, {}, {}, {}};
   PeerTable peer_table_;

@@ -70,6 +70,8 @@ class Account {
   SubjectMappings mappings;
   void set_mappings(const std::vector<MappingOptions>& options, std::string_view cluster);
   AccountLimits limits;
+  std::string trace_destination;  // see AccountOptions
+  std::uint32_t trace_sampling = 100;
   // What one connection may do, by the limits of the account and of the server; negative: no bound.
   std::int64_t payload_max(const Limits& server) const;
   std::int64_t subscriptions_max(const Limits& server) const;

@@ -4,10 +4,12 @@
 
 #include "engine/accounts/account_exports.h"
 #include "engine/accounts/accounts.h"
+#include "engine/accounts/service_latency.h"
 #include "engine/accounts/service_step.h"
 #include "engine/base/ensure.h"
 #include "engine/delivery.h"
 #include "engine/routing/subject.h"
+#include "engine/trace/message_trace.h"
 #include "engine/wire/header_edit.h"
 
 namespace rubus {
@@ -80,6 +82,10 @@ void AccountImports::add_service(const ServiceImport& import) {
                    exported->response_type, exported->response_threshold, exported->subject}),
                {},
                nullptr});
+  made->allows_trace = exported->allows_trace;
+  if (!exported->latency_subject.empty() && exported->response_type == ResponseType::singleton) {
+    made->measured = std::make_unique<const ServiceExport>(*exported);
+  }
   made->service = {ServiceKind::service_import, &importer_,
                    static_cast<std::uint32_t>(services_.size())};
   made->subscription = Subscription::create_for_service(&made->service, made->rule.here());
@@ -202,17 +208,30 @@ bool AccountImports::on_request(std::uint32_t number, const MessageSource& sourc
   const RequestInfo info = info_for(asked, source);
   message.set_headers(accounts_.step.pool,
                       set_header(message.headers(), request_info_header, info.json()));
+  const bool is_trace_only = source.trace != nullptr && source.trace->is_trace_only();
+  const bool is_measured = asked.measured != nullptr && !is_trace_only;
+  if (is_measured) {
+    accounts_.delivery.latency->on_request({importer_, exporter, *asked.measured, info, reply},
+                                           message);
+  }
   ServiceStep step;
   step.before = source.via;
   step.exporter = &exporter;
   step.exported = asked.terms->exported;
   step.shares = source.via != nullptr ? source.via->shares : asked.rule.shares();
   step.info = &info;
+  step.importer = &importer_;
+  step.imported_subject = publish.subject;
+  step.allows_trace = asked.allows_trace;
   MessageSource onward = MessageSource::of_engine();
   onward.client = source.client;
   onward.via = &step;
+  onward.trace = source.trace;
   const bool is_taken = accounts_.delivery.republish(exporter, onward, message);
-  if (!is_taken && key.has_value()) {
+  if (!is_taken && is_measured) {
+    accounts_.delivery.latency->on_no_responders(exporter, message.command().reply);
+  }
+  if ((!is_taken || is_trace_only) && key.has_value()) {
     exporter.responses(accounts_).forget(*key);
   }
   return is_taken;

@@ -79,6 +79,8 @@ class AccountImports {
     std::shared_ptr<const ResponseTerms> terms;
     Service service;
     Subscription* subscription = nullptr;
+    bool allows_trace = false;
+    std::unique_ptr<const ServiceExport> measured = {};  // null without latency metrics
   };
 
   static void drop(Shadow* first);

@@ -29,6 +29,7 @@ std::string imports_text(const std::vector<AccountOptions>& accounts,
     add_field(text, each.account);
     add_field(text, each.subject);
     add_field(text, each.to);
+    add_field(text, each.allows_trace ? 1 : 0);
   }
   for (const ServiceImport& each : importer.service_imports) {
     add_field(text, each.account);
@@ -42,6 +43,9 @@ std::string imports_text(const std::vector<AccountOptions>& accounts,
       add_field(text, exported->subject);
       add_field(text, static_cast<std::int64_t>(exported->response_type));
       add_field(text, exported->response_threshold.nanoseconds);
+      add_field(text, exported->allows_trace ? 1 : 0);
+      add_field(text, exported->latency_subject);
+      add_field(text, exported->latency_sampling);
     }
   }
   for (const ImportProblem& problem : problems) {
@@ -107,6 +111,8 @@ void Accounts::set_up(Account& account, const std::vector<ImportProblem>& proble
   const AccountOptions* const found = find_account_options(effective_, account.name());
   const AccountOptions& own = found == nullptr ? none : *found;
   account.limits = own.limits;
+  account.trace_destination = own.trace_destination;
+  account.trace_sampling = own.trace_sampling;
   account.tell_connections();
   std::vector<MappingOptions> mappings = own.mappings;
   if (const JetstreamOptions& jetstream = step.options->jetstream;

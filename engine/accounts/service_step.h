@@ -19,6 +19,10 @@ struct ServiceStep {
   std::string_view exported;  // the export's subject; empty: none
   bool shares = false;
   const RequestInfo* info = nullptr;  // null: of a response
+  // For the trace of a request.
+  Account* importer = nullptr;
+  std::string_view imported_subject;
+  bool allows_trace = false;
 };
 
 // The message has passed this export before.

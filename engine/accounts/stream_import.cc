@@ -61,6 +61,7 @@ std::optional<StreamImportRule> StreamImportRule::make(const StreamImport& impor
   StreamImportRule rule;
   rule.account_ = import.account;
   rule.there_ = import.subject;
+  rule.allows_trace_ = import.allows_trace;
   rule.here_ = import.to.empty() ? import.subject : import.to;
   if (!has_wildcard(rule.there_) || rule.there_ == rule.here_) {
     return rule;

@@ -28,11 +28,13 @@ class StreamImportRule {
   const std::string& account() const { return account_; }
   const std::string& there() const { return there_; }
   const std::string& here() const { return here_; }  // with stars for placeholders
+  bool allows_trace() const { return allows_trace_; }
 
  private:
   std::string account_;
   std::string there_;
   std::string here_;
+  bool allows_trace_ = false;
   // None where both patterns are the same, or there is but one subject.
   std::optional<SubjectTransform> to_here_;
   std::optional<SubjectTransform> to_there_;

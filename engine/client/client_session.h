@@ -65,6 +65,7 @@ class ClientSession : public ClientConnection {
   const User* user() const { return user_.get(); }  // null: no named user
   std::size_t subscriptions() const { return by_sid_.size(); }
   ConnectionRecord record() const;
+  bool wants_echo() const { return connect_.echo; }
   void log(LogLevel level, std::string_view text) const;
 
   void resume();
@@ -121,7 +122,7 @@ class ClientSession : public ClientConnection {
   void on_unsubscribe(const UnsubscribeCommand& command);
   void on_ping();
   void send_pong();
-  bool refuse_trace(const PublishCommand& publish);
+  [[gnu::noinline]] bool publish_traced(const PublishCommand& written);
   void send_connect_info();
   void report_publish_violation(std::string_view subject);
 

@@ -3,9 +3,9 @@
 
 #include "engine/base/text_number.h"
 #include "engine/client/client_session.h"
-#include "engine/client/message_trace.h"
 #include "engine/routing/subject.h"
 #include "engine/text/quoted.h"
+#include "engine/tracer.h"
 #include "engine/wire/rewritten_publish.h"
 
 namespace rubus {
@@ -193,6 +193,10 @@ void ClientSession::on_publish(const PublishCommand& written) {
   if (account_ == nullptr) {
     return;
   }
+  if (may_request_trace(written, account_->trace_destination) && publish_traced(written))
+      [[unlikely]] {
+    return;
+  }
   // Not a local copy: clearing one for every message took a fifth of the time of a publish.
   const PublishCommand* carried = &written;
   if (!account_->mappings.empty()) [[unlikely]] {
@@ -204,9 +208,6 @@ void ClientSession::on_publish(const PublishCommand& written) {
   }
   if (connect_.verbose) {
     send_ok();
-  }
-  if (may_request_trace(publish) && refuse_trace(publish)) [[unlikely]] {
-    return;
   }
   MatchCache& cache = account_->cache();
   const MatchResult* wanted = nullptr;
@@ -224,17 +225,48 @@ void ClientSession::on_publish(const PublishCommand& written) {
   }
 }
 
-// Tells the trace destination that tracing is unsupported. True: the message must not be delivered.
-bool ClientSession::refuse_trace(const PublishCommand& publish) {
-  if (const std::string_view destination = trace_destination(publish); !destination.empty()) {
-    if (is_reserved_subject(destination, *account_) ||
-        (permissions_ != nullptr && !permissions_->may_publish(destination))) {
-      report_publish_violation(destination);
-      return true;
-    }
-    publish_trace_refusal(context_, *account_, record(), publish);
+// False: it is an ordinary message after all.
+bool ClientSession::publish_traced(const PublishCommand& written) {
+  Tracer& tracer = *context_.delivery.tracer;
+  MessageSource source = MessageSource::of(*this);
+  TraceStart started = tracer.start(*account_, source, written);
+  if (started.is_ordinary()) {
+    return false;
   }
-  return is_trace_only(publish);
+  MessageTrace* const trace = started.trace.get();
+  source.trace = trace;
+  last_route_ = {};
+  if (trace != nullptr &&
+      (is_reserved_subject(trace->destination, *account_) ||
+       (permissions_ != nullptr && !permissions_->may_publish(trace->destination)))) {
+    report_publish_violation(trace->destination);
+    return true;
+  }
+  RewrittenPublish message(account_->mappings.empty() ? written : mapped_publish(written));
+  const PublishCommand& publish = message.command();
+  if (started.must_disable) {
+    disable_trace(context_.step.pool, message);
+  } else if (trace != nullptr && publish.subject != written.subject) {
+    trace->add_mapping(publish.subject);
+  }
+  if (may_publish(publish)) {
+    if (connect_.verbose) {
+      send_ok();
+    }
+    if (!started.must_drop &&
+        !context_.delivery.fan_out(*account_, source, publish, look_up(publish)) &&
+        connect_.no_responders && !publish.reply.empty()) {
+      send_no_responders(publish.reply, publish.subject);
+    }
+  } else if (trace != nullptr) {
+    trace->set_ingress_error("Permissions Violation for Publish " +
+                             (last_route_.allowed ? "with Reply of " + in_quotes(publish.reply)
+                                                  : "to " + in_quotes(publish.subject)));
+  }
+  if (trace != nullptr) {
+    tracer.finish(std::move(started.trace), source);
+  }
+  return true;
 }
 
 const MatchResult& ClientSession::look_up(const PublishCommand& publish) {
@@ -275,7 +307,7 @@ const PublishCommand& ClientSession::mapped_publish(const PublishCommand& writte
   return mapped;
 }
 
-bool ClientSession::may_publish(const PublishCommand& publish) {
+[[gnu::always_inline]] inline bool ClientSession::may_publish(const PublishCommand& publish) {
   if (!publish.same_subject || !last_route_.is_judged) {
     // A reserved subject is refused whatever the permissions say.
     last_route_.entry = nullptr;

@@ -2,9 +2,11 @@
 #include <algorithm>
 
 #include "engine/accounts/account_imports.h"
+#include "engine/accounts/service_latency.h"
 #include "engine/client/client_session.h"
 #include "engine/delivery.h"
 #include "engine/delivery/stored_subject.h"
+#include "engine/delivery/traced_delivery.h"
 #include "engine/peer/peer_link.h"
 #include "engine/peer/route_backlog.h"
 #include "engine/routing/inbox_service.h"
@@ -25,6 +27,10 @@ struct FanOut {
   const MessageSource& source;
   const PublishCommand& publish;  // as peers are told of it
   const PublishCommand& shown;    // as clients see it
+  Tracer* tracer;
+
+  bool is_traced() const { return source.trace != nullptr; }
+  TracedDelivery traced() const { return {*tracer, source}; }
 };
 
 bool is_filling(const StepContext& context, const Wire& wire) {
@@ -51,8 +57,8 @@ bool has_room(const FanOut& fan, const ClientConnection& to) {
 
 // However many wishes behind it want the message, a link gets it once, with all the groups that it
 // shall serve.
-bool offer_imported(const FanOut& fan, const Subscription& original, Account& importer,
-                    std::string_view subject) {
+bool offer_imported(const FanOut& fan, const Shadow& shadow, std::string_view subject) {
+  const Subscription& original = *shadow.original;
   PeerLink& link = *original.peer;
   if (!link.may_take(fan.source, original, subject)) {
     return false;
@@ -62,7 +68,9 @@ bool offer_imported(const FanOut& fan, const Subscription& original, Account& im
     return each.link == &link && each.subject == subject;
   });
   if (place == waiting.end()) {
-    place = waiting.insert(waiting.end(), {&link, &importer, std::string(subject), {}});
+    place = waiting.insert(
+        waiting.end(),
+        {&link, &shadow.home->importer(), std::string(subject), {}, shadow.rule->allows_trace()});
   }
   if (original.is_queue() && std::find(place->queues.begin(), place->queues.end(),
                                        original.queue()) == place->queues.end()) {
@@ -93,7 +101,7 @@ bool offer_imported(const FanOut& fan, const Subscription& original, Account& im
   if (original.kind == SubscriptionKind::service) {
     return deliver_to_inbox(*original.service, message.command());
   }
-  return offer_imported(fan, original, shadow.home->importer(), message.command().subject);
+  return offer_imported(fan, shadow, message.command().subject);
 }
 
 bool offer(const FanOut& fan, Subscription& subscription) {
@@ -108,6 +116,41 @@ bool offer(const FanOut& fan, Subscription& subscription) {
     return static_cast<ClientSession&>(to).deliver(subscription, fan.shown, fan.source.client);
   }
   return to.deliver(subscription, fan.shown, fan.source.client);
+}
+
+[[gnu::noinline]] bool offer_traced(const FanOut& fan, Subscription& subscription) {
+  if (subscription.kind != SubscriptionKind::shadow) {
+    return fan.traced().to_client(subscription, fan.shown, has_room(fan, *subscription.session));
+  }
+  if (fan.source.via != nullptr) {
+    return false;
+  }
+  const Shadow& shadow = *subscription.shadow;
+  RewrittenPublish message(fan.publish);
+  message.set_subject(shadow.rule->here_of(fan.publish.subject));
+  fan.source.trace->add_stream_export(shadow.home->importer().name(), message.command().subject);
+  if (subscription.session != nullptr && shadow.rule->allows_trace()) {
+    return fan.traced().to_client(subscription, message.command(),
+                                  has_room(fan, *subscription.session));
+  }
+  // send_imported() decides for leaf nodes.
+  const bool is_leaf = shadow.original->kind == SubscriptionKind::peer;
+  return (fan.source.trace->is_trace_only() && !is_leaf) || offer_shadow(fan, subscription);
+}
+
+bool offer_plain(const FanOut& fan, const MatchResult& wanted) {
+  bool taken = false;
+  if (fan.is_traced()) [[unlikely]] {
+    for (Subscription* subscription : wanted.plain) {
+      taken = offer_traced(fan, *subscription) || taken;
+    }
+    fan.traced().note_denied_links(wanted, fan.publish.subject);
+    return taken;
+  }
+  for (Subscription* subscription : wanted.plain) {
+    taken = offer(fan, *subscription) || taken;
+  }
+  return taken;
 }
 
 // The link gets the message when all who want it are known.
@@ -128,7 +171,7 @@ bool offer_one(const FanOut& fan, const std::vector<Subscription*>& members, std
   const std::size_t size = members.size();
   for (std::size_t step = 0; step < size; ++step) {
     const std::size_t at = first + step < size ? first + step : first + step - size;
-    if (offer(fan, *members[at])) {
+    if (fan.is_traced() ? offer_traced(fan, *members[at]) : offer(fan, *members[at])) {
       return true;
     }
   }
@@ -270,7 +313,11 @@ bool send_over_links(const FanOut& fan) {
     if (is_route_behind(fan.step, *link)) [[unlikely]] {
       wait_for_route(fan, *link);
     }
-    link->forward(fan.account, fan.publish, fan.source);
+    if (fan.is_traced()) [[unlikely]] {
+      fan.traced().to_link(*link, fan.account, fan.publish);
+    } else {
+      link->forward(fan.account, fan.publish, fan.source);
+    }
   }
   fan.state.links.clear();
   return is_any;
@@ -287,7 +334,11 @@ bool send_over_links(const FanOut& fan) {
       each.link->add_queue(queue);
     }
     message.set_subject(each.subject);
-    each.link->forward(*each.importer, message.command(), fan.source);
+    if (fan.is_traced()) {
+      fan.traced().to_importing_leaf(*each.link, fan.account, message.command(), each.allows_trace);
+    } else {
+      each.link->forward(*each.importer, message.command(), fan.source);
+    }
   }
   fan.state.imported.clear();
 }
@@ -302,12 +353,9 @@ bool Delivery::fan_out(Account& account, const MessageSource& source, const Publ
 bool Delivery::fan_out_as(Account& account, const MessageSource& source,
                           const PublishCommand& publish, const PublishCommand& shown,
                           const MatchResult& wanted) {
-  const FanOut fan{step_, state_, account, source, publish, shown};
+  const FanOut fan{step_, state_, account, source, publish, shown, tracer};
   state_.asked += wanted.plain.size();
-  bool taken = false;
-  for (Subscription* subscription : wanted.plain) {
-    taken = offer(fan, *subscription) || taken;
-  }
+  bool taken = offer_plain(fan, wanted);
   if (!wanted.peers.empty() || !wanted.queues.empty()) {
     state_.asked += wanted.peers.size() + wanted.queues.size();
     ++fan.state.stamp;
@@ -330,6 +378,9 @@ bool Delivery::fan_out_as(Account& account, const MessageSource& source,
                                                         : Reached::queue_member_missing);
     }
     taken = send_over_links(fan) || taken;
+    if (is_timed_reply(publish.subject)) [[unlikely]] {
+      latency->on_remote_response(account, source, publish.subject);
+    }
   }
   if (!fan.state.imported.empty()) [[unlikely]] {
     send_imported(fan);
@@ -410,6 +461,10 @@ bool Delivery::hand_out(Account& account, std::string_view target, const Publish
 
 bool Delivery::pass_on(Account& account, const MessageSource& source, const PublishCommand& publish,
                        const MatchResult& wanted) {
+  if (is_timed_reply(publish.reply) && source.peer != nullptr &&
+      source.kind != ConnectionKind::leaf) [[unlikely]] {
+    latency->on_remote_request(account, publish.reply, wanted);
+  }
   const std::size_t at = stored_subject_mark(publish.reply);
   if (at == std::string_view::npos) [[likely]] {
     return fan_out(account, source, publish, wanted);

@@ -1,6 +1,7 @@
 // Delivery: a message that goes on in an account under a new name.
 #include "engine/accounts/account.h"
 #include "engine/delivery.h"
+#include "engine/delivery/traced_delivery.h"
 
 namespace rubus {
 
@@ -12,6 +13,9 @@ bool Delivery::republish(Account& account, const MessageSource& source, Rewritte
       case MappingOutcome::unmapped:
         break;
       case MappingOutcome::mapped:
+        if (source.trace != nullptr && source.via == nullptr) {
+          source.trace->add_mapping(mapped);
+        }
         message.set_subject(std::move(mapped));
         // The peer could not know which groups want the new subject.
         from.all_queues = source.queues.empty();
@@ -19,6 +23,9 @@ bool Delivery::republish(Account& account, const MessageSource& source, Rewritte
       case MappingOutcome::lost:
         return false;
     }
+  }
+  if (source.trace != nullptr && source.via != nullptr) [[unlikely]] {
+    return TracedDelivery(*tracer, from).to_exporter(account, message);
   }
   const MatchResult& wanted =
       account.cache().find(account.index(), message.command().subject)->result;

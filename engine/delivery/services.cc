@@ -1,9 +1,11 @@
 // Delivery: a message reached something the engine itself listens for.
 #include "engine/accounts/account.h"
 #include "engine/accounts/account_imports.h"
+#include "engine/accounts/service_latency.h"
 #include "engine/accounts/service_responses.h"
 #include "engine/delivery.h"
 #include "engine/delivery/stored_subject.h"
+#include "engine/delivery/traced_delivery.h"
 #include "engine/routing/inbox_service.h"
 #include "engine/wire/flow_control.h"
 #include "engine/wire/header_edit.h"
@@ -32,13 +34,35 @@ bool has_request_info(const MessageSource& source, const PublishCommand& publish
 
 }  // namespace
 
+// The trace ends at the service, so what it stores or passes on must not start another.
+[[gnu::noinline]] bool Delivery::call_traced(const Service& service, const MessageSource& source,
+                                             const PublishCommand& publish) {
+  const bool would_take = TracedDelivery(*tracer, source).note_service(service, publish);
+  if (source.trace->is_trace_only()) {
+    return would_take;
+  }
+  MessageSource untraced = source;
+  untraced.trace = nullptr;
+  RewrittenPublish message(publish);
+  disable_trace(step_.pool, message);
+  return call(service, untraced, message.command());
+}
+
 bool Delivery::call(const Service& service, const MessageSource& source,
                     const PublishCommand& publish) {
+  if (source.trace != nullptr && service.kind != ServiceKind::service_import) [[unlikely]] {
+    return call_traced(service, source, publish);
+  }
   switch (service.kind) {
     case ServiceKind::service_import:
       return service.account->imports()->on_request(service.number, source, publish);
-    case ServiceKind::import_response:
-      return service.account->known_responses()->on_response(source, publish);
+    case ServiceKind::import_response: {
+      const bool is_taken = service.account->known_responses()->on_response(source, publish);
+      if (is_timed_reply(publish.subject)) {
+        latency->on_response(*service.account, source, publish.subject, is_taken);
+      }
+      return is_taken;
+    }
     case ServiceKind::system_request:
       return ask_system(service, source, publish);
     case ServiceKind::inbox:

@@ -7,6 +7,7 @@
 #include "engine/accounts/system_accounts.h"
 #include "engine/base/ensure.h"
 #include "engine/base/stable_order.h"
+#include "engine/base/text_number.h"
 #include "engine/monitor/jetstream_stats.h"
 #include "engine/monitor/snapshot.h"
 #include "engine/monitor/subsz.h"
@@ -76,11 +77,20 @@ std::string_view response_text(ResponseType type) {
 }
 
 void write_export(JsonWriter& json, std::string_view subject, std::string_view type,
-                  std::string_view response, const std::vector<std::string>& accounts) {
+                  std::string_view response, const std::vector<std::string>& accounts,
+                  const ServiceExport* service = nullptr) {
   json.begin_object({});
   json.text("subject", subject);
   json.text("type", type);
   json.text_if_set("response_type", response);
+  if (service != nullptr && !service->latency_subject.empty()) {
+    json.begin_object("service_latency");
+    json.literal("sampling", service->latency_sampling == 0
+                                 ? "\"headers\""
+                                 : number_text(service->latency_sampling));
+    json.text("results", service->latency_subject);
+    json.end_object();
+  }
   json.texts_if_any("approved_accounts", accounts);
   json.end_object();
 }
@@ -92,7 +102,7 @@ void write_exports(JsonWriter& json, const AccountOptions& account) {
   json.begin_array("exports");
   for (const ServiceExport& service : account.service_exports) {
     write_export(json, service.subject, "service", response_text(service.response_type),
-                 service.accounts);
+                 service.accounts, &service);
   }
   for (const StreamExport& stream : account.stream_exports) {
     write_export(json, stream.subject, "stream", {}, stream.accounts);

@@ -167,7 +167,7 @@ void LeafSession::on_message(const PeerMessage& message) {
     return;
   }
   const std::string_view subject = message.message.subject;
-  if (inbound_ != nullptr && !inbound_->may_publish(subject)) [[unlikely]] {
+  if (link_.inbound != nullptr && !link_.inbound->may_publish(subject)) [[unlikely]] {
     if (!is_dialed()) {
       refuse(publish_error(subject));
     }

@@ -152,8 +152,7 @@ class LeafSession {
   std::string user_name_;
   std::shared_ptr<const TlsFacts> tls_facts_;
   std::unique_ptr<PendingLogin> pending_login_;
-  std::unique_ptr<PermissionSet> inbound_;  // its publish side: what the peer may send; null: all
-  SortedSet<std::string> heard_tokens_;     // loop tokens the peer is interested in
+  SortedSet<std::string> heard_tokens_;  // loop tokens the peer is interested in
 };
 
 }  // namespace rubus

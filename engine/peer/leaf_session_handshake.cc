@@ -160,7 +160,7 @@ void LeafSession::limit(const Permissions& filter, const Permissions& inbound) {
   link_.filter = std::make_unique<PermissionSet>(filter);
   const bool is_limited = !inbound.publish_allow.empty() || !inbound.publish_deny.empty() ||
                           inbound.responses.has_value();
-  inbound_ = is_limited ? std::make_unique<PermissionSet>(inbound) : nullptr;
+  link_.inbound = is_limited ? std::make_unique<PermissionSet>(inbound) : nullptr;
 }
 
 void LeafSession::join() {
@@ -329,6 +329,7 @@ void LeafSession::answer_connect(const std::optional<Permissions>& rights) {
   }
   link_.is_spoke = connect_.is_hub;
   link_.is_isolated = connect_.isolate || options.leaf.isolate_leafnode_interest;
+  link_.remote_protocol = connect_.protocol;
   link_.form.headers = connect_.headers && options.headers;
   limit(hub_filter(rights, connect_), rights.value_or(Permissions{}));
   join();
@@ -414,6 +415,7 @@ void LeafSession::send_connect() {
     return;
   }
   link_.is_spoke = !remote->is_hub;
+  link_.remote_protocol = info_.protocol;
   link_.form.headers = info_.headers && options.headers;
   phase_ = Phase::awaiting_answer;
   if (info_.info_on_connect) {

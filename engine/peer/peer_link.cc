@@ -5,10 +5,10 @@
 
 #include "engine/base/ensure.h"
 #include "engine/base/text_number.h"
-#include "engine/client/message_trace.h"
 #include "engine/routing/subject.h"
 #include "engine/text/address_text.h"
 #include "engine/text/quoted.h"
+#include "engine/tracer.h"
 
 namespace rubus {
 
@@ -244,11 +244,6 @@ void PeerLink::on_message(const PeerMessage& message) {
   if (!is_joined_) {
     return;
   }
-  if (may_request_trace(publish) && is_trace_only(publish) && !is_read_from_stream(publish))
-      [[unlikely]] {
-    last_route_ = {};
-    return;
-  }
   if (!message.same_account || last_route_.account == nullptr) {
     last_route_ = {account_named(message.account), nullptr, 0};
     if (last_route_.account == nullptr) {
@@ -264,15 +259,21 @@ void PeerLink::on_message(const PeerMessage& message) {
   if (message.has_queues) {
     source.queues = message.queues;
   }
+  if (kind_ == ConnectionKind::route) {
+    ++to.route_traffic.in_messages;
+    to.route_traffic.in_bytes += publish.total_size;
+  }
+  if (publish.has_headers &&
+      (may_request_trace(publish, to.trace_destination) || !trace_handoff.empty()) &&
+      context_.delivery.tracer->on_peer_message(to, source, publish)) [[unlikely]] {
+    last_route_.entry = nullptr;
+    return;
+  }
   if (kind_ == ConnectionKind::leaf && !to.mappings.empty()) [[unlikely]] {
     // What comes from the cluster was mapped where it came in.
     RewrittenPublish mapped(publish);
     context_.delivery.republish(to, source, mapped);
     return;
-  }
-  if (kind_ == ConnectionKind::route) {
-    ++to.route_traffic.in_messages;
-    to.route_traffic.in_bytes += publish.total_size;
   }
   MatchCache& cache = to.cache();
   if (publish.same_subject && last_route_.entry != nullptr && last_route_.epoch == cache.epoch())
@@ -283,6 +284,12 @@ void PeerLink::on_message(const PeerMessage& message) {
     last_route_.epoch = cache.epoch();
   }
   context_.delivery.pass_on(to, source, publish, last_route_.entry->result);
+}
+
+bool PeerLink::may_publish_here(const Account& in, std::string_view subject) const {
+  return !PublishWindows::is_control(subject) && !subject.starts_with("_GR_.") &&
+         (!subject.starts_with("$NRG.") || in.is_system()) &&
+         (inbound == nullptr || inbound->may_publish(subject));
 }
 
 ConnectionRecord PeerLink::record(SubscriptionRoom* room) const {

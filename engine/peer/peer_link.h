@@ -78,6 +78,11 @@ class PeerLink {
   void forward(Account& account, const PublishCommand& publish, const MessageSource& source);
   // A group that the peer shall serve with the message that is being fanned out.
   void add_queue(std::string_view name) { queues_.push_back(name); }
+  void clear_queues() { queues_.clear(); }
+
+  bool supports_trace() const { return remote_protocol >= 3 && form.headers; }
+  // Whether the peer may name `subject` as a trace destination.
+  bool may_publish_here(const Account& in, std::string_view subject) const;
 
   // Whether a message from `source` may go over this link to one of its subscriptions.
   bool may_take(const MessageSource& source) const;
@@ -114,6 +119,8 @@ class PeerLink {
   PeerLineForm form;
   std::string remote_id;    // server id of the other end
   std::string remote_name;  // server name
+  std::int64_t remote_protocol = 0;
+  std::string trace_handoff;  // from another shard, for its next message
   WallTime last_activity;
   PublishWindows windows;
 
@@ -126,6 +133,8 @@ class PeerLink {
   // What may be sent to the peer (its publish side: export), and what it may be asked for (its
   // subscribe side: import). Null: everything.
   std::unique_ptr<PermissionSet> filter;
+  // Its publish side is what a leaf node may send. Null: everything.
+  std::unique_ptr<PermissionSet> inbound;
 
   // As monitoring shows it. The sid of a route's subscription is "account subject[ queue]".
   // `room` null: without subscriptions.

@@ -153,7 +153,7 @@ std::string build_route_connect(const RouteConnect& connect) {
 }
 
 RouteInfo own_route_info(const Options& options, std::string_view cluster_name) {
-  constexpr std::int64_t protocol = 2;  // account-aware; 3 would promise message tracing
+  constexpr std::int64_t protocol = 3;  // accounts and message tracing
   const ClusterOptions& cluster = options.cluster;
   RouteInfo info;
   info.server_id = options.identity.server_id;

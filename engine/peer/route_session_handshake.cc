@@ -180,6 +180,7 @@ void RouteSession::on_first_info(RouteInfo info) {
   info_ = std::move(info);
   link_.remote_id = info_.server_id;
   link_.remote_name = info_.server_name;
+  link_.remote_protocol = info_.proto;
   link_.form.headers = info_.headers && context_.step.options->headers;
   link_.form.leaf_origin = info_.leaf_origin;
   link_.form.leaf_unsub_origin = info_.leaf_unsub_origin;

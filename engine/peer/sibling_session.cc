@@ -5,6 +5,7 @@
 #include "engine/base/ensure.h"
 #include "engine/peer/route_info.h"
 #include "engine/text/json_members.h"
+#include "engine/tracer.h"
 
 namespace rubus {
 
@@ -43,6 +44,9 @@ void SiblingSession::send_clients_left() {
 }
 
 void SiblingSession::on_info(std::string_view json) {
+  if (context_.delivery.tracer->on_shard_info(link_, json)) {
+    return;
+  }
   std::string account;
   std::int64_t connections = 0;
   const std::array<JsonField, 3> news = {{{"connections_of", &account},

@@ -13,6 +13,7 @@
 
 namespace rubus {
 
+class MessageTrace;
 struct ServiceStep;
 
 struct MessageSource {
@@ -24,6 +25,7 @@ struct MessageSource {
   std::span<const std::string_view> queues;
   bool all_queues = false;           // the subject was mapped here: every group is served here
   const ServiceStep* via = nullptr;  // the service import it came through, if any
+  MessageTrace* trace = nullptr;
 
   static MessageSource of(ClientConnection& session) {
     MessageSource source;

@@ -44,9 +44,8 @@ constexpr Directive<AccountReading> account_table[] = {
     {"limits", [](AccountReading& account,
                   const Field& field) { account.options.limits = read_account_limits(field); }},
     {"msg_trace trace_dest",
-     [](AccountReading&, const Field& field) {
-       check_message_trace(field);
-       field.remark("is ignored: message tracing is not supported yet");
+     [](AccountReading& account, const Field& field) {
+       read_message_trace(account.options, field);
      }},
 };
 
@@ -151,7 +150,7 @@ AccountLimits read_account_limits(const Field& field) {
 
 namespace {
 
-void check_trace_destination(Checked&, const Field& field) {
+void read_trace_destination(AccountOptions& account, const Field& field) {
   if (field.value.kind != ConfigKind::text) {
     return field.error("Field " + go_quote(field.key) + " should be a string, got " +
                        std::string(go_type_name(field.value.kind)));
@@ -159,9 +158,10 @@ void check_trace_destination(Checked&, const Field& field) {
   if (!is_valid_literal(field.value.text)) {
     field.error("Trace destination " + go_quote(field.value.text) + " is not valid");
   }
+  account.trace_destination = field.value.text;
 }
 
-void check_trace_sampling(Checked&, const Field& field) {
+void read_trace_sampling(AccountOptions& account, const Field& field) {
   std::int64_t percent = 0;
   if (field.value.kind == ConfigKind::integer) {
     percent = field.value.integer;
@@ -184,25 +184,25 @@ void check_trace_sampling(Checked&, const Field& field) {
     field.error("Ttrace destination sampling value " + std::to_string(percent) +
                 " is invalid, needs to be [1..100]");
   }
+  account.trace_sampling = static_cast<std::uint32_t>(percent);
 }
 
 }  // namespace
 
-void check_message_trace(const Field& field) {
-  Checked checked;
+void read_message_trace(AccountOptions& account, const Field& field) {
   if (field.value.kind == ConfigKind::text) {
-    return check_trace_destination(checked, field);
+    return read_trace_destination(account, field);
   }
   if (!expect_map(field, "Expected account message trace " + go_quote(field.key) +
                              " to be a string or a map/struct")) {
     return;
   }
-  static constexpr Directive<Checked> table[] = {
-      {"dest", check_trace_destination},
-      {"sampling", check_trace_sampling},
+  static constexpr Directive<AccountOptions> table[] = {
+      {"dest", read_trace_destination},
+      {"sampling", read_trace_sampling},
   };
   const std::string suffix = " parsing account message trace map/struct " + go_quote(field.key);
-  read_map(table, checked, field.value, field.report, field.source, {"Unknown field ", suffix});
+  read_map(table, account, field.value, field.report, field.source, {"Unknown field ", suffix});
 }
 
 }  // namespace rubus::io

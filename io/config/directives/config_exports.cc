@@ -75,11 +75,12 @@ void read_threshold(ExportReading& reading, const Field& field) {
 }
 
 // A share of the requests, "headers" (those that ask for it), or what is wrong.
-std::optional<std::string> sampling_error(const ConfigValue& value) {
+std::optional<std::string> sampling_error(const ConfigValue& value, std::uint32_t& sampling) {
   const std::string bad = "bad sampling percentage, should be 1-100";
   std::int64_t percent = value.integer;
   if (value.kind == ConfigKind::text) {
     if (lower_case(value.text) == "headers") {
+      sampling = 0;
       return std::nullopt;
     }
     std::string_view digits = value.text;
@@ -96,19 +97,21 @@ std::optional<std::string> sampling_error(const ConfigValue& value) {
            std::string(go_type_name(value.kind));
   }
   constexpr std::int64_t percent_max = 100;
+  sampling = static_cast<std::uint32_t>(percent);
   return percent < 1 || percent > percent_max ? std::optional(bad) : std::nullopt;
 }
 
 void read_latency(ExportReading& reading, const Field& field) {
   note_service_only(reading, field, "latency");
   if (field.value.kind == ConfigKind::text) {
-    return field.refuse();
+    return field.into(reading.entry.latency_subject);
   }
   if (!expect_map(field, "Expected latency entry to be a map/struct or string")) {
     return;
   }
   if (const ConfigValue* const sampling = field.value.find("sampling")) {
-    if (const std::optional<std::string> error = sampling_error(*sampling)) {
+    if (const std::optional<std::string> error =
+            sampling_error(*sampling, reading.entry.latency_sampling)) {
       return field.report.error(sampling->place, *error);
     }
   }
@@ -120,7 +123,7 @@ void read_latency(ExportReading& reading, const Field& field) {
     return field.report.error(subject->place, "Expected latency subject to be a string, got " +
                                                   std::string(go_type_name(subject->kind)));
   }
-  field.refuse();
+  reading.entry.latency_subject = subject->text;
 }
 
 void read_approved(ExportReading& reading, const Field& field) {
@@ -147,12 +150,6 @@ void read_token_position(ExportReading& reading, const Field& field) {
   }
 }
 
-void remark_on_trace(const Field& field) {
-  if (field.boolean().value_or(false)) {
-    field.remark("has no effect: message tracing is not supported yet");
-  }
-}
-
 constexpr Directive<ExportReading> export_table[] = {
     {"stream",
      [](ExportReading& r, const Field& field) {
@@ -169,7 +166,7 @@ constexpr Directive<ExportReading> export_table[] = {
     {"account_token_position", read_token_position},
     {"allow_trace",
      [](ExportReading& reading, const Field& field) {
-       remark_on_trace(field);
+       field.into(reading.entry.allows_trace);
        note_service_only(reading, field, "allow_trace");
      }},
 };
@@ -203,6 +200,7 @@ struct ImportReading {
   std::optional<ConfigPlace> target_place;
   std::optional<ConfigPlace> trace_place;
   bool share = false;
+  bool allows_trace = false;
 };
 
 void read_import_source(ImportReading& reading, const Field& field, bool& is_what) {
@@ -245,7 +243,7 @@ constexpr Directive<ImportReading> import_table[] = {
     {"share", [](ImportReading& reading, const Field& field) { field.into(reading.share); }},
     {"allow_trace",
      [](ImportReading& reading, const Field& field) {
-       remark_on_trace(field);
+       field.into(reading.allows_trace);
        reading.trace_place = field.value.place;
      }},
 };
@@ -292,7 +290,8 @@ void take_import(AccountReading& account, ImportReading reading, const ConfigVal
     return field.report.error(*reading.target_place,
                               "Stream import can not have a 'prefix' and a 'to' property");
   }
-  account.options.stream_imports.push_back({reading.account, reading.subject, reading.target});
+  account.options.stream_imports.push_back(
+      {reading.account, reading.subject, reading.target, reading.allows_trace});
   account.prefixes.push_back(std::move(reading.prefix));
 }
 

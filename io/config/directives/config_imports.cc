@@ -72,6 +72,25 @@ void check_exports(std::vector<Export>& exports, const std::string& kind,
   exports.erase(bad, exports.end());
 }
 
+void check_latency(const std::vector<ServiceExport>& exports, const Field& field) {
+  for (const ServiceExport& each : exports) {
+    const std::string& results = each.latency_subject;
+    if (results.empty()) {
+      continue;
+    }
+    const auto exports_results = [&results](const ServiceExport& other) {
+      return subject_matches(other.subject, results);
+    };
+    const bool is_valid =
+        is_valid_literal(results) && std::ranges::none_of(exports, exports_results);
+    if (!is_valid || each.response_type != ResponseType::singleton) {
+      field.error("Error adding service latency sampling for " + go_quote(each.subject) +
+                  " on subject " + go_quote(results) +
+                  (is_valid ? ": bad service response type" : ": invalid publish subject"));
+    }
+  }
+}
+
 void settle_exports(std::vector<AccountReading>& accounts, const Field& field) {
   for (AccountReading& account : accounts) {
     AccountOptions& options = account.options;
@@ -83,7 +102,13 @@ void settle_exports(std::vector<AccountReading>& accounts, const Field& field) {
       if (next.response_type != ResponseType::singleton) {
         first.response_type = next.response_type;
       }
+      first.allows_trace = first.allows_trace || next.allows_trace;
+      if (!next.latency_subject.empty()) {
+        first.latency_subject = next.latency_subject;
+        first.latency_sampling = next.latency_sampling;
+      }
     });
+    check_latency(options.service_exports, field);
   }
 }
 

@@ -121,7 +121,7 @@ void read_exports(AccountReading& account, const Field& field);
 void read_imports(AccountReading& account, const Field& field);
 AccountLimits read_account_limits(const Field& field);
 std::optional<AccountJetstream> read_account_jetstream(const Field& field);  // none: disabled
-void check_message_trace(const Field& field);
+void read_message_trace(AccountOptions& account, const Field& field);
 
 // Imports against exports, once all accounts are known. Afterwards exports of one subject are one
 // and prefixes are part of what is imported to. `field` is where complaints belong.

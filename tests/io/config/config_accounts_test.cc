@@ -166,16 +166,6 @@ TEST(ConfigAccounts, limits_are_unlimited_unless_named) {
   EXPECT_EQ(limits.leafnodes_max, -1);
 }
 
-TEST(ConfigAccounts, latency_of_services_is_refused_and_tracing_remarked_upon) {
-  EXPECT_EQ(errors_of("accounts { A { exports: [{service: a, latency: x}] } }\n"),
-            "f.conf:1:38: directive \"latency\" is known but not supported by this version of "
-            "Rubus yet");
-  EXPECT_EQ(
-      all_of(read_text("accounts { A { exports: [{service: a, allow_trace: true}] } }\n").remarks),
-      "f.conf:1:38: directive \"allow_trace\" has no effect: message tracing is not "
-      "supported yet");
-}
-
 TEST(ConfigAccounts, a_named_system_account_stays_even_if_there_should_be_none) {
   const auto system_of = [](const std::string& text) {
     return read_text(text).config.engine.system_account;
