@@ -18,6 +18,7 @@
 namespace rubus {
 
 class ClientConnection;
+class Logins;
 
 namespace mqtt {
 class SessionLinks;
@@ -46,6 +47,7 @@ struct SessionContext {
   std::vector<ClientConnection*> leaving;
   std::vector<ConnectionId> slow_links;  // over their bound; closed behind the present input
   mqtt::SessionLinks* mqtt_links = nullptr;
+  Logins* logins = nullptr;
 
   void tell_connected(ConnectionRecord connection) {
     news.push_back({SessionNews::Kind::connected, {}, std::move(connection)});

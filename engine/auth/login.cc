@@ -159,6 +159,9 @@ LoginDecision decide_login(const Options& options, const Credentials& given, con
                            std::string_view nonce) {
   const Authorization& authorization = options.authorization;
   LoginDecision decision;
+  if (authorization.operators.is_enabled()) {
+    return decision;  // only a JWT admits
+  }
   if (!authorization.is_required() || is_admitted_anonymously(options, given)) {
     decision.verdict = LoginVerdict::accepted;
     return decision;

@@ -120,6 +120,15 @@ std::optional<std::string> decode_base64(std::string_view text) {
   return bytes;
 }
 
+std::optional<std::string> decode_base64_url(std::string_view text) {
+  std::string bytes;
+  bytes.reserve(text.size() / 4 * 3 + 2);
+  if (!decode_digits(text, base64_url_alphabet, 6, bytes)) {
+    return std::nullopt;
+  }
+  return bytes;
+}
+
 std::string encode_base64_url(std::span<const std::uint8_t> bytes) {
   return encode_digits(bytes, base64_url_alphabet, 6);
 }

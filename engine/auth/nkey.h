@@ -20,10 +20,11 @@ constexpr std::size_t nkey_bytes = 32;
 using PublicKey = std::array<std::uint8_t, nkey_bytes>;
 
 enum class NkeyKind : std::uint8_t {
-  user = 20U << 3U,    // 'U'
-  server = 13U << 3U,  // 'N'
-  account = 0U << 3U,  // 'A'
-  curve = 23U << 3U,   // 'X'
+  user = 20U << 3U,          // 'U'
+  server = 13U << 3U,        // 'N'
+  account = 0U << 3U,        // 'A'
+  curve = 23U << 3U,         // 'X'
+  operator_key = 14U << 3U,  // 'O'
 };
 
 std::string encode_nkey(NkeyKind kind, std::span<const std::uint8_t, nkey_bytes> key);
@@ -44,6 +45,9 @@ std::optional<std::string> decode_signature(std::string_view text);
 
 // base64 in the standard alphabet, padded.
 std::optional<std::string> decode_base64(std::string_view text);
+
+// base64 in the URL alphabet, unpadded.
+std::optional<std::string> decode_base64_url(std::string_view text);
 
 // base64 raw url, as used for the nonce of INFO.
 std::string encode_base64_url(std::span<const std::uint8_t> bytes);

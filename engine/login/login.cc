@@ -1,0 +1,403 @@
+#include "engine/login/login.h"
+
+#include <algorithm>
+
+#include "engine/auth/nkey.h"
+#include "engine/login/logins.h"
+#include "engine/text/quoted.h"
+
+namespace rubus {
+
+namespace {
+
+constexpr std::size_t user_jwt_bytes_max = 65'536;
+
+bool same_permissions(const std::optional<Permissions>& a, const std::optional<Permissions>& b) {
+  if (!a.has_value() || !b.has_value()) {
+    return a.has_value() == b.has_value();
+  }
+  const ResponsePermission left = a->responses.value_or(ResponsePermission());
+  const ResponsePermission right = b->responses.value_or(ResponsePermission());
+  return a->publish_allow == b->publish_allow && a->publish_deny == b->publish_deny &&
+         a->subscribe_allow == b->subscribe_allow && a->subscribe_deny == b->subscribe_deny &&
+         a->responses.has_value() == b->responses.has_value() &&
+         left.messages_max == right.messages_max && left.time_to_live == right.time_to_live;
+}
+
+// Counts the session's PermissionSet too.
+std::uint64_t permission_bytes(const std::optional<Permissions>& permissions) {
+  std::uint64_t bytes = 0;
+  if (permissions.has_value()) {
+    for (const auto* const list : {&permissions->publish_allow, &permissions->publish_deny,
+                                   &permissions->subscribe_allow, &permissions->subscribe_deny}) {
+      for (const std::string& entry : *list) {
+        bytes += 2 * (entry.size() + 64);
+      }
+    }
+  }
+  return bytes;
+}
+
+void fill_from_cookies(const TransportFacts& transport, Credentials& given) {
+  const auto fill = [](std::string& field, const std::string& cookie) {
+    if (field.empty()) {
+      field = cookie;
+    }
+  };
+  fill(given.jwt, transport.cookie_jwt);
+  fill(given.username, transport.cookie_username);
+  fill(given.password, transport.cookie_password);
+  fill(given.token, transport.cookie_token);
+}
+
+std::string shared_secret(const Authorization& authorization) {
+  return authorization.token + "\n" + authorization.username + "\n" + authorization.password;
+}
+
+std::int64_t lower_limit(std::int64_t a, std::int64_t b) {
+  return a < 0 || b < 0 ? std::max(a, b) : std::min(a, b);
+}
+
+// Keeps what is_admitted_anonymously() looks at, without the secrets.
+Credentials without_secrets(const Credentials& given) {
+  return {given.token.empty() ? "" : "-",
+          given.username,
+          given.password.empty() ? "" : "-",
+          given.nkey,
+          {},
+          {}};
+}
+
+}  // namespace
+
+struct Login::Attempt {
+  enum class Check : std::uint8_t { configured_secret, token_signature, nonce_signature };
+
+  LoginRequest request;
+  Check check = Check::configured_secret;  // of the job in progress
+  std::optional<PendingLogin> configured;
+  std::string token;
+  UserClaims claims;
+  bool has_looked_up = false;
+  bool has_signed_nonce = false;
+};
+
+// What a reload is compared with.
+struct Login::ConfiguredGrant {
+  std::optional<User> user;
+  std::string secret;  // the token or single user, if there is no named user
+  Credentials given;
+};
+
+Login::Login(Logins& logins, ConnectionId connection, ConnectionType type, OnEvent on_event)
+    : logins_(logins),
+      connection_(connection),
+      type_(type),
+      on_event_(std::move(on_event)),
+      memory_(logins.step.memory, MemoryUse::clients) {}
+
+Login::~Login() { cancel(); }
+
+const Authorization& Login::authorization() const { return logins_.rules(type_)->authorization; }
+
+const User* Login::user() const {
+  if (jwt_user_ != nullptr) {
+    return &jwt_user_->user;
+  }
+  return configured_ != nullptr && configured_->user.has_value() ? &*configured_->user : nullptr;
+}
+
+std::int64_t Login::subscriptions_max(std::int64_t limit) const {
+  return jwt_user_ == nullptr ? limit : lower_limit(limit, jwt_user_->subscriptions_max);
+}
+
+std::int64_t Login::payload_max(std::int64_t limit) const {
+  return jwt_user_ == nullptr ? limit : lower_limit(limit, jwt_user_->payload_max);
+}
+
+void Login::cancel() {
+  is_active_ = false;
+  logins_.tracked_.erase(connection_);
+  if (attempt_ != nullptr) {
+    logins_.awaiting_account_.erase(std::pair(attempt_->claims.account(), connection_));
+    attempt_.reset();
+  }
+  if (jwt_user_ != nullptr) {
+    logins_.admitted_.erase(std::pair(jwt_user_->user.account, connection_));
+    logins_.expiring_.erase(std::pair(jwt_user_->expires, connection_));
+  }
+}
+
+LoginStatus Login::begin(LoginRequest request) {
+  cancel();
+  attempt_ = std::make_unique<Attempt>();
+  attempt_->request = std::move(request);
+  Credentials& given = attempt_->request.credentials;
+  if (attempt_->request.transport != nullptr) {
+    fill_from_cookies(*attempt_->request.transport, given);
+  }
+  if (!authorization().operators.is_enabled() || !attempt_->request.has_connect) {
+    return conclude(check_configured());
+  }
+  const bool is_mqtt = type_ == ConnectionType::mqtt || type_ == ConnectionType::mqtt_websocket;
+  return conclude(check_token(is_mqtt && given.jwt.empty() ? given.password : given.jwt));
+}
+
+LoginStatus Login::check_configured() {
+  const std::shared_ptr<const Options> rules = logins_.rules(type_);
+  const LoginRequest& request = attempt_->request;
+  if (!request.has_connect) {
+    const User* const fallback = find_no_auth_user(rules->authorization);
+    const bool is_admitted = fallback != nullptr ? allows_type(*fallback, ConnectionType::standard)
+                                                 : is_admitted_anonymously(*rules, {});
+    return is_admitted && !rules->authorization.operators.is_enabled() ? admit_configured(fallback)
+                                                                       : refuse({});
+  }
+  LoginDecision decision =
+      decide_login(*rules, request.credentials, request.tls.get(), request.nonce);
+  if (decision.verdict != LoginVerdict::needs_job) {
+    return decision.verdict == LoginVerdict::accepted ? admit_configured(decision.user)
+                                                      : refuse({});
+  }
+  attempt_->configured.emplace(decision, rules);
+  return wait_for(std::move(decision.job));
+}
+
+LoginStatus Login::check_token(const std::string& token) {
+  attempt_->token = token;
+  if (token.empty()) {
+    return check_sentinel("Authentication requires a user JWT");
+  }
+  if (token.size() > user_jwt_bytes_max) {
+    return refuse("User JWT not valid: it is larger than 64 KiB");
+  }
+  std::string error;
+  std::optional<Jwt> jwt = decode_jwt(token, error);
+  if (!jwt.has_value() || jwt->type != "user") {
+    return check_sentinel("User JWT not valid: " + (error.empty() ? "not user claim" : error));
+  }
+  std::optional<UserClaims> claims = read_user_claims(*jwt, error);
+  if (!claims.has_value()) {
+    return refuse("User JWT not valid: " + error);
+  }
+  if (!reserve(1024 + 4 * token.size() + 64 * claims->tags.size() +
+               permission_bytes(claims->rights.permissions))) {
+    return refuse("the memory budget is used up");
+  }
+  attempt_->claims = *std::move(claims);
+  attempt_->check = Attempt::Check::token_signature;
+  return wait_for(std::move(jwt->signature_check));
+}
+
+LoginStatus Login::check_sentinel(std::string_view reason) {
+  const std::string& sentinel = authorization().operators.default_sentinel;
+  return sentinel.empty() || sentinel == attempt_->token ? refuse(reason) : check_token(sentinel);
+}
+
+// Runs again after each wait, so that the account's latest JWT decides.
+LoginStatus Login::check_account() {
+  const OperatorOptions& operators = authorization().operators;
+  const LoginRequest& request = attempt_->request;
+  const UserClaims& claims = attempt_->claims;
+  if (!is_account_permitted(operators, claims.account())) {
+    return refuse("Account " + claims.account() + " not listed as operator pinned account");
+  }
+  if (!attempt_->has_looked_up && logins_.directory.request(claims.account())) {
+    logins_.awaiting_account_.emplace(claims.account(), connection_);
+    return LoginStatus::pending;
+  }
+  const AccountClaims* const account = logins_.directory.find(claims.account());
+  if (account == nullptr) {
+    return refuse("Account JWT lookup error: no trusted JWT for account " + claims.account());
+  }
+  std::string error;
+  std::optional<JwtUser> granted = authorize_jwt_user(
+      claims, *account, operators, {type_, request.remote, logins_.step.wall}, error);
+  if (!granted.has_value()) {
+    return refuse(error);
+  }
+  if (account->options.callout.has_value() &&
+      std::ranges::count(account->options.callout->auth_users, claims.subject) == 0) {
+    return refuse("the account requires an auth callout");
+  }
+  if (granted->is_bearer || attempt_->has_signed_nonce) {
+    return admit_jwt(*std::move(granted), *account);
+  }
+  const std::optional<std::string> signature = decode_signature(request.credentials.signature);
+  const std::optional<PublicKey> key = decode_user_nkey(claims.subject);
+  if (!signature.has_value() || !key.has_value() || request.nonce.empty()) {
+    return refuse(request.credentials.signature.empty() ? "Signature missing"
+                                                        : "Signature not valid base64");
+  }
+  attempt_->check = Attempt::Check::nonce_signature;
+  return wait_for(
+      {{}, JobKind::ed25519_verify, request.nonce, {key->begin(), key->end()}, *signature});
+}
+
+LoginStatus Login::wait_for(Job job) {
+  return logins_.submit(std::move(job), connection_)
+             ? LoginStatus::pending
+             : refuse("too many concurrent authentication attempts");
+}
+
+void Login::on_job_done(const JobDone& done) {
+  ensure(attempt_ != nullptr, "only a pending login has a job");
+  report(conclude(continue_after_job(done.accepted)));
+}
+
+LoginStatus Login::continue_after_job(bool accepted) {
+  if (attempt_->check == Attempt::Check::token_signature) {
+    return accepted ? check_account()
+                    : check_sentinel("User JWT not valid: signature not verified");
+  }
+  if (attempt_->check == Attempt::Check::nonce_signature) {
+    attempt_->has_signed_nonce = accepted;
+    return accepted ? check_account() : refuse("Signature not verified");
+  }
+  const std::optional<PendingLogin>& pending = attempt_->configured;
+  if (!accepted || !pending.has_value() || pending->is_refused) {
+    return refuse({});
+  }
+  return pending->options == logins_.rules(type_) ? admit_configured(pending->user)
+                                                  : check_configured();
+}
+
+void Login::on_lookup_finished() {
+  logins_.awaiting_account_.erase(std::pair(attempt_->claims.account(), connection_));
+  attempt_->has_looked_up = true;
+  report(conclude(check_account()));
+}
+
+LoginStatus Login::admit_configured(const User* user) {
+  const Credentials& given = attempt_->request.credentials;
+  jwt_user_.reset();
+  jwt_facts_.reset();
+  configured_.reset();
+  if (user != nullptr) {
+    configured_ = std::make_unique<ConfiguredGrant>(ConfiguredGrant{*user, {}, {}});
+  } else if (!given.token.empty() || !given.username.empty() || !given.password.empty() ||
+             !given.nkey.empty()) {
+    configured_ = std::make_unique<ConfiguredGrant>(
+        ConfiguredGrant{{}, shared_secret(authorization()), without_secrets(given)});
+  }
+  return LoginStatus::admitted;
+}
+
+LoginStatus Login::admit_jwt(JwtUser user, const AccountClaims& account) {
+  const StandardClaims& claims = user.claims;
+  if (!reserve(1024 + 2 * attempt_->token.size() + 64 * claims.tags.size() +
+               permission_bytes(user.user.permissions))) {
+    return refuse("the memory budget is used up");
+  }
+  jwt_facts_ = std::make_shared<const JwtFacts>(
+      JwtFacts{user.is_bearer ? std::string() : attempt_->token, claims.issuer, claims.name,
+               account.name, claims.tags, user.expires});
+  configured_.reset();
+  jwt_user_ = std::make_unique<JwtUser>(std::move(user));
+  return LoginStatus::admitted;
+}
+
+LoginStatus Login::refuse(std::string_view reason) {
+  const std::string& key = attempt_->claims.subject;
+  const std::string& name = key.empty() ? attempt_->request.credentials.username : key;
+  refusal_ = "authentication error";
+  if (!name.empty()) {
+    refusal_.append(" - User ").append(in_quotes(name));
+  }
+  if (!reason.empty()) {
+    refusal_.append(" - ").append(reason);
+  }
+  return LoginStatus::refused;
+}
+
+// Every step of an attempt ends here.
+LoginStatus Login::conclude(LoginStatus status) {
+  if (status == LoginStatus::pending) {
+    logins_.tracked_[connection_] = this;
+    return status;
+  }
+  cancel();
+  is_active_ = status == LoginStatus::admitted;
+  if (is_active_ && jwt_user_ != nullptr) {
+    logins_.tracked_[connection_] = this;
+    logins_.admitted_.emplace(jwt_user_->user.account, connection_);
+    if (jwt_user_->expires != WallTime()) {
+      logins_.expiring_.emplace(jwt_user_->expires, connection_);
+    }
+  }
+  return status;
+}
+
+void Login::report(LoginStatus status) {
+  if (status != LoginStatus::pending) {
+    on_event_(
+        {status == LoginStatus::admitted ? LoginEvent::Kind::admitted : LoginEvent::Kind::refused});
+  }
+}
+
+bool Login::reserve(std::uint64_t bytes) {
+  const MemoryBudget& budget = logins_.step.memory;
+  memory_.set(0);
+  if (!budget.admits_client_state(bytes) &&
+      budget.used(MemoryUse::clients) + bytes > budget.limit() / 16) {
+    ++logins_.step.counters.memory_refusals;
+    return false;
+  }
+  memory_.set(bytes);
+  return true;
+}
+
+void Login::end(const LoginEnd& why) {
+  cancel();
+  on_event_({LoginEvent::Kind::ended, why});
+}
+
+void Login::recheck() {
+  if (is_active_) {
+    jwt_user_ != nullptr ? recheck_jwt() : recheck_configured();
+  }
+}
+
+void Login::recheck_jwt() {
+  const AccountClaims* const account = logins_.directory.find(jwt_user_->user.account);
+  std::optional<Permissions>& permissions = jwt_user_->user.permissions;
+  if (const std::optional<LoginEnd> why =
+          recheck_jwt_user(*jwt_user_, account, authorization().operators, logins_.step.wall)) {
+    end(*why);
+  } else if (jwt_user_->has_default_permissions &&
+             !same_permissions(permissions, account->default_permissions)) {
+    memory_.set(memory_.bytes() - std::min(memory_.bytes(), permission_bytes(permissions)));
+    permissions = account->default_permissions;
+    memory_.add(permission_bytes(permissions));
+    on_event_({LoginEvent::Kind::permissions_changed});
+  }
+}
+
+// A connection keeps its login only if the new configuration would still accept it.
+void Login::recheck_configured() {
+  const Options& rules = *logins_.rules(type_);
+  const Authorization& now = rules.authorization;
+  const User* const before = user();
+  if (before == nullptr) {
+    const ConfiguredGrant grant = configured_ != nullptr ? *configured_ : ConfiguredGrant();
+    if (now.is_required() && !is_admitted_anonymously(rules, grant.given) &&
+        (!now.users.empty() || grant.secret != shared_secret(now))) {
+      end({"Authorization Violation"});
+    }
+    return;
+  }
+  const auto fresh = std::ranges::find_if(now.users, [before](const User& each) {
+    return each.name == before->name && each.nkey == before->nkey;
+  });
+  if (fresh == now.users.end() || fresh->account != before->account) {
+    end({{}, CloseReason::client_closed});
+  } else if (fresh->password != before->password ||
+             !allows_type(*fresh, ConnectionType::standard)) {
+    end({"Authorization Violation"});
+  } else if (!same_permissions(fresh->permissions, before->permissions)) {
+    configured_->user = *fresh;
+    on_event_({LoginEvent::Kind::permissions_changed});
+  }
+}
+
+}  // namespace rubus

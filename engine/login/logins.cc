@@ -1,0 +1,94 @@
+#include "engine/login/logins.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "engine/login/listener_rules.h"
+#include "engine/login/login.h"
+
+namespace rubus {
+
+const std::shared_ptr<const Options>& Logins::rules(ConnectionType type) {
+  if (rules_source_ != step.options) {
+    rules_source_ = step.options;
+    rules_ = {};
+  }
+  std::shared_ptr<const Options>& cached = rules_.at(static_cast<std::size_t>(type));
+  if (cached == nullptr) {
+    cached = listener_rules(*step.options, type);
+  }
+  return cached;
+}
+
+bool Logins::submit(Job job, ConnectionId connection) {
+  const std::uint64_t bytes = 256 + job.secret.size() + job.hash.size();
+  if (job_memory_.bytes() + bytes > step.memory.share(16, std::uint64_t{32} << 20U) ||
+      !step.begin_job(std::move(job), connection)) {
+    return false;
+  }
+  job_bytes_.emplace(step.output->jobs.back().ticket, bytes);
+  job_memory_.add(bytes);
+  return true;
+}
+
+bool Logins::on_job_done(const JobDone& done) {
+  const auto job = job_bytes_.find(done.ticket);
+  if (job == job_bytes_.end()) {
+    return false;
+  }
+  job_memory_.set(job_memory_.bytes() - job->second);
+  job_bytes_.erase(job);
+  const auto login = tracked_.find(step.jobs[done.ticket]);
+  step.jobs.erase(done.ticket);
+  if (login != tracked_.end()) {
+    login->second->on_job_done(done);
+  }
+  return true;
+}
+
+// A handler may change the index and close other connections.
+void Logins::notify(const ByAccount& index, const std::string& account, void (Login::*handler)()) {
+  std::vector<ConnectionId> connections;
+  for (auto at = index.lower_bound(std::pair(account, ConnectionId{0, 0}));
+       at != index.end() && at->first == account; ++at) {
+    connections.push_back(at->second);
+  }
+  for (const ConnectionId connection : connections) {
+    if (const auto login = tracked_.find(connection); login != tracked_.end()) {
+      (login->second->*handler)();
+    }
+  }
+}
+
+void Logins::on_lookup_finished(const std::string& account) {
+  notify(awaiting_account_, account, &Login::on_lookup_finished);
+}
+
+void Logins::on_account_changed(const std::string& account) {
+  notify(admitted_, account, &Login::recheck);
+}
+
+// At least once a second, because the wall clock can jump.
+Instant Logins::wake_at() const {
+  Instant earliest = Instant::never();
+  for (const WallTime time :
+       {expiring_.empty() ? WallTime() : expiring_.begin()->first, directory.next_change()}) {
+    if (time != WallTime()) {
+      earliest =
+          std::min(earliest, step.now + std::clamp(time - step.wall, nanoseconds(1), seconds(1)));
+    }
+  }
+  return earliest;
+}
+
+bool Logins::close_expired() {
+  const std::size_t before = expiring_.size();
+  while (!expiring_.empty() && expiring_.begin()->first <= step.wall) {
+    const auto login = tracked_.find(expiring_.begin()->second);
+    ensure(login != tracked_.end(), "a login that expires is tracked");
+    login->second->end({"User Authentication Expired", CloseReason::authentication_expired});
+  }
+  return expiring_.size() != before;
+}
+
+}  // namespace rubus
