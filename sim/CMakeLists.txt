@@ -40,12 +40,14 @@ add_library(rubus_sim_world STATIC
   check/stream_check.cc
   check/stream_set_check.cc
   client/connect_urls.cc
+  client/mqtt_client.cc
   client/server_frames.cc
   client/speech.cc
   client/stream_words.cc
   model/calm.cc
   model/cluster_model.cc
   model/consumer_model.cc
+  model/mqtt_model.cc
   model/naive_subject.cc
   model/permission_model.cc
   model/pubsub_model.cc
@@ -62,6 +64,7 @@ add_library(rubus_sim_world STATIC
   scenario/copy_swarm.cc
   scenario/lifetime_swarm.cc
   scenario/load_swarm.cc
+  scenario/mqtt_swarm.cc
   scenario/shrink.cc
   scenario/stand_ins.cc
   scenario/growth_swarm.cc
@@ -77,6 +80,7 @@ add_library(rubus_sim_world STATIC
   world/history_capture.cc
   world/load_client.cc
   world/load_connection.cc
+  world/mqtt_workload.cc
   world/node.cc
   world/node_options.cc
   world/replicas.cc

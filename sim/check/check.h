@@ -64,4 +64,10 @@ class Check {
   std::vector<std::string> violations;
 };
 
+// A check that brings its own clients, and polls their connections.
+class PollingWorkload : public Check {
+ public:
+  virtual bool is_done() const = 0;
+};
+
 }  // namespace rubus::sim

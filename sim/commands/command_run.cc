@@ -11,6 +11,7 @@
 #include "sim/scenario/copy_swarm.h"
 #include "sim/scenario/lifetime_swarm.h"
 #include "sim/scenario/load_swarm.h"
+#include "sim/scenario/mqtt_swarm.h"
 #include "sim/scenario/stream_swarm.h"
 #include "sim/scenario/swarm.h"
 #include "sim/world/hostile_heap.h"
@@ -29,6 +30,7 @@ struct Plan {
   bool draws_streams = false;
   bool draws_lifetimes = false;
   bool draws_copies = false;
+  bool draws_mqtt = false;
   std::uint32_t load_nodes = 0;  // nonzero with --load
   bool goes_on = false;
   bool is_quick = false;  // each once, and a failure is told in a line
@@ -36,6 +38,9 @@ struct Plan {
   std::uint64_t last = 0;
 
   Scenario draw(std::uint64_t seed) const {
+    if (draws_mqtt) {
+      return mqtt_scenario(seed);
+    }
     if (draws_copies) {
       return copy_scenario(seed);
     }
@@ -110,10 +115,12 @@ std::string read_plan(Flags& flags, Plan& plan) {
                       bounded("nodes", plan.cluster_size.nodes_max, usual.nodes)};
   plan.last = plan.draws_clusters ? 200 : 1000;
   plan.draws_copies = flags.find("copies") != nullptr;
-  for (const char* other : {"load", "clusters", "streams", "lifetimes", "nodes", "clients", "steps",
-                            "shards", "rounds"}) {
-    if (plan.draws_copies && flags.find(other) != nullptr) {
-      return std::string("--copies cannot be combined with --") + other;
+  plan.draws_mqtt = flags.find("mqtt") != nullptr;
+  for (const std::string other : {"load", "clusters", "streams", "lifetimes", "nodes", "clients",
+                                  "steps", "shards", "rounds", "copies"}) {
+    if ((plan.draws_mqtt || (plan.draws_copies && other != "copies")) &&
+        flags.find(other) != nullptr) {
+      return (plan.draws_mqtt ? "--mqtt" : "--copies") + (" cannot be combined with --" + other);
     }
   }
   plan.draws_lifetimes = flags.find("lifetimes") != nullptr;
@@ -179,8 +186,9 @@ int run_file(const std::string& path, const Plan& plan, const Flags& flags) {
     return wrong_usage(why);
   }
   if (scenario->script != nullptr) {
-    for (const char* other : {"minutes", "clients", "steps", "nodes", "shards", "rounds", "report",
-                              "clusters", "streams", "load", "lifetimes", "copies", "all-marks"}) {
+    for (const char* other :
+         {"minutes", "clients", "steps", "nodes", "shards", "rounds", "report", "clusters",
+          "streams", "load", "lifetimes", "copies", "mqtt", "all-marks"}) {
       if (flags.find(other) != nullptr) {
         return wrong_usage(std::string("--") + other + " does not apply to " + path);
       }
@@ -241,11 +249,11 @@ namespace {
 int run_with(const std::vector<std::string>& words, bool prints_report) {
   Flags flags;
   Plan plan;
-  if (!flags.read(
-          words,
-          {"seed", "seeds", "scenario", "minutes", "clients", "steps", "nodes", "shards", "rounds",
-           "canary", "record", "report"},
-          {"clusters", "streams", "load", "lifetimes", "copies", "survey", "quick", "all-marks"}) ||
+  if (!flags.read(words,
+                  {"seed", "seeds", "scenario", "minutes", "clients", "steps", "nodes", "shards",
+                   "rounds", "canary", "record", "report"},
+                  {"clusters", "streams", "load", "lifetimes", "copies", "mqtt", "survey", "quick",
+                   "all-marks"}) ||
       flags.operands().size() > (flags.find("scenario") == nullptr ? 1U : 0U)) {
     return wrong_usage(flags.why().empty() ? "run takes one scenario" : flags.why());
   }

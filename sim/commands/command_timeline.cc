@@ -152,7 +152,7 @@ std::string load_timeline(const std::vector<std::string>& words, Flags& flags, T
   const std::vector<std::string_view> of_files = {"out", "from", "to"};
   std::vector<std::string_view> known = of_files;
   known.insert(known.end(), {"seed", "clients", "steps", "nodes", "shards", "rounds", "canary"});
-  if (!flags.read(words, known, {"clusters", "streams", "load", "lifetimes", "copies"})) {
+  if (!flags.read(words, known, {"clusters", "streams", "load", "lifetimes", "copies", "mqtt"})) {
     return flags.why();
   }
   RunHistory history;

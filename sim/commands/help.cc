@@ -24,6 +24,7 @@ run                  Run random scenarios, each twice to check determinism. Shri
   --streams          JetStream with faults
   --load             Floods and stalled subscribers under CPU and memory limits
   --copies           Mirrors, sources and memory streams on three nodes and a leaf node
+  --mqtt             MQTT sessions, retained messages and wills on one node or three
   --lifetimes        Expiry, wrong clocks, message ids, memory consumers and upgrades
   --nodes N          Nodes with --streams, --lifetimes (1) or --load (3); maximum with --clusters
   --clients N, --steps N, --shards N, --rounds N

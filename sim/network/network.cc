@@ -131,7 +131,7 @@ void Network::close_socket(Wire& wire, std::size_t end) {
   if (wire.to(end).has_arrived()) {
     send_reset(wire, 1 - end);  // unread bytes: the kernel resets
   }
-  if (wire.kind != ConnectionKind::client && on_change) {
+  if (wire.ends[0].is_node && on_change) {
     on_change(wire.ends[0].who, wire.ends[1].who);
   }
   arm(wire);
@@ -148,7 +148,7 @@ void Network::lose_socket(Wire& wire, std::size_t end, bool is_host_down) {
   if (!is_host_down) {
     send_reset(wire, 1 - end);
   }
-  if (wire.kind != ConnectionKind::client && on_change) {
+  if (wire.ends[0].is_node && on_change) {
     on_change(wire.ends[0].who, wire.ends[1].who);
   }
 }
@@ -169,7 +169,7 @@ void Network::send_reset(Wire& wire, std::size_t to) {
     return;  // follows when the path opens
   }
   Duration way = microseconds(scenario_.knobs.peer_latency_us);
-  if (wire.kind == ConnectionKind::client) {
+  if (!wire.ends[0].is_node) {
     way = microseconds(scenario_.links[wire.ends[0].who].latency_us);
   } else if (wire.kind == ConnectionKind::sibling) {
     way = Duration{};

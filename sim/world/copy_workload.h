@@ -16,11 +16,11 @@
 
 namespace rubus::sim {
 
-class CopyWorkload : public Check {
+class CopyWorkload : public PollingWorkload {
  public:
   CopyWorkload(Stage& stage, Nodes& nodes);
 
-  bool is_done() const { return is_done_; }
+  bool is_done() const override { return is_done_; }
   void on_step(std::uint32_t node, const ShardStep& step) override;
 
  private:

@@ -2,15 +2,16 @@
 
 #include <utility>
 
+#include "engine/base/ensure.h"
 #include "engine/base/text_number.h"
 
 namespace rubus::sim {
 
-namespace {
-
-Wire& connect_to(Stage& stage, Node& node) {
-  const auto shard = static_cast<std::uint32_t>(stage.network.wires().size() % node.shards());
-  Wire& wire = stage.network.make(ConnectionKind::client, {false, 0, 0, 0, true, false},
+Wire& connect_workload(Stage& stage, Node& node, ConnectionKind kind) {
+  ensure(!stage.scenario.links.empty(), "a scenario with a workload has a client line");
+  const std::size_t shards = kind == ConnectionKind::mqtt ? 1 : node.shards();
+  const auto shard = static_cast<std::uint32_t>(stage.network.wires().size() % shards);
+  Wire& wire = stage.network.make(kind, {false, 0, 0, 0, true, false},
                                   {true, node.number(), node.epoch(), shard, true, false});
   wire.addresses[0].bytes = {10, 1, 0, 1};
   wire.addresses[0].port = static_cast<std::uint16_t>(20'000 + wire.number % 40'000);
@@ -19,10 +20,10 @@ Wire& connect_to(Stage& stage, Node& node) {
   return wire;
 }
 
-}  // namespace
-
 LoadConnection::LoadConnection(Stage& stage, Node& node, std::string name, std::string_view subject)
-    : stage_(stage), wire_(connect_to(stage, node)), name_(std::move(name)) {
+    : stage_(stage),
+      wire_(connect_workload(stage, node, ConnectionKind::client)),
+      name_(std::move(name)) {
   unsent_ = R"(CONNECT {"verbose":false,"headers":true,"no_responders":true})";
   unsent_.append("\r\nSUB ").append(subject).append(" 1\r\n");
   flush();

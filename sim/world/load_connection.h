@@ -12,6 +12,8 @@
 
 namespace rubus::sim {
 
+Wire& connect_workload(Stage& stage, Node& node, ConnectionKind kind);
+
 class LoadConnection {
  public:
   // Connects and subscribes to `subject`. `name` identifies the connection in violations.

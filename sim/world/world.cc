@@ -5,6 +5,8 @@
 
 #include "engine/base/text_number.h"
 #include "engine/seam/describe.h"
+#include "sim/world/copy_workload.h"
+#include "sim/world/mqtt_workload.h"
 #include "sim/world/replicas.h"
 
 namespace rubus::sim {
@@ -51,14 +53,14 @@ World::World(const Scenario& scenario, const RunOptions& options)
   stage_.network.on_arrival = [this, is_node, node_at](Wire& wire, std::size_t end) {
     is_node(wire, end) ? node_at(wire, end).on_arrival(wire, end)
     : script_          ? script_->on_ready(wire)
-    : copies_          ? void()
+    : polled_          ? void()
     : workloads_       ? workloads_->on_readable(wire)
                        : clients_.on_arrival(wire);
   };
   stage_.network.on_space = [this, is_node, node_at](Wire& wire, std::size_t end) {
     is_node(wire, end) ? node_at(wire, end).on_space(wire, end)
     : script_          ? script_->on_ready(wire)
-    : copies_          ? void()
+    : polled_          ? void()
     : workloads_       ? workloads_->on_writable(wire)
                        : clients_.on_space(wire);
   };
@@ -66,7 +68,7 @@ World::World(const Scenario& scenario, const RunOptions& options)
     wire.ends[end].has_socket = false;
     is_node(wire, end) ? node_at(wire, end).on_reset(wire, end)
     : script_          ? script_->on_ready(wire)
-    : copies_          ? void()
+    : polled_          ? void()
     : workloads_       ? workloads_->on_readable(wire)
                        : clients_.on_reset(wire);
   };
@@ -85,7 +87,11 @@ void World::attach_checks() {
   if (stage_.scenario.script != nullptr) {
     stage_.checks.push_back(&script_.emplace(stage_, nodes_, faults_));
   } else if (stage_.scenario.knobs.copies != 0) {
-    stage_.checks.push_back(&copies_.emplace(stage_, nodes_));
+    polled_ = std::make_unique<CopyWorkload>(stage_, nodes_);
+    stage_.checks.push_back(polled_.get());
+  } else if (stage_.scenario.knobs.mqtt != 0) {
+    polled_ = std::make_unique<MqttWorkload>(stage_, nodes_);
+    stage_.checks.push_back(polled_.get());
   } else if (!stage_.scenario.workloads.empty()) {
     stage_.checks.push_back(&workloads_.emplace(stage_, nodes_));
   } else if (has_streams(stage_.scenario)) {
@@ -252,7 +258,7 @@ void World::rest(Duration time) {
 
 // All steps, the end of every fault, and what it takes the servers to find each other again.
 void World::settle() {
-  if (script_ || copies_ || (workloads_ && stage_.scenario.steps.empty())) {
+  if (script_ || polled_ || (workloads_ && stage_.scenario.steps.empty())) {
     return;
   }
   if (!stage_.scenario.steps.empty()) {
@@ -271,9 +277,9 @@ void World::settle() {
 
 // Everybody is there and reads; everybody asks.
 void World::probe() {
-  if (script_ || workloads_ || copies_) {
+  if (script_ || workloads_ || polled_) {
     while (!stage_.has_failed() && !(script_   ? script_->is_done()
-                                     : copies_ ? copies_->is_done()
+                                     : polled_ ? polled_->is_done()
                                                : workloads_->is_done())) {
       happen();
     }
@@ -370,7 +376,7 @@ void World::judge() {
   if (!stage_.has_failed() && !script_) {
     check_memory();
   }
-  if (!stage_.has_failed() && (has_streams(stage_.scenario) || workloads_ || script_ || copies_) &&
+  if (!stage_.has_failed() && (has_streams(stage_.scenario) || workloads_ || script_ || polled_) &&
       nodes_.size() > 1) {
     if (const std::string what = compare_replicas(nodes_, stage_.scenario.knobs.lifetimes == 0);
         !what.empty()) {

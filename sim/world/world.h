@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 
@@ -21,7 +22,6 @@
 #include "sim/check/stream_feature_check.h"
 #include "sim/check/stream_set_check.h"
 #include "sim/world/clients.h"
-#include "sim/world/copy_workload.h"
 #include "sim/world/errands.h"
 #include "sim/world/faults.h"
 #include "sim/world/history_capture.h"
@@ -75,7 +75,7 @@ class World {
   std::optional<StreamCheck> streams_;
   std::optional<StreamSetCheck> stream_sets_;
   std::optional<Workloads> workloads_;
-  std::optional<CopyWorkload> copies_;  // polls its connections
+  std::unique_ptr<PollingWorkload> polled_;
   std::optional<ScriptRunner> script_;
   std::optional<HistoryCapture> capture_;
   std::optional<RecordingWriter> recorder_;

@@ -45,6 +45,7 @@ replication 100 rubus-sim run --streams --nodes 3
 lifetimes 20 rubus-sim run --lifetimes
 replicated-lifetimes 20 rubus-sim run --lifetimes --nodes 3
 copies 10 rubus-sim run --copies
+mqtt 20 rubus-sim run --mqtt
 load 4 rubus-sim run --load
 raft 400 raft_simulation
 store 400 store_simulation

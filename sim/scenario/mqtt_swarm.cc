@@ -1,0 +1,57 @@
+#include "sim/scenario/mqtt_swarm.h"
+
+#include <array>
+#include <vector>
+
+#include "engine/base/random.h"
+
+namespace rubus::sim {
+
+Scenario mqtt_scenario(std::uint64_t seed) {
+  RandomStream random(seed, "mqtt");
+  const auto below = [&random](std::uint64_t end) {
+    return static_cast<std::int64_t>(random.below(end));
+  };
+  const std::uint32_t servers = seed % 5 == 0 ? 1 : 3;
+  Scenario scenario;
+  scenario.seed = seed;
+  scenario.knobs.streams = scenario.knobs.mqtt = 1;
+  scenario.knobs.disk_us = 100 + below(20'000);
+  scenario.knobs.peer_latency_us = 100 + below(5'000);
+  scenario.knobs.peer_ping_ms = below(2) == 0 ? 1000 : 300;
+  scenario.knobs.append_only = below(2);
+  scenario.knobs.store_mb = 8;  // small segments, so checkpoints and snapshots are frequent
+  scenario.nodes.resize(servers);
+  for (ScenarioNode& node : scenario.nodes) {
+    if (servers > 1) {
+      node.routes = {"node0", "node1", "node2"};
+    }
+  }
+  scenario.links.emplace_back().split = below(4) == 0 ? SplitMode::random : SplitMode::whole;
+
+  // Faults of any number of servers, then of one against the others, then of one path.
+  constexpr std::array kinds = {FaultKind::crash,   FaultKind::power_off, FaultKind::stop,
+                                FaultKind::freeze,  FaultKind::partition, FaultKind::partition,
+                                FaultKind::one_way, FaultKind::cut,       FaultKind::half_open,
+                                FaultKind::clog};
+  std::int64_t at_us = 1'000'000;
+  for (std::int64_t left = 2 + below(4); left > 0; --left) {
+    const std::size_t kind = random.below(servers == 1 ? 4 : kinds.size());
+    ScenarioStep& step = scenario.steps.emplace_back();
+    step.at_us = at_us + 100'000 + below(5'000'000);
+    step.kind = StepKind::fault;
+    step.fault.kind = kinds[kind];
+    // Some faults outlast the time after which the cluster gives up a server's clients.
+    step.fault.us = 50'000 + below(3'000'000);
+    step.fault.us += below(6) == 0 ? 9'000'000 : 0;
+    const std::uint64_t first = random.below(servers);
+    const std::uint64_t count = kind < 4 ? 1 + random.below(servers) : kind < 7 ? 1 : 2;
+    for (std::uint64_t node = first; node < first + count; ++node) {
+      step.fault.nodes.push_back(static_cast<std::uint32_t>(node % servers));
+    }
+    at_us = step.at_us + step.fault.us;
+  }
+  return scenario;
+}
+
+}  // namespace rubus::sim

@@ -1,0 +1,298 @@
+#include "sim/world/mqtt_workload.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "engine/base/text_number.h"
+#include "sim/client/stream_words.h"
+
+namespace rubus::sim {
+
+namespace {
+
+constexpr const char* retained_topic = "data/retained";
+constexpr const char* status_topic = "device/status";
+constexpr std::uint64_t device_offline = 1;
+constexpr std::uint64_t device_online = 2;
+constexpr std::size_t publish_window = 8;
+
+}  // namespace
+
+MqttWorkload::MqttWorkload(Stage& stage, Nodes& nodes)
+    : stage_(stage),
+      nodes_(nodes),
+      random_(stage.scenario.seed, "mqtt clients"),
+      response_timeout_(seconds(random_.below(2) == 0 ? 2 : 15)),
+      ticks_per_reconnect_(random_.below(2) == 0 ? 200 : 2000),
+      has_stream_(random_.below(2) == 0),
+      stream_client_(stage, nodes, "stream", 0, stage.scenario.nodes.size()),
+      faults_end_(stage.now) {
+  for (const ScenarioStep& step : stage.scenario.steps) {
+    faults_end_ = std::max(faults_end_, stage.now + microseconds(step.at_us + step.fault.us));
+  }
+  add(Role::publisher, {"pub-1"}).pattern = {"data/stored/one", 0, 1, false};
+  add(Role::publisher, {"pub-2"}).pattern = {"data/stored/two", 0, 2, false};
+  add(Role::publisher, {"pub-retained"}).pattern = {retained_topic, 0, 2, true};
+  add(Role::publisher, {"pub-clean", false}).pattern = {"data/clean room", 0, 1, false};
+  add_subscriber("sub-1", {"sub-1", true, "data/#", 1}, {"data/", true, false, true});
+  add_subscriber("sub-2", {"sub-2", true, "data/#", 2}, {"data/"});
+  for (const char* id : {"member-a", "member-b"}) {
+    add_subscriber("group", {id, true, "$share/g/data/#", 2}, {"data/", true, true, false});
+  }
+  add(Role::observer, {"observer", false, "#"}).receiver = "observer";
+  model_.add_receiver("observer", {"data/", false, true, false});
+  add(Role::device, {.id = "device",
+                     .is_persistent = random_.below(2) == 0,
+                     .will = {status_topic, device_offline, 1, true}});
+  if (has_stream_) {
+    add_stream();
+  }
+  stage_.agenda.add(stage_.now + milliseconds(100), [this] { tick(); });
+}
+
+MqttWorkload::Actor& MqttWorkload::add(Role role, MqttSettings settings) {
+  settings.is_version_5 = random_.below(2) == 0;
+  settings.receive_maximum = random_.below(2) == 0 ? 8 : 1000;
+  actors_.push_back({role, MqttClient(std::move(settings))});
+  return actors_.back();
+}
+
+void MqttWorkload::add_subscriber(const std::string& receiver, const MqttSettings& settings,
+                                  const MqttModel::Guarantees& guarantees) {
+  add(Role::subscriber, settings).receiver = receiver;
+  model_.add_receiver(receiver, guarantees);
+}
+
+void MqttWorkload::add_stream() {
+  model_.add_receiver("stream", {"data/stored/"});
+  stream_client_.add(
+      {"$JS.API.STREAM.CREATE.S",
+       R"({"name":"S","subjects":["data.stored.*"],"allow_direct":true,"num_replicas":)" +
+           number_text(std::min<std::uint64_t>(stage_.scenario.nodes.size(), 3)) + "}",
+       [](const Frame& frame) { return !json_member(frame.payload(), "state").empty(); }});
+}
+
+void MqttWorkload::read_stream(std::uint64_t sequence) {
+  const auto accept = [this, sequence](const Frame& frame) {
+    if (status_of(frame) != 0) {
+      return status_of(frame) == 404 && model_.first_missing("stream").empty();
+    }
+    std::string topic(header_value(
+        std::string_view(frame.raw).substr(frame.body_begin, frame.header_size), "Nats-Subject"));
+    std::ranges::replace(topic, '.', '/');
+    report(model_.on_delivered("stream", {topic, parse_unsigned(frame.payload()).value_or(0)}));
+    read_stream(sequence + 1);
+    return true;
+  };
+  stream_client_.add({"$JS.API.DIRECT.GET.S", R"({"seq":)" + number_text(sequence) + "}", accept});
+}
+
+void MqttWorkload::tick() {
+  ++ticks_;
+  stream_client_.poll();
+  for (Actor& actor : actors_) {
+    act(actor);
+  }
+  if (ticks_ % 20 == 0 && stage_.now >= earliest_phase_end_) {
+    if (const std::string reason = unfinished(); reason.empty()) {
+      begin_next_phase();
+    } else if (stage_.now > std::max(faults_end_, earliest_phase_end_) + seconds(60)) {
+      report(reason);
+    }
+  }
+  if (!is_done()) {
+    stage_.agenda.add(stage_.now + milliseconds(10), [this] { tick(); });
+  }
+}
+
+// What keeps the current phase from ending; empty if nothing does.
+std::string MqttWorkload::unfinished() const {
+  if (!stream_client_.is_idle()) {
+    return model_.first_missing("stream") + "; unanswered: " + stream_client_.describe();
+  }
+  for (const Actor& actor : actors_) {
+    const MqttClient& client = actor.client;
+    const std::string& id = client.settings().id;
+    if (actor.role == Role::subscriber && !client.is_subscribed()) {
+      return id + " could not subscribe";
+    }
+    if (phase_ == Phase::publishing && actor.role == Role::publisher &&
+        model_.last_acknowledged(actor.pattern.topic) == 0) {
+      return id + " could not publish";
+    }
+    if (phase_ < Phase::draining) {
+      continue;
+    }
+    if (actor.role == Role::never_returns) {
+      if (client.is_connected() && model_.was_delivered(client.settings().will.topic)) {
+        return id + " is connected, but its will was published";
+      }
+    } else if (!client.is_connected() || client.in_flight() > 0) {
+      return id + (client.is_connected() ? " lacks an acknowledgement" : " could not connect");
+    } else if (actor.role == Role::subscriber && !model_.first_missing(actor.receiver).empty()) {
+      return model_.first_missing(actor.receiver);
+    }
+  }
+  if (phase_ == Phase::reading && !(has_seen_retained_ && has_seen_device_online_)) {
+    return has_seen_retained_ ? "the connected device is not marked online"
+                              : "the retained message is lost";
+  }
+  return {};
+}
+
+void MqttWorkload::begin_next_phase() {
+  if (phase_ == Phase::subscribing) {
+    phase_ = Phase::publishing;
+    earliest_phase_end_ = std::max(faults_end_, stage_.now) + seconds(3);
+    for (const std::string id : {"once-a", "once-b", "once-c"}) {
+      add(Role::never_returns, {.id = id,
+                                .is_persistent = random_.below(2) == 0,
+                                .will = model_.next_message("data/will/" + id, 2, false)});
+    }
+  } else if (phase_ == Phase::publishing) {
+    phase_ = Phase::draining;
+    earliest_phase_end_ = stage_.now + seconds(20);  // long enough for a wrong, late will
+  } else if (phase_ == Phase::draining) {
+    phase_ = Phase::reading;
+    earliest_phase_end_ = stage_.now + seconds(1);
+    disconnect(*std::ranges::find(actors_, Role::observer, &Actor::role), true);
+    if (has_stream_) {
+      read_stream(1);
+    }
+  } else {
+    phase_ = Phase::done;
+    for (const auto& wire : stage_.network.wires()) {
+      if (!wire->ends[0].is_node && wire->ends[0].has_socket) {
+        stage_.network.close_socket(*wire, 0);
+      }
+    }
+  }
+}
+
+void MqttWorkload::act(Actor& actor) {
+  if (actor.wire == nullptr) {
+    connect(actor);
+    return;
+  }
+  read(actor);
+  Wire& wire = *actor.wire;
+  MqttClient& client = actor.client;
+  if (!wire.ends[0].has_socket || wire.to(0).is_at_end() ||
+      stage_.now > actor.heard_at + response_timeout_) {
+    disconnect(actor, true);
+    return;
+  }
+  const bool is_active = phase_ == Phase::publishing && actor.role != Role::never_returns;
+  // Exchanges in progress are the moments at which a lost connection matters most.
+  if (is_active && random_.below(ticks_per_reconnect_) < (client.unsent().empty() ? 1U : 5U)) {
+    disconnect(actor, random_.below(2) == 0);
+    return;
+  }
+  if (is_active && actor.role == Role::publisher && client.is_connected() &&
+      random_.below(40) == 0) {
+    const MqttMessage& pattern = actor.pattern;
+    for (auto left = 1 + random_.below(3); left > 0 && client.in_flight() < publish_window;
+         --left) {
+      const MqttMessage message = model_.next_message(pattern.topic, pattern.qos, pattern.retain);
+      note(actor, " publishes ", message);
+      client.publish(message);
+      ++stage_.result.operations;
+    }
+  }
+  if (client.is_connected() && ticks_ % 100 == 0) {
+    client.ping();
+  }
+  if (!client.unsent().empty()) {
+    client.unsent().erase(0, wire.from(0).send(stage_.now, client.unsent()));
+    stage_.network.arm(wire);
+  }
+}
+
+void MqttWorkload::connect(Actor& actor) {
+  Node& node = nodes_[random_.below(nodes_.size())];
+  if (stage_.now < actor.connect_at || !node.is_listening()) {
+    return;
+  }
+  actor.wire = &connect_workload(stage_, node, ConnectionKind::mqtt);
+  actor.heard_at = stage_.now;
+  actor.client.connect();
+  if (actor.role == Role::observer) {
+    retained_floor_ = model_.last_acknowledged(retained_topic);
+    has_seen_retained_ = has_seen_device_online_ = false;
+  }
+  if (stage_.trace.is_on) {
+    stage_.note(actor.client.settings().id + " opens connection " +
+                number_text(actor.wire->number) + " to node " + number_text(node.number()));
+  }
+}
+
+// A socket that stays open makes the next connection a takeover.
+void MqttWorkload::disconnect(Actor& actor, bool closes_socket) {
+  if (closes_socket && actor.wire->ends[0].has_socket) {
+    stage_.network.close_socket(*actor.wire, 0);
+  }
+  const std::uint64_t longest_pause_ms = random_.below(4) == 0 ? 2000 : 50;
+  actor.connect_at =
+      stage_.now + milliseconds(static_cast<std::int64_t>(random_.below(longest_pause_ms)));
+  if (actor.role == Role::never_returns) {
+    actor.connect_at = Instant::never();
+    if (actor.client.is_connected()) {
+      model_.on_acknowledged(actor.client.settings().will);
+    }
+  }
+  actor.wire = nullptr;
+  actor.client.on_connection_lost();
+}
+
+void MqttWorkload::read(Actor& actor) {
+  Pipe& pipe = actor.wire->to(0);
+  while (actor.wire->ends[0].has_socket && pipe.has_arrived()) {
+    const MqttEvents events = actor.client.receive(pipe.take(pipe.arrived_bytes()));
+    actor.heard_at = stage_.now;
+    stage_.network.on_space(*actor.wire, 1);
+    if (events.has_connected && actor.role == Role::device) {
+      actor.client.publish({status_topic, device_online, 1, true});
+    }
+    for (const MqttMessage& message : events.acknowledged) {
+      note(actor, " has an acknowledgement for ", message);
+      model_.on_acknowledged(message);
+    }
+    for (const MqttMessage& message : events.delivered) {
+      on_delivered(actor, message);
+    }
+    if (!events.violation.empty()) {
+      report(actor.client.settings().id + " " + events.violation);
+    }
+  }
+}
+
+void MqttWorkload::on_delivered(const Actor& actor, const MqttMessage& message) {
+  note(actor, message.retain ? " receives the retained " : " receives ", message);
+  ++stage_.result.messages_read;
+  if (actor.role == Role::observer && message.topic == status_topic) {
+    has_seen_device_online_ = message.number == device_online;
+  } else if (actor.role == Role::observer && message.retain) {
+    has_seen_retained_ = true;
+    if (message.topic != retained_topic || message.number < retained_floor_) {
+      report("the retained " + message.topic + " #" + number_text(message.number) +
+             " is older than the acknowledged #" + number_text(retained_floor_));
+    }
+  } else {
+    report(model_.on_delivered(actor.receiver, message));
+  }
+}
+
+void MqttWorkload::note(const Actor& actor, const char* event, const MqttMessage& message) {
+  if (stage_.trace.is_on) {
+    stage_.note(actor.client.settings().id + event + message.topic + " #" +
+                number_text(message.number));
+  }
+}
+
+void MqttWorkload::report(const std::string& violation) {
+  if (!violation.empty() && !stage_.has_failed()) {
+    stage_.violate("MQTT: " + violation);
+  }
+}
+
+}  // namespace rubus::sim
