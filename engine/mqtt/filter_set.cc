@@ -1,0 +1,157 @@
+#include "engine/mqtt/filter_set.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "engine/base/checksum.h"
+#include "engine/base/text_number.h"
+#include "engine/mqtt/session.h"
+#include "engine/routing/reserved_subjects.h"
+#include "engine/routing/subject.h"
+#include "engine/text/quoted.h"
+
+namespace rubus::mqtt {
+
+namespace {
+
+std::uint64_t filter_bytes(std::string_view text, std::string_view subject,
+                           std::string_view group) {
+  const std::string_view parent = parent_subject(subject);
+  return 96 + Subscription::memory_bytes(subject, group, text) +
+         (parent.empty() ? 0 : Subscription::memory_bytes(parent, group, text));
+}
+
+}  // namespace
+
+Filter* FilterSet::find(std::string_view text) const {
+  const auto found = filters_.find(text);
+  return found == filters_.end() ? nullptr : found->second.get();
+}
+
+bool FilterSet::is_permitted(std::string_view subject, std::string_view group) const {
+  const PermissionSet* const permissions = session_.permissions();
+  const std::string_view parent = parent_subject(subject);
+  return !is_mqtt_internal(subject) &&
+         (permissions == nullptr ||
+          (permissions->may_subscribe(subject, group) &&
+           (parent.empty() || permissions->may_subscribe(parent, group))));
+}
+
+Reason FilterSet::admit(std::string_view text, const ParsedFilter& parsed) {
+  const Limits& limits = step_.options->limits;
+  if (std::cmp_greater(parsed.subject.size() + parsed.group.size(), limits.max_control_line) ||
+      (limits.max_subscription_tokens > 0 &&
+       count_tokens(parsed.subject) > limits.max_subscription_tokens)) {
+    session_.log(LogLevel::error,
+                 "a topic filter exceeds max_control_line or max_subscription_tokens");
+    return Reason::topic_filter_invalid;
+  }
+  if (!is_permitted(parsed.subject, parsed.group)) {
+    session_.log(LogLevel::error, "Subscription Violation - Subject " + in_quotes(parsed.subject));
+    return Reason::not_authorized;
+  }
+  if (size() >= session_.filters_max()) {
+    session_.log(LogLevel::error, "maximum subscriptions exceeded");
+    return Reason::quota_exceeded;
+  }
+  return session_.reserve_memory(filter_bytes(text, parsed.subject, parsed.group), "subscription")
+             ? Reason::success
+             : Reason::quota_exceeded;
+}
+
+Reason FilterSet::put(std::string_view text, const ParsedFilter& parsed,
+                      const FilterOptions& options) {
+  if (Filter* const known = find(text)) {
+    known->options = options;
+    return Reason::success;
+  }
+  if (const Reason refusal = admit(text, parsed); is_failure(refusal)) {
+    return refusal;
+  }
+  const std::string_view subject = parsed.subject;
+  const std::string queue =
+      parsed.group.empty() ? std::string() : parsed.group + "." + number_text(hash_of(subject));
+  auto filter = std::make_unique<Filter>();
+  filter->options = options;
+  filter->begins_with_wildcard = has_wildcard(subject.substr(0, subject.find('.')));
+  const auto subscribe = [&](std::string_view pattern) {
+    Subscription* const made = Subscription::create(&session_, pattern, queue, text);
+    made->filter = filter.get();
+    owned_.append(made);
+    session_.bound_account().insert(made);
+    ++step_.counters.subscriptions;
+    return made;
+  };
+  const std::string_view parent = parent_subject(subject);
+  filter->subscriptions = {subscribe(subject), parent.empty() ? nullptr : subscribe(parent)};
+  mark_denials(*filter);
+  const std::string_view key = filter->text();
+  filters_.emplace(key, std::move(filter));
+  return Reason::success;
+}
+
+bool FilterSet::remove(std::string_view text) {
+  const auto found = filters_.find(text);
+  if (found == filters_.end()) {
+    return false;
+  }
+  const std::unique_ptr<Filter> filter = std::move(found->second);
+  filters_.erase(found);
+  session_.release_memory(filter_bytes(text, filter->subject(), filter->group()));
+  for (Subscription* const subscription : filter->subscriptions) {
+    if (subscription != nullptr) {
+      session_.bound_account().remove(subscription);
+      --step_.counters.subscriptions;
+      owned_.unlink(subscription);
+      Subscription::destroy(subscription);
+    }
+  }
+  return true;
+}
+
+void FilterSet::clear() {
+  while (!filters_.empty()) {
+    remove(filters_.begin()->first);
+  }
+}
+
+void FilterSet::mark_denials(const Filter& filter) const {
+  const PermissionSet* const permissions = session_.permissions();
+  for (Subscription* const subscription : filter.subscriptions) {
+    if (subscription != nullptr) {
+      subscription->filters_denied =
+          permissions != nullptr &&
+          permissions->needs_filter(subscription->subject(), filter.group());
+    }
+  }
+}
+
+std::vector<std::string> FilterSet::recheck() {
+  std::vector<std::string> denied;
+  for (const auto& [text, filter] : filters_) {
+    mark_denials(*filter);
+    if (!is_permitted(filter->subject(), filter->group())) {
+      session_.log(LogLevel::error,
+                   "Subscription Violation - Subject " + in_quotes(filter->subject()));
+      denied.emplace_back(text);
+    }
+  }
+  return denied;
+}
+
+bool FilterSet::may_receive(std::string_view subject) const {
+  const PermissionSet* const permissions = session_.permissions();
+  const auto is_allowed = [&](std::string_view group) {
+    return permissions->may_subscribe(subject, group) &&
+           !permissions->is_delivery_denied(subject, group);
+  };
+  if (permissions == nullptr || is_allowed({})) {
+    return true;
+  }
+  // The shared filters are adjacent: '0' follows '/'.
+  return std::any_of(filters_.lower_bound(std::string_view("$share/")),
+                     filters_.lower_bound(std::string_view("$share0")),
+                     [&](const auto& shared) { return is_allowed(shared.second->group()); });
+}
+
+}  // namespace rubus::mqtt

@@ -1,0 +1,66 @@
+// FilterSet: the topic filters of one connection, as subscriptions in its account.
+//
+// A filter that ends in "/#" has a second subscription for its parent level. A shared filter joins
+// a queue group named after both the share name and the filter, because NATS would merge groups of
+// equal name across subjects.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "engine/base/sorted.h"
+#include "engine/mqtt/packet_decoder.h"
+#include "engine/mqtt/topic.h"
+#include "engine/routing/subscription.h"
+#include "engine/step_context.h"
+
+namespace rubus::mqtt {
+
+class Session;
+
+struct Filter {
+  FilterOptions options;
+  bool begins_with_wildcard = false;
+  std::array<Subscription*, 2> subscriptions{};  // the second may be null
+
+  std::string_view text() const { return subscriptions[0]->sid(); }
+  std::string_view subject() const { return subscriptions[0]->subject(); }
+  std::string_view group() const {
+    const std::string_view queue = subscriptions[0]->queue();
+    return queue.substr(0, queue.find('.'));
+  }
+};
+
+class FilterSet {
+ public:
+  FilterSet(Session& session, StepContext& step, OwnedSubscriptions& owned)
+      : session_(session), step_(step), owned_(owned) {}
+
+  std::size_t size() const { return filters_.size(); }
+  Filter* find(std::string_view text) const;
+  // Adds the filter or replaces its options. Logs a refusal.
+  Reason put(std::string_view text, const ParsedFilter& parsed, const FilterOptions& options);
+  bool remove(std::string_view text);
+  void clear();
+
+  // After a change of permissions: returns the filters that are no longer permitted.
+  std::vector<std::string> recheck();
+  // For stored messages, which may have been queued under other permissions.
+  bool may_receive(std::string_view subject) const;
+
+ private:
+  bool is_permitted(std::string_view subject, std::string_view group) const;
+  Reason admit(std::string_view text, const ParsedFilter& parsed);
+  void mark_denials(const Filter& filter) const;
+
+  Session& session_;
+  StepContext& step_;
+  OwnedSubscriptions& owned_;
+  SortedMap<std::string_view, std::unique_ptr<Filter>> filters_;  // by Filter::text()
+};
+
+}  // namespace rubus::mqtt

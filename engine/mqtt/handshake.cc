@@ -1,0 +1,86 @@
+#include "engine/mqtt/handshake.h"
+
+#include <algorithm>
+
+#include "engine/base/text_number.h"
+#include "engine/text/base64_text.h"
+
+namespace rubus::mqtt {
+
+Handshake::Handshake(const Nonce& entropy, ClientNumber number)
+    : assigned_id_("auto-" + encode_digits(entropy, "0123456789abcdef", 4) + "-" +
+                   number_text(number.value)) {}
+
+MaybeError Handshake::read(const Packet& packet, StepContext& step) {
+  bytes_ = Slice::copy_of(step.pool, packet.body);
+  if (const MaybeError error = decode({packet.first_byte, bytes_.view()}, connect_)) {
+    return error;
+  }
+  if (const MaybeError error = settle_client_id()) {
+    return error;
+  }
+  const MqttOptions& options = step.options->mqtt;
+  connack_.topic_alias_maximum =
+      static_cast<std::uint16_t>(std::clamp<std::int64_t>(options.max_topic_alias, 0, 0xFFFF));
+  connect_.limits.topic_alias_maximum =
+      std::min(connect_.limits.topic_alias_maximum, connack_.topic_alias_maximum);
+  return overload.has_value() ? overload : settle_keep_alive(options.max_keepalive);
+}
+
+MaybeError Handshake::settle_client_id() {
+  if (connect_.client_id.size() > client_id_bytes_max) {
+    return Error{Reason::client_identifier_not_valid,
+                 "the client identifier is longer than 1,024 bytes"};
+  }
+  if (!connect_.client_id.empty()) {
+    return std::nullopt;
+  }
+  const Version version = connect_.limits.version;
+  if (version == Version::v3_1 || (version == Version::v3_1_1 && !connect_.clean_start)) {
+    return Error{Reason::client_identifier_not_valid,
+                 "an empty client identifier needs MQTT 5, or 3.1.1 with a clean session"};
+  }
+  connect_.client_id = connack_.assigned_client_id = assigned_id_;
+  return std::nullopt;
+}
+
+MaybeError Handshake::settle_keep_alive(Duration maximum) {
+  const auto limit = static_cast<std::uint16_t>(
+      std::clamp<std::int64_t>(maximum.nanoseconds / seconds(1).nanoseconds, 1, 0xFFFF));
+  if (maximum <= Duration() || (connect_.keep_alive != 0 && connect_.keep_alive <= limit)) {
+    return std::nullopt;
+  }
+  // MQTT 3 cannot tell the client another interval. Mosquitto refuses with the same code.
+  if (!connect_.limits.is_v5()) {
+    return Error{Reason::client_identifier_not_valid,
+                 "the keep-alive is 0 or exceeds max_keepalive"};
+  }
+  connack_.keep_alive = connect_.keep_alive = limit;
+  return std::nullopt;
+}
+
+Credentials Handshake::credentials(const Authorization& authorization) const {
+  Credentials given;
+  given.username = connect_.username;
+  given.password = connect_.password;
+  if (!authorization.token.empty()) {
+    given.token = connect_.password;
+  }
+  return given;
+}
+
+SessionRequest Handshake::session_request() const {
+  SessionRequest request;
+  request.client_id = connect_.client_id;
+  request.clean_start = connect_.clean_start;
+  request.is_version_5 = connect_.limits.is_v5();
+  request.expiry = request.is_version_5 || connect_.clean_start ? connect_.session_expiry
+                                                                : session_never_expires;
+  request.receive_maximum = connect_.limits.receive_maximum;
+  if (connect_.will.has_value()) {
+    request.will_delay = connect_.will->properties.number(PropertyId::will_delay).value_or(0);
+  }
+  return request;
+}
+
+}  // namespace rubus::mqtt

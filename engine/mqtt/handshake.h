@@ -1,0 +1,42 @@
+// Handshake: a CONNECT packet and the server's decisions about it, kept until CONNACK.
+#pragma once
+
+#include <string>
+
+#include "engine/auth/login.h"
+#include "engine/mqtt/packet_decoder.h"
+#include "engine/mqtt/packet_encoder.h"
+#include "engine/mqtt_state/session_link.h"
+#include "engine/step_context.h"
+
+namespace rubus::mqtt {
+
+class Handshake {
+ public:
+  // Five strings of the largest size, and properties.
+  static constexpr std::size_t connect_bytes_max = 6 * 65'536UL;
+  static constexpr std::size_t client_id_bytes_max = 1024;
+
+  Handshake(const Nonce& entropy, ClientNumber number);
+
+  MaybeError read(const Packet& packet, StepContext& step);
+  // With the client identifier, keep-alive and alias maximum that the server has settled on.
+  const Connect& connect() const { return connect_; }
+  const Connack& connack() const { return connack_; }
+  Credentials credentials(const Authorization& authorization) const;
+  // Without the will's message.
+  SessionRequest session_request() const;
+
+  MaybeError overload;  // found at accept, and reported once the client's version is known
+
+ private:
+  MaybeError settle_client_id();
+  MaybeError settle_keep_alive(Duration maximum);
+
+  std::string assigned_id_;
+  Slice bytes_;
+  Connect connect_;
+  Connack connack_;
+};
+
+}  // namespace rubus::mqtt

@@ -1,0 +1,98 @@
+#include "engine/mqtt/live_delivery.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "engine/mqtt/message_headers.h"
+#include "engine/mqtt/session.h"
+
+namespace rubus::mqtt {
+
+bool LiveDelivery::offer(Subscription& subscription, const PublishCommand& publish, bool is_own) {
+  const Filter& filter = *subscription.filter;
+  const FilterOptions& options = filter.options;
+  if ((is_own && options.no_local) ||
+      (filter.begins_with_wildcard && publish.subject.starts_with('$')) ||
+      (subscription.filters_denied &&
+       session_.permissions()->is_delivery_denied(publish.subject, filter.group()))) {
+    return false;
+  }
+  if (subscription.is_queue() && session_.link().is_delivered_by_state(publish)) {
+    return true;
+  }
+  ++subscription.delivered;
+  if (!subscription.is_queue() && session_.subscriptions() > 1) {
+    collect(options, publish);
+    return true;
+  }
+  if (session_.has_queued_messages()) [[unlikely]] {
+    delivery_.finish_later(session_);
+  }
+  return send(publish, options, std::span(&options.identifier, options.identifier == 0 ? 0U : 1U));
+}
+
+void LiveDelivery::collect(const FilterOptions& options, const PublishCommand& publish) {
+  if (collected_ == nullptr) {
+    collected_ = std::make_unique<Collected>();
+  }
+  Collected& merged = *collected_;
+  if (is_collecting_ && merged.subject != publish.subject) {
+    finish();
+  }
+  if (!std::exchange(is_collecting_, true)) {
+    delivery_.finish_later(session_);
+    merged.publish = publish;
+    merged.publish.subject = merged.subject.assign(publish.subject);
+    merged.publish.reply = merged.reply.assign(publish.reply);
+    if (publish.source != nullptr) {
+      merged.source = *publish.source;
+      merged.publish.source = &merged.source;
+    }
+    merged.options = {};
+    merged.identifiers.clear();
+  }
+  merged.options.qos = std::max(merged.options.qos, options.qos);
+  merged.options.retain_as_published =
+      merged.options.retain_as_published || options.retain_as_published;
+  if (options.identifier != 0) {
+    merged.identifiers.push_back(options.identifier);
+  }
+}
+
+void LiveDelivery::finish() {
+  constexpr std::size_t kept_text_bytes = 256;
+  if (!std::exchange(is_collecting_, false)) {
+    return;
+  }
+  Collected& merged = *collected_;
+  if (!session_.is_closing()) {
+    send(merged.publish, merged.options, merged.identifiers);
+  }
+  merged.source = {};
+  if (merged.subject.size() + merged.reply.size() > kept_text_bytes) {
+    std::string().swap(merged.subject);
+    std::string().swap(merged.reply);
+  }
+}
+
+bool LiveDelivery::send(const PublishCommand& publish, const FilterOptions& options,
+                        std::span<const std::uint32_t> identifiers) {
+  if (session_.is_persistent() && options.qos > 0 &&
+      session_.link().is_delivered_by_state(publish)) {
+    return true;
+  }
+  const std::string_view headers = publish.body.substr(0, publish.header_size);
+  const MessageFlags flags = read_flags(headers);
+  const std::uint8_t qos =
+      session_.is_persistent() ? std::uint8_t{0} : std::min(flags.qos, options.qos);
+  const std::string_view payload =
+      publish.body.substr(publish.header_size, publish.total_size - publish.header_size);
+  return session_.send_message({{publish.subject, publish.reply, headers, payload, qos,
+                                 flags.retain && options.retain_as_published, flags.expiry},
+                                identifiers,
+                                0,
+                                false},
+                               publish.source);
+}
+
+}  // namespace rubus::mqtt

@@ -1,0 +1,42 @@
+// Workspace: the counters and scratch buffers that all MQTT connections of a server share.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <string>
+
+#include "engine/step_context.h"
+
+namespace rubus::mqtt {
+
+struct Statistics {
+  std::uint64_t connections = 0;  // that received a successful CONNACK and are open
+  std::uint64_t refused_connections = 0;
+  std::uint64_t invalid_packets = 0;
+  std::array<std::uint64_t, 3> received{};  // by QoS
+  std::array<std::uint64_t, 3> sent{};
+  std::uint64_t refused_publishes = 0;
+  std::uint64_t skipped_too_large = 0;
+  std::uint64_t skipped_expired = 0;
+  std::uint64_t skipped_invalid_topic = 0;
+};
+
+struct Workspace {
+  explicit Workspace(StepContext& step) { step.mqtt_workspace = this; }
+  Workspace(const Workspace&) = delete;
+  Workspace& operator=(const Workspace&) = delete;
+
+  Statistics statistics;
+  // Of the message being published.
+  std::string subject;
+  std::string mapped_subject;
+  std::string reply;
+  std::string headers;
+  std::string line_tail;
+  // Of the message being delivered.
+  std::string topic;
+  std::string response_topic;
+  std::string properties;
+};
+
+}  // namespace rubus::mqtt
