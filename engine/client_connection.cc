@@ -144,6 +144,26 @@ void ClientConnection::finish_close(CloseReason reason, bool after_flush) {
   context_.step.output->closes.push_back({wire_.id(), after_flush, reason});
 }
 
+ConnectionRecord ClientConnection::common_record(const std::shared_ptr<const TlsFacts>& tls) const {
+  ConnectionRecord shown;
+  shown.number = number_;
+  shown.remote = remote_;
+  shown.start = start_;
+  shown.last_activity = last_activity_;
+  shown.round_trip = wire_.keepalive.round_trip();
+  shown.pending_bytes = wire_.outbound().size();
+  shown.traffic = wire_.traffic;
+  shown.subscriptions = subscriptions();
+  shown.stalls = stalls_;
+  shown.account = account_ == nullptr ? std::string() : account_->name();
+  if (tls != nullptr) {
+    shown.tls_version = tls->version;
+    shown.tls_cipher = tls->cipher;
+    shown.tls_facts = tls;
+  }
+  return shown;
+}
+
 bool ClientConnection::exceeds_max_connections() const {
   return context_.step.counters.connections > connections_max(*context_.step.options);
 }

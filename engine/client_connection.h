@@ -108,6 +108,7 @@ class ClientConnection {
   void on_write_timer();
   // Tells the shell whether to read on. `missing`: bytes that a partly received message lacks.
   void settle_intake(bool is_waiting, std::size_t missing);
+  ConnectionRecord common_record(const std::shared_ptr<const TlsFacts>& tls) const;
   void finish_close(CloseReason reason, bool after_flush);
   bool traces() const { return context_.step.options->trace.trace; }
 

@@ -2,6 +2,7 @@
 // session must define every one of them.
 #include "engine/client/client_session.h"
 #include "engine/client_connection.h"
+#include "engine/mqtt/session.h"
 
 namespace rubus {
 
@@ -9,11 +10,17 @@ namespace {
 
 template <class Use>
 auto dispatch(ClientConnection& client, const Use& use) {
+  if (client.protocol() == ClientProtocol::mqtt) {
+    return use(static_cast<mqtt::Session&>(client));
+  }
   return use(static_cast<ClientSession&>(client));
 }
 
 template <class Use>
 auto dispatch(const ClientConnection& client, const Use& use) {
+  if (client.protocol() == ClientProtocol::mqtt) {
+    return use(static_cast<const mqtt::Session&>(client));
+  }
   return use(static_cast<const ClientSession&>(client));
 }
 
@@ -21,6 +28,9 @@ auto dispatch(const ClientConnection& client, const Use& use) {
 
 OwnedClient make_client(SessionContext& context, const ConnectionOpened& opened,
                         ClientNumber number) {
+  if (opened.kind == ConnectionKind::mqtt) {
+    return OwnedClient(std::make_unique<mqtt::Session>(context, opened, number).release());
+  }
   return OwnedClient(std::make_unique<ClientSession>(context, opened, number).release());
 }
 

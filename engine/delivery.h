@@ -43,6 +43,7 @@ struct FanOutState {
   std::vector<std::string_view> queues;  // those that a peer lists, sorted if they are many
   std::vector<Imported> imported;        // for leaf nodes
   std::vector<Subscription*> expired;    // had their last message
+  std::vector<ClientConnection*> unfinished;  // see Delivery::finish_later()
 };
 
 class Delivery {
@@ -82,6 +83,8 @@ class Delivery {
 
   // The subscription had its last message: it is dropped when the present fan-out is over.
   void expire(Subscription& subscription) { state_.expired.push_back(&subscription); }
+  // Calls an MQTT session's finish_delivery() once all subscriptions have been offered the message.
+  void finish_later(ClientConnection& session) { state_.unfinished.push_back(&session); }
 
   // What services of other accounts are told of who asks: the server that took the request in, and
   // the asker, in full if the import shares that.

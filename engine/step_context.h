@@ -29,6 +29,9 @@ namespace rubus {
 
 class FlowControl;
 class Observer;
+namespace mqtt {
+struct Workspace;
+}
 
 struct StepContext {
   StepContext(const Options& first, std::uint64_t seed, WallTime started_at, BlockPool& blocks)
@@ -45,8 +48,9 @@ struct StepContext {
   std::shared_ptr<const Options> options;
   BlockPool& pool;
   MemoryBudget memory{pool};
-  FlowControl* flow = nullptr;         // owned by the engine
-  const Observer* observer = nullptr;  // owned by the engine
+  FlowControl* flow = nullptr;                // owned by the engine
+  const Observer* observer = nullptr;         // owned by the engine
+  mqtt::Workspace* mqtt_workspace = nullptr;  // owned by the engine
   WallTime started;
   Instant now;
   WallTime wall;

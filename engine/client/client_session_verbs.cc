@@ -3,6 +3,7 @@
 
 #include "engine/base/text_number.h"
 #include "engine/client/client_session.h"
+#include "engine/routing/reserved_subjects.h"
 #include "engine/routing/subject.h"
 #include "engine/text/quoted.h"
 #include "engine/tracer.h"
@@ -11,23 +12,6 @@
 namespace rubus {
 
 namespace {
-
-bool begins_with(std::string_view text, std::string_view prefix) {
-  return text.substr(0, prefix.size()) == prefix;
-}
-
-bool is_reserved_reply(std::string_view reply) {
-  return begins_with(reply, "_R_.") || begins_with(reply, "$JS.ACK.") ||
-         begins_with(reply, "_GR_.") || begins_with(reply, "$GR.");
-}
-
-bool is_reserved_subject(std::string_view subject, const Account& account) {
-  if (subject.empty() || (subject[0] != '$' && subject[0] != '_')) {
-    return false;
-  }
-  return begins_with(subject, "_GR_.") || begins_with(subject, "$GR.") ||
-         (begins_with(subject, "$NRG.") && !account.is_system());
-}
 
 char* put(char* place, std::string_view text) {
   std::memcpy(place, text.data(), text.size());
@@ -237,7 +221,7 @@ bool ClientSession::publish_traced(const PublishCommand& written) {
   source.trace = trace;
   last_route_ = {};
   if (trace != nullptr &&
-      (is_reserved_subject(trace->destination, *account_) ||
+      (is_reserved_subject(trace->destination, account_->is_system()) ||
        (permissions_ != nullptr && !permissions_->may_publish(trace->destination)))) {
     report_publish_violation(trace->destination);
     return true;
@@ -312,11 +296,11 @@ const PublishCommand& ClientSession::mapped_publish(const PublishCommand& writte
     // A reserved subject is refused whatever the permissions say.
     last_route_.entry = nullptr;
     last_route_.is_judged = true;
-    last_route_.allowed = !is_reserved_subject(publish.subject, *account_) &&
+    last_route_.allowed = !is_reserved_subject(publish.subject, account_->is_system()) &&
                           (permissions_ == nullptr || permissions_->may_publish(publish.subject));
   }
   if (!last_route_.allowed) [[unlikely]] {
-    const bool is_response = !is_reserved_subject(publish.subject, *account_) &&
+    const bool is_response = !is_reserved_subject(publish.subject, account_->is_system()) &&
                              permissions_ != nullptr &&
                              permissions_->may_respond(publish.subject, context_.step.now);
     if (!is_response) {

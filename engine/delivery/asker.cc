@@ -34,7 +34,7 @@ void Delivery::tell_asker(const MessageSource& source, bool in_full, RequestInfo
     info.lang = record.lang;
     info.version = record.version;
     info.kind = "Client";
-    info.client_type = "nats";
+    info.client_type = record.client_type();
   } else if (source.peer != nullptr) {
     info.start = source.peer->started();
     info.host = host_text(source.peer->remote());

@@ -7,6 +7,7 @@
 #include "engine/delivery.h"
 #include "engine/delivery/stored_subject.h"
 #include "engine/delivery/traced_delivery.h"
+#include "engine/mqtt/session.h"
 #include "engine/peer/peer_link.h"
 #include "engine/peer/route_backlog.h"
 #include "engine/routing/inbox_service.h"
@@ -115,7 +116,7 @@ bool offer(const FanOut& fan, Subscription& subscription) {
   if (to.protocol() == ClientProtocol::nats) [[likely]] {
     return static_cast<ClientSession&>(to).deliver(subscription, fan.shown, fan.source.client);
   }
-  return to.deliver(subscription, fan.shown, fan.source.client);
+  return static_cast<mqtt::Session&>(to).deliver(subscription, fan.shown, fan.source.client);
 }
 
 [[gnu::noinline]] bool offer_traced(const FanOut& fan, Subscription& subscription) {
@@ -343,6 +344,17 @@ bool send_over_links(const FanOut& fan) {
   fan.state.imported.clear();
 }
 
+[[gnu::noinline]] void finish_mqtt_deliveries(const FanOut& fan) {
+  ClientConnection* const from = fan.source.client;
+  for (ClientConnection* const to : fan.state.unfinished) {
+    const bool is_behind = static_cast<mqtt::Session*>(to)->finish_delivery();
+    if (is_behind && from != nullptr && from != to && fan.step.options->fast_producer_stall) {
+      from->request_stall(false);
+    }
+  }
+  fan.state.unfinished.clear();
+}
+
 }  // namespace
 
 bool Delivery::fan_out(Account& account, const MessageSource& source, const PublishCommand& publish,
@@ -381,6 +393,9 @@ bool Delivery::fan_out_as(Account& account, const MessageSource& source,
     if (is_timed_reply(publish.subject)) [[unlikely]] {
       latency->on_remote_response(account, source, publish.subject);
     }
+  }
+  if (!fan.state.unfinished.empty()) [[unlikely]] {
+    finish_mqtt_deliveries(fan);
   }
   if (!fan.state.imported.empty()) [[unlikely]] {
     send_imported(fan);

@@ -7,7 +7,8 @@ namespace rubus {
 namespace {
 
 std::uint64_t closed_record_bytes(const ConnectionRecord& record) {
-  return 512 + record.name.size() + record.lang.size() + record.version.size() + record.user.size();
+  return 512 + record.name.size() + record.lang.size() + record.version.size() +
+         record.user.size() + record.mqtt_client.size();
 }
 
 }  // namespace

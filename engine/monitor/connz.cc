@@ -141,17 +141,21 @@ bool wants(const ListedConnection& connection, std::string_view subject) {
 
 void filter(std::vector<ListedConnection>& listed, const Asked& asked) {
   const auto is_unwanted = [&asked](const ListedConnection& connection) {
-    if (!asked.mqtt_client.empty() || (asked.cid > 0 && connection.number.value != asked.cid)) {
-      return true;  // no connection here speaks MQTT
+    if (asked.cid > 0 && connection.number.value != asked.cid) {
+      return true;
     }
     if (!asked.subject.empty() && !wants(connection, asked.subject)) {
       return true;
     }
-    if (asked.user.empty()) {
+    if (asked.user.empty() && asked.mqtt_client.empty()) {
       return false;
     }
-    return connection.record != nullptr ? connection.record->user != asked.user
-                                        : connection.session->record().user != asked.user;
+    const auto differs = [&asked](const ConnectionRecord& record) {
+      return (!asked.user.empty() && record.user != asked.user) ||
+             (!asked.mqtt_client.empty() && record.mqtt_client != asked.mqtt_client);
+    };
+    return connection.record != nullptr ? differs(*connection.record)
+                                        : differs(connection.session->record());
   };
   listed.erase(std::remove_if(listed.begin(), listed.end(), is_unwanted), listed.end());
 }
@@ -201,7 +205,7 @@ void write_connection(JsonWriter& json, const ListedConnection& connection,
   json.begin_object({});
   json.number("cid", record.number.value);
   json.text("kind", record.is_leaf ? "Leafnode" : "Client");
-  json.text_if_set("type", record.is_leaf ? "" : "nats");
+  json.text_if_set("type", record.client_type());
   json.text("ip", host_text(record.remote));
   json.number("port", std::uint64_t{record.remote.port});
   json.text("start", go_time_text(record.start));
@@ -217,6 +221,8 @@ void write_connection(JsonWriter& json, const ListedConnection& connection,
   json.text_if_set("name", record.name);
   json.text_if_set("lang", record.lang);
   json.text_if_set("version", record.version);
+  json.text_if_set("mqtt_client", record.mqtt_client);
+  json.number_if_set("mqtt_version", std::uint64_t{record.mqtt_version});
   json.text_if_set("tls_version", record.tls_version);
   json.text_if_set("tls_cipher_suite", record.tls_cipher);
   if (asked.auth && !is_closed && record.tls_facts != nullptr) {

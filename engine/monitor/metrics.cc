@@ -89,7 +89,7 @@ void add_connection(Families& families, std::string_view server_id, const Connec
       {"server_id", server_id},
       {"tls_cipher_suite", record.tls_cipher},
       {"tls_version", record.tls_version},
-      {"type", record.is_leaf ? "" : "nats"},
+      {"type", record.client_type()},
       {"version", record.version},
   }};
   add_sums(families, labels, record);

@@ -5,6 +5,7 @@
 #include "engine/base/text_number.h"
 #include "engine/monitor/metrics.h"
 #include "engine/monitor/snapshot.h"
+#include "engine/mqtt/workspace.h"
 
 namespace rubus {
 
@@ -40,6 +41,37 @@ void add_route(MetricsText& metrics, std::string_view server_id, const RouteReco
               labels,
               go_fraction_text(static_cast<std::uint64_t>(route.connection.round_trip.nanoseconds),
                                1'000'000'000));
+}
+
+void add_mqtt_connections(MetricsText& metrics, std::string_view server_id,
+                          const mqtt::Statistics& counts) {
+  const std::array<MetricLabel, 1> labels = {{{"server_id", server_id}}};
+  metrics.add("rubus_mqtt_connections", MetricKind::gauge, "Connected MQTT clients.", labels,
+              counts.connections);
+  metrics.add("rubus_mqtt_refused_connections_total", MetricKind::counter,
+              "MQTT CONNECT packets that were refused.", labels, counts.refused_connections);
+  metrics.add("rubus_mqtt_invalid_packets_total", MetricKind::counter,
+              "MQTT connections closed for a malformed packet or a protocol error.", labels,
+              counts.invalid_packets);
+  metrics.add("rubus_mqtt_refused_publishes_total", MetricKind::counter,
+              "MQTT messages that were not permitted or could not be stored.", labels,
+              counts.refused_publishes);
+  for (std::size_t qos = 0; qos < counts.sent.size(); ++qos) {
+    const std::string level = number_text(qos);
+    const std::array<MetricLabel, 2> by_qos = {{{"qos", level}, {"server_id", server_id}}};
+    metrics.add("rubus_mqtt_received_messages_total", MetricKind::counter,
+                "PUBLISH packets from MQTT clients.", by_qos, counts.received[qos]);
+    metrics.add("rubus_mqtt_sent_messages_total", MetricKind::counter,
+                "PUBLISH packets to MQTT clients.", by_qos, counts.sent[qos]);
+  }
+  const auto add_skipped = [&](std::string_view reason, std::uint64_t count) {
+    const std::array<MetricLabel, 2> by_reason = {{{"reason", reason}, {"server_id", server_id}}};
+    metrics.add("rubus_mqtt_skipped_messages_total", MetricKind::counter,
+                "Messages that a connected MQTT client could not receive.", by_reason, count);
+  };
+  add_skipped("expired", counts.skipped_expired);
+  add_skipped("invalid_topic", counts.skipped_invalid_topic);
+  add_skipped("too_large", counts.skipped_too_large);
 }
 
 // Which configuration is in force, since when, and whether a newer one was refused.
@@ -99,6 +131,9 @@ void add_own_metrics(MetricsText& metrics, const MonitorFacts& facts, std::strin
   metrics.add("rubus_build_info", MetricKind::gauge, "Always 1; the labels identify the build.",
               build, std::uint64_t{1});
   add_configuration(metrics, server_id, facts);
+  if (context.options->mqtt_listener.enabled) {
+    add_mqtt_connections(metrics, server_id, context.mqtt_workspace->statistics);
+  }
   add_shard(metrics, server_id, context.options->shard.index, context.counters);
   for (const std::shared_ptr<const ShardSnapshot>& other : facts.others) {
     add_shard(metrics, server_id, other->shard, other->counters);

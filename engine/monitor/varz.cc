@@ -120,6 +120,27 @@ void write_websocket(JsonWriter& json, const WebSocketOptions& websocket) {
   json.end_object();
 }
 
+void write_mqtt(JsonWriter& json, const ListenerOptions& listener, const MqttOptions& settings) {
+  json.begin_object("mqtt");
+  if (listener.enabled) {
+    json.text_if_set("host", listener.host);
+    json.number_if_set("port", std::uint64_t{listener.port});
+    json.text_if_set("no_auth_user", listener.no_auth_user);
+    write_seconds_if_set(json, "auth_timeout", listener.authentication_timeout);
+    json.truth_if_set("tls_map", listener.tls.map);
+    if (listener.tls.policy != TlsPolicy::off) {
+      write_seconds_if_set(json, "tls_timeout", listener.tls.timeout);
+    }
+    json.number_if_set("max_keepalive", settings.max_keepalive.nanoseconds);
+    json.number("max_ack_pending", settings.max_ack_pending);
+    json.number("max_topic_alias", settings.max_topic_alias);
+    json.number("max_queued_messages", settings.max_queued_messages);
+    json.number("max_queued_bytes", settings.max_queued_bytes);
+    json.number("max_retained_messages", settings.max_retained_messages);
+  }
+  json.end_object();
+}
+
 void write_limits(JsonWriter& json, const MonitorFacts& facts) {
   const Options& options = *facts.context.options;
   const Limits& limits = options.limits;
@@ -141,7 +162,7 @@ void write_limits(JsonWriter& json, const MonitorFacts& facts) {
   write_cluster(json, options.cluster);
   json.empty_object("gateway");
   write_leaf(json, options.leaf);
-  json.empty_object("mqtt");
+  write_mqtt(json, options.mqtt_listener, options.mqtt);
   write_websocket(json, options.websocket);
   write_jetstream(json, facts.jetstream, options.jetstream, MetaForm::document);
   json.literal("tls_timeout", seconds_text(options.tls.timeout));

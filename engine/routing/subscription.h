@@ -18,6 +18,9 @@ class ClientConnection;
 class PeerLink;
 struct Service;
 struct Shadow;
+namespace mqtt {
+struct Filter;
+}
 
 enum class SubscriptionKind : std::uint8_t { client, shadow, peer, service };
 
@@ -27,9 +30,10 @@ using OriginNumber = std::uint32_t;
 struct Subscription {
   ClientConnection* session = nullptr;  // of kinds client and shadow
   union {
-    PeerLink* peer = nullptr;  // of kind peer
-    const Service* service;    // of kind service
-    const Shadow* shadow;      // of kind shadow
+    PeerLink* peer = nullptr;    // of kind peer
+    const Service* service;      // of kind service
+    const Shadow* shadow;        // of kind shadow
+    const mqtt::Filter* filter;  // of kind client, if the client speaks MQTT
   };
   Shadow* shadows = nullptr;           // of kinds client and peer: what it wants by way of imports
   Subscription* owner_next = nullptr;  // order of SUB within the owner

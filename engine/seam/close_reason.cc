@@ -54,6 +54,12 @@ std::string_view close_reason_text(CloseReason reason) {
       return "Authentication Expired";
     case CloseReason::no_responders_requires_headers:
       return "No Responders Requires Headers";
+    case CloseReason::session_taken_over:
+      return "Duplicate Client ID";
+    case CloseReason::quota_exceeded:
+      return "Quota Exceeded";
+    case CloseReason::service_unavailable:
+      return "Service Unavailable";
   }
   ensure(false, "every close reason has a text");
   return {};

@@ -46,6 +46,9 @@ enum class CloseReason : std::uint8_t {
   no_responders_requires_headers,
   kicked,
   credentials_revoked,
+  session_taken_over,
+  quota_exceeded,
+  service_unavailable,
 };
 struct TlsFacts;
 
@@ -201,6 +204,12 @@ struct ConnectionRecord {
   std::string mqtt_client;              // the client identifier
   std::shared_ptr<const JwtFacts> jwt;  // null: it did not log in with a JWT
 
+  std::string_view client_type() const {
+    if (is_leaf) {
+      return {};
+    }
+    return mqtt_version != 0 ? "mqtt" : (is_websocket ? "websocket" : "nats");
+  }
   bool is_closed() const { return stop.nanoseconds != 0; }
 };
 

@@ -131,7 +131,8 @@ std::string SystemServices::client_event(std::string_view type, const Connection
   }
   json.text_if_set("name_tag", record.is_leaf ? std::string_view(record.account) : account);
   json.text("kind", record.is_leaf ? "Leafnode" : "Client");
-  json.text_if_set("client_type", record.is_leaf ? "" : "nats");
+  json.text_if_set("client_type", record.client_type());
+  json.text_if_set("client_id", record.mqtt_client);
   json.end_object();
   if (is_end) {
     // As the client sees it: what it sent and received.

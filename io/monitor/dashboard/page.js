@@ -242,9 +242,12 @@ function takeConnections(connz) {
   total = Math.max(number(connz.total) - leafs, open.length);
   connections = open.map(item => {
     const pending = number(item.pending_bytes);
-    return {key: number(item.cid), cid: number(item.cid), name: text(item.name), pending,
+    return {key: number(item.cid), cid: number(item.cid), pending,
+      name: text(item.name) || text(item.mqtt_client),
       about: [text(item.ip) + ':' + number(item.port), (text(item.lang) + ' ' +
-        text(item.version)).trim(), item.tls_version ? 'TLS' : ''].filter(Boolean).join(' · '),
+        text(item.version)).trim(), item.type === 'websocket' ? 'WebSocket' : '',
+      {3: 'MQTT 3.1', 4: 'MQTT 3.1.1', 5: 'MQTT 5'}[number(item.mqtt_version)],
+      item.tls_version ? 'TLS' : ''].filter(Boolean).join(' · '),
       account: text(item.account), user: text(item.authorized_user), rtt: roundTrip(item.rtt),
       delay: seconds(item.rtt), subs: number(item.subscriptions), idle: seconds(item.idle),
       rates: rates.get(number(item.cid)),
@@ -423,7 +426,7 @@ async function askSlow() {
   const closed = await ask('connz?state=closed&sort=stop&auth=1&limit=64');
   slow.events = list(closed?.connections)
     .filter(item => text(item.reason).startsWith('Slow Consumer'))
-    .map(item => ({name: text(item.name) || 'Connection ' + number(item.cid),
+    .map(item => ({name: text(item.name || item.mqtt_client) || 'Connection ' + number(item.cid),
       time: Date.parse(item.stop) / 1000, reason: /Pending/.test(item.reason)
         ? 'too much was waiting for it' : 'it did not read in time'}));
 }
