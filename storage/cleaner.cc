@@ -131,8 +131,9 @@ bool Cleaner::keep_wanted() {
 
 void Cleaner::keep_record(const RecordWalk& walk) {
   const Record& record = walk.record();
+  const bool is_part = record.kind == RecordKind::part || record.kind == RecordKind::dropped;
   if (record.kind == RecordKind::drop_log || record.kind == RecordKind::cut ||
-      record.kind == RecordKind::freed || (record.kind == RecordKind::part && record.size == 0)) {
+      record.kind == RecordKind::freed || (is_part && record.size == 0)) {
     keep_tombstone(walk);
     return;
   }
@@ -153,7 +154,7 @@ void Cleaner::keep_record(const RecordWalk& walk) {
     }
   } else if (record.kind == RecordKind::pack) {
     keep_pack(*log, walk);
-  } else if (record.kind == RecordKind::part || record.kind == RecordKind::dropped) {
+  } else if (is_part) {
     keep_part(*log, walk);
   } else if (record.kind == RecordKind::commit && log->commit == walk.place()) {
     scribe_.commit(record.log, log->checkpoint, 0);
@@ -222,7 +223,8 @@ void Cleaner::keep_tombstone(const RecordWalk& walk) {
     }
   } else if (record.kind == RecordKind::drop_log) {
     scribe_.append(record, {});
-  } else if (log != nullptr && !log->parts.contains(record.index)) {
+  } else if (log != nullptr && !(record.kind == RecordKind::part ? log->parts : log->dropped_chunks)
+                                    .contains(record.index)) {
     save_again(*log, record, {});
   }
   ledger_.forget_tombstone(walk.place());

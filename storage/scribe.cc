@@ -200,7 +200,8 @@ void Scribe::say_erasures(Log& log, std::uint64_t id) {
 // Why the vote: once all this is said, the next start finds nothing missing.
 void Scribe::begin_repair(Log& log, std::uint64_t id) {
   const std::unique_ptr<SharedLog::Loss> loss = std::move(log.shared->loss);
-  const std::size_t records = 3 + log.parts.size() + loss->numbers.ranges().size();
+  const std::size_t records =
+      3 + log.parts.size() + log.dropped_chunks.size() + loss->numbers.ranges().size();
   journal_.keep_together(static_cast<std::uint32_t>(records * head_bytes));
   keep_vote(log.shared->vote);
   if (loss->is_state_gone) {
@@ -208,14 +209,19 @@ void Scribe::begin_repair(Log& log, std::uint64_t id) {
     part.kind = RecordKind::part;
     part.log = id;
     part.sequence = next_save();
-    std::vector<std::uint64_t> keys;
-    for (const auto& [key, place] : log.parts) {
-      keys.push_back(key);
-    }
-    for (const std::uint64_t key : keys) {
+    log.parts_sum = 0;  // the commit's sum may include parts that are missing
+    for (const auto& [key, place] : Log::Parts(log.parts)) {
+      log.parts_sum += Ledger::sum_of(key, place);
       part.index = key;
       append(part, {});
     }
+    // A corrupt chunk that stayed would make every later checkpoint corrupt.
+    part.kind = RecordKind::dropped;
+    for (const auto& [key, place] : Log::Parts(log.dropped_chunks)) {
+      part.index = key;
+      append(part, {});
+    }
+    log.shared->has_stale_chunks = true;
     commit(id, 0, part.sequence);
   }
   log.shared->entries.cut(loss->proven);

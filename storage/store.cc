@@ -205,6 +205,12 @@ void Store::perform(const StoreWishes& wishes, Events& events) {
   }
 }
 
+void Store::perform_atomically(const StoreWishes& wishes, Events& events) {
+  journal_.hold_frame(true);
+  perform(wishes, events);
+  journal_.hold_frame(false);
+}
+
 void Store::perform_in_memory(const StoreWishes& wishes, Events& events) {
   for (const StoreWish& wish : wishes.list) {
     const auto* const open = std::get_if<OpenLog>(&wish);

@@ -66,6 +66,8 @@ class Store {
   void on(const DiskDone& answer, std::vector<StoreEvent>& events);
   // Some answers are there at once. Does not clear the wishes.
   void perform(const StoreWishes& wishes, std::vector<StoreEvent>& events);
+  // Writes all of their records in one frame, whatever its size.
+  void perform_atomically(const StoreWishes& wishes, std::vector<StoreEvent>& events);
   void finish_step(Instant now, std::vector<DiskOp>& disk);
   Instant wake_at() const;
 

@@ -14,6 +14,7 @@ Log& Store::shared_log_of(LogId id) {
 void Store::repair_if_damaged(Log& log, LogId id) {
   if (log.shared != nullptr && log.shared->loss != nullptr) {
     scribe_.begin_repair(log, id.value);
+    cleaner_.look_again();
   }
 }
 
@@ -32,6 +33,7 @@ void Store::carry_out(const DropSuffix& wish, const StoreWishes& /*all*/, Events
   log.shared->is_cut = true;
   if (wish.after < log.last_index) {
     scribe_.cut(log, wish.log.value, wish.after);
+    cleaner_.look_again();  // the removed entries no longer hold their segments
   }
   log.shared->is_ahead = wish.after > log.last_index;
   log.last_index = wish.after;

@@ -58,7 +58,7 @@ Place Journal::append(Record& record, std::string_view text, std::string_view bo
 }
 
 void Journal::make_room(std::uint32_t bytes) {
-  if (has_open_ && end_.place.offset + bytes > kept_until_ &&
+  if (has_open_ && !is_frame_held_ && end_.place.offset + bytes > kept_until_ &&
       (end_.place.offset - open_.head.offset + bytes > settings_.frame_bytes ||
        end_.place.offset + bytes > settings_.segment_bytes)) {
     seal_frame();

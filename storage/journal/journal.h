@@ -48,6 +48,8 @@ class Journal {
   Place append(Record& record, std::string_view text, std::string_view body, bool is_urgent);
   // The next records, of `bytes` with their heads, will be in one frame: all of them or none.
   void keep_together(std::uint32_t bytes);
+  // While it is held, the open frame grows beyond the usual sizes.
+  void hold_frame(bool is_held) { is_frame_held_ = is_held; }
   // The log reaches so far with what was appended last. `frame` and `mark` belong to the log.
   void note_index(const EntriesDurable& reached, std::uint64_t& frame, std::size_t& mark);
   // What was appended last is this vote.
@@ -123,6 +125,7 @@ class Journal {
   JournalEnd end_;
   Frame open_;
   bool has_open_ = false;
+  bool is_frame_held_ = false;
   std::uint32_t kept_until_ = 0;  // offset: what lies before it belongs to the open frame
   std::deque<Frame> sealed_;      // the first may be under way
   DiskTicket flushing_;           // 0: none

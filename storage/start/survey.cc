@@ -317,9 +317,13 @@ bool Survey::is_whole_before_gap() const {
 void Survey::on_next_head(std::string_view bytes) {
   const std::uint32_t next = segments_[at_ + 1].file.number;
   Record head;
-  if (bytes.size() >= head_bytes && read_head(bytes.data(), head, {next, 0}, 0) &&
-      head.kind == RecordKind::segment && head.log == identity_ &&
-      (next == segment() + 1 ? head.check == end_.chain : is_whole_before_gap())) {
+  const bool has_head = bytes.size() >= head_bytes && read_head(bytes.data(), head, {next, 0}, 0) &&
+                        head.kind == RecordKind::segment && head.log == identity_;
+  // After a gap the header only shows that the segment was written. So does the superblock.
+  const bool was_written =
+      has_head || (!known_ranges_.empty() && next <= known_ranges_.back().last);
+  if (next == segment() + 1 ? has_head && head.check == end_.chain
+                            : was_written && is_whole_before_gap()) {
     decide({true, true, false, false});
   } else {
     look_behind(stop_);

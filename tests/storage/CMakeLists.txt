@@ -13,7 +13,7 @@ function(rubus_store_test name label)
                         ${rapidcheck_library})
   add_test(NAME ${name} COMMAND ${name})
   set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT 300
-                       ENVIRONMENT "RC_PARAMS=seed=3 max_success=3000 max_size=400")
+                       ENVIRONMENT "RC_PARAMS=seed=1 noshrink=1 max_success=3000 max_size=400")
 endfunction()
 
 # storage/format.md, read by somebody else.
@@ -27,8 +27,7 @@ set_tests_properties(store_reader PROPERTIES LABELS unit TIMEOUT 60)
 
 rubus_store_test(store_test unit erase_test.cc pack_test.cc recovery_table_test.cc
                  sequence_set_test.cc shared_log_test.cc store_test.cc turned_bit_test.cc
-                 journal_modes_test.cc space_test.cc)
-# Seeds 1, 2 and 5 fail: see "Known defects" in docs/compatibility.md.
+                 journal_modes_test.cc regression_test.cc space_test.cc)
 rubus_store_test(store_prop prop store_prop.cc)
 
 add_executable(store_simulation simulation_main.cc ../engine/seam/ensure_throw.cc)

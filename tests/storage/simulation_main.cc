@@ -2,7 +2,6 @@
 // may; thousands of crashes a second. Runs that many seeds; the history of the first that fails is
 // made short and told. store_simulation --seed N: one seed, with its story. A last argument
 // `in_place`, `append_only` or `switching` fixes the journal mode, which the seed picks otherwise.
-#include <algorithm>
 #include <array>
 #include <cstdio>
 #include <cstdlib>
@@ -61,24 +60,6 @@ std::string play(std::uint64_t seed, const Moves& moves, const StoreWorld::Liste
   }
 }
 
-Moves shrink(std::uint64_t seed, Moves moves) {
-  for (std::size_t chunk = moves.size() / 2; chunk > 0; chunk /= 2) {
-    for (std::size_t first = 0; first < moves.size();) {
-      Moves fewer(moves.begin(), moves.begin() + static_cast<std::ptrdiff_t>(first));
-      fewer.insert(
-          fewer.end(),
-          moves.begin() + static_cast<std::ptrdiff_t>(std::min(first + chunk, moves.size())),
-          moves.end());
-      if (play(seed, fewer, {}).empty()) {
-        first += chunk;
-      } else {
-        moves = std::move(fewer);
-      }
-    }
-  }
-  return moves;
-}
-
 void tell(std::uint64_t seed, const Moves& moves) {
   const std::string trouble =
       play(seed, moves, [](const std::string& line) { std::printf("%s\n", line.c_str()); });
@@ -109,7 +90,8 @@ int main(int count, char** arguments) {
       std::printf("seed %llu, number %llu of this run, fails: %s\n",
                   static_cast<unsigned long long>(seed),
                   static_cast<unsigned long long>(seed - first + 1), trouble.c_str());
-      tell(seed, shrink(seed, moves));
+      tell(seed, rubus::test::shrink(
+                     moves, [seed](const Moves& fewer) { return !play(seed, fewer, {}).empty(); }));
       return 1;
     }
   }

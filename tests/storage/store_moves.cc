@@ -1,5 +1,7 @@
 #include "tests/storage/store_moves.h"
 
+#include <algorithm>
+
 #include "engine/base/random.h"
 
 namespace rubus::test {
@@ -227,6 +229,25 @@ Outcome play(std::uint64_t seed, Ending ending, const std::vector<Move>& moves,
   outcome.damaged_messages = world.damaged_messages();
   outcome.trouble = world.trouble().empty() ? outcome.trouble : world.trouble();
   return outcome;
+}
+
+std::vector<Move> shrink(std::vector<Move> moves,
+                         const std::function<bool(const std::vector<Move>&)>& fails) {
+  for (std::size_t chunk = moves.size() / 2; chunk > 0; chunk /= 2) {
+    for (std::size_t first = 0; first < moves.size();) {
+      std::vector<Move> fewer(moves.begin(), moves.begin() + static_cast<std::ptrdiff_t>(first));
+      fewer.insert(
+          fewer.end(),
+          moves.begin() + static_cast<std::ptrdiff_t>(std::min(first + chunk, moves.size())),
+          moves.end());
+      if (!fails(fewer)) {
+        first += chunk;
+      } else {
+        moves = std::move(fewer);
+      }
+    }
+  }
+  return moves;
 }
 
 }  // namespace rubus::test

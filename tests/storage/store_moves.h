@@ -33,4 +33,8 @@ struct Outcome {
 Outcome play(std::uint64_t seed, Ending ending, const std::vector<Move>& moves,
              const StoreWorld::Listener& listener = {}, JournalModes modes = JournalModes::by_seed);
 
+// Leaves out moves for as long as the history still fails.
+std::vector<Move> shrink(std::vector<Move> moves,
+                         const std::function<bool(const std::vector<Move>&)>& fails);
+
 }  // namespace rubus::test
