@@ -117,6 +117,7 @@ add_library(rubus_io STATIC
   repair/store_files.cc
   repair/store_repair.cc
   repair/stream_salvage.cc
+  repair/stream_tail.cc
   top/top_client.cc
   top/top_command.cc
   top/top_options.cc

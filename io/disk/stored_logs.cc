@@ -1,5 +1,6 @@
 #include "io/disk/stored_logs.h"
 
+#include <memory>
 #include <utility>
 #include <vector>
 
@@ -9,7 +10,14 @@
 namespace rubus::io {
 
 StoredLogs::StoredLogs(const std::string& folder, const StoreSettings& settings)
-    : files_(folder),
+    : StoredLogs(
+          [files = std::make_shared<DiskFiles>(folder)](const DiskOp& op, Slice buffer) {
+            return files->perform(op, std::move(buffer));
+          },
+          settings) {}
+
+StoredLogs::StoredLogs(Disk disk, const StoreSettings& settings)
+    : disk_(std::move(disk)),
       settings_(settings),
       recovery_(blocks_, settings_, requests_, ledger_),
       repair_(blocks_) {}
@@ -76,10 +84,10 @@ void StoredLogs::take(const Slice& records, const MessageIndex::Runs::value_type
 DiskDone StoredLogs::perform(const DiskOp& op) {
   if (op.action == DiskAction::read) {
     const std::size_t size = static_cast<std::size_t>(op.size);
-    return files_.perform(op, Slice::adopt(blocks_.take(size), 0, size));
+    return disk_(op, Slice::adopt(blocks_.take(size), 0, size));
   }
   if (op.action == DiskAction::list) {
-    DiskDone done = files_.perform(op, {});
+    DiskDone done = disk_(op, {});
     listing_ = done.report->listing;
     return done;
   }

@@ -20,6 +20,9 @@ namespace rubus::io {
 class StoredLogs {
  public:
   explicit StoredLogs(const std::string& folder, const StoreSettings& settings = {});
+  // Reads through `disk` instead of a folder; see DiskFiles::perform().
+  using Disk = std::function<DiskDone(const DiskOp&, Slice)>;
+  explicit StoredLogs(Disk disk, const StoreSettings& settings = {});
 
   // Reads everything. `hear` is told what the engine would be told.
   void open(const std::function<void(const StoreEvent&)>& hear);
@@ -42,7 +45,7 @@ class StoredLogs {
             Messages& messages);
 
   BlockPool blocks_;
-  DiskFiles files_;
+  Disk disk_;
   const StoreSettings settings_;
   DiskRequests requests_;
   Ledger ledger_;

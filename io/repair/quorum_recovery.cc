@@ -20,8 +20,9 @@ constexpr std::string_view unreadable_metadata =
 
 }  // namespace
 
-QuorumRecovery::QuorumRecovery(BlockPool& blocks, StoredLogs& store, WallTime now)
-    : blocks_(blocks) {
+QuorumRecovery::QuorumRecovery(BlockPool& blocks, StoredLogs& store, WallTime now,
+                               UnconfirmedDeletions deletions)
+    : blocks_(blocks), deletions_(deletions) {
   store.open([this](const StoreEvent& event) {
     if (const auto* const log = std::get_if<LogFound>(&event)) {
       read(*log);
@@ -31,6 +32,9 @@ QuorumRecovery::QuorumRecovery(BlockPool& blocks, StoredLogs& store, WallTime no
       error_ = failed->text;
     }
   });
+  if (error_.empty()) {
+    replay_metadata();
+  }
   if (!error_.empty()) {
     return;
   }
@@ -52,6 +56,7 @@ void QuorumRecovery::read(const LogFound& found) {
     groups_[found.log] = group;
     replicas_[group] = {found.log, std::max<std::uint64_t>(found.vote.term, 1), found.checkpoint,
                         found.vote.is_whole};
+    replicas_[group].tail.add(found);
   }
   for (const CheckpointPart& part : found.parts) {
     if (PackReader reader(part.bytes);
@@ -70,25 +75,65 @@ void QuorumRecovery::read(const EntriesFound& found) {
   for (const StoredEntry& entry : found.entries) {
     replica.term = std::max(replica.term, entry.term);
     replica.last_index = entry.index;
-    if (group->second != catalogue_group || entry.bytes.view().starts_with('\0')) {
-      continue;
+    if (group->second != catalogue_group) {
+      replica.tail.add(entry);
+    } else if (!entry.bytes.view().starts_with('\0')) {
+      metadata_entries_.push_back(entry);
     }
-    if (CatalogueCommand command;
-        entry.index > catalogue_.applied() && read_catalogue_entry(entry.bytes.view(), command)) {
-      catalogue_.apply(entry.index, command);
-    } else {
+  }
+}
+
+// A server drops its replica when it learns that the deletion is committed. It creates one only for
+// a committed assignment, whose index is the group's ID.
+bool QuorumRecovery::is_unconfirmed_deletion(std::uint64_t index,
+                                             const CatalogueCommand& command) const {
+  const auto* const deletion = std::get_if<StreamUnwanted>(&command);
+  return deletion != nullptr && replicas_.contains(deletion->group) &&
+         replicas_.rbegin()->first.value < index;
+}
+
+// The log is truncated at the first unconfirmed deletion: this server has acted on nothing after
+// it.
+void QuorumRecovery::replay_metadata() {
+  for (const StoredEntry& entry : metadata_entries_) {
+    CatalogueCommand command;
+    if (entry.index <= catalogue_.applied() || !read_catalogue_entry(entry.bytes.view(), command)) {
       error_ = unreadable_metadata;
+      return;
+    }
+    if (deletions_ == UnconfirmedDeletions::undo && is_unconfirmed_deletion(entry.index, command)) {
+      if (undeleted_.empty()) {
+        Replica& meta = replicas_[catalogue_group];
+        meta.last_index = entry.index - 1;
+        rewrites_.emplace_back().emplace_back(DropSuffix{meta.log, meta.last_index, 1});
+      }
+      undeleted_.insert(std::get<StreamUnwanted>(command).group);
+    } else if (undeleted_.empty()) {
+      catalogue_.apply(entry.index, command);
     }
   }
 }
 
 // The identity is written first: after an interruption the former members are already refused, and
 // a second run completes the rest.
+std::string QuorumRecovery::write(const BlockingDisk& disk) const {
+  StoreSettings settings;
+  settings.append_only = true;  // safe on every file system
+  StoreWriter writer(blocks_, settings, disk);
+  writer.submit(OpenLog{cluster_identity_log, false}, 0);
+  writer.submit(SaveVote{cluster_identity_log, 1, cluster_id_}, 0);
+  for (const std::vector<StoreWish>& rewrite : rewrites_) {
+    writer.submit_atomically(rewrite);
+  }
+  for (const StoreWish& request : writes_) {
+    writer.submit(request, 0);
+  }
+  writer.finish();
+  return writer.error();
+}
+
 void QuorumRecovery::plan(StoredLogs& store, WallTime now) {
-  writes_.emplace_back(OpenLog{cluster_identity_log, false});
-  writes_.emplace_back(
-      SaveVote{cluster_identity_log, 1,
-               std::max(cluster_id_ + 1, static_cast<std::uint64_t>(now.nanoseconds))});
+  cluster_id_ = std::max(cluster_id_ + 1, static_cast<std::uint64_t>(now.nanoseconds));
   Replica& meta = replicas_[catalogue_group];
   make_only_voter(meta);
   for (const auto& [member, node] : catalogue_.nodes()) {
@@ -100,7 +145,8 @@ void QuorumRecovery::plan(StoredLogs& store, WallTime now) {
   }
   for (const auto& [name, group] : catalogue_.names()) {
     report_ += "Stream '" + visible_text(name.first + " > " + name.second) + "': ";
-    report_ += plan_stream(store, group, *catalogue_.find(group)) + "\n";
+    report_ += plan_stream(store, group, *catalogue_.find(group));
+    report_ += undeleted_.contains(group) ? "; its unconfirmed deletion is UNDONE\n" : "\n";
   }
   report_ +=
       "Changes that only the other servers had stored are undone: streams, consumers, acks and\n"
@@ -115,20 +161,55 @@ std::string QuorumRecovery::plan_stream(StoredLogs& store, GroupId group,
     return "LOST, this server has no copy; it stays offline until you delete it";
   }
   Replica& replica = found->second;
-  StreamWanted assignment = current_assignment(group, stream);
-  assignment.members = {self_};
-  append(replicas_[catalogue_group], catalogue_entry(assignment));
+  assign(group, stream, replica);
   if (is_replicated_memory_log(replica.log)) {
     return "EMPTY, its messages and consumers were in memory";
   }
+  const bool was_alone = stream.members == std::vector{self_} && stream.config.replicas == 1 &&
+                         catalogue_.find_move(group) == nullptr;
+  const std::string deletions =
+      was_alone || deletions_ == UnconfirmedDeletions::apply ? "" : undo_deletions(replica);
   make_only_voter(replica);
   if (!replica.is_complete) {
-    return "INCOMPLETE, this replica was damaged or still catching up";
+    return "INCOMPLETE, this replica was damaged or still catching up" + deletions;
   }
-  const bool was_alone = stream.members == assignment.members && stream.config.replicas == 1 &&
-                         catalogue_.find_move(group) == nullptr;
   return "kept up to sequence " + number_text(store.find(replica.log.value)->last_sequence) +
-         (was_alone ? "; this was its only replica" : "; later messages may be missing");
+         (was_alone ? "; this was its only replica" : "; later messages may be missing") +
+         deletions;
+}
+
+// The metadata can be uncommitted, or older than the replica. Its limits would then remove
+// messages, so the replica's configuration counts. Subjects stay, because they must not overlap
+// with others.
+void QuorumRecovery::assign(GroupId group, const CatalogueStream& stream, const Replica& replica) {
+  StreamWanted assignment = current_assignment(group, stream);
+  assignment.members = {self_};
+  assignment.config = replica.tail.config().value_or(stream.config);
+  assignment.config.subjects = stream.config.subjects;
+  if (stream.config.is_restoring && !assignment.config.is_restoring) {
+    append(replicas_[catalogue_group], catalogue_entry(RestoreEnded{group, true}));
+  }
+  append(replicas_[catalogue_group], catalogue_entry(assignment));
+}
+
+// Returns a remark for the report.
+std::string QuorumRecovery::undo_deletions(Replica& replica) {
+  const auto rewrite = replica.tail.without_unconfirmed_deletions(blocks_);
+  if (!rewrite.has_value()) {
+    return {};
+  }
+  if (!rewrite->is_harmless) {
+    return "; an unconfirmed deletion is APPLIED, because later messages need its space";
+  }
+  std::vector<StoreWish>& requests = rewrites_.emplace_back();
+  replica.last_index = rewrite->after;
+  requests.emplace_back(DropSuffix{replica.log, rewrite->after, 1});
+  for (const StoredEntry& entry : rewrite->entries) {
+    requests.emplace_back(AppendEntry{replica.log, ++replica.last_index, entry.term, entry.sequence,
+                                      0, 0, entry.bytes, true});
+  }
+  return "; the unconfirmed deletion of " + number_text(rewrite->kept_messages) +
+         (rewrite->kept_messages == 1 ? " message" : " messages") + " is UNDONE";
 }
 
 void QuorumRecovery::make_only_voter(Replica& replica) {

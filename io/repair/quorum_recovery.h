@@ -1,7 +1,7 @@
 // QuorumRecovery: plans the writes that make one member's store a cluster of its own.
 //
 // Every Raft log gets a membership entry with this member alone, so all that it holds commits at
-// the next start. Source: engine/decisions/0031-recovery-from-a-lost-quorum.md.
+// the next start. Deletions that may not have been committed are removed first. See ADRs 31 and 59.
 #pragma once
 
 #include <cstdint>
@@ -11,17 +11,23 @@
 
 #include "engine/meta/catalogue.h"
 #include "io/disk/stored_logs.h"
+#include "io/repair/store_writer.h"
+#include "io/repair/stream_tail.h"
 
 namespace rubus::io {
 
 class QuorumRecovery {
  public:
+  enum class UnconfirmedDeletions : std::uint8_t { undo, apply };
+
   // Reads the store and changes nothing.
-  QuorumRecovery(BlockPool& blocks, StoredLogs& store, WallTime now);
+  QuorumRecovery(BlockPool& blocks, StoredLogs& store, WallTime now,
+                 UnconfirmedDeletions deletions);
 
   const std::string& error() const { return error_; }  // why the store cannot be recovered
   const std::string& report() const { return report_; }
-  const std::vector<StoreWish>& writes() const { return writes_; }
+  // Changes the store. Returns the error, if any.
+  std::string write(const BlockingDisk& disk) const;
 
  private:
   struct Replica {
@@ -29,21 +35,30 @@ class QuorumRecovery {
     std::uint64_t term = 0;
     std::uint64_t last_index = 0;
     bool is_complete = true;
+    StreamTail tail = {};
   };
 
   void read(const LogFound& found);
   void read(const EntriesFound& found);
+  void replay_metadata();
+  bool is_unconfirmed_deletion(std::uint64_t index, const CatalogueCommand& command) const;
   void plan(StoredLogs& store, WallTime now);
   std::string plan_stream(StoredLogs& store, GroupId group, const CatalogueStream& stream);
+  void assign(GroupId group, const CatalogueStream& stream, const Replica& replica);
+  std::string undo_deletions(Replica& replica);
   void make_only_voter(Replica& replica);
   void append(Replica& replica, const std::string& bytes);
 
   BlockPool& blocks_;
+  const UnconfirmedDeletions deletions_;
   MemberId self_;
   std::uint64_t cluster_id_ = 0;
   Catalogue catalogue_;
   std::map<LogId, GroupId> groups_;
   std::map<GroupId, Replica> replicas_;
+  std::vector<StoredEntry> metadata_entries_;
+  SortedSet<GroupId> undeleted_;
+  std::vector<std::vector<StoreWish>> rewrites_;  // each is atomic; they precede writes_
   std::vector<StoreWish> writes_;
   std::string report_;
   std::string error_;

@@ -7,19 +7,19 @@
 #include "io/disk/data_directory.h"
 #include "io/repair/quorum_recovery.h"
 #include "io/repair/store_files.h"
-#include "io/repair/store_writer.h"
 
 namespace rubus::io {
 
 namespace {
 
 constexpr const char* recover_help =
-    "Usage: rubus recover DIR [--force]\n\n"
+    "Usage: rubus recover DIR [--force] [--apply-deletions]\n\n"
     "After the permanent loss of most servers of a cluster, makes the data of one stopped server "
     "the\n"
     "cluster's, and lists what may be missing. DIR is its 'store_dir'. The cluster gets a new\n"
     "identity: every other server must rejoin with an empty store. This cannot be undone.\n\n"
-    "  --force  Change the store; without it, only print the list\n\n"
+    "  --force            Change the store; without it, only print the list\n"
+    "  --apply-deletions  Apply deletions that may not have been committed; default: undo them\n\n"
     "Exit code: 0 recovered, 1 not recovered, 2 wrong arguments, 10 in use, 11 no store.\n";
 
 int recover_failed(const std::string& why, int code = 1) {
@@ -30,17 +30,9 @@ int recover_failed(const std::string& why, int code = 1) {
 // Returns the error, if any.
 std::string write_recovery(BlockPool& blocks, const std::string& folder,
                            const QuorumRecovery& recovery) {
-  StoreSettings settings;
-  settings.append_only = true;  // safe on every file system
-  const BlockingDisk disk = blocking_disk(blocks, folder);
-  StoreWriter writer(blocks, settings, disk);
-  for (const StoreWish& request : recovery.writes()) {
-    writer.submit(request, 0);
-  }
-  writer.finish();
+  const std::string failure = recovery.write(blocking_disk(blocks, folder));
   const int error = copy_owner(folder, folder);
-  return error != 0 && writer.error().empty() ? std::generic_category().message(error)
-                                              : writer.error();
+  return error != 0 && failure.empty() ? std::generic_category().message(error) : failure;
 }
 
 }  // namespace
@@ -52,6 +44,9 @@ int run_recover(const std::vector<std::string>& arguments) {
     return 0;
   }
   const bool is_forced = std::erase(words, "--force") > 0;
+  const auto deletions = std::erase(words, "--apply-deletions") > 0
+                             ? QuorumRecovery::UnconfirmedDeletions::apply
+                             : QuorumRecovery::UnconfirmedDeletions::undo;
   if (words.size() != 1 || words.front().starts_with('-')) {
     return recover_failed(std::string("wrong arguments\n") + recover_help, 2);
   }
@@ -62,7 +57,7 @@ int run_recover(const std::vector<std::string>& arguments) {
   BlockPool blocks;
   StoredLogs store(data.shard_folder(0));
   const std::chrono::nanoseconds now = std::chrono::system_clock::now().time_since_epoch();
-  const QuorumRecovery recovery(blocks, store, WallTime{now.count()});
+  const QuorumRecovery recovery(blocks, store, WallTime{now.count()}, deletions);
   if (!recovery.error().empty()) {
     return recover_failed(recovery.error());
   }

@@ -36,6 +36,16 @@ class StoreWriter {
     }
   }
 
+  // In one flush: a crash leaves all of them or none.
+  void submit_atomically(const std::vector<StoreWish>& requests) {
+    if (is_writing()) {
+      requests_.list = requests;
+      store_.perform_atomically(requests_, events_);
+      requests_.clear();
+      flush();
+    }
+  }
+
   // Lets enough time pass for the lazy flush and the superblock.
   void finish() {
     for (int round = 0; round < 3; ++round) {

@@ -116,6 +116,23 @@ class Growth(UpgradeCase):
         client = self.lead_from(second.start(), "S")
         self.assertEqual(self.fetch(client, "S", "C", ack=True), "b")
 
+    def test_recover_undoes_a_purge_that_it_cannot_confirm(self):
+        nodes = self.stream_mesh()
+        self.create(nodes[0].connect())
+        client = self.lead_from(nodes[0], "S")
+        self.publish(client, "s.x", "purged")
+        self.must(client, "STREAM.PURGE.S")
+        self.publish(client, "s.x", "later")
+        self.wait_whole(client)
+        for node in nodes:
+            node.kill()
+        for node, flags, expected in ((nodes[1], [], {1: "purged", 2: "later"}),
+                                      (nodes[2], ["--apply-deletions"], {2: "later"})):
+            report = self.rubus("recover", node.store, "--force", *flags).stdout
+            self.assertEqual("deletion of 1 message is UNDONE" in report, not flags, report)
+            self.assertEqual(self.read_all(node.start().connect(), "S"), expected)
+            node.kill()
+
 
 if __name__ == "__main__":
     main()

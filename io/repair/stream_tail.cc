@@ -1,0 +1,136 @@
+#include "io/repair/stream_tail.h"
+
+#include <algorithm>
+#include <iterator>
+
+#include "engine/consumer/progress_steps.h"
+
+namespace rubus::io {
+
+namespace {
+
+bool has_kind(const StoredEntry& entry, EntryKind kind) {
+  return EntryKind{PackReader(entry.bytes.view()).byte()} == kind;
+}
+
+// Deleting a consumer removes messages from an interest stream.
+bool is_deletion_request(const StoredEntry& entry) {
+  return has_kind(entry, EntryKind::purged) || has_kind(entry, EntryKind::deleted) ||
+         has_kind(entry, EntryKind::consumer_deleted);
+}
+
+bool replay_entry(OfflineStream& stream, const StoredEntry& entry) {
+  const bool belongs_to_raft = entry.bytes.view().starts_with('\0');
+  return belongs_to_raft || stream.apply(entry.bytes, entry.sequence);
+}
+
+bool contains_all(const MessageTable& all, const MessageTable& some) {
+  std::uint64_t at = some.next(some.first());
+  while (at < some.end() && all.has(at)) {
+    at = some.next(at + 1);
+  }
+  return at >= some.end();
+}
+
+}  // namespace
+
+void StreamTail::add(const LogFound& found) {
+  std::ranges::copy_if(found.parts, std::back_inserter(parts_),
+                       [](const CheckpointPart& part) { return part.key != raft_state_key; });
+}
+
+std::optional<StreamIdentity> StreamTail::first_identity() const {
+  if (!parts_.empty()) {
+    const auto root = std::ranges::find(parts_, std::uint64_t{0}, &CheckpointPart::key);
+    return root == parts_.end() ? std::nullopt : read_stream_identity(root->bytes);
+  }
+  const auto first = std::ranges::find_if(
+      entries_, [](const StoredEntry& entry) { return has_kind(entry, EntryKind::stream_config); });
+  return first == entries_.end() ? std::nullopt : read_stream_identity(first->bytes.view());
+}
+
+std::optional<StreamConfig> StreamTail::config() const {
+  std::optional<StreamIdentity> identity = first_identity();
+  for (const StoredEntry& entry : entries_) {
+    if (has_kind(entry, EntryKind::stream_config)) {
+      identity = read_stream_identity(entry.bytes.view());
+    }
+  }
+  return identity.has_value() ? std::optional(identity->config) : std::nullopt;
+}
+
+// Null: the checkpoint is unreadable.
+std::unique_ptr<OfflineStream> StreamTail::open(BlockPool& blocks) const {
+  const std::optional<StreamIdentity> identity = first_identity();
+  if (!identity.has_value()) {
+    return nullptr;
+  }
+  auto stream = std::make_unique<OfflineStream>(blocks, *identity);
+  return parts_.empty() || stream->restore(parts_) ? std::move(stream) : nullptr;
+}
+
+// Consumers receive only committed messages, so a logged delivery proves a commit.
+std::uint64_t StreamTail::known_commit() const {
+  std::uint64_t delivered = 0;
+  for (auto entry = entries_.rbegin(); entry != entries_.rend(); ++entry) {
+    if (entry->sequence != 0 && entry->sequence <= delivered) {
+      return entry->index;
+    }
+    if (PackReader reader(entry->bytes.view()); EntryKind{reader.byte()} == EntryKind::progress) {
+      reader.signed_number();
+      for (ProgressReader steps(reader.text()); steps.next();) {
+        if (steps.event() == nullptr && steps.is_delivery()) {
+          delivered = std::max(delivered, steps.sequence());
+        }
+      }
+    }
+  }
+  return 0;
+}
+
+// Replays the entries twice in step: as logged, and without the deletions.
+std::optional<StreamTail::Rewrite> StreamTail::without_unconfirmed_deletions(
+    BlockPool& blocks) const {
+  const auto is_unconfirmed = [commit = known_commit()](const StoredEntry& entry) {
+    return entry.index > commit && is_deletion_request(entry);
+  };
+  if (std::ranges::none_of(entries_, is_unconfirmed)) {
+    return std::nullopt;
+  }
+  const std::unique_ptr<OfflineStream> logged = open(blocks);
+  const std::unique_ptr<OfflineStream> kept = open(blocks);
+  if (logged == nullptr || kept == nullptr) {
+    return std::nullopt;
+  }
+  const MessageTable& remaining = logged->stream().messages();
+  std::optional<Rewrite> rewrite;
+  for (const StoredEntry& entry : entries_) {
+    const std::uint64_t before = remaining.messages();
+    if (!replay_entry(*logged, entry)) {
+      return std::nullopt;  // the server will not serve this replica either
+    }
+    if (!rewrite.has_value() && is_unconfirmed(entry) && remaining.messages() < before) {
+      rewrite.emplace().after = entry.index - 1;
+    } else if (!rewrite.has_value()) {
+      replay_entry(*kept, entry);
+    } else {
+      // Later progress would skip the kept messages, so consumers receive those deliveries again.
+      const bool removes_nothing = has_kind(entry, EntryKind::consumer_deleted) &&
+                                   kept->stream().config().retention != Retention::interest;
+      const bool is_omitted =
+          has_kind(entry, EntryKind::progress) || (is_deletion_request(entry) && !removes_nothing);
+      if (!is_omitted && replay_entry(*kept, entry)) {
+        rewrite->entries.push_back(entry);
+      }
+    }
+  }
+  if (!rewrite.has_value()) {
+    return std::nullopt;
+  }
+  const MessageTable& all = kept->stream().messages();
+  rewrite->is_harmless = all.end() == remaining.end() && contains_all(all, remaining);
+  rewrite->kept_messages = rewrite->is_harmless ? all.messages() - remaining.messages() : 0;
+  return rewrite->is_harmless && rewrite->kept_messages == 0 ? std::nullopt : rewrite;
+}
+
+}  // namespace rubus::io

@@ -1,0 +1,42 @@
+// StreamTail: the entries of a replica after its checkpoint. A store does not record how many of
+// them were committed, so a deletion among them may never have taken effect. See ADR 59.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "io/repair/offline_stream.h"
+
+namespace rubus::io {
+
+class StreamTail {
+ public:
+  // Replaces the entries after index `after`.
+  struct Rewrite {
+    std::uint64_t after = 0;
+    std::vector<StoredEntry> entries;
+    std::uint64_t kept_messages = 0;
+    // False: with the kept messages, the stream's limits would remove others.
+    bool is_harmless = true;
+  };
+
+  void add(const LogFound& found);
+  void add(const StoredEntry& entry) { entries_.push_back(entry); }
+
+  // The newest one. A leader logs a configuration only after the meta group has committed it.
+  std::optional<StreamConfig> config() const;
+  // No value: every deletion of messages is known to be committed.
+  std::optional<Rewrite> without_unconfirmed_deletions(BlockPool& blocks) const;
+
+ private:
+  std::optional<StreamIdentity> first_identity() const;
+  std::unique_ptr<OfflineStream> open(BlockPool& blocks) const;
+  std::uint64_t known_commit() const;
+
+  std::vector<CheckpointPart> parts_;
+  std::vector<StoredEntry> entries_;
+};
+
+}  // namespace rubus::io
