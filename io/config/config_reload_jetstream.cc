@@ -79,6 +79,10 @@ std::vector<std::string> jetstream_reload_lines(const ServerConfig& old,
   if (was.max_file_bytes != now.max_file_bytes) {
     lines.push_back("Reloaded: JetStream max_file_store = " + size_text(now.max_file_bytes));
   }
+  if (was.writes_tar_backups != now.writes_tar_backups) {
+    lines.push_back(std::string("Reloaded: JetStream backup_format = ") +
+                    (now.writes_tar_backups ? "tar" : "natsarc"));
+  }
   if (all_of(was.limits) != all_of(now.limits)) {
     lines.emplace_back("Reloaded: JetStream limits");
   }

@@ -25,6 +25,12 @@ def rubus():
     return upgrade_case.cluster_case.SERVERS[0]
 
 
+@functools.cache
+def peer_needs_tar():
+    version = subprocess.check_output([PEER, "--version"], text=True)
+    return int(version.split(".")[1]) < 15
+
+
 def header(line):
     return f"NATS/1.0\r\n{line}\r\n\r\n".encode()
 
@@ -38,6 +44,8 @@ class BackupCase(upgrade_case.UpgradeCase):
 
     def servers(self, binary, count=1, store="max_file_store: 256MB", top=""):
         self.binary = binary
+        if binary != PEER and peer_needs_tar():
+            store += ", backup_format: tar"
         if count > 1:
             nodes = self.stream_mesh(count, top=top, store=store)
             self.wait_feature_level([node for node in nodes if node.is_rubus])

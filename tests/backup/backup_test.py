@@ -4,7 +4,7 @@ import json
 import random
 from pathlib import Path
 
-from backup_case import PEER, BackupCase, header, main, rubus, sp
+from backup_case import PEER, BackupCase, header, main, peer_needs_tar, rubus, sp
 
 
 class Backups(BackupCase):
@@ -21,11 +21,21 @@ class Backups(BackupCase):
         own.kill()
         self.assert_holds(own.start().connect(), expected)
         self.copy_account(own, last)
+        for name in expected:
+            self.nats(own, "backup", "validate", f"from-{own.name}/{name}",
+                      succeeds=not peer_needs_tar())
         self.assert_holds(last.connect(), expected)
         last.server.stop()
         self.assert_holds(last.start().connect(), expected)
         self.assert_events_continue(own.connect())
         self.assert_events_continue(last.connect())
+
+    def test_backup_format_tar_writes_the_older_format(self):
+        (own,), (peer,) = self.servers(rubus(), store="backup_format: tar"), self.servers(PEER)
+        self.add_samples(own.connect())
+        self.copy_account(own, peer)
+        self.assert_holds(peer.connect(), self.describe_all(own.connect()))
+        self.nats(own, "backup", "validate", f"from-{own.name}/EVENTS", succeeds=False)
 
     def test_message_ttls_run_on_after_a_restore(self):
         (own,), (other,), (peer,) = map(self.servers, (rubus(), rubus(), PEER))

@@ -31,9 +31,10 @@ archive::StreamState archive_state(const Stream& stream, std::size_t consumers) 
       stream.last_time(),           consumers};
 }
 
-// Every nats-server version reads tar, but would restore a memory stream from it as empty.
-archive::Format archive_format(const StreamConfig& config) {
-  return config.storage == StorageKind::file ? archive::Format::tar : archive::Format::natsarc;
+// nats-server would restore a memory stream from tar as empty.
+archive::Format archive_format(const JetstreamOptions& options, const StreamConfig& config) {
+  const bool is_tar = options.writes_tar_backups && config.storage == StorageKind::file;
+  return is_tar ? archive::Format::tar : archive::Format::natsarc;
 }
 
 bool is_in_snapshot(const StreamHost& host, std::uint64_t sequence) {
@@ -46,7 +47,7 @@ SnapshotReader::SnapshotReader(JetStreamContext& context, StreamHost& host, bool
     : context_(context),
       consumers_(includes_consumers ? save_consumers(host) : std::deque<archive::SavedConsumer>()),
       state_(archive_state(host.stream(), consumers_.size())),
-      writer_(archive_format(host.stream().config()),
+      writer_(archive_format(context.step.options->jetstream, host.stream().config()),
               {host.stream().config().name, host.stream().created(),
                stored_text(host.stream().config())},
               state_) {

@@ -122,6 +122,14 @@ void read_journal_mode(JetStreamBlock& block, const Field& field) {
   }
 }
 
+void read_backup_format(JetStreamBlock& block, const Field& field) {
+  const std::string name = field.value.kind == ConfigKind::text ? lower_case(field.value.text) : "";
+  if (name != "natsarc" && name != "tar") {
+    field.error("backup_format must be natsarc or tar, got " + go_quote(go_print(field.value)));
+  }
+  block.config.engine.jetstream.writes_tar_backups = name == "tar";
+}
+
 // ---- limits -------------------------------------------------------------------------------------
 
 using L = JetstreamLimits;
@@ -198,6 +206,7 @@ constexpr Directive<JetStreamBlock> jetstream_table[] = {
      [](JetStreamBlock& block, const Field& field) { read_store_dir(block.config, field); }},
     {"sync_interval sync", read_sync},
     {"journal_mode", read_journal_mode},
+    {"backup_format", read_backup_format},
     {"max_memory_store max_mem_store max_mem",
      [](JetStreamBlock& block, const Field& field) {
        read_room(field, "max_mem_store", block.config.engine.jetstream.max_memory_bytes);
