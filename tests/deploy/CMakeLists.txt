@@ -18,3 +18,7 @@ foreach(part IN LISTS parts parts_with_server)
   set_tests_properties(deploy_${part} PROPERTIES
     FIXTURES_REQUIRED deploy_tools LABELS deploy TIMEOUT 300)
 endforeach()
+if(TARGET rubus)
+  set_tests_properties(deploy_sensors PROPERTIES
+    FIXTURES_REQUIRED "deploy_tools;mqtt_tools;dashboard_browser" RESOURCE_LOCK mqtt_ports)
+endif()

@@ -2,20 +2,23 @@
 """The sensor example: three nodes' readings come to the page, and none is lost on the way.
 
 Usage: sensors_test.py --server PATH [TEST]...
-Its roles run as processes against one server; each node's sys and proc are folders of the test.
+Its roles run as processes against three servers, and its page in Chromium. Each node's sys and
+proc are folders of the test.
 """
 
-import json
+import contextlib
 import os
-import re
 import socket
 import subprocess
 import sys
 import unittest
-import urllib.request
 
 import chart
 import pods
+
+sys.path += [os.path.join(chart.ROOT, "tests", name) for name in ("mqtt", "dashboard")]
+from brokers import BusClient, Rubus
+from browser import Browser
 
 PROGRAM = os.path.join(chart.ROOT, "deploy", "examples", "sensors", "sensors.py")
 TEMPERATURES = {"pi1": 41.2, "pi2": 55.0, "pi3": 83.7}
@@ -23,7 +26,7 @@ TEMPERATURES = {"pi1": 41.2, "pi2": 55.0, "pi3": 83.7}
 
 def python():
     tools = os.environ.get("RUBUS_TOOLS") or os.path.expanduser("~/.cache/rubus")
-    return os.path.join(tools, "interop", "venv", "bin", "python")
+    return os.path.join(tools, "mqtt", "venv", "bin", "python")
 
 
 class Bramble:
@@ -33,14 +36,15 @@ class Bramble:
         self.place = pods.sp.Workspace()
         case.addCleanup(self.place.remove)
         self.case, self.page_port = case, pods.sp.free_port()
-        self.server = pods.sp.Server(SERVER, ["-p", "-1", "-m", "-1", "-js", "-sd",
-                                              self.place.path]).wait_ready()
-        case.addCleanup(self.server.kill)
-        self.page_port = pods.sp.free_port()
+        self.broker = Rubus(case.enterContext(contextlib.ExitStack()), SERVER, 3)
+        self.server = self.broker.nodes[0].server
+        self.browser = Browser(pods.sp.free_port())
+        case.addCleanup(self.browser.close)
 
     def start(self, role, node="none"):
         environment = {"NATS_URL": f"nats://127.0.0.1:{self.server.port}", "NODE": node,
-                       "INTERVAL_S": "0.1", "REPLICAS": "1", "PAGE_PORT": str(self.page_port),
+                       "INTERVAL_S": "0.2", "PAGE_PORT": str(self.page_port),
+                       "MQTT_HOST": "127.0.0.1", "MQTT_PORT": str(self.broker.nodes[1].mqtt),
                        "MACHINE": os.path.join(self.place.path, node)}
         process = subprocess.Popen([python(), PROGRAM, role], env=environment)
         self.case.addCleanup(process.wait)
@@ -56,28 +60,30 @@ class Bramble:
         return self.start("publish", name)
 
     def stored(self):
-        """Readings in the stream."""
-        found = re.search(r'stream_name="SENSORS".*?\} (\d+)',
-                          "\n".join(line for line in self.server.get("/metrics")[2].splitlines()
-                                    if line.startswith("nats_stream_total_messages")))
-        return int(found.group(1)) if found else 0
+        """Readings in the stream, by node."""
+        info = self.broker.api("STREAM.INFO.SENSORS", {"subjects_filter": "sensors.*"})
+        self.case.assertEqual(info["config"]["num_replicas"], 3)
+        return {name: info["state"].get("subjects", {}).get(f"sensors.{name}", 0)
+                for name in TEMPERATURES}
 
-    def shown(self, enough):
-        """Follows the page's events until enough(what is known by node)."""
+    def open_page(self):
         def listens():
             with socket.socket() as probe:
                 return probe.connect_ex(("127.0.0.1", self.page_port)) == 0
         pods.sp.wait_until(listens, "the page")
-        known = {}
-        url = f"http://127.0.0.1:{self.page_port}/events"
-        with urllib.request.urlopen(url, timeout=20) as page:
-            while not enough(known):
-                line = page.readline()
-                assert line, f"the page ended; known: {known}"
-                if line.startswith(b"data: "):
-                    new = json.loads(line[6:])
-                    known[new["node"]] = new
-        return known
+        self.browser.open(
+            f"http://127.0.0.1:{self.page_port}/?port={self.broker.nodes[2].websocket}")
+        pods.sp.wait_until(lambda: self.browser.text("#status") == "Live", "the WebSocket")
+
+    def cards(self):
+        return self.browser.run("""return [...document.querySelectorAll("article")].map(card => [
+            card.querySelector("h2").textContent, parseFloat(card.children[1].textContent),
+            parseInt(card.querySelector(".load").textContent),
+            card.querySelector(".throttled").textContent != ""])""")
+
+    def shows_every_reading(self):
+        return self.cards() == [[name, TEMPERATURES[name], count, name == "pi3"]
+                                for name, count in self.stored().items()]
 
 
 class Sensors(unittest.TestCase):
@@ -85,26 +91,24 @@ class Sensors(unittest.TestCase):
         bramble = Bramble(self)
         aggregator = bramble.start("aggregate")
         bramble.start("page")
-        pods.sp.wait_until(lambda: "nats_stream_total" in bramble.server.get("/metrics")[2],
-                           "the stream")
+        pods.sp.wait_until(lambda: "aggregator" in bramble.server.get("/metrics")[2],
+                           "the consumer")
+        bramble.open_page()
+        with BusClient(bramble.server.port) as client:
+            client.pub("sensors.other", "not a reading").sync()
         publishers = [bramble.add_node(*node) for node in TEMPERATURES.items()]
-        pods.sp.wait_until(lambda: bramble.stored() > 10, "readings")
+        pods.sp.wait_until(lambda: len(bramble.cards()) == 3, "live readings")
         aggregator.kill()
         aggregator.wait()
-        before = bramble.stored()
-        pods.sp.wait_until(lambda: bramble.stored() > before + 10, "readings that nobody takes")
+        before = bramble.stored()["pi1"]
+        pods.sp.wait_until(lambda: bramble.stored()["pi1"] > before + 3, "readings that nobody takes")
         for process in publishers:
             process.kill()
             process.wait()
         bramble.start("aggregate")
-        all_readings = bramble.stored()
-        known = bramble.shown(lambda known: sum(node["readings"] for node in known.values())
-                              >= all_readings)
-        self.assertEqual({name: node["celsius"] for name, node in known.items()}, TEMPERATURES)
-        self.assertEqual([name for name, node in known.items() if node["throttled"]], ["pi3"])
-        self.assertEqual(sum(node["readings"] for node in known.values()), all_readings)
-        with urllib.request.urlopen(f"http://127.0.0.1:{bramble.page_port}/") as page:
-            self.assertIn(b"<title>Bramble</title>", page.read())
+        pods.sp.wait_until(bramble.shows_every_reading, "every reading on the open page")
+        bramble.open_page()
+        pods.sp.wait_until(bramble.shows_every_reading, "every reading on a new page")
 
 
 if __name__ == "__main__":

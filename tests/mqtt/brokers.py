@@ -22,9 +22,12 @@ class Node:
         self.config, self.store = folder / f"{name}.conf", folder / name
         self.port, self.mqtt, self.websocket, self.monitor, self.route = (
             sp.free_port() for _ in range(5))
+        self.cgroup = None
 
     def launch(self):
-        self.server = sp.Server(self.binary, ["-c", self.config], name=self.name)
+        command = [self.binary, "-c", self.config]
+        program, *arguments = self.cgroup.wrap(command) if self.cgroup else command
+        self.server = sp.Server(program, arguments, name=self.name)
 
     def wait_healthy(self):
         self.server.wait_ready()
@@ -66,9 +69,11 @@ class Broker:
 
 
 class Rubus(Broker):
-    def __init__(self, cleanup, binary, count=1, **settings):
+    def __init__(self, cleanup, binary, count=1, confine=lambda node: None, **settings):
         super().__init__(cleanup, binary, count)
         self.lock = threading.Lock()
+        for node in self.nodes:
+            node.cgroup = confine(node)
         self.configure(**settings)
         self.start()
 
@@ -111,12 +116,13 @@ class Rubus(Broker):
 
 
 class Mosquitto(Broker):
-    def __init__(self, cleanup, binary):
+    def __init__(self, cleanup, binary, has_websocket=True):
         super().__init__(cleanup, binary, 1)
         node = self.nodes[0]
+        websocket = f"listener {node.websocket} 127.0.0.1\nprotocol websockets\nsocket_domain ipv4"
         node.config.write_text(
             f"user {getpass.getuser()}\nallow_anonymous true\nset_tcp_nodelay true\n"
-            f"listener {node.mqtt} 127.0.0.1\n"
-            f"listener {node.websocket} 127.0.0.1\nprotocol websockets\nsocket_domain ipv4\n")
+            f"connection_messages false\npersistence true\npersistence_location {self.folder}/\n"
+            f"listener {node.mqtt} 127.0.0.1\n{websocket if has_websocket else ''}\n")
         node.launch()
         node.server.wait_for(r"mosquitto version \S+ running")

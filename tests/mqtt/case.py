@@ -4,12 +4,14 @@ import collections
 import contextlib
 import importlib
 import itertools
+import os
 import socket
+import subprocess
 import threading
 from pathlib import Path
 
 import packets as p
-from brokers import BusClient, Rubus
+from brokers import BusClient, Rubus, sp
 from raw_client import DEADLINE_S, RawClient, equal
 from web_socket import WebSocket
 
@@ -78,6 +80,15 @@ class Context(contextlib.ExitStack):
         self.broker = Rubus(self, self.options.server, count,
                             top=f"shards: {self.options.shards}\n{top}", **settings)
         return self.broker.nodes
+
+    def workspace(self):
+        return self.enter_context(sp.Workspace()).path
+
+    def spawn(self, command, **environment):
+        process = self.enter_context(subprocess.Popen(
+            command, stdout=subprocess.PIPE, env={"PATH": os.environ["PATH"], **environment}))
+        self.callback(process.kill)
+        return process
 
     def next_node(self):
         nodes = self.broker.running()

@@ -1,4 +1,5 @@
 # What came of the readings: kubectl -n sensors port-forward deployment/page 8080
+# The page also needs the WebSocket port: kubectl -n nats port-forward service/nats 8081:8080
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -48,7 +49,8 @@ spec:
       initContainers:
       - name: packages
         image: python:3.13-alpine
-        command: [pip, install, --no-cache-dir, --target, /packages, nats-py==2.12.0]
+        command: [pip, install, --no-cache-dir, --target, /packages,
+                  nats-py==2.12.0, paho-mqtt==2.2.0]
         env: [{name: TMPDIR, value: /packages}]
         securityContext: *nothing
         volumeMounts: *files

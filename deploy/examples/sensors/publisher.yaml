@@ -38,7 +38,8 @@ spec:
       initContainers:
       - name: packages
         image: python:3.13-alpine
-        command: [pip, install, --no-cache-dir, --target, /packages, nats-py==2.12.0]
+        command: [pip, install, --no-cache-dir, --target, /packages,
+                  nats-py==2.12.0, paho-mqtt==2.2.0]
         env: [{name: TMPDIR, value: /packages}]
         securityContext: *nothing
         volumeMounts: *files

@@ -1,8 +1,8 @@
 """A small sensor pipeline: every node tells how it is, one page shows all of them live.
 
-    publish     on each node: reads temperature, load and throttling, publishes them to sensors.NODE
+    publish     on each node: reads temperature, load and throttling, sends them over MQTT
     aggregate   one for all: takes the readings from their stream, keeps a summary for each node
-    page        the summaries in a browser, as they change
+    page        serves a page that follows the summaries over WebSocket
 
 The readings are a stream, so that nothing is lost while the aggregator is away; it is a durable
 pull consumer and acknowledges a reading when its summary is stored, in a key-value bucket.
@@ -10,6 +10,7 @@ Run with `python sensors.py ROLE`; the environment says the rest (see `Settings`
 """
 
 import asyncio
+import http.server
 import json
 import os
 import sys
@@ -17,11 +18,14 @@ import time
 
 import nats
 from nats.js.api import ConsumerConfig, KeyValueConfig, StreamConfig
-from nats.js.errors import KeyNotFoundError
+from nats.js.errors import InvalidKeyError, KeyNotFoundError
+from paho.mqtt import client as mqtt
 
 
 class Settings:
     url = os.environ.get("NATS_URL", "nats://nats.nats:4222")
+    mqtt_host = os.environ.get("MQTT_HOST", "nats.nats")
+    mqtt_port = int(os.environ.get("MQTT_PORT", "1883"))
     node = os.environ.get("NODE", os.uname().nodename)
     interval_s = float(os.environ.get("INTERVAL_S", "5"))
     replicas = int(os.environ.get("REPLICAS", "3"))
@@ -58,14 +62,16 @@ def reading():
     }
 
 
-async def publish(client):
-    stream = client.jetstream()
+async def publish() -> None:
+    """The topic sensors/NODE is the subject sensors.NODE. A PUBACK means that the stream has it."""
+    client = mqtt.Client(mqtt.CallbackAPIVersion.VERSION2, f"sensors-{Settings.node}")
+    client.max_queued_messages_set(1000)  # readings wait here while no server acknowledges them
+    client.connect_async(Settings.mqtt_host, Settings.mqtt_port)
+    client.loop_start()
     while True:
-        data = json.dumps(reading()).encode()
-        try:
-            await stream.publish(SUBJECT.format(Settings.node), data)
-        except nats.errors.Error as error:  # nobody took it; the next reading is as good
-            print(f"not published: {error!r}", file=sys.stderr)
+        sent = client.publish(f"sensors/{Settings.node}", json.dumps(reading()), qos=1)
+        if sent.rc != mqtt.MQTT_ERR_SUCCESS:
+            print(f"not published: {mqtt.error_string(sent.rc)}", file=sys.stderr)
         await asyncio.sleep(Settings.interval_s)
 
 
@@ -80,12 +86,22 @@ def summary_with(old, new):
             "readings": old.get("readings", 0) + 1}
 
 
-async def aggregate(client):
+async def store_summary(bucket: nats.js.kv.KeyValue, new: dict) -> None:
+    try:
+        old = json.loads((await bucket.get(new["node"])).value)
+    except KeyNotFoundError:
+        old = {}
+    if new["time"] > old.get("time", 0):  # otherwise the reading was delivered before
+        await bucket.put(new["node"], json.dumps(summary_with(old, new)).encode())
+
+
+async def aggregate():
+    client = await nats.connect(Settings.url, name="sensors aggregate", max_reconnect_attempts=-1)
     stream = client.jetstream()
     await stream.add_stream(StreamConfig(
         name=STREAM, subjects=[SUBJECT.format("*")], max_age=DAY_S, num_replicas=Settings.replicas))
     bucket = await stream.create_key_value(
-        KeyValueConfig(bucket=BUCKET, replicas=Settings.replicas))
+        KeyValueConfig(bucket=BUCKET, replicas=Settings.replicas, direct=True))
     # One at a time, so that a reading that comes again is the last one, never an older one.
     consumer = await stream.pull_subscribe(SUBJECT.format("*"), durable="aggregator", stream=STREAM,
                                            config=ConsumerConfig(ack_wait=2, max_ack_pending=1))
@@ -94,72 +110,36 @@ async def aggregate(client):
             message, = await consumer.fetch(1, timeout=30)
         except nats.errors.TimeoutError:
             continue
-        new = json.loads(message.data)
         try:
-            old = json.loads((await bucket.get(new["node"])).value)
-        except KeyNotFoundError:
-            old = {}
-        if new["time"] > old.get("time", 0):  # else its summary is there, only the answer was lost
-            await bucket.put(new["node"], json.dumps(summary_with(old, new)).encode())
+            await store_summary(bucket, json.loads(message.data))
+        except (ValueError, TypeError, KeyError, InvalidKeyError) as error:
+            print(f"not a reading, on {message.subject}: {error!r}", file=sys.stderr)
         await message.ack()
 
 
 # ---- page ----------------------------------------------------------------------------------------
 
 
-async def events(bucket, writer):
-    """Each summary as a server-sent event: first all of them, then what changes."""
-    writer.write(b"HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\n"
-                 b"Cache-Control: no-store\r\n\r\n")
-    watcher = await bucket.watchall()
-    try:
-        while True:
-            try:
-                entry = await watcher.updates(timeout=15)
-            except nats.errors.TimeoutError:
-                entry = None  # a remark now and then shows whether the browser is still there
-            writer.write(b"data: " + entry.value + b"\n\n" if entry else b":\n\n")
-            await writer.drain()
-    finally:
-        await watcher.stop()
+class PageHandler(http.server.BaseHTTPRequestHandler):
+    def do_GET(self) -> None:
+        self.send_response(200)
+        self.send_header("Content-Type", "text/html; charset=utf-8")
+        self.end_headers()
+        with open(os.path.join(os.path.dirname(__file__), "page.html"), "rb") as file:
+            self.wfile.write(file.read())
 
 
-async def page(client):
-    while True:  # the aggregator makes the bucket
-        try:
-            bucket = await client.jetstream().key_value(BUCKET)
-            break
-        except nats.js.errors.Error:
-            await asyncio.sleep(1)
-    with open(os.path.join(os.path.dirname(os.path.abspath(__file__)), "page.html"), "rb") as file:
-        html = file.read()
-
-    async def answer(reader, writer):
-        try:
-            request = (await reader.readuntil(b"\r\n\r\n")).decode("latin-1").split()
-            if request[1] == "/events":
-                await events(bucket, writer)
-            else:
-                writer.write(b"HTTP/1.1 200 OK\r\nContent-Type: text/html; charset=utf-8\r\n"
-                             b"Content-Length: %d\r\nConnection: close\r\n\r\n" % len(html) + html)
-                await writer.drain()
-        except (OSError, asyncio.IncompleteReadError, asyncio.LimitOverrunError, IndexError):
-            pass  # whoever asked has gone
-        finally:
-            writer.close()
-
-    server = await asyncio.start_server(answer, "0.0.0.0", Settings.page_port)
-    await server.serve_forever()
+def page() -> None:
+    http.server.ThreadingHTTPServer(("", Settings.page_port), PageHandler).serve_forever()
 
 
-async def main():
-    roles = {"publish": publish, "aggregate": aggregate, "page": page}
+def main():
+    roles = {"publish": lambda: asyncio.run(publish()),
+             "aggregate": lambda: asyncio.run(aggregate()), "page": page}
     if len(sys.argv) != 2 or sys.argv[1] not in roles:
         sys.exit(f"usage: sensors.py {'|'.join(roles)}")
-    client = await nats.connect(Settings.url, name=f"sensors {sys.argv[1]}",
-                                max_reconnect_attempts=-1)
-    await roles[sys.argv[1]](client)
+    roles[sys.argv[1]]()
 
 
 if __name__ == "__main__":
-    asyncio.run(main())
+    main()

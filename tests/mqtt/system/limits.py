@@ -1,0 +1,107 @@
+"""The documented limits, and clients that exceed them."""
+
+import packets as p
+from case import case, case5
+from raw_client import equal
+
+
+@case(v5="3.2.2-15")
+def oversized_packet_is_refused_from_its_length(t):
+    t.start(top="max_payload: 4096")
+    subscriber, client = t.persistent().subscribe("a"), t.connect()
+    largest = t.connect(version=p.V5).connack.properties["maximum_size"]
+    payload = "x" * (largest - len(t.encode.publish("a", qos=1)) - 1)
+    client.publish("a", payload, retain=True).send(b"\x30" + p.varint(200_000_000))
+    t.closed_with(client, 0x95)
+    t.open().send(b"\x10" + p.varint(200_000_000)).closed()
+    subscriber.receives(payload)
+
+
+@case5()
+def largest_packet_crosses_the_cluster(t):
+    nodes = t.start(3)
+    subscribers = [t.persistent(None, node=node).subscribe("a") for node in nodes]
+    payload = "x" * (subscribers[0].connack.properties["maximum_size"] - 10)
+    for node in nodes:
+        t.connect(node=node).publish("a", payload, retain=True)
+        for subscriber in subscribers:
+            subscriber.message(text=payload)
+    t.connect().subscribe("a").receives(payload)
+
+
+@case()
+def full_queue_harms_only_its_session(t):
+    t.start(mqtt="max_queued_messages: 5")
+    t.persistent().subscribe("a").disconnect()
+    reader, publisher = t.persistent("reader").subscribe("a"), t.connect()
+    for payload in "1234567":
+        publisher.publish("a", payload)
+        reader.receives(payload)
+    t.resume().receives(*"12345").publish("a", "8").receives("8")
+
+
+@case5()
+def retained_limit_refuses_only_new_topics(t):
+    t.start(mqtt="max_retained_messages: 2")
+    client = t.connect().publish_all((("a", "x"), ("b", "x")), retain=True)
+    equal(client.try_publish("c", "x", retain=True), 0x97)
+    client.publish_all((("a", "new"), ("b", ""), ("c", "new")), retain=True)
+    client.subscribe("#").receives("new", "new")
+
+
+@case5()
+def full_store_refuses_until_the_queue_is_read(t):
+    t.start(jetstream="max_file_store: 8MB")
+    t.persistent().subscribe("a").disconnect()
+    publisher, payload, accepted = t.connect(), "x" * 200_000, 0
+    while publisher.try_publish("a", payload) == 0:
+        accepted += 1
+        assert accepted < 50, "the queue outgrows the store"
+    publisher.publish("not stored")
+    t.resume().receives(*[payload] * accepted).publish("a", payload).receives(payload)
+
+
+@case()
+def every_retained_message_reaches_a_subscriber(t):
+    t.start()
+    topics = [f"a/{index}" for index in range(3000)]
+    t.connect().publish_all(((topic, "x") for topic in topics), 0, retain=True).publish("last")
+    client = (t.persistent if t.is_v5 else t.connect)(receive_maximum=100).subscribe("a/+")
+    equal({client.message(retain=True).topic for _ in topics}, set(topics))
+    client.quiet()
+
+
+@case5()
+def client_that_never_acknowledges_is_closed(t):
+    t.start(mqtt="max_queued_messages: 50, max_ack_pending: 5")
+    stalled, publisher = t.connect().subscribe("a"), t.connect()
+    publisher.publish_all([("a", "x")] * 100)
+    equal([each.kind for each in stalled.closed()], [p.PUBLISH] * 5 + [p.DISCONNECT])
+
+
+@case(v5="3.1.2-21 3.2.2-21")
+def keep_alive_has_a_maximum(t):
+    t.start(mqtt='max_keepalive: "1s"')
+    for seconds in (0, 60):
+        if t.is_v5:
+            client = t.connect(keep_alive=seconds)
+            equal(client.connack.properties["server_keep_alive"], 1)
+            t.closed_with(client, 0x8d)
+        else:
+            t.refused(t.open().send_connect("id", keep_alive=seconds), 2, None)
+
+
+@case()
+def connection_without_connect_is_closed(t):
+    t.start(mqtt="authorization { timeout: 0.5 }")
+    equal(t.open().send(b"\x10").closed(), [])
+
+
+@case5()
+def server_limits_apply(t):
+    t.start(top="max_subscriptions: 2, max_connections: 1")
+    client = t.persistent()
+    equal(client.subscribe_all([("x" * 65535, 1), ("a", 1), ("b", 1), ("c", 1)]),
+          [0x8f, 1, 1, 0x97])
+    assert all(each.code for each in t.open().send_connect("second").closed())
+    client.publish("c", "refused filter").publish("a", "x").receives("x")

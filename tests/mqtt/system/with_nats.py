@@ -1,0 +1,105 @@
+"""MQTT beside NATS clients, streams and monitoring."""
+
+import base64
+
+import packets as p
+from brokers import sp
+from case import case, case5
+from raw_client import equal
+
+SUBJECTS = {"a/b": "a.b", "/a": "/.a", "a/": "a./", "a//b": "a./.b", "/": "/./", "a.b": "a//b",
+            "a./b": "a//.b", "a/.b": "a.//b", "a b": "a/%20b", "a/*": "a./%2A",
+            "a\r\n": "a/%0D/%0A"}
+
+
+@case()
+def topics_map_to_subjects_and_back(t):
+    nodes = t.start(3 if t.is_v5 else 1)
+    first, last = nodes[0], nodes[-1]
+    client, nats = t.persistent(node=first), t.nats(last, echo=False)
+    for index, subject in enumerate(SUBJECTS.values()):
+        nats.sub(subject, str(index))
+    nats.sync()
+    t.broker.propagate(last)
+    for index, (topic, subject) in enumerate(SUBJECTS.items()):
+        client.publish(topic, "out", index % 3)
+        equal(nats.message(),
+              (subject, str(index), "", b"NATS/1.0\r\nNmqtt-Pub:%d\r\n\r\n" % (index % 3), b"out"))
+        client.subscribe(topic)
+        nats.pub(subject, "in")
+        client.message(topic=topic, text="in", qos=0)
+
+
+@case5()
+def requests_and_headers_cross_both_ways(t):
+    t.start()
+    client, nats = t.connect().subscribe("mqtt/+"), t.nats().sub("nats.*").sync()
+    client.publish("nats/ask", "?", response_topic="mqtt/reply",
+                   user=[("Unit", "C"), ("Text", "a\r\nForged: 1")])
+    request = nats.message()
+    lines = request.headers.replace(b": ", b":").split(b"\r\n")
+    assert b"Unit:C" in lines and b"Forged:1" not in lines, lines
+    nats.pub(request.reply, "!")
+    client.receives("!")
+    nats.pub("mqtt.ask", reply="nats.reply", headers=b"NATS/1.0\r\nA: 1\r\nB: \xff\r\nA: 2\r\n\r\n")
+    client.message(properties={"response_topic": "nats/reply", "user": [("A", "1"), ("A", "2")]})
+    nats.pub("mqtt.a#", "not a topic").pub("mqtt.a", "next")
+    client.receives("next")
+
+
+@case()
+def hash_receives_no_internal_traffic(t):
+    nodes = t.start(3 if t.is_v5 else 1)
+    watchers = [t.connect(node=node, propagate=False).subscribe("#") for node in nodes]
+    for node in nodes:
+        client = t.persistent(None, node=node, propagate=False).subscribe("$app")
+        client.publish("$app", "x", 2).message()
+    for watcher in watchers:
+        watcher.quiet()
+
+
+@case("4.8.0-2")
+def full_stream_is_not_acknowledged(t):
+    nodes = t.start(3)
+    t.connect()
+    t.broker.api("STREAM.CREATE.S", {"name": "S", "subjects": ["s.>"], "num_replicas": 3,
+                                     "max_msgs": 6, "discard": "new"})
+    clients = [t.connect(node=node) for node in nodes]
+    for sequence, client in enumerate(clients * 2, 1):
+        client.publish("s/a b", str(sequence), 1 + sequence % 2)
+        stored = t.broker.api("STREAM.MSG.GET.S", {"seq": sequence})["message"]
+        equal((stored["subject"], int(base64.b64decode(stored["data"]))), ("s.a/%20b", sequence))
+    for client in clients:
+        client.send(t.encode.publish("s/a", "x", 1))
+        if t.is_v5:
+            reply = client.expect(p.PUBACK)
+            assert reply.code >= 0x80 and "maximum messages" in reply.properties["reason"], reply
+            client.publish("elsewhere")
+        else:
+            equal(client.closed(), [])
+
+
+@case5()
+def stream_stores_each_kind_of_message_once(t):
+    t.start(top='mappings { "old.>": "s.>" }')
+    t.broker.api("STREAM.CREATE.S", {"name": "S", "subjects": ["s.>"]})
+    watcher, client = t.persistent().subscribe("s/#"), t.connect(will=p.Will("s/will", "x"))
+    for qos in range(3):
+        client.publish("s/a", "x", qos).publish("old/b", "x", qos, retain=True)
+    client.drop()
+    watcher.receives(*"x" * 7)
+    sp.wait_until(lambda: t.broker.api("STREAM.INFO.S")["state"]["messages"] == 7, "7 messages")
+
+
+@case()
+def monitoring_names_the_client_and_its_error(t):
+    node, = t.start()
+    name = 'hall "sensor"\n<b>'
+    client = t.connect(client_id=name, websocket={"protocols": ""}).subscribe("a")
+    client.publish("a", "x").receives("x")
+    row, = node.server.get_json("/connz")["connections"]
+    equal([row[key] for key in ("type", "mqtt_client", "in_msgs", "out_msgs")],
+          ["mqtt", name, 1, 1])
+    client.send(t.encode.publish("a", qos=3)).closed()
+    node.server.wait_for("QoS")
+    assert "\n<b>" not in node.log()
