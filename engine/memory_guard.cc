@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "engine/base/text_number.h"
+#include "engine/seam/handshake_memory.h"
 
 namespace rubus {
 
@@ -20,8 +21,10 @@ std::uint64_t budget_of_shard(const Options& options) {
   if (options.memory_budget == 0) {
     return MemoryBudget::unlimited;
   }
-  const std::uint64_t part = options.memory_budget / 2 / options.shard.count;
-  return options.shard.index == 0 ? options.memory_budget - part * (options.shard.count - 1) : part;
+  const std::uint64_t all =
+      options.memory_budget - handshake_memory(options, options.memory_budget);
+  const std::uint64_t part = all / 2 / options.shard.count;
+  return options.shard.index == 0 ? all - part * (options.shard.count - 1) : part;
 }
 
 }  // namespace

@@ -24,6 +24,7 @@ endif()
 find_library(crypt_shared_library libcrypt.so REQUIRED)
 
 add_subdirectory(config)
+add_subdirectory(websocket)
 
 # The dashboard's page, as bytes.
 set(dashboard_source ${CMAKE_CURRENT_BINARY_DIR}/dashboard_page.cc)
@@ -39,6 +40,8 @@ target_link_libraries(rubus_dashboard_page PRIVATE rubus_flags)
 
 add_library(rubus_io STATIC
   socket/dialer.cc
+  socket/handshake.cc
+  socket/handshake_pool.cc
   socket/host_resolver.cc
   socket/listener.cc
   socket/socket_address.cc
@@ -73,6 +76,7 @@ add_library(rubus_io STATIC
   shard/shard_loop_tls.cc
   shard/sibling_pipe.cc
   shard/tcp_socket.cc
+  shard/websocket_link.cc
   monitor/dashboard.cc
   monitor/monitor_http.cc
   monitor/monitor_session.cc
@@ -127,14 +131,15 @@ add_library(rubus_io STATIC
   server_process.cc
   server_process_ports.cc
   server_process_signals.cc
-  server_process_streams.cc)
+  server_process_streams.cc
+  transport_ports.cc)
 target_compile_definitions(rubus_io PUBLIC
   BOOST_ASIO_NO_DEPRECATED BOOST_ASIO_DISABLE_VISIBILITY
   # Every io_context has one thread and other threads come in through a mutex and an eventfd, so the
   # fence around each handler protects nothing (and the thread sanitizer does not support it).
   BOOST_ASIO_DISABLE_FENCED_BLOCK)
 target_link_libraries(rubus_io PUBLIC
-  rubus_flags rubus_config rubus_shard rubus_compression rubus_dashboard_page
+  rubus_flags rubus_config rubus_shard rubus_compression rubus_dashboard_page rubus_websocket
   Boost::headers Boost::json OpenSSL::SSL OpenSSL::Crypto ${crypt_shared_library} Threads::Threads)
 
 # Linked into executables, not into the library: tests may choose otherwise.

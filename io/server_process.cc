@@ -46,6 +46,7 @@ ServerProcess::ServerProcess(ServerConfig config, std::string program, Reread re
       client_port_(context_),
       route_port_(context_),
       leaf_port_(context_),
+      transport_ports_(context_, log_),
       shards_(context_,
               {
                   .log = [this](const LogLine& line) { log_.write(line.level, line.text); },
@@ -183,6 +184,7 @@ bool ServerProcess::make_shards() {
     return false;
   }
   shards_.set_tls(tls_);
+  transport_ports_.configure(config_, tls_);
   return true;
 }
 

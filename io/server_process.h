@@ -27,6 +27,7 @@
 #include "io/shard/shard_group.h"
 #include "io/socket/listener.h"
 #include "io/socket/tls_context.h"
+#include "io/transport_ports.h"
 
 namespace rubus::io {
 
@@ -102,6 +103,7 @@ class ServerProcess {
   Listener client_port_;
   Listener route_port_;
   Listener leaf_port_;
+  TransportPorts transport_ports_;
   TlsContexts tls_;
   // Before shards_: they run the io_context once more as they end, and their handlers with it.
   std::unique_ptr<MonitorHttp> monitor_;

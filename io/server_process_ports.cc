@@ -41,6 +41,7 @@ Options ServerProcess::told_options() const {
     options.leaf.host = reachable_host(options.leaf.host);
     options.leaf.port = leaf_port_.port();
   }
+  transport_ports_.complete(options);
   options.jetstream = told_jetstream();
   options.memory_budget = memory_budget_of(options.memory_budget);
   MonitorOptions& monitor = options.monitor;
@@ -70,6 +71,13 @@ TlsContexts ServerProcess::make_tls(const ServerConfig& config, std::string& pro
   }
   if (problem.empty() && engine.leaf.tls.enabled) {
     made.leaf = TlsContext::make(config.leaf_tls, engine.leaf.tls.verify, problem);
+  }
+  if (problem.empty() && config.websocket.is_enabled() && config.websocket.tls.present) {
+    made.websocket =
+        TlsContext::make(config.websocket.tls, engine.websocket.listener.tls.verify, problem);
+  }
+  if (problem.empty() && config.mqtt.is_enabled() && config.mqtt.tls.present) {
+    made.mqtt = TlsContext::make(config.mqtt.tls, engine.mqtt_listener.tls.verify, problem);
   }
   made.dialed_leaf.resize(engine.leaf.remotes.size());
   for (std::size_t i = 0; i < made.dialed_leaf.size() && problem.empty(); ++i) {
@@ -151,6 +159,9 @@ bool ServerProcess::open_metrics() {
 
 // In the reference's order: of two that want one port the later is told to be too late.
 bool ServerProcess::open_ports() {
+  if (!transport_ports_.open(config_)) {
+    return false;
+  }
   if (config_.leaf_listen) {
     if (const auto problem = leaf_port_.open(*config_.leaf_listen)) {
       log_.fatal("Error listening on leafnode port: " + std::to_string(config_.leaf_listen->port) +
@@ -180,6 +191,14 @@ bool ServerProcess::open_ports() {
 
 void ServerProcess::start_accepting() {
   const auto trouble = [this](const std::string& text) { log_.error(text); };
+  transport_ports_.start(config_, [this](int descriptor, const Address& remote, ConnectionKind kind,
+                                         const std::shared_ptr<Negotiated>& negotiated) {
+    if (kind == ConnectionKind::client) {
+      shards_.adopt_client(descriptor, remote, negotiated);
+    } else {
+      shards_.adopt_peer(descriptor, remote, kind, negotiated);
+    }
+  });
   if (leaf_port_.is_open()) {
     log_.info("Listening for leafnode connections on " +
               host_port_text(config_.leaf_listen->host, leaf_port_.port()));
@@ -226,6 +245,7 @@ void ServerProcess::start_accepting_routes() {
 void ServerProcess::stop_listening() {
   client_port_.close();
   leaf_port_.close();
+  transport_ports_.close();
   if (stopping_) {
     route_port_.close();
   }
@@ -244,6 +264,7 @@ PortsFile ServerProcess::open_urls() const {
     urls.cluster = listener_urls(config_.engine.cluster.tls.enabled ? "tls" : "nats",
                                  config_.cluster_listen->host, route_port_.port());
   }
+  transport_ports_.add_urls(config_, urls);
   return urls;
 }
 

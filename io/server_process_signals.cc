@@ -139,6 +139,7 @@ std::optional<std::string> ServerProcess::apply(const ServerConfig& fresh) {
   config_.bound_port = old.bound_port;
   tls_ = std::move(tls);
   shards_.set_tls(tls_);
+  transport_ports_.configure(config_, tls_);
   if (monitor_tls != nullptr) {
     monitor_->set_tls(std::move(monitor_tls));
   }

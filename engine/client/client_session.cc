@@ -10,6 +10,7 @@ ClientSession::ClientSession(SessionContext& context, const ConnectionOpened& op
     : ClientConnection(ClientProtocol::nats, context, opened, number),
       nonce_(opened.nonce),
       parser_(context.step.pool),
+      transport_(opened.transport),
       by_sid_(SidHash{context.step.table_seed}) {}
 
 void ClientSession::open() {
@@ -17,8 +18,12 @@ void ClientSession::open() {
   log(LogLevel::debug, "Client connection created");
   account_ = nullptr;
   apply_limits();
-  const bool is_plain = options.tls.policy == TlsPolicy::off;
+  const bool is_plain = options.tls.policy == TlsPolicy::off || transport_ != nullptr;
   memory_.set(is_plain ? connection_bytes : tls_connection_bytes);
+  if (transport_ != nullptr) {
+    tls_facts_ = transport_->tls;
+    memory_.add(transport_->memory_bytes);
+  }
   if (!has_memory_for(0, "connection")) {
     if (is_plain) {
       send_info(info_facts());
@@ -60,7 +65,8 @@ void ClientSession::begin_tls() {
 // From here on protocol bytes flow, in clear or through TLS.
 void ClientSession::begin_plain() {
   phase_ = Phase::awaiting_connect;
-  const bool info_is_due = context_.step.options->tls.policy == TlsPolicy::off || tls_first_;
+  const bool info_is_due =
+      context_.step.options->tls.policy == TlsPolicy::off || tls_first_ || transport_ != nullptr;
   if (info_is_due) {
     send_info(info_facts());
   }
@@ -75,7 +81,7 @@ void ClientSession::begin_plain() {
     bind(nullptr);
   }
   if (phase_ != Phase::closing) {
-    wire_.arm_ping(context_.step.options->limits.ping_interval);
+    wire_.arm_ping(ping_interval());
   }
 }
 
@@ -160,12 +166,18 @@ void ClientSession::on_timer(const Timer& timer) {
   }
 }
 
+Duration ClientSession::ping_interval() const {
+  const Options& options = *context_.step.options;
+  const Duration own = options.websocket.ping_interval;
+  return transport_ != nullptr && own > Duration() ? own : options.limits.ping_interval;
+}
+
 void ClientSession::on_ping_timer() {
   const Limits& limits = context_.step.options->limits;
   if (is_throttled_) {
     wire_.keepalive.on_input(context_.step.now);  // its PONG could not be read
   }
-  switch (wire_.keepalive.on_timer(context_.step.now, limits.ping_interval, limits.ping_max)) {
+  switch (wire_.keepalive.on_timer(context_.step.now, ping_interval(), limits.ping_max)) {
     case KeepaliveVerdict::wait:
       break;
     case KeepaliveVerdict::ping:
@@ -178,7 +190,7 @@ void ClientSession::on_ping_timer() {
       close(CloseReason::stale_connection, true);
       return;
   }
-  wire_.arm_ping(limits.ping_interval);
+  wire_.arm_ping(ping_interval());
 }
 
 void ClientSession::on_gone(CloseCause cause) {
@@ -257,6 +269,7 @@ ConnectionRecord ClientSession::record() const {
   shown.traffic = wire_.traffic;
   shown.subscriptions = by_sid_.size();
   shown.stalls = stalls_;
+  shown.is_websocket = transport_ != nullptr;
   shown.name = connect_.name;
   shown.lang = connect_.lang;
   shown.version = connect_.version;

@@ -141,6 +141,7 @@ class ClientSession : public ClientConnection {
   // TLS and timers (client_session.cc).
   void begin_tls();
   void begin_plain();
+  Duration ping_interval() const;
   void on_ping_timer();
   void settle_reading();
 
@@ -171,6 +172,7 @@ class ClientSession : public ClientConnection {
   ClientParser parser_;
   ConnectOptions connect_;
   std::shared_ptr<const TlsFacts> tls_facts_;
+  std::shared_ptr<const TransportFacts> transport_;  // null unless it is a WebSocket
 
   std::unique_ptr<User> user_;  // as configured when it logged in; null: no named user
   std::unique_ptr<PendingLogin> pending_login_;

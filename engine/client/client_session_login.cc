@@ -131,8 +131,7 @@ void ClientSession::accept_login(const User* user) {
     has_connected_ = true;
     wire_.keepalive.estimate(context_.step.wall - start_);
     // Why a fifth at random: clients that reconnect together should not be pinged together.
-    const Limits& limits = context_.step.options->limits;
-    const Duration first = std::min(limits.ping_interval, Keepalive::first_ping_max);
+    const Duration first = std::min(ping_interval(), Keepalive::first_ping_max);
     const std::uint64_t spread =
         static_cast<std::uint64_t>(std::max<std::int64_t>(first.nanoseconds, 0) / 5) + 1;
     wire_.arm_ping(first +
@@ -219,7 +218,7 @@ void ClientSession::on_options(const Options& before) {
   }
   if (!is_closing() && context_.step.options->limits.ping_interval != before.limits.ping_interval &&
       phase_ != Phase::tls) {
-    wire_.arm_ping(context_.step.options->limits.ping_interval);
+    wire_.arm_ping(ping_interval());
   }
 }
 
@@ -309,7 +308,9 @@ InfoFacts ClientSession::info_facts() const {
   facts.auth_required = context_.step.options->authorization.is_required() &&
                         context_.step.options->authorization.no_auth_user.empty();
   facts.lame_duck = context_.step.lame_duck;
-  facts.connect_urls = context_.step.connect_urls;
+  facts.is_websocket = transport_ != nullptr;
+  facts.connect_urls =
+      facts.is_websocket ? context_.step.websocket_urls : context_.step.connect_urls;
   facts.cluster = context_.step.cluster_name;
   return facts;
 }
@@ -342,7 +343,10 @@ void ClientSession::send_lame_duck_info() {
 
 std::string ClientSession::label() const {
   std::string text = host_and_port_text(remote_);
-  text.append(" - cid:");
+  if (transport_ != nullptr && !transport_->forwarded_for.empty()) {
+    text.insert(0, transport_->forwarded_for + "/");
+  }
+  text.append(transport_ != nullptr ? " - wid:" : " - cid:");
   append_number(text, number_.value);
   if (!has_connected_) {
     return text;

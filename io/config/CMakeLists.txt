@@ -18,7 +18,9 @@ add_library(rubus_config STATIC
   directives/config_imports.cc
   directives/config_jetstream.cc
   directives/config_leafnodes.cc
+  directives/config_listener.cc
   directives/config_mappings.cc
+  directives/config_mqtt.cc
   directives/config_operator.cc
   directives/config_peers.cc
   directives/config_prometheus.cc

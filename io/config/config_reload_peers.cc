@@ -173,6 +173,8 @@ Refusal remote_refusal(const LeafRemote& old, const LeafRemote& fresh) {
   compare.field("DenyImports", old.deny_imports, fresh.deny_imports);
   compare.field("DenyExports", old.deny_exports, fresh.deny_exports);
   compare.field("FirstInfoTimeout", old.first_info_timeout, fresh.first_info_timeout);
+  compare.field("Websocket.Compression", old.websocket_compression, fresh.websocket_compression);
+  compare.field("Websocket.NoMasking", old.websocket_no_masking, fresh.websocket_no_masking);
   return compare.refusal;
 }
 
@@ -205,6 +207,30 @@ Refusal leaf_refusal(const ServerConfig& old, const ServerConfig& fresh) {
   return compare.refusal;
 }
 
+// ---- WebSocket and MQTT -------------------------------------------------------------------------
+
+void compare_listener(Refusal& refusal, const std::string& block, const ListenerOptions& old,
+                      const ListenerOptions& fresh) {
+  must_equal(refusal, block + " tls", old.tls.policy != TlsPolicy::off,
+             fresh.tls.policy != TlsPolicy::off);
+  must_equal(refusal, block + " verify_and_map", old.tls.map, fresh.tls.map);
+  must_equal(refusal, block + " no_auth_user", old.no_auth_user, fresh.no_auth_user);
+  if (!refusal && (old.username != fresh.username || old.password != fresh.password ||
+                   old.token != fresh.token)) {
+    refusal = "config reload not supported for " + block + " authorization";
+  }
+}
+
+void compare_listeners(Refusal& refusal, const ServerConfig& old, const ServerConfig& fresh) {
+  const Options& was = old.engine;
+  const Options& now = fresh.engine;
+  must_equal(refusal, "Websocket listen", old.websocket.address, fresh.websocket.address);
+  must_equal(refusal, "Websocket advertise", was.websocket.advertise, now.websocket.advertise);
+  compare_listener(refusal, "Websocket", was.websocket.listener, now.websocket.listener);
+  must_equal(refusal, "MQTT listen", old.mqtt.address, fresh.mqtt.address);
+  compare_listener(refusal, "MQTT", was.mqtt_listener, now.mqtt_listener);
+}
+
 // ---- cluster ------------------------------------------------------------------------------------
 
 // All that is decided by, apart from the routes, which have a line of their own.
@@ -225,6 +251,7 @@ std::optional<std::string> peer_reload_refusal(const ServerConfig& old, const Se
   if (!refusal) {
     refusal = leaf_refusal(old, fresh);
   }
+  compare_listeners(refusal, old, fresh);
   must_equal<std::int64_t>(refusal, "Shards", old.shards, fresh.shards);
   must_equal(refusal, "Prometheus", old.metrics, fresh.metrics);
   return refusal;

@@ -14,8 +14,8 @@ namespace {
 
 constexpr std::string_view global_account = "$G";
 
-std::optional<std::string> no_auth_user_error(const Authorization& authorization) {
-  const std::string& name = authorization.no_auth_user;
+std::optional<std::string> no_auth_user_error(const Authorization& authorization,
+                                              const std::string& name) {
   if (name.empty()) {
     return std::nullopt;
   }
@@ -31,6 +31,49 @@ std::optional<std::string> no_auth_user_error(const Authorization& authorization
   }
   return "no_auth_user: \"" + name +
          "\" not present as user or nkey in authorization block or account configuration";
+}
+
+std::optional<std::string> listener_login_error(const Authorization& authorization,
+                                                const ListenerOptions& listener,
+                                                const std::string& block) {
+  if (!listener.username.empty() || !listener.token.empty()) {
+    const std::string what =
+        block + " authentication " + (listener.username.empty() ? "token" : "username");
+    if (!authorization.users.empty()) {
+      return what + " not compatible with presence of users/nkeys";
+    }
+  }
+  return no_auth_user_error(authorization, listener.no_auth_user);
+}
+
+std::optional<std::string> websocket_start_error(const ServerConfig& config) {
+  const Authorization& authorization = config.engine.authorization;
+  const WebSocketOptions& websocket = config.engine.websocket;
+  if (!websocket.listener.enabled) {
+    return std::nullopt;
+  }
+  if (!websocket.jwt_cookie.empty() && !authorization.operators.is_enabled()) {
+    return "trusted operators or trusted keys configuration is required for JWT authentication via "
+           "cookie " +
+           go_quote(websocket.jwt_cookie);
+  }
+  return listener_login_error(authorization, websocket.listener, "websocket");
+}
+
+std::optional<std::string> mqtt_start_error(const ServerConfig& config) {
+  const Options& options = config.engine;
+  if (!options.mqtt_listener.enabled) {
+    return std::nullopt;
+  }
+  if (options.cluster.enabled && options.identity.server_name.empty()) {
+    return "mqtt requires server name to be explicitly set";
+  }
+  if (!options.jetstream.enabled) {
+    return options.cluster.enabled
+               ? "mqtt requires JetStream to be enabled on this server"
+               : "mqtt requires JetStream to be enabled if running in standalone mode";
+  }
+  return listener_login_error(options.authorization, options.mqtt_listener, "mqtt");
 }
 
 bool is_configured(const Options& options, std::string_view name) {
@@ -146,7 +189,8 @@ std::optional<std::string> limits_error(const Options& options) {
   if (std::optional<std::string> error = leaf_account_error(options)) {
     return error;
   }
-  if (std::optional<std::string> error = no_auth_user_error(options.authorization)) {
+  if (std::optional<std::string> error =
+          no_auth_user_error(options.authorization, options.authorization.no_auth_user)) {
     return error;
   }
   return cluster_name_error(options.cluster.name);
@@ -191,7 +235,8 @@ std::optional<StartRefusal> start_refusal(const ServerConfig& config) {
   if (!is_known_system_account(config.engine)) {
     return StartRefusal{"error resolving system account: account missing", false};
   }
-  for (const auto& check : {jetstream_error, jetstream_cluster_error}) {
+  for (const auto& check :
+       {websocket_start_error, mqtt_start_error, jetstream_error, jetstream_cluster_error}) {
     if (const std::optional<std::string> error = check(config)) {
       return StartRefusal{*error, false};
     }

@@ -53,6 +53,8 @@ std::optional<std::string> write_ports_file(const std::string& path, const Ports
   append_list(text, "nats", urls.nats);
   append_list(text, "monitoring", urls.monitoring);
   append_list(text, "cluster", urls.cluster);
+  append_list(text, "websocket", urls.websocket);
+  append_list(text, "mqtt", urls.mqtt);
   text += '}';
   return write_whole(path, text);
 }

@@ -15,6 +15,8 @@ struct PortsFile {
   std::vector<std::string> nats;
   std::vector<std::string> monitoring;
   std::vector<std::string> cluster;
+  std::vector<std::string> websocket;
+  std::vector<std::string> mqtt;
 };
 
 // Both return why not.

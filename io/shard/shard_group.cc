@@ -275,14 +275,15 @@ ShardLoop* ShardGroup::first_loop() const {
   return shards_.empty() ? nullptr : shards_.front()->loop.get();
 }
 
-void ShardGroup::adopt_client(int descriptor, const Address& remote) {
+void ShardGroup::adopt_client(int descriptor, const Address& remote,
+                              const std::shared_ptr<Negotiated>& negotiated) {
   SocketUnderWay socket(descriptor);
   ShardLoop* const first = first_loop();
   if (first == nullptr) {
     return;
   }
   if (shards_.size() == 1) {
-    first->adopt(socket.take(), remote, ConnectionKind::client);
+    first->adopt(socket.take(), remote, ConnectionKind::client, negotiated);
     return;
   }
   // Equal ones take turns.
@@ -300,20 +301,21 @@ void ShardGroup::adopt_client(int descriptor, const Address& remote) {
   Shard& shard = *shards_[best];
   ++shard.clients_given;
   if (best == 0) {
-    first->adopt(socket.take(), remote, ConnectionKind::client);
+    first->adopt(socket.take(), remote, ConnectionKind::client, negotiated);
     return;
   }
   // Shared, because an order is a value that could be copied.
   shard.mailbox->post(
-      [sent = std::make_shared<SocketUnderWay>(socket.take()), remote](Shard& self) {
-        self.loop->adopt(sent->take(), remote, ConnectionKind::client);
+      [sent = std::make_shared<SocketUnderWay>(socket.take()), remote, negotiated](Shard& self) {
+        self.loop->adopt(sent->take(), remote, ConnectionKind::client, negotiated);
       });
 }
 
-void ShardGroup::adopt_peer(int descriptor, const Address& remote, ConnectionKind kind) {
+void ShardGroup::adopt_peer(int descriptor, const Address& remote, ConnectionKind kind,
+                            const std::shared_ptr<Negotiated>& negotiated) {
   SocketUnderWay socket(descriptor);
   if (ShardLoop* const first = first_loop()) {
-    first->adopt(socket.take(), remote, kind);
+    first->adopt(socket.take(), remote, kind, negotiated);
   }
 }
 

@@ -58,8 +58,11 @@ class ShardGroup {
                                                 const DataDirectory* data);
 
   // Takes over accepted, non-blocking descriptors.
-  void adopt_client(int descriptor, const Address& remote);
-  void adopt_peer(int descriptor, const Address& remote, ConnectionKind kind);
+  void adopt_client(int descriptor, const Address& remote,
+                    const std::shared_ptr<Negotiated>& negotiated = nullptr);
+  // To the first shard: routes, leaf nodes and MQTT clients.
+  void adopt_peer(int descriptor, const Address& remote, ConnectionKind kind,
+                  const std::shared_ptr<Negotiated>& negotiated = nullptr);
 
   void set_tls(const TlsContexts& tls);
   void set_options(const Options& options);

@@ -9,6 +9,8 @@
 #include "io/process/start_pages.h"
 #include "io/shard/flight_recorder.h"
 #include "io/shard/sibling_pipe.h"
+#include "io/shard/websocket_link.h"
+#include "io/socket/handshake.h"
 
 namespace rubus::io {
 
@@ -45,20 +47,17 @@ ShardLoop::ShardLoop(boost::asio::io_context& context, const Options& options, s
       shard_(options, seed, started),
       timer_(context) {
   dialer_ = std::make_unique<Dialer>(
-      context,
-      Dialer::Outcome{
-          .connected = [this](const DialPeer& peer, std::shared_ptr<const TlsContext> tls,
-                              int socket) { on_dialed(peer, std::move(tls), socket); },
-          .failed =
-              [this](DialTicket ticket, std::string text) {
-                inputs_.emplace_back(DialFailed{
-                    ticket, std::make_shared<const DialTrouble>(DialTrouble{std::move(text)})});
-              },
-      });
+      context, Dialer::Outcome{
+                   .connected = [this](const DialPeer& peer, std::shared_ptr<const TlsContext> tls,
+                                       int socket) { on_dialed(peer, std::move(tls), socket); },
+                   .failed = [this](DialTicket ticket,
+                                    std::string text) { fail_dial(ticket, std::move(text)); },
+               });
 }
 
 ShardLoop::~ShardLoop() {
   dialer_.reset();
+  dialed_handshakes_.clear();
   timer_.cancel();
   for (Slot& slot : slots_) {
     if (slot.socket != nullptr) {
@@ -130,7 +129,8 @@ std::uint32_t ShardLoop::take_slot() {
   return index;
 }
 
-void ShardLoop::adopt(int descriptor, const Address& remote, ConnectionKind kind) {
+void ShardLoop::adopt(int descriptor, const Address& remote, ConnectionKind kind,
+                      const std::shared_ptr<Negotiated>& negotiated) {
   const std::uint32_t index = take_slot();
   Slot& slot = slots_[index];
   const ConnectionId connection{index, ++slot.generation};
@@ -146,18 +146,66 @@ void ShardLoop::adopt(int descriptor, const Address& remote, ConnectionKind kind
   inputs_.emplace_back(
       ConnectionOpened{connection, remote, entropy_.nonce(), kind, DialTicket{}, 0});
   opened_.push_back(connection);
+  if (negotiated != nullptr) {
+    std::get<ConnectionOpened>(inputs_.back()).transport =
+        std::make_shared<const TransportFacts>(negotiated->facts);
+    attach(*slot.socket, *negotiated);
+  }
+}
+
+void ShardLoop::attach(TcpSocket& socket, Negotiated& negotiated) {
+  socket.tls = std::move(negotiated.tls);
+  socket.state.phase = socket.tls != nullptr ? TlsPhase::established : TlsPhase::plain;
+  if (negotiated.facts.is_websocket) {
+    socket.websocket =
+        std::make_unique<WebSocketLink>(negotiated.frames, deflater_, negotiated.received);
+    if (!negotiated.received.empty()) {
+      queue_ready(socket);
+    }
+    return;
+  }
+  if (!negotiated.received.empty()) {
+    inputs_.emplace_back(
+        BytesReceived{socket.connection(), Slice::copy_of(shard_.blocks(), negotiated.received)});
+  }
+  if (socket.tls != nullptr && socket.tls->state() == TlsStream::State::ended) {
+    close(socket, CloseCause::peer_closed);
+  }
+}
+
+void ShardLoop::fail_dial(DialTicket ticket, std::string text) {
+  inputs_.emplace_back(
+      DialFailed{ticket, std::make_shared<const DialTrouble>(DialTrouble{std::move(text)})});
 }
 
 void ShardLoop::on_dialed(const DialPeer& peer, std::shared_ptr<const TlsContext> tls,
                           int descriptor) {
-  const std::size_t before = inputs_.size();
-  adopt(descriptor, peer.address, peer.kind);
-  if (inputs_.size() == before) {
-    inputs_.emplace_back(DialFailed{
-        peer.ticket, std::make_shared<const DialTrouble>(DialTrouble{"too many open files"})});
-    return;
+  if (!peer.websocket) {
+    return adopt_dialed(peer, std::move(tls), descriptor, nullptr);
   }
-  ConnectionOpened& opened = std::get<ConnectionOpened>(inputs_.back());
+  if (peer.websocket->tls != (tls != nullptr)) {
+    ::close(descriptor);
+    return fail_dial(peer.ticket, "a reload changed the TLS settings");
+  }
+  const auto succeeded = [this, peer](int socket, const std::shared_ptr<Negotiated>& result) {
+    adopt_dialed(peer, nullptr, socket, result);
+  };
+  const auto failed = [this, ticket = peer.ticket](const std::string& error) {
+    fail_dial(ticket, error);
+  };
+  dialed_handshakes_.start(
+      descriptor, std::make_shared<const HandshakePlan>(plan_websocket_dial(peer, std::move(tls))),
+      {succeeded, failed});
+}
+
+void ShardLoop::adopt_dialed(const DialPeer& peer, std::shared_ptr<const TlsContext> tls,
+                             int descriptor, const std::shared_ptr<Negotiated>& negotiated) {
+  const std::size_t before = inputs_.size();
+  adopt(descriptor, peer.address, peer.kind, negotiated);
+  if (inputs_.size() == before) {
+    return fail_dial(peer.ticket, "too many open files");
+  }
+  ConnectionOpened& opened = std::get<ConnectionOpened>(inputs_[before]);
   opened.dial = peer.ticket;
   TcpSocket& socket = *find(opened.connection);
   socket.dialed = std::make_unique<const DialPeer>(peer);
@@ -316,22 +364,29 @@ void ShardLoop::read(TcpSocket& socket) {
     return;
   }
   socket.state.read_turn = turn_;
-  if (socket.state.phase == TlsPhase::plain) {
+  if (socket.websocket != nullptr) {
+    receive_websocket(socket);
+  } else if (socket.state.phase == TlsPhase::plain) {
     receive_plain(socket);
   } else {
     receive_tls(socket);
   }
 }
 
-void ShardLoop::receive_plain(TcpSocket& socket) {
+std::size_t ShardLoop::read_size(const TcpSocket& socket) const {
   // The engine's wish only ever enlarges: a busy connection is not read in smaller pieces because
   // little is missing of one payload.
   // A paused publisher keeps its last read, so reads are small while memory is short.
-  const bool is_frugal = socket.kind == ConnectionKind::client && shard_.is_memory_short();
-  const std::size_t wanted =
-      std::min<std::size_t>(std::max(socket.state.next_read_bytes,
-                                     is_frugal ? read_bytes_frugal : socket.state.read_bytes),
-                            read_bytes_max);
+  const bool is_client =
+      socket.kind == ConnectionKind::client || socket.kind == ConnectionKind::mqtt;
+  const bool is_frugal = is_client && shard_.is_memory_short();
+  return std::min<std::size_t>(std::max(socket.state.next_read_bytes,
+                                        is_frugal ? read_bytes_frugal : socket.state.read_bytes),
+                               read_bytes_max);
+}
+
+void ShardLoop::receive_plain(TcpSocket& socket) {
+  const std::size_t wanted = read_size(socket);
   Block* const block = take_read_block(wanted);
   const Transfer transfer = socket.receive(block->bytes(), wanted);
   if (transfer.status != TransferStatus::done) {
@@ -346,6 +401,35 @@ void ShardLoop::receive_plain(TcpSocket& socket) {
     queue_ready(socket);  // most likely there is more
   } else {
     socket.wait_readable();
+  }
+}
+
+void ShardLoop::receive_websocket(TcpSocket& socket) {
+  WebSocketLink& link = *socket.websocket;
+  const std::size_t wanted = read_size(socket);
+  Block* const block = take_read_block(wanted);
+  const WebSocketLink::Received got =
+      link.receive(socket, shard_.blocks(), {block->bytes(), wanted});
+  batch_bytes_ += std::max(got.bytes, got.wire_bytes);
+  adapt_read_bytes(socket.state, got.wire_bytes, wanted);
+  if (got.bytes > 0) {
+    inputs_.emplace_back(BytesReceived{socket.connection(), fitting_slice(block, got.bytes)});
+  } else {
+    return_read_block(block);
+  }
+  if (!link.error().empty()) {
+    wishes_.log(
+        {LogLevel::error, socket.peer_text().append(" - websocket error: ").append(link.error())});
+  }
+  if (link.writer.has_control_frames()) {
+    queue_flush(socket);
+  }
+  if (link.writer.is_closed()) {
+    close_after_flush(socket);
+  } else if (got.status == TransferStatus::done) {
+    queue_ready(socket);
+  } else {
+    on_no_bytes(socket, got.status);
   }
 }
 

@@ -31,7 +31,9 @@
 #include "io/process/process_facts.h"
 #include "io/shard/tcp_socket.h"
 #include "io/socket/dialer.h"
+#include "io/socket/handshake_pool.h"
 #include "io/socket/tls_context.h"
+#include "io/websocket/deflate.h"
 #include "storage/durable_shard.h"
 
 namespace rubus::io {
@@ -71,7 +73,8 @@ class ShardLoop {
   void set_tls(TlsContexts tls) { tls_ = std::move(tls); }
 
   // Takes over an accepted, non-blocking descriptor.
-  void adopt(int descriptor, const Address& remote, ConnectionKind kind);
+  void adopt(int descriptor, const Address& remote, ConnectionKind kind,
+             const std::shared_ptr<Negotiated>& negotiated = nullptr);
   // Joins another shard of this process; at most once each. All three outlive the loop.
   struct SiblingWay {
     std::uint32_t shard = 0;
@@ -129,6 +132,8 @@ class ShardLoop {
   void read_in_turn(TcpSocket& socket);
   void read(TcpSocket& socket);
   void receive_plain(TcpSocket& socket);
+  void receive_websocket(TcpSocket& socket);
+  std::size_t read_size(const TcpSocket& socket) const;
   void receive_tls(TcpSocket& socket);
   bool begin_tls(TcpSocket& socket, std::string_view bytes);
   void begin_dialed_tls(TcpSocket& socket);
@@ -143,6 +148,10 @@ class ShardLoop {
   Block* take_read_block(std::size_t bytes);
   void return_read_block(Block* block);
   void on_dialed(const DialPeer& peer, std::shared_ptr<const TlsContext> tls, int descriptor);
+  void adopt_dialed(const DialPeer& peer, std::shared_ptr<const TlsContext> tls, int descriptor,
+                    const std::shared_ptr<Negotiated>& negotiated);
+  void fail_dial(DialTicket ticket, std::string text);
+  void attach(TcpSocket& socket, Negotiated& negotiated);
   bool has_sibling_work();
   void serve_siblings();
   void read_sibling(Sibling& sibling);
@@ -159,7 +168,10 @@ class ShardLoop {
   void perform_requests();
   void perform_appetite(const ReadAppetite& wish);
   void perform_close(const CloseConnection& wish);
+  void close_after_flush(TcpSocket& socket);
   void flush(TcpSocket& socket);
+  void flush_websocket(TcpSocket& socket);
+  void queue_flush(TcpSocket& socket);
   static constexpr std::size_t pieces_per_write_max = 64;
   // What waits to leave on a connection, as far as one look shows it.
   struct Waiting {
@@ -191,6 +203,8 @@ class ShardLoop {
   TlsContexts tls_;
   std::shared_ptr<const TlsContext> tls_unset_;
   std::unique_ptr<Dialer> dialer_;
+  HandshakePool dialed_handshakes_{context_};
+  websocket::Deflater deflater_;
   ProcessFactsReader facts_;
 
   std::vector<Slot> slots_;

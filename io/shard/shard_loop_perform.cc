@@ -6,6 +6,7 @@
 #include "io/process/clock_source.h"
 #include "io/process/start_pages.h"
 #include "io/shard/shard_loop.h"
+#include "io/shard/websocket_link.h"
 
 namespace rubus::io {
 
@@ -123,10 +124,17 @@ void ShardLoop::perform_close(const CloseConnection& wish) {
     close(*socket, CloseCause::peer_closed);
     return;
   }
-  if (!socket->state.closing) {
-    socket->state.closing = true;
-    lingering_.push_back({wish.connection, now_monotonic() + linger_time});
-    flush(*socket);
+  if (socket->websocket != nullptr) {
+    socket->websocket->set_close_reason(wish.reason);
+  }
+  close_after_flush(*socket);
+}
+
+void ShardLoop::close_after_flush(TcpSocket& socket) {
+  if (!socket.state.closing) {
+    socket.state.closing = true;
+    lingering_.push_back({socket.connection(), now_monotonic() + linger_time});
+    flush(socket);
   }
 }
 
@@ -185,6 +193,9 @@ ShardLoop::Waiting ShardLoop::waiting_bytes(ConnectionId connection, std::size_t
 }
 
 void ShardLoop::note_sent(TcpSocket& socket, std::size_t bytes) {
+  if (socket.websocket != nullptr) {
+    bytes = socket.websocket->writer.consume(bytes);
+  }
   if (bytes > 0 && socket.state.sent_bytes == 0) {
     sent_.push_back(socket.connection());
   }
@@ -213,6 +224,9 @@ bool ShardLoop::write_plain(TcpSocket& socket, const Waiting& waiting) {
 void ShardLoop::flush(TcpSocket& socket) {
   if (socket.is_waiting_writable()) {
     return;
+  }
+  if (socket.websocket != nullptr) {
+    return flush_websocket(socket);
   }
   bool is_all = true;
   bool may_be_more = false;
@@ -253,13 +267,48 @@ void ShardLoop::flush(TcpSocket& socket) {
     return;
   }
   if (may_be_more) {
-    if (!socket.state.queued_flush) {
-      socket.state.queued_flush = true;
-      flush_next_.push_back(socket.connection());
-    }
+    queue_flush(socket);
   } else if (socket.state.closing) {
     close(socket, CloseCause::peer_closed);
   }
+}
+
+void ShardLoop::queue_flush(TcpSocket& socket) {
+  if (!socket.state.queued_flush) {
+    socket.state.queued_flush = true;
+    flush_next_.push_back(socket.connection());
+  }
+}
+
+void ShardLoop::flush_websocket(TcpSocket& socket) {
+  constexpr int frames_per_turn_max = 16;
+  WebSocketLink& link = *socket.websocket;
+  for (int i = 0; i < frames_per_turn_max; ++i) {
+    const Waiting stream = waiting_bytes(socket.connection(), socket.state.sent_bytes, SIZE_MAX);
+    if (socket.state.closing && stream.bytes == 0 && !stream.may_be_more) {
+      link.queue_close_frame();
+    }
+    Waiting wire;
+    const auto frame =
+        link.writer.prepare({stream.pieces.data(), stream.pieces_count}, wire.pieces);
+    wire.pieces_count = frame.pieces;
+    wire.bytes = frame.bytes;
+    wire.may_be_more = frame.has_more ||
+                       (!link.writer.is_closed() && (stream.may_be_more || socket.state.closing));
+    if (!(socket.tls != nullptr ? write_tls(socket, wire) : write_plain(socket, wire))) {
+      return;
+    }
+    if (!wire.may_be_more) {
+      if (socket.state.closing) {
+        close(socket, link.error().empty() ? CloseCause::peer_closed : CloseCause::read_error);
+      }
+      return;
+    }
+    if (wire.bytes == 0) {
+      break;
+    }
+  }
+  queue_flush(socket);
 }
 
 }  // namespace rubus::io

@@ -196,10 +196,7 @@ void ShardLoop::decrypt(TcpSocket& socket, std::string_view ciphertext) {
       tls.has_been_established()) {
     socket.state.phase = TlsPhase::established;
     inputs_.emplace_back(TlsChanged{socket.connection(), TlsStage::established, tls.facts()});
-    if (!socket.state.queued_flush) {  // what was queued meanwhile
-      socket.state.queued_flush = true;
-      flush_next_.push_back(socket.connection());
-    }
+    queue_flush(socket);  // what was queued meanwhile
   }
   if (bytes > 0) {
     inputs_.emplace_back(BytesReceived{socket.connection(), fitting_slice(block, bytes)});

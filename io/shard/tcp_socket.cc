@@ -6,6 +6,7 @@
 #include <cerrno>
 
 #include "io/shard/shard_loop.h"
+#include "io/shard/websocket_link.h"
 #include "io/socket/socket_address.h"
 #include "io/socket/tls_stream.h"
 

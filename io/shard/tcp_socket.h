@@ -34,6 +34,7 @@ using StreamSocket =
 
 class TlsContext;
 class TlsStream;
+class WebSocketLink;
 
 // How far TLS has come on a connection.
 enum class TlsPhase : std::uint8_t {
@@ -97,6 +98,7 @@ class TcpSocket {
   std::unique_ptr<const DialPeer> dialed;        // null: accepted
   std::shared_ptr<const TlsContext> dialed_tls;  // for a handshake, as settings were when dialed
   std::unique_ptr<TlsStream> tls;                // from the first byte of a handshake on
+  std::unique_ptr<WebSocketLink> websocket;
 
   // "127.0.0.1:51234", for log lines; empty once the peer is gone.
   std::string peer_text() const;

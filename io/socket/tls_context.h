@@ -64,6 +64,8 @@ struct TlsContexts {
   std::shared_ptr<const TlsContext> client;
   std::shared_ptr<const TlsContext> route;
   std::shared_ptr<const TlsContext> leaf;
+  std::shared_ptr<const TlsContext> websocket;
+  std::shared_ptr<const TlsContext> mqtt;
   std::shared_ptr<const TlsContext> dialed_route;
   std::vector<std::shared_ptr<const TlsContext>> dialed_leaf;  // by LeafOptions.remotes
 };

@@ -1,6 +1,6 @@
 // leafnodes {}: the port where leaf nodes are accepted, and the remotes this server is a leaf of.
 //
-// Refused by name is what the engine cannot do: credentials and nkeys of remotes, WebSocket, HTTP
+// Refused by name is what the engine cannot do: credentials and nkeys of remotes, HTTP
 // proxies, isolation asked for by a remote. A remote that is disabled is checked and left out.
 #include <array>
 #include <charconv>
@@ -153,9 +153,6 @@ void add_url(RemoteReading& block, const ConfigValue& value, const Field& field)
   if (!url) {
     return;
   }
-  if (url->scheme == "ws" || url->scheme == "wss") {
-    return field.refuse();
-  }
   block.urls.push_back(without_password(value.text, *url));
   block.remote.urls.push_back(remote_of(*url, standard_port));
 }
@@ -243,10 +240,10 @@ constexpr Directive<RemoteReading> remote_table[] = {
      [](Remote& r, const Field& f) { read_denied(f, r.remote.deny_exports); }},
     {"no_randomize dont_randomize",
      [](Remote& r, const Field& f) { f.into(r.remote.no_randomize); }},
-    // Of WebSocket URLs, which are refused themselves.
     {"ws_compression ws_compress websocket_compress websocket_compression",
-     [](Remote&, const Field& f) { f.boolean(); }},
-    {"ws_no_masking websocket_no_masking", [](Remote&, const Field& f) { f.boolean(); }},
+     [](Remote& r, const Field& f) { f.into(r.remote.websocket_compression); }},
+    {"ws_no_masking websocket_no_masking",
+     [](Remote& r, const Field& f) { f.into(r.remote.websocket_no_masking); }},
     {"jetstream_cluster_migrate js_cluster_migrate", check_migrate},
     {"isolate_leafnode_interest isolate", [](Remote&, const Field& f) { refuse_if_true(f); }},
     {"request_isolation", [](Remote&, const Field& f) { refuse_if_true(f); }},
@@ -284,6 +281,13 @@ void add_remote(LeafReading& block, RemoteReading remote, const Field& field) {
   }
   for (RemoteUrl& url : remote.remote.urls) {
     remote.remote.tls.enabled = remote.remote.tls.enabled || url.tls;
+    if (url.is_websocket != remote.remote.urls.front().is_websocket) {
+      block.reading.config.start_errors.push_back(
+          {"remote leaf node configuration cannot have a mix of websocket and non-websocket "
+           "urls: " +
+               remote_name(remote),
+           false});
+    }
   }
   for (RemoteUrl& url : remote.remote.urls) {
     url.tls = remote.remote.tls.enabled;

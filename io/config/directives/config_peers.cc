@@ -238,6 +238,9 @@ void clear_peer_defaults(ServerConfig& config) {
 
 void complete_peers(ServerConfig& config) {
   // In the reference's order of listening: of several bad addresses it names the first.
+  WebSocketOptions& websocket = config.engine.websocket;
+  take_advertised(config, websocket.advertise, "websocket INFO with Websocket.Advertise",
+                  websocket.advertised_host, websocket.advertised_port);
   complete_leafnodes(config);
   take_advertised(config, config.client_advertise, "server INFO with ClientAdvertise",
                   config.advertised_host, config.advertised_port);

@@ -3,6 +3,7 @@
 #include <array>
 
 #include "io/config/directives/config_certificates.h"
+#include "io/config/directives/config_listener.h"
 #include "io/config/directives/config_reading.h"
 #include "io/config/language/config_text.h"
 
@@ -372,6 +373,14 @@ std::optional<PeerTlsReading> read_peer_tls(const Field& field, TlsPlace place) 
   }
   peer.files = std::move(tls->files);
   return peer;
+}
+
+void read_listener_tls(ListenerReading& block, const Field& field) {
+  if (std::optional<TlsReading> tls = read_tls_block(field, false)) {
+    block.shell.tls = std::move(tls->files);
+    block.options.tls = tls->options;
+    block.options.tls.policy = TlsPolicy::required;
+  }
 }
 
 void check_tls(Checked&, const Field& field) { read_tls_block(field, false); }

@@ -1,4 +1,7 @@
-// websocket {} and mqtt {}: known in full and checked; not supported yet.
+// websocket {}: the listener for browsers, and for clients and leaf nodes behind HTTP proxies.
+#include <algorithm>
+
+#include "io/config/directives/config_listener.h"
 #include "io/config/directives/config_reading.h"
 #include "io/config/language/config_text.h"
 
@@ -6,47 +9,20 @@ namespace rubus::io {
 
 namespace {
 
-constexpr std::string_view no_port = "has no effect: it names no port";
+WebSocketOptions& websocket_of(ListenerReading& block) { return block.config.engine.websocket; }
+WebSocketHttp& http_of(ListenerReading& block) { return block.config.websocket_http; }
 
-void refuse_or_remark(const Checked& block, const Field& field) {
-  if (block.listens) {
-    return field.refuse();
-  }
-  field.remark(no_port);
-}
-
-// One user or a token; no users array.
-void check_simple_authorization(Checked& block, const Field& field) {
-  static constexpr Directive<Checked> table[] = {
-      {"user username", check_text},
-      {"password pass", check_text},
-      {"token", check_text},
-      {"timeout",
-       [](Checked&, const Field& timeout) {
-         if (timeout.value.kind != ConfigKind::integer &&
-             timeout.value.kind != ConfigKind::floating) {
-           timeout.report.wrong_type(timeout.value, ConfigKind::floating);
-         }
-       }},
-  };
-  if (field.value.kind != ConfigKind::map) {
-    return field.report.wrong_type(field.value, ConfigKind::map);
-  }
-  read_map(table, block, field.value, field.report, field.source);
-}
-
-void check_handshake_timeout(Checked&, const Field& field) {
-  if (field.value.kind == ConfigKind::integer) {
-    return;
-  }
-  if (field.value.kind != ConfigKind::text) {
+void read_handshake_timeout(ListenerReading& block, const Field& field) {
+  if (field.value.kind != ConfigKind::integer && field.value.kind != ConfigKind::text) {
     return field.error("error parsing handshake timeout: unsupported type " +
                        std::string(go_type_name(field.value.kind)));
   }
-  field.text_duration("");
+  const std::optional<Duration> timeout =
+      field.value.kind == ConfigKind::text ? field.text_duration("") : read_timeout(field, "");
+  websocket_of(block).handshake_timeout = timeout.value_or(Duration());
 }
 
-void check_headers(Checked&, const Field& field) {
+void read_headers(ListenerReading& block, const Field& field) {
   if (field.value.kind != ConfigKind::map) {
     return field.error("error parsing headers: unsupported type " +
                        std::string(go_type_name(field.value.kind)));
@@ -57,75 +33,81 @@ void check_headers(Checked&, const Field& field) {
                                                 ": unsupported type " +
                                                 std::string(go_type_name(entry.value.kind)));
     }
+    http_of(block).headers.emplace_back(entry.key, entry.value.text);
   }
 }
 
-constexpr Directive<Checked> websocket_table[] = {
-    {"listen", check_listen},
-    {"port", check_port},
-    {"host net", check_text},
-    {"advertise", check_text},
-    {"no_tls", check_bool},
-    {"tls", check_tls},
-    {"same_origin", check_bool},
-    {"allowed_origins allowed_origin allow_origins allow_origin origins origin", check_strings},
-    {"handshake_timeout", check_handshake_timeout},
-    {"compression compress", check_bool},
-    {"authorization authentication", check_simple_authorization},
-    {"jwt_cookie", check_text},
-    {"user_cookie", check_text},
-    {"pass_cookie", check_text},
-    {"token_cookie", check_text},
-    {"no_auth_user", check_text},
-    {"headers", check_headers},
-    {"ping_interval", check_duration},
-};
-
-void check_mqtt_pending(Checked&, const Field& field) {
-  constexpr std::int64_t pending_max = 0xFFFF;
-  const std::optional<std::int64_t> pending = field.integer();
-  if (pending && (*pending < 0 || *pending > pending_max)) {
-    field.error("invalid value " + std::to_string(*pending) + ", should in [0..65535] range");
+void read_origins(ListenerReading& block, const Field& field) {
+  if (std::optional<std::vector<std::string>> origins = field.strings("allowed origins")) {
+    websocket_of(block).allowed_origins = std::move(*origins);
   }
 }
 
-constexpr Directive<Checked> mqtt_table[] = {
-    {"listen", check_listen},
-    {"port", check_port},
-    {"host net", check_text},
-    {"tls", check_tls},
-    {"authorization authentication", check_simple_authorization},
-    {"no_auth_user", check_text},
-    {"ack_wait ackwait", check_duration},
-    {"js_api_timeout api_timeout", check_duration},
-    {"max_ack_pending max_pending max_inflight", check_mqtt_pending},
-    {"js_domain", check_text},
-    {"stream_replicas", check_integer},
-    {"consumer_replicas", check_integer},
-    {"consumer_memory_storage", check_bool},
-    {"consumer_inactive_threshold consumer_auto_cleanup", check_duration},
-    {"reject_qos2_publish", check_bool},
-    {"downgrade_qos2_subscribe", check_bool},
+using Ws = ListenerReading;
+
+constexpr Directive<ListenerReading> websocket_table[] = {
+    {"advertise", [](Ws& b, const Field& f) { f.into(websocket_of(b).advertise); }},
+    {"no_tls", [](Ws& b, const Field& f) { f.into(b.no_tls); }},
+    {"same_origin", [](Ws& b, const Field& f) { f.into(websocket_of(b).same_origin); }},
+    {"allowed_origins allowed_origin allow_origins allow_origin origins origin", read_origins},
+    {"handshake_timeout", read_handshake_timeout},
+    {"compression compress", [](Ws& b, const Field& f) { f.into(websocket_of(b).compression); }},
+    {"jwt_cookie", [](Ws& b, const Field& f) { f.into(websocket_of(b).jwt_cookie); }},
+    {"user_cookie", [](Ws& b, const Field& f) { f.into(http_of(b).username_cookie); }},
+    {"pass_cookie", [](Ws& b, const Field& f) { f.into(http_of(b).password_cookie); }},
+    {"token_cookie", [](Ws& b, const Field& f) { f.into(http_of(b).token_cookie); }},
+    {"headers", read_headers},
+    {"ping_interval", [](Ws& b, const Field& f) { f.into(websocket_of(b).ping_interval, f.key); }},
 };
+
+std::optional<std::string> header_error(const std::string& name, const std::string& value) {
+  const std::string key = lower_case(name);
+  const std::string invalid = "websocket: invalid header " + go_quote(name);
+  if (has_name("host content-length connection upgrade nats-no-masking", key)) {
+    return invalid + " not allowed";
+  }
+  if (key.starts_with("sec-websocket-")) {
+    return invalid + ", \"Sec-WebSocket-\" prefix not allowed";
+  }
+  constexpr std::string_view token = "abcdefghijklmnopqrstuvwxyz0123456789!#$%&'*+-.^_`|~";
+  const auto is_control = [](unsigned char letter) { return letter < ' ' && letter != '\t'; };
+  if (key.empty() || key.find_first_not_of(token) != std::string::npos ||
+      std::any_of(value.begin(), value.end(), is_control)) {
+    return invalid + ", its name or value has a character that HTTP does not allow";
+  }
+  return std::nullopt;
+}
+
+std::optional<std::string> websocket_error(ListenerReading& block) {
+  if (!block.shell.tls.present && !block.no_tls) {
+    return "websocket requires TLS configuration";
+  }
+  for (const std::string& origin : websocket_of(block).allowed_origins) {
+    if (!web_origin(origin)) {
+      return "unable to parse allowed origin " + go_quote(origin) +
+             ": allowed origins must be absolute URLs with http or https scheme";
+    }
+  }
+  for (const auto& [name, value] : http_of(block).headers) {
+    if (std::optional<std::string> error = header_error(name, value)) {
+      return error;
+    }
+  }
+  return std::nullopt;
+}
 
 }  // namespace
 
-void read_websocket(ConfigReading&, const Field& field) {
+void read_websocket(ConfigReading& reading, const Field& field) {
   if (!expect_map(field, "Expected websocket to be a map")) {
     return;
   }
-  Checked block;
-  read_map(websocket_table, block, field.value, field.report, field.source);
-  refuse_or_remark(block, field);
-}
-
-void read_mqtt(ConfigReading&, const Field& field) {
-  if (!expect_map(field, "Expected mqtt to be a map")) {
-    return;
+  ServerConfig& config = reading.config;
+  ListenerReading block{config, config.websocket, config.engine.websocket.listener};
+  read_listener(block, websocket_table, field);
+  if (const auto error = websocket_error(block); error && block.options.enabled) {
+    config.start_errors.push_back({*error, false});
   }
-  Checked block;
-  read_map(mqtt_table, block, field.value, field.report, field.source);
-  refuse_or_remark(block, field);
 }
 
 }  // namespace rubus::io

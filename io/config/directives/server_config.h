@@ -31,6 +31,21 @@ struct TlsFiles {
   bool present = false;   // a tls block exists
 };
 
+// The shell's part of the websocket and mqtt blocks; the rest is in ListenerOptions.
+struct ListenerConfig {
+  ListenAddress address{"", 0};
+  TlsFiles tls;
+
+  bool is_enabled() const { return address.port != 0; }
+};
+
+struct WebSocketHttp {
+  std::string username_cookie;
+  std::string password_cookie;
+  std::string token_cookie;
+  std::vector<std::pair<std::string, std::string>> headers;  // added to the 101 response
+};
+
 struct LogTarget {
   std::string file;
   std::int64_t size_limit = 0;  // 0: no rotation
@@ -75,6 +90,9 @@ struct ServerConfig {
   std::string advertised_host;   // taken out of it; empty: as bound
   std::uint16_t advertised_port = 0;  // the same; 0: as bound
   TlsFiles tls;
+  ListenerConfig websocket;
+  WebSocketHttp websocket_http;
+  ListenerConfig mqtt;
   // Ports of other servers; what is said there is in engine.cluster and engine.leaf.
   std::optional<ListenAddress> cluster_listen;
   std::optional<ListenAddress> leaf_listen;

@@ -140,6 +140,7 @@ UrlReading parse_url(std::string_view text) {
   rest = rest.substr(0, rest.find('?'));
   if (rest.substr(0, 2) == "//") {
     rest.remove_prefix(2);
+    url.path = rest.substr(std::min(rest.find('/'), rest.size()));
     reading.error = take_authority(rest.substr(0, rest.find('/')), url);
     return reading;
   }
@@ -213,17 +214,32 @@ RemoteUrl remote_of(const ParsedUrl& url, std::uint16_t standard) {
   remote.port = usable ? static_cast<std::uint16_t>(port.value) : standard;
   remote.username = url.username;
   remote.password = url.password;
-  remote.tls = url.scheme == "tls";
+  remote.tls = url.scheme == "tls" || url.scheme == "wss";
+  remote.is_websocket = url.scheme == "ws" || url.scheme == "wss";
+  remote.path = remote.is_websocket ? url.path : "";
   return remote;
+}
+
+std::optional<std::string> web_origin(std::string_view text) {
+  const auto [url, error] = parse_url(text);
+  if (error || url.host.empty() || (url.scheme != "http" && url.scheme != "https")) {
+    return std::nullopt;
+  }
+  const std::string standard_port = url.scheme == "http" ? "80" : "443";
+  return url.scheme + "://" + lower_case(url.host) + ":" +
+         (url.port.empty() ? standard_port : url.port);
 }
 
 std::string shown_url(const RemoteUrl& url) {
   std::string text = url.tls ? "tls://" : "nats://";
+  if (url.is_websocket) {
+    text = url.tls ? "wss://" : "ws://";
+  }
   if (!url.username.empty() || !url.password.empty()) {
     text += url.username + (url.password.empty() ? "@" : ":xxxxx@");
   }
   const bool v6 = url.host.find(':') != std::string::npos;
-  return text + (v6 ? "[" + url.host + "]" : url.host) + ":" + std::to_string(url.port);
+  return text + (v6 ? "[" + url.host + "]" : url.host) + ":" + std::to_string(url.port) + url.path;
 }
 
 }  // namespace rubus::io

@@ -3,7 +3,7 @@
 // Refused is what Go refuses: control characters, a missing scheme, a bad escape, a host with a
 // character that has no place there, a port that is no number. "host:port" without a scheme is
 // taken for what it means, although Go reads the host as the scheme.
-// Paths, queries and fragments are parted from the rest and forgotten. Pure.
+// Queries and fragments are parted from the rest and forgotten. Pure.
 #pragma once
 
 #include <optional>
@@ -23,6 +23,7 @@ struct ParsedUrl {
   std::string password;
   std::string host;  // without brackets
   std::string port;  // digits; empty: none
+  std::string path;  // as written
 };
 
 // A URL, or Go's reason why `text` is none.
@@ -49,6 +50,9 @@ bool has_dialable_port(const ParsedUrl& url);
 
 // Where to dial; without a port `standard` is taken.
 RemoteUrl remote_of(const ParsedUrl& url, std::uint16_t standard);
+
+// Scheme, host and port in a form that can be compared. Nothing unless it is an HTTP(S) URL.
+std::optional<std::string> web_origin(std::string_view text);
 
 // As it may be logged: the password is hidden.
 std::string shown_url(const RemoteUrl& url);

@@ -220,7 +220,7 @@ TEST(ConfigLeafnodes, what_the_engine_cannot_do_is_refused_with_its_place) {
   EXPECT_EQ(remote("nkey: SUA"), refused("1:42", "nkey"));
   EXPECT_EQ(remote("request_isolation: true"), refused("1:42", "request_isolation"));
   EXPECT_EQ(remote("proxy { url: \"http://p:1\" }"), refused("1:42", "proxy"));
-  EXPECT_EQ(errors_of("leafnodes { remotes: [{url: \"ws://h:1\"}] }\n"), refused("1:23", "url"));
+  EXPECT_EQ(errors_of("leafnodes { remotes: [{url: \"ws://h:1\"}] }\n"), "");
   EXPECT_EQ(errors_of("leafnodes { port: 1, tls { handshake_first: auto } }\n"),
             refused("1:27", "handshake_first"));
 }

@@ -178,8 +178,8 @@ TEST(ConfigReader, all_complaints_are_collected) {
 
 TEST(ConfigReader, a_known_directive_without_support_is_refused_by_name_and_place) {
   EXPECT_EQ(
-      errors_of("\nmqtt { port: 1883 }\n"),
-      "f.conf:2:1: directive \"mqtt\" is known but not supported by this version of Rubus yet");
+      errors_of("\ngateway { name: g, port: 7222 }\n"),
+      "f.conf:2:1: directive \"gateway\" is known but not supported by this version of Rubus yet");
   EXPECT_EQ(errors_of("jetstream: disabled\ncluster { name: x }\nwebsocket { no_tls: true }\n"),
             "");
   EXPECT_NE(errors_of("gateway { name: x, port: 7222 }\n"), "");

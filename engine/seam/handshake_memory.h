@@ -1,0 +1,19 @@
+// The part of the memory budget that the engine leaves to the shell, for connections to the
+// WebSocket and MQTT ports that have not finished their handshakes.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+
+#include "engine/seam/options.h"
+
+namespace rubus {
+
+inline std::uint64_t handshake_memory(const Options& options, std::uint64_t budget) {
+  const bool has_handshakes =
+      options.websocket.listener.enabled ||
+      (options.mqtt_listener.enabled && options.mqtt_listener.tls.policy != TlsPolicy::off);
+  return has_handshakes ? std::min(budget / 16, std::uint64_t{128} << 20U) : 0;
+}
+
+}  // namespace rubus

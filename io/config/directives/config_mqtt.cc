@@ -1,0 +1,85 @@
+// mqtt {}: the MQTT listener and the limits of its sessions.
+#include "io/config/directives/config_listener.h"
+#include "io/config/directives/config_peers.h"
+#include "io/config/directives/config_reading.h"
+
+namespace rubus::io {
+
+namespace {
+
+template <std::int64_t MqttOptions::*member, std::int64_t least, std::int64_t most = INT64_MAX>
+void read_mqtt_number(ListenerReading& block, const Field& field) {
+  std::int64_t& target = block.config.engine.mqtt.*member;
+  field.into(target);
+  if (target < least || target > most) {
+    field.error("invalid value " + std::to_string(target) + ", should in [" +
+                std::to_string(least) + ".." + std::to_string(most) + "] range");
+  }
+}
+
+void read_max_keepalive(ListenerReading& block, const Field& field) {
+  Duration& target = block.config.engine.mqtt.max_keepalive;
+  target = read_timeout(field, "error parsing max_keepalive, ").value_or(Duration());
+  if (target != Duration() && (target < seconds(1) || target > seconds(UINT16_MAX))) {
+    field.error("max_keepalive must be between 1 and 65535 seconds, or 0 for no maximum");
+  }
+}
+
+// nats-server builds MQTT on JetStream consumers and API requests, which these keys tune.
+template <void (*check)(Checked&, const Field&)>
+void skip_consumer_setting(ListenerReading&, const Field& field) {
+  Checked unused;
+  check(unused, field);
+  field.remark("has no effect: MQTT sessions use neither consumers nor the JetStream API");
+}
+
+void skip_ack_wait(ListenerReading&, const Field& field) {
+  if (field.duration(field.key)) {
+    field.remark("has no effect: unacknowledged messages are resent when the client reconnects");
+  }
+}
+
+void refuse_mqtt_switch(ListenerReading&, const Field& field) {
+  if (field.boolean().value_or(false)) {
+    field.refuse();
+  }
+}
+
+void refuse_mqtt_domain(ListenerReading&, const Field& field) {
+  if (!field.text().value_or("").empty()) {
+    field.refuse();
+  }
+}
+
+constexpr Directive<ListenerReading> mqtt_table[] = {
+    {"max_keepalive", read_max_keepalive},
+    {"max_topic_alias", read_mqtt_number<&MqttOptions::max_topic_alias, 0, UINT16_MAX>},
+    {"max_ack_pending max_pending max_inflight",
+     read_mqtt_number<&MqttOptions::max_ack_pending, 0, UINT16_MAX>},
+    {"stream_replicas", read_mqtt_number<&MqttOptions::stream_replicas, 0, 5>},
+    {"max_queued_messages", read_mqtt_number<&MqttOptions::max_queued_messages, 1>},
+    {"max_queued_bytes", read_mqtt_number<&MqttOptions::max_queued_bytes, 1>},
+    {"max_retained_messages", read_mqtt_number<&MqttOptions::max_retained_messages, 1>},
+    {"ack_wait ackwait", skip_ack_wait},
+    {"js_api_timeout api_timeout", skip_consumer_setting<check_duration>},
+    {"consumer_replicas", skip_consumer_setting<check_integer>},
+    {"consumer_memory_storage", skip_consumer_setting<check_bool>},
+    {"consumer_inactive_threshold consumer_auto_cleanup", skip_consumer_setting<check_duration>},
+    {"js_domain", refuse_mqtt_domain},
+    {"reject_qos2_publish", refuse_mqtt_switch},
+    {"downgrade_qos2_subscribe", refuse_mqtt_switch},
+};
+
+}  // namespace
+
+void read_mqtt(ConfigReading& reading, const Field& field) {
+  if (!expect_map(field, "Expected mqtt to be a map")) {
+    return;
+  }
+  ServerConfig& config = reading.config;
+  ListenerReading block{config, config.mqtt, config.engine.mqtt_listener};
+  read_listener(block, mqtt_table, field);
+  default_if_zero(config.engine.mqtt.max_ack_pending, MqttOptions{}.max_ack_pending);
+}
+
+}  // namespace rubus::io

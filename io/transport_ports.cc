@@ -1,0 +1,114 @@
+#include "io/transport_ports.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "engine/seam/handshake_memory.h"
+#include "engine/text/address_text.h"
+#include "io/config/directives/config_peers.h"
+#include "io/process/memory_limit.h"
+#include "io/process/server_identity.h"
+#include "io/socket/handshake.h"
+#include "io/socket/socket_address.h"
+
+namespace rubus::io {
+
+bool TransportPorts::open(const ServerConfig& config) {
+  const auto bind = [this](Listener& listener, const ListenerConfig& wanted, const char* name) {
+    const auto error = wanted.is_enabled() ? listener.open(wanted.address) : std::nullopt;
+    if (error) {
+      log_.fatal(std::string("Unable to listen for ") + name + " connections: " + *error);
+    }
+    return !error;
+  };
+  return bind(websocket_, config.websocket, "websocket") && bind(mqtt_, config.mqtt, "MQTT");
+}
+
+void TransportPorts::configure(const ServerConfig& config, const TlsContexts& tls) {
+  const Options& options = config.engine;
+  handshakes_.set_memory_limit(handshake_memory(options, memory_budget_of(options.memory_budget)));
+
+  HandshakePlan upgrade;
+  upgrade.tls = tls.websocket;
+  upgrade.timeout = options.websocket.handshake_timeout > Duration()
+                        ? options.websocket.handshake_timeout
+                        : std::max(seconds(10), options.websocket.listener.tls.timeout);
+  const websocket::UpgradePolicy policy{options.websocket, config.websocket_http,
+                                        options.mqtt_listener.enabled, options.leaf.enabled};
+  upgrade.read_head = [policy](std::string_view head) { return answer_upgrade(head, policy); };
+  websocket_plan_ = std::make_shared<const HandshakePlan>(std::move(upgrade));
+
+  HandshakePlan mqtt;
+  mqtt.kind = ConnectionKind::mqtt;
+  mqtt.tls = tls.mqtt;
+  mqtt.timeout = options.mqtt_listener.tls.timeout;
+  mqtt_plan_ = std::make_shared<const HandshakePlan>(std::move(mqtt));
+}
+
+void TransportPorts::start(const ServerConfig& config, Adopt adopt) {
+  adopt_ = std::move(adopt);
+  const auto log_error = [this](const std::string& text) { log_.error(text); };
+  if (websocket_.is_open()) {
+    const bool has_tls = config.websocket.tls.present;
+    log_.info(std::string("Listening for websocket clients on ") + (has_tls ? "wss://" : "ws://") +
+              host_port_text(config.websocket.address.host, websocket_.port()));
+    if (!has_tls) {
+      log_.warning("Websocket not configured with TLS. DO NOT USE IN PRODUCTION!");
+    }
+    websocket_.start(
+        "WebSocket",
+        [this](int descriptor, const Address& from) { accept(descriptor, from, websocket_plan_); },
+        log_error);
+  }
+  if (mqtt_.is_open()) {
+    log_.info(std::string("Listening for MQTT clients on ") +
+              (config.mqtt.tls.present ? "tls://" : "mqtt://") +
+              host_port_text(config.mqtt.address.host, mqtt_.port()));
+    mqtt_.start(
+        "MQTT",
+        [this](int descriptor, const Address& from) { accept(descriptor, from, mqtt_plan_); },
+        log_error);
+  }
+}
+
+void TransportPorts::accept(int descriptor, const Address& remote,
+                            std::shared_ptr<const HandshakePlan> plan) {
+  if (plan->tls == nullptr && plan->read_head == nullptr) {
+    return adopt_(descriptor, remote, plan->kind, nullptr);
+  }
+  const auto succeeded = [this, remote](int socket, const std::shared_ptr<Negotiated>& result) {
+    adopt_(socket, remote, result->kind, result);
+  };
+  const auto failed = [this, remote](const std::string& error) {
+    log_.error(host_and_port_text(remote) + " - " + error);
+  };
+  handshakes_.start(descriptor, std::move(plan), {succeeded, failed});
+}
+
+void TransportPorts::close() {
+  websocket_.close();
+  mqtt_.close();
+  handshakes_.clear();
+}
+
+void TransportPorts::complete(Options& options) const {
+  options.mqtt_listener.port = mqtt_.port();
+  if (WebSocketOptions& own = options.websocket; own.listener.enabled) {
+    own.listener.port = websocket_.port();
+    default_if_zero(own.advertised_host, own.listener.host);
+    default_if_zero(own.advertised_port, own.listener.port);
+    own.connect_urls = reachable_urls(own.advertised_host, own.advertised_port);
+  }
+}
+
+void TransportPorts::add_urls(const ServerConfig& config, PortsFile& urls) const {
+  if (const ListenerConfig& own = config.websocket; own.is_enabled()) {
+    urls.websocket =
+        listener_urls(own.tls.present ? "wss" : "ws", own.address.host, websocket_.port());
+  }
+  if (const ListenerConfig& own = config.mqtt; own.is_enabled()) {
+    urls.mqtt = listener_urls(own.tls.present ? "tls" : "mqtt", own.address.host, mqtt_.port());
+  }
+}
+
+}  // namespace rubus::io

@@ -1,0 +1,4 @@
+# The WebSocket protocol, without sockets.
+find_library(zlib_library NAMES libz.a z REQUIRED)
+add_library(rubus_websocket STATIC deflate.cc frame_reader.cc frame_writer.cc upgrade.cc)
+target_link_libraries(rubus_websocket PUBLIC rubus_config PRIVATE Boost::headers ${zlib_library})

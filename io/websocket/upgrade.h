@@ -1,0 +1,41 @@
+// The HTTP upgrade to WebSocket (RFC 6455, section 4), for the listener and for leaf node remotes.
+// A head is the start line and the header fields, including the empty line after them.
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <string_view>
+
+#include "engine/seam/input.h"
+#include "engine/seam/output.h"
+#include "io/config/directives/server_config.h"
+#include "io/websocket/frame.h"
+
+namespace rubus::io::websocket {
+
+inline constexpr std::size_t head_bytes_max = std::size_t{32} << 10U;
+
+struct UpgradePolicy {
+  WebSocketOptions options;
+  WebSocketHttp http;
+  bool has_mqtt = false;
+  bool has_leaf_nodes = false;
+};
+
+struct Upgrade {
+  std::string error;     // empty: the connection carries frames from here on
+  std::string response;  // what the listener sends, also after an error
+  ConnectionKind kind = ConnectionKind::client;
+  FrameSettings frames;
+  TransportFacts facts;  // the cookies and the forwarded address
+};
+
+Upgrade answer_upgrade(std::string_view head, const UpgradePolicy& policy);
+
+// A random value for Sec-WebSocket-Key.
+std::string make_upgrade_key();
+std::string upgrade_request(const DialPeer& peer, std::string_view key);
+Upgrade read_upgrade_response(std::string_view head, const WebSocketDial& dial,
+                              std::string_view key);
+
+}  // namespace rubus::io::websocket
