@@ -31,7 +31,6 @@ class ClientConnection {
   void open();
   void on_bytes(const Slice& bytes);
   void on_tls(const TlsChanged& changed);
-  void on_job_done(bool accepted);
   void on_timer(const Timer& timer);
   void on_options(const Options& before);
   void on_gone(CloseCause cause);

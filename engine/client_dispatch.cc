@@ -51,10 +51,6 @@ void ClientConnection::on_tls(const TlsChanged& changed) {
   dispatch(*this, [&](auto& session) { session.on_tls(changed); });
 }
 
-void ClientConnection::on_job_done(bool accepted) {
-  dispatch(*this, [&](auto& session) { session.on_job_done(accepted); });
-}
-
 void ClientConnection::on_timer(const Timer& timer) {
   dispatch(*this, [&](auto& session) { session.on_timer(timer); });
 }

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "engine/accounts/account_imports.h"
+#include "engine/account_updates.h"
 #include "engine/accounts/service_latency.h"
 #include "engine/base/digest.h"
 #include "engine/base/ensure.h"
@@ -21,6 +21,7 @@ Engine::Engine(const Options& options, std::uint64_t seed, WallTime started, Blo
     : context_(options, seed, started, pool), peer_table_(context_), leaf_table_(context_, seed) {
   observer_ = std::make_unique<Observer>(context_, jetstream_);
   context_.observer = observer_.get();
+  sessions_.logins = &logins_;
   delivery_.ask_system = [this](const Service& service, const MessageSource& source,
                                 const PublishCommand& publish) {
     return system_.on_request(service, source, publish);
@@ -52,6 +53,7 @@ Engine::~Engine() {
   context_.store = &nobody;
   jetstream_.stop();
   system_.stop();
+  operator_mode_.reset();
   latency_->stop();
   connections_.for_each_peer([](auto& session) { session.link().leave(); });
   connections_.for_each_client([](ClientConnection& session) { session.drop_subscriptions(); });
@@ -59,33 +61,23 @@ Engine::~Engine() {
 
 // Accounts come with the configuration; those that left stay until a restart, without users.
 void Engine::update_accounts() {
-  const std::size_t known = accounts_.all().size();
   begin_linking();
-  for (Account* const changed : accounts_.set_up()) {
-    renew_shadows(*changed);
-  }
+  renew_shadows(accounts_.set_up(), connections_, links_);
   memory_guard_.on_options();
-  if (accounts_.all().size() > known) {
-    peer_table_.on_new_accounts();
-  }
 }
 
-// What is subscribed in an account whose imports changed follows them.
-void Engine::renew_shadows(Account& account) {
-  const auto renew = [&account](Subscription* first) {
-    for (Subscription* at = first; at != nullptr; at = at->owner_next) {
-      account.imports()->renew_shadows(*at);
-    }
-  };
-  connections_.for_each_client([&](ClientConnection& session) {
-    if (session.account() == &account) {
-      renew(session.first_subscription());
-    }
-  });
-  for (PeerLink* const link : links_.all()) {
-    if (link->kind() == ConnectionKind::leaf && link->account == &account) {
-      renew(link->first_subscription());
-    }
+void Engine::settle_accounts() {
+  if (operator_mode_ != nullptr && directory_.has_changes()) {
+    apply_account_changes(sessions_, connections_);
+    jetstream_.on_options();
+    operator_mode_->on_accounts_changed();
+  }
+  if (accounts_known_ != accounts_.all().size()) {
+    accounts_known_ = accounts_.all().size();
+    peer_table_.on_new_accounts();
+  }
+  if (operator_mode_ != nullptr) {
+    operator_mode_->settle();
   }
 }
 
@@ -103,6 +95,9 @@ void Engine::begin_linking() {
       }
     });
     system_.count_interest(*account);
+    if (operator_mode_ != nullptr) {
+      operator_mode_->count_interest(*account);
+    }
     jetstream_.count_interest(*account);
   }
 }
@@ -129,6 +124,12 @@ void Engine::take_inputs(std::span<const Input> inputs) {
     settle();
   }
   fire_timers();
+  if (operator_mode_ != nullptr) {
+    operator_mode_->on_time();
+  }
+  if (logins_.close_expired() || operator_mode_ != nullptr) {
+    settle();
+  }
   if (latency_->wake_at() <= context_.now) {
     latency_->expire();
     settle();
@@ -190,8 +191,10 @@ void Engine::end_step() {
   }
   memory_guard_.end_step();
   departure_.finish();
-  output.wake_at = std::min({context_.timers.next(), jetstream_.wake_at(), departure_.wake_at(),
-                             flow_.wake_at(), latency_->wake_at()});
+  output.wake_at = std::min(
+      {context_.timers.next(), jetstream_.wake_at(), departure_.wake_at(), flow_.wake_at(),
+       logins_.wake_at(), operator_mode_ != nullptr ? operator_mode_->wake_at() : Instant::never(),
+       latency_->wake_at()});
   context_.output = nullptr;
   context_.store = nullptr;
 }
@@ -207,6 +210,9 @@ void Engine::begin() {
   has_begun_ = true;
   accounts_.log_left_imports();
   system_.start();
+  if (context_.options->authorization.operators.is_enabled()) {
+    operator_mode_ = std::make_unique<OperatorMode>(accounts_, logins_, links_);
+  }
   jetstream_.start();
   if (context_.options->shard.index == 0) {
     peer_table_.start();
@@ -241,6 +247,7 @@ void Engine::fire_timers() {
 // What an input brought about but must not happen while somebody walks over sessions.
 void Engine::settle() {
   do {
+    settle_accounts();
     pass_news();
     system_.flush();
     latency_->flush();
@@ -250,8 +257,9 @@ void Engine::settle() {
     if (member_links_.take_unsettled()) {
       member_table_.settle();
     }
-  } while (!sessions_.news.empty() || system_.has_waiting() || !sessions_.leaving.empty() ||
-           !sessions_.slow_links.empty());
+  } while (!sessions_.news.empty() ||
+           (operator_mode_ != nullptr && !operator_mode_->is_settled()) || system_.has_waiting() ||
+           !sessions_.leaving.empty() || !sessions_.slow_links.empty());
 }
 
 // What sessions told, to those who make events and records of it.
@@ -385,15 +393,23 @@ void Engine::on(const TlsChanged& changed) {
 }
 
 void Engine::on(const JobDone& done) {
+  if (logins_.on_job_done(done) ||
+      (operator_mode_ != nullptr && operator_mode_->on_job_done(done))) {
+    return;
+  }
   const auto found = context_.jobs.find(done.ticket);
   if (found == context_.jobs.end()) {
     return;
   }
   const ConnectionId connection = found->second;
   context_.jobs.erase(found);
-  connections_.with(
-      connection, [&done](ClientConnection& session) { session.on_job_done(done.accepted); },
-      [&done](auto& peer) { peer.on_job_done(done.accepted); });
+  connections_.with_peer(connection, [&done](auto& peer) {
+    if constexpr (std::is_same_v<decltype(peer), LeafSession&>) {
+      peer.on_signed(done);
+    } else {
+      peer.on_job_done(done.accepted);
+    }
+  });
 }
 
 void Engine::on(const OptionsChanged& changed) {

@@ -24,6 +24,7 @@
 #include "engine/member_links.h"
 #include "engine/memory_guard.h"
 #include "engine/monitor/monitor_desk.h"
+#include "engine/operator_mode.h"
 #include "engine/peer/leaf_table.h"
 #include "engine/peer/member_table.h"
 #include "engine/peer/peer_table.h"
@@ -69,7 +70,7 @@ class Engine {
   void on(const HistoryLoaded& /*loaded*/) {}  // the observer takes it
   void on(const OptionsChanged& changed);
   void on(const ReloadDone& done);
-  void on(const AccountsResolved& /*resolved*/) {}
+  void on(const AccountsResolved& resolved) { directory_.apply(resolved); }
   void on(const LameDuckRequested& requested);
   void on(const ShutdownRequested& requested);
   void on(const MonitorAsked& asked);
@@ -89,7 +90,7 @@ class Engine {
   void close_slow_links();
   void tell_connect_urls();
   void update_accounts();
-  void renew_shadows(Account& account);
+  void settle_accounts();
   void begin_linking();
   ClientNumber next_number();
   template <class V>
@@ -103,6 +104,9 @@ class Engine {
   std::unique_ptr<Tracer> tracer_;
   std::unique_ptr<ServiceLatency> latency_;
   MemberLinks member_links_;
+  AccountDirectory directory_{context_};
+  Logins logins_{context_, directory_};
+  std::unique_ptr<OperatorMode> operator_mode_;  // null in other modes
   SessionContext sessions_{context_, accounts_, links_, delivery_, member_links_, {}, {}, {}};
   PeerTable peer_table_;
   MemberTable member_table_{context_, peer_table_, member_links_};
@@ -116,6 +120,7 @@ class Engine {
                        member_links_, jetstream_,   system_};
   std::unique_ptr<Observer> observer_;
   bool has_begun_ = false;
+  std::size_t accounts_known_ = 0;  // to the routes
   std::uint64_t clients_made_ = 0;
 };
 

@@ -13,23 +13,38 @@ constexpr Duration lookup_retry_interval = seconds(10);
 
 }  // namespace
 
-OperatorMode::OperatorMode(Accounts& accounts, Logins& logins)
+OperatorMode::OperatorMode(Accounts& accounts, Logins& logins, const PeerLinks& links)
     : step_(accounts.step),
       accounts_(accounts),
       logins_(logins),
       directory_(logins.directory),
       channel_(accounts),
       last_refresh_(step_.now) {
+  accounts.directory = &directory_;
   if (step_.options->shard.index != 0) {
     return;
   }
   const ResolverKind kind = step_.options->authorization.operators.resolver;
+  // Any server may have to answer an account's JetStream requests. A cache need not hold the rest.
+  if (kind == ResolverKind::full || step_.options->jetstream.enabled) {
+    accounts.on_unknown = [&directory = directory_](std::string_view name) {
+      directory.request(std::string(name));
+    };
+  }
   claims_.emplace(channel_, directory_);
   if (kind == ResolverKind::full) {
     sync_.emplace(channel_, directory_);
   }
-  if (kind != ResolverKind::memory) {
-    next_poll_ = step_.now;
+  if (step_.options->cluster.enabled) {
+    remote_.emplace(channel_, accounts, links);
+  }
+  next_poll_ = step_.now;
+}
+
+void OperatorMode::on_accounts_changed() {
+  lookups_.on_directory_changed();
+  if (remote_.has_value()) {
+    remote_->watch_limited_accounts(directory_);
   }
 }
 
@@ -41,6 +56,12 @@ void OperatorMode::on_time() {
     return;
   }
   next_poll_ = step_.now + resolver_poll_interval;
+  if (remote_.has_value()) {
+    remote_->follow_routes();
+  }
+  if (step_.options->authorization.operators.resolver == ResolverKind::memory) {
+    return;
+  }
   refresh_if_due();
   if (next_retry_ <= step_.now) {
     next_retry_ = step_.now + lookup_retry_interval;

@@ -9,15 +9,16 @@
 #include "engine/resolver/account_lookups.h"
 #include "engine/resolver/resolver_sync.h"
 #include "engine/system/claims_service.h"
+#include "engine/system/remote_connections.h"
 
 namespace rubus {
 
 class OperatorMode {
  public:
-  OperatorMode(Accounts& accounts, Logins& logins);
+  OperatorMode(Accounts& accounts, Logins& logins, const PeerLinks& links);
 
   bool on_job_done(const JobDone& done) { return channel_.on_job_done(done); }
-  void on_accounts_changed() { lookups_.on_directory_changed(); }
+  void on_accounts_changed();
   void count_interest(Account& account) const { channel_.count_interest(account); }
   // Once a step.
   void on_time();
@@ -38,8 +39,9 @@ class OperatorMode {
   AccountDirectory& directory_;
   ResolverChannel channel_;
   AccountLookups lookups_{channel_, directory_};
-  std::optional<ClaimsService> claims_;  // on shard 0
-  std::optional<ResolverSync> sync_;     // on shard 0 of a full resolver
+  std::optional<ClaimsService> claims_;      // on shard 0
+  std::optional<ResolverSync> sync_;         // on shard 0 of a full resolver
+  std::optional<RemoteConnections> remote_;  // on shard 0 in a cluster
   Instant next_poll_ = Instant::never();
   Instant last_refresh_;
   Instant next_retry_;

@@ -122,6 +122,10 @@ add_library(rubus_io STATIC
   repair/store_repair.cc
   repair/stream_salvage.cc
   repair/stream_tail.cc
+  resolver/account_files.cc
+  resolver/account_store.cc
+  resolver/account_url.cc
+  resolver/credential_jobs.cc
   top/top_client.cc
   top/top_command.cc
   top/top_options.cc

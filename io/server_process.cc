@@ -47,16 +47,20 @@ ServerProcess::ServerProcess(ServerConfig config, std::string program, Reread re
       route_port_(context_),
       leaf_port_(context_),
       transport_ports_(context_, log_),
-      shards_(context_,
-              {
-                  .log = [this](const LogLine& line) { log_.write(line.level, line.text); },
-                  .reply = [this](MonitorReply&& reply) { monitor_->on_reply(std::move(reply)); },
-                  .reload = [this] { reload(); },
-                  .stop_listening = [this] { stop_listening(); },
-                  .finished = [this] { end_run(); },
-              }) {}
+      shards_(
+          context_,
+          {
+              .log = [this](const LogLine& line) { log_.write(line.level, line.text); },
+              .reply = [this](MonitorReply&& reply) { monitor_->on_reply(std::move(reply)); },
+              .reload = [this] { reload(); },
+              .stop_listening = [this] { stop_listening(); },
+              .finished = [this] { end_run(); },
+              .take_job = [this](Job& job,
+                                 const JobPool::OnDone& on_done) { return take_job(job, on_done); },
+          }) {}
 
-ServerProcess::~ServerProcess() = default;
+// Its threads post to the shards.
+ServerProcess::~ServerProcess() { credential_jobs_.reset(); }
 
 int ServerProcess::run() {
   ::signal(SIGPIPE, SIG_IGN);
@@ -76,7 +80,7 @@ int ServerProcess::run() {
     return 1;
   }
   if (!open_tls() || !open_monitor() || !open_ports() || !open_streams() || !make_shards() ||
-      !write_files()) {
+      !open_resolver() || !write_files()) {
     log_.info("Server Exiting..");
     return start_failure_;
   }
@@ -186,6 +190,32 @@ bool ServerProcess::make_shards() {
   shards_.set_tls(tls_);
   transport_ports_.configure(config_, tls_);
   return true;
+}
+
+bool ServerProcess::open_resolver() {
+  credential_jobs_ = std::make_unique<CredentialJobs>(
+      [this](AccountsResolved changes) { shards_.post_all(Input(std::move(changes))); },
+      [this](const std::string& text) { log_.warning(text); });
+  AccountsResolved stored;
+  if (const auto error = credential_jobs_->open(config_, told_options().memory_budget, stored)) {
+    log_.fatal(*error);
+    return false;
+  }
+  if (const OperatorOptions& operators = config_.engine.authorization.operators;
+      operators.is_enabled()) {
+    log_.info("Operator mode: trusted_keys=" + std::to_string(operators.trusted_keys.size()) +
+              " account_jwts=" + std::to_string(stored.accounts.size()));
+    shards_.tell_all(Input(std::move(stored)));
+  }
+  return true;
+}
+
+bool ServerProcess::take_job(Job& job, const JobPool::OnDone& on_done) {
+  const bool is_taken = CredentialJobs::handles(job.kind);
+  if (is_taken && credential_jobs_ != nullptr) {
+    credential_jobs_->submit(std::move(job), on_done);
+  }
+  return is_taken;
 }
 
 bool ServerProcess::write_files() {

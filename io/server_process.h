@@ -24,6 +24,7 @@
 #include "io/process/config_watch.h"
 #include "io/process/entropy_source.h"
 #include "io/process/process_files.h"
+#include "io/resolver/credential_jobs.h"
 #include "io/shard/shard_group.h"
 #include "io/socket/listener.h"
 #include "io/socket/tls_context.h"
@@ -52,6 +53,8 @@ class ServerProcess {
   void print_banner();
   bool open_tls();
   bool make_shards();
+  bool open_resolver();
+  bool take_job(Job& job, const JobPool::OnDone& on_done);
   bool write_files();
   void remove_files();
   void stop_hearing();
@@ -108,6 +111,7 @@ class ServerProcess {
   // Before shards_: they run the io_context once more as they end, and their handlers with it.
   std::unique_ptr<MonitorHttp> monitor_;
   DataDirectory data_;  // outlives the shards, which write to it
+  std::unique_ptr<CredentialJobs> credential_jobs_;
   ShardGroup shards_;
   // Where streams are kept, and what they may take if the configuration does not say.
   std::string streams_path_;

@@ -155,6 +155,7 @@ std::optional<std::string> ServerProcess::apply(const ServerConfig& fresh) {
     log_.info(line);
   }
   shards_.set_options(told_options());
+  credential_jobs_->reload(config_);
   return std::nullopt;
 }
 

@@ -163,7 +163,7 @@ bool Account::set_connections_of(std::uint32_t shard, std::uint64_t count) {
 }
 
 bool Account::is_full() const {
-  std::uint64_t all = connections;
+  std::uint64_t all = connections + remote_connections;
   for (const auto& [shard, count] : connections_elsewhere_) {
     all += count;
   }

@@ -77,6 +77,8 @@ class Account {
   std::int64_t subscriptions_max(const Limits& server) const;
   std::uint64_t connections = 0;  // clients of this shard
   std::uint64_t leafnodes = 0;
+  std::uint64_t remote_connections = 0;  // on other servers; counted only in operator mode
+  std::uint64_t remote_leafnodes = 0;
   // A client comes or goes. All other shards are told.
   void add_client();
   void remove_client();

@@ -52,10 +52,8 @@ const Export* find_export(const std::vector<Export>& exports, std::string_view i
 
 const AccountOptions* find_account_options(const std::vector<AccountOptions>& accounts,
                                            std::string_view name) {
-  const auto found =
-      std::find_if(accounts.begin(), accounts.end(),
-                   [name](const AccountOptions& account) { return account.name == name; });
-  return found == accounts.end() ? nullptr : &*found;
+  const auto found = std::ranges::lower_bound(accounts, name, std::less<>(), &AccountOptions::name);
+  return found == accounts.end() || found->name != name ? nullptr : &*found;
 }
 
 bool may_import_stream(const AccountOptions& exporter, std::string_view importer,

@@ -15,6 +15,7 @@
 
 namespace rubus {
 
+// `accounts` is sorted by name.
 const AccountOptions* find_account_options(const std::vector<AccountOptions>& accounts,
                                            std::string_view name);
 

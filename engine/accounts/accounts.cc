@@ -62,6 +62,30 @@ std::vector<ImportProblem> problems_of(const std::vector<ImportProblem>& all, st
   return own;
 }
 
+// The named accounts and all that they import from, directly or not; sorted by name.
+std::vector<AccountOptions> with_exporters(const std::vector<AccountOptions>& all,
+                                           std::vector<std::string> open) {
+  SortedSet<std::string> seen;
+  std::vector<AccountOptions> related;
+  while (!open.empty()) {
+    const AccountOptions* const next = find_account_options(all, open.back());
+    open.pop_back();
+    if (next == nullptr || !seen.insert(next->name).second) {
+      continue;
+    }
+    for (const StreamImport& import : next->stream_imports) {
+      open.push_back(import.account);
+    }
+    for (const ServiceImport& import : next->service_imports) {
+      open.push_back(import.account);
+    }
+  }
+  for (const std::string& name : seen) {
+    related.push_back(*find_account_options(all, name));
+  }
+  return related;
+}
+
 }  // namespace
 
 Account& Accounts::make(std::string_view name) {
@@ -91,24 +115,52 @@ std::vector<Account*> Accounts::set_up() {
   for (const AccountOptions& account : options.accounts) {
     make(account.name);
   }
-  effective_ = with_system_services(options);
-  const std::vector<ImportProblem> problems = check_imports(effective_);
-  problems_.clear();
-  for (const ImportProblem& problem : problems) {
-    problems_.push_back("Account " + in_quotes(effective_[problem.account].name) + ": " +
-                        problem.text);
+  if (effective_.empty() || !options.authorization.operators.is_enabled()) {
+    effective_ = with_system_services(options);
   }
+  const std::vector<ImportProblem> problems = check(effective_);
   std::vector<Account*> changed;
   for (const auto& [name, account] : table_) {
-    set_up(*account, problems, changed);
+    set_up(*account, effective_, problems, changed);
   }
   return changed;
 }
 
-void Accounts::set_up(Account& account, const std::vector<ImportProblem>& problems,
-                      std::vector<Account*>& changed) {
+std::vector<Account*> Accounts::update(std::vector<AccountOptions> changes) {
+  std::vector<std::string> open;
+  for (AccountOptions& change : changes) {
+    open.push_back(make(change.name).name());
+    add_system_services(change, step.options->system_account);
+    const auto place = std::ranges::lower_bound(effective_, change.name, {}, &AccountOptions::name);
+    if (place != effective_.end() && place->name == change.name) {
+      *place = std::move(change);
+    } else {
+      effective_.insert(place, std::move(change));
+    }
+  }
+  const std::vector<AccountOptions> related = with_exporters(effective_, std::move(open));
+  const std::vector<ImportProblem> problems = check(related);
+  std::vector<Account*> changed;
+  for (const AccountOptions& each : related) {
+    set_up(make(each.name), related, problems, changed);
+  }
+  return changed;
+}
+
+std::vector<ImportProblem> Accounts::check(const std::vector<AccountOptions>& accounts) {
+  std::vector<ImportProblem> problems = check_imports(accounts);
+  problems_.clear();
+  for (const ImportProblem& problem : problems) {
+    problems_.push_back("Account " + in_quotes(accounts[problem.account].name) + ": " +
+                        problem.text);
+  }
+  return problems;
+}
+
+void Accounts::set_up(Account& account, const std::vector<AccountOptions>& checked,
+                      const std::vector<ImportProblem>& problems, std::vector<Account*>& changed) {
   const AccountOptions none;
-  const AccountOptions* const found = find_account_options(effective_, account.name());
+  const AccountOptions* const found = find_account_options(checked, account.name());
   const AccountOptions& own = found == nullptr ? none : *found;
   account.limits = own.limits;
   account.trace_destination = own.trace_destination;
@@ -126,7 +178,7 @@ void Accounts::set_up(Account& account, const std::vector<ImportProblem>& proble
   account.set_mappings(mappings, step.cluster_name);
   const std::vector<ImportProblem> own_problems =
       found == nullptr ? std::vector<ImportProblem>()
-                       : problems_of(problems, static_cast<std::size_t>(found - effective_.data()));
+                       : problems_of(problems, static_cast<std::size_t>(found - checked.data()));
   std::string text = imports_text(effective_, own, own_problems);
   if (!text.empty() && own.jetstream.has_value()) {
     text.append(" jetstream");  // see AccountImports::provides_jetstream_api()
@@ -136,7 +188,9 @@ void Accounts::set_up(Account& account, const std::vector<ImportProblem>& proble
     return;
   }
   account.make_imports(*this).set(own, own_problems, std::move(text));
-  forget_answers(account);
+  if (imports != nullptr) {
+    forget_answers(account);
+  }
   changed.push_back(&account);
 }
 

@@ -6,6 +6,7 @@
 // imported any more are forgotten.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -19,6 +20,7 @@
 
 namespace rubus {
 
+class AccountDirectory;
 class Delivery;
 class PeerLinks;
 
@@ -40,6 +42,8 @@ class Accounts {
   // The options in force make accounts and change them. Returns those whose imports changed: what
   // is subscribed in them is to get new shadows.
   std::vector<Account*> set_up();
+  // The same for a few accounts of operator mode, sorted by name. A reload leaves them as they are.
+  std::vector<Account*> update(std::vector<AccountOptions> changes);
   // With what every account has without being asked; sorted by name.
   const std::vector<AccountOptions>& effective() const { return effective_; }
   // The reader refuses a configuration with imports that cannot be; what comes by another way is
@@ -55,10 +59,14 @@ class Accounts {
 
   StepContext& step;
   Delivery& delivery;
+  const AccountDirectory* directory = nullptr;  // in operator mode, for monitoring
+  // Called with the name of an account that a route or a stream uses but this shard lacks.
+  std::function<void(std::string_view)> on_unknown = [](std::string_view /*name*/) {};
 
  private:
-  void set_up(Account& account, const std::vector<ImportProblem>& problems,
-              std::vector<Account*>& changed);
+  std::vector<ImportProblem> check(const std::vector<AccountOptions>& accounts);
+  void set_up(Account& account, const std::vector<AccountOptions>& checked,
+              const std::vector<ImportProblem>& problems, std::vector<Account*>& changed);
   void forget_answers(const Account& importer) const;
 
   PeerLinks& links_;

@@ -41,7 +41,11 @@ struct Walk {
 class Check {
  public:
   explicit Check(const std::vector<AccountOptions>& accounts)
-      : accounts_(accounts), added_(accounts.size()) {}
+      : accounts_(accounts), added_(accounts.size()) {
+    for (std::size_t at = 0; at < accounts.size(); ++at) {
+      by_name_.emplace(accounts[at].name, at);
+    }
+  }
 
   std::vector<ImportProblem> run() {
     for (std::size_t at = 0; at < accounts_.size(); ++at) {
@@ -66,13 +70,11 @@ class Check {
   void note(std::size_t account, bool is_service, std::size_t import, std::string_view exporter,
             std::string_view subject, const Judge& judge) {
     const std::string kind = is_service ? "service import" : "stream import";
-    const AccountOptions* const found = find_account_options(accounts_, exporter);
+    const auto found = by_name_.find(exporter);
     std::string text;
-    if (found == nullptr) {
+    if (found == by_name_.end()) {
       text = in_quotes(exporter) + " account not defined for " + kind;
-    } else if (const std::string trouble =
-                   judge(static_cast<std::size_t>(found - accounts_.data()));
-               !trouble.empty()) {
+    } else if (const std::string trouble = judge(found->second); !trouble.empty()) {
       text = "Error adding " + kind + " " + in_quotes(subject) + ": " + trouble;
     }
     if (!text.empty()) {
@@ -171,6 +173,7 @@ class Check {
 
   const std::vector<AccountOptions>& accounts_;
   std::vector<Imports> added_;  // by importing account
+  SortedMap<std::string_view, std::size_t> by_name_;
   std::vector<ImportProblem> problems_;
 };
 

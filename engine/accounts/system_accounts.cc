@@ -58,19 +58,24 @@ std::vector<AutomaticImport> automatic_imports(std::string_view account, bool is
   return imports;
 }
 
+void add_system_services(AccountOptions& account, const std::string& system_account) {
+  if (account.name == system_account) {
+    add_exports(account);
+  } else if (!system_account.empty()) {
+    add_imports(account, system_account);
+  }
+}
+
 std::vector<AccountOptions> with_system_services(const Options& options) {
   std::vector<AccountOptions> accounts = options.accounts;
+  std::ranges::sort(accounts, {}, &AccountOptions::name);
   add_account(accounts, global_account_name);
   if (options.system_account.empty()) {
     return accounts;
   }
   add_account(accounts, options.system_account);
   for (AccountOptions& account : accounts) {
-    if (account.name == options.system_account) {
-      add_exports(account);
-    } else {
-      add_imports(account, options.system_account);
-    }
+    add_system_services(account, options.system_account);
   }
   return accounts;
 }

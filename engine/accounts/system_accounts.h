@@ -15,6 +15,7 @@ namespace rubus {
 
 // Sorted by name; the global and the system account are among them.
 std::vector<AccountOptions> with_system_services(const Options& options);
+void add_system_services(AccountOptions& account, const std::string& system_account);
 
 // An import that every account has without being asked: what is imported, and as what.
 struct AutomaticImport {

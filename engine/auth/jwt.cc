@@ -10,11 +10,6 @@ namespace rubus {
 
 namespace {
 
-WallTime time_of_claim(std::int64_t unix_seconds) {
-  constexpr std::int64_t latest = 9'000'000'000;  // nanoseconds overflow in the year 2262
-  return WallTime() + seconds(std::clamp<std::int64_t>(unix_seconds, 0, latest));
-}
-
 void read_jwt_claims(const ClaimObject& payload, Jwt& jwt) {
   jwt.nats = payload.raw("nats");
   const ClaimObject nats = payload.object("nats");
@@ -53,6 +48,11 @@ std::string_view encoded_payload(std::string_view token) {
 }
 
 }  // namespace
+
+WallTime time_of_claim(std::int64_t unix_seconds) {
+  constexpr std::int64_t latest = 9'000'000'000;  // nanoseconds overflow in the year 2262
+  return WallTime() + seconds(std::clamp<std::int64_t>(unix_seconds, 0, latest));
+}
 
 std::optional<Jwt> decode_jwt(std::string_view token, std::string& error) {
   if (token.size() > jwt_bytes_max) {

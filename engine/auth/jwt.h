@@ -44,6 +44,8 @@ struct Jwt {
 
 std::optional<Jwt> decode_jwt(std::string_view token, std::string& error);
 
+WallTime time_of_claim(std::int64_t unix_seconds);
+
 // The claims of a token that decode_jwt() accepted, as JSON.
 std::string jwt_payload(std::string_view token);
 

@@ -11,6 +11,9 @@ ClientSession::ClientSession(SessionContext& context, const ConnectionOpened& op
       nonce_(opened.nonce),
       parser_(context.step.pool),
       transport_(opened.transport),
+      login_(*context.logins, opened.connection,
+             opened.transport != nullptr ? ConnectionType::websocket : ConnectionType::standard,
+             [this](const LoginEvent& event) { on_login_event(event); }),
       by_sid_(SidHash{context.step.table_seed}) {}
 
 void ClientSession::open() {
@@ -55,7 +58,7 @@ void ClientSession::begin_tls() {
   send_info(info_facts());
   if (tls.policy == TlsPolicy::optional) {
     context_.step.output->tls.push_back({wire_.id(), TlsStart::peek});
-    wire_.arm(TimerKind::authentication, context_.step.options->authorization.timeout);
+    wire_.arm(TimerKind::authentication, login_.authorization().timeout);
     return;
   }
   context_.step.output->tls.push_back({wire_.id(), TlsStart::after_flush});
@@ -76,7 +79,7 @@ void ClientSession::begin_plain() {
   }
   parser_.is_gate_open = !is_login_pending();
   if (is_login_pending()) {
-    wire_.arm(TimerKind::authentication, context_.step.options->authorization.timeout);
+    wire_.arm(TimerKind::authentication, login_.authorization().timeout);
   } else {
     bind(nullptr);
   }
@@ -214,6 +217,7 @@ void ClientSession::close(CloseReason reason, bool after_flush) {
     return;
   }
   phase_ = Phase::closing;
+  login_.cancel();
   finish_close(reason, after_flush);
 }
 
@@ -271,10 +275,11 @@ ConnectionRecord ClientSession::record() const {
   shown.stalls = stalls_;
   shown.is_websocket = transport_ != nullptr;
   shown.name = connect_.name;
+  shown.jwt = login_.jwt_facts();
   shown.lang = connect_.lang;
   shown.version = connect_.version;
-  shown.user = user_ != nullptr ? (user_->nkey.empty() ? user_->name : user_->nkey)
-                                : connect_.credentials.username;
+  shown.user = user() != nullptr ? (user()->nkey.empty() ? user()->name : user()->nkey)
+                                 : connect_.credentials.username;
   if (shown.user.empty() && !connect_.credentials.token.empty()) {
     shown.user = "[REDACTED]";
   }

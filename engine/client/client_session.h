@@ -18,13 +18,13 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/auth/login.h"
 #include "engine/auth/permissions.h"
 #include "engine/base/lookup.h"
 #include "engine/client/client_parser.h"
 #include "engine/client/connect_options.h"
 #include "engine/client/server_info.h"
 #include "engine/client_connection.h"
+#include "engine/login/login.h"
 #include "engine/routing/match_cache.h"
 #include "engine/seam/close_reason.h"
 #include "engine/seam/input.h"
@@ -42,7 +42,6 @@ class ClientSession : public ClientConnection {
   void open();
   void on_bytes(const Slice& bytes);
   void on_tls(const TlsChanged& changed);
-  void on_job_done(bool accepted);
   void on_timer(const Timer& timer);
   void on_options(const Options& before);
   void on_gone(CloseCause cause);
@@ -62,7 +61,7 @@ class ClientSession : public ClientConnection {
   void remove_subscription(Subscription* subscription);
 
   // What others ask.
-  const User* user() const { return user_.get(); }  // null: no named user
+  const User* user() const { return login_.user(); }  // null: no named user
   std::size_t subscriptions() const { return by_sid_.size(); }
   ConnectionRecord record() const;
   bool wants_echo() const { return connect_.echo; }
@@ -129,12 +128,12 @@ class ClientSession : public ClientConnection {
   // Login (client_session_login.cc).
   void on_connect(std::string_view json);
   bool on_first_verb();
-  void judge(LoginDecision decision);
-  void accept_login(const User* user);
-  void reject_login();
+  LoginStatus begin_login(bool has_connect);
+  void on_login_event(const LoginEvent& event);
+  void accept_login();
+  void reject_login(std::string_view log_line);
   void bind(const User* user);
   void recheck_anonymous();
-  void recheck_login(const Options& before);
   void recheck_subscriptions();
   bool is_login_pending() const;
 
@@ -157,6 +156,7 @@ class ClientSession : public ClientConnection {
   void apply_limits();
   // Of the server and the account, whichever is lower; negative: none.
   std::int64_t max_payload() const;
+  std::int64_t max_subscriptions() const;
 
   const Nonce nonce_;
 
@@ -174,9 +174,7 @@ class ClientSession : public ClientConnection {
   std::shared_ptr<const TlsFacts> tls_facts_;
   std::shared_ptr<const TransportFacts> transport_;  // null unless it is a WebSocket
 
-  std::unique_ptr<User> user_;  // as configured when it logged in; null: no named user
-  std::unique_ptr<PendingLogin> pending_login_;
-  std::string login_secret_;  // the configured secret it was accepted by, for reloads
+  Login login_;
   std::unique_ptr<PermissionSet> permissions_;
   LastRoute last_route_;
   std::unique_ptr<MappedPublish> mapped_;  // used within on_publish() alone

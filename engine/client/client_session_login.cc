@@ -8,27 +8,8 @@
 
 namespace rubus {
 
-namespace {
-
-bool same_permissions(const std::optional<Permissions>& a, const std::optional<Permissions>& b) {
-  if (!a.has_value() || !b.has_value()) {
-    return a.has_value() == b.has_value();
-  }
-  const auto same_responses = [](const std::optional<ResponsePermission>& left,
-                                 const std::optional<ResponsePermission>& right) {
-    return left.has_value() == right.has_value() &&
-           (!left.has_value() || (left->messages_max == right->messages_max &&
-                                  left->time_to_live == right->time_to_live));
-  };
-  return a->publish_allow == b->publish_allow && a->publish_deny == b->publish_deny &&
-         a->subscribe_allow == b->subscribe_allow && a->subscribe_deny == b->subscribe_deny &&
-         same_responses(a->responses, b->responses);
-}
-
-}  // namespace
-
 bool ClientSession::is_login_pending() const {
-  return context_.step.options->authorization.is_required() && !has_connected_;
+  return login_.authorization().is_required() && !has_connected_;
 }
 
 void ClientSession::on_connect(std::string_view json) {
@@ -45,72 +26,59 @@ void ClientSession::on_connect(std::string_view json) {
   wire_.disarm(TimerKind::authentication);
   answers_connect_ = true;
   if (!connect_.account.empty() || connect_.new_account) {
-    reject_login();
+    reject_login("authentication error - CONNECT must not name an account");
     return;
   }
-  const std::string nonce = nonce_text(nonce_);
-  judge(decide_login(*context_.step.options, connect_.credentials, tls_facts_.get(), nonce));
+  const LoginStatus status = begin_login(true);
+  if (status == LoginStatus::pending) {
+    phase_ = Phase::checking;
+  } else {
+    status == LoginStatus::admitted ? accept_login() : reject_login(login_.refusal());
+  }
 }
 
 // A verb other than CONNECT comes first though a login is needed: only a no_auth_user helps.
 bool ClientSession::on_first_verb() {
-  const Options& options = *context_.step.options;
-  const User* user = find_no_auth_user(options.authorization);
-  if (user == nullptr && (!options.authorization.admits_anonymous || options.tls.map)) {
-    reject_login();
-    return false;
-  }
-  accept_login(user);
+  begin_login(false) == LoginStatus::admitted ? accept_login()
+                                              : reject_login("authentication error");
   return !is_closing();
 }
 
-void ClientSession::judge(LoginDecision decision) {
-  switch (decision.verdict) {
-    case LoginVerdict::accepted:
-      accept_login(decision.user);
-      return;
-    case LoginVerdict::rejected:
-      reject_login();
-      return;
-    case LoginVerdict::needs_job:
-      break;
-  }
-  if (!context_.step.begin_job(std::move(decision.job), wire_.id())) {
-    log(LogLevel::error, "too many concurrent authentication attempts");
-    reject_login();
-    return;
-  }
-  pending_login_ = std::make_unique<PendingLogin>(decision, context_.step.options);
-  phase_ = Phase::checking;
+LoginStatus ClientSession::begin_login(bool has_connect) {
+  return login_.begin(
+      {connect_.credentials, remote_, nonce_text(nonce_), tls_facts_, transport_, has_connect});
 }
 
-void ClientSession::on_job_done(bool accepted) {
-  if (phase_ != Phase::checking) {
-    return;
-  }
-  const std::unique_ptr<PendingLogin> login = std::move(pending_login_);
-  accepted = accepted && !login->is_refused;
-  if (accepted && login->options != context_.step.options) {
-    // The configuration changed meanwhile: what was accepted may no longer be.
-    phase_ = Phase::awaiting_connect;
-    judge(decide_login(*context_.step.options, connect_.credentials, tls_facts_.get(),
-                       nonce_text(nonce_)));
-  } else if (accepted) {
-    accept_login(login->user);
-  } else {
-    phase_ = Phase::awaiting_connect;
-    reject_login();
-  }
-  if (!is_closing() && phase_ != Phase::checking) {
-    run();
+void ClientSession::on_login_event(const LoginEvent& event) {
+  switch (event.kind) {
+    case LoginEvent::Kind::admitted:
+      accept_login();
+      if (!is_closing()) {
+        run();
+      }
+      return;
+    case LoginEvent::Kind::refused:
+      reject_login(login_.refusal());
+      return;
+    case LoginEvent::Kind::permissions_changed:
+      bind(user());
+      recheck_subscriptions();
+      return;
+    case LoginEvent::Kind::ended:
+      event.end.error.empty() ? close(event.end.reason, true)
+                              : close_with_error(event.end.error, event.end.reason);
+      return;
   }
 }
 
-void ClientSession::accept_login(const User* user) {
+void ClientSession::accept_login() {
   phase_ = Phase::ready;
   parser_.is_gate_open = true;
   wire_.disarm(TimerKind::authentication);
-  bind(user);
+  bind(user());
+  if (!is_closing() && login_.jwt_facts() != nullptr && max_subscriptions() == 0) {
+    close_with_error("maximum subscriptions exceeded", CloseReason::maximum_subscriptions);
+  }
   if (is_closing()) {
     return;
   }
@@ -146,10 +114,8 @@ void ClientSession::accept_login(const User* user) {
   }
 }
 
-void ClientSession::reject_login() {
-  const std::string& name = connect_.credentials.username;
-  log(LogLevel::error,
-      name.empty() ? "authentication error" : "authentication error - User " + in_quotes(name));
+void ClientSession::reject_login(std::string_view log_line) {
+  log(LogLevel::error, log_line);
   send_error("Authorization Violation");
   close(CloseReason::authentication_failure, true);
 }
@@ -177,20 +143,20 @@ void ClientSession::bind(const User* user) {
     account_ = account;
     account_->add_client();
   }
-  user_ = user == nullptr ? nullptr : std::make_unique<User>(*user);
   permissions_ = user != nullptr && user->permissions.has_value()
                      ? std::make_unique<PermissionSet>(*user->permissions)
                      : nullptr;
   last_route_ = {};
-  const Authorization& authorization = context_.step.options->authorization;
-  login_secret_ = user != nullptr ? user->password
-                                  : authorization.token + authorization.username + "\n" +
-                                        authorization.password;
 }
 
 std::int64_t ClientSession::max_payload() const {
   const Limits& limits = context_.step.options->limits;
-  return account_ == nullptr ? limits.max_payload : account_->payload_max(limits);
+  return account_ == nullptr ? limits.max_payload
+                             : login_.payload_max(account_->payload_max(limits));
+}
+
+std::int64_t ClientSession::max_subscriptions() const {
+  return login_.subscriptions_max(account_->subscriptions_max(context_.step.options->limits));
 }
 
 void ClientSession::apply_limits() {
@@ -208,10 +174,10 @@ void ClientSession::on_options(const Options& before) {
   apply_limits();
   last_route_ = {};  // mappings may have come or gone
   if (phase_ == Phase::ready || phase_ == Phase::awaiting_connect) {
-    recheck_login(before);
+    has_connected_ ? login_.recheck() : recheck_anonymous();
   }
   if (!is_closing() && account_ != nullptr) {
-    const std::int64_t limit = account_->subscriptions_max(context_.step.options->limits);
+    const std::int64_t limit = max_subscriptions();
     if (limit >= 0 && static_cast<std::int64_t>(by_sid_.size()) > limit) {
       close_with_error("maximum subscriptions exceeded", CloseReason::maximum_subscriptions);
     }
@@ -241,44 +207,7 @@ void ClientSession::recheck_anonymous() {
     account_ = nullptr;
   }
   if (!wire_.is_armed(TimerKind::authentication)) {
-    wire_.arm(TimerKind::authentication, context_.step.options->authorization.timeout);
-  }
-}
-
-// A connection keeps its login only if the new configuration would still accept it.
-void ClientSession::recheck_login(const Options& before) {
-  const Authorization& now = context_.step.options->authorization;
-  if (!has_connected_) {
-    recheck_anonymous();
-    return;
-  }
-  if (user_ == nullptr && !now.is_required()) {
-    return;
-  }
-  if (user_ == nullptr && is_admitted_anonymously(*context_.step.options, connect_.credentials)) {
-    return;
-  }
-  if (user_ == nullptr) {
-    const std::string secret = now.token + now.username + "\n" + now.password;
-    if (secret != login_secret_ || (now.is_required() && !before.authorization.is_required()) ||
-        !now.users.empty()) {
-      reject_login();
-    }
-    return;
-  }
-  const User* fresh = nullptr;
-  for (const User& user : now.users) {
-    if (user.name == user_->name && user.nkey == user_->nkey) {
-      fresh = &user;
-    }
-  }
-  if (fresh == nullptr || fresh->account != user_->account) {
-    close(CloseReason::client_closed, true);
-  } else if (fresh->password != user_->password) {
-    reject_login();
-  } else if (!same_permissions(fresh->permissions, user_->permissions)) {
-    bind(fresh);
-    recheck_subscriptions();
+    wire_.arm(TimerKind::authentication, login_.authorization().timeout);
   }
 }
 
@@ -305,8 +234,8 @@ InfoFacts ClientSession::info_facts() const {
   InfoFacts facts;
   facts.client_id = number_.value;
   facts.client_ip = host_text(remote_);
-  facts.auth_required = context_.step.options->authorization.is_required() &&
-                        context_.step.options->authorization.no_auth_user.empty();
+  facts.auth_required =
+      login_.authorization().is_required() && login_.authorization().no_auth_user.empty();
   facts.lame_duck = context_.step.lame_duck;
   facts.is_websocket = transport_ != nullptr;
   facts.connect_urls =
@@ -316,8 +245,8 @@ InfoFacts ClientSession::info_facts() const {
 }
 
 void ClientSession::send_info(InfoFacts facts) {
-  bool has_nkeys = false;
-  for (const User& user : context_.step.options->authorization.users) {
+  bool has_nkeys = login_.authorization().operators.is_enabled();
+  for (const User& user : login_.authorization().users) {
     has_nkeys = has_nkeys || !user.nkey.empty();
   }
   const std::string nonce = nonce_text(nonce_);
@@ -355,9 +284,9 @@ std::string ClientSession::label() const {
     text.append(" - ");
     text.append(in_quotes("v" + connect_.version + ":" + connect_.lang + ":" + connect_.name));
   }
-  if (account_ != nullptr && user_ != nullptr) {
+  if (account_ != nullptr && user() != nullptr) {
     text.append(" - \"").append(account_->name()).append("/");
-    text.append(user_->nkey.empty() ? user_->name : user_->nkey).append("\"");
+    text.append(user()->nkey.empty() ? user()->name : user()->nkey).append("\"");
   }
   return text;
 }

@@ -352,7 +352,7 @@ void ClientSession::on_subscribe(const SubscribeCommand& command) {
                ", too many tokens");
     return;
   }
-  if (const std::int64_t most = account_->subscriptions_max(limits);
+  if (const std::int64_t most = max_subscriptions();
       most >= 0 && static_cast<std::int64_t>(by_sid_.size()) >= most) {
     send_error("maximum subscriptions exceeded");
     return;
@@ -439,7 +439,7 @@ void ClientSession::send_pong() {
 void ClientSession::send_connect_info() {
   InfoFacts facts = info_facts();
   facts.nonce = {};
-  facts.auth_required = context_.step.options->authorization.is_required();
+  facts.auth_required = login_.authorization().is_required();
   facts.connect_info = true;
   facts.remote_account = account_->name();
   facts.max_payload = max_payload();

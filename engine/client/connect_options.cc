@@ -48,8 +48,7 @@ bool merge_connect_options(std::string_view json, ConnectOptions& options) {
   bool tls_required = false;
   std::string unused;
   Credentials& given = options.credentials;
-  // Keys that are checked for their type though their value decides nothing here: jwt is
-  // discarded outside operator mode, proxy_sig without trusted proxies.
+  // Keys that are checked for their type though their value decides nothing go to `unused`.
   const std::array<Field, 20> fields = {{
       {"verbose", &options.verbose, nullptr, nullptr},
       {"pedantic", &options.pedantic, nullptr, nullptr},
@@ -68,7 +67,7 @@ bool merge_connect_options(std::string_view json, ConnectOptions& options) {
       {"pass", nullptr, &given.password, nullptr},
       {"nkey", nullptr, &given.nkey, nullptr},
       {"sig", nullptr, &given.signature, nullptr},
-      {"jwt", nullptr, &unused, nullptr},
+      {"jwt", nullptr, &given.jwt, nullptr},
       {"proxy_sig", nullptr, &unused, nullptr},
       {"remote_account", nullptr, &unused, nullptr},
   }};

@@ -9,6 +9,7 @@
 #include "engine/base/stable_order.h"
 #include "engine/base/text_number.h"
 #include "engine/monitor/jetstream_stats.h"
+#include "engine/monitor/jwt_fields.h"
 #include "engine/monitor/snapshot.h"
 #include "engine/monitor/subsz.h"
 
@@ -191,7 +192,7 @@ void write_detail(JsonWriter& json, std::string_view key, const MonitorFacts& fa
   json.text("account_name", record.name);
   json.text("update_time", go_time_text(loaded.nanoseconds != 0 ? loaded : facts.context.started));
   json.truth_if_set("is_system", is_system);
-  json.truth("expired", false);
+  json.truth("expired", is_account_expired(facts.accounts, record.name));
   json.truth("complete", true);
   json.truth("jetstream_enabled", has_jetstream(facts.jetstream, record.name));
   json.number("leafnode_connections", record.leafnodes);
@@ -200,7 +201,7 @@ void write_detail(JsonWriter& json, std::string_view key, const MonitorFacts& fa
   write_mappings(json, account.mappings);
   write_exports(json, account);
   write_imports(json, account, record.name, options.system_account);
-  json.text("name_tag", record.name);
+  write_account_jwt(json, facts.accounts, record.name);
   json.begin_object("sublist_stats");
   write_statistics(json, record);
   json.end_object();

@@ -7,7 +7,11 @@ namespace rubus {
 namespace {
 
 std::uint64_t closed_record_bytes(const ConnectionRecord& record) {
-  return 512 + record.name.size() + record.lang.size() + record.version.size() +
+  const std::uint64_t jwt_bytes = record.jwt == nullptr ? 0
+                                                        : 256 + 2 * record.jwt->jwt.size() +
+                                                              record.jwt->user_name.size() +
+                                                              64 * record.jwt->tags.size();
+  return 512 + jwt_bytes + record.name.size() + record.lang.size() + record.version.size() +
          record.user.size() + record.mqtt_client.size();
 }
 

@@ -1,6 +1,7 @@
 #include "engine/monitor/connz.h"
 
 #include "engine/monitor/connz_order.h"
+#include "engine/monitor/jwt_fields.h"
 #include "engine/monitor/subscription_detail.h"
 #include "engine/routing/subject.h"
 #include "engine/routing/subscription_record.h"
@@ -238,7 +239,7 @@ void write_connection(JsonWriter& json, const ListedConnection& connection,
                             rows_of(connection, asked.subscriptions.details, lists.room));
   }
   if (asked.auth) {
-    json.text_if_set("name_tag", account_name(connection));
+    write_user_jwt(json, record, account_name(connection));
   }
   json.end_object();
 }

@@ -5,6 +5,7 @@
 
 #include "engine/base/text_number.h"
 #include "engine/monitor/jetstream_stats.h"
+#include "engine/monitor/jwt_fields.h"
 #include "engine/monitor/snapshot.h"
 #include "engine/text/go_text.h"
 
@@ -243,6 +244,7 @@ void write_configuration(JsonWriter& json, const MonitorFacts& facts) {
     json.text("config_refused_time", go_time_text(facts.config_refused));
   }
   write_tags_and_flags(json, monitor, context.options->jetstream);
+  write_trusted_operators(json, context.options->authorization.operators);
   json.text_if_set("system_account", context.options->system_account);
 }
 

@@ -53,7 +53,6 @@ class Session final : public ClientConnection, private SessionClient {
   void log(LogLevel level, std::string_view text) const;
   template <class V>
   void visit(V& v) const;
-  static void on_job_done(bool /*accepted*/) {}  // Login takes them
   // The shell completes TLS first, and MQTT has no counterpart of the other three.
   static void on_tls(const TlsChanged& /*changed*/) {}
   static bool send_no_responders(std::string_view /*reply*/, std::string_view /*subject*/) {

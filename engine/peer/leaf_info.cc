@@ -50,25 +50,17 @@ bool read_leaf_info(std::string_view json, LeafInfo& info) {
 }
 
 bool read_leaf_connect(std::string_view json, LeafConnect& connect) {
-  const std::array<JsonField, 19> fields = {{{"version", &connect.version},
-                                             {"nkey", &connect.nkey},
-                                             {"sig", &connect.signature},
-                                             {"user", &connect.username},
-                                             {"pass", &connect.password},
-                                             {"auth_token", &connect.token},
-                                             {"server_id", &connect.server_id},
-                                             {"domain", &connect.domain},
-                                             {"name", &connect.name},
-                                             {"is_hub", &connect.is_hub},
-                                             {"cluster", &connect.cluster},
-                                             {"headers", &connect.headers},
-                                             {"deny_pub", &connect.deny_publish},
-                                             {"isolate", &connect.isolate},
-                                             {"compress_mode", &connect.compression},
-                                             {"gateway", &connect.gateway},
-                                             {"remote_account", &connect.remote_account},
-                                             {"protocol", &connect.protocol},
-                                             {"lang", &connect.language}}};
+  const std::array<JsonField, 20> fields = {
+      {{"version", &connect.version},   {"jwt", &connect.jwt},
+       {"nkey", &connect.nkey},         {"sig", &connect.signature},
+       {"user", &connect.username},     {"pass", &connect.password},
+       {"auth_token", &connect.token},  {"server_id", &connect.server_id},
+       {"domain", &connect.domain},     {"name", &connect.name},
+       {"is_hub", &connect.is_hub},     {"cluster", &connect.cluster},
+       {"headers", &connect.headers},   {"deny_pub", &connect.deny_publish},
+       {"isolate", &connect.isolate},   {"compress_mode", &connect.compression},
+       {"gateway", &connect.gateway},   {"remote_account", &connect.remote_account},
+       {"protocol", &connect.protocol}, {"lang", &connect.language}}};
   return read_json_fields(json, fields);
 }
 
@@ -117,6 +109,7 @@ std::string leaf_connect_line(const LeafConnect& connect) {
   JsonMembers member(line);
   member.text_if_set("version", connect.version);
   member.text_if_set("nkey", connect.nkey);
+  member.text_if_set("jwt", connect.jwt);
   member.text_if_set("sig", connect.signature);
   member.text_if_set("user", connect.username);
   member.text_if_set("pass", connect.password);

@@ -63,6 +63,7 @@ struct LeafConnect {
   std::string remote_account;  // account of the leaf at its own server
   std::int64_t protocol = 0;
   std::string language;  // only clients say it
+  std::string jwt;
 };
 
 // The values of the wire; false if the text is no object, or a known key has the wrong type.

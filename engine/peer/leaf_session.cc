@@ -17,7 +17,10 @@ LeafSession::LeafSession(SessionContext& context, LeafTable& table, const Connec
       dial_(opened.dial),
       nonce_(opened.nonce),
       transport_(opened.transport),
-      link_(context, opened, number) {
+      link_(context, opened, number),
+      login_(*context.logins, opened.connection,
+             transport_ != nullptr ? ConnectionType::leafnode_websocket : ConnectionType::leafnode,
+             [this](const LoginEvent& event) { on_login_event(event); }) {
   link_.wire.write_deadline = context.step.options->leaf.write_deadline;
 }
 
@@ -293,6 +296,7 @@ void LeafSession::close(std::string_view why, bool after_flush) {
   }
   std::optional<ConnectionRecord> ended = end_record(why);
   phase_ = Phase::closing;
+  login_.cancel();
   link_.log(LogLevel::info, std::string("Leafnode connection closed: ").append(why));
   link_.end(after_flush);
   if (is_counted_) {
@@ -345,6 +349,7 @@ LeafRecord LeafSession::record(SubscriptionRoom* room) const {
   shown.name = shown.name.empty() ? connect_.name : shown.name;
   shown.account = link_.account == nullptr ? std::string() : link_.account->name();
   shown.is_leaf = true;
+  shown.jwt = login_.jwt_facts();
   if (tls_facts_ != nullptr) {
     shown.tls_version = tls_facts_->version;
     shown.tls_cipher = tls_facts_->cipher;

@@ -18,7 +18,7 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/auth/login.h"
+#include "engine/login/login.h"
 #include "engine/peer/leaf_info.h"
 #include "engine/peer/peer_link.h"
 #include "engine/peer/peer_records.h"
@@ -40,7 +40,7 @@ class LeafSession {
   void on_bytes(const Slice& bytes);
   void on_sent(std::uint64_t count) { link_.wire.on_sent(count); }
   void on_tls(const TlsChanged& changed);
-  void on_job_done(bool accepted);
+  void on_signed(const JobDone& done);
   void on_timer(const Timer& timer);
   void on_options();
   void on_slow();
@@ -90,9 +90,9 @@ class LeafSession {
   enum class Phase : std::uint8_t {
     tls,
     awaiting_connect,  // accepted
-    checking,
-    awaiting_info,    // dialed
-    awaiting_answer,  // CONNECT is out
+    checking,          // a login, or if dialed the signature of the nonce
+    awaiting_info,     // dialed
+    awaiting_answer,   // CONNECT is out
     joined,
     closing,
   };
@@ -113,14 +113,15 @@ class LeafSession {
   void begin();
   void begin_tls(TlsStart start);
   void on_connect(std::string_view json);
-  void judge(LoginDecision decision);
-  void accept_login(const User* user);
+  void on_login_event(const LoginEvent& event);
+  void accept_login();
   void reject_login();
   bool bind(std::string_view account);
   void answer_connect(const std::optional<Permissions>& rights);
   void on_info(std::string_view json);
   void on_hub_info(LeafInfo info);
-  void send_connect();
+  void prepare_connect();
+  void send_connect(LeafConnect connect);
   void on_answer(const LeafInfo& info);
   void join();
   std::string origin_of(const std::string& cluster, const std::string& name,
@@ -151,7 +152,7 @@ class LeafSession {
   std::string remote_account_;
   std::string user_name_;
   std::shared_ptr<const TlsFacts> tls_facts_;
-  std::unique_ptr<PendingLogin> pending_login_;
+  Login login_;                          // of an accepted connection
   SortedSet<std::string> heard_tokens_;  // loop tokens the peer is interested in
 };
 

@@ -17,18 +17,10 @@ constexpr Duration answer_time = seconds(2);
 constexpr Duration first_ping_max = seconds(1);
 
 Credentials credentials_of(const LeafConnect& connect) {
-  return {connect.token, connect.username, connect.password, connect.nkey, connect.signature};
+  return {connect.token, connect.username,  connect.password,
+          connect.nkey,  connect.signature, connect.jwt};
 }
 constexpr std::int64_t peer_protocol = 3;
-
-const AccountOptions* find_options(const Options& options, std::string_view account) {
-  for (const AccountOptions& each : options.accounts) {
-    if (each.name == account) {
-      return &each;
-    }
-  }
-  return nullptr;
-}
 
 }  // namespace
 
@@ -98,7 +90,7 @@ void LeafSession::begin() {
     return;
   }
   if (info_.client_id != 0) {
-    send_connect();
+    prepare_connect();
     return;
   }
   const LeafRemote* remote = table_.remote_of(dial_);
@@ -147,8 +139,8 @@ std::string LeafSession::origin_of(const std::string& cluster, const std::string
 
 void LeafSession::apply_account_limits() {
   const Limits& limits = context_.step.options->limits;
-  link_.parser.limits.max_payload = link_.account->payload_max(limits);
-  link_.interest_max = link_.account->subscriptions_max(limits);
+  link_.parser.limits.max_payload = login_.payload_max(link_.account->payload_max(limits));
+  link_.interest_max = login_.subscriptions_max(link_.account->subscriptions_max(limits));
 }
 
 void LeafSession::refuse_over_account_limit() {
@@ -200,24 +192,7 @@ void LeafSession::on_options() {
     close("the remote was removed from the configuration", true);
     return;
   }
-  if (is_dialed() || !is_joined()) {
-    return;
-  }
-  const Options& login = *table_.login_options();
-  if (user_name_.empty() && (login.authorization.users.empty() ||
-                             is_admitted_anonymously(login, credentials_of(connect_)))) {
-    return;
-  }
-  for (const User& user : login.authorization.users) {
-    const std::string& name = user.nkey.empty() ? user.name : user.nkey;
-    const std::string_view account =
-        user.account.empty() ? global_account_name : std::string_view(user.account);
-    if (name == user_name_ && account == link_.account->name()) {
-      return;
-    }
-  }
-  reason_ = CloseReason::authentication_failure;
-  refuse("Authorization Violation");
+  login_.recheck();
 }
 
 // ---- accepted -----------------------------------------------------------------------------------
@@ -231,57 +206,45 @@ void LeafSession::on_connect(std::string_view json) {
     refuse(*error);
     return;
   }
-  const Credentials given = credentials_of(connect_);
-  judge(decide_login(*table_.login_options(), given, tls_facts_.get(), nonce_text(nonce_)));
+  const LoginStatus status = login_.begin(
+      {credentials_of(connect_), link_.remote(), nonce_text(nonce_), tls_facts_, transport_});
+  if (status == LoginStatus::pending) {
+    phase_ = Phase::checking;
+  } else {
+    status == LoginStatus::admitted ? accept_login() : reject_login();
+  }
 }
 
-void LeafSession::judge(LoginDecision decision) {
-  switch (decision.verdict) {
-    case LoginVerdict::accepted:
-      accept_login(decision.user);
+void LeafSession::on_login_event(const LoginEvent& event) {
+  switch (event.kind) {
+    case LoginEvent::Kind::admitted:
+      phase_ = Phase::awaiting_connect;
+      accept_login();
+      run();
       return;
-    case LoginVerdict::rejected:
+    case LoginEvent::Kind::refused:
       reject_login();
       return;
-    case LoginVerdict::needs_job:
-      break;
-  }
-  if (!context_.step.begin_job(std::move(decision.job), id())) {
-    link_.log(LogLevel::error, "too many concurrent authentication attempts");
-    reject_login();
-    return;
-  }
-  pending_login_ = std::make_unique<PendingLogin>(decision, table_.login_options());
-  phase_ = Phase::checking;
-}
-
-void LeafSession::on_job_done(bool accepted) {
-  if (phase_ != Phase::checking) {
-    return;
-  }
-  phase_ = Phase::awaiting_connect;
-  const std::unique_ptr<PendingLogin> login = std::move(pending_login_);
-  // Whoever was accepted by a configuration that is gone must come again.
-  if (accepted && !login->is_refused && login->options == table_.login_options()) {
-    accept_login(login->user);
-  } else {
-    reject_login();
-  }
-  if (!is_closing()) {
-    run();
+    case LoginEvent::Kind::permissions_changed:
+      reason_ = CloseReason::client_closed;
+      close("its permissions changed; they apply when it reconnects", true);
+      return;
+    case LoginEvent::Kind::ended:
+      reason_ = event.end.error.empty() ? CloseReason::authentication_failure : event.end.reason;
+      refuse(event.end.error.empty() ? "Authorization Violation" : event.end.error);
+      return;
   }
 }
 
 void LeafSession::reject_login() {
-  link_.log(LogLevel::error, connect_.username.empty()
-                                 ? std::string("authentication error")
-                                 : "authentication error - User " + in_quotes(connect_.username));
+  link_.log(LogLevel::error, login_.refusal());
   link_.send_error("Authorization Violation");
   reason_ = CloseReason::authentication_failure;
   close("Authorization Violation", true);
 }
 
-void LeafSession::accept_login(const User* user) {
+void LeafSession::accept_login() {
+  const User* const user = login_.user();
   const Options& options = *context_.step.options;
   if (!bind(user != nullptr ? user->account : options.leaf.account)) {
     link_.log(LogLevel::error, "account of the user does not exist");
@@ -295,9 +258,9 @@ void LeafSession::accept_login(const User* user) {
     refuse(*error);
     return;
   }
-  const AccountOptions* account = find_options(options, link_.account->name());
-  if (account != nullptr && account->limits.leafnodes_max >= 0 &&
-      link_.account->leafnodes >= static_cast<std::uint64_t>(account->limits.leafnodes_max)) {
+  if (const std::int64_t most = link_.account->limits.leafnodes_max;
+      most >= 0 && link_.account->leafnodes + link_.account->remote_leafnodes >=
+                       static_cast<std::uint64_t>(most)) {
     refuse_over_account_limit();
     return;
   }
@@ -382,10 +345,51 @@ void LeafSession::on_hub_info(LeafInfo info) {
     }
     return;
   }
-  send_connect();
+  prepare_connect();
 }
 
-void LeafSession::send_connect() {
+// The shell signs the hub's nonce if the remote has a key.
+void LeafSession::prepare_connect() {
+  const LeafRemote* const remote = table_.remote_of(dial_);
+  if (remote == nullptr || (remote->credentials_file.empty() && remote->nkey_seed.empty())) {
+    send_connect({});
+    return;
+  }
+  const bool has_file = !remote->credentials_file.empty();
+  Job job{{},
+          has_file ? JobKind::sign_with_credentials : JobKind::sign_with_seed,
+          info_.nonce,
+          has_file ? remote->credentials_file : remote->nkey_seed,
+          {}};
+  if (!context_.step.begin_job(std::move(job), id())) {
+    close("too many concurrent authentication attempts", false);
+    return;
+  }
+  phase_ = Phase::checking;
+  link_.wire.arm(TimerKind::handshake, answer_time);
+}
+
+void LeafSession::on_signed(const JobDone& done) {
+  if (phase_ != Phase::checking) {
+    return;
+  }
+  link_.wire.disarm(TimerKind::handshake);
+  const std::size_t first = done.result.find(' ');
+  const std::size_t last = done.result.rfind(' ');
+  if (!done.accepted || first == last) {
+    link_.log(LogLevel::error, "Cannot use the remote's credentials: " + done.result);
+    close("its credentials are unusable", false);
+    return;
+  }
+  LeafConnect connect;
+  connect.jwt = done.result.substr(last + 1);
+  connect.nkey = connect.jwt.empty() ? done.result.substr(0, first) : "";
+  connect.signature = done.result.substr(first + 1, last - first - 1);
+  send_connect(std::move(connect));
+  run();
+}
+
+void LeafSession::send_connect(LeafConnect connect) {
   const Options& options = *context_.step.options;
   const LeafRemote* remote = table_.remote_of(dial_);
   const RemoteUrl* url = table_.url_of(dial_);
@@ -393,7 +397,6 @@ void LeafSession::send_connect() {
     close("the account of this remote does not exist", true);
     return;
   }
-  LeafConnect connect;
   connect.version = options.identity.version;
   connect.username = url->username;
   connect.password = url->password;

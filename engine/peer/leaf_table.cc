@@ -27,7 +27,8 @@ bool is_same(const RemoteUrl& a, const RemoteUrl& b) {
 bool is_same(const LeafRemote& a, const LeafRemote& b) {
   return std::equal(a.urls.begin(), a.urls.end(), b.urls.begin(), b.urls.end(),
                     [](const RemoteUrl& x, const RemoteUrl& y) { return is_same(x, y); }) &&
-         a.account == b.account && a.deny_imports == b.deny_imports &&
+         a.account == b.account && a.credentials_file == b.credentials_file &&
+         a.nkey_seed == b.nkey_seed && a.deny_imports == b.deny_imports &&
          a.deny_exports == b.deny_exports && a.is_hub == b.is_hub &&
          a.no_randomize == b.no_randomize && a.ignores_discovered == b.ignores_discovered &&
          a.tls.enabled == b.tls.enabled && a.tls.handshake_first == b.tls.handshake_first;
@@ -44,47 +45,10 @@ Timer timer_of(std::uint32_t number, Instant deadline) {
   return {deadline, {no_connection_slot, number | LeafTable::mark}, TimerKind::redial};
 }
 
-// The users of leafnodes.authorization, or those of the server that may be leaf nodes.
-Authorization leaf_authorization(const Options& options) {
-  Authorization authorization = options.authorization;
-  authorization.users.clear();
-  if (!options.leaf.users.empty() || !options.leaf.account.empty() || options.tls.map) {
-    authorization.admits_anonymous = authorization.ignores_unknown_credentials = false;
-  }
-  if (options.leaf.users.empty()) {
-    for (User user : options.authorization.users) {
-      if (allows_type(user, ConnectionType::leafnode)) {
-        user.connection_types = 0;
-        authorization.users.push_back(std::move(user));
-      }
-    }
-    if (options.authorization.is_required() && !authorization.is_required()) {
-      // A login is needed and nobody has one: a user that nobody can be, lest all be let in.
-      authorization.users.emplace_back().nkey = "-";
-    }
-    return authorization;
-  }
-  authorization.token.clear();
-  authorization.username.clear();
-  authorization.password.clear();
-  authorization.no_auth_user.clear();
-  for (const LeafUser& each : options.leaf.users) {
-    User user;
-    user.name = each.username;
-    user.password = each.password;
-    user.nkey = each.nkey;
-    user.account = each.account;
-    authorization.users.push_back(std::move(user));
-  }
-  return authorization;
-}
-
 }  // namespace
 
 LeafTable::LeafTable(StepContext& step, std::uint64_t seed)
-    : step_(step), token_draws_(seed, "leaf loop tokens") {
-  update_login();
-}
+    : step_(step), token_draws_(seed, "leaf loop tokens") {}
 
 void LeafTable::start() { update_remotes(); }
 
@@ -99,17 +63,9 @@ void LeafTable::stop() {
 }
 
 void LeafTable::on_options() {
-  update_login();
   if (!is_stopped_) {
     update_remotes();
   }
-}
-
-void LeafTable::update_login() {
-  auto login = std::make_shared<Options>(*step_.options);
-  login->authorization = leaf_authorization(*step_.options);
-  login->tls.map = false;  // that is about the certificates of clients
-  login_options_ = std::move(login);
 }
 
 // ---- remotes ------------------------------------------------------------------------------------

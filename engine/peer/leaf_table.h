@@ -60,8 +60,6 @@ class LeafTable {
   const LeafRemote* remote_of(DialTicket ticket) const;
   const RemoteUrl* url_of(DialTicket ticket) const;
   void learn_urls(DialTicket ticket, const std::vector<std::string>& urls);
-  // The users of leaf connections, where a login looks for them.
-  const std::shared_ptr<const Options>& login_options() const { return login_options_; }
   std::string loop_subject(const Account& account);
   // What this server says of itself, with the addresses of other servers of the cluster.
   LeafInfo own_info() const;
@@ -102,7 +100,6 @@ class LeafTable {
     bool has_joined = false;  // this session has
   };
 
-  void update_login();
   void update_remotes();
   void add_remote(std::uint32_t place, const LeafRemote& options);
   void drop_remote(std::uint32_t number);
@@ -117,7 +114,6 @@ class LeafTable {
 
   StepContext& step_;
   RandomStream token_draws_;
-  std::shared_ptr<const Options> login_options_;
   SortedMap<std::uint32_t, Remote> remotes_;  // by number
   std::uint32_t remotes_made_ = 0;
   bool is_stopped_ = false;

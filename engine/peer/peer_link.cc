@@ -137,9 +137,9 @@ Account* PeerLink::account_named(std::string_view name) {
     // Another shard heard of the reload that brings it a moment earlier.
     return &context_.accounts.make(name);
   }
-  has_ignored_ = true;
   if (unknown_account_ != name) {
     unknown_account_.assign(name);
+    context_.accounts.on_unknown(name);
     context_.step.reached.mark(Reached::account_unknown);
     log(LogLevel::debug,
         "the peer uses an account that is not configured here: " + in_quotes(name));
@@ -164,6 +164,9 @@ bool PeerLink::is_origin_known(const PeerInterest& said) const {
 bool PeerLink::on_interest(const PeerInterest& said) {
   Account* const wanted = account_named(said.account);
   if (!is_joined_ || wanted == nullptr) {
+    if (is_joined_ && !parked_.add(said)) {
+      has_ignored_ = true;
+    }
     return true;
   }
   if (!is_valid_subject(said.subject)) {
@@ -204,7 +207,12 @@ bool PeerLink::on_interest(const PeerInterest& said) {
   return true;
 }
 
+void PeerLink::on_new_accounts() {
+  parked_.release(context_.accounts, [this](const PeerInterest& said) { on_interest(said); });
+}
+
 void PeerLink::on_no_interest(const PeerInterest& said) {
+  parked_.remove(said);
   if (!is_joined_ || account_named(said.account) == nullptr || !is_origin_known(said)) {
     return;
   }

@@ -16,6 +16,7 @@
 #include "engine/accounts/account.h"
 #include "engine/auth/permissions.h"
 #include "engine/base/lookup.h"
+#include "engine/peer/parked_interest.h"
 #include "engine/peer/peer_lines.h"
 #include "engine/peer/peer_parser.h"
 #include "engine/peer/publish_windows.h"
@@ -58,12 +59,14 @@ class PeerLink {
   bool exceeds_interest_limit() const {
     return interest_max >= 0 && static_cast<std::int64_t>(subscriptions_.size()) > interest_max;
   }
-  // The peer spoke of an account that was not known then.
+  // Applies the subscriptions that waited for an account.
+  void on_new_accounts();
+  // Too many subscriptions waited for an account, and some were dropped.
   bool has_ignored() const { return has_ignored_; }
   // Forgets the peer's interest, at once.
   void leave();
 
-  // What the peer says. Of an account that is not known here: ignored, and logged.
+  // What the peer says. Of an account that is not known here, only interest is kept.
   // False: the wish is one too many (interest_max) and was not taken.
   bool on_interest(const PeerInterest& said);
   void on_no_interest(const PeerInterest& said);
@@ -230,6 +233,7 @@ class PeerLink {
   OwnedSubscriptions owned_;
   LastRoute last_route_;
   bool has_ignored_ = false;
+  ParkedInterest parked_{context_.step.memory};
   std::string unknown_account_;  // the last one logged
   std::vector<std::string_view> queues_;
 };

@@ -57,7 +57,7 @@ class PeerTable {
   void on_gossip(RouteSession& from, const RouteInfo& info);
   void on_news(RouteSession& session);
   void announce_lame_duck();
-  // Accounts that members may have spoken of in vain: their routes begin again, to hear it all.
+  // Applies parked interest. A route reconnects only if some of its interest was dropped.
   void on_new_accounts();
 
   bool owns(ResolveTicket ticket) const { return resolving_.find(ticket) != resolving_.end(); }

@@ -104,6 +104,7 @@ void PeerTable::close_outdated(const ClusterOptions& before) {
 void PeerTable::on_new_accounts() {
   std::vector<RouteSession*> deaf;
   for (const auto& [server_id, member] : members_) {
+    member->link().on_new_accounts();
     if (member->link().has_ignored()) {
       deaf.push_back(member);
     }

@@ -14,6 +14,9 @@ std::string sibling_connections_line(const Account& account) {
   JsonMembers json(line);
   json.text("connections_of", account.name());
   json.number("connections", static_cast<std::int64_t>(account.connections));
+  if (account.remote_connections > 0) {
+    json.number("remote", static_cast<std::int64_t>(account.remote_connections));
+  }
   json.end();
   return line.append("\r\n");
 }
@@ -49,13 +52,18 @@ void SiblingSession::on_info(std::string_view json) {
   }
   std::string account;
   std::int64_t connections = 0;
-  const std::array<JsonField, 3> news = {{{"connections_of", &account},
+  std::int64_t remote = 0;
+  const std::array<JsonField, 4> news = {{{"remote", &remote},
+                                          {"connections_of", &account},
                                           {"connections", &connections},
                                           {"clients_left", &have_its_clients_left_}}};
   if (!read_json_fields(json, news) || have_its_clients_left_) {
     return;
   }
   if (!account.empty()) {
+    if (shard_ == 0) {
+      context_.accounts.make(account).remote_connections = static_cast<std::uint64_t>(remote);
+    }
     if (context_.accounts.make(account).set_connections_of(
             shard_, static_cast<std::uint64_t>(connections))) {
       context_.tell_counted(account);

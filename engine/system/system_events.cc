@@ -3,6 +3,7 @@
 
 #include "engine/monitor/accstatz.h"
 #include "engine/monitor/jetstream_stats.h"
+#include "engine/monitor/jwt_fields.h"
 #include "engine/monitor/snapshot.h"
 #include "engine/system/server_json.h"
 #include "engine/system/system_services.h"
@@ -129,7 +130,7 @@ std::string SystemServices::client_event(std::string_view type, const Connection
   if (is_end) {
     json.text("stop", go_time_text(record.stop));
   }
-  json.text_if_set("name_tag", record.is_leaf ? std::string_view(record.account) : account);
+  write_user_jwt(json, record, record.is_leaf ? std::string_view(record.account) : account);
   json.text("kind", record.is_leaf ? "Leafnode" : "Client");
   json.text_if_set("client_type", record.client_type());
   json.text_if_set("client_id", record.mqtt_client);

@@ -368,7 +368,7 @@ void SystemServices::on_user_info(const Request& request, const MessageSource& s
     session = source.client;  // asked within the system account itself
   }
   if (session != nullptr) {
-    answer(request, envelope("data", user_info_text(*session)));
+    answer(request, envelope("data", user_info_text(*session, context_.wall)));
   }
 }
 

@@ -50,14 +50,20 @@ RequesterSaid requester_of(const PublishCommand& publish) {
   return said;
 }
 
-std::string user_info_text(const ClientConnection& session) {
+std::string user_info_text(const ClientConnection& session, WallTime now) {
   const ConnectionRecord record = session.record();
   std::string text;
   JsonWriter json(text, JsonStyle::compact);
   json.begin_object({});
   json.text("user", record.user);
   json.text("account", record.account);
-  json.text_if_set("account_name", record.account);
+  json.text_if_set("account_name",
+                   record.jwt != nullptr ? record.jwt->account_name : record.account);
+  if (record.jwt != nullptr) {
+    json.text_if_set("user_name", record.jwt->user_name);
+    json.number_if_set("expires",
+                       record.jwt->expires > now ? (record.jwt->expires - now).nanoseconds : 0);
+  }
   const User* const user = session.user();
   if (user != nullptr && user->permissions.has_value()) {
     const Permissions& permissions = *user->permissions;

@@ -19,6 +19,6 @@ struct RequesterSaid {
 RequesterSaid requester_of(const PublishCommand& publish);
 
 // {user, account, account_name, permissions}
-std::string user_info_text(const ClientConnection& session);
+std::string user_info_text(const ClientConnection& session, WallTime now);
 
 }  // namespace rubus

@@ -33,13 +33,13 @@ std::string part_behind(std::string_view text, std::string_view heading) {
 
 std::optional<std::string> UserKey::read(const std::string& path) {
   const FileReading file = world_config_source().read_file(path);
-  if (file.error) {
-    return file.error;
-  }
-  jwt_ = part_behind(file.text, jwt_begin);
-  const bool has_heading = file.text.find(seed_begin) != std::string::npos;
-  const std::string seed_text =
-      has_heading ? part_behind(file.text, seed_begin) : trim_copy(file.text);
+  return file.error ? file.error : parse(file.text);
+}
+
+std::optional<std::string> UserKey::parse(const std::string& text) {
+  jwt_ = part_behind(text, jwt_begin);
+  const bool has_heading = text.find(seed_begin) != std::string::npos;
+  const std::string seed_text = has_heading ? part_behind(text, seed_begin) : trim_copy(text);
   const std::optional<PublicKey> seed = decode_user_seed(seed_text);
   if (!seed) {
     return "contains neither a user seed (\"SU...\") nor credentials";

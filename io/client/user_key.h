@@ -17,6 +17,7 @@ class UserKey {
  public:
   // What is wrong with the file, or nothing.
   std::optional<std::string> read(const std::string& path);
+  std::optional<std::string> parse(const std::string& text);
 
   bool is_given() const { return !public_key_.empty(); }
   const std::string& jwt() const { return jwt_; }                // empty: an nkey alone

@@ -1,5 +1,6 @@
 # The configuration: its language, what the directives mean, the command line.
 add_library(rubus_config STATIC
+  ../jwt/verified_jwt.cc
   language/config_digest.cc
   language/config_lexer.cc
   language/config_lexer_values.cc
@@ -25,7 +26,9 @@ add_library(rubus_config STATIC
   directives/config_peers.cc
   directives/config_prometheus.cc
   directives/config_reader.cc
+  directives/config_resolver.cc
   directives/config_tls.cc
+  directives/config_unsupported.cc
   directives/config_websocket.cc
   command_line.cc
   command_line_flags.cc

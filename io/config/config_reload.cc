@@ -97,6 +97,35 @@ void compare_no_auth_user(Comparison& comparison, const Authorization& old,
   }
 }
 
+void compare_operator_mode(Comparison& comparison, const ServerConfig& old,
+                           const ServerConfig& fresh) {
+  const OperatorOptions& was = old.engine.authorization.operators;
+  const OperatorOptions& now = fresh.engine.authorization.operators;
+  const auto joined = [](const std::vector<std::string>& keys) {
+    std::string text;
+    for (const std::string& key : keys) {
+      text += (text.empty() ? "" : " ") + key;
+    }
+    return text;
+  };
+  const auto resolver_of = [](const ResolverConfig& config, const OperatorOptions& operators) {
+    constexpr std::array<const char*, 5> kinds = {"none", "memory", "full", "cache", "URL"};
+    const RemoteUrl& url = config.url;
+    return kinds.at(static_cast<std::size_t>(operators.resolver)) + (" " + config.directory) +
+           (url.host.empty() ? "" : url.host + ":" + std::to_string(url.port) + url.path) +
+           (url.tls ? " tls" : "") + " limit=" + std::to_string(config.limit) +
+           (config.allows_delete ? " allow_delete" : "") +
+           (config.is_delete_hard ? " hard_delete" : "");
+  };
+  comparison.must_equal("TrustedKeys", joined(was.trusted_keys), joined(now.trusted_keys));
+  comparison.must_equal("StrictSigningKeys", joined(was.strict_keys), joined(now.strict_keys));
+  comparison.must_equal("AccountResolver", resolver_of(old.resolver, was),
+                        resolver_of(fresh.resolver, now));
+  comparison.must_equal("AccountResolverLoginChanged", false,
+                        old.resolver.url.username != fresh.resolver.url.username ||
+                            old.resolver.url.password != fresh.resolver.url.password);
+}
+
 }  // namespace
 
 std::optional<std::string> reload_refusal(const ServerConfig& old, const ServerConfig& fresh) {
@@ -121,6 +150,7 @@ std::optional<std::string> reload_refusal(const ServerConfig& old, const ServerC
   comparison.must_equal<std::int64_t>("MaxSubTokens", was.limits.max_subscription_tokens,
                                       now.limits.max_subscription_tokens);
   compare_no_auth_user(comparison, was.authorization, now.authorization);
+  compare_operator_mode(comparison, old, fresh);
   comparison.must_equal("SystemAccount", was.system_account, now.system_account);
   comparison.must_equal("HTTPHost", was.monitor.http_host, now.monitor.http_host);
   comparison.must_equal("HTTPPort", port_of(old.monitor.http), port_of(fresh.monitor.http));

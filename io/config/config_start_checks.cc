@@ -76,8 +76,10 @@ std::optional<std::string> mqtt_start_error(const ServerConfig& config) {
   return listener_login_error(options.authorization, options.mqtt_listener, "mqtt");
 }
 
+// In operator mode accounts arrive later; check_operator_mode() has validated their keys.
 bool is_configured(const Options& options, std::string_view name) {
-  return std::any_of(options.accounts.begin(), options.accounts.end(),
+  return options.authorization.operators.is_enabled() ||
+         std::any_of(options.accounts.begin(), options.accounts.end(),
                      [name](const AccountOptions& account) { return account.name == name; });
 }
 

@@ -2,7 +2,6 @@
 
 #include <crypt.h>
 #include <openssl/crypto.h>
-#include <openssl/evp.h>
 
 #include <algorithm>
 #include <memory>
@@ -10,14 +9,12 @@
 #include <utility>
 
 #include "engine/base/ensure.h"
+#include "io/jwt/verified_jwt.h"
 #include "io/process/clock_source.h"
 
 namespace rubus::io {
 
 namespace {
-
-constexpr std::size_t public_key_bytes = 32;
-constexpr std::size_t signature_bytes = 64;
 
 // $2a$ $2b$ $2x$ $2y$: libxcrypt knows all four. A hash that it does not understand matches
 // nothing.
@@ -30,25 +27,6 @@ bool check_bcrypt(const Job& job) {
                         CRYPTO_memcmp(found, job.hash.data(), job.hash.size()) == 0;
   OPENSSL_cleanse(data.get(), sizeof *data);
   return accepted;
-}
-
-const unsigned char* octets(const std::string& text) {
-  return reinterpret_cast<const unsigned char*>(text.data());
-}
-
-bool verify_ed25519(const Job& job) {
-  if (job.hash.size() != public_key_bytes || job.signature.size() != signature_bytes) {
-    return false;
-  }
-  const std::unique_ptr<EVP_PKEY, decltype(&EVP_PKEY_free)> key(
-      EVP_PKEY_new_raw_public_key(EVP_PKEY_ED25519, nullptr, octets(job.hash), job.hash.size()),
-      &EVP_PKEY_free);
-  const std::unique_ptr<EVP_MD_CTX, decltype(&EVP_MD_CTX_free)> context(EVP_MD_CTX_new(),
-                                                                        &EVP_MD_CTX_free);
-  return key != nullptr && context != nullptr &&
-         EVP_DigestVerifyInit(context.get(), nullptr, nullptr, nullptr, key.get()) == 1 &&
-         EVP_DigestVerify(context.get(), octets(job.signature), job.signature.size(),
-                          octets(job.secret), job.secret.size()) == 1;
 }
 
 }  // namespace

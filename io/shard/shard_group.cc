@@ -217,9 +217,12 @@ ShardLoop::Wishes ShardGroup::wishes_of(Shard& shard) {
       .log = wishes_.log,
       .job =
           [this, &shard](Job&& job) {
-            jobs_->submit(std::move(job), [&shard](JobDone done) {
+            const JobPool::OnDone on_done = [&shard](const JobDone& done) {
               shard.mailbox->post([done](Shard& self) { self.loop->push(done); });
-            });
+            };
+            if (!wishes_.take_job || !wishes_.take_job(job, on_done)) {
+              jobs_->submit(std::move(job), on_done);
+            }
           },
       .disk =
           [&shard](DiskOp&& op, BlockPool& blocks) {
@@ -350,6 +353,12 @@ void ShardGroup::tell_all(const Input& input) {
   }
   for (std::size_t i = 1; i < shards_.size(); ++i) {
     shards_[i]->mailbox->post([input](Shard& self) { self.loop->push(input); });
+  }
+}
+
+void ShardGroup::post_all(const Input& input) {
+  for (const std::unique_ptr<Shard>& shard : shards_) {
+    shard->mailbox->post([input](Shard& self) { self.loop->push(input); });
   }
 }
 

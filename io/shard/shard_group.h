@@ -43,6 +43,8 @@ class ShardGroup {
     std::function<void()> reload;
     std::function<void()> stop_listening;
     std::function<void()> finished;  // all shards are; once
+    // On any thread, before the job pool. True: it has taken the job.
+    std::function<bool(Job&, const JobPool::OnDone&)> take_job{};
   };
 
   ShardGroup(boost::asio::io_context& context, Wishes wishes);
@@ -67,6 +69,8 @@ class ShardGroup {
   void set_tls(const TlsContexts& tls);
   void set_options(const Options& options);
   void tell_all(const Input& input);
+  // From any thread.
+  void post_all(const Input& input);
   // The first shard answers for all.
   void ask(MonitorAsked question);
 

@@ -1,8 +1,9 @@
 // leafnodes {}: the port where leaf nodes are accepted, and the remotes this server is a leaf of.
 //
-// Refused by name is what the engine cannot do: credentials and nkeys of remotes, HTTP
+// Refused by name is what the engine cannot do: HTTP
 // proxies, isolation asked for by a remote. A remote that is disabled is checked and left out.
 #include <array>
+#include <cctype>
 #include <charconv>
 
 #include "engine/auth/nkey.h"
@@ -129,6 +130,37 @@ void read_leaf_authorization(LeafReading& block, const Field& field) {
 
 // ---- remotes ------------------------------------------------------------------------------------
 
+void check_remote_key(const LeafRemote& remote, const Field& field) {
+  if (!remote.credentials_file.empty() && !remote.nkey_seed.empty()) {
+    field.error("Remote leafnode can not have both creds and nkey defined");
+  }
+}
+
+// Replaces a leading ~, $NAME and ${NAME} from the environment.
+std::string expand_path(const Field& field) {
+  std::string path = field.text().value_or("");
+  if (path.starts_with("~/")) {
+    path.replace(0, 1, "$HOME");
+  }
+  for (std::size_t at = path.find('$'); at != std::string::npos; at = path.find('$', at)) {
+    const std::size_t braces = path[at + 1] == '{' ? 1 : 0;
+    const std::size_t begin = at + 1 + braces;
+    std::size_t end = begin;
+    while (std::isalnum(static_cast<unsigned char>(path[end])) != 0 || path[end] == '_') {
+      ++end;
+    }
+    const std::string name = path.substr(begin, end - begin);
+    const auto value = field.source.environment ? field.source.environment(name) : std::nullopt;
+    if (!value) {
+      field.error("the environment variable " + go_quote(name) + " in this path is not set");
+      break;
+    }
+    path.replace(at, end + braces - at, *value);
+    at += value->size();
+  }
+  return path;
+}
+
 struct RemoteReading {
   ConfigReading& reading;
   LeafRemote remote;
@@ -221,16 +253,17 @@ constexpr Directive<RemoteReading> remote_table[] = {
     {"url urls", read_remote_urls},
     {"account local", [](Remote& r, const Field& f) { f.into(r.remote.account); }},
     {"credentials creds",
-     [](Remote&, const Field& f) {
-       if (f.text()) {
-         f.refuse();
-       }
+     [](Remote& r, const Field& f) {
+       r.remote.credentials_file = expand_path(f);
+       check_remote_key(r.remote, f);
      }},
     {"nkey seed",
-     [](Remote&, const Field& f) {
-       if (f.text()) {
-         f.refuse();
+     [](Remote& r, const Field& f) {
+       f.into(r.remote.nkey_seed);
+       if (!decode_user_seed(r.remote.nkey_seed)) {
+         f.error("Remote leafnode nkey is not a valid seed");
        }
+       check_remote_key(r.remote, f);
      }},
     {"tls", read_remote_tls},
     {"hub", [](Remote& r, const Field& f) { f.into(r.remote.is_hub); }},

@@ -1,240 +1,186 @@
-// Operator mode (operator, resolver, trusted_keys …), proxies, OCSP: checked, not supported yet.
+// The directives operator and trusted_keys, and the rules for a configuration in operator mode.
+#include <algorithm>
+
 #include "engine/auth/nkey.h"
+#include "engine/peer/leaf_rules.h"
 #include "io/config/directives/config_reading.h"
 #include "io/config/language/config_text.h"
+#include "io/jwt/verified_jwt.h"
+#include "io/version.h"
 
 namespace rubus::io {
 
 namespace {
 
-constexpr NkeyKind operator_kind{14U << 3U};  // 'O'
-
-std::string unsupported(std::string_view what, ConfigKind kind) {
-  return "error parsing " + std::string(what) + ": unsupported type " +
-         std::string(go_type_name(kind));
+bool is_account_key(const std::string& text) {
+  return decode_nkey(NkeyKind::account, text).has_value();
 }
 
-// A JWT, in place or in a file. Its contents are not looked at here.
-void check_operator_file(const Field& field, const std::string& written) {
-  constexpr std::string_view jwt_header = "eyJ";
-  if (written.substr(0, jwt_header.size()) == jwt_header) {
-    return;
+void trust_operator(ConfigReading& reading, const Jwt& jwt, std::string& error) {
+  OperatorOptions& operators = reading.config.engine.authorization.operators;
+  const ClaimObject nats(jwt.nats, error);
+  nats.require(jwt.type == "operator" && jwt.claims.issuer.starts_with('O'), "not operator claim");
+  std::vector<std::string> keys = nats.texts("signing_keys");
+  if (nats.boolean("strict_signing_key_usage")) {
+    nats.require(!keys.empty(), "strict_signing_key_usage requires a signing key");
+    operators.strict_keys.insert(operators.strict_keys.end(), keys.begin(), keys.end());
+  } else {
+    keys.push_back(jwt.claims.subject);
   }
-  const FileReading reading = field.source.read_file ? field.source.read_file(written)
-                                                     : FileReading{{},
-                                                                   "open " + written +
-                                                                       ": no such file or "
-                                                                       "directory"};
-  if (reading.error) {
-    field.error("error parsing operator JWT: " + *reading.error);
+  for (const std::string& key : keys) {
+    nats.require(decode_nkey(NkeyKind::operator_key, key).has_value(), "invalid operator key", key);
+    operators.trusted_keys.push_back(key);
+  }
+  if (const std::string system = nats.text("system_account"); !system.empty()) {
+    reading.operators.system_accounts.push_back(system);
+  }
+  reading.operators.account_server_url = nats.text("account_server_url");
+  const std::string version = nats.text("assert_server_version");
+  if (!version.empty() && (!is_version_at_least(version, version) ||
+                           !is_version_at_least(claimed_nats_version, version))) {
+    reading.config.start_errors.push_back({"operator " + jwt.claims.subject +
+                                           " expected server version " + go_quote(version) +
+                                           ", but this server implements " + claimed_nats_version});
   }
 }
 
-constexpr Directive<Checked> resolver_table[] = {
-    {"dir", check_text},
-    {"type", check_text},
-    {"allow_delete", check_bool},
-    {"hard_delete", check_bool},
-    {"limit", check_integer},
-    {"ttl", check_text_duration},
-    {"interval", check_text_duration},
-    {"timeout", check_text_duration},
-};
-
-constexpr std::string_view resolver_forms =
-    "error parsing account resolver, should be MEM or  URL(\"url\") or a map containing dir and "
-    "type state=[FULL|CACHE])";
-
-bool is_resolver_word(const std::string& text) {
-  const std::string lower = lower_case(text);
-  return lower.find("mem") != std::string::npos || lower.find("url") != std::string::npos;
+// A JWT, in place or in a file.
+void read_operator_jwt(ConfigReading& reading, const Field& field, const std::string& written) {
+  FileReading file{written, std::nullopt};
+  if (!written.starts_with("eyJ")) {
+    file = field.source.read_file
+               ? field.source.read_file(written)
+               : FileReading{{}, "open " + written + ": no such file or directory"};
+  }
+  std::string error = file.error.value_or("");
+  const std::string token(find_jwt(file.text));
+  if (const std::optional<Jwt> jwt = file.error ? std::nullopt : verify_jwt(token, error)) {
+    trust_operator(reading, *jwt, error);
+    reading.config.engine.authorization.operators.jwts.push_back(token);
+  }
+  if (!error.empty()) {
+    field.error("error parsing operator JWT: " + error);
+  }
 }
 
-void check_resolver_map(const Field& field) {
-  Checked checked;
-  // Names it does not know are passed over, as in the reference.
-  for (const ConfigEntry& entry : field.value.entries) {
-    const Field part{entry.key, entry.value, field.report, field.source};
-    for (const Directive<Checked>& directive : resolver_table) {
-      if (directive.names == entry.key) {
-        directive.read(checked, part);
-      }
+std::string sentinel_error(const std::string& token) {
+  std::string error;
+  const std::optional<Jwt> jwt = verify_jwt(token, error);
+  const std::optional<UserClaims> user = jwt ? read_user_claims(*jwt, error) : std::nullopt;
+  if (!user) {
+    return "default sentinel JWT not valid";
+  }
+  const bool may_be_scoped = !user->issuer_account.empty() && user->rights.is_empty;
+  return user->rights.is_bearer || may_be_scoped ? "" : "default sentinel must be a bearer token";
+}
+
+void check_operator_mode(ConfigReading& reading) {
+  ServerConfig& config = reading.config;
+  const Options& options = config.engine;
+  const Authorization& authorization = options.authorization;
+  const OperatorOptions& operators = authorization.operators;
+  const auto refuse_if = [&config](bool is_wrong, const std::string& error) {
+    if (is_wrong) {
+      config.start_errors.push_back({error});
     }
+  };
+  const std::string sentinel =
+      operators.default_sentinel.empty() ? "" : sentinel_error(operators.default_sentinel);
+  refuse_if(!sentinel.empty(), sentinel);
+  refuse_if(operators.resolver == ResolverKind::none,
+            "operators require an account resolver to be configured");
+  refuse_if(!options.accounts.empty(), "operators do not allow Accounts to be configured directly");
+  refuse_if(authorization.callout.has_value(),
+            "operators do not allow authorization callouts to be configured directly");
+  refuse_if(!authorization.users.empty(), "operators do not allow users to be configured directly");
+  refuse_if(reading.operators.has_trusted_keys && !operators.jwts.empty(),
+            "conflicting options for 'TrustedKeys' and 'TrustedOperators'");
+  const std::vector<std::string>& named = reading.operators.system_accounts;
+  refuse_if(!named.empty() && std::ranges::count(named, options.system_account) == 0,
+            "system_account in config and operator JWT must be identical");
+  const bool has_system = reading.system_account_named || !named.empty();
+  refuse_if(!has_system && (operators.resolver == ResolverKind::full ||
+                            operators.resolver == ResolverKind::cache),
+            "using nats based account resolver - the system account needs to be specified in "
+            "configuration or the operator jwt");
+  refuse_if(has_system && (!is_account_key(options.system_account) ||
+                           (operators.resolver == ResolverKind::memory &&
+                            !config.resolver.preloads.contains(options.system_account))),
+            "error resolving system account: account missing");
+  refuse_if(operators.resolver == ResolverKind::url && !config.resolver.preloads.empty(),
+            "resolver preloads only available for writeable resolver types MEM/DIR/CACHE_DIR");
+  for (const std::string& key : operators.pinned_accounts) {
+    refuse_if(!is_account_key(key),
+              "pinned account key " + go_quote(key) + " is not a valid public account nkey");
   }
-  const ConfigValue* const type = field.value.find("type");
-  const std::string kind =
-      type != nullptr && type->kind == ConfigKind::text ? lower_case(type->text) : "";
-  if (!has_name("full cache mem memory", kind)) {
-    return field.error(resolver_forms);
-  }
-  const ConfigValue* const directory = field.value.find("dir");
-  if (has_name("full cache", kind) && (directory == nullptr || directory->text.empty())) {
-    field.error("dir has no value and needs to point to a directory");
-  }
+  refuse_if(
+      !std::ranges::all_of(options.leaf.remotes, is_account_key, &LeafRemote::account),
+      "operator mode requires account nkeys in remotes: set `account` to an account's public key");
+  refuse_if(!options.leaf.account.empty() && !is_account_key(options.leaf.account),
+            "operator mode and non account nkeys are incompatible");
+  refuse_if(options.leaf.users.size() > 1 ||
+                !std::ranges::all_of(options.leaf.users, is_account_key, &LeafUser::account),
+            "operator mode does not allow specifying users in leafnode config, except one with an "
+            "account key");
 }
 
 }  // namespace
 
-void read_operator(ConfigReading&, const Field& field) {
+void read_operator(ConfigReading& reading, const Field& field) {
   if (field.value.kind == ConfigKind::text) {
-    check_operator_file(field, field.value.text);
-  } else if (field.value.kind == ConfigKind::array) {
-    for (const ConfigValue& item : field.value.items) {
-      if (item.kind != ConfigKind::text) {
-        field.error(
-            "error parsing operators: unsupported type *conf.token where string is expected");
-        break;
-      }
-      check_operator_file(field, item.text);
-    }
-  } else {
-    field.error(unsupported("operators", field.value.kind));
+    return read_operator_jwt(reading, field, field.value.text);
   }
-  field.refuse();
-}
-
-void read_resolver(ConfigReading&, const Field& field) {
-  if (field.value.kind == ConfigKind::text) {
-    if (!is_resolver_word(field.value.text)) {
-      field.error(resolver_forms);
-    }
-  } else if (field.value.kind == ConfigKind::map) {
-    check_resolver_map(field);
-  } else {
-    field.error("error parsing operator resolver, wrong type " +
-                std::string(go_type_name(field.value.kind)));
-  }
-  field.remark("has no effect without operator mode");
-}
-
-void read_resolver_tls(ConfigReading&, const Field& field) {
-  Checked checked;
-  check_tls(checked, field);
-  field.remark("has no effect without operator mode");
-}
-
-void read_resolver_preload(ConfigReading&, const Field& field) {
-  if (field.value.kind != ConfigKind::map) {
-    return field.error("preload should be a map of account_public_key:account_jwt");
-  }
-  for (const ConfigEntry& entry : field.value.entries) {
-    if (entry.value.kind != ConfigKind::text) {
-      field.report.error(entry.value.place, "preload map value should be a string JWT");
-    }
-  }
-  field.remark("has no effect without operator mode");
-}
-
-void read_resolver_pinned_accounts(ConfigReading&, const Field& field) {
-  field.strings("resolver_pinned_accounts");
-  field.remark("has no effect without operator mode");
-}
-
-void read_trusted_keys(ConfigReading&, const Field& field) {
-  const std::optional<std::vector<std::string>> keys = field.strings("trusted");
-  if (!keys) {
-    return;
-  }
-  for (const std::string& key : *keys) {
-    if (!decode_nkey(operator_kind, key)) {
-      field.error("trust key " + go_quote(key) + " required to be a valid public operator nkey");
-    }
-  }
-  if (!keys->empty()) {
-    field.refuse();
-  }
-}
-
-// ---- proxies ------------------------------------------------------------------------------------
-
-namespace {
-
-bool is_public_nkey(const std::string& key) {
-  for (const NkeyKind kind :
-       {NkeyKind::user, NkeyKind::server, NkeyKind::account, NkeyKind::curve, operator_kind}) {
-    if (decode_nkey(kind, key)) {
-      return true;
-    }
-  }
-  return false;
-}
-
-void check_trusted_proxies(Checked& block, const Field& field) {
-  static constexpr Directive<Checked> table[] = {
-      {"key public_key",
-       [](Checked&, const Field& key_field) {
-         const std::optional<std::string> key = key_field.text();
-         if (key && !is_public_nkey(*key)) {
-           key_field.error("invalid proxy key " + go_quote(*key));
-         }
-       }},
-  };
   if (field.value.kind != ConfigKind::array) {
-    return field.error("expected proxies' trusted field to be an array, got " +
+    return field.error("error parsing operators: unsupported type " +
                        std::string(go_type_name(field.value.kind)));
+  }
+  if (field.value.items.empty()) {
+    field.error("error parsing operators: the list is empty");
   }
   for (const ConfigValue& item : field.value.items) {
-    ++block.remotes;
-    if (item.kind != ConfigKind::map) {
-      field.report.error(item.place, "expected proxies' trusted entry to be a map/struct, got " +
-                                         std::string(go_type_name(item.kind)));
-      continue;
+    if (item.kind != ConfigKind::text) {
+      return field.error(
+          "error parsing operators: unsupported type *conf.token where string is expected");
     }
-    read_map(table, block, item, field.report, field.source);
+    read_operator_jwt(reading, field, item.text);
   }
 }
 
-}  // namespace
+void read_trusted_keys(ConfigReading& reading, const Field& field) {
+  for (const std::string& key : field.strings("trusted").value_or(std::vector<std::string>())) {
+    if (!decode_nkey(NkeyKind::operator_key, key)) {
+      field.error("trust key " + go_quote(key) + " required to be a valid public operator nkey");
+    }
+    reading.config.engine.authorization.operators.trusted_keys.push_back(key);
+    reading.operators.has_trusted_keys = true;
+  }
+}
 
-void read_proxies(ConfigReading&, const Field& field) {
-  static constexpr Directive<Checked> table[] = {{"trusted", check_trusted_proxies}};
-  if (!expect_map(field, "expected proxies to be a map/struct")) {
+void settle_operator_mode(ConfigReading& reading, ConfigReport& report) {
+  Options& options = reading.config.engine;
+  OperatorOptions& operators = options.authorization.operators;
+  const OperatorReading& read = reading.operators;
+  if (!operators.is_enabled()) {
+    for (const auto& [place, key] : read.dependents) {
+      report.remark(place, key, "has no effect without operator mode");
+    }
+    operators = {};
+    reading.config.resolver = {};
     return;
   }
-  Checked block;
-  read_map(table, block, field.value, field.report, field.source);
-  if (block.remotes > 0) {
-    field.refuse();
+  for (const ConfigPlace& place : read.invalid_preloads) {
+    report.error(place, "invalid account JWT");
   }
-}
-
-// ---- OCSP ---------------------------------------------------------------------------------------
-
-void read_ocsp(ConfigReading&, const Field& field) {
-  if (field.value.kind == ConfigKind::boolean) {
-    if (field.value.boolean) {
-      field.refuse();
-    }
-    return;
+  if (operators.resolver == ResolverKind::none && operators.jwts.size() == 1) {
+    set_resolver_url(reading.config, read.account_server_url + "/accounts");
   }
-  if (field.value.kind != ConfigKind::map) {
-    return field.error("error parsing ocsp config: unsupported type " +
-                       std::string(go_type_name(field.value.kind)));
+  if (!reading.system_account_named && !read.system_accounts.empty()) {
+    options.system_account = read.system_accounts.front();
   }
-  bool never = false;
-  for (const ConfigEntry& entry : field.value.entries) {
-    if (entry.key == "mode") {
-      const Field mode_field{entry.key, entry.value, field.report, field.source};
-      const std::optional<std::string> mode = mode_field.text();
-      const std::string word = mode ? lower_case(*mode) : "auto";
-      never = word == "never";
-      if (!has_name("always must never auto", word)) {
-        mode_field.error("error parsing ocsp config: unsupported ocsp mode string");
-      }
-    } else if (entry.key != "urls" && entry.key != "url") {
-      field.report.error(entry.value.place, "error parsing ocsp config: unsupported field string");
-    }
+  check_operator_mode(reading);
+  if (!operators.pinned_accounts.empty()) {
+    operators.pinned_accounts.push_back(options.system_account);
   }
-  if (!never) {
-    field.refuse();
-  }
-}
-
-void read_ocsp_cache(ConfigReading&, const Field& field) {
-  if (field.value.kind != ConfigKind::boolean && field.value.kind != ConfigKind::map) {
-    return field.error(unsupported("tags", field.value.kind));
-  }
-  field.remark("has no effect without ocsp");
 }
 
 }  // namespace rubus::io

@@ -326,9 +326,9 @@ constexpr Directive<ConfigReading> top_table[] = {
     {"resolver_preload", read_resolver_preload},
     {"resolver_pinned_accounts", read_resolver_pinned_accounts},
     {"default_sentinel",
-     [](Reading&, const Field& f) {
-       f.text();
-       f.remark("has no effect without operator mode");
+ [](Reading& r, const Field& f) {
+ f.into(r.config.engine.authorization.operators.default_sentinel);
+ r.operators.note_dependent(f);
      }},
     // ---- other kinds of connections, JetStream, profiling
     {"cluster", read_cluster},
@@ -415,6 +415,7 @@ ConfigOutcome read_tree(const ConfigTree& tree, const std::string& path, const S
   if (reading.no_system_account && !reading.system_account_named && !defined) {
     reading.config.engine.system_account.clear();
   }
+  settle_operator_mode(reading, report);
   settle_anonymous_access(reading, report);
   outcome.config = std::move(reading.config);
   outcome.errors = report.errors();

@@ -17,8 +17,23 @@
 
 namespace rubus::io {
 
+// What settle_operator_mode() needs once the whole file is read.
+struct OperatorReading {
+  // The directive has an effect only in operator mode.
+  void note_dependent(const Field& field) {
+    dependents.emplace_back(field.value.place, field.lower_key());
+  }
+
+  std::vector<std::pair<ConfigPlace, std::string>> dependents;
+  std::vector<ConfigPlace> invalid_preloads;
+  std::vector<std::string> system_accounts;  // named by operator JWTs
+  std::string account_server_url;
+  bool has_trusted_keys = false;
+};
+
 struct ConfigReading {
   ServerConfig config;
+  OperatorReading operators;
   std::set<std::string> user_names;      // users and nkeys of all blocks: they must be unique
   std::vector<AccountOptions> accounts;  // in file order, as defined
   std::optional<Duration> authorization_timeout;
@@ -104,6 +119,9 @@ void read_resolver_tls(ConfigReading&, const Field& field);
 void read_resolver_preload(ConfigReading&, const Field& field);
 void read_resolver_pinned_accounts(ConfigReading&, const Field& field);
 void read_trusted_keys(ConfigReading&, const Field& field);
+// False: it is not an http or https URL.
+bool set_resolver_url(ServerConfig& config, const std::string& text);
+void settle_operator_mode(ConfigReading& reading, ConfigReport& report);
 
 // ---- parts of accounts --------------------------------------------------------------------------
 

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -82,6 +83,17 @@ struct ConfigFile {
 
 enum class JournalMode : std::uint8_t { automatic, in_place, append_only };
 
+// The shell's part of the account resolver; OperatorOptions has the rest.
+struct ResolverConfig {
+  std::string directory;
+  bool allows_delete = false;
+  bool is_delete_hard = false;
+  std::int64_t limit = 0;  // of stored JWTs; 0: none, or 1,000 in a cache
+  RemoteUrl url;           // its path ends with a slash
+  TlsFiles tls;
+  std::map<std::string, std::string> preloads;  // JWTs by account key
+};
+
 struct ServerConfig {
   Options engine;
   ListenAddress client;
@@ -104,6 +116,7 @@ struct ServerConfig {
   std::string store_dir;                  // as configured; streams are in its folder "jetstream"
   std::uint32_t shards = 1;               // engines, each on a thread of its own
   JournalMode journal_mode = JournalMode::automatic;
+  ResolverConfig resolver;
   LogTarget log;
   MonitorListen monitor;
   std::optional<ListenAddress> metrics;  // Prometheus alone; none: only the monitoring port

@@ -321,20 +321,34 @@ TEST(RouteSession, a_leaf_without_any_name_is_told_of_like_any_other_and_withdra
   EXPECT_EQ(harness.take(peer), "LS- " + origin + " $G foo\r\n");
 }
 
-TEST(RouteSession, what_a_member_said_of_an_account_before_it_was_known_here_is_asked_for_again) {
+TEST(RouteSession, interest_in_an_account_that_arrives_later_applies_without_a_reconnect) {
   Options options = clustered();
   ShardHarness harness(options);
-  const int early = join(harness, "NB", "b");
-  const int silent = join(harness, "NC", "c");
-  harness.send(early, "RS+ X foo\r\n");
-  options.cluster.ping_max = 3;
+  const int peer = join(harness, "NB", "b");
+  harness.send(peer, "RS+ X foo\r\nRS+ X gone\r\nRS- X gone\r\nRS+ X work q 2\r\n");
+  options.accounts.emplace_back().name = "X";
+  options.authorization.users.push_back({"x", "x", "", "X", {}, 0});
   harness.reload(options);
-  EXPECT_FALSE(harness.is_closed(early));
-  options.accounts.resize(1);
-  options.accounts[0].name = "X";
+  const int client = harness.open();
+  harness.send(client, "CONNECT {\"user\":\"x\",\"pass\":\"x\"}\r\n");
+  harness.take(peer);
+  harness.send(client, "PUB foo 0\r\n\r\nPUB gone 0\r\n\r\nPUB work 0\r\n\r\n");
+  EXPECT_EQ(harness.take(peer), "RMSG X foo 0\r\n\r\nRMSG X work | q 0\r\n\r\n");
+  EXPECT_FALSE(harness.is_closed(peer));
+}
+
+TEST(RouteSession, a_route_reconnects_for_a_new_account_if_its_parked_interest_overflowed) {
+  Options options = clustered();
+  options.memory_budget = 16 << 20;
+  ShardHarness harness(options);
+  const int peer = join(harness, "NB", "b");
+  for (int count = 0; count < 400; ++count) {
+    harness.send(peer, "RS+ X " + std::string(3000, 's') + std::to_string(count) + "\r\n");
+  }
+  EXPECT_FALSE(harness.is_closed(peer));
+  options.accounts.emplace_back().name = "X";
   harness.reload(options);
-  EXPECT_TRUE(harness.is_closed(early));
-  EXPECT_FALSE(harness.is_closed(silent));
+  EXPECT_TRUE(harness.is_closed(peer));
 }
 
 TEST(RouteSession, interest_before_the_own_info_ends_the_route_with_a_reason) {

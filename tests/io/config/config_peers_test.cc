@@ -216,7 +216,6 @@ TEST(ConfigLeafnodes, what_the_engine_cannot_do_is_refused_with_its_place) {
   const auto remote = [](const std::string& inner) {
     return errors_of("leafnodes { remotes: [{url: \"nats://h:1\", " + inner + "}] }\n");
   };
-  EXPECT_EQ(remote("creds: \"./x.creds\""), refused("1:42", "creds"));
   EXPECT_EQ(remote("nkey: SUA"), refused("1:42", "nkey"));
   EXPECT_EQ(remote("request_isolation: true"), refused("1:42", "request_isolation"));
   EXPECT_EQ(remote("proxy { url: \"http://p:1\" }"), refused("1:42", "proxy"));

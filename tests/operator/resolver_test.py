@@ -1,0 +1,219 @@
+"""The full, memory and URL resolvers on one server."""
+
+import contextlib
+import http.server
+import os
+import signal
+import ssl
+import threading
+from pathlib import Path
+
+from claims import Key, account_jwt, encode, now, operator_jwt
+from operator_case import VIOLATION, OperatorCase, is_rubus, main, sp
+
+import certificates  # isort: skip
+
+
+class Full(OperatorCase):
+    def error(self, verb, token):
+        return self.claims(verb, token).get("error", {}).get("description", "accepted")
+
+    def deletion(self, *accounts, signer=None):
+        signer = signer or self.operator
+        return encode(signer, signer.public, {"accounts": [each.public for each in accounts]})
+
+    def test_a_push_survives_a_kill(self):
+        self.serve()
+        token, key = self.push(self.account), self.account.public
+        self.server.kill()
+        self.assertEqual(Path(self.workspace.file(f"a-jwt/{key}.jwt")).read_text(), token)
+        damaged = Key("A")
+        self.workspace.file(f"a-jwt/{damaged.public}.jwt", self.issue(damaged)[:-20] + "A" * 20)
+        self.serve()
+        self.login(self.account)
+        self.refuses_user("lookup error", damaged)
+
+    def test_lookup_list_and_pack(self):
+        self.serve()
+        stored = {**self.preloads, self.account.public: self.push(self.account)}
+        admin = self.login(self.system)
+        for key in (*stored, Key("A").public):
+            self.assertEqual(admin.gather(f"$SYS.REQ.ACCOUNT.{key}.CLAIMS.LOOKUP", "", 1),
+                             [stored.get(key, "")])
+        self.assertCountEqual(self.claims("LIST")["data"], stored)
+        self.assertEqual(admin.gather("$SYS.REQ.CLAIMS.PACK", "", 3),
+                         [*sorted(map("|".join, stored.items())), ""])
+        self.assertEqual(self.login(self.account).gather("$SYS.REQ.CLAIMS.LIST", "", 1), ["503"])
+
+    def test_refused_requests(self):
+        self.serve(resolver=self.directory(settings="type: full, limit: 2"))
+        token = self.push(self.account)
+        self.assertIn("expected 3 chunks", self.error("UPDATE", "junk"))
+        self.assertIn("not account claim", self.error("UPDATE", self.operator_token))
+        self.assertIn("signature verification", self.error("UPDATE", token[:-20] + "A" * 20))
+        self.assertIn("store is full", self.error("UPDATE", self.issue(Key("A"))))
+        self.assertIn("delete must be enabled", self.error("DELETE", self.deletion(self.account)))
+        reply = self.login(self.system).ask(
+            f"$SYS.REQ.ACCOUNT.{self.system.public}.CLAIMS.UPDATE", token)
+        self.assertIn("subject does not match", reply["error"]["description"])
+        self.push(self.account)
+
+    def test_deletion(self):
+        for name, hard, left in (("a", "false", [".deleted", ".jwt"]), ("b", "true", [".jwt"])):
+            self.serve(resolver=self.directory(
+                name, f"type: full, allow_delete: true, hard_delete: {hard}"), name=name)
+            self.push(self.account)
+            for error, token in [
+                ("not trusted", self.deletion(self.account, signer=Key("O"))),
+                ("not self signed", encode(self.operator, "x", {"accounts": []})),
+                ("malformed", self.deletion(self.user)),
+                ("malformed", self.operator_token),
+                ("system account", self.deletion(self.account, self.system)),
+            ]:
+                self.assertIn(error, self.error("DELETE", token))
+            self.login(self.account)
+            self.assertEqual(self.claims("DELETE", self.deletion(self.account))["data"]["message"],
+                             "deleted 1 accounts")
+            self.refuses_user("lookup error", self.account)
+            files = Path(self.workspace.file(name + "-jwt")).iterdir()
+            self.assertCountEqual([each.suffix for each in files], left)
+
+    def test_only_nats_server_accepts_older_and_foreign_jwts(self):
+        old = self.preloads[self.account.public] = self.issue(self.account)
+        self.serve()
+        self.push(self.account, revocations={"*": now() + 600})
+        self.server.kill()
+        self.serve()
+        self.assertIn("older than" if is_rubus() else "accepted", self.error("UPDATE", old))
+        self.assertEqual(self.try_user(self.account).verdict, VIOLATION if is_rubus() else "PONG")
+        self.assertIn("not a trusted operator" if is_rubus() else "accepted",
+                      self.error("UPDATE", account_jwt(Key("O"), self.account)))
+
+    def test_a_push_that_cannot_be_stored_has_no_effect(self):
+        self.serve()
+        os.mkdir(self.workspace.file(f"a-jwt/{self.account.public}.jwt"))
+        self.assertIn("directory", self.error("UPDATE", self.issue(self.account)))
+        self.refuses_user("lookup error", self.account)
+
+    def test_accounts_stay_within_the_memory_budget(self):
+        self.only_rubus()
+        self.serve("memory_budget: 32MB")
+        self.push(self.account)
+        errors = (self.error("UPDATE", self.issue(Key("A"), description="x" * 100_000))
+                  for _ in range(20))
+        self.assertTrue(any("memory budget" in error for error in errors))
+        client = self.login(self.account)
+        self.push(self.account, revocations={"*": now()})
+        self.assert_closed(client, "User Authentication Revoked")
+
+    def test_a_recording_replays_without_keys_or_files(self):
+        self.only_rubus()
+        recording = self.workspace.file("run.rec")
+        self.server = self.launch("-c", self.configure(), "--record", recording).wait_ready()
+        self.push(self.account)
+        client = self.login(self.account)
+        client.run("SUB a 1", "PUB a 2", "hi")
+        self.push(self.account, revocations={"*": now()})
+        self.assert_closed(client, "User Authentication Revoked")
+        self.server.stop()
+        simulator = Path(self.server.command[0]).with_name("rubus-sim")
+        code, output, error = self.run_binary("replay", recording, binary=simulator)
+        self.assertEqual(code, 0, output + error)
+
+
+class Memory(OperatorCase):
+    def reload(self, expected="Reloaded server configuration"):
+        mark = self.server.mark()
+        self.configure(resolver="MEMORY")
+        self.server.signal(signal.SIGHUP)
+        self.server.wait_for(expected, after=mark)
+
+    def test_a_reload_adds_and_removes_accounts(self):
+        self.serve(resolver="MEMORY")
+        admin = self.login(self.system)
+        self.refuses_user("lookup error", self.account)
+        self.preloads[self.account.public] = self.issue(self.account)
+        self.reload()
+        sp.wait_until(lambda: self.try_user(self.account).verdict == "PONG", "the new account")
+        client = self.login(self.account)
+        del self.preloads[self.account.public]
+        self.reload()
+        self.assertTrue(client.is_closed())
+        self.refuses_user("lookup error", self.account)
+        self.operator_token = operator_jwt(Key("O"), system_account=self.system.public)
+        self.reload("Failed to reload")
+        self.assertEqual(admin.run(), [])
+
+
+class Url(OperatorCase):
+    def start_resolver(self, made=None):
+        """A text is served as a JWT, bytes as the whole response, and None never."""
+        self.pages, self.preloads = {"": "ok", **self.preloads}, {}
+        pages, finished = self.pages, threading.Event()
+
+        class Handler(http.server.BaseHTTPRequestHandler):
+            def do_GET(self):
+                page = pages.get(self.path.removeprefix("/jwt/"), b"HTTP/1.0 404 No\r\n\r\n")
+                if page is None:
+                    finished.wait()
+                    return
+                if isinstance(page, str):
+                    page = f"HTTP/1.0 200 OK\r\nContent-Length: {len(page)}\r\n\r\n{page}".encode()
+                with contextlib.suppress(OSError):
+                    self.wfile.write(page)
+
+        self.web = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
+        if made:
+            context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+            context.load_cert_chain(made.server_cert, made.server_key)
+            self.web.socket = context.wrap_socket(self.web.socket, server_side=True)
+        threading.Thread(target=self.web.serve_forever, args=(0.01,), daemon=True).start()
+        for cleanup in (self.web.server_close, self.web.shutdown, finished.set):
+            self.addCleanup(cleanup)
+        return f"URL({'https' if made else 'http'}://127.0.0.1:{self.web.server_port}/jwt)"
+
+    def test_an_account_and_its_exporter_are_fetched_at_login(self):
+        self.serve(resolver=self.start_resolver())
+        exporter, shared = Key("A"), {"type": "stream", "subject": "s"}
+        token = self.issue(self.account, imports=[{**shared, "account": exporter.public}])
+        self.pages[self.account.public] = (
+            "HTTP/1.1 200 OK\r\nConnection: close\r\nTransfer-Encoding: chunked\r\n\r\n"
+            f"{len(token):x}\r\n{token}\r\n0\r\n\r\n").encode()
+        self.pages[exporter.public] = (
+            "HTTP/1.0 200 OK\r\n\r\n" + self.issue(exporter, exports=[shared])).encode()
+        client = self.login(self.account)
+        del self.pages[exporter.public]
+        client.run("SUB s 1")
+        self.login(exporter).run("PUB s 2", "hi")
+        self.assertEqual([client.next(), client.next()], ["MSG s 1 2", "hi"])
+        self.login(self.system).ask(f"$SYS.REQ.ACCOUNT.{self.account.public}.CLAIMS.UPDATE",
+                                    self.issue(self.account, revocations={"*": now()}))
+        self.assert_closed(client, "User Authentication Revoked")
+
+    def test_logins_fail_closed(self):
+        self.serve("authorization {timeout: 10}", self.start_resolver())
+        admin, token = self.login(self.system), self.issue(self.account)
+        for page in (b"HTTP/1.0 500 No\r\n\r\n" + token.encode(), b"junk", b"", token[:-9],
+                     "eyJ" * 700_000, account_jwt(Key("O"), self.account), self.issue(Key("A")),
+                     None):
+            self.pages[self.account.public] = page
+            self.refuses_user("lookup error", self.account)
+        self.web.shutdown()
+        self.web.socket.close()
+        self.refuses_user("lookup error", self.account)
+        self.assertEqual(admin.run(), [])
+
+    def test_https_verifies_the_certificate(self):
+        made = certificates.make(self.workspace.path)
+        resolver = self.start_resolver(made)
+        self.serve(f'resolver_tls {{ca_file: "{made.ca}"}}', resolver)
+        self.login(self.system)
+        self.server = self.launch(
+            "-c", self.configure(f'resolver_tls {{ca_file: "{made.other_ca}"}}', resolver, "b"))
+        self.server.wait_for("could not fetch.*certificate")
+        if is_rubus():  # nats-server does not start
+            self.refuses_user("lookup error", self.system)
+
+
+if __name__ == "__main__":
+    main()
