@@ -24,6 +24,13 @@ bool has_problem(const std::vector<ImportProblem>& problems, bool is_service, st
   });
 }
 
+// Such a request waits at a consumer, which has to notice when the requester unsubscribes.
+bool is_pull_request(const PublishCommand& publish) {
+  return publish.subject.starts_with("$JS.API.CONSUMER.MSG.NEXT.") ||
+         (publish.subject.starts_with(acknowledgement_prefix) &&
+          publish.body.substr(publish.header_size).starts_with("+NXT"));
+}
+
 }  // namespace
 
 AccountImports::AccountImports(Accounts& accounts, Account& importer)
@@ -198,14 +205,17 @@ bool AccountImports::on_request(std::uint32_t number, const MessageSource& sourc
   if (!reply.empty() && reply.substr(0, acknowledgement_prefix.size()) != acknowledgement_prefix) {
     ServiceResponses& responses = exporter.responses(accounts_);
     key = responses.expect(importer_, reply, asked.terms);
-    const bool is_pull_to_first_shard =
-        accounts_.step.options->shard.index != 0 &&
-        message.command().subject.starts_with("$JS.API.CONSUMER.MSG.NEXT.") &&
-        is_valid_literal(reply);
-    message.set_reply(is_pull_to_first_shard ? responses.subject_naming_requester(*key)
-                                             : responses.subject_of(*key));
+    const Options& options = *accounts_.step.options;
+    // The longer subject must still fit a control line.
+    const bool names_requester = (options.shard.index != 0 || options.cluster.enabled) &&
+                                 is_pull_request(message.command()) && is_valid_literal(reply) &&
+                                 reply.size() + 2 * importer_.name().size() <= 512;
+    message.set_reply(names_requester ? responses.subject_naming_requester(*key)
+                                      : responses.subject_of(*key));
   }
-  const RequestInfo info = info_for(asked, source);
+  RequestInfo info = info_for(asked, source);
+  info.reply =
+      reply.ends_with(fast_batch_suffix) ? std::string(reply) : imported_fast_batch_reply(publish);
   message.set_headers(accounts_.step.pool,
                       set_header(message.headers(), request_info_header, info.json()));
   const bool is_trace_only = source.trace != nullptr && source.trace->is_trace_only();

@@ -10,6 +10,7 @@
 #include <string_view>
 
 #include "engine/base/time.h"
+#include "engine/wire/publish_command.h"
 
 namespace rubus {
 
@@ -30,8 +31,14 @@ struct RequestInfo {
   std::string cluster;
   std::string kind;
   std::string client_type;
+  std::string reply;  // only of a fast batch, whose parameters are in the reply subject
 
   std::string json() const;
 };
+
+constexpr std::string_view fast_batch_suffix = ".$FI";
+
+// The publisher's own reply subject if an import has replaced that of a fast batch, else empty.
+std::string imported_fast_batch_reply(const PublishCommand& publish);
 
 }  // namespace rubus

@@ -11,10 +11,13 @@ const MatchResult& Route::follow_import(Accounts& accounts, const Account& expor
   const bool is_on_this_shard =
       wanted_.services.size() == 1 &&
       wanted_.services.front()->service->kind == ServiceKind::import_response;
+  const Subscription* const peer = wanted_.peers.size() == 1 ? wanted_.peers.front() : nullptr;
+  // The account names of a leaf node mean nothing here.
+  const bool is_routed = !is_on_this_shard && peer != nullptr &&
+                         peer_kind_of(*peer) == ConnectionKind::route && peer->origin == 0;
   if (is_on_this_shard) {
     requester = exporter.known_responses()->requester_of(subject_);
-  } else if (wanted_.peers.size() == 1 &&
-             peer_kind_of(*wanted_.peers.front()) == ConnectionKind::sibling) {
+  } else if (is_routed || (peer != nullptr && peer_kind_of(*peer) == ConnectionKind::sibling)) {
     requester = ServiceResponses::requester_named_in(accounts, subject_);
   }
   const auto [importer, reply] = requester;
@@ -29,8 +32,10 @@ const MatchResult& Route::follow_import(Accounts& accounts, const Account& expor
     return in_importer_->wanted_;
   }
   const MatchResult& receivers = in_importer_->find(*importer, reply);
-  // A mapping may still lead to a subscriber.
-  return receivers.empty() && !importer->mappings.empty() ? wanted_ : receivers;
+  has_seen_requester_ = has_seen_requester_ || !receivers.empty();
+  // A mapping may still lead to a subscriber, and route permissions may hide one.
+  const bool may_be_hidden = !importer->mappings.empty() || (is_routed && !has_seen_requester_);
+  return receivers.empty() && may_be_hidden ? wanted_ : receivers;
 }
 
 }  // namespace rubus

@@ -45,6 +45,7 @@ class Route {
   std::uint64_t changes_ = 0;
   MatchResult wanted_;
   std::unique_ptr<Route> in_importer_;
+  bool has_seen_requester_ = false;
 };
 
 }  // namespace rubus

@@ -55,8 +55,8 @@ class ServiceResponses {
   // From now on an answer to subject_of(key) goes to `reply` in `importer`.
   Key expect(Account& importer, std::string_view reply, std::shared_ptr<const ResponseTerms> terms);
   std::string subject_of(Key key) const;
-  // subject_of(key) + ".<importer in hex>.<reply>". For a pull request that leaves this shard: the
-  // consumer on shard 0 can then watch the requester's inbox.
+  // subject_of(key) + ".<importer in hex>.<reply>". For a pull request that may leave this shard or
+  // server: the consumer can then watch the requester's inbox.
   std::string subject_naming_requester(Key key) const;
   // The reverse; null for any other subject.
   static std::pair<const Account*, std::string_view> requester_named_in(Accounts& accounts,

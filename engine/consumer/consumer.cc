@@ -67,6 +67,7 @@ void Consumer::begin(const Stream& stream) {
       begin_with_last(stream);
       break;
   }
+  gapless_from_ = next_;
   const std::uint64_t first = first_round_.empty() ? next_ : first_round_.front();
   delivered_ = {0, first - 1, std::nullopt};
   ack_floor_ = delivered_;
@@ -122,6 +123,7 @@ void Consumer::configure(ConsumerConfig config, const Stream& stream) {
   pending_.on_configured();
   if (has_new_filter) {
     filter_ = filter_for(config_, stream);
+    gapless_from_ = next_;
     cursor_ = {};
     left_ = count_from(stream, next_);
     for (std::size_t at = first_round_at_; at < first_round_.size(); ++at) {
@@ -141,6 +143,7 @@ void Consumer::reset(std::uint64_t sequence, const Stream& stream) {
   first_round_at_ = 0;
   cursor_ = {};
   next_ = std::max<std::uint64_t>(sequence, 1);
+  gapless_from_ = next_;
   delivered_ = {0, next_ - 1, std::nullopt};
   ack_floor_ = delivered_;
   left_ = count_from(stream, next_);
@@ -410,6 +413,7 @@ void Consumer::write(PackWriter& writer) const {
   for (const auto& [sequence, dead] : dead_letters_) {
     write_pending(writer, {sequence, dead.consumer_sequence, dead.deliveries});
   }
+  writer.number(gapless_from_);  // releases before feature level 3 ignore it
 }
 
 ConsumerPosition Consumer::position() const {
@@ -506,6 +510,7 @@ bool Consumer::read(PackReader& reader, Instant now, WallTime wall) {
   if (!reader.is_done()) {
     read_timers(reader, messages);
   }
+  gapless_from_ = reader.is_done() ? next_ : reader.number();
   if (reader.failed()) {
     return false;
   }

@@ -129,6 +129,13 @@ class Consumer {
   std::optional<PendingMessage> find_pending(std::uint64_t sequence) const;
   // Nobody needs to keep the message for this consumer.
   bool is_done_with(std::uint64_t sequence, SubjectNumber subject) const;
+  // Unlike is_done_with(), false for a message that a filter or a reset may have skipped.
+  bool has_acknowledged(std::uint64_t sequence, SubjectNumber subject) const {
+    return sequence >= gapless_from_ && wants(subject) && is_done_with(sequence, subject);
+  }
+  std::optional<std::uint64_t> first_dead_letter() const {
+    return dead_letters_.empty() ? std::nullopt : std::optional(dead_letters_.begin()->first);
+  }
 
   // When what was handed out and not acknowledged waits again, or is given up.
   Instant next_due() const { return pending_.next_due(); }
@@ -191,6 +198,7 @@ class Consumer {
   std::uint64_t next_ = 1;  // what is below it was handed out or was not wanted then
   MatchCursor cursor_;      // not replicated
   std::uint64_t left_ = 0;
+  std::uint64_t gapless_from_ = 1;  // every match from here to next_ was delivered
   // Of deliver policy last_per_subject: the messages to begin with, and which of them is next.
   std::vector<std::uint64_t> first_round_;
   std::size_t first_round_at_ = 0;

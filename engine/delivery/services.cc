@@ -1,6 +1,7 @@
 // Delivery: a message reached something the engine itself listens for.
 #include "engine/accounts/account.h"
 #include "engine/accounts/account_imports.h"
+#include "engine/accounts/request_info.h"
 #include "engine/accounts/service_latency.h"
 #include "engine/accounts/service_responses.h"
 #include "engine/delivery.h"
@@ -26,7 +27,8 @@ bool has_request_info(const MessageSource& source, const PublishCommand& publish
                                        const PublishCommand& publish) {
   RewrittenPublish message(publish);
   message.set_reply(std::string(publish.reply.substr(0, stored_subject_mark(publish.reply))));
-  if (has_request_info(source, publish)) {
+  // The stream reads the parameters of a fast batch from the header, and then removes it.
+  if (has_request_info(source, publish) && imported_fast_batch_reply(publish).empty()) {
     message.set_headers(pool, remove_header(message.headers(), request_info_header));
   }
   return delivery.ask_jetstream(stream, source, message.command());

@@ -188,9 +188,7 @@ void JetStream::end_round() {
   if (!is_running()) {
     return;
   }
-  for (ConsumerHost* const host : context_.unheard) {
-    host->look_for_listeners();
-  }
+  context_.unheard.check_due(context_.step, [](ConsumerHost& host) { host.look_for_listeners(); });
   if (!own_.empty()) {
     hear_own();
   }

@@ -328,6 +328,7 @@ GroupId Catalogue::apply_one(std::uint64_t index, const StreamWanted& command) {
   }
   names_.emplace(std::pair(command.account, command.config.name), group);
   CatalogueStream& stream = streams_[group];
+  stream_index_.remove(group, stream);
   if (feature_level_ >= feature::stream_moves && !stream.members.empty() &&
       stream.members != command.members) {
     const auto move = moves_.try_emplace(group, StreamMove{0, stream.members, stream.config}).first;
@@ -345,6 +346,7 @@ GroupId Catalogue::apply_one(std::uint64_t index, const StreamWanted& command) {
     }
   }
   stream.members = command.members;
+  stream_index_.add(group, stream);
   if (stream.founders.empty()) {
     stream.founders = command.members;
   }
@@ -357,6 +359,7 @@ GroupId Catalogue::apply_one(std::uint64_t /*index*/, const StreamUnwanted& comm
     return {};
   }
   names_.erase({found->second.account, found->second.config.name});
+  stream_index_.remove(command.group, found->second);
   streams_.erase(found);
   moves_.erase(command.group);
   return command.group;
@@ -526,6 +529,10 @@ bool Catalogue::read(PackReader& reader) {
       return false;
     }
     names_.emplace(std::pair(stream.account, stream.config.name), group);
+    if (streams_.contains(group)) {
+      return false;
+    }
+    stream_index_.add(group, stream);
     streams_.emplace(group, std::move(stream));
   }
   while (!reader.rest().empty()) {

@@ -20,6 +20,7 @@
 #include "engine/base/time.h"
 #include "engine/meta/feature_level.h"
 #include "engine/meta/request_origin.h"
+#include "engine/meta/stream_index.h"
 #include "engine/raft/raft_types.h"
 #include "engine/seam/store.h"
 #include "engine/stream/stream_config.h"
@@ -151,6 +152,7 @@ class Catalogue {
   const Nodes& nodes() const { return nodes_; }
   const Streams& streams() const { return streams_; }
   const Names& names() const { return names_; }
+  const StreamIndex& stream_index() const { return stream_index_; }
   std::uint64_t applied() const { return applied_; }
   FeatureLevel feature_level() const { return feature_level_; }
   // The entries after applied(), up to `index`, hold no commands.
@@ -207,6 +209,7 @@ class Catalogue {
   SortedMap<MemberId, std::string> dismissed_;  // and which process of each
   Streams streams_;
   Names names_;
+  StreamIndex stream_index_;
   SortedMap<GroupId, StreamMove> moves_;
   SortedMap<std::pair<MemberId, LogId>, GroupId> adopted_;
   std::uint64_t applied_ = 0;

@@ -13,8 +13,8 @@ struct Candidate {
   MemberId member;
   bool is_kept = false;
   bool is_present = false;
-  std::size_t streams = 0;
-  std::size_t led = 0;
+  std::int64_t streams = 0;
+  std::int64_t led = 0;
   bool is_avoided = false;
 };
 
@@ -43,15 +43,6 @@ void keep_unique_tags(const Catalogue& catalogue, const PlacementRequest& reques
   candidates = std::move(unique);
 }
 
-void count_streams(const Catalogue& catalogue, std::vector<Candidate>& candidates) {
-  for (const auto& [group, stream] : catalogue.streams()) {
-    for (Candidate& each : candidates) {
-      each.streams += has(stream.members, each.member) ? 1 : 0;
-      each.led += stream.members.front() == each.member ? 1 : 0;
-    }
-  }
-}
-
 }  // namespace
 
 bool has_tags(const CatalogueNode& node, const std::vector<std::string>& tags) {
@@ -68,14 +59,13 @@ std::vector<MemberId> place(const Catalogue& catalogue, const std::vector<Member
     const bool is_kept = has(request.kept, member);
     const bool is_present = has(present, member);
     if ((is_kept || (is_present && !has(request.full, member))) && has_tags(node, request.tags)) {
-      candidates.push_back({member, is_kept, is_present, 0, 0, has(request.avoided, member)});
+      const MemberLoad load = catalogue.stream_index().load(member);
+      candidates.push_back(
+          {member, is_kept, is_present, load.streams, load.led, has(request.avoided, member)});
     }
   }
   if (candidates.size() < request.replicas) {
     return {};
-  }
-  if (candidates.size() > (request.kept.empty() ? 1 : request.replicas)) {  // there is a choice
-    count_streams(catalogue, candidates);
   }
   std::sort(candidates.begin(), candidates.end(), [](const Candidate& a, const Candidate& b) {
     return std::tuple(!a.is_kept, !a.is_present, a.is_avoided, a.streams, a.member) <

@@ -115,6 +115,16 @@ std::optional<ApiError> check_schedule(const Stream& stream, const MessageView& 
   return std::nullopt;
 }
 
+std::optional<ApiError> check_cancellation_of(const PublishHeaders& earlier,
+                                              const MessageView& message,
+                                              const PublishHeaders& headers) {
+  if (earlier.schedule.empty() || headers.schedule_next != purge ||
+      headers.scheduler == message.subject) {
+    return invalid_scheduler;
+  }
+  return std::nullopt;
+}
+
 std::string scheduled_headers(const MessageView& schedule, const MessageView& content, WallTime due,
                               WallTime now) {
   std::string block = "NATS/1.0\r\n";

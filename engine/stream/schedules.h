@@ -23,6 +23,10 @@ class Stream;
 // Validates the schedule headers of a message from a client.
 std::optional<ApiError> check_schedule(const Stream& stream, const MessageView& message,
                                        const PublishHeaders& headers);
+// For a message of an atomic batch whose Nats-Scheduler names the subject of an `earlier` one.
+std::optional<ApiError> check_cancellation_of(const PublishHeaders& earlier,
+                                              const MessageView& message,
+                                              const PublishHeaders& headers);
 
 // The header block of the message that `schedule`, due at `due`, produces from `content`.
 std::string scheduled_headers(const MessageView& schedule, const MessageView& content, WallTime due,

@@ -98,7 +98,8 @@ PublishVerdict Stream::judge(const MessageView& message, const PublishHeaders& h
 
 std::optional<ApiError> Stream::judge_batch(const std::deque<BatchMember>& members) const {
   SortedSet<std::string_view> ids;
-  SortedMap<std::string_view, std::uint64_t> subjects;  // with how many members each has
+  SortedMap<std::string_view, std::uint64_t> subjects;        // with how many members each has
+  SortedMap<std::string_view, const PublishHeaders*> latest;  // by subject
   std::uint64_t last = last_sequence();
   std::uint64_t bytes = bytes_;
   for (const BatchMember& member : members) {
@@ -121,6 +122,15 @@ std::optional<ApiError> Stream::judge_batch(const std::deque<BatchMember>& membe
     }
     if (auto error = check_against_earlier_members(member, subjects, config_.allow_rollup)) {
       return error;
+    }
+    if (const auto earlier = latest.find(headers.scheduler); earlier != latest.end()) {
+      if (auto error = check_cancellation_of(*earlier->second, member.view, headers)) {
+        return error;
+      }
+      headers.scheduler = headers.schedule_next = {};
+    }
+    if (config_.allow_schedules) {
+      latest[member.subject] = &member.headers;
     }
     headers.message_id = {};
     PublishVerdict verdict = judge(member.view, headers);

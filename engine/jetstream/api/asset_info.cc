@@ -97,10 +97,9 @@ void write_move(JsonWriter& json, const JetStreamContext& context, GroupId group
 void write_alternates(JsonWriter& json, const JetStreamContext& context, const StreamHost& host) {
   const std::string& own = host.stream().config().name;
   std::vector<std::string_view> names{own};
-  for (const auto& [group, stream] : context.catalogue->certain().streams()) {
-    const StreamConfig& config = stream.config;
-    if (config.mirror.has_value() && config.mirror->name == own && config.name != own &&
-        stream.account == host.account().name()) {
+  const Catalogue& catalogue = context.catalogue->certain();
+  for (const GroupId group : catalogue.stream_index().mirrors_of(host.account().name(), own)) {
+    if (const StreamConfig& config = catalogue.find(group)->config; config.name != own) {
       names.emplace_back(config.name);
     }
   }

@@ -43,7 +43,7 @@ std::optional<ApiError> check_reservation(const ApiCall& call, const StreamWante
   const AccountJetstream& limits = call.streams.limits;
   const std::vector<MemberId> full =
       nodes_without_room(metadata.latest(), metadata.rooms(), wanted.account, wanted.config);
-  call.context.work += metadata.latest().streams().size();
+  call.context.work += wanted.config.max_bytes > 0 ? metadata.latest().streams().size() : 0;
   if (!has_room(metadata.latest(), {limits.max_memory, limits.max_file}, wanted.account,
                 wanted.config) ||
       std::ranges::find_first_of(full, wanted.members) != full.end()) {
@@ -248,17 +248,24 @@ std::optional<std::vector<GroupId>> select_streams(ApiCall& call, StreamListRequ
     return std::nullopt;
   }
   std::vector<GroupId> groups;
-  call.context.metadata->certain().for_each_stream(
-      call.streams.account.name(), [&](GroupId group, const CatalogueStream& stream) {
-        ++call.context.work;
-        if (stream.config.is_restoring) {
-          return;
-        }
-        if (request.subject.empty() ||
-            subjects_collide(stream.config.subjects, std::span(&request.subject, 1))) {
-          groups.push_back(group);
-        }
-      });
+  const Catalogue& catalogue = call.context.metadata->certain();
+  const std::string& account = call.streams.account.name();
+  const std::span subject(&request.subject, 1);
+  const auto select = [&](GroupId group, const CatalogueStream& stream) {
+    ++call.context.work;
+    if (!stream.config.is_restoring &&
+        (request.subject.empty() || subjects_collide(stream.config.subjects, subject))) {
+      groups.push_back(group);
+    }
+  };
+  if (!is_valid_literal(request.subject)) {
+    catalogue.for_each_stream(account, select);
+    return groups;
+  }
+  // Clients find a stream this way before they subscribe. At most one matches.
+  for (const GroupId group : catalogue.stream_index().overlap_candidates(account, subject)) {
+    select(group, *catalogue.find(group));
+  }
   return groups;
 }
 

@@ -34,16 +34,12 @@ bool apply_max_ha_assets(const JetStreamContext& context, const StreamWanted& wa
   if (limit <= 0 || wanted.config.replicas == 1) {
     return true;
   }
-  SortedMap<MemberId, std::int64_t> counts;
-  for (const auto& [group, stream] : context.metadata->latest().streams()) {
-    for (const MemberId member : stream.members) {
-      counts[member] += stream.config.replicas > 1 ? 1 : 0;
-    }
-  }
+  const StreamIndex& index = context.metadata->latest().stream_index();
   std::erase_if(candidates, [&](MemberId member) {
-    return counts[member] >= limit && std::ranges::count(wanted.members, member) == 0;
+    return index.load(member).replicated >= limit &&
+           std::ranges::count(wanted.members, member) == 0;
   });
-  return wanted.members.size() != 1 || counts[wanted.members.front()] < limit;
+  return wanted.members.size() != 1 || index.load(wanted.members.front()).replicated < limit;
 }
 
 }  // namespace
@@ -129,9 +125,9 @@ std::optional<ApiError> check_subject_overlap(JetStreamContext& context, const C
                                               const std::string& account,
                                               const StreamConfig& config) {
   const PatternSet wanted(config.subjects);
-  const bool overlaps =
-      std::any_of(catalogue.streams().begin(), catalogue.streams().end(), [&](const auto& each) {
-        const CatalogueStream& other = each.second;
+  const bool overlaps = std::ranges::any_of(
+      catalogue.stream_index().overlap_candidates(account, config.subjects), [&](GroupId group) {
+        const CatalogueStream& other = *catalogue.find(group);
         return other.account == account && other.config.name != config.name &&
                wanted.overlaps(other.config.subjects);
       });

@@ -15,6 +15,7 @@
 #include "engine/jetstream/context/account_streams.h"
 #include "engine/jetstream/context/dropped_messages.h"
 #include "engine/jetstream/context/post.h"
+#include "engine/jetstream/context/unbound_consumers.h"
 #include "engine/raft/raft_types.h"
 #include "engine/seam/store.h"
 #include "engine/step_context.h"
@@ -97,7 +98,7 @@ struct JetStreamContext {
   std::uint64_t flushes = 0;           // what one step wrote of one stream, once it was on the disk
   Duration flushes_took;               // from the step on, all together
   std::vector<std::uint32_t> touched;  // streams with something to write at the end of the step
-  std::vector<ConsumerHost*> unheard;  // that push, and nobody listens
+  UnboundConsumers unheard;            // that push, and nobody listens
   std::uint64_t batches = 0;           // that wait to be committed, in all streams
   bool is_disk_full = false;
   Transfers* transfers = nullptr;

@@ -19,10 +19,11 @@ constexpr std::size_t guaranteed_pending = 64;
 
 }  // namespace
 
-ConsumerHost::ConsumerHost(JetStreamContext& context, StreamHost& home,
+ConsumerHost::ConsumerHost(JetStreamContext& context, StreamHost& home, ConsumerAgenda& agenda,
                            std::unique_ptr<Consumer> consumer)
     : context_(context),
       home_(home),
+      agenda_(agenda),
       consumer_(std::move(consumer)),
       begins_at_(home.last_index()),
       pulls_(context, home.account(), *consumer_),
@@ -50,7 +51,6 @@ void ConsumerHost::ask(std::string_view body, std::string_view reply) {
   }
   pulls_.add(body, reply);
   note_activity();
-  home_.wake_at(pulls_.next_due());
   pump();
 }
 
@@ -198,7 +198,6 @@ void ConsumerHost::on_configured() {
   push_.restart_heartbeat();
   note_activity();
   was_paused_ = is_paused();
-  set_unheard(config().is_push());  // until the next pump() has looked
 }
 
 void ConsumerHost::begin_serving() { on_configured(); }
@@ -222,17 +221,18 @@ void ConsumerHost::set_unheard(bool is_unheard) {
   if (std::exchange(is_unheard_, is_unheard) == is_unheard) {
     return;
   }
+  const UnboundConsumers::Key key{home_.number(), consumer_->number()};
   if (is_unheard) {
-    context_.unheard.push_back(this);
+    context_.unheard.add(home_.account(), key, *this);
   } else {
-    std::erase(context_.unheard, this);
+    context_.unheard.remove(home_.account(), key);
   }
 }
 
 void ConsumerHost::look_for_listeners() {
-  const std::uint64_t inserts = home_.account().inserts();
-  if (std::exchange(seen_inserts_, inserts) != inserts && is_bound()) {
+  if (is_bound()) {
     note_activity();
+    agenda_.activate(consumer_->number());
     home_.go_on();
   }
 }
@@ -248,16 +248,14 @@ Instant ConsumerHost::next_due() const {
     // Within an hour, because the wall clock may be set.
     due =
         std::min(due, now() + std::min(*config().pause_until - context_.step.wall, seconds(3600)));
+  } else if (was_paused_) {
+    return now();
   }
   return pacer_.holds_until() > now() ? std::min(due, pacer_.holds_until()) : due;
 }
 
 void ConsumerHost::on_timer() {
   if (is_shut_down_) {
-    return;
-  }
-  if (config().is_push() && is_idle() && !is_unheard_ && !was_paused_ && next_due() > now()) {
-    home_.wake_at(next_due());  // the timer was another consumer's
     return;
   }
   consumer_->collect_due(now());
@@ -322,12 +320,14 @@ Duration ConsumerHost::overdue() {
 // ---- delivery -----------------------------------------------------------------------------------
 
 bool ConsumerHost::is_idle() const {
-  return !consumer_->has_next() && !is_delayed_ && home_.serves() &&
+  const bool lacks_client = config().is_push() ? is_unheard_ : pulls_.empty();
+  return (lacks_client || !consumer_->has_next()) && !is_delayed_ && home_.serves() &&
          home_.durable_index() >= begins_at_;
 }
 
 void ConsumerHost::pump() {
   if (!home_.serves() || is_shut_down_) {
+    agenda_.activate(consumer_->number());
     return;
   }
   skip_to_start_sequence();  // in case the previous leader logged only the creation
@@ -348,7 +348,13 @@ void ConsumerHost::pump() {
   if (context_.step.memory.is_loaded()) {
     read_ahead_.clear();
   }
-  home_.wake_at(next_due());
+  set_unheard(config().is_push() && !is_bound());
+  if (!is_idle()) {
+    agenda_.activate(consumer_->number());
+  }
+  const Instant due = next_due();
+  agenda_.activate_at(consumer_->number(), due);
+  home_.wake_at(due);
 }
 
 void ConsumerHost::retry_after(Duration delay) {
@@ -390,8 +396,7 @@ void ConsumerHost::pump_pulls() {
 }
 
 void ConsumerHost::pump_push() {
-  set_unheard(!is_bound());
-  if (!is_unheard_) {
+  if (is_bound()) {
     inactivity_.on_activity(now(), true);
   }
   for (Ready ready; push_.is_window_open() && is_bound();) {

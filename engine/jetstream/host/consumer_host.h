@@ -15,6 +15,7 @@
 #include "engine/consumer/inactivity_timer.h"
 #include "engine/consumer/pacer.h"
 #include "engine/jetstream/context/jetstream_context.h"
+#include "engine/jetstream/readers/consumer_agenda.h"
 #include "engine/jetstream/readers/pull_queue.h"
 #include "engine/jetstream/readers/push_target.h"
 #include "engine/jetstream/readers/read_ahead.h"
@@ -25,7 +26,8 @@ class StreamHost;
 
 class ConsumerHost {
  public:
-  ConsumerHost(JetStreamContext& context, StreamHost& home, std::unique_ptr<Consumer> consumer);
+  ConsumerHost(JetStreamContext& context, StreamHost& home, ConsumerAgenda& agenda,
+               std::unique_ptr<Consumer> consumer);
   ~ConsumerHost();
   ConsumerHost(const ConsumerHost&) = delete;
   ConsumerHost& operator=(const ConsumerHost&) = delete;
@@ -105,6 +107,7 @@ class ConsumerHost {
 
   JetStreamContext& context_;
   StreamHost& home_;
+  ConsumerAgenda& agenda_;
   std::unique_ptr<Consumer> consumer_;
   std::uint64_t begins_at_;  // log index of its creation or last reset
 
@@ -117,7 +120,6 @@ class ConsumerHost {
   std::string ack_subject_;  // reused
   Instant overdue_since_ = Instant::never();
   Instant congested_since_ = Instant::never();
-  std::uint64_t seen_inserts_ = 0;  // of the account's subscriptions
   std::int64_t sample_credit_ = 0;  // percent
   bool is_delayed_ = false;         // the last pump() stopped although messages are available
   bool is_unheard_ = false;         // listed in context_.unheard

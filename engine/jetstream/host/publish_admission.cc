@@ -3,11 +3,13 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/accounts/request_info.h"
 #include "engine/base/json_reader.h"
 #include "engine/base/text_number.h"
 #include "engine/jetstream/context/account_room.h"
 #include "engine/jetstream/host/stream_host.h"
 #include "engine/text/json_writer.h"
+#include "engine/wire/header_edit.h"
 
 namespace rubus {
 
@@ -156,24 +158,32 @@ void PublishAdmission::process(const PublishCommand& publish) {
     message.body = plain;
     source = nullptr;
   }
+  const auto set_headers = [&](std::string block) {
+    const auto header_size = static_cast<std::uint32_t>(block.size());
+    plain = std::move(block.append(message.body.substr(message.header_size)));
+    message.header_size = header_size;
+    message.body = plain;
+    source = nullptr;
+  };
+  const std::string imported =
+      message.header_size == 0 ? std::string() : imported_fast_batch_reply(publish);
+  if (!imported.empty()) {
+    set_headers(remove_header(message.headers(), request_info_header));
+  }
   if (stream_.config().allow_schedules &&
       !header_value(message.headers(), "Nats-Schedule").empty() &&
       header_value(message.headers(), "Nats-Rollup").empty()) {
     // A schedule replaces the earlier one on its subject.
-    std::string body = replace_header(message.headers(), "Nats-Rollup", "sub");
-    const auto header_size = static_cast<std::uint32_t>(body.size());
-    plain = std::move(body.append(message.body.substr(message.header_size)));
-    message.header_size = header_size;
-    message.body = plain;
-    source = nullptr;
+    set_headers(replace_header(message.headers(), "Nats-Rollup", "sub"));
   }
   const PublishHeaders headers =
       message.header_size == 0 ? PublishHeaders() : read_publish_headers(message.headers());
   if (has_wildcard(headers.expected_last_subject_sequence_subject)) {
     context_.work += stream_.messages().subjects().size();
   }
-  if (FastBatches::is_for(publish.reply)) {
-    publish_fast(message, headers, source, publish.reply);
+  if (!imported.empty() || FastBatches::is_for(publish.reply)) {
+    publish_fast(FastBatches::read(imported.empty() ? publish.reply : imported), message, headers,
+                 source, publish.reply);
     return;
   }
   const std::string_view reply = stream_.config().no_ack ? std::string_view() : publish.reply;
@@ -344,10 +354,10 @@ void PublishAdmission::publish_atomic(const MessageView& message, const PublishH
   }
 }
 
-void PublishAdmission::publish_fast(const MessageView& message, const PublishHeaders& headers,
-                                    const Slice* source, std::string_view reply) {
+void PublishAdmission::publish_fast(const FastBatches::Request& request, const MessageView& message,
+                                    const PublishHeaders& headers, const Slice* source,
+                                    std::string_view reply) {
   using Operation = FastBatches::Operation;
-  const FastBatches::Request request = FastBatches::read(reply);
   ApiError error;
   FastBatches::Batch* const batch = fast_batches_.find(request, error);
   if (batch == nullptr) {

@@ -61,8 +61,8 @@ class PublishAdmission {
   void process(const PublishCommand& publish);
   void publish_atomic(const MessageView& message, const PublishHeaders& headers,
                       std::string_view reply);
-  void publish_fast(const MessageView& message, const PublishHeaders& headers, const Slice* source,
-                    std::string_view reply);
+  void publish_fast(const FastBatches::Request& request, const MessageView& message,
+                    const PublishHeaders& headers, const Slice* source, std::string_view reply);
   // `more` holds further JSON members.
   void confirm(std::string_view reply, std::uint64_t sequence, std::string_view more);
   void confirm_batch(std::string_view reply, std::uint64_t sequence, std::string_view id,

@@ -163,7 +163,7 @@ void StreamHost::on_timer() {
     advisories().consumer_action(inactive->state(), "delete");
     remove_consumer(*inactive);
   }
-  wake_at(std::min(expiry_->next_due(), jobs_.next_due()));
+  wake_at(std::min({expiry_->next_due(), jobs_.next_due(), state_.consumers().next_due()}));
 }
 
 void StreamHost::end_round() {

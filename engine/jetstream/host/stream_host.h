@@ -111,7 +111,10 @@ class StreamHost {
   void stop_listening();
   // Around a leadership transfer; see StreamSubscriptions::set_advertised().
   void conceal() { subscriptions_.set_advertised(false); }
-  void reveal() { subscriptions_.set_advertised(true); }
+  void reveal() {
+    subscriptions_.set_advertised(true);
+    go_on();  // commits and reads during the transfer delivered nothing
+  }
   void count_interest(const Account& of) const;
 
   // ---- events -----------------------------------------------------------------------------------

@@ -129,22 +129,27 @@ void StreamWriter::complete_rollup(std::uint64_t sequence, std::string_view subj
   }
 }
 
-void StreamWriter::remove_unneeded() {
+template <class Predicate>
+void StreamWriter::remove_if(const Predicate& is_removed) {
   constexpr std::size_t per_entry_max = 50'000;
-  if (state_.consumers().empty()) {
-    submit(PurgedEntry{});
-    return;
-  }
   const MessageTable& messages = state_.stream().messages();
   for (std::uint64_t at = messages.first(); at < messages.end();) {
     ExpiredEntry entry;
     for (; at < messages.end() && entry.sequences.size() < per_entry_max;
          at = messages.next(at + 1)) {
-      if (!state_.is_needed(at)) {
+      if (is_removed(at)) {
         entry.sequences.push_back(at);
       }
     }
     submit(entry);
+  }
+}
+
+void StreamWriter::remove_unneeded() {
+  if (state_.consumers().empty()) {
+    submit(PurgedEntry{});
+  } else {
+    remove_if([this](std::uint64_t sequence) { return !state_.is_needed(sequence); });
   }
 }
 
@@ -171,11 +176,20 @@ void StreamWriter::restore_consumer(const RestoredConsumerEntry& entry) {
 }
 
 void StreamWriter::delete_consumer(const Consumer& consumer) {
+  const bool held_acknowledged = consumer.config().feeds_stream() &&
+                                 state_.stream().config().retention == Retention::workqueue;
   const ConsumerDeletedEntry entry{consumer.number()};
   if (state_.is_logged(consumer.config())) {
     append(entry);
   }
   apply(entry);
+  if (held_acknowledged) {
+    const MessageTable& messages = state_.stream().messages();
+    remove_if([&](std::uint64_t sequence) {
+      const StreamSubject& subject = messages.subjects().at(messages.at(sequence).subject);
+      return state_.consumers().has_acknowledged(sequence, subject) && !state_.is_needed(sequence);
+    });
+  }
 }
 
 void StreamWriter::record_delivery(Consumer& consumer, const NextMessage& message) {
@@ -184,9 +198,17 @@ void StreamWriter::record_delivery(Consumer& consumer, const NextMessage& messag
 }
 
 void StreamWriter::record_ack(Consumer& consumer, std::uint64_t sequence) {
-  apply(AckStep{consumer, sequence, context_.step.wall});
-  if (!state_.finished().empty()) {
-    log_step(consumer, StepMark::acknowledged, sequence);
+  const auto record = [&](std::uint64_t each) {
+    apply(AckStep{consumer, each, context_.step.wall});
+    if (!state_.finished().empty()) {
+      log_step(consumer, StepMark::acknowledged, each);
+    }
+  };
+  record(sequence);
+  // A step clears only the dead letter that it names, and the meaning of a step never changes.
+  while (consumer.config().has_cumulative_acks() &&
+         consumer.first_dead_letter().value_or(sequence) < sequence) {
+    record(*consumer.first_dead_letter());
   }
 }
 

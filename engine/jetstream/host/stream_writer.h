@@ -87,6 +87,8 @@ class StreamWriter {
   void apply(const Entry& entry) {
     ensure(state_.apply(entry), "the leader writes only valid entries");
   }
+  template <class Predicate>
+  void remove_if(const Predicate& is_removed);
   void begin_entry() {
     scheduler_.request_end_round();
     write_progress();

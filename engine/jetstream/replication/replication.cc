@@ -32,11 +32,11 @@ Slice whole(BlockPool& pool, const RaftEntry& entry) {
 
 bool has_stream_subject(const Catalogue& catalogue, std::string_view account,
                         std::string_view subject) {
-  return std::any_of(catalogue.streams().begin(), catalogue.streams().end(), [&](const auto& each) {
-    const std::vector<std::string>& subjects = each.second.config.subjects;
-    return each.second.account == account &&
-           std::find(subjects.begin(), subjects.end(), subject) != subjects.end();
-  });
+  const std::string pattern(subject);
+  return std::ranges::any_of(
+      catalogue.stream_index().overlap_candidates(account, {&pattern, 1}), [&](GroupId group) {
+        return std::ranges::count(catalogue.find(group)->config.subjects, pattern) > 0;
+      });
 }
 
 // The cache covers what may be uncommitted, so that a follower that keeps up never rereads entries.

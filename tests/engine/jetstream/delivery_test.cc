@@ -219,6 +219,67 @@ TEST_F(Deliveries, a_work_queue_keeps_a_message_until_its_source_has_it) {
   EXPECT_TRUE(holds("S", 0));
 }
 
+TEST_P(Restarts, a_work_queue_drops_only_acknowledged_messages_with_the_consumer_of_a_mirror) {
+  set_up(0, R"("filter_subject":"S.b")", R"(,"retention":"workqueue")");
+  fill(1);  // the first filter skips it
+  stage->ask("S.b", "x");
+  pull();
+  ack(2);
+  configure(R"("filter_subject":"S.a")");
+  for (const std::string name : {"M", "N"}) {
+    create(name, R"("direct":true,"sourcing":true,"deliver_subject":"nowhere")");
+  }
+  fill(3);
+  stage->ask("S.c", "x");
+  pull("2");
+  ack(4);
+  restart();
+  stage->ask("$JS.API.CONSUMER.DELETE.S.M", "");
+  EXPECT_TRUE(holds("S", 5));
+  stage->ask("$JS.API.CONSUMER.DELETE.S.N", "");
+  restart();
+  EXPECT_TRUE(holds("S", 4));
+  EXPECT_TRUE(has(stage->ask("$JS.API.STREAM.MSG.GET.S", R"({"seq":4})"), "10037"));
+}
+
+TEST_P(Restarts, a_cumulative_ack_covers_earlier_dead_letters) {
+  stage->add_stream("S", R"(,"retention":"interest")");
+  create("C", R"("durable_name":"C","ack_policy":"all","max_deliver":1)");
+  fill(4);
+  pull();
+  stage.wait(seconds(31));
+  ack(3);
+  EXPECT_TRUE(holds("S", 1));
+  restart();
+  EXPECT_TRUE(holds("S", 1));
+}
+
+TEST_F(Deliveries, each_of_many_consumers_keeps_its_own_deadline) {
+  stage->add_stream("S");
+  for (int left = 20; left > 0; --left) {
+    const std::string number = std::to_string(left);
+    stage->add_consumer("S", "C" + number);
+    stage->ask("$JS.API.CONSUMER.MSG.NEXT.S.C" + number,
+               R"({"batch":1,"expires":)" + number + "000000000}");
+  }
+  EXPECT_EQ(stage.wait(milliseconds(500)), "");
+  for (int left = 20; left > 0; --left) {
+    EXPECT_EQ(count_of(stage.wait(seconds(1)), "408 Request Timeout"), 1U);
+  }
+}
+
+TEST_F(Deliveries, each_of_many_push_consumers_notices_its_subscriber) {
+  stage->add_stream("S");
+  fill(1);
+  for (int count = 0; count < 300; ++count) {
+    const std::string name = "P" + std::to_string(count);
+    create(name, R"("deliver_subject":"out.)" + name + "\"");
+  }
+  std::string received = stage->send("SUB out.P1 2\r\n");
+  received += stage->send("SUB out.P2 3\r\n");
+  EXPECT_EQ(messages_in(received + stage.wait(milliseconds(10))), 2U);
+}
+
 TEST_F(Deliveries, a_reset_of_a_missing_consumer_is_refused) {
   stage->add_stream("S");
   EXPECT_TRUE(has(stage->ask("$JS.API.CONSUMER.RESET.S.C", ""), "10014"));

@@ -86,6 +86,42 @@ TEST_F(StreamFeatures, a_repeating_schedule_samples_its_source_until_it_is_cance
   EXPECT_EQ(produced_in(seconds(30)), 0U);
 }
 
+TEST_F(StreamFeatures, a_cancellation_in_a_batch_sees_the_earlier_messages_of_the_batch) {
+  add_schedules(R"(,"allow_atomic":true)");
+  const auto cancel_after = [this](const std::string& subject, const std::string& headers) {
+    put(subject, headers + "\r\nNats-Batch-Id: b\r\nNats-Batch-Sequence: 1");
+    return put("S.other",
+               "Nats-Scheduler: S.s\r\nNats-Schedule-Next: purge\r\n"
+               "Nats-Batch-Id: b\r\nNats-Batch-Sequence: 2\r\nNats-Batch-Commit: 1");
+  };
+  schedule("S.s", "@every 10s");
+  EXPECT_TRUE(has(cancel_after("S.s", "Color: red"), "10212"));  // it would purge that message
+  EXPECT_EQ(produced_in(seconds(11)), 1U);
+  EXPECT_TRUE(has(cancel_after("S.a", "Color: red"), R"("count":2)"));
+  EXPECT_EQ(produced_in(seconds(11)), 0U);
+  stage->ask("S.s", "no schedule");
+  EXPECT_TRUE(has(cancel_after("S.s", "Nats-Schedule-Target: S.t\r\nNats-Schedule: @every 10s"),
+                  R"("count":2)"));
+  stage.restart();
+  EXPECT_EQ(produced_in(seconds(11)), 0U);
+}
+
+TEST_F(StreamFeatures, a_counter_adds_up_its_sources_across_a_restart) {
+  stage->add_stream("A", R"(,"allow_msg_counter":true)");
+  stage->add_stream("B", R"(,"allow_msg_counter":true)");
+  stage->add_stream("S", R"(,"allow_msg_counter":true,"sources":[)"
+                         R"({"name":"A","subject_transforms":[{"src":"A.>","dest":"S.>"}]},)"
+                         R"({"name":"B","subject_transforms":[{"src":"B.>","dest":"S.>"}]}])");
+  put("A.n", "Nats-Incr: 5");
+  put("B.n", "Nats-Incr: 20");
+  stage.wait(seconds(1));
+  EXPECT_TRUE(has(put("S.n", "Nats-Incr: 100"), R"("val":"125")"));
+  stage.restart();
+  put("A.n", "Nats-Incr: -2");
+  stage.wait(seconds(1));
+  EXPECT_TRUE(has(put("S.n", "Nats-Incr: 0"), R"("val":"123")"));
+}
+
 TEST_F(StreamFeatures, a_schedule_ends_even_if_no_consumer_is_interested_in_its_target) {
   add_schedules(R"(,"retention":"interest")");
   stage->ask("$JS.API.CONSUMER.CREATE.S.C",

@@ -6,6 +6,7 @@
 
 #include "engine/meta/placement.h"
 #include "engine/meta/promises.h"
+#include "engine/routing/subject.h"
 
 namespace rubus {
 namespace {
@@ -52,6 +53,61 @@ TEST(Catalogue, a_log_is_adopted_once_even_after_deletion_and_a_checkpoint) {
   ASSERT_TRUE(catalogue.read(reader));
   EXPECT_EQ(catalogue.apply(8, offer), GroupId());
   EXPECT_EQ(catalogue.find_adopted({1}, {7}), GroupId{5});
+}
+
+TEST(Catalogue, the_index_misses_no_overlap) {
+  const std::vector<std::string> patterns = {">",
+                                             "*",
+                                             "a",
+                                             "ab",
+                                             "a.>",
+                                             "a.b",
+                                             "a.*.c",
+                                             "*.b",
+                                             "a.b.c",
+                                             "a.bc",
+                                             "b.b",
+                                             "a.b.c.d.e.f.g.h.i",
+                                             "a.b.c.d.e.f.g.h.*"};
+  Catalogue catalogue;
+  for (const std::string& pattern : patterns) {
+    StreamWanted command = wanted(pattern, {{1}});
+    command.config.subjects = {pattern};
+    catalogue.apply(catalogue.applied() + 1, command);
+  }
+  for (const std::string& one : patterns) {
+    for (const std::string& other : patterns) {
+      const auto found = catalogue.stream_index().overlap_candidates("A", std::vector{one, other});
+      for (const std::string& each : patterns) {
+        EXPECT_TRUE(found.contains(catalogue.find("A", each)) || !subjects_overlap(one, each))
+            << one << " " << other << " " << each;
+      }
+    }
+  }
+  EXPECT_EQ(
+      catalogue.stream_index().overlap_candidates("A", std::vector<std::string>{"b.b"}).size(), 4U);
+  EXPECT_TRUE(catalogue.stream_index().overlap_candidates("B", patterns).empty());
+}
+
+TEST(Catalogue, the_index_follows_updates_checkpoints_and_deletions) {
+  Catalogue catalogue = three_nodes();
+  const StreamIndex& index = catalogue.stream_index();
+  StreamWanted command = wanted("S", {{1}});
+  command.config.mirror.emplace().name = "O";
+  const GroupId group = catalogue.apply(4, command);
+  EXPECT_EQ(index.mirrors_of("A", "O"), std::vector{group});
+  command = wanted("S", {{2}, {3}});
+  command.group = group;
+  catalogue.apply(5, command);
+  EXPECT_TRUE(index.mirrors_of("A", "O").empty());
+  EXPECT_EQ(index.load({1}).streams, 0);
+  const std::string bytes = written(catalogue);
+  PackReader reader(bytes);
+  ASSERT_TRUE(catalogue.read(reader));
+  EXPECT_EQ(index.load({3}).replicated, 1);
+  catalogue.apply(6, StreamUnwanted{group, "A", {}});
+  EXPECT_EQ(index.load({2}).led, 0);
+  EXPECT_TRUE(index.overlap_candidates("A", command.config.subjects).empty());
 }
 
 TEST(Catalogue, a_move_ends_only_with_its_latest_assignment) {

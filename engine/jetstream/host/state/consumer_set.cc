@@ -37,6 +37,12 @@ bool ConsumerSet::needs(std::uint64_t sequence, const StreamSubject& subject) co
   });
 }
 
+bool ConsumerSet::has_acknowledged(std::uint64_t sequence, const StreamSubject& subject) const {
+  return std::ranges::any_of(by_filter_.find(subject.name()), [&](std::uint32_t number) {
+    return find(number)->state().has_acknowledged(sequence, subject.number);
+  });
+}
+
 // A consumer that tracks messages outside its filter has to learn of every removal.
 void ConsumerSet::index(const Consumer& consumer) {
   const std::vector<std::string> unfiltered;
@@ -48,7 +54,7 @@ void ConsumerSet::index(const Consumer& consumer) {
 void ConsumerSet::unindex(const Consumer& consumer) {
   by_filter_.remove(consumer.number(), {});
   by_filter_.remove(consumer.number(), consumer.filter().patterns());
-  active_.erase(consumer.number());
+  agenda_.remove(consumer.number());
 }
 
 void ConsumerSet::add(std::unique_ptr<Consumer> state) {
@@ -57,7 +63,7 @@ void ConsumerSet::add(std::unique_ptr<Consumer> state) {
   counts_.listed += state->config().is_direct ? 0U : 1U;
   counts_.limited += state->config().feeds_stream() ? 0U : 1U;
   index(*state);
-  auto consumer = std::make_unique<ConsumerHost>(context_, host_, std::move(state));
+  auto consumer = std::make_unique<ConsumerHost>(context_, host_, agenda_, std::move(state));
   last_number_ = std::max(last_number_, number);
   by_number_[number] = consumer.get();
   by_name_.emplace(std::move(name), std::move(consumer));
@@ -133,28 +139,24 @@ void ConsumerSet::shut_down() {
 }
 
 void ConsumerSet::pump() {
-  for (auto at = active_.begin(); at != active_.end();) {
-    const std::uint32_t number = *at;
+  agenda_.visit_active([this](std::uint32_t number) {
     ConsumerHost* const consumer = find(number);
-    consumer->pump();  // may mark others
-    if (consumer->is_idle()) {
-      active_.erase(number);
-    }
-    at = active_.upper_bound(number);
-  }
+    consumer->pump();
+    return consumer->is_idle();
+  });
 }
 
 std::vector<ConsumerHost*> ConsumerSet::on_timer() {
   std::vector<ConsumerHost*> inactive;
-  for (const auto& [name, consumer] : by_name_) {
+  agenda_.activate_due(context_.step.now);
+  agenda_.visit_active([&](std::uint32_t number) {
+    ConsumerHost* const consumer = find(number);
     consumer->on_timer();
-    if (!consumer->is_idle()) {
-      mark_active(consumer->state().number());
-    }
     if (consumer->is_abandoned()) {
-      inactive.push_back(consumer.get());
+      inactive.push_back(consumer);
     }
-  }
+    return consumer->is_idle();
+  });
   return inactive;
 }
 

@@ -37,6 +37,8 @@ class ConsumerSet {
   bool wants(std::string_view subject) const;
   // True if any consumer has yet to receive or acknowledge the message.
   bool needs(std::uint64_t sequence, const StreamSubject& subject) const;
+  // True if any consumer has acknowledged it.
+  bool has_acknowledged(std::uint64_t sequence, const StreamSubject& subject) const;
 
   // State changes, on every replica. They send nothing.
   void add(std::unique_ptr<Consumer> state);
@@ -55,8 +57,10 @@ class ConsumerSet {
   void shut_down();
   // Visits only consumers that have changed or were not idle at their last visit.
   void pump();
-  void mark_active(std::uint32_t number) { active_.insert(number); }
-  // Returns the consumers that have passed their inactive threshold.
+  void mark_active(std::uint32_t number) { agenda_.activate(number); }
+  Instant next_due() const { return agenda_.next_due(); }
+  // Also visits those that are due. Returns the consumers that have passed their inactive
+  // threshold.
   std::vector<ConsumerHost*> on_timer();
 
  private:
@@ -68,7 +72,7 @@ class ConsumerSet {
   SortedMap<std::uint32_t, ConsumerHost*> by_number_;
   ByName by_name_;
   FilterIndex by_filter_;
-  SortedSet<std::uint32_t> active_;
+  ConsumerAgenda agenda_;
   std::uint32_t last_number_ = 0;
   Counts counts_;
   bool is_replaying_ = false;
