@@ -33,6 +33,8 @@ class LifetimeDrawer {
   void interest_episode();
   void interest_step();
   void feature_episode();
+  void async_episode();
+  void rate_episode();
   void job_episode();
   void job_pulls(std::string_view policy);
   void sensor_episode();
@@ -212,6 +214,41 @@ void LifetimeDrawer::feature_episode() {
   wait(2000);
 }
 
+// With persist_mode async a crash may lose the latest messages, and a clean stop none.
+void LifetimeDrawer::async_episode() {
+  request("STREAM.CREATE.ASYNC",
+          R"({"name":"ASYNC","subjects":["ASYNC.>"],"max_msgs":100,"persist_mode":"async"})");
+  wait(2000);
+  for (int round = 0; round < 3; ++round) {
+    store("ASYNC.kept");
+    const bool crashes = random_.below(2) == 0;
+    if (crashes) {
+      wait(500);
+      store("ASYNC.risked");
+    }
+    at_us_ -= static_cast<std::int64_t>(17'000 + random_.below(3000));
+    fault(crashes ? FaultKind::crash : FaultKind::stop, all_, 100'000);
+    wait(5000);
+  }
+  store("ASYNC.kept");
+}
+
+// 30 messages at ten a second, with a step-down in between.
+void LifetimeDrawer::rate_episode() {
+  configure("CREATE", "PACED", R"("max_msg_size":1100)");
+  add(StepKind::subscribe, "paced").sid = "paced";
+  wait(2000);
+  request("CONSUMER.CREATE.PACED.C", R"({"stream_name":"PACED","config":{"durable_name":"C",)"
+                                     R"("deliver_subject":"paced","rate_limit_bps":80000}})");
+  for (int count = 0; count < 30; ++count) {
+    store("PACED.a", {}, 1000);
+  }
+  wait(random_.below(2000));
+  request("STREAM.LEADER.STEPDOWN.PACED");
+  wait(6000);
+  request("CONSUMER.INFO.PACED.C");
+}
+
 // Two overlapping pull requests, which end before the next step.
 void LifetimeDrawer::job_pulls(std::string_view policy) {
   constexpr AckWish acks[] = {AckWish::none, AckWish::plain, AckWish::refuse, AckWish::later,
@@ -336,6 +373,9 @@ Scenario LifetimeDrawer::draw() {
     job_episode();
   } else if (random_.below(2) == 0) {
     feature_episode();
+  } else {
+    async_episode();
+    rate_episode();
   }
   return std::move(scenario_);
 }

@@ -12,7 +12,7 @@ if(TARGET rubus)
                    --reference ${RUBUS_NATS_SERVER} --sequences 200 --jobs 6 --shrink 0
                    --output ${CMAKE_CURRENT_BINARY_DIR})
   set_tests_properties(differential PROPERTIES LABELS interop)
-  foreach(name cli regressions)
+  foreach(name cli regressions cluster_regressions)
     add_test(NAME differential_${name}
              COMMAND python3 ${here}/${name}_test.py --servers $<TARGET_FILE:rubus>)
     set_tests_properties(differential_${name} PROPERTIES

@@ -93,15 +93,7 @@ def leader_moved(c):
                 c.sent("'step_down'")) for path in c.our_fields)
 
 
-# Not deliberate: each is a row of "Known defects" in the manual.
-KNOWN_DEFECTS = [
-    Deliberate("A pull through an import and another server keeps waiting",
-               PROGRESS + r"|CONSUMER\.DELETED|PINNED",
-               lambda c: c.history.imports and c.is_cluster() and
-               c.after("'pull'|NXT", "'(cancel_pulls|step_down)'"), diverges=True),
-]
-
-DIFFERENCES = KNOWN_DEFECTS + [
+DIFFERENCES = [
     Deliberate("The API level is 4", r"_nats\.level|api\.level"),
     Deliberate("An unused stream has no sequences", r"state\.(num_)?deleted$",
                lambda c: [0] in c.their_fields.values()),

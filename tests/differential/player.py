@@ -1,5 +1,6 @@
 """Plays many sequences on one deployment in rounds, so that they share barriers and restarts."""
 
+import json
 import selectors
 import time
 
@@ -137,6 +138,31 @@ class Player:
             self.probe([(session, f"{kind}.LEADER.STEPDOWN.{name}")
                         for session, kind, name in assets if kind == wanted])
             self.wait_for_leaders(assets)
+        self.move_single_replicas(assets)
+
+    def move_single_replicas(self, assets: list) -> None:
+        """A stream with one replica cannot step down, so it moves to another server."""
+        requests = [(session, f"{kind}.INFO.{name}") for session, kind, name in assets]
+        sources = {}
+        for (session, kind, name), reply in zip(assets, self.probe(requests), strict=True):
+            leader = reply.get("cluster", {}).get("leader")
+            if kind == "STREAM" and leader and reply["config"]["num_replicas"] == 1:
+                sources[session, name] = leader
+                session.probe(f"STREAM.PEER.EVACUATE.{name}", json.dumps({"peer": leader}))
+        pending = {request: source
+                   for request, (session, _, name) in zip(requests, assets, strict=True)
+                   if (source := sources.get((session, name.partition(".")[0])))}
+        end = time.monotonic() + ELECTION_S
+        while pending and time.monotonic() < end:
+            self.read_for(0.3)
+            for request, reply in zip(list(pending), self.probe(pending), strict=True):
+                group = reply.get("cluster", {})
+                if reply.get("error", {}).get("code") == 404 or (
+                        group.get("leader") not in (None, pending[request]) and
+                        not group.keys() & {"replicas", "desired"}):
+                    del pending[request]
+        for session, _ in pending:
+            session.abandon()
 
     def restart(self, sessions):
         assets = []

@@ -28,6 +28,8 @@ class Search:
         self.sides = [(server, topology), (reference, topology), (reference, UNDISTURBED)]
         self.difference = functools.partial(first_difference, imports=topology.imports)
         self.counts = collections.Counter()
+        self.endings = collections.Counter()  # by the reason of the listed difference
+        self.unconfirmed = []
         self.found = {}  # signature: Difference
 
     def traces(self, sides, sequences, quiet_s):
@@ -71,6 +73,7 @@ class Search:
                     suspects[difference.signature].append(difference)
                 else:
                     self.counts["ended by a listed difference" if difference else "equal"] += 1
+                    self.endings.update([difference.listed.reason] if difference else [])
         for group in suspects.values():
             group.sort(key=lambda each: len(each.sequence.steps))
         # The shortest of each kind first: if it reproduces, the others need no replay.
@@ -83,6 +86,7 @@ class Search:
                     self.found.setdefault(difference.signature, difference)
         for signature, group in suspects.items():
             self.counts["different" if signature in self.found else "not reproduced"] += len(group)
+            self.unconfirmed += [] if signature in self.found else group
         return {signature: len(group) for signature, group in suspects.items()}
 
     def try_removals(self, originals, removals):

@@ -80,11 +80,11 @@ class Session:
                     tokens = message.reply.split(".")
                     self.unfinished[".".join(tokens[2:4])][int(tokens[5])] = message.reply
 
-    def probe(self, subject):
+    def probe(self, subject, body=""):
         """An API request whose reply goes to `probed` and is not compared."""
         self.probed[subject] = {}
         self.awaited.add("probe." + subject)
-        self.client.pub("$JS.API." + subject, reply="probe." + subject)
+        self.client.pub("$JS.API." + subject, body, reply="probe." + subject)
 
     def perform(self, actions):
         assert self.client, f"the server closed the connection of seed {self.sequence.seed}"

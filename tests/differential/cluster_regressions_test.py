@@ -1,0 +1,91 @@
+"""Imports, failed leadership transfers and advisories on three servers."""
+
+import json
+import signal
+
+import deployment
+from cluster_case import main, sp
+from streams_test import StreamCase
+
+ACCOUNTS = deployment.accounts_of(0, None, imports=True) | {
+    "SYS": {"users": [{"user": "sys", "password": "sys"}]}}
+NEXT = "$JS.API.CONSUMER.MSG.NEXT.S.C"
+
+
+class Cluster(StreamCase):
+    def setUp(self):
+        super().setUp()
+        self.stream_mesh(top=f"accounts: {json.dumps(ACCOUNTS, indent=1)}\n"
+                             "system_account: SYS\nno_auth_user: u0")
+        sp.wait_until(lambda: all(node.rollout()[0] == 200 for node in self.nodes), "a cluster")
+        client = self.nodes[0].connect()
+        self.create(client, allow_batched=True)
+        self.wait_whole(client)
+        self.first = self.leader(client)
+        self.followers = [node for node in self.nodes if node is not self.first]
+        self.client = self.followers[0].connect()
+
+    def add_consumer(self, **fields):
+        config = {"durable_name": "C", "ack_policy": "explicit"} | fields
+        self.ask(self.client, "CONSUMER.CREATE.S.C",
+                 json.dumps({"stream_name": "S", "config": config}))
+
+    def wait_pulls(self, count):
+        self.ask(self.client, "CONSUMER.INFO.S.C", until=lambda a: a.get("num_waiting") == count)
+
+    def test_a_cancelled_pull_takes_no_message(self):
+        self.add_consumer()
+        subject, body = NEXT, "1"
+        for sequence, worker in enumerate(self.clients([*self.followers, self.first]), 1):
+            worker.sub("pull").pub(subject, body, reply="pull")
+            self.wait_pulls(1)
+            worker.unsub("1")
+            self.wait_pulls(0)
+            self.publish(self.client, "s.a", "x")
+            subject, body = self.request(worker, NEXT, wait_s=sp.DEADLINE_S).reply, "+NXT"
+            self.assertIn(f".C.1.{sequence}.{sequence}.", subject)
+
+    def test_a_fast_batch_crosses_the_import(self):
+        for last, client in zip((2, 4, 6), self.clients(self.nodes), strict=True):
+            client.sub(f"in{last}.>").pub("s.a", "x", reply=f"in{last}.b{last}.10.fail.1.0.$FI")
+            self.assertEqual(json.loads(client.message().payload)["type"], "ack")
+            client.pub("s.a", "y", reply=f"in{last}.b{last}.10.fail.2.2.$FI")
+            self.assertEqual(json.loads(client.message().payload),
+                             {"stream": "S", "seq": last, "batch": f"b{last}", "count": 2})
+            stored = self.ask(client, "STREAM.MSG.GET.S", json.dumps({"seq": last}))["message"]
+            self.assertNotIn("hdrs", stored)
+
+    def test_timers_run_after_a_failed_leadership_transfer(self):
+        self.add_consumer(deliver_subject="out.c", ack_wait=100_000_000)
+        self.publish(self.client, "s.a", "x")
+        worker = self.first.connect().sub("out.c")
+        worker.message()
+        frozen = self.followers[1]
+        frozen.server.signal(signal.SIGSTOP)
+        self.ask(self.client, "STREAM.LEADER.STEPDOWN.S",
+                 json.dumps({"placement": {"preferred": frozen.name}}))
+        for _ in range(8):  # longer than the transfer; only the timer causes these
+            self.assertEqual(worker.message().payload, b"x")
+
+    def test_elections_and_a_lost_quorum_are_announced(self):
+        self.add_consumer()
+        system = self.first.connect("sys").sub("$JS.EVENT.ADVISORY.DOMAIN.LEADER_ELECTED", "event")
+        for node in self.followers:
+            self.assert_bus_works(node.connect("sys"), system)
+        self.ask(self.first.connect("sys"), "META.LEADER.STEPDOWN")
+        event = json.loads(system.message().payload)
+        self.assertEqual((event["type"], event["cluster"]),
+                         ("io.nats.jetstream.advisory.v1.domain_leader_elected", "CL"))
+
+        self.client.sub("$JS.EVENT.ADVISORY.*.QUORUM_LOST.>")
+        self.first.kill()
+        self.followers[1].kill()
+        events = [json.loads(self.client.message(30).payload) for _ in range(2)]
+        self.assertCountEqual(
+            [(each["type"].rpartition(".")[2], each["stream"], each.get("consumer"))
+             for each in events],
+            [("stream_quorum_lost", "S", None), ("consumer_quorum_lost", "S", "C")])
+
+
+if __name__ == "__main__":
+    main()
