@@ -10,6 +10,8 @@ from deliberate import DIFFERENCES, NO_REFERENCE, Case, History
 
 ABSENT = "(absent)"
 TIME = re.compile(rb"2\d\d\d-\d\d-\d\dT[\d:.]+Z|(?<=\.)\d{19}(?=\.)")
+# The consumers of mirrors and sources, whose names are random or depend on the account.
+GENERATED_NAME = re.compile(r"(JS_MIRROR|JS_SRC)_[\w-]+")
 # Values that differ between any two runs: only their presence is compared.
 VARIABLE = {"id", "server", "leader", "raft_group", "peer", "active", "pause_remaining",
             "ack_time", "_nats.ver", "account", "Nats-Pin-Id", "pinned_client_id", "pinned_id"}
@@ -75,12 +77,13 @@ def fields_of(step, messages):
         if step.event and message.subject == "$JS.EVENT.ADVISORY.API":
             continue  # caused by the player's own probes
         payload = TIME.sub(b"TIME", message.payload).decode(errors="replace")
+        payload = GENERATED_NAME.sub(r"\1", payload)
         content = json.loads(payload) if payload.startswith('{"') else {"data": payload}
         if message.headers:
             content = headers_of(message.headers) | content
         if message.reply:
             content["ack"] = re.sub(r"\.\d{19}\.", ".", message.reply)
-        channel = message.subject.removeprefix("$JS.")
+        channel = GENERATED_NAME.sub(r"\1", message.subject.removeprefix("$JS."))
         if message.sid != "reply" and not message.sid.startswith("$JS.EVENT"):
             channel, content["subject"] = message.sid, message.subject
         channels[channel].append(content)

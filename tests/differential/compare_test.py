@@ -35,6 +35,11 @@ class Comparison(unittest.TestCase):
         clustered = trace('{"seq":1,"cluster":{"name":"C"}}')
         self.assertIsNotNone(first_difference(PUBLISH, ours, [clustered], [ours]))
 
+    def test_an_event_is_missed_although_each_reference_names_it_differently(self):
+        references = [[[Message(f"$JS.EVENT.X.JS_SRC_{name}", "$JS.EVENT.>", "", b"", b"")]]
+                      for name in "ab"]
+        self.assertIsNotNone(first_difference(PUBLISH, [[]], references))
+
     def test_a_seed_determines_its_sequence(self):
         sequence.load_operations()
         self.assertEqual(sequence.generate(7), sequence.generate(7))
