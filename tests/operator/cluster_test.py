@@ -1,6 +1,5 @@
 """Operator mode in a cluster, and `nats auth` against one server and three."""
 
-import os
 import subprocess
 from pathlib import Path
 
@@ -67,7 +66,7 @@ class Resolvers(ClusterCase):
         self.delete(self.account, 3)
         for client in clients:
             self.assert_closed(client, "Account Authentication Expired")
-        self.only_rubus()  # nats-server needs a restart to serve the streams again
+        self.only_rubus()
         self.tell_all("UPDATE", self.issue(self.account, limits=limits), 3)
         self.assertEqual(self.login(self.account).ask("A", "x")["seq"], 5)
         self.assertEqual([self.routes(each) for each in servers], routes)
@@ -118,9 +117,10 @@ class Resolvers(ClusterCase):
     def test_the_connection_limit_covers_the_cluster(self):
         self.preloads[self.account.public] = self.issue(self.account, limits={"conn": 1})
         a = self.serve(self.cluster("a"))
-        self.login(self.account)
         b = self.serve(self.cluster("b"), name="b")
         self.wait_mesh([a, b])
+        self.login(self.account).close()  # nats-server counts only in accounts that it has loaded
+        sp.wait_until(lambda: self.try_user(self.account, a).verdict == "PONG", "the only place")
 
         def is_admitted():
             sp.wait_until(lambda: b.get_json("/connz")["total"] == 0, "the last attempt's end")
@@ -137,7 +137,8 @@ class CommandLine(ClusterCase):
         login = ["-s", f"127.0.0.1:{server.port}", "--creds", user + ".creds"] if server else []
         done = subprocess.run(
             [TOOLS / "nats", "--no-context", *login, *command.split()], cwd=home, text=True,
-            env={"HOME": home, "PATH": os.environ["PATH"]}, stdin=subprocess.DEVNULL, check=False,
+            env=dict.fromkeys(["HOME", "XDG_DATA_HOME", "XDG_CONFIG_HOME"], home),
+            stdin=subprocess.DEVNULL, check=False,
             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=sp.DEADLINE_S)
         self.assertEqual(done.returncode, code, done.stdout)
         return done.stdout
@@ -152,7 +153,7 @@ class CommandLine(ClusterCase):
                               name=name) for name in names]
         self.wait_mesh(servers)
         self.wait_healthy(servers)
-        self.nats("auth account add APP --defaults --jetstream --js-disk 10MB")
+        self.nats("auth account add APP --defaults --jetstream --js-disk 10MB --js-memory 1MB")
         self.nats("auth user add ann APP --defaults --credential ann.creds")
         self.assertIn(f"Success {len(names)} Failed 0", self.nats("auth account push APP", servers[0]))
         self.nats(f"stream add S --subjects s --replicas {len(names)} --defaults", servers[-1], "ann")

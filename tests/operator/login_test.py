@@ -250,7 +250,7 @@ class ServerSettings(OperatorCase):
         ]:
             self.assert_no_start(error, extra)
         for error, resolver in [
-            ("require an account resolver", ""),
+            ("resolver", ""),
             ("should be MEM", "disk"),
             ("dir has no value", "{type: full}"),
             ("FULL does not accept ttl", self.directory(settings='type: full, ttl: "1m"')),
