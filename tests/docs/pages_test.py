@@ -16,6 +16,7 @@ DIRECTIVE_FILES = {
     "TLS": ["tls"],
     "Authorization": ["authorization"],
     "Accounts": ["accounts", "exports", "mappings"],
+    "Resolver": ["resolver"],
     "Prometheus": ["prometheus"],
 }
 

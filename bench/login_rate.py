@@ -18,7 +18,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "tests/operator"))
 from claims import Key, account_jwt, b64, operator_jwt, user_jwt
-from operator_case import Connection, sp
+from operator_case import TOOLS, Connection, sp
 
 
 def worst_round_trip_ms(client: Connection, during: Callable[[], None]) -> float:
@@ -75,7 +75,8 @@ def measure(binary: str, config: str, users: list[tuple[str, Key]]) -> list[floa
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("servers", nargs="+")
+    parser.add_argument("servers", nargs="*",
+                        default=["build/release/rubus", str(TOOLS / "nats-server")])
     parser.add_argument("--logins", type=int, default=1000)
     parser.add_argument("--accounts", type=int, default=10)
     parser.add_argument("--runs", type=int, default=5)
