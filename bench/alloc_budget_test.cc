@@ -16,6 +16,8 @@
 #include "bench/shard_driver.h"
 #include "engine/client/client_session.h"
 #include "engine/routing/subscription.h"
+#include "tests/engine/mqtt/packets.h"
+#include "tests/engine/shard_harness.h"
 
 namespace {
 
@@ -164,6 +166,38 @@ TEST(AllocationBudget, a_message_that_is_cut_by_the_ends_of_reads_allocates_noth
     }
     return delivered;
   });
+}
+
+// The harness allocates in every step, so this compares steps with few and with many messages.
+TEST(AllocationBudget, an_mqtt_message_at_qos_0_allocates_nothing) {
+  namespace mqtt5 = test::mqtt5;
+  test::ShardHarness server(mqtt5::with_mqtt(test::ShardHarness::default_options()));
+  const int single = server.open_peer(ConnectionKind::mqtt, {});
+  const int overlapping = server.open_peer(ConnectionKind::mqtt, {});
+  server.send_only(single, mqtt5::connect("a") + mqtt5::subscribe("#"));
+  server.send_only(overlapping,
+                   mqtt5::connect("b") + mqtt5::subscribe("#") + mqtt5::subscribe("home/#"));
+  server.advance(seconds(1));
+  const auto allocations = [&](int pairs) {
+    std::string bytes;
+    for (int at = 0; at < pairs; ++at) {
+      bytes += mqtt5::publish("home/kitchen/temperature", "21") +
+               mqtt5::publish("home/living room/lamp", "on", 0, mqtt5::user_property("k", "v"));
+    }
+    for (int round = 0; round < 20; ++round) {
+      server.take(single);
+      server.take(overlapping);
+      counted = {};
+      counted.is_counting = true;
+      server.send_only(single, bytes);
+      counted.is_counting = false;
+    }
+    EXPECT_EQ(server.take(single), bytes);
+    EXPECT_EQ(server.take(overlapping), bytes);
+    return counted.calls;
+  };
+  const std::size_t for_few = allocations(1);
+  EXPECT_EQ(allocations(100), for_few);
 }
 
 TEST(AllocationBudget, a_message_with_headers_allocates_nothing) {
