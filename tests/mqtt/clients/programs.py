@@ -38,6 +38,12 @@ def mosquitto_pub_retains_at_qos_0(t):
     equal(run(t, "sub", "-t", t / "+", "-C", "1", "-v"), [t / "a 21.5"])
 
 
+@case(v5=None)
+def version_3_1_is_accepted(t):
+    run(t, "pub", "-V", "31", "-r", "-q", "2", "-t", t / "a", "-m", "old")
+    equal(run(t, "sub", "-V", "31", "-q", "2", "-t", t / "a", "-C", "1"), ["old"])
+
+
 @case5()
 def mosquitto_rr_receives_a_response(t):
     service = t.connect().subscribe(t / "ask")

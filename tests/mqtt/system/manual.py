@@ -4,7 +4,7 @@ import re
 from pathlib import Path
 
 from brokers import TOOLS, Mosquitto
-from case import case5
+from case import case, case5
 from raw_client import equal
 
 DOCS = Path(__file__).resolve().parents[3] / "docs"
@@ -21,9 +21,10 @@ def table_of_topics_is_right(t):
         client.message(topic=re.sub("[+#]", "x", topic))
 
 
-@case5()
+@case()
 def bridge_copies_retained_messages_and_carries_traffic(t):
     config, bridge = re.findall(r"```text\n(.*?)```", (DOCS / "mosquitto.md").read_text(), re.S)
+    bridge = bridge if t.is_v5 else bridge.replace("mqttv50", "mqttv311")
     new, = t.start(top=config[config.index("authorization"):])
     old, = Mosquitto(t, TOOLS / "mqtt/mosquitto").nodes
     topics = [f"zigbee2mqtt/lamp {index}" for index in range(50)]
