@@ -215,10 +215,6 @@ void compare_listener(Refusal& refusal, const std::string& block, const Listener
              fresh.tls.policy != TlsPolicy::off);
   must_equal(refusal, block + " verify_and_map", old.tls.map, fresh.tls.map);
   must_equal(refusal, block + " no_auth_user", old.no_auth_user, fresh.no_auth_user);
-  if (!refusal && (old.username != fresh.username || old.password != fresh.password ||
-                   old.token != fresh.token)) {
-    refusal = "config reload not supported for " + block + " authorization";
-  }
 }
 
 void compare_listeners(Refusal& refusal, const ServerConfig& old, const ServerConfig& fresh) {

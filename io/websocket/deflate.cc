@@ -57,12 +57,14 @@ Inflater::Inflater() : stream_(std::make_unique<z_stream>()), trailer_(flush_tra
 Inflater::~Inflater() { inflateEnd(stream_.get()); }
 
 void Inflater::expand(std::string_view& input, std::span<char>& output) {
-  while (!input.empty() && !output.empty() && !has_failed_) {
+  // Even without input there may be output, for which the last call had no room.
+  for (bool has_more = true; has_more && !has_failed_;) {
     set_buffers(*stream_, input, output);
     const int result = inflate(stream_.get(), Z_SYNC_FLUSH);
     input.remove_prefix(input.size() - stream_->avail_in);
     output = output.last(stream_->avail_out);
-    has_failed_ = result != Z_OK && result != Z_STREAM_END;
+    has_failed_ = result != Z_OK && result != Z_STREAM_END && result != Z_BUF_ERROR;
+    has_more = !input.empty() && !output.empty();
     if (result == Z_STREAM_END) {  // more blocks may follow a final one (section 7.2.1)
       has_final_block_ = true;
       inflateReset(stream_.get());

@@ -138,10 +138,15 @@ void FrameReader::read_payload(std::string_view& input, std::span<char>& output)
   }
 }
 
-// False while the last frame of a compressed message still has output to give.
+// False while a frame of a compressed message still has output to give.
 bool FrameReader::finish_message(std::span<char>& output) {
-  if (inflater_ == nullptr || expects_continuation_) {
+  if (inflater_ == nullptr || has_flag(control_bit)) {
     return true;
+  }
+  if (expects_continuation_) {
+    std::string_view nothing;
+    inflater_->expand(nothing, output);
+    return !output.empty();
   }
   if (inflater_->finish(output)) {
     inflater_.reset();
