@@ -105,6 +105,59 @@ config:
     merge: {}
     patch: []
 
+  websocket:
+    enabled: false
+    port: 8080
+    tls:
+      enabled: false
+      secretName:
+      dir: /etc/nats-certs/websocket
+      cert: tls.crt
+      key: tls.key
+      merge: {}
+      patch: []
+    ingress:
+      enabled: false
+      hosts: []
+      path: /
+      pathType: Exact      # Prefix also admits /leafnode and /mqtt
+      className:
+      tlsSecretName:
+      name:
+      merge: {}
+      patch: []
+    merge: {}
+    patch: []
+
+  # Needs JetStream.
+  mqtt:
+    enabled: false
+    port: 1883
+    tls:
+      enabled: false
+      secretName:
+      dir: /etc/nats-certs/mqtt
+      cert: tls.crt
+      key: tls.key
+      merge: {}
+      patch: []
+    merge: {}
+    patch: []
+
+  # Stores account JWTs. Set operator, system_account and resolver_preload in config.merge.
+  resolver:
+    enabled: false
+    dir: /data/resolver
+    pvc:
+      enabled: true
+      size: 1Gi
+      storageClassName:
+      name:
+      merge: {}
+      patch: []
+    merge: {}
+    patch: []
+
   monitor:
     enabled: true
     port: 8222
@@ -112,10 +165,7 @@ config:
       enabled: false       # uses the certificate of config.nats.tls
 
   # Not supported; enabling one is an error.
-  websocket: {enabled: false}
-  mqtt: {enabled: false}
   gateway: {enabled: false}
-  resolver: {enabled: false}
   profiling: {enabled: false}
 
   serverNamePrefix: ""
@@ -150,7 +200,8 @@ container:
   # plus twice the memory store.
   # A server that reaches a CPU limit is throttled for up to 100 ms at a time.
   resources: {}
-  ports: {nats: {}, leafnodes: {}, cluster: {}, monitor: {}}  # extra fields, such as hostPort
+  # Extra fields, such as hostPort.
+  ports: {nats: {}, leafnodes: {}, websocket: {}, mqtt: {}, cluster: {}, monitor: {}}
   merge: {}
   patch: []
 
@@ -180,6 +231,8 @@ service:
   ports:                   # also port, nodePort and other fields of a Service port
     nats: {enabled: true}
     leafnodes: {enabled: true}
+    websocket: {enabled: true}
+    mqtt: {enabled: true}
     cluster: {enabled: false}
     monitor: {enabled: false}
   merge: {}                # merged into the Service, such as spec.type

@@ -26,6 +26,11 @@ a token from the environment:
   clients: &token {$G: [auth_token: right], refused: *anyone}
   sys: false
 
+a token for WebSocket clients only:
+  values: {config: {websocket: {enabled: true, merge: {authorization: {token: web}}}}}
+  clients: {$G: *anyone}
+  sys: false
+
 a token in a flag:
   values: {container: {patch: [{op: add, path: /args/-, value: --auth=right}]}}
   clients: *token

@@ -7,12 +7,17 @@ Usage: start_test.py --server PATH [TEST]...
 import contextlib
 import json
 import pathlib
+import socket
 import subprocess
 import sys
 import unittest
 
 import chart
 import pods
+
+sys.path[:0] = [f"{chart.ROOT}/tests/{name}" for name in ("operator", "websocket")]
+import claims
+import websocket_client as ws
 
 CASES = chart.read_yaml(pathlib.Path(__file__).with_name("start_cases.yaml"))
 
@@ -52,6 +57,52 @@ class Start(unittest.TestCase):
         for name, case in CASES.items():
             with self.subTest(name):
                 self.check(case)
+
+    def test_websocket_and_mqtt(self):
+        objects = chart.render({"config": {
+            "jetstream": {"enabled": True}, "mqtt": {"enabled": True},
+            "websocket": {"enabled": True, "ingress": {"enabled": True, "hosts": ["nats.test"]}}}})
+        path, = objects["Ingress", "nats-ws"]["spec"]["rules"][0]["http"]["paths"]
+        backend = path["backend"]["service"]
+        declared = {each["name"]: each["containerPort"] for each in chart.container(objects)["ports"]}
+        ports = {each["name"]: declared[each["targetPort"]]
+                 for each in objects["Service", backend["name"]]["spec"]["ports"]}
+
+        def connect():
+            with ws.Client(ws.WebSocket(ports[backend["port"]["name"]])) as browser, \
+                    socket.create_connection(("127.0.0.1", ports["mqtt"]), 20) as sensor:
+                browser.send("SUB a.b 1\r\n")
+                browser.flush()
+                # CONNECT with leftover credentials, then PUBLISH.
+                sensor.sendall(b"\x10\x12\0\4MQTT\4\xc2\0\0\0\0\0\1u\0\1p\x30\7\0\3a/b21")
+                return browser.line_but_ping(), browser.line()
+
+        with pods.Pods(objects, SERVER) as running:
+            server = running.servers[0]
+            running.wait_ready()
+            server.execute("nats-server", "-t", *server.container["args"])
+            self.assertEqual(pods.inside(server.namespace, connect), ("MSG a.b 1 2", "21"))
+
+    def test_a_pushed_account_outlives_the_pod(self):
+        operator, system, account, user = map(claims.Key, "OAAU")
+        admin = claims.creds(claims.user_jwt(system, user), user)
+        login = {"jwt": claims.user_jwt(account, user, bearer_token=True)}
+        objects = chart.render({
+            "config": {"jetstream": {"enabled": True}, "resolver": {"enabled": True}, "merge": {
+                "operator": claims.operator_jwt(operator), "system_account": system.public,
+                "resolver_preload": {system.public: claims.account_jwt(operator, system)}}},
+            "natsBox": {"contexts": {"default": {"creds": {"contents": admin}}}}})
+        with pods.Pods(objects, SERVER) as running:
+            server = running.servers[0]
+            running.wait_ready()
+            server.execute("nats-server", "-t", *server.container["args"])
+            running.nats("request", "$SYS.REQ.CLAIMS.UPDATE", claims.account_jwt(operator, account))
+            self.assertTrue(pathlib.Path(server.volume("nats-resolver"),
+                                         account.public + ".jwt").exists())
+            server.process.kill()
+            server.start().process.wait_ready()
+            self.assertEqual(account_of(server, login), account.public)
+            self.assertEqual(account_of(server, {}), "refused")
 
     def test_mutual_tls_on_all_ports(self):
         tls = {"enabled": True, "secretName": "tls", "merge": {"verify": True}}

@@ -85,6 +85,16 @@ class Release(unittest.TestCase):
 
 
 class Walls(Release):
+    def test_resolver_volumes_cannot_change_unnoticed(self):
+        self.upgrade(CORE)
+        values = changed(CORE, "config.resolver.enabled", True)
+        self.upgrade_is_refused(values, "delete statefulset nats-mem --cascade=orphan")
+        del self.api.objects["StatefulSet", "nats-mem"]
+        self.upgrade(values)
+        self.assertNotIn("empty resolver volumes", self.upgrade(values))
+        self.assertIn("empty resolver volumes",
+                      self.upgrade(changed(values, "config.jetstream.enabled", True)))
+
     def test_the_old_chart_cannot_get_volumes_later(self):
         self.upgrade({}, self.old_chart("core.yaml"))
         self.upgrade_is_refused({}, "updates to statefulset spec", self.old_chart("streams.yaml"))

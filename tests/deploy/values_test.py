@@ -29,6 +29,10 @@ config:
   jetstream: {enabled: true, memoryStore: {enabled: true}, import: {enabled: true, url: u}}
   nats: {tls: {enabled: true, secretName: two}}
   leafnodes: {enabled: true, tls: {enabled: true, secretName: three}}
+  websocket:
+    {enabled: true, tls: {enabled: true, secretName: four}, ingress: {enabled: true, hosts: [a]}}
+  mqtt: {enabled: true, tls: {enabled: true, secretName: five}}
+  resolver: {enabled: true}
 container: {image: {repository: mirror/rubus}}
 promExporter: {enabled: true, podMonitor: {enabled: true}}
 networkPolicy: {enabled: true}
@@ -47,6 +51,7 @@ SHAPED = {
     "natsBox.container.env": lambda text: {"NAME": text},
     "container.resources": lambda text: {"limits": {text: "1"}},
     "natsBox.container.resources": lambda text: {"limits": {text: "1"}},
+    "config.websocket.ingress.hosts": lambda text: [text],
     "config.jetstream.import.args": lambda text: [text],
     "config.jetstream.import.accounts": lambda text: {text: {}},
     "extraResources": lambda text: [{"kind": "Extra", "metadata": {"name": text}}],
@@ -63,6 +68,7 @@ SHOWN = {
     "config.jetstream.memoryStore.maxSize": ("12345", "max_memory_store: 12345"),
     "config.jetstream.fileStore.pvc.size": ("77Gi", "storage: 77Gi"),
     "config.jetstream.fileStore.pvc.templateSize": ("78Gi", "storage: 78Gi"),
+    "config.resolver.pvc.size": ("79Gi", "storage: 79Gi"),
     "config.cluster.replicas": (7, "replicas: 7"),
     "global.image.pullPolicy": ("Never", "imagePullPolicy: Never"),
     "container.image.pullPolicy": ("Always", "imagePullPolicy: Always"),
@@ -73,7 +79,7 @@ ASKS_THE_CLUSTER = {"config.jetstream.leaveStreamsBehind", "config.cluster.lower
                     "promExporter.podMonitor.prometheusNamespace"}
 VOLUME_SWITCHES = {("config", "jetstream", *path, "enabled")
                    for path in ((), ("fileStore",), ("fileStore", "pvc"))}
-UNSUPPORTED = ("websocket", "mqtt", "gateway", "resolver", "profiling")
+UNSUPPORTED = ("gateway", "profiling")
 KEYS = dict(leaves(chart.read_yaml(os.path.join(CHART, "files", "keys.yaml"))))
 
 
@@ -101,6 +107,7 @@ class Values(unittest.TestCase):
             put(values, path, value)
         if settings.keys() & VOLUME_SWITCHES:
             values["config"]["jetstream"]["import"]["enabled"] = False  # it needs volumes
+            values["config"]["mqtt"]["enabled"] = values["config"]["jetstream"]["enabled"]
         text = template(values)
         files = re.findall(r"live-\w+\.conf: (\S+)", text)
         return text + "".join(base64.b64decode(each).decode() for each in files)
@@ -131,11 +138,23 @@ class Values(unittest.TestCase):
                           and not re.match("use |any|sidecar", kind)
                           and not set(path) & {"*", "resources", "ports"}], [])
 
+    def test_values_of_charts_without_websocket_still_render(self):
+        added = dict(leaves(chart.read_yaml(os.path.join(CHART, "files", "added-defaults.yaml"))))
+        self.assertLessEqual(added.items(), dict(leaves(VALUES)).items())
+        self.assertEqual(self.render_with(dict.fromkeys(added)), self.render_with({}))
+        self.assertIn("config.mqtt.tpyo is not", template({"config": {"mqtt": {"tpyo": 1}}}))
+
+    def test_the_seed_of_a_remote_stays_out_of_the_pod(self):
+        seed = "SU" + "A" * 56
+        leafnodes = {"enabled": True, "merge": {"remotes": [{"url": "wss://hub", "nkey": seed}]}}
+        objects = render({"config": {"leafnodes": leafnodes}})
+        self.assertNotIn(seed, str(chart.only(objects, "StatefulSet")))
+
     def test_a_typo_anywhere_is_refused_with_its_path(self):
         parents = {path[:-1] for path, _ in leaves(VALUES)}
         free = {path for path in parents
                 if path + ("*",) in KEYS or path[:-1] == ("service", "ports")}
-        values = {}
+        values = yaml.safe_load(ALL_ON)
         for path in parents - free:
             put(values, path + ("tpyo",), 1)
         with self.assertRaises(Refused) as refused:
@@ -146,7 +165,7 @@ class Values(unittest.TestCase):
     def test_a_misplaced_key_is_refused_with_the_place_where_it_belongs(self):
         table = {".".join(path): kind[4:] for path, kind in KEYS.items() if kind.startswith("use ")}
         self.assertGreater(len(table), 30)
-        values = {}
+        values = yaml.safe_load(ALL_ON)
         for wrong in table:
             put(values, wrong.split("."), {"limits": {"cpu": "1"}})
         with self.assertRaises(Refused) as refused:
@@ -210,8 +229,10 @@ class Values(unittest.TestCase):
                 ("config.nats.port", 70000, "port must be an integer from 1 to 65535"),
                 ("config.cluster.routeURLs.password", "", "or neither"),
                 ("config.nats.tls.secretName", "", "config.nats.tls.secretName"),
-                ("config.merge.websocket.port", 8080, "websocket: Rubus does not support"),
-                ("config.leafnodes.merge.remotes", [{"credentials": "a"}], "remotes.credentials"),
+                ("config.jetstream.enabled", False, "config.mqtt.enabled: .* needs config.jet"),
+                ("config.websocket.tls.secretName", "", "config.websocket.tls.secretName"),
+                ("config.merge.gateway.port", 7222, "gateway: Rubus does not support"),
+                ("config.leafnodes.merge.remotes", [{"proxy": {"url": "a"}}], "remotes.proxy"),
                 ("container", {"merge": {"command": ["sh"]}}, "command runs sh")):
             with self.subTest(path), self.assertRaisesRegex(Refused, words):
                 self.render_with({tuple(path.split(".")): value})

@@ -10,10 +10,9 @@ storedWithUsers: [no_auth_user, no_system_account, system_account]
 
 # Patterns of paths that the server refuses. The chart refuses them before any pod is replaced.
 unsupported:
-- (websocket|ws|mqtt|gateway|operators?|resolver|trusted(_keys)?|ocsp|proxies|proxy_protocol|prof_port)
-- authorization\.auth_(callout|hook)
+- (gateway|ocsp|proxies|proxy_protocol|prof_port)
+- mqtt\.(js_domain|reject_qos2_publish|downgrade_qos2_subscribe)
 - .*\.proxy_required
-- accounts\..*\.exports\.latency
 - jetstream\.(key|ek|encryption_key|prev_key|cipher|tpm|extension_hint|limits\.max_ha_assets)
-- leaf(nodes)?\.remotes\.(creds|credentials|nkey|seed|proxy|request_isolation|isolate_leafnode_interest)
+- leaf(nodes)?\.remotes\.(proxy|request_isolation|isolate_leafnode_interest)
 - (.*\.)?tls\.(connection_rate_limit|ocsp_peer|verify_cert_and_check_known_urls|cert_store|cert_match)

@@ -63,12 +63,20 @@ config:
     fileStorage: use config.jetstream.fileStore
     memStorage: use config.jetstream.memoryStore
     memStore: use config.jetstream.memoryStore
-  leafnodes: {<<: *part, enabled: flag, port: port, tls: *tls}
+  leafnodes: &listener {<<: *part, enabled: flag, port: port, tls: *tls}
   monitor: {enabled: flag, port: port, tls: {enabled: flag}}
-  websocket: &unsupported {"*": any, enabled: unsupported}
-  mqtt: *unsupported
-  gateway: *unsupported
-  resolver: *unsupported
+  websocket:
+    <<: *listener
+    ingress:
+      {<<: *optionalObject, hosts: list, path: text, pathType: text, className: text, tlsSecretName: text,
+       annotations: use config.websocket.ingress.merge.metadata.annotations}
+  mqtt: *listener
+  resolver:
+    <<: *part
+    enabled: flag
+    dir: text
+    pvc: {<<: *optionalObject, size: quantity, storageClassName: text}
+  gateway: &unsupported {"*": any, enabled: unsupported}
   profiling: *unsupported
   replicas: use config.cluster.replicas
   resources: use container.resources
@@ -146,6 +154,9 @@ auth: use config.merge.authorization
 cluster: use config.cluster
 jetstream: use config.jetstream
 monitor: use config.monitor
+websocket: use config.websocket
+mqtt: use config.mqtt
+ingress: use config.websocket.ingress
 replicas: use config.cluster.replicas
 replicaCount: use config.cluster.replicas
 image: use container.image

@@ -38,9 +38,10 @@
 {{- $_ := set .rubus "configAnnotations" $annotations -}}
 {{- end }}
 
-{{/* JSON without passwords, tokens and the credentials in URLs. */}}
+{{/* JSON without passwords, tokens, nkey seeds and the credentials in URLs. */}}
 {{- define "rubus.redact" -}}
-{{- $text := regexReplaceAll `(?i)("[\w-]*(pass|pwd|token|secret)[\w-]*":)"(\\.|[^"\\])*"` . `${1}"redacted"` -}}
+{{- $text := regexReplaceAll `(?i)("[\w-]*(pass|pwd|token|secret|sentinel)[\w-]*":)"(\\.|[^"\\])*"` . `${1}"redacted"` -}}
+{{- $text = regexReplaceAll `\bS[A-Z2-7]{57}\b` $text "redacted" -}}
 {{- regexReplaceAll `://(\\.|[^"\\])*@` $text "://redacted@" -}}
 {{- end }}
 

@@ -41,6 +41,16 @@ lame_duck_duration: 40s
 {{- $block := print "no_advertise: true\n" (include "rubus.listener" (list $ "leafnodes")) }}
 leafnodes: {{ include "rubus.customize" (list $block .leafnodes "config.leafnodes") }}
 {{- end }}
+{{- if .websocket.enabled }}
+{{- $block := print (.websocket.tls.enabled | ternary "" "no_tls: true\n") (include "rubus.listener" (list $ "websocket")) }}
+websocket: {{ include "rubus.customize" (list $block .websocket "config.websocket") }}
+{{- end }}
+{{- if .mqtt.enabled }}
+mqtt: {{ include "rubus.customize" (list (include "rubus.listener" (list $ "mqtt")) .mqtt "config.mqtt") }}
+{{- end }}
+{{- if .resolver.enabled }}
+resolver: {{ include "rubus.customize" (list (pick .resolver "dir") .resolver "config.resolver") }}
+{{- end }}
 {{- if include "rubus.isCluster" $ }}
 {{- $section := .cluster.enabled | ternary .cluster dict }}
 cluster: {{ include "rubus.customize" (list (include "rubus.clusterBlock" $) $section "config.cluster") }}
@@ -137,10 +147,13 @@ max_memory_store: {{ include "rubus.bytes" .maxSize | default (printf "<< %s >>"
 {{- $config := .rubus.config -}}
 {{- $pattern := printf `(?i)^\.(%s)$` (join "|" .rubus.directives.unsupported) -}}
 {{- include "rubus.checkSupported" (dict "pattern" $pattern "path" "" "value" $config) -}}
-{{- range $name, $block := dict "nats" $config "cluster" $config.cluster "leafnodes" $config.leafnodes -}}
+{{- range $name, $block := set (pick $config "cluster" "leafnodes" "websocket" "mqtt") "nats" $config -}}
   {{- if and (kindIs "map" $block) (kindIs "map" $block.tls) (not (regexMatch `"cert|\$include` (toJson $block.tls))) -}}
     {{- fail (printf "config.%s.tls.secretName: required with TLS; name the Secret that holds the certificate" $name) -}}
   {{- end -}}
+{{- end -}}
+{{- if and .Values.config.mqtt.enabled $config.mqtt (not $config.jetstream) (not (contains "$include" (toJson $config))) -}}
+  {{- fail "config.mqtt.enabled: MQTT keeps its sessions in streams, so it needs config.jetstream.enabled" -}}
 {{- end -}}
 {{- if and $config.https_port (not $config.tls) (not (contains "$include" (toJson $config))) -}}
   {{- fail "config.monitor.tls.enabled: uses the client certificate, so it needs config.nats.tls" -}}
@@ -151,10 +164,8 @@ max_memory_store: {{ include "rubus.bytes" .maxSize | default (printf "<< %s >>"
 {{- end }}
 
 {{- define "rubus.checkSupported" -}}
-{{- $isWebSocket := and (contains ".remotes.url" .path) (regexMatch "^wss?://" (toString .value)) -}}
-{{- if and .value (or $isWebSocket (regexMatch .pattern .path)) -}}
-  {{- fail (printf "server directive %s: Rubus does not support %s; remove it from merge or patch"
-        (trimPrefix "." .path) ($isWebSocket | ternary "WebSocket URLs" "this feature")) -}}
+{{- if and .value (regexMatch .pattern .path) -}}
+  {{- fail (printf "server directive %s: Rubus does not support this feature; remove it from merge or patch" (trimPrefix "." .path)) -}}
 {{- else if or (kindIs "map" .value) (kindIs "slice" .value) -}}
   {{- range $key, $value := .value -}}
     {{- $path := kindIs "string" $key | ternary (print $.path "." $key) $.path -}}

@@ -70,10 +70,10 @@ rubus/store: {{ include "rubus.hasVolumes" . | empty | ternary "memory" "disk" }
 
 {{/* The enabled listeners as a YAML list of name, port and protocol. */}}
 {{- define "rubus.ports" -}}
-{{- range $name := list "nats" "leafnodes" "cluster" "monitor" }}
+{{- range $name := list "nats" "leafnodes" "websocket" "mqtt" "cluster" "monitor" }}
 {{- $listener := get $.Values.config $name }}
 {{- if or (eq $name "nats") $listener.enabled (and (eq $name "cluster") (include "rubus.isCluster" $)) }}
-{{- $protocols := eq $name "monitor" | ternary (list "http" "https") (list "tcp" "tls") }}
+{{- $protocols := eq $name "monitor" "websocket" | ternary (list "http" "https") (list "tcp" "tls") }}
 - name: {{ $name }}
   port: {{ $listener.port }}
   protocol: {{ index $protocols ($listener.tls.enabled | ternary 1 0) }}

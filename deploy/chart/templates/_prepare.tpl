@@ -9,6 +9,8 @@
   {{- include "rubus.prepareConfig" . -}}
   {{- include "rubus.prepareStatefulSet" . -}}
   {{- include "rubus.checkVolumes" . -}}
+  {{- include "rubus.checkResolver" . -}}
+  {{- include "rubus.checkIngress" . -}}
   {{- include "rubus.prepareImport" . -}}
 {{- end -}}
 {{- end }}
@@ -17,10 +19,11 @@
 {{- define "rubus.lookUpRelease" -}}
 {{- $namespace := include "rubus.namespace" . -}}
 {{- $sets := lookup "apps/v1" "StatefulSet" $namespace "" -}}
-{{- $live := dict "connected" (not (empty $sets)) "diskSet" dict "upstreamSet" dict "claims" dict -}}
+{{- $live := dict "connected" (not (empty $sets)) "diskSet" dict "upstreamSet" dict "claims" dict "sets" dict -}}
 {{- range $sets.items -}}
   {{- $labels := dig "spec" "selector" "matchLabels" dict . -}}
   {{- if eq (get $labels "app.kubernetes.io/instance") $.Release.Name -}}
+    {{- $_ := set $live.sets .metadata.name . -}}
     {{- if eq (get $labels "rubus/store") "disk" -}}
       {{- $_ := set $live "diskSet" . -}}
     {{- else if eq .metadata.name $.Values.statefulSet.name -}}

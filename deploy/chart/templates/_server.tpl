@@ -34,6 +34,9 @@ volumeMounts:
 - {name: {{ .pvc.name | quote }}, mountPath: {{ .dir | default "/data" | quote }}}
 {{- end }}
 {{- end }}
+{{- if include "rubus.resolverClaim" . }}
+- {name: {{ .Values.config.resolver.pvc.name | quote }}, mountPath: {{ .Values.config.resolver.dir | quote }}}
+{{- end }}
 {{- include "rubus.mountsOf" (include "rubus.certificates" .) }}
 {{- end }}
 
@@ -107,6 +110,7 @@ volumeMounts:
 {{- /* The root file system is read-only. */ -}}
 {{- $store := and (kindIs "map" $config.jetstream) $config.jetstream.store_dir | default $config.store_dir -}}
 {{- range $name, $path := dict "store" $store "tmp" "/tmp" "ports" $config.ports_file_dir
+      "store-resolver" (and (kindIs "map" $config.resolver) $config.resolver.dir)
       "pid-file" (toString $config.pid_file | dir) "log" ($config.log_file | default $config.logfile | toString | dir) -}}
   {{- include "rubus.makeWritable" (dict "pod" $.pod "container" $.container "name" (print "rubus-" $name) "path" (toString $path)) -}}
 {{- end -}}

@@ -43,7 +43,8 @@ spec:
   updateStrategy:
     type: RollingUpdate
   template: {{ include "rubus.customize" (list (include "rubus.serverPod" .) .Values.podTemplate "podTemplate") }}
-  volumeClaimTemplates: [{{ if include "rubus.hasVolumes" . }}{{ include "rubus.claimTemplate" . }}{{ end }}]
+  {{- $streams := and (include "rubus.hasVolumes" .) (include "rubus.claimTemplate" .) }}
+  volumeClaimTemplates: [{{ list $streams (include "rubus.resolverClaim" .) | compact | join ", " }}]
 {{- end }}
 
 {{- define "rubus.serverPod" -}}

@@ -9,12 +9,15 @@
   {{- $users := pick $config "accounts" "authorization" | toRawJson -}}
   {{- $login := $config.authorization | default dict | toJson | lower | fromJson -}}
   {{- $isSingle := pick $login "token" "user" "username" "pass" "password" | values | compact -}}
+  {{- /* The server refuses a listener's own user or token beside any other user. */ -}}
+  {{- $listeners := pick $config "websocket" "ws" "mqtt" | toJson -}}
+  {{- $isSingle = or $isSingle (regexMatch `(?i)("(token|user|username)|\$include)":|"auth\w+ation":"|"verify_and_map":true` $listeners) -}}
   {{- $isOpen = not (or $isSingle $config.no_auth_user (regexMatch `(?i)"users":("|\[[^\]])` $users)) -}}
   {{- $system := get ($config.accounts | default dict) "$SYS" | default dict -}}
   {{- $sys := dict "user" "sys" "password" "<< $SYS_PASSWORD >>" -}}
   {{- $isManaged := pick $config "system_account" "system" "no_system_account" "no_system" "no_sys_acc" | values | compact -}}
   {{- $isVariableTaken := and (contains "$SYS_PASSWORD" $users) (contains "envFrom" (include "rubus.podValues" .)) -}}
-  {{- if or (not .Values.systemUser.enabled) $isSingle $isManaged $isVariableTaken -}}
+  {{- if or (not .Values.systemUser.enabled) $isSingle $isManaged $login.auth_callout $login.auth_hook $isVariableTaken -}}
   {{- else if $system.users -}}
     {{- $hasSystemUser = contains (toJson $sys) (toJson $system.users) -}}
   {{- else if not (or (regexMatch `"user(name)?":"sys"` $users) (and $isOpen (omit $login "timeout" "users" | values | compact))) -}}
@@ -36,11 +39,12 @@
 {{- $_ := set .rubus "isOpen" $isOpen -}}
 {{- end }}
 
-{{/* Not empty if includes, variables, flags or certificates may define users that the chart cannot see. */}}
+{{/* Not empty if includes, variables, flags, certificates or JWTs may define users that the chart cannot see. */}}
 {{- define "rubus.hasOpaqueUsers" -}}
 {{- $config := .rubus.config -}}
 {{- range $key, $value := $config -}}
   {{- if hasSuffix "$include" $key }}true{{ end -}}
+  {{- if regexMatch "(?i)^((root_)?operators?|roots?|trusted(_keys)?)$" $key }}true{{ end -}}
   {{- if and (ne $key (lower $key)) (regexMatch "(?i)^(accounts|authorization|no_auth_user|(no_)?system_account)$" $key) }}true{{ end -}}
 {{- end -}}
 {{- $blocks := list $config.authorization $config.accounts -}}

@@ -3,6 +3,7 @@
 {{- define "rubus.prepareValues" -}}
 {{- $source := toJson .Values -}}
 {{- $_ := set . "Values" (fromJson $source) -}}
+{{- include "rubus.addDefaults" (list .Values (.Files.Get "files/added-defaults.yaml" | fromYaml)) -}}
 {{- /* Templates can refer to the default names, which depend on the overrides. */ -}}
 {{- $overrides := dict "ctx" . "path" list
       "value" (pick .Values "nameOverride" "fullnameOverride" "namespaceOverride") -}}
@@ -22,8 +23,32 @@
   {{- end -}}
 {{- end -}}
 {{- include "rubus.validate" (dict "ctx" . "map" .Values "rules" $rules "prefix" "") -}}
-{{- with .rubus.errors }}{{ fail (join "\n" .) }}{{ end -}}
+{{- $errors := list -}}
+{{- range .rubus.errors -}}
+  {{- /* Earlier charts accepted any key in these sections while they were disabled. */ -}}
+  {{- $section := regexFind `^config\.(websocket|mqtt|resolver)\.` . | trimPrefix "config." | trimSuffix "." -}}
+  {{- if and $section (contains " is not a value " .) (not (get $.Values.config $section).enabled) -}}
+    {{- include "rubus.notice" (list $ .) -}}
+  {{- else -}}
+    {{- $errors = append $errors . -}}
+  {{- end -}}
+{{- end -}}
+{{- with $errors }}{{ fail (join "\n" .) }}{{ end -}}
 {{- include "rubus.defaultNames" . -}}
+{{- end }}
+
+{{/* Sets the keys that a map lacks, unless a template yields the map: (list map defaults). */}}
+{{- define "rubus.addDefaults" -}}
+{{- $map := first . -}}
+{{- if and (kindIs "map" $map) (not (hasKey $map "$tplYaml")) -}}
+  {{- range $key, $value := last . -}}
+    {{- if not (hasKey $map $key) -}}
+      {{- $_ := set $map $key $value -}}
+    {{- else if kindIs "map" $value -}}
+      {{- include "rubus.addDefaults" (list (get $map $key) $value) -}}
+    {{- end -}}
+  {{- end -}}
+{{- end -}}
 {{- end }}
 
 {{- define "rubus.defaultNames" -}}
@@ -32,7 +57,8 @@
       "podDisruptionBudget" "" "promExporter.podMonitor" "" "headlessService" "-headless"
       "configMap" "-config" "config.jetstream.fileStore.pvc" "-js" "natsBox.deployment" "-box"
       "natsBox.serviceAccount" "-box" "natsBox.contextsSecret" "-box-contexts"
-      "natsBox.contentsSecret" "-box-contents" -}}
+      "natsBox.contentsSecret" "-box-contents" "config.websocket.ingress" "-ws"
+      "config.resolver.pvc" "-resolver" -}}
   {{- $section := $.Values -}}
   {{- range splitList "." $path -}}
     {{- $section = kindIs "map" (get $section .) | ternary (get $section .) dict -}}

@@ -1,11 +1,16 @@
 {{/* The claims that hold streams, and the upgrades that would harm them. */}}
 
 {{- define "rubus.claimTemplate" -}}
-{{- with .Values.config.jetstream.fileStore.pvc -}}
-{{- $size := required "config.jetstream.fileStore.pvc.size is required" .size -}}
+{{ include "rubus.claimOf" (list .Values.config.jetstream.fileStore.pvc "config.jetstream.fileStore.pvc") }}
+{{- end }}
+
+{{/* (list section path-of-the-section) */}}
+{{- define "rubus.claimOf" -}}
+{{- with first . -}}
+{{- $size := required (print (last $) ".size is required") .size -}}
 {{- $spec := dict "accessModes" (list "ReadWriteOnce") "resources" (dict "requests" (dict "storage" $size)) -}}
 {{- with .storageClassName }}{{ $_ := set $spec "storageClassName" . }}{{ end -}}
-{{- include "rubus.customize" (list (dict "metadata" (pick . "name") "spec" $spec) . "config.jetstream.fileStore.pvc") -}}
+{{- include "rubus.customize" (list (dict "metadata" (pick . "name") "spec" $spec) . (last $)) -}}
 {{- end -}}
 {{- end }}
 

@@ -14,8 +14,10 @@ spec:
   ingress:
   - ports:
     - port: nats
-    {{- if $.Values.config.leafnodes.enabled }}
-    - port: leafnodes
+    {{- range list "leafnodes" "websocket" "mqtt" }}
+    {{- if (get $.Values.config .).enabled }}
+    - port: {{ . }}
+    {{- end }}
     {{- end }}
     {{- with .clientsFrom }}
     from:
