@@ -13,6 +13,8 @@ DIRECTIVE_FILES = {
     "JetStream": ["jetstream"],
     "Cluster": ["cluster", "peers"],
     "Leaf nodes": ["leafnodes"],
+    "WebSocket": ["websocket", "listener"],
+    "MQTT": ["mqtt"],
     "TLS": ["tls"],
     "Authorization": ["authorization"],
     "Accounts": ["accounts", "exports", "mappings"],

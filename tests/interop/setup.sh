@@ -6,7 +6,7 @@
 #
 # Everything is put under ${RUBUS_TOOLS:-$HOME/.cache/rubus}; only Debian packages that are
 # missing are installed into the system. Usage: setup.sh [PART]...
-# Parts: go python javascript c cli exporter promtool (the default: these), browser.
+# Parts: go python javascript c cli exporter promtool (the default: these), browser, websocket.
 set -euo pipefail
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
@@ -151,6 +151,20 @@ setup_browser() {
   need_packages chromium chromium-driver
 }
 
+setup_websocket() {  # a bundler for the JavaScript client, and nginx without its service
+  command -v esbuild >/dev/null || need_packages esbuild
+  [ -x "$tools/bin/nginx" ] && return 0
+  say "fetching nginx"
+  local place as_root=()
+  [ "$(id -u)" -eq 0 ] || as_root=(sudo)
+  place=$(mktemp -d)
+  (cd "$place" &&
+    { apt-get download nginx || { "${as_root[@]}" apt-get update && apt-get download nginx; }; } &&
+    dpkg-deb -x nginx_*.deb .) >&2
+  install -m 755 "$place/usr/sbin/nginx" "$tools/bin/nginx"
+  rm -rf "$place"
+}
+
 command -v openssl >/dev/null || need_packages openssl
 # The cluster tests make network namespaces.
 command -v tc >/dev/null || need_packages iproute2
@@ -158,9 +172,9 @@ parts=("$@")
 [ ${#parts[@]} -gt 0 ] || parts=(go python javascript c cli exporter promtool)
 for part in "${parts[@]}"; do
   case $part in
-    go | python | javascript | c | cli | exporter | promtool | browser) "setup_$part" ;;
+    go | python | javascript | c | cli | exporter | promtool | browser | websocket) "setup_$part" ;;
     *)
-      say "unknown part '$part' (go, python, javascript, c, cli, exporter, promtool, browser)"
+      say "unknown part '$part'; the top of this script lists them"
       exit 2
       ;;
   esac

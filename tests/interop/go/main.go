@@ -59,6 +59,9 @@ func loginOptions(keys map[string]string) ([]nats.Option, error) {
 	if cert, given := keys["cert"]; given {
 		options = append(options, nats.ClientCert(cert, keys["key"]))
 	}
+	if keys["compress"] == "1" {
+		options = append(options, nats.Compression(true))
+	}
 	if keys["first"] == "1" {
 		options = append(options, nats.TLSHandshakeFirst())
 	}
