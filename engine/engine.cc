@@ -22,6 +22,7 @@ Engine::Engine(const Options& options, std::uint64_t seed, WallTime started, Blo
   observer_ = std::make_unique<Observer>(context_, jetstream_);
   context_.observer = observer_.get();
   sessions_.logins = &logins_;
+  sessions_.mqtt_links = &mqtt_state_;
   delivery_.ask_system = [this](const Service& service, const MessageSource& source,
                                 const PublishCommand& publish) {
     return system_.on_request(service, source, publish);
@@ -51,6 +52,7 @@ Engine::~Engine() {
   context_.output = &last;
   StoreWishes nobody;
   context_.store = &nobody;
+  mqtt_state_.stop();
   jetstream_.stop();
   system_.stop();
   operator_mode_.reset();
@@ -99,6 +101,7 @@ void Engine::begin_linking() {
       operator_mode_->count_interest(*account);
     }
     jetstream_.count_interest(*account);
+    mqtt_state_.count_interest(*account);
   }
 }
 
@@ -171,7 +174,12 @@ void Engine::take_events(std::span<StoreEvent> events) {
   }
 }
 
-void Engine::end_round() { jetstream_.end_round(); }
+void Engine::end_round() {
+  if (mqtt_state_.run(jetstream_.state() == JetStream::State::serving)) {
+    settle();
+  }
+  jetstream_.end_round();
+}
 
 void Engine::end_step() {
   Output& output = *context_.output;
@@ -195,6 +203,10 @@ void Engine::end_step() {
       {context_.timers.next(), jetstream_.wake_at(), departure_.wake_at(), flow_.wake_at(),
        logins_.wake_at(), operator_mode_ != nullptr ? operator_mode_->wake_at() : Instant::never(),
        latency_->wake_at()});
+  output.wake_at = std::min({context_.timers.next(), jetstream_.wake_at(), departure_.wake_at(),
+                             flow_.wake_at(), latency_->wake_at()});
+  output.wake_at =
+      std::min(output.wake_at, std::max(mqtt_state_.wake_at(), context_.now + nanoseconds(1)));
   context_.output = nullptr;
   context_.store = nullptr;
 }

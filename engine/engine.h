@@ -21,6 +21,7 @@
 #include "engine/delivery.h"
 #include "engine/departure.h"
 #include "engine/jetstream/jetstream.h"
+#include "engine/jetstream/mqtt/state_service.h"
 #include "engine/member_links.h"
 #include "engine/memory_guard.h"
 #include "engine/monitor/monitor_desk.h"
@@ -114,6 +115,7 @@ class Engine {
   Connections connections_;
   MemoryGuard memory_guard_{context_, accounts_, connections_};
   JetStream jetstream_{context_, accounts_, delivery_, member_links_};
+  mqtt_state::StateService mqtt_state_{jetstream_.context(), jetstream_.streams()};
   MonitorDesk desk_{context_, accounts_, jetstream_, connections_, peer_table_};
   SystemServices system_{context_, accounts_, delivery_, desk_, connections_};
   Departure departure_{context_,      connections_, peer_table_, leaf_table_,

@@ -56,6 +56,7 @@ void DurableShard::step(const InputBatch& batch, Output& output) {
   engine_->begin_step(batch, output, wishes_);
   if (store_ == nullptr) {
     engine_->take_inputs(batch.inputs);
+    engine_->end_round();
     engine_->end_step();
     engine_->observe(batch, output);
     return;

@@ -33,6 +33,7 @@ class SlimDeque {
   bool empty() const { return first_ == items_.size(); }
   std::size_t size() const { return items_.size() - first_; }
   const T& operator[](std::size_t at) const { return items_[first_ + at]; }
+  T& operator[](std::size_t at) { return items_[first_ + at]; }
   const T& front() const { return items_[first_]; }
   T& front() { return items_[first_]; }
   const T& back() const { return items_.back(); }

@@ -49,6 +49,9 @@ class JetStream {
   std::uint64_t store_outages() const { return store_outages_; }
   const StreamTable& streams() const { return streams_; }
   const JetStreamContext& context() const { return context_; }
+  // For the MQTT state, which lives in streams.
+  StreamTable& streams() { return streams_; }
+  JetStreamContext& context() { return context_; }
   // That came when the step had done enough.
   std::size_t waiting_requests() const { return put_off_.size(); }
   // Null: this node keeps its streams alone.

@@ -4,6 +4,7 @@
 
 #include "engine/base/text_number.h"
 #include "engine/jetstream/host/sourcing/stream_sources.h"
+#include "engine/mqtt_state/session_table.h"
 
 namespace rubus {
 
@@ -40,6 +41,9 @@ void MemoryCensus::count() {
       bytes += consumer->memory_bytes();
     }
     bytes += host->sources() == nullptr ? 0 : host->sources()->memory_bytes();
+    if (const mqtt_state::SessionTable* const sessions = host->state().find_mqtt_sessions()) {
+      bytes += sessions->memory_bytes();
+    }
     total += bytes;
     visited += 4 * (1 + host->consumers().size()) + stream.messages().page_count();
     if (bytes > largest_bytes) {

@@ -7,6 +7,7 @@
 #include "engine/jetstream/api/asset_info.h"
 #include "engine/jetstream/catalogue/catalogue_keeper.h"
 #include "engine/jetstream/catalogue/replicas.h"
+#include "engine/jetstream/mqtt/coordinator/state_log.h"
 #include "engine/monitor/jetstream_stats.h"
 #include "engine/monitor/raftz.h"
 
@@ -187,6 +188,22 @@ std::uint64_t streams_without_majority(const JetStreamContext& context) {
   return count;
 }
 
+void add_mqtt_state(MetricsText& metrics, const StreamHost& host, std::string_view server_id) {
+  const mqtt_state::SessionTable* const sessions = host.state().find_mqtt_sessions();
+  if (sessions == nullptr || !host.leads()) {
+    return;
+  }
+  const std::array<MetricLabel, 2> labels = {
+      {{"account", host.account().name()}, {"server_id", server_id}}};
+  metrics.add("rubus_mqtt_sessions", MetricKind::gauge, "Persistent MQTT sessions.", labels,
+              sessions->persistent_sessions());
+  metrics.add("rubus_mqtt_queued_messages", MetricKind::gauge,
+              "Messages in the queues of persistent MQTT sessions.", labels,
+              sessions->queued_items());
+  metrics.add("rubus_mqtt_retained_messages", MetricKind::gauge, "Retained MQTT messages.", labels,
+              mqtt_state::count_retained(host.stream()));
+}
+
 }  // namespace
 
 JetStreamMetrics::JetStreamMetrics(const MonitorFacts& facts, std::string server_id)
@@ -244,6 +261,7 @@ bool JetStreamMetrics::add_next(MetricsText& metrics) {
     case StreamWalk::Found::stream:
       samples.label_stream(walk_.stream(), context);
       add_stream(samples, walk_.stream());
+      add_mqtt_state(metrics, walk_.stream(), server_id_);
       if (const RaftGroup* const group = walk_.stream().group()) {
         add_raft_group_metrics(metrics, jetstream_, *group, server_id_);
       }

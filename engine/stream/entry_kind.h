@@ -26,6 +26,8 @@ enum class EntryKind : std::uint8_t {
   sequences_skipped = 20,  // the next message gets this sequence
   source_position = 21,    // how far a source was copied
   consumer_restored = 30,  // a consumer begins at the position from a backup
+  // From feature level 3 on.
+  mqtt = 40,  // changes of MQTT sessions
 };
 
 }  // namespace rubus

@@ -27,7 +27,7 @@ rubus_engine_test(engine_prop prop
   client/client_parser_prop.cc
   routing/pattern_set_prop.cc routing/subject_index_prop.cc)
 
-foreach(folder accounts archive jetstream meta monitor mqtt peer raft seam stream system)
+foreach(folder accounts archive jetstream meta monitor mqtt mqtt_state peer raft seam stream system)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt)
     add_subdirectory(${folder})
   endif()

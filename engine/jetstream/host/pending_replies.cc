@@ -13,11 +13,18 @@ void PendingReplies::add(std::string_view reply, std::string_view text) {
     context_.post.send(account_, reply, text);
     return;
   }
+  by_ticket_.hold(request_read_index(), reply, text);
+}
+
+std::uint64_t PendingReplies::request_read_index() {
+  if (log_.group() == nullptr || log_.group()->followers().empty()) {
+    return 0;
+  }
   if (!std::exchange(has_ticket_, true)) {
     scheduler_.request_end_round();
     log_.use_group().read({++last_ticket_});
   }
-  by_ticket_.hold(last_ticket_, reply, text);
+  return last_ticket_;
 }
 
 bool PendingReplies::add_action(std::uint64_t sequence, std::function<void()> action) {
@@ -47,6 +54,7 @@ void PendingReplies::on_commit(std::uint64_t index, std::uint64_t sequence) {
 }
 
 void PendingReplies::on_read_index(ReadTicket ticket, bool is_granted) {
+  granted_ticket_ = is_granted ? ticket.value : granted_ticket_;
   by_ticket_.release(ticket.value, [&](std::string_view reply, std::string_view text) {
     if (is_granted) {
       context_.post.send(account_, reply, text);

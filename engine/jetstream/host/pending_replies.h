@@ -31,6 +31,10 @@ class PendingReplies {
   // Runs `action` when the message is committed. Returns false if too many actions wait.
   bool add_action(std::uint64_t sequence, std::function<void()> action);
 
+  // Leadership is confirmed as of now once granted_read_index() has reached the result.
+  std::uint64_t request_read_index();
+  std::uint64_t granted_read_index() const { return granted_ticket_; }
+
   void on_commit(std::uint64_t index, std::uint64_t sequence);
   void on_read_index(ReadTicket ticket, bool is_granted);
   void end_round() { has_ticket_ = false; }
@@ -46,6 +50,7 @@ class PendingReplies {
   HeldAnswers by_ticket_;
   SortedMap<std::uint64_t, std::vector<std::function<void()>>> actions_;  // by sequence
   std::uint64_t last_ticket_ = 0;
+  std::uint64_t granted_ticket_ = 0;
   bool has_ticket_ = false;  // the replies of one round share a ReadIndex request
 };
 

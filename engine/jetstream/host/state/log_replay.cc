@@ -68,6 +68,9 @@ bool LogReplay::dispatch(const StoredEntry& entry) {
     case EntryKind::consumer_restored:
       return supported_feature_level(context_) >= feature::backups &&
              decode_and_apply<RestoredConsumerEntry>(reader);
+    case EntryKind::mqtt:
+      return supported_feature_level(context_) >= feature::mqtt_sessions &&
+             decode_and_apply<MqttEntry>(reader);
     case EntryKind::consumer_deleted:
       return decode_and_apply<ConsumerDeletedEntry>(reader);
     case EntryKind::clock_set_back:

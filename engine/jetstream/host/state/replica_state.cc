@@ -3,6 +3,8 @@
 #include <memory>
 #include <utility>
 
+#include "engine/mqtt_state/session_table.h"
+
 namespace rubus {
 
 ReplicaState::ReplicaState(JetStreamContext& context, AccountStreams& account, StreamHost& host,
@@ -14,6 +16,15 @@ ReplicaState::ReplicaState(JetStreamContext& context, AccountStreams& account, S
       usage_(context, account, stream_,
              is_replicated_ ? is_replicated_memory_log(log.id())
                             : stream_.config().storage == StorageKind::memory) {}
+
+ReplicaState::~ReplicaState() = default;
+
+mqtt_state::SessionTable& ReplicaState::mqtt_sessions() {
+  if (mqtt_sessions_ == nullptr) {
+    mqtt_sessions_ = std::make_unique<mqtt_state::SessionTable>(step_.table_seed);
+  }
+  return *mqtt_sessions_;
+}
 
 bool ReplicaState::is_outstanding(const Consumer& consumer, std::uint64_t sequence) const {
   const MessageTable& messages = stream_.messages();
@@ -155,6 +166,16 @@ bool ReplicaState::execute(const ConsumerDeletedEntry& entry) {
 bool ReplicaState::execute(const MemoryConsumersLostEntry& /*entry*/) {
   for (const ConsumerHost* const consumer : consumers_.in_memory()) {
     consumers_.remove(*consumer);
+  }
+  return true;
+}
+
+bool ReplicaState::execute(const MqttEntry& entry) {
+  if (!entry.is_in_table && !mqtt_sessions().replay(entry.changes)) {
+    return false;
+  }
+  for (const std::uint64_t sequence : mqtt_sessions().take_unreferenced()) {
+    stream_.remove(sequence);
   }
   return true;
 }

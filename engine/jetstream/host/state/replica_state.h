@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <vector>
 
 #include "engine/jetstream/host/state/consumer_set.h"
@@ -16,6 +17,10 @@
 #include "engine/jetstream/host/stream_log.h"
 
 namespace rubus {
+
+namespace mqtt_state {
+class SessionTable;
+}
 
 struct ReleasedPayloads {
   struct Range {
@@ -31,6 +36,7 @@ class ReplicaState {
   // `host` is passed on to the consumers.
   ReplicaState(JetStreamContext& context, AccountStreams& account, StreamHost& host,
                StreamConfig config, WallTime created, const StreamLog& log);
+  ~ReplicaState();
 
   // Returns false if the entry cannot follow the current state.
   template <class Entry>
@@ -49,6 +55,9 @@ class ReplicaState {
   UsageCharge& usage() { return usage_; }
   const SourcePositions& source_positions() const { return source_positions_; }
   SourcePositions& source_positions() { return source_positions_; }
+  // Null unless the stream holds the MQTT state of its account.
+  const mqtt_state::SessionTable* find_mqtt_sessions() const { return mqtt_sessions_.get(); }
+  mqtt_state::SessionTable& mqtt_sessions();
   ReleasedPayloads& released() { return released_; }
   const PayloadPin& pin() const { return pin_; }
   void pin_messages() { pin_.begin(stream_.messages().first(), stream_.messages().end()); }
@@ -88,6 +97,7 @@ class ReplicaState {
   bool execute(const RestoredConsumerEntry& entry);
   bool execute(const ConsumerDeletedEntry& entry);
   bool execute(const MemoryConsumersLostEntry& entry);
+  bool execute(const MqttEntry& entry);
   bool execute(const DeliveryStep& step);
   bool execute(const AckStep& step);
   bool execute(const EventStep& step);
@@ -107,6 +117,7 @@ class ReplicaState {
   ReleasedPayloads released_;
   SourcePositions source_positions_;
   PayloadPin pin_;
+  std::unique_ptr<mqtt_state::SessionTable> mqtt_sessions_;
   std::vector<std::uint64_t> finished_;
 };
 

@@ -6,6 +6,7 @@
 
 #include "engine/base/ensure.h"
 #include "engine/jetstream/catalogue/feature_gate.h"
+#include "engine/mqtt_state/session_table.h"
 
 namespace rubus {
 
@@ -26,6 +27,7 @@ constexpr std::uint64_t first_ids_key = std::uint64_t{0xFF} << 56U;
 // The removed messages whose payloads a backup still pinned. A restart frees them.
 constexpr std::uint64_t withheld_key = std::uint64_t{0xFD} << 56U;
 constexpr std::uint64_t source_positions_key = withheld_key + 1;
+constexpr std::uint64_t mqtt_sessions_key = withheld_key + 16;
 
 std::string encode_withheld(const SequenceSet& withheld) {
   std::string bytes;
@@ -116,6 +118,9 @@ void StreamCheckpoints::save() {
   if (!state_.source_positions().empty()) {
     checkpoint.parts.push_back({source_positions_key, state_.source_positions().encode()});
   }
+  if (const mqtt_state::SessionTable* const sessions = state_.find_mqtt_sessions()) {
+    checkpoint.parts.push_back({mqtt_sessions_key, sessions->snapshot()});
+  }
   checkpoint.parts.push_back({root_key, encode_root()});
   bytes_ = 0;
   for (const CheckpointPart& part : checkpoint.parts) {
@@ -146,6 +151,12 @@ bool StreamCheckpoints::restore(std::uint64_t index, std::vector<CheckpointPart>
   for (std::size_t at = 1; at < parts.size(); ++at) {
     if (parts[at].key == source_positions_key) {
       if (!state_.source_positions().decode(parts[at].bytes)) {
+        return false;
+      }
+      continue;
+    }
+    if (parts[at].key == mqtt_sessions_key) {
+      if (!state_.mqtt_sessions().replay(parts[at].bytes)) {
         return false;
       }
       continue;

@@ -140,6 +140,19 @@ struct RestoredConsumerEntry {
   bool read(PackReader& reader);
 };
 
+// Encoded as in engine/mqtt_state/session_changes.h.
+struct MqttEntry {
+  static constexpr EntryKind kind = EntryKind::mqtt;
+  std::string_view changes;
+  bool is_in_table = false;  // the leader applies each change as it makes it
+
+  void write(PackWriter& writer) const { writer.text(changes); }
+  bool read(PackReader& reader) {
+    changes = reader.text();
+    return true;
+  }
+};
+
 // The steps of a progress entry, encoded by ProgressLog.
 struct DeliveryStep {
   Consumer& consumer;

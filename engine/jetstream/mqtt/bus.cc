@@ -1,0 +1,82 @@
+#include "engine/jetstream/mqtt/bus.h"
+
+#include "engine/base/text_number.h"
+#include "engine/mqtt_state/live_copy.h"
+
+namespace rubus::mqtt_state {
+
+namespace {
+
+Account& system_account(JetStreamContext& context) {
+  const std::string_view name = context.step.options->system_account;
+  return context.accounts.make(name.empty() ? "$SYS" : name);
+}
+
+}  // namespace
+
+Bus::Bus(JetStreamContext& context)
+    : context_(context),
+      account_(system_account(context)),
+      prefix_("$MQTT." + number_text(cluster_scope(context.step)) + "."),
+      inbox_(account_, [this](const PublishCommand& publish) { return keep(publish); }) {}
+
+Bus::~Bus() {
+  for (const auto& [address, subscription] : subscriptions_) {
+    account_.remove(subscription);
+    Subscription::destroy(subscription);
+  }
+}
+
+std::string Bus::coordinator_address(std::string_view account) const {
+  return prefix_ + "C." + number_text(hash_of(account));
+}
+
+std::string Bus::gateway_address(GatewayId gateway) const {
+  return prefix_ + "G." + number_text(gateway);
+}
+
+void Bus::listen(const std::string& address) {
+  if (Subscription*& subscription = subscriptions_[address]; subscription == nullptr) {
+    subscription = Subscription::create_for_service(&inbox_, address);
+    account_.insert(subscription);
+  }
+}
+
+void Bus::stop_listening(const std::string& address) {
+  if (const auto found = subscriptions_.find(address); found != subscriptions_.end()) {
+    account_.remove(found->second);
+    Subscription::destroy(found->second);
+    subscriptions_.erase(found);
+  }
+}
+
+void Bus::count_interest(const Account& account) const {
+  if (&account == &account_) {
+    for (const auto& [address, subscription] : subscriptions_) {
+      account_.count_interest(*subscription);
+    }
+  }
+}
+
+bool Bus::send(std::string_view address, const Envelope& envelope) {
+  return context_.post.send(account_, address, encode(envelope));
+}
+
+bool Bus::keep(const PublishCommand& publish) {
+  if (received_bytes_ <= context_.step.memory.share(8, std::uint64_t{64} << 20U)) {
+    received_.push_back(Slice::copy_of(
+        context_.step.pool,
+        publish.body.substr(publish.header_size, publish.total_size - publish.header_size)));
+    received_bytes_ += received_.back().size();
+  }
+  return true;
+}
+
+Slice Bus::take() {
+  Slice first = std::move(received_.front());
+  received_.pop_front();
+  received_bytes_ -= first.size();
+  return first;
+}
+
+}  // namespace rubus::mqtt_state

@@ -1,0 +1,181 @@
+#include "engine/jetstream/mqtt/coordinator/batch_executor.h"
+
+#include "engine/mqtt_state/live_copy.h"
+
+namespace rubus::mqtt_state {
+
+void BatchExecutor::run() {
+  const Slice bytes = channel_.take_batch();
+  Decoder commands(bytes.view());
+  const auto record = log_.table.gateways().find(channel_.gateway());
+  if (record != log_.table.gateways().end() && channel_.batch() <= record->second.batch) {
+    if (channel_.batch() == record->second.batch) {
+      repeat_outcomes(commands, record->second.verdicts);
+    }
+    return;
+  }
+  BatchApplied applied{channel_.gateway(), channel_.batch(), {}};
+  bool reads_state = false;
+  for (Command command; commands.next(command);) {
+    applied.verdicts.push_back(execute(command));
+    report(command, applied.verdicts.back());
+    reads_state = reads_state || !(std::holds_alternative<Acknowledge>(command.action) ||
+                                   std::holds_alternative<Resume>(command.action));
+    if (log_.context.work > JetStreamContext::work_max) {
+      break;
+    }
+  }
+  channel_.emit(0, BatchEnded());
+  // Any other batch has at most finished queue items, which is safe to repeat.
+  if (log_.has_urgent_changes()) {
+    log_.apply(std::move(applied));
+  } else if (reads_state) {
+    log_.confirm_leadership();
+  }
+  log_.end_entry();
+}
+
+void BatchExecutor::repeat_outcomes(Decoder& commands, const std::vector<Verdict>& verdicts) {
+  Command command;
+  for (std::size_t at = 0; at < verdicts.size() && commands.next(command); ++at) {
+    report(command, verdicts[at]);
+  }
+  channel_.emit(0, BatchEnded());
+}
+
+void BatchExecutor::report(const Command& command, Verdict verdict) {
+  Outcome outcome;
+  outcome.verdict = verdict;
+  if (const auto* const publish = std::get_if<Publish>(&command.action);
+      publish != nullptr && publish->message.qos > 0) {
+    outcome.stream = router_.find_stream(publish->message.subject);
+    outcome.metadata_index = router_.metadata_index();
+    outcome.token = publish->token;
+    if (verdict == Verdict::duplicate) {
+      // The first attempt may not have reached the stream, which recognizes it by its token.
+      const Session* const session = log_.table.find(channel_.gateway(), command.connection);
+      if (session != nullptr && session->incoming.contains(publish->packet_id)) {
+        outcome.token = session->incoming.find(publish->packet_id)->second;
+      } else {
+        outcome.stream = {};
+      }
+    }
+  } else if (std::holds_alternative<Connect>(command.action)) {
+    if (const Session* const session = log_.table.find(channel_.gateway(), command.connection)) {
+      outcome.is_persistent = session->is_persistent;
+      for (const auto& [filter, entry] : session->subscriptions) {
+        outcome.subscriptions.push_back(entry->subscription);
+        log_.context.work += 10 + filter.size() / 4;
+      }
+    } else if (verdict == Verdict::done || verdict == Verdict::session_present) {
+      outcome.verdict = Verdict::superseded;
+    }
+  }
+  channel_.emit(command.connection, std::move(outcome));
+}
+
+Verdict BatchExecutor::execute(const Command& command) {
+  Session* const session = log_.table.find(channel_.gateway(), command.connection);
+  if (session != nullptr) {
+    return std::visit([&](const auto& action) { return on(*session, action); }, command.action);
+  }
+  const auto* const connect = std::get_if<Connect>(&command.action);
+  return connect == nullptr ? Verdict::superseded
+                            : lifecycle_.connect(channel_.gateway(), command.connection, *connect);
+}
+
+Verdict BatchExecutor::on(Session& session, const Disconnect& request) {
+  lifecycle_.disconnect(session, request);
+  return Verdict::done;
+}
+
+Verdict BatchExecutor::on(Session& session, const Publish& request) {
+  if (!is_well_formed(request.message)) {
+    return Verdict::invalid;
+  }
+  const bool is_recorded = request.message.qos == 2 && session.is_persistent;
+  if (is_recorded && session.incoming.contains(request.packet_id)) {
+    return Verdict::duplicate;
+  }
+  if (is_recorded && !log_.context.step.memory.admits_client_state(0)) {
+    return Verdict::no_memory;
+  }
+  const Verdict verdict = router_.route(request.message, session);
+  if (is_recorded && (verdict == Verdict::done || is_routed(verdict))) {
+    log_.change(session, IncomingRecorded{request.packet_id, request.token});
+  }
+  return verdict;
+}
+
+Verdict BatchExecutor::on(Session& session, const Release& request) {
+  if (!session.incoming.contains(request.packet_id)) {
+    return Verdict::unknown_packet_id;
+  }
+  log_.change(session, request);
+  return Verdict::done;
+}
+
+Verdict BatchExecutor::on(Session& session, const Subscribe& request) {
+  if (!is_valid_subject(request.subscription.subject)) {
+    return Verdict::invalid;
+  }
+  if (!session.is_persistent && !request.subscription.is_shared) {
+    return Verdict::done;
+  }
+  const auto old = session.subscriptions.find(request.subscription.filter);
+  if (old == session.subscriptions.end()) {
+    if (!log_.context.step.memory.admits_stream_state(0)) {
+      ++log_.context.step.counters.memory_refusals;
+      return Verdict::no_memory;
+    }
+  } else if (fields_of(old->second->subscription) == fields_of(request.subscription)) {
+    return Verdict::done;
+  }
+  log_.change(session, request);
+  return Verdict::done;
+}
+
+Verdict BatchExecutor::on(Session& session, const Unsubscribe& request) {
+  if (Feed* const feed = feeds_.find(session)) {
+    feed->cancel_fetches(request.filter);
+  }
+  if (session.subscriptions.contains(request.filter)) {
+    log_.change(session, request);
+  }
+  return Verdict::done;
+}
+
+Verdict BatchExecutor::on(Session& session, const Acknowledge& request) {
+  if (session.find_item(request.position) == nullptr) {
+    if (!request.is_final) {  // the message was purged, but the client still holds its packet id
+      channel_.emit(session.connection, SendPubrel{request.position});
+    }
+    return Verdict::done;
+  }
+  // Losing a final acknowledgement only repeats a QoS 1 message or a PUBREL.
+  log_.change(session, request, request.is_final ? Urgency::lazy : Urgency::urgent);
+  session.progress_at = log_.context.step.now;
+  if (Feed* const feed = feeds_.find(session)) {
+    feed->on_acknowledged(request);
+    feeds_.wake(session);
+  }
+  return Verdict::done;
+}
+
+Verdict BatchExecutor::on(Session& session, const Resume& request) {
+  feeds_.open(channel_, session).resume(request.window);
+  feeds_.wake(session);
+  return Verdict::done;
+}
+
+// Without a feed the command is from before this channel, and the gateway repeats it.
+Verdict BatchExecutor::on(Session& session, const FetchRetained& request) {
+  Feed* const feed = feeds_.find(session);
+  if (feed != nullptr && is_valid_subject(request.subscription.subject)) {
+    feed->fetch(request);
+    feeds_.wake(session);
+  }
+  return Verdict::done;
+}
+
+}  // namespace rubus::mqtt_state

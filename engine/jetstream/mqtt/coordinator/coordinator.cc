@@ -1,0 +1,149 @@
+#include "engine/jetstream/mqtt/coordinator/coordinator.h"
+
+#include <algorithm>
+
+#include "engine/jetstream/host/publish_admission.h"
+#include "engine/jetstream/mqtt/coordinator/batch_executor.h"
+
+namespace rubus::mqtt_state {
+
+namespace {
+
+std::uint64_t term_of(const StreamHost& host) {
+  return host.group() == nullptr ? 0 : host.group()->term();
+}
+
+}  // namespace
+
+Coordinator::Coordinator(JetStreamContext& context, Bus& bus, RandomStream& random,
+                         StreamHost& host)
+    : bus_(bus),
+      random_(random),
+      address_(bus.coordinator_address(host.account().name())),
+      host_number_(host.number()),
+      term_(term_of(host)),
+      log_(context, host) {
+  log_.remove_unreferenced();
+  bus_.listen(address_);
+  for (const auto& [gateway, record] : log_.table.gateways()) {
+    silent_seconds_[gateway] = 0;
+    bus_.send(bus_.gateway_address(gateway), {host.account().name(), Frame()});
+  }
+}
+
+bool Coordinator::leads(const StreamHost* host) const {
+  return host != nullptr && host->number() == host_number_ && host->leads() &&
+         term_of(*host) == term_;
+}
+
+void Coordinator::on_request(const Request& request) {
+  const Channel* const known = find_channel(channels_, request.gateway);
+  if (request.gateway == 0 || (known != nullptr && request.channel < known->number())) {
+    return;
+  }
+  if (known == nullptr || request.channel > known->number()) {
+    close_channel(request.gateway);
+    channels_[request.gateway] =
+        std::make_unique<Channel>(log_, bus_, request, random_.next() | 1U);
+  }
+  silent_seconds_[request.gateway] = 0;
+  channels_[request.gateway]->on_request(request);
+}
+
+void Coordinator::run() {
+  if (!log_.host.serves()) {
+    return;  // it drains for a checkpoint
+  }
+  if (log_.host.admission().has_capacity()) {
+    // Deliveries first, or busy publishers could use up every step.
+    feeds_.run(channels_);
+    watch_gateways();
+    lifecycle_.expire();
+    log_.end_entry();
+    execute_batches();
+    feeds_.run(channels_);
+    log_.end_entry();
+    log_.forget_recent();
+  }
+  lifecycle_.publish_wills();  // before the CONNACK of a successor
+  for (const auto& [gateway, channel] : channels_) {
+    channel->seal();
+    channel->send_committed();
+  }
+  log_.end_entry();
+}
+
+void Coordinator::execute_batches() {
+  auto at = channels_.upper_bound(last_served_);
+  for (std::size_t left = channels_.size(); left > 0; --left, ++at) {
+    at = at == channels_.end() ? channels_.begin() : at;
+    if (at->second->has_batch()) {
+      last_served_ = at->first;
+      BatchExecutor(log_, feeds_, router_, lifecycle_, *at->second).run();
+      if (!log_.host.admission().has_capacity()) {
+        return;
+      }
+    }
+  }
+}
+
+void Coordinator::watch_gateways() {
+  const Instant now = log_.context.step.now;
+  if (now < tick_at_) {
+    return;
+  }
+  tick_at_ = now + seconds(1);
+  for (auto at = silent_seconds_.begin(); at != silent_seconds_.end();) {
+    const bool is_removed = ++at->second > gateway_timeout_seconds && remove_gateway(at->first);
+    at = is_removed ? silent_seconds_.erase(at) : std::next(at);
+  }
+}
+
+// False if connections remain for the next tick.
+bool Coordinator::remove_gateway(GatewayId gateway) {
+  close_channel(gateway);
+  const auto record = log_.table.gateways().find(gateway);
+  if (record == log_.table.gateways().end()) {
+    return true;
+  }
+  const SortedMap<ConnectionNumber, Session*>& connections = record->second.connections;
+  while (!connections.empty()) {
+    if (log_.context.work > JetStreamContext::work_max) {
+      return false;
+    }
+    lifecycle_.disconnect(*connections.begin()->second, {true, std::nullopt});
+  }
+  log_.apply(GatewayRemoved{gateway});
+  return true;
+}
+
+void Coordinator::close_channel(GatewayId gateway) {
+  if (const Channel* const channel = find_channel(channels_, gateway)) {
+    feeds_.close_all(*channel);
+    channels_.erase(gateway);
+  }
+}
+
+Instant Coordinator::wake_at() const {
+  const Instant now = log_.context.step.now;
+  const Instant later = now + milliseconds(20);  // a commit usually causes a step before then
+  if (!log_.host.serves()) {
+    return later;
+  }
+  Instant first = std::min({feeds_.wake_at(), lifecycle_.wake_at(),
+                            silent_seconds_.empty() ? Instant::never() : tick_at_});
+  for (const auto& [gateway, channel] : channels_) {
+    if (channel->may_send()) {
+      return now;
+    }
+    if (channel->has_batch() || channel->has_unsealed() ||
+        (!channel->ready.empty() && !channel->is_full())) {
+      first = now;
+    }
+  }
+  const bool is_congested =
+      log_.context.work <= JetStreamContext::work_max && !log_.host.admission().has_capacity();
+  return is_congested ? std::max(first, later) : first;
+}
+
+}  // namespace rubus::mqtt_state

@@ -1,0 +1,45 @@
+// Coordinator: serves the gateways of one account while this server leads its state stream.
+// It lives for one term of one StreamHost, and its destructor does not use that host.
+#pragma once
+
+#include "engine/jetstream/mqtt/coordinator/lifecycle.h"
+
+namespace rubus::mqtt_state {
+
+class Coordinator {
+ public:
+  // The host must be serving.
+  Coordinator(JetStreamContext& context, Bus& bus, RandomStream& random, StreamHost& host);
+  ~Coordinator() { bus_.stop_listening(address_); }
+  Coordinator(const Coordinator&) = delete;
+  Coordinator& operator=(const Coordinator&) = delete;
+
+  // The other methods may be called only while this is true of the account's state stream.
+  bool leads(const StreamHost* host) const;
+  void on_request(const Request& request);
+  void run();
+  Instant wake_at() const;
+
+ private:
+  void execute_batches();
+  void watch_gateways();
+  bool remove_gateway(GatewayId gateway);
+  void close_channel(GatewayId gateway);
+
+  Bus& bus_;
+  RandomStream& random_;
+  const std::string address_;
+  const std::uint32_t host_number_;
+  const std::uint64_t term_;
+  StateLog log_;
+  Channels channels_;
+  Feeds feeds_{log_};
+  Router router_{log_, feeds_, channels_};
+  Lifecycle lifecycle_{log_, feeds_, router_, channels_};
+  // Counted in ticks, so that a pause of this server does not make the others look dead.
+  SortedMap<GatewayId, std::int64_t> silent_seconds_;
+  Instant tick_at_;
+  GatewayId last_served_ = 0;
+};
+
+}  // namespace rubus::mqtt_state

@@ -1,0 +1,334 @@
+#include "engine/jetstream/mqtt/coordinator/feed.h"
+
+#include <algorithm>
+
+namespace rubus::mqtt_state {
+
+namespace {
+
+constexpr std::uint64_t credit_bytes = std::uint64_t{256} << 10U;
+constexpr std::size_t loaders_max = 16;
+// Retained messages enter the queue of a persistent session only while it is shorter than this.
+constexpr std::int64_t retained_queue_max = 1024;
+
+}  // namespace
+
+void Feed::resume(std::uint16_t window) {
+  window_ = window;
+  credit_ = credit_bytes;
+}
+
+void Feed::fetch(const FetchRetained& request) {
+  if (request.number > last_fetch_) {
+    last_fetch_ = request.number;
+    const bool is_subscribed =
+        !session_.is_persistent || session_.subscriptions.contains(request.subscription.filter);
+    fetches_.push_back({request, is_subscribed ? log_.host.stream().messages().end() : 0});
+    memory_.add(request.memory_bytes());
+  }
+}
+
+void Feed::cancel_fetches(std::string_view filter) {
+  for (std::size_t at = 0; at < fetches_.size(); ++at) {
+    if (fetches_[at].request.subscription.filter == filter) {
+      fetches_[at].end = 0;
+      if (at == 0) {
+        search_.reset();
+      }
+    }
+  }
+}
+
+void Feed::on_acknowledged(const Acknowledge& ack) {
+  if (ack.position >= next_) {
+    return;
+  }
+  if (ack.is_final) {
+    ensure(in_flight_ > 0, "an item that was sent is in flight");
+    --in_flight_;
+  } else {
+    channel_.emit(session_.connection, SendPubrel{ack.position});
+  }
+}
+
+Feed::Pumped Feed::pump(const RecordLoader* loader) {
+  if (!send_items(loader)) {
+    return Pumped::needs_load;
+  }
+  if (!may_send_retained()) {
+    return Pumped::idle;
+  }
+  search();
+  const bool is_loaded = send_found(loader);
+  return send_items(loader) && is_loaded ? Pumped::has_more : Pumped::needs_load;
+}
+
+std::vector<std::uint64_t> Feed::wanted() const {
+  const MessageTable& messages = log_.host.stream().messages();
+  std::vector<std::uint64_t> sequences;
+  std::uint64_t bytes = 0;
+  const auto add = [&](std::uint64_t sequence) {
+    if (bytes < RecordLoader::bytes_max && messages.has(sequence) &&
+        (sequences.empty() || (sequence > sequences.back() && sequence <= log_.host.committed()))) {
+      sequences.push_back(sequence);
+      bytes += messages.at(sequence).size;
+    }
+  };
+  if (may_send_item()) {
+    const std::uint64_t end =
+        next_ + std::min<std::uint64_t>(window_ - in_flight_, RecordLoader::messages_max);
+    for (std::uint64_t at = next_; at < end; ++at) {
+      if (const QueueItem* const item = session_.find_item(at)) {
+        add(item->sequence);
+      }
+    }
+  } else if (search_ != nullptr) {
+    std::for_each(search_->found.begin(), search_->found.end(), add);
+  }
+  return sequences;
+}
+
+Feed::Lookup Feed::look_up(std::uint64_t sequence, const RecordLoader* loader,
+                           StateMessage& message) const {
+  if (!log_.host.stream().messages().has(sequence)) {
+    return Lookup::gone;
+  }
+  const StoredRecord* record = log_.find_recent(sequence);
+  record = record == nullptr && loader != nullptr ? loader->find(sequence) : record;
+  if (record == nullptr) {
+    return Lookup::not_loaded;
+  }
+  if (!decode(record->bytes.view(), message)) {
+    return Lookup::gone;
+  }
+  if (!message.expiry.has_value()) {
+    return Lookup::found;
+  }
+  const std::int64_t lifetime = *message.expiry;
+  const Duration age = std::max(log_.context.step.wall - record->time, Duration());
+  message.expiry = static_cast<std::uint32_t>(
+      lifetime - std::min(lifetime, age.nanoseconds / seconds(1).nanoseconds));
+  return age > seconds(lifetime) ? Lookup::expired : Lookup::found;
+}
+
+bool Feed::may_send_item() const {
+  return credit_ > 0 && in_flight_ < window_ &&
+         next_ < std::min(session_.end_position(), session_.first_position + packet_ids);
+}
+
+bool Feed::send_items(const RecordLoader* loader) {
+  for (; may_send_item(); ++next_) {
+    const QueueItem* const item = session_.find_item(next_);
+    if (item == nullptr) {
+      continue;
+    }
+    if (item->stage == Stage::received) {
+      ++in_flight_;
+      channel_.emit(session_.connection, SendPubrel{next_});
+      continue;
+    }
+    Deliver delivery{{}, {}, next_, next_ < session_.sent};
+    const Lookup lookup = look_up(item->sequence, loader, delivery.message);
+    if (lookup == Lookup::not_loaded) {
+      return false;
+    }
+    if (lookup == Lookup::gone || (lookup == Lookup::expired && !delivery.is_duplicate)) {
+      log_.change(session_, Acknowledge{next_, true});
+      continue;
+    }
+    delivery.message.qos = item->qos;
+    delivery.message.retain = item->retain;
+    if (const auto more = session_.more_identifiers.find(next_);
+        more != session_.more_identifiers.end()) {
+      delivery.identifiers = more->second;
+    }
+    if (item->identifier != 0) {
+      delivery.identifiers.insert(delivery.identifiers.begin(), item->identifier);
+    }
+    ++in_flight_;
+    session_.sent = std::max(session_.sent, next_ + 1);
+    deliver(std::move(delivery));
+  }
+  return true;
+}
+
+bool Feed::may_send_retained() const {
+  const MqttOptions& options = log_.context.step.options->mqtt;
+  return credit_ > 0 && !fetches_.empty() &&
+         std::cmp_less_equal(session_.queue.size(),
+                             std::min(retained_queue_max, options.max_queued_messages / 4)) &&
+         std::cmp_less_equal(session_.queued_bytes, options.max_queued_bytes / 4);
+}
+
+void Feed::search() {
+  const Fetch& current = fetches_.front();
+  if (search_ == nullptr) {
+    search_ = std::make_unique<Search>(
+        Search{{log_.host.stream().messages(),
+                patterns_of(retained_subject(current.request.subscription.subject))},
+               {},
+               current.request.from,
+               {}});
+  }
+  log_.context.work += 100;
+  while (search_->next < current.end && search_->found.size() < RecordLoader::messages_max) {
+    const std::optional<std::uint64_t> match = search_->cursor.next(search_->filter, search_->next);
+    if (!match.has_value()) {
+      log_.context.work += 20'000;
+      return;
+    }
+    search_->next = *match + 1;
+    if (*match < current.end) {
+      search_->found.push_back(*match);
+    }
+  }
+}
+
+bool Feed::send_found(const RecordLoader* loader) {
+  const Fetch& current = fetches_.front();
+  SlimDeque<std::uint64_t>& found = search_->found;
+  Lookup lookup = Lookup::found;
+  std::uint64_t last = 0;
+  for (; !found.empty() && may_send_retained(); found.pop_front()) {
+    StateMessage message;
+    lookup = look_up(found.front(), loader, message);
+    if (lookup == Lookup::not_loaded) {
+      break;
+    }
+    if (lookup == Lookup::found) {
+      send_retained(message, current.request.subscription);
+    }
+    last = found.front();
+  }
+  if (found.empty() && search_->next >= current.end) {
+    channel_.emit(session_.connection, FetchProgress{current.request.number, std::nullopt});
+    memory_.set(memory_.bytes() - current.request.memory_bytes());
+    fetches_.pop_front();
+    search_.reset();
+  } else if (last != 0) {
+    channel_.emit(session_.connection, FetchProgress{current.request.number, last + 1});
+  }
+  return lookup != Lookup::not_loaded;
+}
+
+void Feed::send_retained(StateMessage message, const StateSubscription& subscription) {
+  message.qos = std::min(message.qos, subscription.qos);
+  if (session_.is_persistent && message.qos > 0) {
+    // The session gets a copy, because the original may be replaced while it is in flight.
+    if (log_.check_capacity(message) == Verdict::done) {
+      QueueItem item = log_.store_queued(message);
+      item.identifier = subscription.identifier;
+      item.qos = message.qos;
+      item.retain = true;
+      log_.change(session_, Enqueued{item, {}});
+      return;
+    }
+    message.qos = 0;
+  }
+  Deliver delivery{message, {}, std::nullopt, false};
+  if (subscription.identifier != 0) {
+    delivery.identifiers.push_back(subscription.identifier);
+  }
+  deliver(std::move(delivery));
+}
+
+void Feed::deliver(Deliver delivery) {
+  const StateMessage& message = delivery.message;
+  credit_ -= std::min<std::uint64_t>(
+      credit_, message.subject.size() + message.headers.size() + message.payload.size());
+  log_.context.work += 10;
+  channel_.emit(session_.connection, std::move(delivery));
+  if (credit_ == 0) {
+    channel_.emit(session_.connection, Paused());
+  }
+}
+
+// ---- Feeds --------------------------------------------------------------------------------------
+
+Feed* Feeds::find(const Session& session) const {
+  const auto found = feeds_.find(session.number);
+  return found == feeds_.end() ? nullptr : found->second.get();
+}
+
+Feed& Feeds::open(Channel& channel, Session& session) {
+  std::unique_ptr<Feed>& feed = feeds_[session.number];
+  if (feed == nullptr) {
+    feed = std::make_unique<Feed>(log_, channel, session);
+  }
+  return *feed;
+}
+
+void Feeds::close(const Session& session) {
+  feeds_.erase(session.number);
+  loaders_.erase(session.number);
+}
+
+void Feeds::close_all(const Channel& channel) {
+  erase_if(feeds_, [&channel](const auto& each) { return &each.second->channel() == &channel; });
+}
+
+void Feeds::wake(const Session& session) {
+  Feed* const feed = find(session);
+  if (feed != nullptr && !std::exchange(feed->is_scheduled, true)) {
+    feed->channel().ready.push_back(session.number);
+  }
+}
+
+void Feeds::run(const Channels& channels) {
+  for (auto at = loaders_.begin(); at != loaders_.end();) {
+    if (at->second->poll()) {
+      pump(at->first, at->second.get());
+      at = loaders_.erase(at);
+    } else {
+      ++at;
+    }
+  }
+  for (const auto& [gateway, channel] : channels) {
+    while (!channel->ready.empty() && !channel->is_full() &&
+           log_.context.work <= JetStreamContext::work_max) {
+      const SessionNumber session = channel->ready.front();
+      channel->ready.pop_front();
+      pump(session, nullptr);
+    }
+  }
+  for (; !awaiting_loader_.empty() && loaders_.size() < loaders_max; awaiting_loader_.pop_front()) {
+    const auto feed = feeds_.find(awaiting_loader_.front());
+    if (feed == feeds_.end()) {
+      continue;
+    }
+    if (Channel& channel = feed->second->channel(); channel.is_full()) {
+      channel.ready.push_back(feed->first);
+    } else {
+      loaders_[feed->first] = std::make_unique<RecordLoader>(log_, feed->second->wanted());
+    }
+  }
+}
+
+void Feeds::pump(SessionNumber session, const RecordLoader* loader) {
+  const auto found = feeds_.find(session);
+  if (found == feeds_.end()) {
+    return;
+  }
+  Feed& feed = *found->second;
+  switch (feed.pump(loader)) {
+    case Feed::Pumped::idle:
+      feed.is_scheduled = false;
+      break;
+    case Feed::Pumped::has_more:
+      feed.channel().ready.push_back(session);
+      break;
+    case Feed::Pumped::needs_load:
+      awaiting_loader_.push_back(session);
+      break;
+  }
+}
+
+Instant Feeds::wake_at() const {
+  Instant first = Instant::never();
+  for (const auto& [session, loader] : loaders_) {
+    first = std::min(first, loader->wake_at());
+  }
+  return first;
+}
+
+}  // namespace rubus::mqtt_state

@@ -1,0 +1,92 @@
+// Feed: delivers the queue of a session, and retained messages, to its connection. Not replicated:
+// a new feed starts again at the oldest unfinished item, and the gateway drops what it already has.
+#pragma once
+
+#include "engine/jetstream/mqtt/coordinator/channel.h"
+#include "engine/jetstream/mqtt/coordinator/record_loader.h"
+#include "engine/stream/subject_filter.h"
+
+namespace rubus::mqtt_state {
+
+class Feed {
+ public:
+  enum class Pumped : std::uint8_t { idle, has_more, needs_load };
+
+  Feed(StateLog& log, Channel& channel, Session& session)
+      : log_(log), channel_(channel), session_(session), next_(session.first_position) {}
+
+  Channel& channel() const { return channel_; }
+  void resume(std::uint16_t window);
+  void fetch(const FetchRetained& request);
+  void cancel_fetches(std::string_view filter);
+  // The item was unfinished before.
+  void on_acknowledged(const Acknowledge& ack);
+
+  // `loader` is null, or has finished.
+  Pumped pump(const RecordLoader* loader);
+  // What to load after Pumped::needs_load.
+  std::vector<std::uint64_t> wanted() const;
+
+  bool is_scheduled = false;
+
+ private:
+  struct Fetch {
+    FetchRetained request;
+    std::uint64_t end = 0;  // later messages reach the subscription as ordinary ones
+  };
+  // The search of the first fetch.
+  struct Search {
+    MessageFilter filter;
+    MatchCursor cursor;
+    std::uint64_t next = 0;
+    SlimDeque<std::uint64_t> found;
+  };
+  enum class Lookup : std::uint8_t { found, expired, gone, not_loaded };
+
+  Lookup look_up(std::uint64_t sequence, const RecordLoader* loader, StateMessage& message) const;
+  bool may_send_item() const;
+  // Both return false if they need a load.
+  bool send_items(const RecordLoader* loader);
+  bool send_found(const RecordLoader* loader);
+  bool may_send_retained() const;
+  void search();
+  void send_retained(StateMessage message, const StateSubscription& subscription);
+  void deliver(Deliver delivery);
+
+  StateLog& log_;
+  Channel& channel_;
+  Session& session_;
+  std::uint64_t next_;           // position
+  std::uint32_t in_flight_ = 0;  // unfinished items below next_
+  std::uint16_t window_ = 0;
+  std::uint64_t credit_ = 0;  // bytes until Paused
+  std::uint64_t last_fetch_ = 0;
+  SlimDeque<Fetch> fetches_;
+  std::unique_ptr<Search> search_;
+  MemoryCharge memory_{log_.context.step.memory, MemoryUse::queues};
+};
+
+// The feeds of all connections, which take turns on their channel and at the disk.
+class Feeds {
+ public:
+  explicit Feeds(StateLog& log) : log_(log) {}
+
+  Feed* find(const Session& session) const;
+  Feed& open(Channel& channel, Session& session);
+  void close(const Session& session);
+  void close_all(const Channel& channel);
+
+  void wake(const Session& session);
+  void run(const Channels& channels);
+  Instant wake_at() const;
+
+ private:
+  void pump(SessionNumber session, const RecordLoader* loader);
+
+  StateLog& log_;
+  SortedMap<SessionNumber, std::unique_ptr<Feed>> feeds_;
+  SortedMap<SessionNumber, std::unique_ptr<RecordLoader>> loaders_;
+  SlimDeque<SessionNumber> awaiting_loader_;
+};
+
+}  // namespace rubus::mqtt_state

@@ -1,0 +1,169 @@
+#include "engine/jetstream/mqtt/coordinator/lifecycle.h"
+
+#include <algorithm>
+
+#include "engine/mqtt_state/live_copy.h"
+
+namespace rubus::mqtt_state {
+
+namespace {
+
+// How long a takeover waits for a sign of life from the old gateway, and then for its Disconnect.
+constexpr Duration probe_wait = milliseconds(500);
+constexpr Duration eviction_wait = seconds(3);
+
+}  // namespace
+
+Lifecycle::Lifecycle(StateLog& log, Feeds& feeds, Router& router, const Channels& channels)
+    : log_(log),
+      feeds_(feeds),
+      router_(router),
+      channels_(channels),
+      inherited_wills_(log.table.fired_wills().size()) {
+  for (const auto& [number, session] : log_.table.sessions()) {
+    if (session->is_connected()) {
+      session->sent = session->end_position();
+      session->progress_at = log_.context.step.now;
+    }
+  }
+}
+
+Verdict Lifecycle::connect(GatewayId gateway, ConnectionNumber connection, const Connect& request) {
+  Session* session = log_.table.find(request.client_id);
+  // A request that a partition delayed must not displace the client's later connection.
+  if (session != nullptr && request.seen_index < session->connect_index) {
+    return Verdict::retry;
+  }
+  if (session != nullptr && session->is_connected()) {
+    if (evict(*session, gateway, milliseconds(request.waited_milliseconds))) {
+      return Verdict::retry;
+    }
+    disconnect(*session, {false, std::nullopt});  // its server is gone, and the client is back
+  } else if (session != nullptr) {
+    settle(*session);
+  }
+  session = log_.table.find(request.client_id);
+  if (session != nullptr && request.clean_start) {
+    fire_will(*session);
+    log_.change(*session, SessionRemoved());
+    session = nullptr;
+  }
+  const bool is_present = session != nullptr;
+  if (!is_present) {
+    const MemoryBudget& memory = log_.context.step.memory;
+    if (!(request.expiry > 0 ? memory.admits_stream_state(0) : memory.admits_client_state(0))) {
+      ++log_.context.step.counters.memory_refusals;
+      return Verdict::no_memory;
+    }
+    // Never reused: after a repair has skipped entries, changes must not reach another session.
+    const SessionNumber number =
+        std::max(log_.table.unused_number(), log_.host.last_index() * batch_commands_max);
+    log_.apply(SessionCreated{number, request.client_id, request.expiry > 0, 0});
+    session = log_.table.find(number);
+  }
+  log_.change(*session, SessionConnected{gateway, connection, log_.host.last_index() + 1,
+                                         request.expiry, request.will, request.will_delay});
+  session->progress_at = log_.context.step.now;
+  return is_present ? Verdict::session_present : Verdict::done;
+}
+
+// Returns true while the old gateway may still disconnect the session itself. That puts the old
+// connection's last messages, acknowledgements and will before everything of the new one.
+bool Lifecycle::evict(const Session& session, GatewayId successor, Duration waited) {
+  Channel* const channel = find_channel(channels_, session.gateway);
+  if (channel != nullptr) {
+    channel->emit(session.connection, Evicted());
+    channel->probe();
+  }
+  const bool is_same_server =
+      log_.host.group() == nullptr || session.gateway >> 32U == successor >> 32U;
+  if (is_same_server && session.gateway != successor) {
+    return false;  // it has restarted
+  }
+  if (channel == nullptr) {
+    return waited < probe_wait;
+  }
+  return waited < probe_wait ? channel->silence() < eviction_wait
+                             : waited < eviction_wait && channel->silence() < waited;
+}
+
+void Lifecycle::disconnect(Session& session, const Disconnect& request) {
+  feeds_.close(session);
+  if (!request.keeps_will && !session.will.empty()) {
+    log_.change(session, WillCleared());
+  }
+  const std::uint32_t expiry = session.is_persistent ? request.expiry.value_or(session.expiry) : 0;
+  log_.change(session, SessionDisconnected{log_.wall_milliseconds(), expiry, session.sent});
+  settle(session);
+}
+
+void Lifecycle::settle(Session& session) {
+  const auto is_due = [&] {
+    const std::optional<std::uint64_t> deadline = session.deadline();
+    return deadline.has_value() && *deadline <= log_.wall_milliseconds();
+  };
+  log_.context.work += 200;
+  if (is_due()) {
+    fire_will(session);
+  }
+  if (is_due()) {
+    log_.context.work += session.queue.size();
+    log_.change(session, SessionRemoved());
+  }
+}
+
+void Lifecycle::fire_will(Session& session) {
+  if (session.will.empty()) {
+    return;
+  }
+  if (StateMessage will; decode(session.will, will) && is_well_formed(will)) {
+    const Verdict verdict = router_.route(will, session);
+    if (verdict != Verdict::done && !is_routed(verdict)) {
+      log_.count_drop("a limit is reached, so an MQTT will goes to connected subscribers only");
+    }
+    log_.apply(WillFired{session.client_id, session.will, is_routed(verdict)});
+  }
+  log_.change(session, WillCleared());
+}
+
+void Lifecycle::expire() {
+  const SessionTable::Deadlines& deadlines = log_.table.deadlines();
+  while (!deadlines.empty() && deadlines.begin()->first <= log_.wall_milliseconds() &&
+         log_.context.work <= JetStreamContext::work_max) {
+    settle(*log_.table.find(deadlines.begin()->second));
+  }
+}
+
+void Lifecycle::publish_wills() {
+  const SlimDeque<WillFired>& wills = log_.table.fired_wills();
+  while (will_barriers_.size() < wills.size()) {
+    will_barriers_.push_back(log_.barrier());
+  }
+  for (; !wills.empty() && log_.has_passed(will_barriers_.front()); will_barriers_.pop_front()) {
+    const WillFired& fired = wills.front();
+    const Session* const session = log_.table.find(fired.client_id);
+    const bool is_outdated = inherited_wills_ > 0 && session != nullptr && session->is_connected();
+    inherited_wills_ -= inherited_wills_ > 0 ? 1U : 0U;
+    if (StateMessage will; !is_outdated && decode(fired.message, will)) {
+      LiveCopy(log_.context.step, log_.host.account(), will, {fired.is_routed, false})
+          .fan_out(log_.context.delivery);
+    }
+    log_.apply(WillPublished());
+  }
+}
+
+Instant Lifecycle::wake_at() const {
+  const Instant now = log_.context.step.now;
+  if (!will_barriers_.empty() && log_.has_passed(will_barriers_.front())) {
+    return now;
+  }
+  if (log_.table.deadlines().empty()) {
+    return Instant::never();
+  }
+  // At most a minute from now, because the wall clock may be set.
+  const std::uint64_t wall = log_.wall_milliseconds();
+  const std::uint64_t due = std::clamp(log_.table.deadlines().begin()->first, wall, wall + 60'000);
+  return now + milliseconds(static_cast<std::int64_t>(due - wall));
+}
+
+}  // namespace rubus::mqtt_state

@@ -1,0 +1,223 @@
+#include "engine/jetstream/mqtt/coordinator/router.h"
+
+#include <algorithm>
+
+#include "engine/jetstream/catalogue/meta_group.h"
+#include "engine/text/quoted.h"
+
+namespace rubus::mqtt_state {
+
+namespace {
+
+// What a session may queue however much the others hold.
+constexpr std::size_t assured_messages = 100;
+constexpr std::uint64_t assured_bytes = std::uint64_t{1} << 20U;
+
+bool has_backlog(const Session& session) {
+  return session.queue.size() >= assured_messages || session.queued_bytes >= assured_bytes;
+}
+
+// Equal for the matches that lead to one copy: those of a shared group, or the others of a session.
+std::pair<std::string_view, SessionNumber> copy_key(const FilterTable::Entry* match) {
+  if (match->subscription.is_shared) {
+    return {match->subscription.filter, 0};
+  }
+  return {{}, match->session.number};
+}
+
+}  // namespace
+
+Verdict Router::route(const StateMessage& message, const Session& publisher) {
+  find_targets(message, publisher);
+  const bool is_retained = message.retain && !message.payload.empty();
+  Verdict verdict = is_retained ? check_retained(message) : Verdict::done;
+  if (verdict == Verdict::done &&
+      (is_retained || std::any_of(targets_.begin(), targets_.end(),
+                                  [](const Target& each) { return each.is_queued(); }))) {
+    verdict = log_.check_capacity(message);
+  }
+  if (verdict != Verdict::done) {
+    return verdict;
+  }
+  if (message.retain) {
+    log_.store_retained(message);
+  }
+  verdict = targets_.empty() ? Verdict::done : Verdict::routed;
+  QueueItem item;
+  for (Target& target : targets_) {
+    Session& session = *target.session;
+    if (!target.is_queued()) {
+      send_unstored(target, message);
+      continue;
+    }
+    drop_expired(session);
+    if (is_full(session)) {
+      log_.count_drop("the queue of MQTT client " + in_quotes(session.client_id) + " is full");
+      continue;
+    }
+    item = item.sequence == 0 ? log_.store_queued(message) : item;
+    enqueue(target, item);
+    if (is_keeping_up(session) &&
+        (has_reached(session, 2) || (has_backlog(session) && is_under_pressure()))) {
+      verdict = Verdict::routed_slowly;
+    }
+  }
+  return verdict;
+}
+
+void Router::find_targets(const StateMessage& message, const Session& publisher) {
+  targets_.clear();
+  if (message.qos == 0) {
+    return;
+  }
+  log_.table.filters().match(message.subject, matches_);
+  log_.context.work += 10 * matches_.size();
+  std::erase_if(matches_, [&publisher](Match each) {
+    return each->subscription.no_local && &each->session == &publisher;
+  });
+  const auto order = [](Match each) {
+    return std::tuple(copy_key(each), each->session.number, each->subscription.identifier);
+  };
+  std::sort(matches_.begin(), matches_.end(),
+            [&](Match a, Match b) { return order(a) < order(b); });
+  for (auto first = matches_.begin(); first != matches_.end();) {
+    const auto end = std::find_if(first, matches_.end(),
+                                  [&](Match each) { return copy_key(each) != copy_key(*first); });
+    if ((*first)->subscription.is_shared) {
+      const Match member = choose_member({first, end});
+      add_target(message, {&member, 1});
+    } else if (std::any_of(first, end, [](Match each) { return each->subscription.qos > 0; })) {
+      add_target(message, {first, end});
+    }
+    first = end;
+  }
+}
+
+void Router::add_target(const StateMessage& message, std::span<const Match> matches) {
+  Target target{&matches.front()->session, 0, false, {}};
+  for (const Match match : matches) {
+    const StateSubscription& subscription = match->subscription;
+    target.qos = std::max(target.qos, std::min(subscription.qos, message.qos));
+    target.retain = target.retain || (message.retain && subscription.retain_as_published);
+    if (subscription.identifier != 0) {
+      target.identifiers.push_back(subscription.identifier);
+    }
+  }
+  targets_.push_back(std::move(target));
+}
+
+// Members take turns. One that is offline or behind gets a message only if no other can.
+Router::Match Router::choose_member(std::span<const Match> members) {
+  const auto rank = [this](Match member) {
+    const Session& session = member->session;
+    const Channel* const channel = find_channel(channels_, session.gateway);
+    const bool is_away =
+        channel == nullptr || channel->is_overfull() || channel->silence() > seconds(2);
+    const bool would_lose =
+        session.is_persistent && member->subscription.qos > 0 ? is_full(session) : is_away;
+    return std::tuple(would_lose, is_away, has_backlog(session), member->last_turn);
+  };
+  const Match chosen = *std::min_element(members.begin(), members.end(),
+                                         [&](Match a, Match b) { return rank(a) < rank(b); });
+  chosen->last_turn = ++turns_;
+  return chosen;
+}
+
+Verdict Router::check_retained(const StateMessage& message) const {
+  const Stream& stream = log_.host.stream();
+  if (stream.messages().subjects().find(retained_subject(message.subject)) != nullptr) {
+    return Verdict::done;
+  }
+  if (std::cmp_greater_equal(count_retained(stream),
+                             log_.context.step.options->mqtt.max_retained_messages)) {
+    return Verdict::too_many_retained;
+  }
+  if (!log_.context.step.memory.admits_stream_state(0)) {
+    return Verdict::no_memory;
+  }
+  return exceeds_disk_share(2) ? Verdict::no_storage : Verdict::done;
+}
+
+bool Router::exceeds_disk_share(std::int64_t divisor) const {
+  const auto exceeds = [&](std::int64_t limit) {
+    return limit >= 0 && std::cmp_greater(log_.host.stream().bytes(), limit / divisor);
+  };
+  return exceeds(log_.context.step.options->jetstream.max_file_bytes) ||
+         exceeds(log_.host.streams().limits.max_file);
+}
+
+// Abandoned sessions must stop growing before publishers have to be refused.
+bool Router::is_under_pressure() const {
+  const MemoryBudget& memory = log_.context.step.memory;
+  return log_.table.queue_memory_bytes() > memory.share(4, std::uint64_t{256} << 20U) ||
+         exceeds_disk_share(4);
+}
+
+bool Router::is_keeping_up(const Session& session) const {
+  return session.is_connected() && log_.context.step.now < session.progress_at + seconds(10);
+}
+
+bool Router::has_reached(const Session& session, std::int64_t divisor) const {
+  const MqttOptions& options = log_.context.step.options->mqtt;
+  return std::cmp_greater_equal(session.queue.size(), options.max_queued_messages / divisor) ||
+         std::cmp_greater_equal(session.queued_bytes, options.max_queued_bytes / divisor);
+}
+
+bool Router::is_full(const Session& session) const {
+  return has_reached(session, 1) ||
+         (has_backlog(session) && !is_keeping_up(session) && is_under_pressure());
+}
+
+void Router::drop_expired(Session& session) {
+  while (!session.queue.empty() && session.first_position >= session.sent &&
+         log_.has_expired(session.queue.front())) {
+    log_.change(session, Acknowledge{session.first_position, true}, Urgency::lazy);
+  }
+}
+
+void Router::enqueue(Target& target, QueueItem item) {
+  Session& session = *target.session;
+  item.qos = target.qos;
+  item.retain = target.retain;
+  if (!target.identifiers.empty()) {
+    item.identifier = target.identifiers.front();
+    target.identifiers.erase(target.identifiers.begin());
+  }
+  if (session.queue.empty()) {
+    session.progress_at = log_.context.step.now;
+  }
+  log_.change(session, Enqueued{item, std::move(target.identifiers)});
+  feeds_.wake(session);
+}
+
+void Router::send_unstored(Target& target, StateMessage message) {
+  Channel* const channel = find_channel(channels_, target.session->gateway);
+  if (channel != nullptr && !channel->is_overfull()) {
+    message.qos = target.qos;
+    message.retain = target.retain;
+    channel->emit(target.session->connection,
+                  Deliver{message, std::move(target.identifiers), std::nullopt, false});
+  } else if (target.session->is_connected()) {
+    log_.count_drop("no member of a shared MQTT subscription is reachable");
+  }
+}
+
+std::string_view Router::find_stream(std::string_view subject) {
+  const Catalogue& catalogue = log_.context.metadata->certain();
+  if (std::exchange(indexed_at_, catalogue.applied()) != catalogue.applied()) {
+    stream_index_ = {};
+    stream_names_.clear();
+    catalogue.for_each_stream(log_.host.account().name(), [this](GroupId /*group*/,
+                                                                 const CatalogueStream& stream) {
+      const StreamConfig& config = stream.config;
+      if (!config.subjects.empty() && !config.is_restoring && config.name != state_stream_name) {
+        stream_index_.add(static_cast<FilterIndex::Owner>(stream_names_.size()), config.subjects);
+        stream_names_.push_back(config.name);
+      }
+    });
+  }
+  const std::vector<FilterIndex::Owner>& found = stream_index_.find(subject);
+  return found.empty() ? std::string_view() : stream_names_[found.front()];
+}
+
+}  // namespace rubus::mqtt_state

@@ -1,0 +1,60 @@
+// Router: decides which sessions, retained topic and user stream take a message, within the limits.
+#pragma once
+
+#include "engine/jetstream/mqtt/coordinator/feed.h"
+#include "engine/stream/filter_index.h"
+
+namespace rubus::mqtt_state {
+
+inline bool is_routed(Verdict verdict) {
+  return verdict == Verdict::routed || verdict == Verdict::routed_slowly;
+}
+
+class Router {
+ public:
+  Router(StateLog& log, Feeds& feeds, const Channels& channels)
+      : log_(log), feeds_(feeds), channels_(channels) {}
+
+  // Queues and retains the message. A refusal changes nothing.
+  Verdict route(const StateMessage& message, const Session& publisher);
+  // Empty if no user stream takes the subject.
+  std::string_view find_stream(std::string_view subject);
+  std::uint64_t metadata_index() const { return indexed_at_; }
+
+ private:
+  using Match = const FilterTable::Entry*;
+  // One copy of the message.
+  struct Target {
+    Session* session = nullptr;
+    std::uint8_t qos = 0;
+    bool retain = false;
+    std::vector<std::uint32_t> identifiers;
+
+    bool is_queued() const { return session->is_persistent && qos > 0; }
+  };
+
+  void find_targets(const StateMessage& message, const Session& publisher);
+  void add_target(const StateMessage& message, std::span<const Match> matches);
+  Match choose_member(std::span<const Match> members);
+  Verdict check_retained(const StateMessage& message) const;
+  bool exceeds_disk_share(std::int64_t divisor) const;
+  bool is_under_pressure() const;
+  bool is_keeping_up(const Session& session) const;
+  bool has_reached(const Session& session, std::int64_t divisor) const;
+  bool is_full(const Session& session) const;
+  void drop_expired(Session& session);
+  void enqueue(Target& target, QueueItem item);
+  void send_unstored(Target& target, StateMessage message);
+
+  StateLog& log_;
+  Feeds& feeds_;
+  const Channels& channels_;
+  std::vector<Match> matches_;
+  std::vector<Target> targets_;
+  std::uint64_t turns_ = 0;
+  FilterIndex stream_index_;
+  std::vector<std::string> stream_names_;
+  std::uint64_t indexed_at_ = 0;  // Catalogue::applied()
+};
+
+}  // namespace rubus::mqtt_state

@@ -1,0 +1,135 @@
+#include "engine/jetstream/mqtt/coordinator/state_log.h"
+
+#include <algorithm>
+
+#include "engine/base/text_number.h"
+#include "engine/jetstream/host/publish_admission.h"
+
+namespace rubus::mqtt_state {
+
+namespace {
+
+constexpr std::string_view queued_subject = "queued";
+
+std::size_t size_of(const StateMessage& message) {
+  return message.subject.size() + message.reply.size() + message.headers.size() +
+         message.payload.size();
+}
+
+}  // namespace
+
+std::string retained_subject(std::string_view subject) {
+  return std::string(subject.starts_with('$') ? "reserved." : "retained.").append(subject);
+}
+
+std::uint64_t count_retained(const Stream& stream) {
+  const SubjectTable& subjects = stream.messages().subjects();
+  return subjects.size() - (subjects.find(queued_subject) == nullptr ? 0U : 1U);
+}
+
+StateLog::StateLog(JetStreamContext& jetstream, StreamHost& stream_host)
+    : context(jetstream), host(stream_host), table(stream_host.mqtt_sessions()) {
+  host.flush_lazy_entries();
+  barrier_.index = host.last_index();
+}
+
+void StateLog::apply(const Change& change, Urgency urgency) {
+  Encoder(changes_).put(change);
+  ensure(table.apply(change), "the coordinator makes only valid changes");
+  is_urgent_ = is_urgent_ || urgency == Urgency::urgent;
+}
+
+void StateLog::end_entry() {
+  if (!changes_.empty()) {
+    const std::string changes = std::exchange(changes_, {});
+    host.writer().submit(MqttEntry{changes, true}, is_urgent_ ? Urgency::urgent : Urgency::lazy);
+  }
+  if (std::exchange(is_urgent_, false)) {
+    barrier_.index = host.last_index();
+  }
+}
+
+// `body` starts as the header block.
+std::uint64_t StateLog::store(std::string_view subject, std::string body,
+                              const StateMessage& message) {
+  const auto header_size = static_cast<std::uint32_t>(body.size());
+  body.reserve(header_size + size_of(message) + 32);
+  Encoder(body).put(message);
+  const Slice bytes = Slice::copy_of(context.step.pool, body.append("\r\n"));
+  const MessageView view{host.writer().stamp(), subject, bytes.view(), header_size};
+  const std::uint64_t sequence = host.writer().store(
+      view, header_size == 0 ? PublishHeaders() : read_publish_headers(view.headers()), &bytes);
+  recent_[sequence] = {view.time, bytes.part(header_size, view.payload().size())};
+  is_urgent_ = true;
+  return sequence;
+}
+
+QueueItem StateLog::store_queued(const StateMessage& message) {
+  QueueItem item;
+  item.sequence = store(queued_subject, {}, message);
+  item.size = static_cast<std::uint32_t>(size_of(message));
+  if (message.expiry.has_value()) {
+    item.expires_at = static_cast<std::uint32_t>(
+        std::min<std::uint64_t>(wall_milliseconds() / 1000 + 1 + *message.expiry, 0xFFFF'FFFF));
+  }
+  return item;
+}
+
+void StateLog::store_retained(const StateMessage& message) {
+  const std::string subject = retained_subject(message.subject);
+  if (message.payload.empty()) {
+    if (const StreamSubject* const old = host.stream().messages().subjects().find(subject)) {
+      host.remove_message(old->last, false);
+      is_urgent_ = true;
+    }
+    return;
+  }
+  std::string headers = "NATS/1.0\r\nNats-Rollup: sub\r\n";
+  if (message.expiry.has_value()) {
+    headers += "Nats-TTL: " + number_text(std::max<std::uint64_t>(*message.expiry, 1)) + "\r\n";
+  }
+  store(subject, headers + "\r\n", message);
+}
+
+void StateLog::remove_unreferenced() {
+  const MessageTable& messages = host.stream().messages();
+  const StreamSubject* const queued = messages.subjects().find(queued_subject);
+  if (queued == nullptr) {
+    return;
+  }
+  ExpiredEntry entry;
+  for (std::uint64_t at = messages.first_of(*queued); at < messages.end();
+       at = messages.successor_of(*queued, at)) {
+    if (!table.is_referenced(at)) {
+      entry.sequences.push_back(at);
+    }
+  }
+  if (!entry.sequences.empty()) {
+    host.writer().submit(entry);
+  }
+}
+
+Verdict StateLog::check_capacity(const StateMessage& message) const {
+  const MemoryBudget& memory = context.step.memory;
+  if (!memory.admits_client_state(memory.limit() / 32)) {
+    ++context.step.counters.memory_refusals;
+    return Verdict::no_memory;
+  }
+  return host.admission().has_storage_for(size_of(message)) ? Verdict::done : Verdict::no_storage;
+}
+
+void StateLog::count_drop(std::string_view reason) const {
+  context.drops.add(host.account().name(), state_stream_name, reason);
+}
+
+const StoredRecord* StateLog::find_recent(std::uint64_t sequence) const {
+  const auto found = recent_.find(sequence);
+  return found == recent_.end() ? nullptr : &found->second;
+}
+
+std::uint64_t StateLog::wall_milliseconds() const {
+  return static_cast<std::uint64_t>(std::max<std::int64_t>(context.step.wall.nanoseconds, 0)) /
+         1'000'000;
+}
+
+}  // namespace rubus::mqtt_state

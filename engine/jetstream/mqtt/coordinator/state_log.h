@@ -1,0 +1,77 @@
+// StateLog: how the coordinator changes the state stream.
+//
+// Changes apply at once and are collected into one entry, so a batch of commands survives a crash
+// whole or not at all. Messages are separate entries before it.
+#pragma once
+
+#include "engine/jetstream/host/stream_host.h"
+#include "engine/mqtt_state/session_table.h"
+
+namespace rubus::mqtt_state {
+
+// What must be committed, and which ReadIndex request granted, before an event may be sent.
+struct Barrier {
+  std::uint64_t index = 0;
+  std::uint64_t read = 0;
+};
+
+struct StoredRecord {
+  WallTime time;
+  Slice bytes;  // an encoded StateMessage
+};
+
+// The subject, or pattern, in the state stream for that of a retained message.
+std::string retained_subject(std::string_view subject);
+std::uint64_t count_retained(const Stream& stream);
+
+class StateLog {
+ public:
+  StateLog(JetStreamContext& jetstream, StreamHost& stream_host);
+
+  void apply(const Change& change, Urgency urgency = Urgency::urgent);
+  template <class SessionChange>
+  void change(const Session& session, SessionChange what, Urgency urgency = Urgency::urgent) {
+    apply(SessionChanged{session.number, std::move(what)}, urgency);
+  }
+  // Stores a message for the queues of sessions. The caller sets the item's delivery options.
+  QueueItem store_queued(const StateMessage& message);
+  // Replaces the retained message of its topic, or deletes it if the payload is empty.
+  void store_retained(const StateMessage& message);
+  // Deletes the messages of a batch that a crash cut off from its changes.
+  void remove_unreferenced();
+  Verdict check_capacity(const StateMessage& message) const;
+  void count_drop(std::string_view reason) const;
+
+  bool has_urgent_changes() const { return is_urgent_; }
+  // Must be called before the coordinator returns to the engine.
+  void end_entry();
+  // Later barriers prove that this server still led the stream at this point.
+  void confirm_leadership() { barrier_.read = host.request_read_index(); }
+  Barrier barrier() const { return barrier_; }
+  bool has_passed(Barrier barrier) const {
+    return host.durable_index() >= barrier.index && host.granted_read_index() >= barrier.read;
+  }
+
+  // Messages that were just stored are delivered without a read.
+  const StoredRecord* find_recent(std::uint64_t sequence) const;
+  void forget_recent() { recent_.clear(); }
+
+  std::uint64_t wall_milliseconds() const;
+  bool has_expired(const QueueItem& item) const {
+    return item.expires_at != 0 && item.expires_at <= wall_milliseconds() / 1000;
+  }
+
+  JetStreamContext& context;
+  StreamHost& host;
+  SessionTable& table;
+
+ private:
+  std::uint64_t store(std::string_view subject, std::string body, const StateMessage& message);
+
+  std::string changes_;
+  bool is_urgent_ = false;
+  Barrier barrier_;
+  SortedMap<std::uint64_t, StoredRecord> recent_;
+};
+
+}  // namespace rubus::mqtt_state

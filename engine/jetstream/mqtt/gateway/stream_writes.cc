@@ -1,0 +1,92 @@
+#include "engine/jetstream/mqtt/gateway/stream_writes.h"
+
+#include <algorithm>
+
+namespace rubus::mqtt_state {
+
+namespace {
+
+constexpr Duration retry_interval = milliseconds(250);
+constexpr std::int64_t attempts_max = 40;
+constexpr std::size_t batch_messages_max = 1024;
+constexpr std::size_t batch_bytes_max = std::size_t{256} << 10U;
+
+}  // namespace
+
+void StreamWrites::add(const StateMessage& message, const Outcome& outcome, Ticket ticket) {
+  auto found = queues_.find(outcome.stream);
+  if (found == queues_.end()) {
+    found = queues_.emplace(outcome.stream, std::make_unique<Queue>()).first;
+  }
+  found->second->writes.push_back({ticket, encode(Publish{message, 0, outcome.token})});
+  found->second->metadata_index = std::max(found->second->metadata_index, outcome.metadata_index);
+}
+
+void StreamWrites::on_reply(const StoreReply& reply) {
+  const auto found = queues_.find(reply.stream);
+  if (found == queues_.end() || reply.batch != found->second->batch ||
+      reply.errors.size() > found->second->batch_size) {
+    return;
+  }
+  Queue& queue = *found->second;
+  for (const std::string& error : reply.errors) {
+    if (error.empty()) {
+      done_(queue.writes.front().ticket, StateResult::success, {});
+    } else {
+      done_(queue.writes.front().ticket, StateResult::quota_exceeded,
+            "stream '" + found->first + "' refused the message: " + error);
+    }
+    queue.writes.pop_front();
+  }
+  queue.batch_size = 0;
+  queue.attempts = 0;
+  queue.send_at = {};
+  if (queue.writes.empty()) {
+    queues_.erase(found);
+  }
+}
+
+void StreamWrites::run() {
+  for (auto at = queues_.begin(); at != queues_.end();) {
+    Queue& queue = *at->second;
+    if (step_.now < queue.send_at) {
+      ++at;
+    } else if (++queue.attempts <= attempts_max) {
+      send(at->first, queue);
+      ++at;
+    } else {
+      const std::string reason = "stream '" + at->first + "' did not answer";
+      for (const Write& write : queue.writes) {
+        done_(write.ticket, StateResult::unavailable, reason);
+      }
+      at = queues_.erase(at);
+    }
+  }
+}
+
+void StreamWrites::send(std::string_view stream, Queue& queue) {
+  if (queue.batch_size == 0) {
+    queue.batch = ++batches_;
+    queue.batch_size = std::min(queue.writes.size(), batch_messages_max);
+  }
+  std::string messages;
+  std::size_t count = 0;
+  for (; count < queue.batch_size && messages.size() < batch_bytes_max; ++count) {
+    messages += queue.writes[count].publish;
+  }
+  queue.batch_size = count;
+  queue.send_at = step_.now + retry_interval;
+  bus_.send(bus_.streams_address(),
+            {account_.name(),
+             StoreRequest{gateway_, stream, queue.batch, queue.metadata_index, messages}});
+}
+
+Instant StreamWrites::wake_at() const {
+  Instant first = Instant::never();
+  for (const auto& [stream, queue] : queues_) {
+    first = std::min(first, queue->send_at);
+  }
+  return first;
+}
+
+}  // namespace rubus::mqtt_state

@@ -1,0 +1,53 @@
+// StreamWrites: stores a gateway's QoS 1 and 2 messages in user streams. Each stream has one batch
+// outstanding, which is repeated until its leader answers; that keeps the order across elections.
+#pragma once
+
+#include <functional>
+#include <memory>
+
+#include "engine/base/slim_deque.h"
+#include "engine/jetstream/mqtt/bus.h"
+
+namespace rubus::mqtt_state {
+
+class StreamWrites {
+ public:
+  // The connection, and the number of the publish on it.
+  using Ticket = std::pair<ConnectionNumber, std::uint64_t>;
+  // Must not call add(). After StateResult::unavailable the message may or may not be stored.
+  using Done = std::function<void(Ticket, StateResult, std::string_view reason)>;
+
+  StreamWrites(StepContext& step, Bus& bus, const Account& account, GatewayId gateway, Done done)
+      : step_(step), bus_(bus), account_(account), gateway_(gateway), done_(std::move(done)) {}
+
+  void add(const StateMessage& message, const Outcome& outcome, Ticket ticket);
+  void on_reply(const StoreReply& reply);
+  void run();
+  Instant wake_at() const;
+
+ private:
+  struct Write {
+    Ticket ticket;
+    std::string publish;
+  };
+  struct Queue {
+    SlimDeque<Write> writes;
+    std::uint64_t batch = 0;
+    std::size_t batch_size = 0;  // 0: none is outstanding
+    std::int64_t attempts = 0;
+    std::uint64_t metadata_index = 0;
+    Instant send_at;
+  };
+
+  void send(std::string_view stream, Queue& queue);
+
+  StepContext& step_;
+  Bus& bus_;
+  const Account& account_;
+  const GatewayId gateway_;
+  const Done done_;
+  SortedMap<std::string, std::unique_ptr<Queue>> queues_;  // none is empty
+  std::uint64_t batches_ = 0;
+};
+
+}  // namespace rubus::mqtt_state

@@ -1,0 +1,84 @@
+#include "engine/jetstream/mqtt/gateway/uplink.h"
+
+namespace rubus::mqtt_state {
+
+namespace {
+
+constexpr Duration open_interval = milliseconds(50);
+constexpr Duration retry_interval = milliseconds(250);
+constexpr Duration heartbeat_interval = seconds(1);
+constexpr std::uint64_t acknowledge_bytes = std::uint64_t{256} << 10U;
+
+}  // namespace
+
+bool Uplink::on_frame(const Frame& frame) {
+  if (frame.channel == 0) {
+    send_at_ = step_.now;
+  }
+  if (frame.channel != channel_) {
+    return false;
+  }
+  if (frame.offset == 0 && frame.events.empty()) {
+    return false;  // the sender has not confirmed that it leads
+  }
+  if (frame.offset != received_ || (is_open() && frame.epoch != epoch_)) {
+    reopen();
+    return false;
+  }
+  if (has_batch() && frame.batch < batch_ &&
+      (!is_open() || step_.now >= batch_sent_at_ + retry_interval)) {
+    must_send_batch_ = true;
+  }
+  epoch_ = frame.epoch;
+  silence_ = {};
+  commit_index_ = frame.commit_index;
+  received_ += frame.events.size();
+  if (must_send_batch_ || received_ - acknowledged_ >= acknowledge_bytes) {
+    send_at_ = step_.now;
+  }
+  return !frame.events.empty();
+}
+
+void Uplink::begin_batch(std::string_view commands) {
+  ensure(is_open() && !has_batch(), "one batch is outstanding at a time");
+  ++batch_;
+  commands_ = Slice::copy_of(step_.pool, commands);
+  must_send_batch_ = true;
+  send_at_ = step_.now;
+}
+
+bool Uplink::run() {
+  if (step_.now < send_at_) {
+    return true;
+  }
+  if (silence_ >= seconds(gateway_timeout_seconds)) {
+    restart();
+    return false;
+  }
+  Request request{gateway_, channel_, epoch_, received_, batch_, {}};
+  if (std::exchange(must_send_batch_, false)) {
+    request.commands = commands_.view();
+    batch_sent_at_ = step_.now;
+  }
+  acknowledged_ = received_;
+  bus_.send(address_, {account_.name(), request});
+  Duration interval = has_batch() || silence_ > Duration() ? retry_interval : heartbeat_interval;
+  interval = is_open() ? interval : open_interval;
+  send_at_ = step_.now + interval;
+  silence_ = silence_ + interval;
+  return true;
+}
+
+void Uplink::restart() {
+  silence_ = {};
+  reopen();
+}
+
+void Uplink::reopen() {
+  ++channel_;
+  epoch_ = received_ = acknowledged_ = 0;
+  must_send_batch_ = false;
+  send_at_ = step_.now;
+}
+
+}  // namespace rubus::mqtt_state

@@ -1,0 +1,192 @@
+#include "engine/jetstream/mqtt/state_service.h"
+
+#include <algorithm>
+
+#include "engine/jetstream/catalogue/feature_gate.h"
+#include "engine/jetstream/catalogue/meta_group.h"
+#include "engine/jetstream/mqtt/coordinator/coordinator.h"
+#include "engine/jetstream/mqtt/gateway/gateway.h"
+#include "engine/jetstream/mqtt/state_stream.h"
+#include "engine/jetstream/mqtt/stream_intake.h"
+
+namespace rubus::mqtt_state {
+
+StateService::StateService(JetStreamContext& context, StreamTable& streams)
+    : context_(context),
+      streams_(streams),
+      random_(
+          context.step.table_seed ^ static_cast<std::uint64_t>(context.step.started.nanoseconds),
+          "mqtt state") {}
+
+StateService::~StateService() = default;
+
+void StateService::start() {
+  if (bus_ != nullptr) {
+    return;
+  }
+  gateway_id_ =
+      hash_of(context_.step.options->identity.server_name) << 32U | random_.next() >> 32U | 1U;
+  bus_ = std::make_unique<Bus>(context_);
+  intake_ = std::make_unique<StreamIntake>(context_, streams_, *bus_);
+  bus_->listen(bus_->gateway_address(gateway_id_));
+  bus_->listen(bus_->streams_address());
+}
+
+void StateService::stop() {
+  coordinators_.clear();
+  bus_.reset();
+}
+
+void StateService::count_interest(const Account& account) const {
+  if (bus_ != nullptr) {
+    bus_->count_interest(account);
+  }
+}
+
+mqtt::SessionLink& StateService::open(Account& account, const mqtt::SessionRequest& request,
+                                      mqtt::SessionClient& client) {
+  start();
+  std::unique_ptr<Gateway>& gateway = gateways_[account.name()];
+  if (gateway == nullptr) {
+    gateway = std::make_unique<Gateway>(context_, *bus_, random_, account, gateway_id_);
+    create_at_ = {};
+  }
+  return gateway->open(request, client);
+}
+
+StreamHost* StateService::find_host(std::string_view account) const {
+  const AccountStreams* const streams = streams_.find_account(account);
+  return is_serving_ && streams != nullptr ? streams->find(state_stream_name) : nullptr;
+}
+
+bool StateService::run(bool is_serving) {
+  // A local exchange takes several passes. What remains makes wake_at() ask for another step.
+  constexpr int passes_max = 8;
+  is_serving_ = is_serving;
+  if (bus_ != nullptr) {
+    provision();
+  }
+  find_state_streams();
+  if (bus_ == nullptr) {
+    return false;
+  }
+  for (int pass = 0; pass < passes_max && wake_at() <= context_.step.now; ++pass) {
+    while (bus_->has_received()) {
+      dispatch(bus_->take().view());
+    }
+    run_coordinators();
+    if (is_serving_) {
+      intake_->run();
+    }
+    for (const auto& [account, gateway] : gateways_) {
+      gateway->run();
+    }
+  }
+  return true;
+}
+
+void StateService::find_state_streams() {
+  if (!is_serving_ || feature_level(context_) < feature::mqtt_sessions) {
+    return;
+  }
+  const Catalogue& catalogue = context_.metadata->certain();
+  if (std::exchange(metadata_index_, catalogue.applied()) == catalogue.applied()) {
+    return;
+  }
+  // One lookup for each account that has streams.
+  const Catalogue::Names& names = catalogue.names();
+  for (auto at = names.begin(); at != names.end();
+       at = names.lower_bound({at->first.first + '\0', {}})) {
+    if (catalogue.find(at->first.first, state_stream_name) != GroupId()) {
+      start();
+      coordinators_.try_emplace(at->first.first);
+    }
+  }
+}
+
+// Needs no timer of its own: a gateway with clients, and a cluster, cause regular steps.
+void StateService::provision() {
+  const Instant now = context_.step.now;
+  const bool may_create = is_serving_ && now >= create_at_;
+  for (const auto& [account, gateway] : gateways_) {
+    const AccountStreams* const streams = streams_.find_account(account);
+    if (streams == nullptr || !streams->is_enabled) {
+      gateway->close_links("MQTT requires JetStream, which is not enabled for the account");
+    } else if (may_create && !gateway->is_idle()) {
+      create_at_ = now + milliseconds(200);
+      if (const auto error = create_state_stream(context_, streams_, *streams)) {
+        gateway->close_links(*error);
+      }
+    }
+  }
+  if (is_serving_ && now >= scale_at_) {
+    scale_at_ = now + seconds(1);
+    for (const auto& [account, coordinator] : coordinators_) {
+      scale_state_stream(context_, account);
+    }
+  }
+}
+
+void StateService::run_coordinators() {
+  for (auto& [account, coordinator] : coordinators_) {
+    StreamHost* const host = find_host(account);
+    if (coordinator != nullptr && !coordinator->leads(host)) {
+      coordinator.reset();
+    }
+    if (coordinator == nullptr && host != nullptr && host->serves()) {
+      coordinator = std::make_unique<Coordinator>(context_, *bus_, random_, *host);
+    }
+    if (coordinator != nullptr) {
+      coordinator->run();
+    }
+  }
+}
+
+void StateService::dispatch(std::string_view bytes) {
+  Envelope envelope;
+  if (!decode(bytes, envelope)) {
+    context_.drops.add(context_.step.options->system_account, {}, "invalid MQTT state message");
+    return;
+  }
+  if (const auto* const request = std::get_if<Request>(&envelope.content)) {
+    const auto found = coordinators_.find(envelope.account);
+    if (found != coordinators_.end() && found->second != nullptr &&
+        found->second->leads(find_host(envelope.account))) {
+      found->second->on_request(*request);
+    }
+  } else if (const auto* const store = std::get_if<StoreRequest>(&envelope.content)) {
+    if (is_serving_) {
+      intake_->on_request(envelope.account, *store);
+    }
+  } else if (const auto gateway = gateways_.find(envelope.account); gateway != gateways_.end()) {
+    if (const auto* const frame = std::get_if<Frame>(&envelope.content)) {
+      gateway->second->on_frame(*frame);
+    } else if (const auto* const reply = std::get_if<StoreReply>(&envelope.content)) {
+      gateway->second->on_reply(*reply);
+    }
+  }
+}
+
+Instant StateService::wake_at() const {
+  if (bus_ == nullptr) {
+    return Instant::never();
+  }
+  const Instant now = context_.step.now;
+  if (bus_->has_received() || (is_serving_ && intake_->has_work())) {
+    return now;
+  }
+  Instant first = Instant::never();
+  for (const auto& [account, coordinator] : coordinators_) {
+    const StreamHost* const host = find_host(account);
+    if (coordinator == nullptr ? host != nullptr && host->serves() : !coordinator->leads(host)) {
+      return now;
+    }
+    first = coordinator == nullptr ? first : std::min(first, coordinator->wake_at());
+  }
+  for (const auto& [account, gateway] : gateways_) {
+    first = std::min(first, gateway->wake_at());
+  }
+  return first;
+}
+
+}  // namespace rubus::mqtt_state

@@ -1,0 +1,59 @@
+// StateService: this server's part in the replicated MQTT state: a gateway for each account with
+// clients here, and a coordinator for each state stream that it leads. It subscribes to nothing
+// until an MQTT client connects or a state stream exists.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "engine/jetstream/host/stream_table.h"
+#include "engine/mqtt_state/session_link.h"
+
+namespace rubus::mqtt_state {
+
+class Bus;
+class Coordinator;
+class Gateway;
+class StreamIntake;
+
+class StateService final : public mqtt::SessionLinks {
+ public:
+  StateService(JetStreamContext& context, StreamTable& streams);
+  ~StateService();
+  StateService(const StateService&) = delete;
+  StateService& operator=(const StateService&) = delete;
+
+  mqtt::SessionLink& open(Account& account, const mqtt::SessionRequest& request,
+                          mqtt::SessionClient& client) override;
+  // Call outside any fan-out, before the streams end their round. `is_serving`: the store is open.
+  // Returns false if MQTT is not in use.
+  bool run(bool is_serving);
+  Instant wake_at() const;
+  void count_interest(const Account& account) const;
+  // Before the accounts end. Links may still be closed afterwards.
+  void stop();
+
+ private:
+  void start();
+  StreamHost* find_host(std::string_view account) const;
+  void find_state_streams();
+  void provision();
+  void run_coordinators();
+  void dispatch(std::string_view bytes);
+
+  JetStreamContext& context_;
+  StreamTable& streams_;
+  RandomStream random_;
+  std::uint64_t gateway_id_ = 0;
+  bool is_serving_ = false;
+  std::unique_ptr<Bus> bus_;
+  std::unique_ptr<StreamIntake> intake_;
+  SortedMap<std::string, std::unique_ptr<Gateway>> gateways_;
+  // For each account that has had a state stream; null unless this server leads it.
+  SortedMap<std::string, std::unique_ptr<Coordinator>> coordinators_;
+  std::uint64_t metadata_index_ = 0;
+  Instant create_at_;
+  Instant scale_at_;
+};
+
+}  // namespace rubus::mqtt_state

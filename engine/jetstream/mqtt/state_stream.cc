@@ -1,0 +1,77 @@
+#include "engine/jetstream/mqtt/state_stream.h"
+
+#include <algorithm>
+
+#include "engine/jetstream/catalogue/feature_gate.h"
+#include "engine/jetstream/catalogue/meta_group.h"
+#include "engine/mqtt_state/protocol.h"
+#include "engine/stream/stream_config_rules.h"
+
+namespace rubus::mqtt_state {
+
+namespace {
+
+// As many of the configured replicas as the connected servers can hold.
+std::int32_t possible_replicas(const JetStreamContext& context) {
+  const std::int64_t configured = context.step.options->mqtt.stream_replicas;
+  return static_cast<std::int32_t>(std::min<std::int64_t>(
+      {configured > 0 ? configured : 3, 5, std::ssize(context.metadata->present())}));
+}
+
+}  // namespace
+
+std::optional<std::string> create_state_stream(JetStreamContext& context,
+                                               const StreamTable& streams,
+                                               const AccountStreams& account) {
+  MetaGroup& metadata = *context.metadata;
+  const std::string& name = account.account.name();
+  if (metadata.leader() == MemberId() || metadata.expects_streams() ||
+      metadata.latest().find(name, state_stream_name) != GroupId()) {
+    return std::nullopt;
+  }
+  if (feature_level(context) < feature::mqtt_sessions) {
+    const bool is_new_cluster = context.catalogue != nullptr && feature_level(context) == 0;
+    return is_new_cluster ? std::nullopt
+                          : std::optional<std::string>("MQTT requires feature level 3");
+  }
+  if (context.catalogue == nullptr && streams.has_lost(account, state_stream_name)) {
+    return "the stream $MQTT_state could not be recovered: restore its files, or delete it";
+  }
+  StreamWanted wanted{{}, name, context.step.wall, {}, {}, {}};
+  StreamConfig& config = wanted.config;
+  config.name = state_stream_name;
+  config.description = "MQTT sessions, queued messages and retained messages";
+  config.allow_rollup = config.allow_message_ttl = true;
+  config.replicas = possible_replicas(context);
+  if (metadata.present().size() * 2 <= metadata.latest().nodes().size()) {
+    return std::nullopt;
+  }
+  StreamRules rules;
+  rules.is_clustered = context.catalogue != nullptr;
+  ensure(!complete(config, rules).has_value(), "the state stream has a valid configuration");
+  if (const std::optional<ApiError> error = place_replicas(context, wanted)) {
+    // A new cluster may not have registered all of its servers yet.
+    return std::cmp_less(metadata.latest().nodes().size(), config.replicas)
+               ? std::nullopt
+               : std::optional("cannot create the stream $MQTT_state: " + error->description);
+  }
+  metadata.submit(wanted);
+  return std::nullopt;
+}
+
+void scale_state_stream(JetStreamContext& context, const std::string& account) {
+  MetaGroup& metadata = *context.metadata;
+  const GroupId group = metadata.latest().find(account, state_stream_name);
+  if (!metadata.leads() || group == GroupId() || metadata.latest().find_move(group) != nullptr) {
+    return;
+  }
+  StreamWanted wanted = current_assignment(group, *metadata.latest().find(group));
+  if (const std::int32_t replicas = possible_replicas(context); replicas > wanted.config.replicas) {
+    wanted.config.replicas = replicas;
+    if (!place_replicas(context, wanted).has_value()) {
+      metadata.propose(wanted);
+    }
+  }
+}
+
+}  // namespace rubus::mqtt_state

@@ -1,0 +1,117 @@
+#include "engine/jetstream/mqtt/stream_intake.h"
+
+#include <algorithm>
+
+#include "engine/base/text_number.h"
+#include "engine/jetstream/catalogue/meta_group.h"
+#include "engine/jetstream/host/publish_admission.h"
+#include "engine/mqtt_state/live_copy.h"
+#include "engine/wire/header_edit.h"
+
+namespace rubus::mqtt_state {
+
+namespace {
+
+constexpr Duration remembered_for = seconds(30);
+
+// Returns the error, or an empty string.
+std::string store(StreamHost& host, const Publish& publish) {
+  const StateMessage& message = publish.message;
+  if (!is_well_formed(message)) {
+    return "invalid message";
+  }
+  std::string body(message.headers);
+  if (message.qos == 2 && header_value(body, "Nats-Msg-Id").empty()) {
+    body = set_header(body, "Nats-Msg-Id", "mqtt-" + number_text(publish.token));
+  }
+  MessageView view;
+  view.time = host.writer().stamp();
+  view.subject = host.admission().stored_subject(message.subject);
+  view.header_size = static_cast<std::uint32_t>(body.size());
+  view.body = body.append(message.payload).append("\r\n");
+  const PublishHeaders headers = read_publish_headers(view.headers());
+  if (!headers.batch_id.empty() || !header_value(view.headers(), "Nats-Schedule").empty()) {
+    return "batches and schedules cannot be published over MQTT above QoS 0";
+  }
+  const PublishAdmission::Result result = host.admission().store(view, headers, nullptr);
+  return result.kind == PublishVerdict::Kind::refuse ? result.error.description : std::string();
+}
+
+}  // namespace
+
+void StreamIntake::on_request(std::string_view account, const StoreRequest& request) {
+  const AccountStreams* const streams = streams_.find_account(account);
+  StreamHost* const host = streams == nullptr ? nullptr : streams->find(request.stream);
+  if (host == nullptr) {
+    answer_if_deleted(account, request);
+    return;
+  }
+  if (!host->serves() || !host->log().has_room() || !host->stream().counters().unloaded().empty()) {
+    return;
+  }
+  const Key key(host->number(), request.gateway);
+  std::unique_ptr<Batch>& batch = batches_[key];
+  if (batch == nullptr || request.batch > batch->number) {
+    batch = std::make_unique<Batch>();
+    batch->number = request.batch;
+    Decoder messages(request.messages);
+    // The gateway sends the rest again.
+    for (Publish publish; host->log().has_room() && messages.next(publish);) {
+      batch->errors.push_back(store(*host, publish));
+    }
+    host->flush_lazy_entries();
+    batch->index = host->last_index();
+  }
+  batch->seen_at = context_.step.now;
+  unanswered_.insert(key);
+}
+
+// A deleted stream no longer takes the messages, so their publishers need not wait for it.
+void StreamIntake::answer_if_deleted(std::string_view account, const StoreRequest& request) {
+  const MetaGroup& metadata = *context_.metadata;
+  if (metadata.certain().applied() < request.metadata_index ||
+      metadata.certain().find(account, request.stream) != GroupId()) {
+    return;
+  }
+  StoreReply reply{request.stream, request.batch, {}};
+  Decoder messages(request.messages);
+  for (Publish publish; messages.next(publish);) {
+    reply.errors.emplace_back();
+  }
+  bus_.send(bus_.gateway_address(request.gateway), {account, std::move(reply)});
+}
+
+// A replica whose uncommitted entries are overwritten gets a new StreamHost.
+bool StreamIntake::is_settled(const Key& key) const {
+  const StreamHost* const host = streams_.find(key.first);
+  return host == nullptr || host->durable_index() >= batches_.find(key)->second->index;
+}
+
+bool StreamIntake::has_work() const {
+  return std::any_of(unanswered_.begin(), unanswered_.end(),
+                     [this](const Key& key) { return is_settled(key); });
+}
+
+void StreamIntake::run() {
+  for (auto at = unanswered_.begin(); at != unanswered_.end();) {
+    if (!is_settled(*at)) {
+      ++at;
+      continue;
+    }
+    if (const StreamHost* const host = streams_.find(at->first)) {
+      const Batch& batch = *batches_[*at];
+      bus_.send(bus_.gateway_address(at->second),
+                {host->account().name(),
+                 StoreReply{host->stream().config().name, batch.number, batch.errors}});
+    }
+    at = unanswered_.erase(at);
+  }
+  if (const Instant now = context_.step.now; now >= sweep_at_) {
+    sweep_at_ = now + remembered_for;
+    erase_if(batches_, [&](const auto& each) {
+      return now >= each.second->seen_at + remembered_for && !unanswered_.contains(each.first);
+    });
+  }
+}
+
+}  // namespace rubus::mqtt_state

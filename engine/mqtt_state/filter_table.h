@@ -1,0 +1,52 @@
+// FilterTable: finds the stored subscriptions that match a subject, by the rules of MQTT.
+#pragma once
+
+#include "engine/mqtt_state/codec.h"
+#include "engine/routing/service.h"
+#include "engine/routing/subject_index.h"
+
+namespace rubus::mqtt_state {
+
+struct Session;
+
+// The NATS patterns that together match what the filter does.
+std::vector<std::string> patterns_of(std::string_view subject);
+
+class FilterTable {
+ public:
+  // In the table for as long as it exists.
+  class Entry : public Service {
+   public:
+    Entry(FilterTable& table, Session& owner, StateSubscription value);
+    ~Entry();
+    Entry(const Entry&) = delete;
+    Entry& operator=(const Entry&) = delete;
+
+    Session& session;
+    const StateSubscription subscription;
+    mutable std::uint64_t last_turn = 0;  // in its shared group; not replicated
+
+   private:
+    std::uint64_t memory_bytes() const;
+
+    FilterTable& table_;
+    std::vector<Subscription*> patterns_;
+  };
+
+  explicit FilterTable(std::uint64_t seed) : ordinary_(seed), reserved_(seed) {}
+
+  void match(std::string_view subject, std::vector<const Entry*>& found);
+  std::uint64_t memory_bytes() const { return memory_bytes_; }
+
+ private:
+  SubjectIndex& index_of(std::string_view subject) {
+    return subject.starts_with('$') ? reserved_ : ordinary_;
+  }
+
+  SubjectIndex ordinary_;
+  SubjectIndex reserved_;
+  MatchResult result_;
+  std::uint64_t memory_bytes_ = 0;
+};
+
+}  // namespace rubus::mqtt_state

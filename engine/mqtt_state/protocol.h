@@ -1,0 +1,204 @@
+// What gateways, coordinators and stream leaders send each other (ADR 58). Feature level 3.
+#pragma once
+
+#include "engine/mqtt_state/codec.h"
+
+namespace rubus::mqtt_state {
+
+inline constexpr std::string_view state_stream_name = "$MQTT_state";
+// After this long without contact, both sides consider a gateway's connections lost.
+inline constexpr std::int64_t gateway_timeout_seconds = 10;
+inline constexpr std::uint64_t packet_ids = 0xFFFF;
+inline constexpr std::size_t batch_commands_max = 2048;
+
+// The upper half identifies the server, the lower half its process. Never 0.
+using GatewayId = std::uint64_t;
+// Unique within a gateway. Never 0.
+using ConnectionNumber = std::uint64_t;
+
+// Every replica derives the same packet id from a queue position, so sending needs no log entry.
+constexpr std::uint16_t packet_id_of(std::uint64_t position) {
+  return static_cast<std::uint16_t>(position % packet_ids + 1);
+}
+
+// ---- commands, from a gateway -------------------------------------------------------------------
+
+struct Connect {
+  std::string client_id;
+  bool clean_start = false;
+  std::uint32_t expiry = 0;
+  std::string will;  // an encoded StateMessage, or empty
+  std::uint32_t will_delay = 0;
+  std::uint64_t seen_index = 0;           // the client was still waiting after this entry committed
+  std::uint32_t waited_milliseconds = 0;  // since the first request to retry
+  static auto fields(auto& v) {
+    return std::tie(v.client_id, v.clean_start, v.expiry, v.will, v.will_delay, v.seen_index,
+                    v.waited_milliseconds);
+  }
+};
+struct Disconnect {
+  bool keeps_will = false;
+  std::optional<std::uint32_t> expiry;
+  static auto fields(auto& v) { return std::tie(v.keeps_will, v.expiry); }
+};
+struct Publish {
+  StateMessage message;
+  std::uint16_t packet_id = 0;
+  std::uint64_t token = 0;  // identifies a QoS 2 message
+  static auto fields(auto& v) { return std::tie(v.message, v.packet_id, v.token); }
+};
+struct Release {
+  std::uint16_t packet_id = 0;
+  static auto fields(auto& v) { return std::tie(v.packet_id); }
+};
+struct Subscribe {
+  StateSubscription subscription;
+  static auto fields(auto& v) { return std::tie(v.subscription); }
+};
+struct Unsubscribe {
+  std::string_view filter;
+  static auto fields(auto& v) { return std::tie(v.filter); }
+};
+struct Acknowledge {
+  std::uint64_t position = 0;
+  bool is_final = true;  // false: PUBREC
+  static auto fields(auto& v) { return std::tie(v.position, v.is_final); }
+};
+// Starts deliveries on this channel, or continues them after Paused.
+struct Resume {
+  std::uint16_t window = 0;
+  static auto fields(auto& v) { return std::tie(v.window); }
+};
+struct FetchRetained {
+  std::uint64_t number = 0;  // ascending within a connection
+  StateSubscription subscription;
+  std::uint64_t from = 0;  // sequence
+  std::uint64_t memory_bytes() const {
+    return 128 + subscription.filter.size() + subscription.subject.size();
+  }
+  static auto fields(auto& v) { return std::tie(v.number, v.subscription, v.from); }
+};
+
+using Action = std::variant<Connect, Disconnect, Publish, Release, Subscribe, Unsubscribe,
+                            Acknowledge, Resume, FetchRetained>;
+struct Command {
+  ConnectionNumber connection = 0;
+  Action action;
+  static auto fields(auto& v) { return std::tie(v.connection, v.action); }
+};
+
+// The result of a command. Stored in the log.
+enum class Verdict : std::uint8_t {
+  done,
+  session_present,
+  retry,          // of a Connect
+  superseded,     // the connection no longer owns a session
+  routed,         // the coordinator delivers the message to some subscribers
+  routed_slowly,  // and one of them is falling behind
+  duplicate,
+  unknown_packet_id,
+  invalid,
+  no_memory,
+  no_storage,
+  too_many_retained,
+  too_many_fetches,
+};
+
+// ---- events, from a coordinator -----------------------------------------------------------------
+
+// The first event of a channel.
+struct Welcome {};
+// For the oldest command of the batch. One frame has all outcomes of a batch, and its BatchEnded.
+struct Outcome {
+  Verdict verdict = Verdict::done;
+  std::string_view stream;           // the user stream that takes the message
+  std::uint64_t metadata_index = 0;  // at which that stream exists
+  std::uint64_t token = 0;
+  bool is_persistent = false;
+  std::vector<StateSubscription> subscriptions;
+  static auto fields(auto& v) {
+    return std::tie(v.verdict, v.stream, v.metadata_index, v.token, v.is_persistent,
+                    v.subscriptions);
+  }
+};
+// Commands without an outcome were not executed, and start the next batch.
+struct BatchEnded {};
+struct Deliver {
+  StateMessage message;
+  std::vector<std::uint32_t> identifiers;
+  std::optional<std::uint64_t> position;  // in the queue of a persistent session
+  bool is_duplicate = false;
+  static auto fields(auto& v) {
+    return std::tie(v.message, v.identifiers, v.position, v.is_duplicate);
+  }
+};
+struct SendPubrel {
+  std::uint64_t position = 0;
+  static auto fields(auto& v) { return std::tie(v.position); }
+};
+struct FetchProgress {
+  std::uint64_t number = 0;
+  std::optional<std::uint64_t> next;  // none: finished
+  static auto fields(auto& v) { return std::tie(v.number, v.next); }
+};
+struct Paused {};
+struct Evicted {};
+
+using Notice =
+    std::variant<Welcome, Outcome, BatchEnded, Deliver, SendPubrel, FetchProgress, Paused, Evicted>;
+struct Event {
+  ConnectionNumber connection = 0;
+  Notice notice;
+  static auto fields(auto& v) { return std::tie(v.connection, v.notice); }
+};
+
+// ---- messages between servers -------------------------------------------------------------------
+
+// Without commands it is a heartbeat.
+struct Request {
+  GatewayId gateway = 0;
+  std::uint64_t channel = 0;   // chosen by the gateway, ascending from 1
+  std::uint64_t epoch = 0;     // chosen by the coordinator for the channel; 0: not known yet
+  std::uint64_t received = 0;  // bytes of events
+  std::uint64_t batch = 0;
+  std::string_view commands;
+  static auto fields(auto& v) {
+    return std::tie(v.gateway, v.channel, v.epoch, v.received, v.batch, v.commands);
+  }
+};
+// Without events it answers a heartbeat. With channel 0 it asks for one.
+struct Frame {
+  std::uint64_t channel = 0;
+  std::uint64_t epoch = 0;
+  std::uint64_t offset = 0;  // bytes of events before this frame
+  std::uint64_t batch = 0;   // the last one that arrived
+  std::uint64_t commit_index = 0;
+  std::string_view events;
+  static auto fields(auto& v) {
+    return std::tie(v.channel, v.epoch, v.offset, v.batch, v.commit_index, v.events);
+  }
+};
+struct StoreRequest {
+  GatewayId gateway = 0;
+  std::string_view stream;
+  std::uint64_t batch = 0;
+  std::uint64_t metadata_index = 0;
+  std::string_view messages;  // encoded Publish values
+  static auto fields(auto& v) {
+    return std::tie(v.gateway, v.stream, v.batch, v.metadata_index, v.messages);
+  }
+};
+struct StoreReply {
+  std::string_view stream;
+  std::uint64_t batch = 0;
+  std::vector<std::string> errors;  // for the first messages of the batch; empty: stored
+  static auto fields(auto& v) { return std::tie(v.stream, v.batch, v.errors); }
+};
+
+struct Envelope {
+  std::string_view account;
+  std::variant<Request, Frame, StoreRequest, StoreReply> content;
+  static auto fields(auto& v) { return std::tie(v.account, v.content); }
+};
+
+}  // namespace rubus::mqtt_state

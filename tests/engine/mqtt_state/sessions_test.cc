@@ -1,0 +1,211 @@
+// The replicated MQTT state as an MQTT 3.1.1 client sees it, on one server with a simulated disk.
+#include <gtest/gtest.h>
+
+#include <optional>
+
+#include "engine/base/packed.h"
+#include "tests/engine/has.h"
+#include "tests/engine/jetstream/restartable_stage.h"
+
+namespace rubus::test {
+namespace {
+
+std::string word(std::size_t value) {
+  return {static_cast<char>(value >> 8U), static_cast<char>(value)};
+}
+std::string text(const std::string& value) { return word(value.size()) + value; }
+std::string packet(unsigned first, const std::string& body) {
+  std::string bytes(1, static_cast<char>(first));
+  PackWriter(bytes).text(body);
+  return bytes;
+}
+
+constexpr unsigned retain = 1;
+constexpr unsigned qos1 = 2;
+constexpr unsigned qos2 = 4;
+constexpr unsigned dup = 8;
+
+std::string publish(unsigned flags, std::size_t id, const std::string& payload,
+                    const std::string& topic = "T/a") {
+  return packet(0x30U | flags, text(topic) + (id == 0 ? "" : word(id)) + payload);
+}
+std::string puback(std::size_t id) { return packet(0x40, word(id)); }
+std::string pubrec(std::size_t id) { return packet(0x50, word(id)); }
+std::string pubrel(std::size_t id) { return packet(0x62, word(id)); }
+std::string pubcomp(std::size_t id) { return packet(0x70, word(id)); }
+std::string resumed() { return packet(0x20, word(0x100)); }
+
+class MqttSessions : public testing::Test {
+ protected:
+  MqttSessions() { stage.emplace(options); }
+
+  std::string send(int client, const std::string& bytes) {
+    stage->shard.send_only(client, bytes);
+    return wait(client, milliseconds(10));
+  }
+  std::string wait(int client, Duration length) {
+    stage->shard.advance(length);
+    return stage->shard.take(client);
+  }
+  // The session is persistent. Sets `greeting`.
+  int connect(const std::string& id, const std::string& will = {}) {
+    const int client = stage->shard.open_peer(ConnectionKind::mqtt, {});
+    greeting =
+        send(client, packet(0x10, text("MQTT") + word(will.empty() ? 0x400 : 0x40C) + word(0) +
+                                      text(id) + (will.empty() ? "" : text("T/a") + text(will))));
+    return client;
+  }
+  int subscriber(const std::string& id) {
+    const int client = connect(id);
+    greeting = send(client, packet(0x82, word(1) + text("T/#") + "\2"));
+    return client;
+  }
+  void crash() {
+    const std::shared_ptr<SimDisk> disk = stage->shard.disk();
+    stage.reset();
+    disk->kill_process();
+    stage.emplace(options, disk);
+  }
+  std::string info(const std::string& stream = "$MQTT_state") {
+    return stage->answer("$JS.API.STREAM.INFO." + stream, "");
+  }
+
+  Options options = StreamsStage::default_options();
+  std::optional<StreamsStage> stage;
+  std::string greeting;
+};
+
+TEST_F(MqttSessions, PubackWaitsForTheDiskOnlyIfSomethingStoresTheMessage) {
+  stage->add_stream("S");
+  stage->shard.hang_up(subscriber("s"));
+  const int client = connect("p");
+  for (const std::string& stored :
+       {publish(qos1, 2, "m"), publish(qos1 | retain, 2, "m", "r"), publish(qos1, 2, "m", "S/a")}) {
+    stage->shard.stall_disk(true);
+    EXPECT_EQ(send(client, publish(qos1, 1, "m", "other")), puback(1));
+    EXPECT_EQ(send(client, stored), "");
+    EXPECT_EQ(wait(client, seconds(2)), "");
+    stage->shard.stall_disk(false);
+    EXPECT_EQ(wait(client, seconds(1)), puback(2));
+  }
+  EXPECT_TRUE(has(info("S"), R"("messages":1,)"));
+}
+
+TEST_F(MqttSessions, AMessageIsStoredOnceUntilTheLastAcknowledgement) {
+  const int first = subscriber("1");
+  const int second = subscriber("2");
+  send(connect("p"), publish(qos1, 9, "m"));
+  EXPECT_EQ(send(first, puback(1)), publish(qos1, 1, "m"));
+  EXPECT_TRUE(has(info(), R"("messages":1,)"));
+  send(second, puback(1));
+  EXPECT_TRUE(has(info(), R"("messages":0,)"));
+  EXPECT_TRUE(has(info(), R"("last_seq":1,)"));
+}
+
+TEST_F(MqttSessions, Qos2SurvivesACrashOnBothSides) {
+  stage->add_stream("T");
+  const int reader = subscriber("s");
+  EXPECT_EQ(send(connect("p"), publish(qos2, 7, "a") + publish(qos2, 8, "b")),
+            pubrec(7) + pubrec(8));
+  EXPECT_EQ(send(reader, pubrec(1)), publish(qos2, 1, "a") + publish(qos2, 2, "b") + pubrel(1));
+  crash();
+  const int writer = connect("p");
+  EXPECT_EQ(send(writer, publish(qos2 | dup, 8, "b")), pubrec(8));
+  EXPECT_EQ(send(writer, pubrel(8)), pubcomp(8));
+  connect("s");
+  EXPECT_EQ(greeting, resumed() + pubrel(1) + publish(qos2 | dup, 2, "b"));
+  EXPECT_TRUE(has(info("T"), R"("messages":2,)"));
+}
+
+TEST_F(MqttSessions, QueuesAndRetainedMessagesSurviveACheckpoint) {
+  stage->shard.hang_up(subscriber("s"));
+  send(connect("p"), publish(qos1 | retain, 1, "a") + publish(qos1 | retain, 2, "b"));
+  stage->add_stream("FILL", R"(,"max_msgs":1)");
+  for (int count = 0; count < 20; ++count) {
+    stage->ask("FILL.a", std::string(500'000, 'x'));
+  }
+  crash();
+  connect("s");
+  EXPECT_EQ(greeting, resumed() + publish(qos1, 1, "a") + publish(qos1, 2, "b"));
+  subscriber("new");
+  EXPECT_EQ(greeting.substr(5), publish(qos1 | retain, 1, "b"));
+}
+
+TEST_F(MqttSessions, ACrashPublishesTheWillsOfClientsThatStayAway) {
+  subscriber("s");
+  connect("away", "gone");
+  connect("back", "wrong");
+  crash();
+  connect("back", "wrong");
+  const int reader = connect("s");
+  EXPECT_EQ(greeting + wait(reader, seconds(8)), resumed());
+  EXPECT_EQ(wait(reader, seconds(30)), publish(qos1, 1, "gone"));
+}
+
+TEST_F(MqttSessions, AStalledDiskDisconnectsNoClient) {
+  const int client = subscriber("s");
+  stage->shard.stall_disk(true);
+  send(client, publish(qos1, 5, "m"));
+  EXPECT_EQ(wait(client, seconds(15)), "");
+  stage->shard.stall_disk(false);
+  EXPECT_EQ(wait(client, seconds(1)), puback(5) + publish(qos1, 1, "m"));
+}
+
+TEST_F(MqttSessions, AFullQueueAffectsOnlyItsSession) {
+  options.mqtt.max_queued_messages = 4;
+  stage->shard.reload(options);
+  stage->shard.hang_up(subscriber("away"));
+  const int reader = subscriber("s");
+  const int writer = connect("p");
+  for (std::size_t id = 1; id <= 6; ++id) {
+    EXPECT_EQ(send(writer, publish(qos1, id, "m")), puback(id));
+    EXPECT_EQ(send(reader, puback(id)), publish(qos1, id, "m"));
+  }
+  connect("away");
+  EXPECT_EQ(count_of(greeting, "T/a"), 4U);
+}
+
+TEST_F(MqttSessions, PacketIdsWrapButNotPastAnUnacknowledgedOne) {
+  const int reader = subscriber("s");
+  const int writer = connect("p");
+  std::size_t delivered = 0;
+  for (std::size_t first = 1; first <= 0x10000; first += 512) {
+    std::string messages;
+    std::string acks;
+    for (std::size_t id = first; id < first + 512; ++id) {
+      messages += publish(qos1, id - first + 1, "m");
+      acks += id == 1 || id > 0xFFFF ? "" : puback(id);
+    }
+    send(writer, messages);
+    delivered += send(reader, acks).size() / publish(qos1, 1, "m").size();
+  }
+  EXPECT_EQ(delivered, 0xFFFFU);
+  EXPECT_EQ(send(reader, puback(1)), publish(qos1, 1, "m"));
+}
+
+TEST_F(MqttSessions, TheStateStreamIsHiddenFromSubscribersAndKeepsItsSettings) {
+  const int watcher = stage->shard.connect();
+  stage->shard.send(watcher, "SUB > 1\r\n");
+  const int client = subscriber("secret");
+  EXPECT_FALSE(has(stage->shard.take(watcher), "secret"));
+  EXPECT_TRUE(has(
+      stage->answer("$JS.API.STREAM.UPDATE.$MQTT_state", R"({"name":"$MQTT_state","max_msgs":1})"),
+      "reserved"));
+  stage->ask("$JS.API.STREAM.DELETE.$MQTT_state", "");
+  EXPECT_TRUE(has(stage->answer("$JS.API.STREAM.CREATE.$MQTT_state", R"({"name":"$MQTT_state"})"),
+                  "reserved"));
+  wait(client, seconds(2));
+  EXPECT_TRUE(stage->shard.is_closed(client));
+  connect("secret");
+  EXPECT_EQ(greeting, packet(0x20, word(0)));
+}
+
+TEST_F(MqttSessions, NeedFeatureLevel3) {
+  options.jetstream.max_feature_level = 2;
+  crash();
+  connect("c");
+  EXPECT_EQ(greeting, packet(0x20, word(3)));
+}
+
+}  // namespace
+}  // namespace rubus::test
