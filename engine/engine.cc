@@ -203,8 +203,6 @@ void Engine::end_step() {
       {context_.timers.next(), jetstream_.wake_at(), departure_.wake_at(), flow_.wake_at(),
        logins_.wake_at(), operator_mode_ != nullptr ? operator_mode_->wake_at() : Instant::never(),
        latency_->wake_at()});
-  output.wake_at = std::min({context_.timers.next(), jetstream_.wake_at(), departure_.wake_at(),
-                             flow_.wake_at(), latency_->wake_at()});
   output.wake_at =
       std::min(output.wake_at, std::max(mqtt_state_.wake_at(), context_.now + nanoseconds(1)));
   context_.output = nullptr;
@@ -338,7 +336,7 @@ ClientNumber Engine::next_number() {
 }
 
 void Engine::on(const ConnectionOpened& opened) {
-  if (opened.kind != ConnectionKind::client) {
+  if (opened.kind != ConnectionKind::client && opened.kind != ConnectionKind::mqtt) {
     open_peer(opened);
     return;
   }

@@ -25,6 +25,7 @@
 #include "engine/member_links.h"
 #include "engine/memory_guard.h"
 #include "engine/monitor/monitor_desk.h"
+#include "engine/mqtt/workspace.h"
 #include "engine/operator_mode.h"
 #include "engine/peer/leaf_table.h"
 #include "engine/peer/member_table.h"
@@ -99,6 +100,7 @@ class Engine {
 
   StepContext context_;
   FlowControl flow_{context_};
+  mqtt::Workspace mqtt_workspace_{context_};
   PeerLinks links_;
   Delivery delivery_{context_};
   Accounts accounts_{context_, links_, delivery_};

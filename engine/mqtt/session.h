@@ -89,18 +89,18 @@ class Session final : public ClientConnection, private SessionClient {
  private:
   enum class Phase : std::uint8_t { awaiting_connect, authenticating, opening, ready };
 
-  void on_session_opened(bool is_present, bool persists,
-                         std::vector<StateSubscription> stored) override;
-  void on_session_lost(StateResult result, std::string_view reason) override;
-  void on_subscription_changed(StateResult result) override;
-  void on_publish_live(const PublishCommand& publish) override;
+  friend SessionClient;
+  void on_session_opened(bool is_present, bool persists, std::vector<StateSubscription> stored);
+  void on_session_lost(StateResult result, std::string_view reason);
+  void on_subscription_changed(StateResult result);
+  void on_publish_live(const PublishCommand& publish);
   void on_published(std::uint16_t packet_id, std::uint8_t qos, StateResult result,
-                    std::string_view reason) override;
-  void on_released(std::uint16_t packet_id, StateResult result) override;
-  bool on_delivery(const StateDelivery& delivery) override;
-  void on_send_pubrel(std::uint16_t packet_id) override;
-  void on_link_drained() override;
-  bool wants_deliveries() const override;
+                    std::string_view reason);
+  void on_released(std::uint16_t packet_id, StateResult result);
+  bool on_delivery(const StateDelivery& delivery);
+  void on_send_pubrel(std::uint16_t packet_id);
+  void on_link_drained();
+  bool wants_deliveries() const;
 
   bool is_waiting() const;
   void run(bool is_last = false);

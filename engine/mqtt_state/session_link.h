@@ -3,6 +3,7 @@
 // Every connection, clean or persistent, opens a SessionLink after authentication. Calls on the
 // link only queue work. Callbacks come later from the engine's top level, never from inside a call
 // or a fan-out; they may publish, subscribe, call the link and close it. Links survive elections.
+// engine/mqtt_dispatch.cc forwards each function to the derived class, which must define it.
 #pragma once
 
 #include <cstdint>
@@ -78,26 +79,26 @@ class SessionClient {
  public:
   // Send CONNACK and make `subscriptions` live. If `is_persistent`, the link owns all outgoing
   // packet ids, and live messages go out at QoS 0.
-  virtual void on_session_opened(bool is_present, bool is_persistent,
-                                 std::vector<StateSubscription> subscriptions) = 0;
+  void on_session_opened(bool is_present, bool is_persistent,
+                         std::vector<StateSubscription> subscriptions);
   // Send CONNACK or DISCONNECT, and close. The link is already closed and must not be used.
-  virtual void on_session_lost(StateResult result, std::string_view reason) = 0;
+  void on_session_lost(StateResult result, std::string_view reason);
   // One for each subscribe() and unsubscribe(), in order, before the retained messages.
-  virtual void on_subscription_changed(StateResult result) = 0;
+  void on_subscription_changed(StateResult result);
   // Fan the message out now. After close() the link does that itself.
-  virtual void on_publish_live(const PublishCommand& publish) = 0;
+  void on_publish_live(const PublishCommand& publish);
   // One for each publish() above QoS 0, in order: send PUBACK or PUBREC.
-  virtual void on_published(std::uint16_t packet_id, std::uint8_t qos, StateResult result,
-                            std::string_view reason) = 0;
+  void on_published(std::uint16_t packet_id, std::uint8_t qos, StateResult result,
+                    std::string_view reason);
   // One for each release(): send PUBCOMP.
-  virtual void on_released(std::uint16_t packet_id, StateResult result) = 0;
+  void on_released(std::uint16_t packet_id, StateResult result);
   // Returns false to discard the message, for example if it is denied or too large.
-  virtual bool on_delivery(const StateDelivery& delivery) = 0;
-  virtual void on_send_pubrel(std::uint16_t packet_id) = 0;
+  bool on_delivery(const StateDelivery& delivery);
+  void on_send_pubrel(std::uint16_t packet_id);
   // SessionLink::is_congested() returned true earlier: read again.
-  virtual void on_link_drained() = 0;
+  void on_link_drained();
   // False while the client has a backlog. Retained and queued messages then wait.
-  virtual bool wants_deliveries() const = 0;
+  bool wants_deliveries() const;
 
  protected:
   ~SessionClient() = default;
@@ -114,28 +115,28 @@ class SessionLink {
  public:
   // For every message with QoS 1 or 2 or the retain flag, and for all others while
   // has_pending_publishes(), which keeps their order. The link detects repeated QoS 2 packet ids.
-  virtual void publish(const StateMessage& message, std::uint16_t packet_id) = 0;
+  void publish(const StateMessage& message, std::uint16_t packet_id);
   bool has_pending_publishes() const { return pending_publishes_ != 0; }
-  virtual void release(std::uint16_t packet_id) = 0;  // PUBREL
+  void release(std::uint16_t packet_id);  // PUBREL
   // Ask after publish(), release(), subscribe() and unsubscribe(). If true, stop reading until
   // on_link_drained().
-  virtual bool is_congested() = 0;
+  bool is_congested();
 
   // For every permitted filter of every session. Make the subscription live first.
-  virtual void subscribe(const StateSubscription& subscription, bool sends_retained) = 0;
-  virtual void unsubscribe(std::string_view filter) = 0;
+  void subscribe(const StateSubscription& subscription, bool sends_retained);
+  void unsubscribe(std::string_view filter);
 
-  // For deliveries with a packet id. Both return false if the id is not in flight.
-  virtual bool acknowledge(std::uint16_t packet_id) = 0;  // PUBACK, PUBCOMP, PUBREC with an error
-  virtual bool received(std::uint16_t packet_id) = 0;     // PUBREC; on_send_pubrel() follows
+  // For the deliveries of a persistent session. An id that is not in flight is ignored.
+  bool acknowledge(std::uint16_t packet_id);  // PUBACK, PUBCOMP, PUBREC with an error
+  bool received(std::uint16_t packet_id);     // PUBREC; on_send_pubrel() follows
 
   // True if the session state delivers this live message. Shared subscriptions must then skip it,
   // and so must a persistent session if one of its other matching subscriptions is above QoS 0.
-  virtual bool is_delivered_by_state(const PublishCommand& publish) const = 0;
+  bool is_delivered_by_state(const PublishCommand& publish) const;
 
   // The last call; safe inside a fan-out. Earlier publishes still complete. `expiry` replaces the
   // session's.
-  virtual void close(SessionEnd end, std::optional<std::uint32_t> expiry) = 0;
+  void close(SessionEnd end, std::optional<std::uint32_t> expiry);
 
  protected:
   ~SessionLink() = default;
@@ -145,8 +146,7 @@ class SessionLink {
 class SessionLinks {
  public:
   // on_session_opened() or on_session_lost() follows within ten seconds.
-  virtual SessionLink& open(Account& account, const SessionRequest& request,
-                            SessionClient& client) = 0;
+  SessionLink& open(Account& account, const SessionRequest& request, SessionClient& client);
 
  protected:
   ~SessionLinks() = default;

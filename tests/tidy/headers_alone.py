@@ -57,8 +57,9 @@ _PROVIDES = {
     "string_view": "string_view",
     "system_error": "error_code generic_category system_error",
     "thread": "thread",
-    "tuple": "tuple tie make_tuple",
+    "tuple": "tuple tie make_tuple apply",
     "type_traits": "is_enum_v is_same_v decay_t remove_const_t remove_cvref_t underlying_type_t "
+                   "is_unsigned_v is_convertible_v is_empty_v "
                    "conditional_t enable_if_t is_trivially_destructible_v is_trivially_copyable_v",
     "utility": "as_const exchange index_sequence make_index_sequence",
     "variant": "variant monostate visit get_if holds_alternative",

@@ -24,7 +24,7 @@ class StateService final : public mqtt::SessionLinks {
   StateService& operator=(const StateService&) = delete;
 
   mqtt::SessionLink& open(Account& account, const mqtt::SessionRequest& request,
-                          mqtt::SessionClient& client) override;
+                          mqtt::SessionClient& client);
   // Call outside any fan-out, before the streams end their round. `is_serving`: the store is open.
   // Returns false if MQTT is not in use.
   bool run(bool is_serving);

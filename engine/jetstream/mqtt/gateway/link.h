@@ -11,15 +11,15 @@ class Link final : public mqtt::SessionLink {
   Link(GatewayContext& context, ConnectionNumber number, const mqtt::SessionRequest& request,
        mqtt::SessionClient& client);
 
-  void publish(const StateMessage& message, std::uint16_t packet_id) override;
-  void release(std::uint16_t packet_id) override;
-  bool is_congested() override;
-  void subscribe(const StateSubscription& subscription, bool sends_retained) override;
-  void unsubscribe(std::string_view filter) override;
-  bool acknowledge(std::uint16_t packet_id) override;
-  bool received(std::uint16_t packet_id) override;
-  bool is_delivered_by_state(const PublishCommand& publish) const override;
-  void close(mqtt::SessionEnd end, std::optional<std::uint32_t> expiry) override;
+  void publish(const StateMessage& message, std::uint16_t packet_id);
+  void release(std::uint16_t packet_id);
+  bool is_congested();
+  void subscribe(const StateSubscription& subscription, bool sends_retained);
+  void unsubscribe(std::string_view filter);
+  bool acknowledge(std::uint16_t packet_id);
+  bool received(std::uint16_t packet_id);
+  bool is_delivered_by_state(const PublishCommand& publish) const;
+  void close(mqtt::SessionEnd end, std::optional<std::uint32_t> expiry);
 
   void on_outcome(const PendingCommand& pending, const Action& action, Outcome& outcome);
   void on_notice(const Notice& notice);

@@ -1,0 +1,91 @@
+// Forwards the functions of engine/mqtt_state/session_link.h to the one class that derives from
+// each of its bases.
+#include <utility>
+
+#include "engine/jetstream/mqtt/gateway/link.h"
+#include "engine/jetstream/mqtt/state_service.h"
+#include "engine/mqtt/session.h"
+
+namespace rubus::mqtt {
+
+void SessionClient::on_session_opened(bool is_present, bool is_persistent,
+                                      std::vector<StateSubscription> subscriptions) {
+  static_cast<Session*>(this)->on_session_opened(is_present, is_persistent,
+                                                 std::move(subscriptions));
+}
+
+void SessionClient::on_session_lost(StateResult result, std::string_view reason) {
+  static_cast<Session*>(this)->on_session_lost(result, reason);
+}
+
+void SessionClient::on_subscription_changed(StateResult result) {
+  static_cast<Session*>(this)->on_subscription_changed(result);
+}
+
+void SessionClient::on_publish_live(const PublishCommand& publish) {
+  static_cast<Session*>(this)->on_publish_live(publish);
+}
+
+void SessionClient::on_published(std::uint16_t packet_id, std::uint8_t qos, StateResult result,
+                                 std::string_view reason) {
+  static_cast<Session*>(this)->on_published(packet_id, qos, result, reason);
+}
+
+void SessionClient::on_released(std::uint16_t packet_id, StateResult result) {
+  static_cast<Session*>(this)->on_released(packet_id, result);
+}
+
+bool SessionClient::on_delivery(const StateDelivery& delivery) {
+  return static_cast<Session*>(this)->on_delivery(delivery);
+}
+
+void SessionClient::on_send_pubrel(std::uint16_t packet_id) {
+  static_cast<Session*>(this)->on_send_pubrel(packet_id);
+}
+
+void SessionClient::on_link_drained() { static_cast<Session*>(this)->on_link_drained(); }
+
+bool SessionClient::wants_deliveries() const {
+  return static_cast<const Session*>(this)->wants_deliveries();
+}
+
+void SessionLink::publish(const StateMessage& message, std::uint16_t packet_id) {
+  static_cast<mqtt_state::Link*>(this)->publish(message, packet_id);
+}
+
+void SessionLink::release(std::uint16_t packet_id) {
+  static_cast<mqtt_state::Link*>(this)->release(packet_id);
+}
+
+bool SessionLink::is_congested() { return static_cast<mqtt_state::Link*>(this)->is_congested(); }
+
+void SessionLink::subscribe(const StateSubscription& subscription, bool sends_retained) {
+  static_cast<mqtt_state::Link*>(this)->subscribe(subscription, sends_retained);
+}
+
+void SessionLink::unsubscribe(std::string_view filter) {
+  static_cast<mqtt_state::Link*>(this)->unsubscribe(filter);
+}
+
+bool SessionLink::acknowledge(std::uint16_t packet_id) {
+  return static_cast<mqtt_state::Link*>(this)->acknowledge(packet_id);
+}
+
+bool SessionLink::received(std::uint16_t packet_id) {
+  return static_cast<mqtt_state::Link*>(this)->received(packet_id);
+}
+
+bool SessionLink::is_delivered_by_state(const PublishCommand& publish) const {
+  return static_cast<const mqtt_state::Link*>(this)->is_delivered_by_state(publish);
+}
+
+void SessionLink::close(SessionEnd end, std::optional<std::uint32_t> expiry) {
+  static_cast<mqtt_state::Link*>(this)->close(end, expiry);
+}
+
+SessionLink& SessionLinks::open(Account& account, const SessionRequest& request,
+                                SessionClient& client) {
+  return static_cast<mqtt_state::StateService*>(this)->open(account, request, client);
+}
+
+}  // namespace rubus::mqtt
