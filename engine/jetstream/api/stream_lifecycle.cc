@@ -8,6 +8,7 @@
 #include "engine/jetstream/catalogue/feature_gate.h"
 #include "engine/jetstream/host/stream_table.h"
 #include "engine/meta/promises.h"
+#include "engine/mqtt_state/protocol.h"
 #include "engine/routing/pattern_set.h"
 #include "engine/stream/source_rules.h"
 #include "engine/stream/stream_config_json.h"
@@ -72,11 +73,32 @@ std::optional<ApiError> complete_request(const ApiCall& call, StreamRequest& req
   return complete_from_origins(request.config, find, request.pedantic);
 }
 
+// Limits on the MQTT state stream would delete acknowledged messages. `current` is null for a new
+// stream.
+std::optional<ApiError> check_mqtt_state(const StreamConfig* current, const StreamConfig& wanted) {
+  if (wanted.name != mqtt_state::state_stream_name) {
+    return std::nullopt;
+  }
+  StreamConfig allowed = current == nullptr ? StreamConfig() : *current;
+  allowed.replicas = wanted.replicas;
+  allowed.has_placement = wanted.has_placement;
+  allowed.placement = wanted.placement;
+  allowed.compression = wanted.compression;
+  allowed.metadata = wanted.metadata;
+  if (allowed == wanted) {
+    return std::nullopt;
+  }
+  return api_errors::stream_invalid_config.with(
+      "this stream is reserved for MQTT: only its replicas, placement, compression and metadata "
+      "can be changed");
+}
+
 void create_stream(ApiCall& call) {
   const MetaGroup* const metadata = call.find_metadata();
   StreamRequest request;
   if (metadata == nullptr ||
       call.refuses(read_stream_request(call.body, call.is_strict(), request)) ||
+      call.refuses(check_mqtt_state(nullptr, request.config)) ||
       call.refuses(check_new(call.name(0), request.config)) ||
       call.refuses(complete_request(call, request, stream_rules(call, request.pedantic)))) {
     return;
@@ -116,7 +138,8 @@ void update_stream(ApiCall& call) {
   }
   std::optional<StreamWanted> wanted =
       find_assignment(call, call.streams.account.name(), call.name(0));
-  if (!wanted.has_value() || call.refuses(check_update(wanted->config, request.config))) {
+  if (!wanted.has_value() || call.refuses(check_mqtt_state(&wanted->config, request.config)) ||
+      call.refuses(check_update(wanted->config, request.config))) {
     return;
   }
   const StreamConfig before = std::exchange(wanted->config, std::move(request.config));

@@ -279,6 +279,11 @@ std::optional<ApiError> PublishAdmission::check_resources(const MessageView& fir
   return judge_room(context_, host_.streams(), stream_.config().storage, bytes);
 }
 
+bool PublishAdmission::has_storage_for(std::uint64_t bytes) const {
+  return !is_out_of_space() &&
+         !judge_room(context_, host_.streams(), stream_.config().storage, bytes).has_value();
+}
+
 bool PublishAdmission::is_out_of_space() const {
   return !host_.keeps_payloads_in_memory() &&
          (host_.group() != nullptr ? !host_.group()->has_space() : context_.is_disk_full);

@@ -39,6 +39,8 @@ class PublishAdmission {
   // Checks the limits of memory, disk, account and server for `bytes` of messages from `first` on.
   std::optional<ApiError> check_resources(const MessageView& first, std::uint64_t bytes,
                                           std::size_t id_bytes);
+  // The same without the limits of memory.
+  bool has_storage_for(std::uint64_t bytes) const;
   // False while new messages have to wait for a commit, a checkpoint or the next step.
   bool is_open() const;
   // The same, but also for a stream that is being restored.

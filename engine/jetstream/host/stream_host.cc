@@ -8,6 +8,7 @@
 #include "engine/jetstream/host/publish_admission.h"
 #include "engine/jetstream/host/sourcing/stream_sources.h"
 #include "engine/jetstream/host/stream_expiry.h"
+#include "engine/mqtt_state/live_copy.h"
 
 namespace rubus {
 
@@ -128,7 +129,12 @@ void StreamHost::count_interest(const Account& of) const {
   }
 }
 
-void StreamHost::on_publish(const PublishCommand& publish) { admission_->on_publish(publish); }
+void StreamHost::on_publish(const PublishCommand& publish) {
+  if (!publish.has_headers ||
+      !mqtt_state::read_stored_mark(context_.step, account(), publish).stream) {
+    admission_->on_publish(publish);
+  }
+}
 
 void StreamHost::on_durable(std::uint64_t index) {
   log_.on_durable(index);

@@ -62,6 +62,7 @@ class StreamHost {
   const StreamCheckpoints& checkpoints() const { return checkpoints_; }
   StreamWriter& writer() { return writer_; }
   PublishAdmission& admission() { return *admission_; }
+  mqtt_state::SessionTable& mqtt_sessions() { return state_.mqtt_sessions(); }
   // Null unless this replica leads a mirror or a stream with sources.
   const StreamSources* sources() const { return sources_.get(); }
   DamagedMessages& damaged() { return damaged_; }
@@ -136,6 +137,8 @@ class StreamHost {
   bool when_committed(std::uint64_t sequence, std::function<void()> action) {
     return replies_.add_action(sequence, std::move(action));
   }
+  std::uint64_t request_read_index() { return replies_.request_read_index(); }
+  std::uint64_t granted_read_index() const { return replies_.granted_read_index(); }
   void configure(StreamConfig config);
   // Returns the number of messages removed.
   std::uint64_t purge(const PurgeCommand& command);

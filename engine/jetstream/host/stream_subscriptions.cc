@@ -5,13 +5,16 @@
 
 #include "engine/accounts/account_imports.h"
 #include "engine/jetstream/context/jetstream_context.h"
+#include "engine/mqtt_state/protocol.h"
 
 namespace rubus {
 
 void StreamSubscriptions::subscribe(const StreamConfig& config, std::uint32_t stream_number,
                                     bool is_replicated, const std::string& ack_scope) {
   for (const std::string& subject : config.subjects) {
-    add(ServiceKind::stream, stream_number, subject);
+    if (config.name != mqtt_state::state_stream_name) {
+      add(ServiceKind::stream, stream_number, subject);
+    }
   }
   if (!is_replicated) {
     return;
