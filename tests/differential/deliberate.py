@@ -137,6 +137,11 @@ DIFFERENCES = [
     Deliberate("A cancelled pull has no effect", r"\.PINNED|MAX_DELIVERIES",
                lambda c: c.ours is None and not c.sent("'wait'") and
                c.after("'pull'", "'(step_down|restart|cancel_pulls)'"), diverges=True),
+    Deliberate("A cancelled pull has no effect", "^pull.*status",
+               lambda c: c.theirs == "409 Exceeded MaxWaiting" and
+               c.after("max_waiting", "'pull'", "'(step_down|cancel_pulls)'"), diverges=True),
+    Deliberate("The temporary consumer of a mirror or source is not announced",
+               r"CONSUMER\.(CREATED|DELETED)\.S\.JS_(MIRROR|SRC)#", lambda c: c.ours is None),
     Deliberate("An audit event always has the request", r"API#\d\.request",
                lambda c: c.theirs is None and c.path.replace("request", "type") in c.their_fields),
     Deliberate("Stream leaders spread by themselves", "LEADER_ELECTED|^reply",
