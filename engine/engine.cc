@@ -43,6 +43,10 @@ Engine::Engine(const Options& options, std::uint64_t seed, WallTime started, Blo
   latency_ = std::make_unique<ServiceLatency>(accounts_, seed);
   delivery_.tracer = tracer_.get();
   delivery_.latency = latency_.get();
+  logins_.callouts.announce_refusal = [this](const ConnectionRecord& refused,
+                                             std::string_view reason) {
+    system_.on_callout_refusal(refused, reason);
+  };
   update_accounts();
 }
 
@@ -57,6 +61,7 @@ Engine::~Engine() {
   system_.stop();
   operator_mode_.reset();
   latency_->stop();
+  logins_.callouts.stop();
   connections_.for_each_peer([](auto& session) { session.link().leave(); });
   connections_.for_each_client([](ClientConnection& session) { session.drop_subscriptions(); });
 }
@@ -96,6 +101,7 @@ void Engine::begin_linking() {
         session.count_interest();
       }
     });
+    logins_.callouts.count_interest(*account);
     system_.count_interest(*account);
     if (operator_mode_ != nullptr) {
       operator_mode_->count_interest(*account);

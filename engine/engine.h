@@ -108,7 +108,7 @@ class Engine {
   std::unique_ptr<ServiceLatency> latency_;
   MemberLinks member_links_;
   AccountDirectory directory_{context_};
-  Logins logins_{context_, directory_};
+  Logins logins_{accounts_, directory_};
   std::unique_ptr<OperatorMode> operator_mode_;  // null in other modes
   SessionContext sessions_{context_, accounts_, links_, delivery_, member_links_, {}, {}, {}};
   PeerTable peer_table_;

@@ -16,6 +16,7 @@ set(OPENSSL_USE_STATIC_LIBS ${RUBUS_STATIC})
 set(Boost_USE_STATIC_LIBS ${RUBUS_STATIC})
 find_package(Boost 1.81 CONFIG REQUIRED COMPONENTS json)
 find_package(OpenSSL 3.0 REQUIRED)
+find_library(sodium_library sodium REQUIRED)
 if(saved_suffixes)
   set(CMAKE_FIND_LIBRARY_SUFFIXES ${saved_suffixes})
 endif()
@@ -55,6 +56,7 @@ add_library(rubus_io STATIC
   process/process_files.cc
   process/process_signal.cc
   process/server_identity.cc
+  process/server_secrets.cc
   process/start_pages.cc
   log/log_sink.cc
   log/log_syslog.cc
@@ -66,6 +68,7 @@ add_library(rubus_io STATIC
   disk/stored_logs.cc
   history/history_files.cc
   history/history_writer.cc
+  shard/callout_jobs.cc
   shard/flight_recorder.cc
   shard/job_pool.cc
   shard/recording_files.cc
@@ -144,7 +147,8 @@ target_compile_definitions(rubus_io PUBLIC
   BOOST_ASIO_DISABLE_FENCED_BLOCK)
 target_link_libraries(rubus_io PUBLIC
   rubus_flags rubus_config rubus_shard rubus_compression rubus_dashboard_page rubus_websocket
-  Boost::headers Boost::json OpenSSL::SSL OpenSSL::Crypto ${crypt_shared_library} Threads::Threads)
+  Boost::headers Boost::json OpenSSL::SSL OpenSSL::Crypto ${sodium_library}
+  ${crypt_shared_library} Threads::Threads)
 
 # Linked into executables, not into the library: tests may choose otherwise.
 add_library(rubus_ensure_abort OBJECT process/ensure_abort.cc)

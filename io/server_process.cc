@@ -122,12 +122,12 @@ bool ServerProcess::open_log() {
 }
 
 void ServerProcess::name_server() {
-  const ServerKeys keys = make_server_keys(entropy_);
+  const ServerSecrets& keys = shards_.secrets();
   identity_ = config_.engine.identity;
-  identity_.server_id = keys.server_id;
-  identity_.xkey = keys.xkey;
+  identity_.server_id = keys.server_id();
+  identity_.xkey = keys.xkey();
   if (identity_.server_name.empty()) {
-    identity_.server_name = keys.server_id;
+    identity_.server_name = keys.server_id();
   }
   identity_.version = claimed_nats_version;
   identity_.toolchain = toolchain_name;

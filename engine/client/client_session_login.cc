@@ -46,7 +46,13 @@ bool ClientSession::on_first_verb() {
 
 LoginStatus ClientSession::begin_login(bool has_connect) {
   return login_.begin(
-      {connect_.credentials, remote_, nonce_text(nonce_), tls_facts_, transport_, has_connect});
+      {connect_.credentials,
+       remote_,
+       nonce_text(nonce_),
+       tls_facts_,
+       transport_,
+       has_connect,
+       {number_.value, connect_.name, connect_.lang, connect_.version, connect_.protocol}});
 }
 
 void ClientSession::on_login_event(const LoginEvent& event) {

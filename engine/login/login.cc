@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "engine/auth/nkey.h"
+#include "engine/login/callout_policy.h"
 #include "engine/login/logins.h"
 #include "engine/text/quoted.h"
 
@@ -80,6 +81,7 @@ struct Login::Attempt {
   UserClaims claims;
   bool has_looked_up = false;
   bool has_signed_nonce = false;
+  std::string callout_account;  // once set, `claims` come from the service in that account
 };
 
 // What a reload is compared with.
@@ -120,6 +122,7 @@ void Login::cancel() {
   logins_.tracked_.erase(connection_);
   if (attempt_ != nullptr) {
     logins_.awaiting_account_.erase(std::pair(attempt_->claims.account(), connection_));
+    logins_.callouts.cancel(connection_);
     attempt_.reset();
   }
   if (jwt_user_ != nullptr) {
@@ -150,14 +153,20 @@ LoginStatus Login::check_configured() {
     const User* const fallback = find_no_auth_user(rules->authorization);
     const bool is_admitted = fallback != nullptr ? allows_type(*fallback, ConnectionType::standard)
                                                  : is_admitted_anonymously(*rules, {});
-    return is_admitted && !rules->authorization.operators.is_enabled() ? admit_configured(fallback)
-                                                                       : refuse({});
+    return is_admitted && !needs_callout(rules->authorization, type_, {}, fallback) &&
+                   !rules->authorization.operators.is_enabled()
+               ? admit_configured(fallback)
+               : refuse({});
   }
   LoginDecision decision =
       decide_login(*rules, request.credentials, request.tls.get(), request.nonce);
   if (decision.verdict != LoginVerdict::needs_job) {
-    return decision.verdict == LoginVerdict::accepted ? admit_configured(decision.user)
-                                                      : refuse({});
+    return settle_configured(decision.verdict == LoginVerdict::accepted, decision.user);
+  }
+  // The service decides whatever the job would say.
+  if (needs_callout(rules->authorization, type_, request.credentials,
+                    decision.is_refused ? nullptr : decision.user)) {
+    return settle_configured(false, nullptr);
   }
   attempt_->configured.emplace(decision, rules);
   return wait_for(std::move(decision.job));
@@ -216,12 +225,14 @@ LoginStatus Login::check_account() {
   if (!granted.has_value()) {
     return refuse(error);
   }
-  if (account->options.callout.has_value() &&
-      std::ranges::count(account->options.callout->auth_users, claims.subject) == 0) {
-    return refuse("the account requires an auth callout");
+  if (!attempt_->callout_account.empty()) {
+    return admit_jwt(*std::move(granted), account);
   }
   if (granted->is_bearer || attempt_->has_signed_nonce) {
-    return admit_jwt(*std::move(granted), *account);
+    const std::optional<CalloutOptions> service = callout_of(account);
+    return service.has_value() && std::ranges::count(service->auth_users, claims.subject) == 0
+               ? call_out(*service)
+               : admit_jwt(*std::move(granted), account);
   }
   const std::optional<std::string> signature = decode_signature(request.credentials.signature);
   const std::optional<PublicKey> key = decode_user_nkey(claims.subject);
@@ -256,9 +267,9 @@ LoginStatus Login::continue_after_job(bool accepted) {
   }
   const std::optional<PendingLogin>& pending = attempt_->configured;
   if (!accepted || !pending.has_value() || pending->is_refused) {
-    return refuse({});
+    return settle_configured(false, nullptr);
   }
-  return pending->options == logins_.rules(type_) ? admit_configured(pending->user)
+  return pending->options == logins_.rules(type_) ? settle_configured(true, pending->user)
                                                   : check_configured();
 }
 
@@ -268,13 +279,95 @@ void Login::on_lookup_finished() {
   report(conclude(check_account()));
 }
 
+std::optional<CalloutOptions> Login::callout_of(const AccountClaims* account) const {
+  return account != nullptr ? account_callout(account) : configured_callout(authorization());
+}
+
+LoginStatus Login::settle_configured(bool is_accepted, const User* user) {
+  const std::optional<CalloutOptions> service = callout_of(nullptr);
+  if (service.has_value() && needs_callout(authorization(), type_, attempt_->request.credentials,
+                                           is_accepted ? user : nullptr)) {
+    return call_out(*service);
+  }
+  return is_accepted ? admit_configured(user) : refuse({});
+}
+
+LoginStatus Login::call_out(const CalloutOptions& service) {
+  LoginRequest& request = attempt_->request;
+  if (!attempt_->token.empty()) {
+    request.credentials.jwt = std::exchange(attempt_->token, {});
+  }
+  attempt_->callout_account = service.account;
+  std::string claims =
+      begin_callout_request(logins_.step, service,
+                            {type_, request.description, request.credentials, request.remote,
+                             request.nonce, request.tls.get(), attempt_->claims});
+  const auto on_outcome = [this](const CalloutOutcome& outcome) {
+    report(conclude(check_callout(outcome)));
+  };
+  return logins_.callouts.start(connection_, service, std::move(claims), on_outcome)
+             ? LoginStatus::pending
+             : refuse("too many concurrent authentication attempts");
+}
+
+// The settings in force now decide, not those at the time of the request.
+LoginStatus Login::check_callout(const CalloutOutcome& outcome) {
+  const StepContext& step = logins_.step;
+  const AccountClaims* const home = logins_.directory.find(attempt_->callout_account);
+  const std::optional<CalloutOptions> service = callout_of(home);
+  if (!service.has_value() || service->account != attempt_->callout_account) {
+    return refuse("auth callout: the settings changed during the request");
+  }
+  std::string error = outcome.error;
+  std::optional<UserClaims> claims =
+      error.empty() ? read_callout_user(step, outcome, *service, home, error) : std::nullopt;
+  if (!claims.has_value()) {
+    return refuse("auth callout: " + error);
+  }
+  if (home != nullptr) {
+    attempt_->claims = *std::move(claims);
+    attempt_->has_looked_up = false;
+    return reserve(1024 + outcome.token.size() +
+                   permission_bytes(attempt_->claims.rights.permissions))
+               ? check_account()
+               : refuse("the memory budget is used up");
+  }
+  std::optional<JwtUser> granted = apply_user_rights(
+      *claims, claims->rights, {type_, attempt_->request.remote, step.wall}, error);
+  if (!granted.has_value()) {
+    return refuse("auth callout: " + error);
+  }
+  granted->user.account = claims->audience;
+  return admit_jwt(*std::move(granted), nullptr);
+}
+
+void Login::announce_callout_refusal(std::string_view reason) const {
+  const LoginRequest& request = attempt_->request;
+  ConnectionRecord record;
+  record.number = ClientNumber{request.description.number};
+  record.remote = request.remote;
+  record.start = record.stop = logins_.step.wall;
+  record.account = attempt_->callout_account;
+  record.user = request.credentials.username;
+  record.name = request.description.name;
+  record.lang = request.description.lang;
+  record.version = request.description.version;
+  record.mqtt_client = request.description.mqtt_client;
+  record.is_websocket = request.transport != nullptr && request.transport->is_websocket;
+  record.is_leaf = type_ == ConnectionType::leafnode || type_ == ConnectionType::leafnode_websocket;
+  logins_.callouts.announce_refusal(record, reason);
+}
+
 LoginStatus Login::admit_configured(const User* user) {
   const Credentials& given = attempt_->request.credentials;
   jwt_user_.reset();
   jwt_facts_.reset();
   configured_.reset();
   if (user != nullptr) {
-    configured_ = std::make_unique<ConfiguredGrant>(ConfiguredGrant{*user, {}, {}});
+    User guarded = *user;
+    guarded.permissions =
+        guard_callout_subject(user->permissions, user->account, callout_of(nullptr));
+    configured_ = std::make_unique<ConfiguredGrant>(ConfiguredGrant{std::move(guarded), {}, {}});
   } else if (!given.token.empty() || !given.username.empty() || !given.password.empty() ||
              !given.nkey.empty()) {
     configured_ = std::make_unique<ConfiguredGrant>(
@@ -283,15 +376,20 @@ LoginStatus Login::admit_configured(const User* user) {
   return LoginStatus::admitted;
 }
 
-LoginStatus Login::admit_jwt(JwtUser user, const AccountClaims& account) {
+LoginStatus Login::admit_jwt(JwtUser user, const AccountClaims* account) {
   const StandardClaims& claims = user.claims;
-  if (!reserve(1024 + 2 * attempt_->token.size() + 64 * claims.tags.size() +
-               permission_bytes(user.user.permissions))) {
+  user.user.permissions = guard_callout_subject(std::move(user.user.permissions), user.user.account,
+                                                callout_of(account));
+  if (!attempt_->callout_account.empty()) {
+    adapt_callout_user(user, attempt_->request.credentials.username);
+  }
+  if (!reserve(1024 + 2 * attempt_->token.size() + 3 * claims.name.size() +
+               64 * claims.tags.size() + permission_bytes(user.user.permissions))) {
     return refuse("the memory budget is used up");
   }
   jwt_facts_ = std::make_shared<const JwtFacts>(
       JwtFacts{user.is_bearer ? std::string() : attempt_->token, claims.issuer, claims.name,
-               account.name, claims.tags, user.expires});
+               account != nullptr ? account->name : user.user.account, claims.tags, user.expires});
   configured_.reset();
   jwt_user_ = std::make_unique<JwtUser>(std::move(user));
   return LoginStatus::admitted;
@@ -306,6 +404,9 @@ LoginStatus Login::refuse(std::string_view reason) {
   }
   if (!reason.empty()) {
     refusal_.append(" - ").append(reason);
+  }
+  if (!attempt_->callout_account.empty()) {
+    announce_callout_refusal(reason);
   }
   return LoginStatus::refused;
 }
@@ -359,15 +460,24 @@ void Login::recheck() {
 }
 
 void Login::recheck_jwt() {
-  const AccountClaims* const account = logins_.directory.find(jwt_user_->user.account);
-  std::optional<Permissions>& permissions = jwt_user_->user.permissions;
+  const Options& options = *logins_.step.options;
+  const std::string& name = jwt_user_->user.account;
+  const AccountClaims* const account = logins_.directory.find(name);
+  const OperatorOptions& operators = authorization().operators;
   if (const std::optional<LoginEnd> why =
-          recheck_jwt_user(*jwt_user_, account, authorization().operators, logins_.step.wall)) {
+          operators.is_enabled()
+              ? recheck_jwt_user(*jwt_user_, account, operators, logins_.step.wall)
+              : recheck_callout_user(*jwt_user_, options)) {
     end(*why);
-  } else if (jwt_user_->has_default_permissions &&
-             !same_permissions(permissions, account->default_permissions)) {
+    return;
+  }
+  std::optional<Permissions>& permissions = jwt_user_->user.permissions;
+  std::optional<Permissions> fresh = guard_callout_subject(
+      jwt_user_->has_default_permissions ? account->default_permissions : permissions, name,
+      callout_of(account));
+  if (!same_permissions(permissions, fresh)) {
     memory_.set(memory_.bytes() - std::min(memory_.bytes(), permission_bytes(permissions)));
-    permissions = account->default_permissions;
+    permissions = std::move(fresh);
     memory_.add(permission_bytes(permissions));
     on_event_({LoginEvent::Kind::permissions_changed});
   }
@@ -378,6 +488,11 @@ void Login::recheck_configured() {
   const Options& rules = *logins_.rules(type_);
   const Authorization& now = rules.authorization;
   const User* const before = user();
+  if (needs_callout(now, type_, configured_ != nullptr ? configured_->given : Credentials(),
+                    before)) {
+    end({"Authorization Violation"});
+    return;
+  }
   if (before == nullptr) {
     const ConfiguredGrant grant = configured_ != nullptr ? *configured_ : ConfiguredGrant();
     if (now.is_required() && !is_admitted_anonymously(rules, grant.given) &&
@@ -394,8 +509,10 @@ void Login::recheck_configured() {
   } else if (fresh->password != before->password ||
              !allows_type(*fresh, ConnectionType::standard)) {
     end({"Authorization Violation"});
-  } else if (!same_permissions(fresh->permissions, before->permissions)) {
-    configured_->user = *fresh;
+  } else if (auto guarded =
+                 guard_callout_subject(fresh->permissions, fresh->account, callout_of(nullptr));
+             !same_permissions(guarded, before->permissions)) {
+    configured_->user.emplace(*fresh).permissions = std::move(guarded);
     on_event_({LoginEvent::Kind::permissions_changed});
   }
 }

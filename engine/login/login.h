@@ -11,6 +11,7 @@
 #include <optional>
 #include <string>
 
+#include "engine/auth/callout_claims.h"
 #include "engine/auth/jwt_user.h"
 #include "engine/auth/login.h"
 #include "engine/base/memory_budget.h"
@@ -18,6 +19,7 @@
 namespace rubus {
 
 class Logins;
+struct CalloutOutcome;
 
 struct LoginRequest {
   Credentials credentials;  // an MQTT password may be a bearer JWT
@@ -26,6 +28,7 @@ struct LoginRequest {
   std::shared_ptr<const TlsFacts> tls;
   std::shared_ptr<const TransportFacts> transport;  // its cookies fill empty credentials
   bool has_connect = true;                          // false: the client sent another command first
+  ClientDescription description = {};               // for an auth callout
 };
 
 enum class LoginStatus : std::uint8_t { admitted, refused, pending };
@@ -86,8 +89,14 @@ class Login {
   LoginStatus check_account();
   LoginStatus continue_after_job(bool accepted);
   LoginStatus wait_for(Job job);
+  LoginStatus settle_configured(bool is_accepted, const User* user);
+  LoginStatus call_out(const CalloutOptions& service);
+  LoginStatus check_callout(const CalloutOutcome& outcome);
+  void announce_callout_refusal(std::string_view reason) const;
+  // The callout that applies to `account`, which is null without an operator.
+  std::optional<CalloutOptions> callout_of(const AccountClaims* account) const;
   LoginStatus admit_configured(const User* user);
-  LoginStatus admit_jwt(JwtUser user, const AccountClaims& account);
+  LoginStatus admit_jwt(JwtUser user, const AccountClaims* account);
   LoginStatus refuse(std::string_view reason);
   LoginStatus conclude(LoginStatus status);
   void report(LoginStatus status);

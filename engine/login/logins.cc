@@ -34,7 +34,7 @@ bool Logins::submit(Job job, ConnectionId connection) {
 bool Logins::on_job_done(const JobDone& done) {
   const auto job = job_bytes_.find(done.ticket);
   if (job == job_bytes_.end()) {
-    return false;
+    return callouts.on_job_done(done);
   }
   job_memory_.set(job_memory_.bytes() - job->second);
   job_bytes_.erase(job);
@@ -70,7 +70,7 @@ void Logins::on_account_changed(const std::string& account) {
 
 // At least once a second, because the wall clock can jump.
 Instant Logins::wake_at() const {
-  Instant earliest = Instant::never();
+  Instant earliest = callouts.wake_at();
   for (const WallTime time :
        {expiring_.empty() ? WallTime() : expiring_.begin()->first, directory.next_change()}) {
     if (time != WallTime()) {
@@ -82,13 +82,15 @@ Instant Logins::wake_at() const {
 }
 
 bool Logins::close_expired() {
+  const bool is_callout_due = callouts.wake_at() <= step.now;
+  callouts.on_time();
   const std::size_t before = expiring_.size();
   while (!expiring_.empty() && expiring_.begin()->first <= step.wall) {
     const auto login = tracked_.find(expiring_.begin()->second);
     ensure(login != tracked_.end(), "a login that expires is tracked");
     login->second->end({"User Authentication Expired", CloseReason::authentication_expired});
   }
-  return expiring_.size() != before;
+  return is_callout_due || expiring_.size() != before;
 }
 
 }  // namespace rubus

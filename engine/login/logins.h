@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "engine/base/sorted.h"
+#include "engine/login/callouts.h"
 #include "engine/resolver/account_directory.h"
 #include "engine/step_context.h"
 
@@ -18,7 +19,8 @@ class Login;
 
 class Logins {
  public:
-  Logins(StepContext& context, AccountDirectory& accounts) : step(context), directory(accounts) {}
+  Logins(Accounts& accounts, AccountDirectory& claims)
+      : step(accounts.step), directory(claims), callouts(accounts) {}
   Logins(const Logins&) = delete;
   Logins& operator=(const Logins&) = delete;
 
@@ -29,13 +31,14 @@ class Logins {
   bool on_job_done(const JobDone& done);
   void on_lookup_finished(const std::string& account);
   void on_account_changed(const std::string& account);
-  // False: none has expired.
+  // False: no login has expired and no callout was due.
   bool close_expired();
   // For the next expiry of a user, an account or an activation.
   Instant wake_at() const;
 
   StepContext& step;
   AccountDirectory& directory;
+  Callouts callouts;
 
  private:
   friend class Login;

@@ -18,6 +18,7 @@ std::uint64_t closed_record_bytes(const ConnectionRecord& record) {
 }  // namespace
 
 void ClosedClients::add(ConnectionRecord record, std::size_t kept_max, std::uint64_t bytes_max) {
+  record.tls_facts.reset();  // certificates are shown only while a connection is open
   record_bytes_ += closed_record_bytes(record);
   bytes_kept_ += bytes_of(record.subscription_records);
   records_.push_back(std::move(record));

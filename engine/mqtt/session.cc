@@ -230,6 +230,7 @@ MaybeError Session::on_connect(const Packet& packet) {
   request.remote = remote_;
   request.tls = transport_ == nullptr ? nullptr : transport_->tls;
   request.transport = transport_;
+  request.description = {.number = number_.value, .mqtt_client = client_id_};
   if (const LoginStatus status = login_.begin(std::move(request)); status != LoginStatus::pending) {
     on_login(
         {status == LoginStatus::admitted ? LoginEvent::Kind::admitted : LoginEvent::Kind::refused});

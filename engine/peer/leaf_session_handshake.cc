@@ -207,7 +207,13 @@ void LeafSession::on_connect(std::string_view json) {
     return;
   }
   const LoginStatus status = login_.begin(
-      {credentials_of(connect_), link_.remote(), nonce_text(nonce_), tls_facts_, transport_});
+      {credentials_of(connect_),
+       link_.remote(),
+       nonce_text(nonce_),
+       tls_facts_,
+       transport_,
+       true,
+       {link_.number().value, connect_.name, {}, connect_.version, connect_.protocol}});
   if (status == LoginStatus::pending) {
     phase_ = Phase::checking;
   } else {

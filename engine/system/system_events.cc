@@ -109,7 +109,8 @@ std::string SystemServices::account_event(const AccountRecord& account) {
   return text;
 }
 
-std::string SystemServices::client_event(std::string_view type, const ConnectionRecord& record) {
+std::string SystemServices::client_event(std::string_view type, const ConnectionRecord& record,
+                                         std::string_view reason) {
   const bool is_end = record.is_closed();
   const std::string_view account = account_told(record);
   std::string text;
@@ -139,7 +140,7 @@ std::string SystemServices::client_event(std::string_view type, const Connection
     // As the client sees it: what it sent and received.
     write_flow(json, "sent", record.traffic.in_messages, record.traffic.in_bytes);
     write_flow(json, "received", record.traffic.out_messages, record.traffic.out_bytes);
-    json.text("reason", close_reason_text(record.reason));
+    json.text("reason", reason.empty() ? close_reason_text(record.reason) : reason);
   }
   json.end_object();
   return text;
@@ -189,6 +190,13 @@ void SystemServices::on_disconnect(const ConnectionRecord& closed) {
       std::string("$SYS.ACCOUNT.").append(account_told(closed)).append(".DISCONNECT");
   if (is_wanted(subject)) {
     publish(std::move(subject), client_event("client_disconnect", closed));
+  }
+}
+
+void SystemServices::on_callout_refusal(const ConnectionRecord& refused, std::string_view reason) {
+  if (Account* const account = accounts_.find(refused.account)) {
+    delivery_.publish_internal(*account, "$SYS.ACCOUNT.CLIENT.AUTH.ERR",
+                               client_event("client_disconnect", refused, reason));
   }
 }
 

@@ -69,6 +69,8 @@ class SystemServices {
   // Events.
   void on_connect(const ConnectionRecord& connection);
   void on_disconnect(const ConnectionRecord& closed);
+  // Publishes at once, in the account of the auth callout service.
+  void on_callout_refusal(const ConnectionRecord& refused, std::string_view reason);
   // The account has more connections or fewer.
   void tell_account(const std::string& account);
   void on_lame_duck() { tell_server_event("LAMEDUCK"); }
@@ -161,7 +163,8 @@ class SystemServices {
   std::string statsz_subject() const;
   std::string statsz(const MonitorFacts& facts);
   std::string account_event(const AccountRecord& account);
-  std::string client_event(std::string_view type, const ConnectionRecord& record);
+  std::string client_event(std::string_view type, const ConnectionRecord& record,
+                           std::string_view reason = {});
   bool are_numbers_wanted(const std::string& account) const;
   void tell_server_event(std::string_view word);
   void arm(Duration delay);

@@ -12,6 +12,7 @@ add_library(rubus_config STATIC
   language/config_world.cc
   directives/config_accounts.cc
   directives/config_authorization.cc
+  directives/config_callout.cc
   directives/config_certificates.cc
   directives/config_cluster.cc
   directives/config_exports.cc

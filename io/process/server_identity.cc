@@ -16,14 +16,6 @@ namespace rubus::io {
 
 namespace {
 
-PublicKey fresh_public_key(int algorithm, EntropySource& entropy) {
-  PublicKey secret{};
-  entropy.fill(secret);
-  const PublicKey open = public_key_of(algorithm, secret);
-  OPENSSL_cleanse(secret.data(), secret.size());
-  return open;
-}
-
 // What Go calls a global unicast address; private ranges are among them.
 bool is_routable(const std::string& text) {
   boost::system::error_code problem;
@@ -50,11 +42,6 @@ PublicKey public_key_of(int algorithm, const PublicKey& secret) {
   ensure(key != nullptr && EVP_PKEY_get_raw_public_key(key.get(), open.data(), &size) == 1,
          "OpenSSL derives a public key from any 32 bytes");
   return open;
-}
-
-ServerKeys make_server_keys(EntropySource& entropy) {
-  return {encode_nkey(NkeyKind::server, fresh_public_key(EVP_PKEY_ED25519, entropy)),
-          encode_nkey(NkeyKind::curve, fresh_public_key(EVP_PKEY_X25519, entropy))};
 }
 
 std::string make_cluster_name(EntropySource& entropy) {

@@ -1,8 +1,5 @@
-// What a server is known by: keys made fresh at every start and never written down, the name of a
-// cluster that was given none, and where clients reach it.
-//
-// server_id is the public part of an Ed25519 key as nkey text ("N…"), xkey that of an X25519 key
-// ("X…"). The private parts sign and open nothing yet, so they are forgotten at once.
+// What a server is known by besides its keys (server_secrets.h): the name of a cluster that was
+// given none, and where clients reach it.
 #pragma once
 
 #include <cstdint>
@@ -15,15 +12,8 @@
 
 namespace rubus::io {
 
-struct ServerKeys {
-  std::string server_id;
-  std::string xkey;
-};
-
 // `algorithm`: EVP_PKEY_ED25519 or EVP_PKEY_X25519. Any 32 bytes are a secret.
 PublicKey public_key_of(int algorithm, const PublicKey& secret);
-
-ServerKeys make_server_keys(EntropySource& entropy);
 
 // 22 letters and digits.
 std::string make_cluster_name(EntropySource& entropy);

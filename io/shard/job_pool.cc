@@ -11,6 +11,7 @@
 #include "engine/base/ensure.h"
 #include "io/jwt/verified_jwt.h"
 #include "io/process/clock_source.h"
+#include "io/shard/callout_jobs.h"
 
 namespace rubus::io {
 
@@ -51,8 +52,8 @@ bool run_job(const Job& job) {
   return false;
 }
 
-JobPool::JobPool(std::size_t threads_max, Duration waiting_max)
-    : threads_max_(threads_max), waiting_max_(waiting_max) {}
+JobPool::JobPool(std::size_t threads_max, Duration waiting_max, const ServerSecrets* secrets)
+    : threads_max_(threads_max), secrets_(secrets), waiting_max_(waiting_max) {}
 
 JobPool::~JobPool() {
   {
@@ -95,6 +96,16 @@ bool JobPool::start_thread() {
   return true;
 }
 
+JobDone JobPool::perform(const Job& job) const {
+  if (secrets_ != nullptr && job.kind == JobKind::callout_request) {
+    return sign_callout_request(*secrets_, job);
+  }
+  if (secrets_ != nullptr && job.kind == JobKind::callout_response) {
+    return verify_callout_response(*secrets_, job);
+  }
+  return {job.ticket, run_job(job)};
+}
+
 void JobPool::work() {
   std::unique_lock<std::mutex> lock(mutex_);
   for (;;) {
@@ -108,7 +119,7 @@ void JobPool::work() {
     waiting_.pop_front();
     const bool is_awaited = now_monotonic() - order.submitted <= waiting_max_;
     lock.unlock();
-    order.on_done(JobDone{order.job.ticket, is_awaited && run_job(order.job)});
+    order.on_done(is_awaited ? perform(order.job) : JobDone{order.job.ticket, false});
     lock.lock();
   }
 }

@@ -22,6 +22,8 @@
 
 namespace rubus::io {
 
+class ServerSecrets;
+
 // The work itself; true: accepted. Safe to call from any thread.
 bool run_job(const Job& job);
 
@@ -31,7 +33,8 @@ class JobPool {
   using OnDone = std::function<void(JobDone)>;
 
   // `waiting_max`: longer than this nobody waits for a verdict.
-  JobPool(std::size_t threads_max, Duration waiting_max);
+  // Without `secrets`, callout jobs fail.
+  JobPool(std::size_t threads_max, Duration waiting_max, const ServerSecrets* secrets = nullptr);
   JobPool(const JobPool&) = delete;
   JobPool& operator=(const JobPool&) = delete;
   // Waits for the job in hand; those that wait are dropped.
@@ -50,9 +53,11 @@ class JobPool {
   };
 
   void work();
+  JobDone perform(const Job& job) const;
   bool start_thread();
 
   const std::size_t threads_max_;
+  const ServerSecrets* const secrets_;
   std::mutex mutex_;
   std::condition_variable changed_;
   std::vector<std::thread> threads_;  // guarded by mutex_ until stopping_

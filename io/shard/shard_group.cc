@@ -108,7 +108,7 @@ std::optional<std::string> ShardGroup::make(const Options& options, std::uint32_
   if (auto problem = rotate_recordings(recording)) {
     return problem;
   }
-  jobs_ = std::make_unique<JobPool>(job_threads_max, job_waiting_max(options));
+  jobs_ = std::make_unique<JobPool>(job_threads_max, job_waiting_max(options), &secrets_);
   has_finished_.assign(count, false);
   last_adopter_ = count - 1;
   for (std::uint32_t i = 0; i < count; ++i) {

@@ -24,6 +24,7 @@
 #include <vector>
 
 #include "io/process/entropy_source.h"
+#include "io/process/server_secrets.h"
 #include "io/shard/job_pool.h"
 #include "io/shard/recording_files.h"
 #include "io/shard/shard_loop.h"
@@ -66,6 +67,7 @@ class ShardGroup {
   void adopt_peer(int descriptor, const Address& remote, ConnectionKind kind,
                   const std::shared_ptr<Negotiated>& negotiated = nullptr);
 
+  const ServerSecrets& secrets() const { return secrets_; }
   void set_tls(const TlsContexts& tls);
   void set_options(const Options& options);
   void tell_all(const Input& input);
@@ -98,6 +100,7 @@ class ShardGroup {
 
   boost::asio::io_context& context_;
   const Wishes wishes_;
+  const ServerSecrets secrets_;
   std::unique_ptr<HistoryWriter> history_;  // null without a data directory
   std::vector<std::unique_ptr<Shard>> shards_;
   std::vector<std::unique_ptr<SiblingPipe>> pipes_;  // outlive no thread, but every loop

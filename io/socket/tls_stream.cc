@@ -3,6 +3,7 @@
 #include <openssl/bio.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>
+#include <openssl/pem.h>
 #include <openssl/x509.h>
 #include <openssl/x509v3.h>
 
@@ -119,6 +120,27 @@ std::string version_text(const SSL* stream) {
     default:
       return SSL_get_version(stream);
   }
+}
+
+std::vector<std::string> verified_chain_pem(const SSL* stream) {
+  std::vector<std::string> texts;
+  if (SSL_get_verify_result(stream) != X509_V_OK) {
+    return texts;
+  }
+  const auto add = [&texts](const X509* certificate) {
+    const std::unique_ptr<BIO, decltype(&BIO_free)> memory(BIO_new(BIO_s_mem()), &BIO_free);
+    if (memory != nullptr && PEM_write_bio_X509(memory.get(), certificate) == 1) {
+      std::string& text = texts.emplace_back(BIO_ctrl_pending(memory.get()), '\0');
+      BIO_read(memory.get(), text.data(), static_cast<int>(text.size()));
+    }
+  };
+  add(SSL_get0_peer_certificate(stream));
+  // A resumed session has no chain.
+  const auto* const chain = reinterpret_cast<const OPENSSL_STACK*>(SSL_get0_verified_chain(stream));
+  for (int at = 1; at < OPENSSL_sk_num(chain); ++at) {
+    add(static_cast<const X509*>(OPENSSL_sk_value(chain, at)));
+  }
+  return texts;
 }
 
 }  // namespace
@@ -306,6 +328,7 @@ std::shared_ptr<const TlsFacts> TlsStream::facts() const {
     facts->subject_short = facts->subject;
     facts->spki_sha256 = spki_sha256(peer);
     facts->cert_sha256 = cert_sha256(peer);
+    facts->verified_chain = verified_chain_pem(stream_.get());
   }
   return facts;
 }

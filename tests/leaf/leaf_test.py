@@ -495,6 +495,19 @@ class Tls(LeafCase):
         self.wait_linked(hub, known)
         self.assertEqual(self.leafs(anonymous), [])
 
+    def test_a_hub_that_maps_certificates_admits_no_anonymous_leaf(self):
+        # With users only in the system account, the server otherwise admits anonymous connections.
+        accounts = "accounts { SYS { users: [{user: s, password: s}] } }\nsystem_account: SYS\n"
+        for key in ("verify", "verify_and_map"):
+            tls = self.hub_block(f', ca_file: "{self.made.ca}", {key}: true')
+            hub = self.hub(top=accounts + tls).start()
+            leaf = self.leaf(hub).start()
+            if key == "verify_and_map" and hub.is_rubus:  # nats-server admits it
+                self.wait_log([leaf], r"Authorization Violation")
+                self.assertEqual(self.leafs(hub), [])
+            else:
+                self.wait_linked(hub, leaf)
+
 
 def load_tests(loader, _tests, _pattern):
     cases = (Crossing, Accounts, Shapes, Failures, Tls)

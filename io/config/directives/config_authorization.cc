@@ -3,6 +3,7 @@
 
 #include "engine/auth/nkey.h"
 #include "engine/routing/subject.h"
+#include "io/config/directives/config_callout.h"
 #include "io/config/directives/config_reading.h"
 #include "io/config/language/config_text.h"
 
@@ -217,38 +218,6 @@ const ConfigPlace& entry_place(const ConfigValue& entry) {
   return entry.entries.empty() ? entry.place : entry.entries.front().value.place;
 }
 
-void check_callout(AuthorizationBlock& block, const Field& field) {
-  if (!expect_map(field, "Expected authorization callout to be a map/struct")) {
-    return;
-  }
-  static constexpr Directive<Checked> table[] = {
-      {"issuer",
-       [](Checked&, const Field& issuer) {
-         const std::optional<std::string> key = issuer.text();
-         if (key && !decode_nkey(NkeyKind::account, *key)) {
-           issuer.error("Expected callout user to be a valid public account nkey, got " +
-                        go_quote(*key));
-         }
-       }},
-      {"account acc", check_text},
-      {"auth_users users", check_strings},
-      {"xkey key",
-       [](Checked&, const Field& key_field) {
-         const std::optional<std::string> key = key_field.text();
-         if (key && !decode_nkey(NkeyKind::curve, *key)) {
-           key_field.error("Expected callout xkey to be a valid public xkey, got " +
-                           go_quote(*key));
-         }
-       }},
-      {"allowed_accounts", check_strings},
-  };
-  Checked checked;
-  read_map(table, checked, field.value, field.report, field.source,
-           {"Unknown field ", " parsing authorization callout"});
-  block.callout = true;
-  field.refuse();
-}
-
 constexpr Directive<AuthorizationBlock> authorization_table[] = {
     {"user username",
      [](AuthorizationBlock& block, const Field& field) { field.into(block.username); }},
@@ -269,7 +238,8 @@ constexpr Directive<AuthorizationBlock> authorization_table[] = {
      [](AuthorizationBlock& block, const Field& field) {
        block.default_permissions = read_permissions(field);
      }},
-    {"auth_callout auth_hook", check_callout},
+    {"auth_callout auth_hook",
+     [](AuthorizationBlock& block, const Field& field) { block.callout = read_callout(field); }},
     {"proxy_required", [](AuthorizationBlock&, const Field& field) { read_proxy_required(field); }},
 };
 
@@ -461,6 +431,7 @@ void read_authorization(ConfigReading& reading, const Field& field) {
   authorization.username = block->username;
   authorization.password = block->password;
   authorization.token = block->token;
+  authorization.callout = block->callout;
   reading.authorization_timeout = block->timeout;
   if ((!block->username.empty() || !block->password.empty()) && !block->token.empty()) {
     return field.error("Cannot have a user/pass and token");

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "io/config/directives/config_callout.h"
 #include "io/config/directives/config_peers.h"
 #include "io/config/directives/config_reading.h"
 #include "io/config/language/config_digest.h"
@@ -417,6 +418,7 @@ ConfigOutcome read_tree(const ConfigTree& tree, const std::string& path, const S
   }
   settle_operator_mode(reading, report);
   settle_anonymous_access(reading, report);
+  check_callout_names(reading.config.engine, report);
   outcome.config = std::move(reading.config);
   outcome.errors = report.errors();
   if (outcome.errors.empty()) {

@@ -54,7 +54,7 @@ struct AuthorizationBlock {
   bool users_given = false;  // a users array is there, be it empty
   std::vector<User> users;
   std::optional<Permissions> default_permissions;
-  bool callout = false;
+  std::optional<CalloutOptions> callout;
 };
 
 std::optional<AuthorizationBlock> read_authorization_block(const Field& field);
