@@ -291,7 +291,7 @@ class Configured(CalloutCase):
         request.reply(request.grant())
         self.assertEqual(pending.next(), VIOLATION)
 
-    def test_pending_requests_are_bounded_and_end_with_their_clients(self):
+    def test_pending_requests_are_bounded(self):
         self.only_rubus()
         self.begin(top="memory_budget: 32MB, max_control_line: 64KB")
         established = self.admit()
