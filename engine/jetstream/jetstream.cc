@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "engine/accounts/account_exports.h"
 #include "engine/base/ensure.h"
 #include "engine/base/text_number.h"
 #include "engine/consumer/ack.h"
@@ -91,27 +92,22 @@ void JetStream::go_on() {
 // Without accounts of its own a server serves the global one; otherwise those that say so.
 void JetStream::set_up_accounts() {
   const Options& options = *context_.step.options;
-  const bool has_own = std::any_of(
-      options.accounts.begin(), options.accounts.end(), [&options](const AccountOptions& each) {
-        return each.name != global_account_name && each.name != options.system_account;
-      });
+  const bool has_own =
+      options.authorization.operators.is_enabled() ||
+      std::any_of(options.accounts.begin(), options.accounts.end(),
+                  [&options](const AccountOptions& each) {
+                    return each.name != global_account_name && each.name != options.system_account;
+                  });
   for (const auto& [name, account] : context_.accounts.all()) {
-    std::unique_ptr<AccountStreams>& place = streams_.accounts()[name];
-    const bool is_new = place == nullptr;
-    if (is_new) {
-      place = std::make_unique<AccountStreams>(*account);
-      place->ack_scope = ack_scope_of(options.jetstream, name);
-    }
-    AccountStreams& streams = *place;
-    const auto found =
-        std::find_if(options.accounts.begin(), options.accounts.end(),
-                     [&wanted = name](const AccountOptions& each) { return each.name == wanted; });
+    AccountStreams& streams = streams_.add_account(*account);
+    const AccountOptions* const found = find_account_options(context_.accounts.effective(), name);
     streams.is_enabled = !has_own && name == global_account_name;
-    if (found != options.accounts.end() && found->jetstream.has_value()) {
+    if (found != nullptr && found->jetstream.has_value()) {
       streams.is_enabled = !account->is_system();
       streams.limits = *found->jetstream;
+      streams.tiers = found->jetstream_tiers;
     }
-    if (is_new) {
+    if (!streams.is_listening) {
       listen(streams);
     }
   }
@@ -129,6 +125,7 @@ void JetStream::on_options() {
 }
 
 void JetStream::listen(AccountStreams& streams) {
+  streams.is_listening = true;
   const auto hear = [this, &streams](Ear ear, std::string_view subject) {
     services_.push_back(std::make_unique<Service>(
         Service{ServiceKind::jetstream, &streams.account, static_cast<std::uint32_t>(ear)}));

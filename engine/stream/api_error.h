@@ -67,6 +67,8 @@ inline constexpr ApiErrorKind move_and_scale{400, 10123,
                                              "can not move and scale a stream in a single update"};
 
 // Streams.
+inline constexpr ApiErrorKind no_tier{400, 10120,
+                                      "no JetStream default or applicable tiered limit present"};
 inline constexpr ApiErrorKind too_many_streams{400, 10027, "maximum number of streams reached"};
 inline constexpr ApiErrorKind no_message_found{404, 10037, "no message found"};
 inline constexpr ApiErrorKind sequence_not_found{400, 10043, "sequence {seq} not found"};

@@ -128,9 +128,11 @@ std::span<const ApiEndpoint> stream_endpoints();
 std::span<const ApiEndpoint> consumer_endpoints();
 
 // What the server and the account of a request allow.
-StreamRules stream_rules(const ApiCall& call, bool is_pedantic);
+StreamRules stream_rules(const ApiCall& call, const StreamConfig& config, bool is_pedantic);
 // This server's share of the account's totals.
 AccountUsage local_usage(const AccountStreams& streams);
+// The same for the streams with this many replicas.
+AccountUsage local_tier_usage(const AccountStreams& streams, std::int64_t replicas);
 // The answer to INFO.
 void answer_account_info(ApiCall& call);
 

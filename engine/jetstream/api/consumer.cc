@@ -22,13 +22,13 @@ namespace {
 
 constexpr std::size_t made_up_name_size = 8;
 
-ConsumerRules rules_for(const ApiCall& call, bool is_pedantic) {
+ConsumerRules rules_for(const ApiCall& call, const StreamConfig& stream, bool is_pedantic) {
   const JetstreamLimits& server = call.context.step.options->jetstream.limits;
   ConsumerRules rules;
   rules.is_clustered = call.context.catalogue != nullptr;
   rules.is_pedantic = is_pedantic;
   rules.max_ack_pending = server.max_ack_pending;
-  if (const std::int64_t own = call.streams.limits.max_ack_pending; own > 0) {
+  if (const std::int64_t own = call.streams.limits_for(stream.replicas).max_ack_pending; own > 0) {
     rules.max_ack_pending = rules.max_ack_pending > 0 ? std::min(rules.max_ack_pending, own) : own;
   }
   rules.max_batch = server.max_request_batch;
@@ -51,7 +51,8 @@ std::vector<const ConsumerConfig*> others_of(const StreamHost& home, std::string
 // The lower of the stream's and the account's limit; the server's default if neither has one.
 std::int64_t consumer_limit(const ApiCall& call, const StreamHost& home) {
   const std::int64_t of_stream = home.stream().config().max_consumers;
-  const std::int64_t of_account = call.streams.limits.max_consumers;
+  const std::int64_t of_account =
+      call.streams.limits_for(home.stream().config().replicas).max_consumers;
   if (of_stream > 0 && of_account > 0) {
     return std::min(of_stream, of_account);
   }
@@ -177,7 +178,8 @@ void make(ApiCall& call, const ConsumerAddress& address) {
     adapt_sourcing_request(config, home->stream().config().retention,
                            call.context.tokens.token(made_up_name_size));
   }
-  if (call.refuses(complete(config, home->stream().config(), rules_for(call, request.pedantic))) ||
+  if (call.refuses(complete(config, home->stream().config(),
+                            rules_for(call, home->stream().config(), request.pedantic))) ||
       call.refuses(check_feature_level(call, api_errors::consumer_create_failed,
                                        first_level_2_setting(config)))) {
     return;
@@ -390,7 +392,7 @@ std::optional<ApiError> check_restored_consumer(ApiCall& call, const StreamHost&
     return api_errors::consumer_create_failed.with("the name occurs twice");
   }
   const StreamConfig& stream = host.stream().config();
-  std::optional<ApiError> error = complete(config, stream, rules_for(call, false));
+  std::optional<ApiError> error = complete(config, stream, rules_for(call, stream, false));
   error = error.has_value() ? error : judge_room(call, host, config);
   error = error.has_value() ? error : judge_filters(call, host, config);
   return error.has_value() ? error : check_beside(config, stream, others_of(host, name));

@@ -167,8 +167,8 @@ constexpr std::array<ApiEndpoint, 4> endpoints = {{
 
 }  // namespace
 
-StreamRules stream_rules(const ApiCall& call, bool is_pedantic) {
-  const AccountJetstream& limits = call.streams.limits;
+StreamRules stream_rules(const ApiCall& call, const StreamConfig& config, bool is_pedantic) {
+  const AccountJetstream& limits = call.streams.limits_for(config.replicas);
   StreamRules rules;
   rules.is_clustered = call.context.catalogue != nullptr;
   rules.is_pedantic = is_pedantic;

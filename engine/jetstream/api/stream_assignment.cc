@@ -47,7 +47,7 @@ bool apply_assignment(JetStreamContext& context, StreamTable& table, LogId log,
   const bool is_new = host == nullptr;
   const bool is_changed = !is_new && !(host->stream().config() == assigned.config);
   if (is_new) {
-    AccountStreams* const account = table.find_account(assigned.account);
+    AccountStreams* const account = table.account_for_stream(assigned.account);
     if (account == nullptr) {
       return false;
     }

@@ -22,15 +22,51 @@ RequestOrigin origin_for_command(const ApiCall& call) {
   return feature_level(call.context) >= feature::request_origins ? call.origin() : RequestOrigin();
 }
 
-std::optional<ApiError> check_stream_count(const ApiCall& call) {
-  if (const std::int64_t limit = call.streams.limits.max_streams; limit >= 0) {
+// Calls `use` with the account's other streams that share their limits with `config`.
+template <class Use>
+void for_each_in_tier(const ApiCall& call, const StreamConfig& config, const Use& use) {
+  call.context.metadata->latest().for_each_stream(
+      call.streams.account.name(), [&](GroupId /*group*/, const CatalogueStream& other) {
+        if (other.config.name != config.name &&
+            (call.streams.tiers.empty() || other.config.replicas == config.replicas)) {
+          use(other.config);
+        }
+      });
+}
+
+std::optional<ApiError> check_tier(const ApiCall& call, const StreamConfig& config) {
+  if (call.streams.lacks_tier(config.replicas)) {
+    return api_errors::no_tier;
+  }
+  if (const std::int64_t limit = call.streams.limits_for(config.replicas).max_streams; limit >= 0) {
     std::int64_t count = 0;
-    call.context.metadata->latest().for_each_stream(
-        call.streams.account.name(),
-        [&count](GroupId /*group*/, const CatalogueStream& /*stream*/) { ++count; });
+    for_each_in_tier(call, config, [&count](const StreamConfig& /*other*/) { ++count; });
     if (count >= limit) {
       return api_errors::too_many_streams;
     }
+  }
+  return std::nullopt;
+}
+
+// Unlike the limit of a whole account, that of a tier counts `max_bytes` once, not per replica.
+bool fits_tier(const ApiCall& call, const StreamConfig& config) {
+  const AccountJetstream* const tier = call.streams.find_tier(config.replicas);
+  if (tier == nullptr) {
+    return true;
+  }
+  std::uint64_t reserved = 0;
+  for_each_in_tier(call, config, [&](const StreamConfig& other) {
+    if (other.storage == config.storage && other.max_bytes > 0 && config.max_bytes > 0) {
+      reserved =
+          std::min(reserved + static_cast<std::uint64_t>(other.max_bytes), std::uint64_t{1} << 63U);
+    }
+  });
+  return StorageRoom{tier->max_memory, tier->max_file}.can_promise(config, reserved);
+}
+
+std::optional<ApiError> check_stream_count(const ApiCall& call, const StreamConfig& config) {
+  if (auto error = check_tier(call, config)) {
+    return error;
   }
   if (!call.context.admits_new_stream()) {
     return api_errors::insufficient_resources;
@@ -47,6 +83,7 @@ std::optional<ApiError> check_reservation(const ApiCall& call, const StreamWante
   call.context.work += wanted.config.max_bytes > 0 ? metadata.latest().streams().size() : 0;
   if (!has_room(metadata.latest(), {limits.max_memory, limits.max_file}, wanted.account,
                 wanted.config) ||
+      !fits_tier(call, wanted.config) ||
       std::ranges::find_first_of(full, wanted.members) != full.end()) {
     return no_room_for(wanted.config);
   }
@@ -100,7 +137,8 @@ void create_stream(ApiCall& call) {
       call.refuses(read_stream_request(call.body, call.is_strict(), request)) ||
       call.refuses(check_mqtt_state(nullptr, request.config)) ||
       call.refuses(check_new(call.name(0), request.config)) ||
-      call.refuses(complete_request(call, request, stream_rules(call, request.pedantic)))) {
+      call.refuses(
+          complete_request(call, request, stream_rules(call, request.config, request.pedantic)))) {
     return;
   }
   const GroupId group = metadata->latest().find(call.streams.account.name(), call.name(0));
@@ -117,8 +155,8 @@ void create_stream(ApiCall& call) {
 }
 
 // That a stream is missing takes precedence over the account's limits.
-StreamRules update_rules(const ApiCall& call, bool is_pedantic) {
-  StreamRules rules = stream_rules(call, is_pedantic);
+StreamRules update_rules(const ApiCall& call, const StreamRequest& request) {
+  StreamRules rules = stream_rules(call, request.config, request.pedantic);
   if (call.context.metadata->latest().find(call.streams.account.name(), call.name(0)) ==
       GroupId()) {
     rules.is_max_bytes_required = false;
@@ -132,7 +170,7 @@ void update_stream(ApiCall& call) {
   StreamRequest request;
   if (metadata == nullptr ||
       call.refuses(read_stream_request(call.body, call.is_strict(), request)) ||
-      call.refuses(complete_request(call, request, update_rules(call, request.pedantic))) ||
+      call.refuses(complete_request(call, request, update_rules(call, request))) ||
       call.refuses(check_name(call.name(0), request.config))) {
     return;
   }
@@ -144,9 +182,11 @@ void update_stream(ApiCall& call) {
   }
   const StreamConfig before = std::exchange(wanted->config, std::move(request.config));
   const StreamConfig& config = wanted->config;
+  const bool changes_tier = !call.streams.tiers.empty() && config.replicas != before.replicas;
   const bool reserves_more =
-      config.max_bytes > before.max_bytes || config.replicas > before.replicas;
-  if ((reserves_more && call.refuses(check_reservation(call, *wanted))) ||
+      changes_tier || config.max_bytes > before.max_bytes || config.replicas > before.replicas;
+  if ((changes_tier && call.refuses(check_tier(call, config))) ||
+      (reserves_more && call.refuses(check_reservation(call, *wanted))) ||
       call.refuses(
           check_subject_overlap(call.context, metadata->latest(), wanted->account, config))) {
     return;
@@ -244,7 +284,8 @@ std::optional<StreamWanted> assign_new_stream(ApiCall& call, StreamConfig config
   }
   StreamWanted wanted{
       {}, call.streams.account.name(), call.context.step.wall, std::move(config), {}, {}};
-  if (call.refuses(check_stream_count(call)) || call.refuses(check_reservation(call, wanted)) ||
+  if (call.refuses(check_stream_count(call, wanted.config)) ||
+      call.refuses(check_reservation(call, wanted)) ||
       call.refuses(
           check_subject_overlap(call.context, metadata.latest(), wanted.account, wanted.config)) ||
       call.refuses(place_replicas(call.context, wanted))) {

@@ -88,7 +88,7 @@ std::optional<ApiError> ArchiveLoader::check_message(StreamHost& host, std::uint
   }
   // The stream's own limits do not apply yet, so every message adds its whole size.
   const std::uint64_t size = stream.size_of(message);
-  if (auto error = judge_room(context_, host.streams(), stream.config().storage, size)) {
+  if (auto error = judge_room(context_, host.streams(), stream.config(), size)) {
     return error;
   }
   return host.admission().check_resources(message, size, 0);

@@ -45,7 +45,7 @@ void request_restore(ApiCall& call) {
   }
   const bool is_sealed = std::exchange(config.is_sealed, false);  // allowed, unlike in a create
   if (call.refuses(check_new(call.name(0), config)) ||
-      call.refuses(complete(config, stream_rules(call, false)))) {
+      call.refuses(complete(config, stream_rules(call, config, false)))) {
     return;
   }
   if (metadata->latest().find(call.streams.account.name(), config.name) != GroupId()) {
@@ -144,9 +144,9 @@ void Transfers::begin_restore(StreamHost& host, const AssignmentReply& reply) {
   RestoreRequest request;
   read_request(call.body, false, request);  // the meta leader has validated it
   const std::optional<ApiError> error =
-      has_capacity() ? judge_room(context_, host.streams(), host.stream().config().storage,
-                                  request.state.bytes)
-                     : api_errors::restore_failed.with(too_many_transfers);
+      has_capacity()
+          ? judge_room(context_, host.streams(), host.stream().config(), request.state.bytes)
+          : api_errors::restore_failed.with(too_many_transfers);
   if (call.refuses(error)) {
     add<RestoreSession>(host.number(), context_, host, error->description);
     return;

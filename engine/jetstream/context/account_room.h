@@ -24,9 +24,9 @@ inline std::uint64_t growth_of(const StreamConfig& config, std::uint64_t stored,
 }
 
 inline std::optional<ApiError> judge_room(const JetStreamContext& context,
-                                          const AccountStreams& streams, StorageKind kind,
+                                          const AccountStreams& streams, const StreamConfig& config,
                                           std::uint64_t bytes) {
-  const bool is_file = kind == StorageKind::file;
+  const bool is_file = config.storage == StorageKind::file;
   const JetstreamOptions& server = context.step.options->jetstream;
   const auto exceeds = [is_file, bytes](const StoredBytes& stored, std::int64_t most_in_memory,
                                         std::int64_t most_in_files) {
@@ -38,6 +38,22 @@ inline std::optional<ApiError> judge_room(const JetStreamContext& context,
                                streams.stored.file + streams.remote.stored.file};
   if (exceeds(in_cluster, streams.limits.max_memory, streams.limits.max_file)) {
     return api_errors::account_resources_exceeded;
+  }
+  if (!streams.tiers.empty()) [[unlikely]] {
+    // A tier's limit counts each message once.
+    const AccountJetstream* const limits = streams.find_tier(config.replicas);
+    const std::size_t index = AccountStreams::tier_index(config.replicas);
+    const TierUsage& used = streams.tier_usage[index];
+    const StoredBytes once{
+        std::max(used.stored.memory,
+                 (used.stored.memory + used.remote.stored.memory) / (index + 1)),
+        std::max(used.stored.file, (used.stored.file + used.remote.stored.file) / (index + 1))};
+    if (limits == nullptr) {
+      return api_errors::no_tier;
+    }
+    if (exceeds(once, limits->max_memory, limits->max_file)) {
+      return api_errors::account_resources_exceeded;
+    }
   }
   if (exceeds(context.stored, server.max_memory_bytes, server.max_file_bytes)) {
     return api_errors::insufficient_resources;

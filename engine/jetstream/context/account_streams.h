@@ -1,9 +1,12 @@
 // AccountStreams: the streams of one account by name, what they use and what they may use.
 #pragma once
 
+#include <algorithm>
+#include <array>
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "engine/accounts/account.h"
 #include "engine/base/sorted.h"
@@ -37,6 +40,12 @@ struct AccountUsage {
   }
 };
 
+// What an account's streams of one replica count use.
+struct TierUsage {
+  StoredBytes stored;
+  AccountUsage remote;
+};
+
 struct AccountStreams {
   explicit AccountStreams(Account& of) : account(of) {}
 
@@ -45,10 +54,30 @@ struct AccountStreams {
     return found == by_name.end() ? nullptr : found->second;
   }
 
+  // Null if the account has no tier for streams with this many replicas.
+  const AccountJetstream* find_tier(std::int64_t replicas) const {
+    const auto found =
+        std::ranges::find(tiers, std::max<std::int64_t>(replicas, 1), &JetstreamTier::replicas);
+    return found == tiers.end() ? nullptr : &found->limits;
+  }
+  bool lacks_tier(std::int64_t replicas) const {
+    return !tiers.empty() && find_tier(replicas) == nullptr;
+  }
+  const AccountJetstream& limits_for(std::int64_t replicas) const {
+    const AccountJetstream* const tier = find_tier(replicas);
+    return tier == nullptr ? limits : *tier;
+  }
+  static std::size_t tier_index(std::int64_t replicas) {
+    return static_cast<std::size_t>(std::clamp<std::int64_t>(replicas, 1, 6) - 1);
+  }
+
   Account& account;
-  bool is_enabled = false;  // else its requests are refused
+  bool is_listening = false;  // for API requests
+  bool is_enabled = false;    // else its requests are refused
   AccountJetstream limits;
-  std::string ack_scope;  // see ack_scope.h
+  std::vector<JetstreamTier> tiers;     // if any, they replace `limits`
+  std::array<TierUsage, 6> tier_usage;  // see tier_index(); no stream is in the last
+  std::string ack_scope;                // see ack_scope.h
   SortedMap<std::string, StreamHost*> by_name;
   StoredBytes stored;
   std::uint64_t requests = 0;

@@ -276,7 +276,7 @@ std::optional<ApiError> PublishAdmission::check_resources(const MessageView& fir
     return api_errors::too_many_requests;
   }
   bytes = growth_of(stream_.config(), stream_.bytes(), bytes);
-  return judge_room(context_, host_.streams(), stream_.config().storage, bytes);
+  return judge_room(context_, host_.streams(), stream_.config(), bytes);
 }
 
 bool PublishAdmission::has_storage_for(std::uint64_t bytes) const {

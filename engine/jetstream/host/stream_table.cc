@@ -4,8 +4,10 @@
 #include <utility>
 #include <vector>
 
+#include "engine/auth/nkey.h"
 #include "engine/base/ensure.h"
 #include "engine/base/text_number.h"
+#include "engine/jetstream/context/ack_scope.h"
 #include "engine/jetstream/host/stream_label.h"
 #include "engine/meta/shared_log.h"
 
@@ -21,6 +23,25 @@ StreamTable::StreamTable(JetStreamContext& context) : context_(context) {
 AccountStreams* StreamTable::find_account(std::string_view name) const {
   const auto found = accounts_.find(name);
   return found == accounts_.end() ? nullptr : found->second.get();
+}
+
+AccountStreams& StreamTable::add_account(Account& account) {
+  std::unique_ptr<AccountStreams>& place = accounts_[account.name()];
+  if (place == nullptr) {
+    place = std::make_unique<AccountStreams>(account);
+    place->ack_scope = ack_scope_of(context_.step.options->jetstream, account.name());
+  }
+  return *place;
+}
+
+AccountStreams* StreamTable::account_for_stream(std::string_view name) {
+  AccountStreams* const known = find_account(name);
+  if (known != nullptr || !context_.step.options->authorization.operators.is_enabled() ||
+      !decode_nkey(NkeyKind::account, name).has_value()) {
+    return known;
+  }
+  context_.accounts.on_unknown(name);
+  return &add_account(context_.accounts.make(name));
 }
 
 StreamHost* StreamTable::find(LogId log) const {
@@ -51,9 +72,7 @@ std::unique_ptr<StreamHost> StreamTable::build(LogId log, std::string_view ident
     lose(log, "its creation record cannot be read");
     return nullptr;
   }
-  AccountStreams* const streams = context_.accounts.find(identity->account) == nullptr
-                                      ? nullptr
-                                      : find_account(identity->account);
+  AccountStreams* const streams = account_for_stream(identity->account);
   if (streams == nullptr) {
     lose(log, "account '" + identity->account + "' is not configured", identity_bytes);
     return nullptr;

@@ -37,6 +37,9 @@ class StreamTable {
   const ByNumber& all() const { return all_; }
   const SortedMap<LogId, Lost>& lost() const { return lost_; }
   AccountStreams* find_account(std::string_view name) const;
+  AccountStreams& add_account(Account& account);
+  // In operator mode a stream is kept and replicated even while its account's JWT is missing.
+  AccountStreams* account_for_stream(std::string_view name);
   StreamHost* find(LogId log) const;
   StreamHost* find(std::uint32_t number) const {
     const auto found = all_.find(number);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/base/text_number.h"
 #include "engine/jetstream/api/call.h"
 #include "engine/jetstream/catalogue/catalogue_keeper.h"
 #include "engine/jetstream/catalogue/feature_gate.h"
@@ -10,6 +11,15 @@
 #include "engine/jetstream/host/stream_table.h"
 
 namespace rubus {
+
+namespace {
+
+// A tier is reported like an account, under a name that no account can have.
+std::string tier_report_name(const std::string& account, const JetstreamTier& tier) {
+  return account + " R" + number_text(static_cast<std::uint64_t>(tier.replicas));
+}
+
+}  // namespace
 
 bool ReportExchange::understands_reports(MemberId member) const {
   return std::min(context_.catalogue->peer_level(member), supported_feature_level(context_)) >=
@@ -39,6 +49,10 @@ NodeReport ReportExchange::report_for(MemberId receiver) const {
   for (const auto& [name, account] : streams_.accounts()) {
     if (!account->by_name.empty() || account->requests > 0) {
       report.accounts[name] = {account->stored, 0, account->requests, account->refusals};
+      for (const JetstreamTier& tier : account->tiers) {
+        report.accounts[tier_report_name(name, tier)].stored =
+            account->tier_usage[AccountStreams::tier_index(tier.replicas)].stored;
+      }
     }
   }
   return report;
@@ -82,8 +96,13 @@ void ReportExchange::answer(MemberId receiver, const NodeReport& question) {
   report.answer = question.question;
   report.wants_streams = question.wants_streams;
   report.leaders = count_leaders();
-  for (auto& [name, usage] : report.accounts) {
-    usage = local_usage(*streams_.find_account(name));
+  for (const auto& [name, account] : streams_.accounts()) {
+    if (report.accounts.contains(name)) {
+      report.accounts[name] = local_usage(*account);
+      for (const JetstreamTier& tier : account->tiers) {
+        report.accounts[tier_report_name(name, tier)] = local_tier_usage(*account, tier.replicas);
+      }
+    }
   }
   for (const auto& [number, host] : streams_.all()) {
     if (!question.wants_streams || report.streams.size() == NodeReport::streams_max) {
@@ -133,12 +152,20 @@ void ReportExchange::on_left(MemberId member) {
 }
 
 void ReportExchange::sum_usage() {
-  for (const auto& [name, account] : streams_.accounts()) {
-    account->remote = {};
+  const auto sum_of = [this](const std::string& name) {
+    AccountUsage sum;
     for (const auto& [member, peer] : peers_) {
       if (const auto usage = peer.report.accounts.find(name); usage != peer.report.accounts.end()) {
-        account->remote.add(usage->second);
+        sum.add(usage->second);
       }
+    }
+    return sum;
+  };
+  for (const auto& [name, account] : streams_.accounts()) {
+    account->remote = sum_of(name);
+    for (const JetstreamTier& tier : account->tiers) {
+      account->tier_usage[AccountStreams::tier_index(tier.replicas)].remote =
+          sum_of(tier_report_name(name, tier));
     }
   }
 }

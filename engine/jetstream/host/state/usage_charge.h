@@ -34,6 +34,9 @@ class UsageCharge {
   void charge(std::uint64_t bytes) {
     const std::uint64_t growth = bytes - charged_;  // modulo 2^64 when the stream shrinks
     account_.stored.of(stream_.config().storage) += growth;
+    account_.tier_usage[tier_].stored.of(stream_.config().storage) -= charged_;
+    tier_ = AccountStreams::tier_index(stream_.config().replicas);
+    account_.tier_usage[tier_].stored.of(stream_.config().storage) += bytes;
     context_.stored.of(stream_.config().storage) += growth;
     if (is_in_memory_ && bytes > charged_) {
       context_.state_memory.add(growth + memory_message_overhead);
@@ -43,6 +46,7 @@ class UsageCharge {
 
   JetStreamContext& context_;
   AccountStreams& account_;
+  std::size_t tier_ = 0;
   const Stream& stream_;
   const bool is_in_memory_;
   MessageIdQuota id_quota_;
