@@ -281,7 +281,7 @@ std::optional<ApiError> PublishAdmission::check_resources(const MessageView& fir
 
 bool PublishAdmission::has_storage_for(std::uint64_t bytes) const {
   return !is_out_of_space() &&
-         !judge_room(context_, host_.streams(), stream_.config().storage, bytes).has_value();
+         !judge_room(context_, host_.streams(), stream_.config(), bytes).has_value();
 }
 
 bool PublishAdmission::is_out_of_space() const {
