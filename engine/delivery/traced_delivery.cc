@@ -143,7 +143,9 @@ void TracedDelivery::note_denied_links(const MatchResult& wanted, std::string_vi
 void TracedDelivery::to_importing_leaf(PeerLink& link, Account& exporter,
                                        const PublishCommand& publish, bool allows_trace) const {
   RewrittenPublish message(publish);
-  if (allows_trace) {
+  if (link.account == &exporter) {
+    to_link(link, exporter, publish);  // a return path would change the index during this fan-out
+  } else if (allows_trace) {
     const TraceReturnPath path(tracer_.accounts, trace_, exporter, *link.account, message);
     to_link(link, *link.account, message.command());
   } else if (trace_.is_trace_only()) {
