@@ -16,7 +16,7 @@ DIRECTIVE_FILES = {
     "WebSocket": ["websocket", "listener"],
     "MQTT": ["mqtt"],
     "TLS": ["tls"],
-    "Authorization": ["authorization"],
+    "Authorization": ["authorization", "callout"],
     "Accounts": ["accounts", "exports", "mappings"],
     "Resolver": ["resolver"],
     "Prometheus": ["prometheus"],
