@@ -26,13 +26,16 @@ void RemoteConnections::watch_limited_accounts(const AccountDirectory& directory
   }
 }
 
+// A server queues few system requests. The other accounts wait for its next event, at most 30 s.
 void RemoteConnections::ask(const std::string& account) {
-  if (!servers_.empty()) {
+  constexpr std::uint32_t questions_max = 16;
+  if (!servers_.empty() && questions_++ < questions_max) {
     channel_.publish("$SYS.REQ.ACCOUNT." + account + ".CONNS", channel_.inbox("conns"), {});
   }
 }
 
 void RemoteConnections::follow_routes() {
+  questions_ = 0;
   SortedSet<std::string> connected;
   for (const PeerLink* const link : links_.all()) {
     if (link->kind() == ConnectionKind::route) {

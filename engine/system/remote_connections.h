@@ -33,6 +33,7 @@ class RemoteConnections {
   const PeerLinks& links_;
   SortedSet<std::string> servers_;
   SortedMap<std::string, Counts> watched_;
+  std::uint32_t questions_ = 0;  // since follow_routes()
 };
 
 }  // namespace rubus

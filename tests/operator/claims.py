@@ -7,13 +7,14 @@ import base64
 import binascii
 import ctypes
 import json
-import os
+import random
 import time
 
 _CRYPTO = ctypes.CDLL("libcrypto.so.3")
 _CRYPTO.EVP_PKEY_new_raw_private_key.restype = ctypes.c_void_p
 _CRYPTO.EVP_MD_CTX_new.restype = ctypes.c_void_p
 _ED25519 = 1087
+_RANDOM = random.Random(1)
 HEADER = {"typ": "JWT", "alg": "ed25519-nkey"}
 USER_LIMITS = {"subs": -1, "data": -1, "payload": -1}
 ACCOUNT_LIMITS = {**USER_LIMITS, "imports": -1, "exports": -1, "wildcards": True, "conn": -1,
@@ -33,7 +34,7 @@ class Key:
     """A key pair of an operator ("O"), an account ("A") or a user ("U")."""
 
     def __init__(self, kind: str, secret: bytes | None = None) -> None:
-        secret = secret or os.urandom(32)
+        secret = secret or _RANDOM.randbytes(32)
         self.handle = ctypes.c_void_p(
             _CRYPTO.EVP_PKEY_new_raw_private_key(_ED25519, None, secret, ctypes.c_size_t(32)))
         public = ctypes.create_string_buffer(32)

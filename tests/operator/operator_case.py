@@ -95,7 +95,7 @@ class OperatorCase(process_case.ProcessCase):
 
     def only_rubus(self) -> None:
         if not is_rubus():
-            raise unittest.SkipTest("a deliberate difference from nats-server")
+            raise unittest.SkipTest("nats-server differs or lacks the feature")
 
     def issue(self, account: Key, top: dict | None = None, **nats: object) -> str:
         """An account JWT that is newer than all before it."""
