@@ -32,6 +32,7 @@ option(RUBUS_BENCH "build the benchmarks (needs Google Benchmark)" ON)
 option(RUBUS_COVERAGE "instrument for gcov" OFF)
 option(RUBUS_LTO "link-time optimisation" OFF)
 option(RUBUS_UNITY "compile the sources of a folder together, which is faster" ON)
+option(RUBUS_UNITY_LARGE "with 3 GiB of memory per core, compile several folders together" OFF)
 
 # One cache for all clones of the tree, however the build is started: paths are relative to the
 # clone. The sloppiness is what ccache asks for before it keeps precompiled headers; nothing here

@@ -20,6 +20,7 @@ jobs:
           - {name: seeds, command: ./dev seeds "$GITHUB_RUN_NUMBER"}
           - {name: asan, command: ./dev sanitize address}
           - {name: tsan, command: ./dev sanitize thread}
+          - {name: headers, command: ./dev build dev headers_alone}
           - {name: cross, command: ./dev cross}
           - {name: mutants, command: ./dev mutants}
           - {name: differential, command: ./dev differential}

@@ -29,7 +29,7 @@ add_test(NAME lint_test COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR
 set_tests_properties(lint lint_test PROPERTIES LABELS tidy TIMEOUT 1800 ENVIRONMENT RUBUS_JOBS=1)
 
 # Each header stands alone: x.cc includes x.h first (headers_alone.py sees to it), and what has no
-# such file is compiled by itself here. A header that needs another before it breaks the build.
+# such file is compiled by itself here. The nightly workflow builds the target headers_alone.
 file(GLOB_RECURSE headers RELATIVE ${CMAKE_SOURCE_DIR} CONFIGURE_DEPENDS
      ${CMAKE_SOURCE_DIR}/engine/*.h ${CMAKE_SOURCE_DIR}/storage/*.h ${CMAKE_SOURCE_DIR}/io/*.h
      ${CMAKE_SOURCE_DIR}/sim/*.h ${CMAKE_SOURCE_DIR}/tests/*.h ${CMAKE_SOURCE_DIR}/bench/*.h
@@ -50,8 +50,10 @@ if(TARGET rubus_io)
   set(linked_ rubus_engine)
   set(linked_io rubus_io)
   set(linked_tests rubus_engine GTest::gtest)
+  add_custom_target(headers_alone)
   foreach(kind IN ITEMS "" io tests)
-    add_library(headers_alone_${kind} OBJECT ${sources_${kind}})
+    add_library(headers_alone_${kind} OBJECT EXCLUDE_FROM_ALL ${sources_${kind}})
+    add_dependencies(headers_alone headers_alone_${kind})
     target_link_libraries(headers_alone_${kind} PRIVATE ${linked_${kind}})
   endforeach()
 endif()

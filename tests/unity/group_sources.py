@@ -1,6 +1,6 @@
 """Groups the sources of each CMake target into unity translation units.
 
-    group_sources.py TARGETS_FILE OUTPUT_FOLDER
+    group_sources.py TARGETS_FILE OUTPUT_FOLDER [--large]
 
 Each line of TARGETS_FILE is "target;source;source...". The output is one source per group, and
 groups.cmake, which sets unity_sources_<target>.
@@ -8,15 +8,19 @@ groups.cmake, which sets unity_sources_<target>.
 Instantiating the templates of shared headers takes most of a file's compile time, and a group pays
 for it once. A file joins a group only if it mentions no file-local name of the files before it,
 so grouping cannot change which declaration a name refers to.
+
+With --large, groups span folders: a full build is faster, and a rebuild of one file slower.
 """
 
 import os
 import re
 import sys
 from dataclasses import dataclass
+from functools import cache
 from pathlib import Path
 
 GROUP_LINES_MAX = 3500  # keeps the compiler under about 1 GiB
+LARGE_GROUP_FILES_MAX = 40  # about 2 GiB; counts files, so that an edit rarely regroups them
 
 TEXT = re.compile(
     r"""R"(\w*)\(.*?\)\1"|//[^\n]*|/\*.*?\*/|"(?:\\.|[^"\\\n])*"|(?<!\w)'(?:\\.[^']*|[^'\\])'""",
@@ -33,6 +37,7 @@ class Source:
     includes: list[str]
     local_names: set[str]
     mentioned: set[str]
+    header_names: frozenset[str]
     stands_alone: bool
 
 
@@ -62,25 +67,53 @@ def local_names(original: list[str], code: list[str]) -> set[str]:
     return {name for name in names if name}
 
 
+def without_text(text: str) -> str:
+    return TEXT.sub(lambda found: " " + "\n" * found[0].count("\n"), text)
+
+
+@cache
+def header_names(path: Path) -> frozenset[str]:
+    """The names that project headers declare at namespace scope, as seen from the given file."""
+    if not path.exists():
+        return frozenset()
+    text = path.read_text(encoding="utf-8")
+    lines = without_text(text).split("\n") if path.suffix == ".h" else []
+    names = {declared_name(re.sub(r"^\[\[.*?\]\] ", "", line))
+             for line in lines if re.match(r"[A-Za-z\[]", line)}
+    included = re.findall(r'^#include "(.+)"', text, re.M)
+    return frozenset(filter(None, names)).union(*(header_names(Path(each)) for each in included))
+
+
 def read_source(path: Path) -> Source:
     text = path.read_text(encoding="utf-8")
-    code = TEXT.sub(lambda found: " " + "\n" * found[0].count("\n"), text)
+    code = without_text(text)
     return Source(
         path=path,
         lines=text.count("\n"),
         includes=re.findall(r'^#include [<"][^>"]+[>"]', text, re.M),
         local_names=local_names(text.split("\n"), code.split("\n")),
         mentioned=set(re.findall(r"(?<![\w.])(?<!->)(?<!std::)[A-Za-z_]\w*", code)),
+        header_names=header_names(path),
         # A function that a program may replace at link time needs its own archive member.
         stands_alone=bool(re.search(r"^(#define|#if|#pragma|.*void ensure_failed)", code, re.M)),
     )
 
 
-def insert(group: list[Source], source: Source) -> bool:
+def collides_with_headers(source: Source, other: Source) -> bool:
+    return bool((source.local_names & other.header_names) - source.header_names)
+
+
+def insert(group: list[Source], source: Source, is_large: bool) -> bool:
     """Puts the source at a position where it hides no name, if the group has one."""
     if source.stands_alone or group[0].stands_alone:
         return False
-    if source.lines + sum(each.lines for each in group) > GROUP_LINES_MAX:
+    if is_large:
+        if len(group) == LARGE_GROUP_FILES_MAX or any(
+            collides_with_headers(each, source) or collides_with_headers(source, each)
+            for each in group
+        ):
+            return False
+    elif source.lines + sum(each.lines for each in group) > GROUP_LINES_MAX:
         return False
     for at in range(len(group), -1, -1):
         if not any(each.local_names & source.mentioned for each in group[:at]) and not any(
@@ -91,13 +124,13 @@ def insert(group: list[Source], source: Source) -> bool:
     return False
 
 
-def make_groups(paths: list[Path]) -> list[list[Source]]:
-    """Large targets are grouped per folder, so that an edit regroups only its own folder."""
+def make_groups(paths: list[Path], is_large: bool) -> list[list[Source]]:
+    """Small groups of a big target stay within a folder, so that an edit regroups only that."""
     by_folder: dict[Path, list[list[Source]]] = {}
     for path in sorted(paths):
         source = read_source(path)
-        groups = by_folder.setdefault(path.parent if len(paths) > 16 else Path(), [])
-        if not any(insert(group, source) for group in groups):
+        groups = by_folder.setdefault(path.parent if len(paths) > 16 and not is_large else Path(), [])
+        if not any(insert(group, source, is_large) for group in groups):
             groups.append([source])
     return [group for groups in by_folder.values() for group in groups]
 
@@ -125,7 +158,7 @@ def main() -> None:
     settings = []
     for line in targets.read_text(encoding="utf-8").splitlines():
         target, *sources = line.split(";")
-        groups = make_groups([Path(each) for each in sources])
+        groups = make_groups([Path(each) for each in sources], "--large" in sys.argv[3:])
         units = ";".join(str(write_group(folder, target, group)) for group in groups)
         settings.append(f'set(unity_sources_{target} "{units}")')
     write_if_changed(folder / "groups.cmake", settings)

@@ -43,7 +43,14 @@ function(rubus_group_sources)
 
   set(out ${CMAKE_BINARY_DIR}/unity)
   file(WRITE ${out}/targets.txt "${listing}")
-  execute_process(COMMAND python3 tests/unity/group_sources.py ${out}/targets.txt ${out}
+  cmake_host_system_information(RESULT host QUERY TOTAL_PHYSICAL_MEMORY NUMBER_OF_LOGICAL_CORES)
+  list(JOIN host / quotient)
+  math(EXPR mebibytes_per_core ${quotient})
+  set(size "")
+  if(RUBUS_UNITY_LARGE AND mebibytes_per_core GREATER 3000)
+    set(size --large)
+  endif()
+  execute_process(COMMAND python3 tests/unity/group_sources.py ${out}/targets.txt ${out} ${size}
                   WORKING_DIRECTORY ${CMAKE_SOURCE_DIR} COMMAND_ERROR_IS_FATAL ANY)
   include(${out}/groups.cmake)
 
