@@ -50,15 +50,17 @@ def retained_limit_refuses_only_new_topics(t):
 
 
 @case5()
-def full_store_refuses_until_the_queue_is_read(t):
-    t.start(jetstream="max_file_store: 8MB")
+def abandoned_queue_and_retained_topics_do_not_fill_the_store(t):
+    node, = t.start(jetstream="max_file_store: 8MB")
     t.persistent().subscribe("a").disconnect()
-    publisher, payload, accepted = t.connect(), "x" * 200_000, 0
-    while publisher.try_publish("a", payload) == 0:
-        accepted += 1
-        assert accepted < 50, "the queue outgrows the store"
-    publisher.publish("not stored")
-    t.resume().receives(*[payload] * accepted).publish("a", payload).receives(payload)
+    client, payload = t.persistent("reader").subscribe("a"), "x" * 200_000
+    for _ in range(50):
+        client.publish("a", payload).message(text=payload)
+    node.server.wait_for("queue of MQTT client .*kept.* is full")
+    codes = [client.try_publish(f"r/{index}", payload, retain=True) for index in range(20)]
+    equal((codes[0], codes[-1]), (0, 0x97))
+    client.publish("a", payload).receives(payload)
+    t.resume().message(text=payload)
 
 
 @case()
