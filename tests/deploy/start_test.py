@@ -64,7 +64,8 @@ class Start(unittest.TestCase):
             "websocket": {"enabled": True, "ingress": {"enabled": True, "hosts": ["nats.test"]}}}})
         path, = objects["Ingress", "nats-ws"]["spec"]["rules"][0]["http"]["paths"]
         backend = path["backend"]["service"]
-        declared = {each["name"]: each["containerPort"] for each in chart.container(objects)["ports"]}
+        declared = {each["name"]: each["containerPort"]
+                    for each in chart.container(objects)["ports"]}
         ports = {each["name"]: declared[each["targetPort"]]
                  for each in objects["Service", backend["name"]]["spec"]["ports"]}
 

@@ -229,7 +229,7 @@ class Values(unittest.TestCase):
                 ("config.nats.port", 70000, "port must be an integer from 1 to 65535"),
                 ("config.cluster.routeURLs.password", "", "or neither"),
                 ("config.nats.tls.secretName", "", "config.nats.tls.secretName"),
-                ("config.jetstream.enabled", False, "config.mqtt.enabled: .* needs config.jet"),
+                ("config.patch", [{"op": "remove", "path": "/jetstream"}], "mqtt.* needs config"),
                 ("config.websocket.tls.secretName", "", "config.websocket.tls.secretName"),
                 ("config.merge.gateway.port", 7222, "gateway: Rubus does not support"),
                 ("config.leafnodes.merge.remotes", [{"proxy": {"url": "a"}}], "remotes.proxy"),

@@ -28,6 +28,9 @@ config:
     port: port
     tls: &tls {<<: *part, enabled: flag, secretName: text, dir: text, cert: text, key: text}
     merge: use config.merge
+    authorization: use config.merge.authorization
+    jetstream: use config.jetstream
+    websocket: use config.websocket
   cluster:
     <<: *part
     enabled: flag
@@ -100,18 +103,22 @@ container:
     {nats: map, leafnodes: map, cluster: map, monitor: map,
      websocket: map, mqtt: map, gateway: map, profiling: map}
   securityContext: use container.merge.securityContext
+  startupProbe: use container.merge.startupProbe
+  readinessProbe: use container.merge.readinessProbe
+  livenessProbe: use container.merge.livenessProbe
 
 podTemplate:
   <<: *part
   configChecksumAnnotation: flag
   topologySpreadConstraints: {"*": map}
+  labels: use podTemplate.merge.metadata.labels
   nodeSelector: use podTemplate.merge.spec.nodeSelector
   tolerations: use podTemplate.merge.spec.tolerations
   affinity: use podTemplate.merge.spec.affinity
 
 service:
   <<: *optionalObject
-  ports: *ports
+  ports: {<<: *ports, promExporter: use promExporter.podMonitor or service.patch}
   type: use service.merge.spec.type
   annotations: use service.merge.metadata.annotations
 
@@ -158,6 +165,7 @@ websocket: use config.websocket
 mqtt: use config.mqtt
 ingress: use config.websocket.ingress
 replicas: use config.cluster.replicas
+namespace: use namespaceOverride
 replicaCount: use config.cluster.replicas
 image: use container.image
 resources: use container.resources
