@@ -41,7 +41,7 @@ class Clients(WebSocketCase):
     def test_go_and_python(self):
         for language in ("go", "python"):
             session = interop_test.Session(language, None, self.workspace)
-            with self.serve("compression: true", self.jetstream().replace('" }', f'/{language}"}}')):
+            with self.serve("compression: true", self.jetstream(language)):
                 url = f"ws://127.0.0.1:{self.port}"
                 session.run("ws", "core", url, names=interop_test.CORE)
                 session.run("ws", "jetstream", url, "compress=1", names=interop_test.JETSTREAM)

@@ -48,8 +48,8 @@ class WebSocketCase(process_case.ProcessCase):
         self.port = ws.port_of(self.server.wait_ready())
         return self.server
 
-    def jetstream(self) -> str:
-        return f'jetstream {{ store_dir: "{self.workspace.path}" }}\n'
+    def jetstream(self, folder: str = "store") -> str:
+        return f'jetstream {{ store_dir: "{self.workspace.file(folder)}" }}\n'
 
     def upgrade(self, fields: dict[str, str] | None = None, **options: Any) -> ws.WebSocket:
         websocket = ws.WebSocket(self.port, fields, **options)
