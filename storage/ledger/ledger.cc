@@ -81,6 +81,13 @@ void Ledger::note_run(std::uint64_t id, Log& log, const Stretch& run, Place wind
   const std::uint64_t live =
       run.last - run.first + 1 - (has_gaps ? log.given_up().count(run.first, run.last) : 0);
   if (log.messages.last() >= run.first) {
+    // A compacted message whose original still exists: the compaction was interrupted. It must
+    // finish, or the original would outlive an erasure of the copy.
+    const auto* const original =
+        is_starting_ && run.held != 0 ? log.messages.holder(run.last) : nullptr;
+    if (original != nullptr && original->second.place.segment != run.place.segment) {
+      segments_.at(original->second.place.segment).must_compact = true;
+    }
     const Place end =
         log.messages.remove(run.first, run.last, beyond_all_places,
                             is_starting_ ? SettledDrops() : log.given_up(), segments_);
