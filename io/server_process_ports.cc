@@ -112,6 +112,7 @@ bool ServerProcess::open_monitor() {
       context_, asked.base_path, MonitorPatience{},
       [this](MonitorAsked input) { shards_.ask(std::move(input)); },
       [this](const std::string& text) { log_.error(text); });
+  monitor_->set_memory_budget(memory_budget_of(config_.engine.memory_budget));
   return open_documents() && open_metrics();
 }
 

@@ -84,10 +84,12 @@ bool PermissionSet::may_respond(std::string_view subject, Instant now) {
   Reply& reply = found->second;
   const bool used_up = responses_->messages_max >= 0 && reply.used >= responses_->messages_max;
   if (used_up || is_expired(reply, now)) {
-    replies_.erase(found);
+    forget_reply(found);
     return false;
   }
-  ++reply.used;
+  if (++reply.used == responses_->messages_max) {
+    forget_reply(found);
+  }
   return true;
 }
 
@@ -131,25 +133,40 @@ bool PermissionSet::is_delivery_denied(std::string_view subject, std::string_vie
                      });
 }
 
-void PermissionSet::remember_reply(std::string_view reply, Instant now) {
+void PermissionSet::remember_reply(std::string_view reply, Instant now, MemoryBudget& memory) {
   if (!responses_.has_value() || may_publish(reply)) {
     return;
   }
-  if (replies_.size() >= replies_max) {
-    prune_replies(now);
+  if (reply_memory_ == nullptr) {
+    reply_memory_ = std::make_unique<MemoryCharge>(memory, MemoryUse::replies);
   }
-  replies_[std::string(reply)] = {now, 0};
+  if (is_reply_table_full(memory)) {
+    prune_replies(now, memory);
+  }
+  if (replies_.insert_or_assign(std::string(reply), Reply{now, 0}).second) {
+    reply_memory_->add(reply_overhead + reply.size());
+  }
+}
+
+bool PermissionSet::is_reply_table_full(const MemoryBudget& memory) const {
+  const std::uint64_t bytes = reply_memory_->bytes();
+  return replies_.size() >= replies_max || (bytes > reply_bytes_min && !memory.admits_reply(bytes));
+}
+
+PermissionSet::Replies::iterator PermissionSet::forget_reply(Replies::iterator reply) {
+  reply_memory_->set(reply_memory_->bytes() - reply_overhead - reply->first.size());
+  return replies_.erase(reply);
 }
 
 // First what may no longer be used; if all may, an old quarter, so that the cost is spread.
-void PermissionSet::prune_replies(Instant now) {
+void PermissionSet::prune_replies(Instant now, const MemoryBudget& memory) {
   ensure(responses_.has_value(), "replies are remembered only with allow_responses");
   for (auto at = replies_.begin(); at != replies_.end();) {
     const bool used_up =
         responses_->messages_max >= 0 && at->second.used >= responses_->messages_max;
-    at = used_up || is_expired(at->second, now) ? replies_.erase(at) : std::next(at);
+    at = used_up || is_expired(at->second, now) ? forget_reply(at) : std::next(at);
   }
-  if (replies_.size() < replies_max) {
+  if (!is_reply_table_full(memory)) {
     return;
   }
   std::vector<Instant> ages;
@@ -159,11 +176,11 @@ void PermissionSet::prune_replies(Instant now) {
   }
   const auto quarter = ages.begin() + static_cast<std::ptrdiff_t>(ages.size() / 4);
   std::nth_element(ages.begin(), quarter, ages.end());
-  std::size_t leaving = replies_max / 4;  // many may share the quarter's age
+  std::size_t leaving = (replies_.size() + 3) / 4;  // many may share the quarter's age
   for (auto at = replies_.begin(); at != replies_.end() && leaving > 0;) {
     const bool leaves = at->second.remembered <= *quarter;
     leaving -= leaves ? 1 : 0;
-    at = leaves ? replies_.erase(at) : std::next(at);
+    at = leaves ? forget_reply(at) : std::next(at);
   }
 }
 

@@ -9,11 +9,13 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "engine/base/lookup.h"
+#include "engine/base/memory_budget.h"
 #include "engine/base/sorted.h"
 #include "engine/base/time.h"
 #include "engine/seam/options.h"
@@ -33,7 +35,7 @@ class PermissionSet {
   bool needs_filter(std::string_view subject, std::string_view queue) const;
   bool is_delivery_denied(std::string_view subject, std::string_view queue) const;
   // A message with `reply` was delivered: with allow_responses the reply becomes publishable.
-  void remember_reply(std::string_view reply, Instant now);
+  void remember_reply(std::string_view reply, Instant now, MemoryBudget& memory);
 
   template <class V>
   void visit(V& v) const {
@@ -43,6 +45,8 @@ class PermissionSet {
  private:
   static constexpr std::size_t cached_verdicts_max = 256;
   static constexpr std::size_t replies_max = 4096;
+  static constexpr std::size_t reply_overhead = 96;
+  static constexpr std::size_t reply_bytes_min = 16'384;  // even if the budget admits none
 
   struct SubscribePattern {
     std::string subject;
@@ -58,7 +62,10 @@ class PermissionSet {
 
   static std::vector<SubscribePattern> patterns_of(const std::vector<std::string>& entries);
   bool is_expired(const Reply& reply, Instant now) const;
-  void prune_replies(Instant now);
+  bool is_reply_table_full(const MemoryBudget& memory) const;
+  void prune_replies(Instant now, const MemoryBudget& memory);
+  using Replies = SortedMap<std::string, Reply>;
+  Replies::iterator forget_reply(Replies::iterator reply);
 
   bool publish_restricted_ = false;
   // Nothing but subjects that begin with '$' is denied: the rest needs no look-up.
@@ -69,7 +76,8 @@ class PermissionSet {
   std::vector<SubscribePattern> subscribe_deny_;
   std::optional<ResponsePermission> responses_;
   LookupMap<std::string, bool> verdicts_;
-  SortedMap<std::string, Reply> replies_;
+  Replies replies_;
+  std::unique_ptr<MemoryCharge> reply_memory_;  // from the first reply on
 };
 
 }  // namespace rubus

@@ -477,7 +477,7 @@ bool ClientSession::deliver(Subscription& subscription, const PublishCommand& pu
   wire_.touch();
   check_pending();
   if (permissions_ != nullptr && !publish.reply.empty()) {
-    permissions_->remember_reply(publish.reply, context_.step.now);
+    permissions_->remember_reply(publish.reply, context_.step.now, context_.step.memory);
   }
   if (traces()) [[unlikely]] {
     trace_out(line);

@@ -277,7 +277,7 @@ Document answer_connz(const MonitorFacts& facts, Query& query) {
   filter(listed, asked);
   sort_connections(listed, asked.order, context.wall);
   const Page page = asked.page.of(listed.size());
-  SubscriptionLists lists;
+  SubscriptionLists lists{{}, {document_limit(context)}};
   std::string body;
   JsonWriter json(body, facts.style);
   json.begin_object({});

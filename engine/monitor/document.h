@@ -47,7 +47,13 @@ struct MonitorFacts {
 constexpr std::size_t document_bytes_max = std::size_t{32} << 20U;
 static_assert(document_bytes_max < JsonWriter::bytes_max, "an envelope fits around a document");
 constexpr std::string_view too_large_text =
-    "the answer is larger than 32 MiB: ask for less with limit, offset, acc or cid";
+    "the answer is larger than 32 MiB or an eighth of the memory budget: ask for less with limit, "
+    "offset, acc or cid";
+// For the text of a long document, and again for the subscriptions that are copied for it.
+inline std::size_t document_limit(const StepContext& context) {
+  const std::uint64_t budget = context.options->memory_budget;
+  return budget == 0 ? document_bytes_max : std::min<std::uint64_t>(budget / 8, document_bytes_max);
+}
 
 inline MonitorReply refusal_reply(std::string text) {
   MonitorReply reply;

@@ -2,13 +2,24 @@
 
 namespace rubus {
 
+DocumentWriter::DocumentWriter(Document document, JsonStyle style, std::size_t limit)
+    : document_(std::move(document)), style_(style), limit_(limit) {
+  for (const SubscriptionRows& rows : document_.rows) {
+    for (const SubscriptionRecord& record : rows.records) {
+      held_ += record.bytes();
+    }
+  }
+}
+
 bool DocumentWriter::write(std::size_t bytes) {
   if (document_.write_more) {
     std::string& body = document_.reply.body;
-    if (!document_.write_more(bytes, body)) {
+    const bool is_complete = document_.write_more(bytes, body);
+    held_ += bytes;
+    if (!is_complete && held_ <= limit_) {
       return false;
     }
-    if (body.size() > document_bytes_max) {
+    if (!is_complete || body.size() > limit_) {
       document_ = refusal_reply(std::string(too_large_text));
     }
     return true;
@@ -24,7 +35,7 @@ bool DocumentWriter::write(std::size_t bytes) {
     place_ = rows.place;
     JsonWriter json(text_, style_, rows.level, rows.is_first && record_ == 0);
     for (; record_ < rows.records.size(); ++record_) {
-      if (text_.size() > document_bytes_max) {
+      if (text_.size() > limit_) {
         document_ = refusal_reply(std::string(too_large_text));
         return true;
       }

@@ -45,7 +45,7 @@ Document answer_leafz(const MonitorFacts& facts, Query& query) {
       shown.push_back(&leaf);
     }
   }
-  SubscriptionLists lists;
+  SubscriptionLists lists{{}, {document_limit(facts.context)}};
   std::string body;
   JsonWriter json(body, facts.style);
   json.begin_object({});

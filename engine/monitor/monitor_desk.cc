@@ -135,7 +135,7 @@ PeerRecords MonitorDesk::peer_records(SubscriptionRoom* routes, SubscriptionRoom
 void MonitorDesk::finish(Gathering gathering) {
   const bool lists = shows_subscriptions(*gathering.question);
   const bool is_of_routes = gathering.question->path == "/routez";
-  SubscriptionRoom room;
+  SubscriptionRoom room{document_limit(context_)};
   const PeerRecords peers = peer_records(lists && is_of_routes ? &room : nullptr,
                                          lists && !is_of_routes ? &room : nullptr);
   MonitorFacts facts{context_, accounts_, jetstream_, closed_,        connections_.clients(),
@@ -153,12 +153,17 @@ void MonitorDesk::finish(Gathering gathering) {
     return;
   }
   gathering.taken.clear();
-  writing_.emplace(Writing{std::move(gathering), DocumentWriter(std::move(document), facts.style)});
+  // /metrics truncates itself at a fixed size instead of failing.
+  const std::size_t limit =
+      gathering.question->path == "/metrics" ? document_bytes_max : document_limit(context_);
+  writing_.emplace(
+      Writing{std::move(gathering), DocumentWriter(std::move(document), facts.style, limit)});
   write();
 }
 
 void MonitorDesk::write() {
   if (!writing_->writer.write(room_in_step())) {
+    writing_memory_.set(writing_->writer.memory_bytes());
     written_ = step_bytes;
     wake();
     return;
@@ -166,6 +171,7 @@ void MonitorDesk::write() {
   MonitorReply reply = writing_->writer.take();
   const Gathering gathering = std::move(writing_->gathering);
   writing_.reset();
+  writing_memory_.set(0);
   is_busy_ = false;
   written_ += reply.body.size();
   gathering.use_document(std::move(reply));

@@ -109,6 +109,7 @@ class MonitorDesk {
   const PeerTable& routes_;
   ClosedClients closed_;
   MemoryCharge closed_memory_{context_.memory, MemoryUse::clients};
+  MemoryCharge writing_memory_{context_.memory, MemoryUse::queues};
   ProcessFacts process_;
   RequestCounts requests_;
   WallTime config_refused_;  // 0: the newest configuration is in force

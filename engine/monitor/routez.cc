@@ -58,7 +58,7 @@ Document answer_routez(const MonitorFacts& facts, Query& query) {
     return refusal_reply(query.fault());
   }
   const Options& options = *facts.context.options;
-  SubscriptionLists lists;
+  SubscriptionLists lists{{}, {document_limit(facts.context)}};
   std::string body;
   JsonWriter json(body, facts.style);
   json.begin_object({});

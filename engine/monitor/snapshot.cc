@@ -128,7 +128,7 @@ std::shared_ptr<const ShardSnapshot> take_snapshot(const MonitorFacts& facts,
   snapshot->shard = facts.context.options->shard.index;
   snapshot->counters = facts.context.counters;
   snapshot->accounts = own_accounts(facts);
-  SubscriptionRoom room;
+  SubscriptionRoom room{document_limit(facts.context)};
   if (wanted.open) {
     for (const ClientConnection* session : open_sessions(facts)) {
       if (!is_of(wanted.account, *session)) {

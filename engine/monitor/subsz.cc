@@ -20,7 +20,7 @@ struct Asked {
 // Counts the subscriptions that are wanted and copies those of the page.
 class Finder {
  public:
-  explicit Finder(const Asked& asked) : asked_(asked) {}
+  Finder(const Asked& asked, std::size_t bytes) : asked_(asked), lists_{{}, {bytes}} {}
 
   void look_at(const ClientConnection& session) {
     if (session.account() == nullptr ||
@@ -137,7 +137,7 @@ Document answer_subsz(const MonitorFacts& facts, Query& query) {
       sum.add(account);
     }
   }
-  Finder finder(asked);
+  Finder finder(asked, document_limit(facts.context));
   if (asked.lists) {
     look_at_all(finder, facts);
   }

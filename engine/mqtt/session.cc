@@ -389,7 +389,7 @@ bool Session::send_message(const StateDelivery& delivery, const Slice* source) {
   }
   const StateMessage& message = delivery.message;
   if (permissions_ != nullptr && !message.reply.empty()) {
-    permissions_->remember_reply(message.reply, context_.step.now);
+    permissions_->remember_reply(message.reply, context_.step.now, context_.step.memory);
   }
   if (traces()) [[unlikely]] {
     log(LogLevel::trace, "->> " + publish_text(context_.step.mqtt_workspace->topic, message.qos,

@@ -182,11 +182,16 @@ void MonitorHttp::make_room(const MonitorSessions& sessions) {
   (waiting != sessions.end() ? *waiting : sessions.front())->give_way();
 }
 
+void MonitorHttp::set_memory_budget(std::uint64_t bytes) {
+  answer_limit_ = std::min<std::uint64_t>(bytes / 8, answer_bytes_max);
+}
+
 // Whoever takes a long answer slowly makes us keep all of it. Past the bound the one that has been
 // at it for longest goes; never the newest, so that any answer can be sent, and nobody whose answer
 // is within an equal share: /healthz and /metrics do not suffer from what others read.
-void MonitorHttp::bound_answers(const MonitorSessions& sessions, const MonitorSession& newest) {
-  constexpr std::size_t share = answer_bytes_max / sessions_max;
+void MonitorHttp::bound_answers(const MonitorSessions& sessions,
+                                const MonitorSession& newest) const {
+  const std::size_t share = answer_limit_ / sessions_max;
   for (;;) {
     std::size_t kept = 0;
     MonitorSession* longest = nullptr;
@@ -197,7 +202,7 @@ void MonitorHttp::bound_answers(const MonitorSessions& sessions, const MonitorSe
         longest = session;
       }
     }
-    if (kept <= answer_bytes_max || longest == nullptr) {
+    if (kept <= answer_limit_ || longest == nullptr) {
       return;
     }
     longest->give_way();

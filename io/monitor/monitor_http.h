@@ -69,6 +69,8 @@ class MonitorHttp {
   }
   // New https sessions use `tls` from now on.
   void set_tls(std::shared_ptr<const TlsContext> tls) { tls_ = std::move(tls); }
+  // Lowers answer_bytes_max to an eighth of the budget.
+  void set_memory_budget(std::uint64_t bytes);
   void start();
   void close();
 
@@ -84,7 +86,7 @@ class MonitorHttp {
  private:
   void accept(int descriptor, std::shared_ptr<const TlsContext> tls, bool is_metrics_only);
   static void make_room(const MonitorSessions& sessions);
-  static void bound_answers(const MonitorSessions& sessions, const MonitorSession& newest);
+  void bound_answers(const MonitorSessions& sessions, const MonitorSession& newest) const;
   void serve_metrics(std::shared_ptr<MonitorSession> session, std::string_view target);
   void ask(std::shared_ptr<MonitorSession> session, std::string path, std::string query);
   std::string local_path(std::string_view path) const;
@@ -102,6 +104,7 @@ class MonitorHttp {
   ProcessFactsReader facts_;
   std::vector<std::pair<std::string, std::uint64_t>> requests_;  // sorted by path
   std::map<MonitorTicket, std::shared_ptr<MonitorSession>> asked_;
+  std::size_t answer_limit_ = answer_bytes_max;
   std::uint64_t last_ticket_ = 0;
   std::uint64_t last_answer_ = 0;
   // Shared with the sessions, which may be destroyed after this object (with their io_context).

@@ -251,6 +251,7 @@ void Replication::look() {
   stop_if_removed();
   roll_call_.look();
   repair_.look();
+  snapshots_.sweep();
   transfers_.resume_failed();
   reconcile_led_streams();
   for (auto at = owed_.begin(); at != owed_.end();) {

@@ -76,16 +76,92 @@ void SnapshotDesk::forget(GroupId group) {
     at = at->first.first == group ? sending_.erase(at) : std::next(at);
   }
   receiving_.erase(group);
+  catching_up_.erase(group);
+}
+
+void SnapshotDesk::sweep() {
+  for (auto at = sending_.begin(); at != sending_.end();) {
+    const bool has_ended = !at->second.is_reading && !is_wanted(at->first);
+    if (has_ended) {
+      catching_up_[at->first.first] = at->second.made_at + patience;
+    }
+    at = has_ended ? sending_.erase(at) : std::next(at);
+  }
+  for (auto at = catching_up_.begin(); at != catching_up_.end();) {
+    at = at->second <= context_.step.now ? catching_up_.erase(at) : std::next(at);
+  }
+  for (auto at = receiving_.begin(); at != receiving_.end();) {
+    const RaftGroup* const group = groups_.find(at->first);
+    const bool is_obsolete = group == nullptr || group->commit() >= at->second.at.index;
+    at = is_obsolete ? receiving_.erase(at) : std::next(at);
+  }
+  start_waiting();
+}
+
+// The block pool counts the pieces.
+void SnapshotDesk::charge_memory() {
+  std::uint64_t bytes = 0;
+  for (const auto& [way, sending] : sending_) {
+    bytes += sending.head_bytes;
+  }
+  for (const auto& [group, receiving] : receiving_) {
+    bytes += receiving.head.size() + receiving.stream_bytes;
+  }
+  memory_.set(bytes);
 }
 
 // ---- the node that leads ------------------------------------------------------------------------
 
+bool SnapshotDesk::is_wanted(const Way& way) const {
+  const RaftGroup* const group = groups_.find(way.first);
+  return group != nullptr && group->role() == RaftRole::leader &&
+         std::ranges::any_of(group->followers(), [&way](const FollowerProgress& each) {
+           return each.id == way.second && each.state == FollowerProgress::State::snapshot;
+         });
+}
+
+// Stalled transfers have a share of their own: a follower with a full disk may need a later
+// snapshot to free space.
+bool SnapshotDesk::has_capacity(MemberId follower) const {
+  std::uint64_t active = 0;
+  std::uint64_t stalled = 0;
+  for (const auto& [way, sending] : sending_) {
+    if (way.second == follower && sending.made_at + patience > context_.step.now) {
+      active += sending.head_bytes + (sending.is_last ? sending.piece.size() : piece_bytes);
+    } else if (way.second == follower) {
+      stalled += sending.head_bytes + sending.piece.size();
+    }
+  }
+  const MemoryBudget& memory = context_.step.memory;
+  return active < memory.share(32, 32U << 20U) && stalled < memory.limit() / 8;
+}
+
+void SnapshotDesk::start_waiting() {
+  for (auto at = waiting_.begin(); at != waiting_.end();) {
+    const Way way{at->second, at->first};
+    if (!is_wanted(way)) {
+      at = waiting_.erase(at);
+    } else if (has_capacity(way.second)) {
+      at = waiting_.erase(at);
+      begin(way);
+    } else {
+      at = waiting_.upper_bound({way.second, GroupId{UINT64_MAX}});
+    }
+  }
+  charge_memory();
+}
+
 void SnapshotDesk::on(const SnapshotWanted& wanted) {
   const Way way{wanted.group, wanted.to};
   const auto found = sending_.find(way);
-  if (found == sending_.end() || (wanted.offset == 0 && found->second.offset != 0) ||
+  if (found == sending_.end()) {
+    waiting_.insert({wanted.to, wanted.group});
+    start_waiting();
+    return;
+  }
+  if ((wanted.offset == 0 && found->second.offset != 0) ||
       found->second.at != groups_.find(wanted.group)->checkpoint().at) {
-    begin(wanted);
+    begin(way);
     return;
   }
   Sending& sending = found->second;
@@ -104,20 +180,22 @@ void SnapshotDesk::on(const SnapshotWanted& wanted) {
 
 bool SnapshotDesk::needs_checkpoint(GroupId group) const {
   const auto first = sending_.lower_bound({group, {}});
-  return std::any_of(first, sending_.end(), [&](const auto& each) {
-    return each.first.first == group && each.second.made_at + patience > context_.step.now;
-  });
+  return catching_up_.contains(group) || std::any_of(first, sending_.end(), [&](const auto& each) {
+           return each.first.first == group && each.second.made_at + patience > context_.step.now;
+         });
 }
 
-void SnapshotDesk::begin(const SnapshotWanted& wanted) {
-  const Way way{wanted.group, wanted.to};
+void SnapshotDesk::begin(const Way& way) {
+  const LogId log = groups_.log_of(way.first);
+  const StreamHost* const host = streams_.find(log);
   const ReadTicket ticket{++context_.reads_made};
   reading_[ticket] = way;
   Sending& sending = sending_[way] = {};
-  sending.at = groups_.find(wanted.group)->checkpoint().at;
+  sending.head_bytes = host == nullptr ? 0 : host->stream().memory_bytes() / 2;
+  sending.at = groups_.find(way.first)->checkpoint().at;
   sending.is_reading = true;
   sending.made_at = context_.step.now;
-  context_.step.store->list.emplace_back(ReadCheckpoint{ticket, groups_.log_of(wanted.group)});
+  context_.step.store->list.emplace_back(ReadCheckpoint{ticket, log});
 }
 
 bool SnapshotDesk::on(CheckpointRead& read) {
@@ -138,6 +216,7 @@ bool SnapshotDesk::on(CheckpointRead& read) {
   sending.is_reading = false;
   std::erase_if(read.parts, [](const CheckpointPart& part) { return part.key == raft_state_key; });
   sending.head = head_of(read.parts);
+  sending.head_bytes = sending.head.size();
   sending.last = home->committed();
   make_piece(way, sending);
   return true;
@@ -151,6 +230,8 @@ void SnapshotDesk::make_piece(const Way& way, Sending& sending) {
     send(way, sending);
     return;
   }
+  std::string().swap(sending.head);
+  sending.head_bytes = 0;
   sending.is_reading = true;
   context_.read(groups_.log_of(way.first), sending.next, sending.last, piece_bytes,
                 [this, way](MessagesRead& read) { on_messages(way, read); });
@@ -174,6 +255,9 @@ void SnapshotDesk::on_messages(const Way& way, MessagesRead& read) {
   sending.is_last = (read.messages.empty() && read.damaged == 0) || sending.next > sending.last;
   sending.piece = Slice::copy_of(context_.step.pool, bytes);
   send(way, sending);
+  if (sending.is_last) {
+    start_waiting();
+  }
 }
 
 void SnapshotDesk::send(const Way& way, const Sending& sending) {
@@ -208,6 +292,7 @@ void SnapshotDesk::on(SnapshotArrived& arrived) {
     install(arrived.group, receiving);
     receiving_.erase(arrived.group);
   }
+  charge_memory();
 }
 
 // False: the bytes are wrong.
@@ -226,11 +311,12 @@ bool SnapshotDesk::take_head(GroupId group, Receiving& receiving) {
   if (!reader.is_done()) {
     return false;
   }
-  receiving.head = {};
+  std::string().swap(receiving.head);
   receiving.stream = streams_.build(groups_.log_of(group), receiving.at.index, receiving.parts);
   if (receiving.stream == nullptr) {
     return false;
   }
+  receiving.stream_bytes = receiving.head_size + receiving.stream->stream().memory_bytes();
   make_space(streams_.find(groups_.log_of(group)), *receiving.stream, *groups_.use(group),
              *context_.step.store);
   return true;

@@ -9,6 +9,8 @@
 //   first piece: size of the head (8 bytes) · count of parts · each key, text
 //   behind the head, in each piece whole messages: sequence, text
 //
+// Transfers count against the memory budget, and wait for each other when it is short (ADR 60).
+//
 // Source: thesis section 5.
 #pragma once
 
@@ -46,17 +48,20 @@ class SnapshotDesk {
 
   // The group is led by somebody else, or is no more.
   void forget(GroupId group);
+  // Call periodically. Frees the transfers that have ended and starts waiting ones.
+  void sweep();
 
  private:
   using Way = std::pair<GroupId, MemberId>;
   struct Sending {
     LogPosition at;
-    std::string head;          // empty: being read
-    std::uint64_t last = 0;    // sequence up to which messages go over
-    std::uint64_t next = 1;    // of the piece behind `piece`
-    std::uint64_t offset = 0;  // of `piece`
-    Slice piece;               // the last that was made, in case it has to be said again
-    Instant made_at;           // the same
+    std::string head;              // empty: being read, or sent
+    std::uint64_t head_bytes = 0;  // its memory; an estimate while it is read
+    std::uint64_t last = 0;        // sequence up to which messages go over
+    std::uint64_t next = 1;        // of the piece behind `piece`
+    std::uint64_t offset = 0;      // of `piece`
+    Slice piece;                   // the last that was made, in case it has to be said again
+    Instant made_at;               // the same
     bool is_last = false;
     bool is_reading = false;
   };
@@ -67,9 +72,14 @@ class SnapshotDesk {
     std::uint64_t offset = 0;            // of the next piece
     std::vector<CheckpointPart> parts;   // once the head is there
     std::unique_ptr<StreamHost> stream;  // made of them
+    std::uint64_t stream_bytes = 0;
   };
 
-  void begin(const SnapshotWanted& wanted);
+  bool is_wanted(const Way& way) const;
+  bool has_capacity(MemberId follower) const;
+  void start_waiting();
+  void charge_memory();
+  void begin(const Way& way);
   void make_piece(const Way& way, Sending& sending);
   void on_messages(const Way& way, MessagesRead& read);
   void send(const Way& way, const Sending& sending);
@@ -84,6 +94,10 @@ class SnapshotDesk {
   SortedMap<Way, Sending> sending_;
   SortedMap<ReadTicket, Way> reading_;  // checkpoints
   SortedMap<GroupId, Receiving> receiving_;
+  SortedSet<std::pair<MemberId, GroupId>> waiting_;
+  // Until then the follower catches up on the entries after its snapshot.
+  SortedMap<GroupId, Instant> catching_up_;
+  MemoryCharge memory_{context_.step.memory, MemoryUse::queues};
 };
 
 }  // namespace rubus

@@ -75,26 +75,53 @@ TEST(Permissions, a_queue_entry_allows_only_its_queue) {
 }
 
 TEST(Permissions, with_allow_responses_alone_only_remembered_replies_may_be_published) {
+  BlockPool pool;
+  MemoryBudget memory(pool);
   Permissions permissions;
   permissions.responses = ResponsePermission{2, seconds(1)};
   PermissionSet set(permissions);
   const Instant start{0};
   EXPECT_FALSE(set.may_publish("r"));
   EXPECT_FALSE(set.may_respond("r", start));
-  set.remember_reply("r", start);
+  set.remember_reply("r", start, memory);
   EXPECT_TRUE(set.may_respond("r", start));
   EXPECT_TRUE(set.may_respond("r", start));
   EXPECT_FALSE(set.may_respond("r", start));
-  set.remember_reply("late", start);
+  set.remember_reply("late", start, memory);
   EXPECT_FALSE(set.may_respond("late", start + milliseconds(1001)));
 }
 
+TEST(Permissions, remembered_replies_count_against_the_memory_budget) {
+  BlockPool pool;
+  MemoryBudget memory(pool);
+  memory.set_limit(12U << 20U);
+  Permissions permissions;
+  permissions.responses = ResponsePermission{1, seconds(100)};
+  PermissionSet greedy(permissions);
+  PermissionSet modest(permissions);
+  for (int reply = 0; reply < 1000; ++reply) {
+    greedy.remember_reply(std::string(4000, 'r') + std::to_string(reply), Instant{reply}, memory);
+  }
+  const std::uint64_t used = memory.state();
+  EXPECT_GT(used, 300'000U);
+  EXPECT_LT(used, 600'000U);
+  for (int reply = 0; reply < 1000; ++reply) {
+    modest.remember_reply(std::to_string(reply), {}, memory);
+  }
+  for (int reply = 0; reply < 1000; ++reply) {
+    ASSERT_TRUE(modest.may_respond(std::to_string(reply), {}));
+  }
+  EXPECT_EQ(memory.state(), used);
+}
+
 TEST(Permissions, remembered_replies_are_bounded) {
+  BlockPool pool;
+  MemoryBudget memory(pool);
   Permissions permissions;
   permissions.responses = ResponsePermission{1, seconds(100)};
   PermissionSet set(permissions);
   for (int reply = 0; reply < 6000; ++reply) {
-    set.remember_reply("r." + std::to_string(reply), Instant{reply});
+    set.remember_reply("r." + std::to_string(reply), Instant{reply}, memory);
   }
   EXPECT_FALSE(set.may_respond("r.0", Instant{6000}));
   EXPECT_TRUE(set.may_respond("r.5999", Instant{6000}));

@@ -72,6 +72,42 @@ TEST_F(Budget, stalled_subscribers_are_closed_and_a_reading_one_misses_nothing) 
   EXPECT_EQ(varz("disconnects"), 5U);
 }
 
+TEST_F(Budget, a_monitoring_response_gets_an_eighth) {
+  for (int i = 0; i < 600; ++i) {
+    const std::string number = std::to_string(i);
+    stage.send("SUB " + number + std::string(3990, 'x') + " " + number + "\r\n");
+  }
+  EXPECT_TRUE(has(stage.document("/subsz", "subs=1"), "an eighth of the memory budget"));
+  EXPECT_TRUE(has(stage.document("/connz", "subs=1"), "an eighth of the memory budget"));
+  EXPECT_TRUE(has(stage.document("/subsz", "subs=1&limit=10"), "xxxx"));
+}
+
+TEST(ReplyBudget, unanswered_imported_requests_are_dropped_at_their_share) {
+  Options options = StreamsStage::default_options();
+  options.memory_budget = budget;
+  options.accounts.resize(2);
+  options.accounts[0].name = "A";
+  options.accounts[0].service_exports.emplace_back().subject = "q";
+  options.accounts[1].name = "B";
+  options.accounts[1].service_imports.push_back({"A", "q", "", false});
+  for (const char* name : {"A", "B"}) {
+    User& user = options.authorization.users.emplace_back();
+    user.name = user.password = user.account = name;
+  }
+  options.authorization.no_auth_user = "B";
+  StreamsStage stage(options);
+  const int service = stage.shard.connect(R"({"verbose":false,"user":"A","pass":"A"})");
+  stage.shard.send(service, "SUB q 1\r\n");
+  for (int i = 0; i < 1000; ++i) {
+    stage.send("PUB q " + std::string(3000, 'r') + " 0\r\n\r\n");
+  }
+  const std::string text = stage.document("/varz", "");
+  const std::size_t at = text.find("\"clients\":", text.find("memory_budget"));
+  const std::uint64_t used = std::stoull(text.substr(at + 10));
+  EXPECT_GT(used, budget / 25);
+  EXPECT_LT(used, budget / 16);
+}
+
 TEST_F(Budget, one_read_that_fans_out_past_the_budget_closes_no_reading_subscriber) {
   std::vector<int> readers;
   for (int i = 0; i < 100; ++i) {
