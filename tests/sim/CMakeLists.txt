@@ -25,6 +25,13 @@ target_link_libraries(space_simulation PRIVATE rubus_sim_world)
 add_test(NAME space_simulation COMMAND space_simulation 24)
 set_tests_properties(space_simulation PROPERTIES LABELS sim TIMEOUT 300)
 
+if(TARGET rubus_io)
+  add_executable(operations_simulation operations_simulation.cc space_world.cc)
+  target_link_libraries(operations_simulation PRIVATE rubus_io rubus_commit rubus_sim_world)
+  add_test(NAME operations_simulation COMMAND operations_simulation 120)
+  set_tests_properties(operations_simulation PROPERTIES LABELS sim TIMEOUT 300)
+endif()
+
 # A fixed range of seeds, so that a failure here is a failure everywhere.
 add_test(NAME sim_seeds COMMAND rubus_sim run --seeds 1..3000)
 set_tests_properties(sim_seeds PROPERTIES LABELS sim TIMEOUT 300)

@@ -19,6 +19,7 @@ Scenario scenario_for(const SpaceSetup& setup) {
   Scenario scenario;
   scenario.seed = setup.seed;
   scenario.knobs.streams = 1;
+  scenario.knobs.memory_mb = setup.memory_mb;
   scenario.knobs.store_mb = static_cast<std::int64_t>(setup.store_bytes >> 20U);
   scenario.knobs.append_only = setup.append_only ? 1 : 0;
   scenario.nodes.resize(setup.nodes);
@@ -28,6 +29,13 @@ Scenario scenario_for(const SpaceSetup& setup) {
     }
   }
   scenario.links.emplace_back().returns = true;
+  if (setup.has_operator) {
+    scenario.links.emplace_back().returns = true;
+    scenario.users.resize(2);
+    scenario.no_auth_user = scenario.users[0].name = scenario.users[0].password = "app";
+    scenario.users[1].name = scenario.users[1].password = "operator";
+    scenario.users[1].account = "$SYS";
+  }
   return scenario;
 }
 
@@ -110,6 +118,12 @@ SpaceWorld::SpaceWorld(const SpaceSetup& setup)
   open.connect.no_responders = true;
   clients_.play(open);
   clients_.keep_listening(0, "in.*");
+  if (setup.has_operator) {
+    open.client = operator_client;
+    open.connect.user = open.connect.password = "operator";
+    clients_.play(open);
+    clients_.keep_listening(operator_client, "in.*");
+  }
 }
 
 std::uint64_t SpaceWorld::most_used_bytes() {
@@ -161,15 +175,17 @@ void SpaceWorld::restart_all() {
   wait(seconds(3));
 }
 
-std::string SpaceWorld::ask(const std::string& subject, const std::string& body) {
+std::string SpaceWorld::ask(const std::string& subject, const std::string& body,
+                            std::uint32_t client) {
   std::string inbox = "in." + number_text(++requests_);
-  clients_.publish(0, {subject, inbox, {}, body});
+  clients_.publish(client, {subject, inbox, {}, body});
   return inbox;
 }
 
-Frame SpaceWorld::request(const std::string& subject, const std::string& body) {
+Frame SpaceWorld::request(const std::string& subject, const std::string& body,
+                          std::uint32_t client) {
   answers_.clear();
-  const std::string inbox = ask(subject, body);
+  const std::string inbox = ask(subject, body, client);
   run_until(answer_time, [&] { return answers_.contains(inbox); });
   return answers_[inbox];
 }
@@ -186,7 +202,7 @@ std::string SpaceWorld::api(const std::string& name, const std::string& body) {
 void SpaceWorld::create_stream(const std::string& name, const std::string& settings) {
   api("STREAM.CREATE." + name, R"({"name":")" + name + R"(","subjects":[")" + name +
                                    R"(.>"],"allow_direct":true,"num_replicas":)" +
-                                   std::to_string(setup_.nodes) + settings + "}");
+                                   std::to_string(std::min(setup_.nodes, 3U)) + settings + "}");
   wait(milliseconds(100));
 }
 

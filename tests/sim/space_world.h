@@ -26,6 +26,8 @@ struct SpaceSetup {
   bool append_only = false;
   std::uint64_t store_bytes = std::uint64_t{4} << 20U;
   bool prints_logs = false;
+  bool has_operator = false;   // a second client, in the system account
+  std::int64_t memory_mb = 0;  // 0: no limit
 };
 
 struct Publish {
@@ -55,7 +57,10 @@ class SpaceWorld {
   void restart_all();
 
   // The first answer; its subject is empty if none came.
-  Frame request(const std::string& subject, const std::string& body);
+  Frame request(const std::string& subject, const std::string& body, std::uint32_t client = 0);
+  static constexpr std::uint32_t operator_client = 1;
+  // Does not wait. Returns the reply subject.
+  std::string ask(const std::string& subject, const std::string& body, std::uint32_t client = 0);
   // Repeats a JetStream API request until it succeeds, and returns the answer.
   std::string api(const std::string& name, const std::string& body = {});
   // `settings`: further JSON fields, each after a comma.
@@ -68,7 +73,6 @@ class SpaceWorld {
 
  private:
   bool run_until(Duration limit, const std::function<bool()>& is_done);
-  std::string ask(const std::string& subject, const std::string& body);
 
   SpaceSetup setup_;
   Stage stage_;
