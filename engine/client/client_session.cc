@@ -263,16 +263,7 @@ void ClientSession::resume() {
 }
 
 ConnectionRecord ClientSession::record() const {
-  ConnectionRecord shown;
-  shown.number = number_;
-  shown.remote = remote_;
-  shown.start = start_;
-  shown.last_activity = last_activity_;
-  shown.round_trip = wire_.keepalive.round_trip();
-  shown.pending_bytes = wire_.outbound().size();
-  shown.traffic = wire_.traffic;
-  shown.subscriptions = by_sid_.size();
-  shown.stalls = stalls_;
+  ConnectionRecord shown = common_record(tls_facts_);
   shown.is_websocket = transport_ != nullptr;
   shown.name = connect_.name;
   shown.jwt = login_.jwt_facts();
@@ -283,13 +274,7 @@ ConnectionRecord ClientSession::record() const {
   if (shown.user.empty() && !connect_.credentials.token.empty()) {
     shown.user = "[REDACTED]";
   }
-  shown.account = account_ == nullptr ? std::string() : account_->name();
-  if (tls_facts_ != nullptr) {
-    shown.tls_version = tls_facts_->version;
-    shown.tls_cipher = tls_facts_->cipher;
-    shown.tls_first = tls_first_;
-    shown.tls_facts = tls_facts_;
-  }
+  shown.tls_first = tls_facts_ != nullptr && tls_first_;
   return shown;
 }
 

@@ -41,7 +41,12 @@ void Session::open() {
       return;
     }
   }
-  wire_.arm(TimerKind::authentication, login_.authorization().timeout);
+  // Without a login there is time for a device on a weak radio link to retransmit its CONNECT.
+  const Authorization& rules = login_.authorization();
+  const bool is_strict = rules.is_required() || handshake_->overload.has_value() ||
+                         context_.step.options->mqtt_listener.authentication_timeout > Duration();
+  wire_.arm(TimerKind::authentication,
+            is_strict ? rules.timeout : std::max(rules.timeout, seconds(10)));
 }
 
 void Session::on_bytes(const Slice& bytes) {
@@ -565,6 +570,7 @@ ConnectionRecord Session::record() const {
   shown.is_websocket = transport_ != nullptr && transport_->is_websocket;
   shown.mqtt_version = static_cast<std::uint8_t>(client_.version);
   shown.mqtt_client = client_id_;
+  shown.jwt = login_.jwt_facts();
   return shown;
 }
 

@@ -90,6 +90,15 @@ TEST(MqttSession, input_waits_for_a_slow_password_check) {
   }
 }
 
+TEST(MqttSession, an_open_server_waits_ten_seconds_for_connect) {
+  Broker broker;
+  const int client = broker.open_peer(ConnectionKind::mqtt, {});
+  broker.advance(seconds(9));
+  EXPECT_FALSE(broker.is_closed(client));
+  broker.advance(seconds(1));
+  EXPECT_TRUE(broker.is_closed(client));
+}
+
 TEST(MqttSession, refusals_keep_their_place_among_acknowledgements) {
   Broker broker;
   const int client = broker.join("a", two_bytes(0x1700));  // no reason strings
