@@ -9,7 +9,7 @@ set(fuzz_targets schedule_counter_fuzz
   repair_fuzz shard_inputs_fuzz store_fuzz subject_fuzz metadata_fuzz subject_mapping_fuzz
   trace_callout_fuzz jwt_fuzz)
 if(RUBUS_IO)
-  list(APPEND fuzz_targets config_fuzz)
+  list(APPEND fuzz_targets config_fuzz websocket_fuzz)
 endif()
 
 if(NOT RUBUS_FUZZ AND NOT RUBUS_TESTS)
@@ -70,6 +70,8 @@ foreach(target IN LISTS fuzz_targets)
     target_link_libraries(${program} PRIVATE rubus_config)
   elseif(name MATCHES "^(incident|scenario)$")
     target_link_libraries(${program} PRIVATE rubus_sim_formats)
+  elseif(name STREQUAL "websocket")
+    target_link_libraries(${program} PRIVATE rubus_websocket)
   elseif(name STREQUAL "repair")
     target_sources(${program} PRIVATE ../io/repair/journal_salvage.cc ../io/repair/offline_stream.cc
                    ../io/repair/store_repair.cc ../io/repair/stream_salvage.cc)

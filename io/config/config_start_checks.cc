@@ -209,6 +209,30 @@ std::optional<std::string> peer_port_error(const std::optional<ListenAddress>& a
          port + ": invalid port";
 }
 
+// The WebSocket port also leads to MQTT and leaf nodes, each with its own login but not its own
+// TLS.
+void warn_of_websocket_access(const Options& options, std::vector<std::string>& warnings) {
+  const ListenerOptions& websocket = options.websocket.listener;
+  const ListenerOptions& mqtt = options.mqtt_listener;
+  const auto has_secret = [](const ListenerOptions& listener) {
+    return !listener.token.empty() || !listener.username.empty();
+  };
+  const auto check = [&](const std::string& peers, bool has_login, bool verifies) {
+    if (has_secret(websocket) && !has_login && !options.authorization.is_required()) {
+      warnings.push_back(peers + " can use the WebSocket port without credentials");
+    }
+    if (verifies && !websocket.tls.verify) {
+      warnings.push_back(peers + " can use the WebSocket port without a client certificate");
+    }
+  };
+  if (websocket.enabled && mqtt.enabled) {
+    check("MQTT clients", has_secret(mqtt), mqtt.tls.verify && !mqtt.tls.map);
+  }
+  if (websocket.enabled && options.leaf.enabled) {
+    check("Leaf nodes", !options.leaf.users.empty(), options.leaf.tls.verify);
+  }
+}
+
 bool is_plain_text(const std::string& password) { return password.substr(0, 2) != "$2"; }
 
 bool has_plain_text_password(const Options& options) {
@@ -285,6 +309,7 @@ std::vector<std::string> start_warnings(const ServerConfig& config) {
   if (config.engine.cluster.enabled && config.engine.cluster.name.empty()) {
     warnings.emplace_back("Cluster name was dynamically generated, consider setting one");
   }
+  warn_of_websocket_access(config.engine, warnings);
   const auto unverified = [&warnings](bool insecure, std::string_view links) {
     if (insecure) {
       warnings.push_back("TLS certificate chain and hostname of " + std::string(links) +

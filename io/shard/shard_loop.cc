@@ -421,7 +421,8 @@ void ShardLoop::receive_websocket(TcpSocket& socket) {
     wishes_.log(
         {LogLevel::error, socket.peer_text().append(" - websocket error: ").append(link.error())});
   }
-  if (link.writer.has_control_frames()) {
+  if (link.writer.has_control_frames() ||
+      (socket.tls != nullptr && !socket.tls->outgoing().empty())) {
     queue_flush(socket);
   }
   if (link.writer.is_closed()) {

@@ -142,6 +142,12 @@ class Operation(WebSocketCase):
         self.assertEqual(code, 1)
         self.assertIn("a character that HTTP does not allow", text)
 
+    def test_warnings_about_unprotected_paths(self):
+        self.serve("authorization { token: a }",
+                   f"leafnodes {{ {ANY_PORT}, {self.tls_block('verify: true')} }}")
+        self.server.wait_for("Leaf nodes can use the WebSocket port without credentials")
+        self.server.wait_for("Leaf nodes can use the WebSocket port without a client certificate")
+
     def test_mqtt_by_path_subprotocol_and_tls(self):
         self.serve(rest=f"{self.jetstream()}shards: 2\nmqtt {{ {ANY_PORT}, {self.tls_block()} }}")
         by_path = self.upgrade(start="GET /a/mqtt?b")

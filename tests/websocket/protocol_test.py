@@ -159,7 +159,7 @@ class Frames(WebSocketCase):
 
     def test_own_ping_interval(self):
         self.serve('ping_interval: "100ms"')
-        self.assertEqual(self.client().socket.wait_close(), (1001, "Stale Connection"))
+        self.assertEqual(self.upgrade().wait_close(), (1001, "Stale Connection"))
 
     def test_max_connections_covers_both_ports(self):
         self.connect(self.serve(rest="max_connections: 1")).flush()
