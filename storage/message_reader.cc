@@ -5,6 +5,7 @@
 
 #include "storage/journal/compression.h"
 #include "storage/journal/message_pack.h"
+#include "storage/ledger/message_probe.h"
 
 namespace rubus {
 
@@ -57,6 +58,9 @@ void MessageReader::go_on(Waiting& waiting, const Log& log, std::vector<StoreEve
       answer.event.damaged = wish.first;  // wanted, and nowhere
       break;
     }
+    if (wish.first == wish.last && answer.event.messages.empty() && probe(waiting, run, events)) {
+      return;
+    }
     const Place place = run->second.place;
     Slice bytes;
     if (place >= journal_.tape().begin()) {
@@ -85,6 +89,38 @@ void MessageReader::go_on(Waiting& waiting, const Log& log, std::vector<StoreEve
     wish.first = run->second.last + 1;
   }
   events.push_back(std::move(answer.event));
+}
+
+// True: the request is answered, or waits for the disk. A request gets one probe.
+bool MessageReader::probe(Waiting& waiting, MessageIndex::Runs::const_iterator run,
+                          std::vector<StoreEvent>& events) {
+  const ReadMessages& request = waiting.wish;
+  const std::optional<MessageProbe> plan = plan_probe(run->first, run->second, request.first);
+  if (!plan.has_value()) {
+    return false;
+  }
+  const Place place = run->second.place + plan->offset;
+  Slice bytes;
+  if (run->second.place >= journal_.tape().begin()) {
+    bytes = journal_.tape().find(run->second.place).part(plan->offset, plan->bytes);
+  } else if (waiting.fetched.asked == 0) {
+    waiting.fetched = {place, plan->bytes, {}};
+    const DiskTicket ticket =
+        disk_.read({DiskFileKind::segment, place.segment}, place.offset, plan->bytes);
+    waiting_.insert({ticket.value, std::move(waiting)});
+    return true;
+  } else if (waiting.fetched.place == place && waiting.fetched.asked == plan->bytes) {
+    bytes = waiting.fetched.bytes;  // the run has not moved meanwhile
+  }
+  std::optional<Slice> body =
+      find_probed(bytes, place, journal_.identity(), request.log.value, request.first);
+  if (!body.has_value()) {
+    return false;
+  }
+  MessagesRead answer{request.ticket, request.log, {}, 0};
+  answer.messages.push_back({request.first, std::move(*body)});
+  events.push_back(std::move(answer));
+  return true;
 }
 
 // With the runs that follow it closely.

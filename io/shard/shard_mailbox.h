@@ -36,6 +36,9 @@ class ShardMailbox {
     {
       const std::lock_guard<std::mutex> lock(mutex_);
       waiting_.push_back(std::move(value));
+      if (waiting_.size() > 1) {
+        return;  // the first value's wake-up delivers this one too
+      }
     }
     const std::uint64_t one = 1;
     // The counter cannot overflow: it would take 2^64 unread posts.

@@ -1,0 +1,56 @@
+// Finds one message without reading its whole run: interpolates the position from the sequence and
+// searches there. After a miss or any damage, the caller reads the run from its start.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+#include "engine/base/block.h"
+#include "storage/ledger/message_index.h"
+#include "storage/ledger/record.h"
+
+namespace rubus {
+
+struct MessageProbe {
+  std::uint32_t offset = 0;  // within the run
+  std::uint32_t bytes = 0;
+};
+
+// `first` is the run's first sequence. No probe is made for a compressed or short run.
+inline std::optional<MessageProbe> plan_probe(std::uint64_t first, const Run& run,
+                                              std::uint64_t sequence) {
+  const std::uint64_t count = run.last - first + 1;
+  if (run.held != 0 || count < 8 || count > run.bytes) {
+    return std::nullopt;
+  }
+  const std::uint64_t margin = run.bytes / count + run.bytes / 32;
+  const std::uint64_t estimate = (sequence - first) * run.bytes / count;
+  const std::uint64_t begin = estimate - std::min(estimate, margin);
+  const std::uint64_t end =
+      std::min<std::uint64_t>(run.bytes, estimate + run.bytes / count + margin);
+  return MessageProbe{static_cast<std::uint32_t>(begin), static_cast<std::uint32_t>(end - begin)};
+}
+
+// The verified body of the message, if `bytes` contain all of it. A payload cannot pass for a
+// record, because a header's checksum depends on its position and on the store's identity.
+inline std::optional<Slice> find_probed(const Slice& bytes, Place place, std::uint64_t identity,
+                                        std::uint64_t log, std::uint64_t sequence) {
+  constexpr std::size_t sequence_at = 32;  // in a record header
+  const std::string_view text = bytes.view();
+  const std::string_view needle(reinterpret_cast<const char*>(&sequence), sizeof sequence);
+  for (std::size_t at = text.find(needle, sequence_at); at != std::string_view::npos;
+       at = text.find(needle, at + 1)) {
+    const std::size_t head = at - sequence_at;
+    RecordWalk walk(text.substr(head), place + static_cast<std::uint32_t>(head), identity);
+    const Record& record = walk.record();
+    if (walk.next() && (record.kind == RecordKind::entry || record.kind == RecordKind::moved) &&
+        record.log == log && record.sequence == sequence && walk.is_body_whole()) {
+      return bytes.part(head + walk.body_at(), record.size);
+    }
+  }
+  return std::nullopt;
+}
+
+}  // namespace rubus
