@@ -7,7 +7,7 @@ add_executable(sim_test
   canary_test.cc cluster_model_test.cc cluster_parts_test.cc cluster_world_test.cc
   describe_difference_test.cc disk_world_test.cc naive_subject_test.cc pipe_test.cc
   pubsub_model_test.cc scenario_test.cc scenarios_test.cc server_frames_test.cc
-  load_test.cc stream_model_test.cc stream_world_test.cc)
+  load_test.cc mqtt_model_test.cc stream_model_test.cc stream_world_test.cc)
 target_link_libraries(sim_test PRIVATE rubus_sim_world rubus_hostile_heap GTest::gtest_main)
 target_compile_definitions(sim_test PRIVATE
   RUBUS_SCENARIOS="${CMAKE_SOURCE_DIR}/tests/scenarios")
@@ -45,7 +45,8 @@ set_tests_properties(sim_cluster_stream_seeds PROPERTIES LABELS sim TIMEOUT 300)
 add_test(NAME sim_lifetime_seeds COMMAND rubus_sim run --lifetimes --seeds 1..30)
 add_test(NAME sim_upgrade_seeds COMMAND rubus_sim run --lifetimes --nodes 3 --quick --seeds 1..12)
 add_test(NAME sim_copy_seeds COMMAND rubus_sim run --copies --quick --seeds 1..10)
-set_tests_properties(sim_lifetime_seeds sim_upgrade_seeds sim_copy_seeds
+add_test(NAME sim_mqtt_seeds COMMAND rubus_sim run --mqtt --seeds 1..10)
+set_tests_properties(sim_lifetime_seeds sim_upgrade_seeds sim_copy_seeds sim_mqtt_seeds
                      PROPERTIES LABELS sim TIMEOUT 300)
 # A core flood towards a throttled server must not close the route.
 add_test(NAME sim_route_backlog COMMAND rubus_sim run --load --quick --seeds 24..24)
