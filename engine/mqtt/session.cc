@@ -58,7 +58,7 @@ void Session::on_bytes(const Slice& bytes) {
     wire_.keepalive.on_input(
         context_.step.now);  // a large packet may take longer than the interval
   }
-  if (intake_.is_holding() || framer_.has_input()) {
+  if (has_unread_input()) {
     intake_.hold(bytes);
     return;
   }
@@ -66,16 +66,16 @@ void Session::on_bytes(const Slice& bytes) {
   run();
 }
 
-bool Session::is_waiting() const {
-  return phase_ == Phase::authenticating || phase_ == Phase::opening || is_throttled_ ||
-         is_link_congested_ || publisher_.is_congested() || requests_.is_congested();
-}
-
 // The last run ignores back-pressure: what the client sent before it left still counts.
 void Session::run(bool is_last) {
   rest_requested_ = false;
   while (!is_closing() && (is_last || !is_waiting())) {
-    const Framing framing = framer_.next(packet_size_limit_);
+    const Framing framing =
+        is_packet_deferred_ ? Framing::packet : framer_.next(packet_size_limit_);
+    is_packet_deferred_ = framing == Framing::packet && !is_last && must_defer_packet();
+    if (is_packet_deferred_) [[unlikely]] {
+      break;
+    }
     if (const MaybeError error = on_frame(framing)) [[unlikely]] {
       fail(*error);
     } else if (framing == Framing::need_more) {
@@ -88,7 +88,11 @@ void Session::run(bool is_last) {
       break;
     }
   }
-  framer_.release();
+  if (!is_packet_deferred_) {
+    framer_.release();
+  } else if (!is_closing()) {
+    wire_.arm(TimerKind::handshake, seconds(1));  // a refused QoS 0 message has no callback
+  }
   settle_intake(is_waiting(), framer_.missing_bytes());
 }
 
@@ -348,6 +352,7 @@ void Session::on_publish_live(const PublishCommand& publish) {
   if (stall_requested_ || is_throttled_) {
     settle_intake(true, framer_.missing_bytes());
   }
+  wake();
 }
 
 void Session::on_published(std::uint16_t packet_id, std::uint8_t qos, StateResult result,
@@ -473,7 +478,7 @@ void Session::on_timer(const Timer& timer) {
   if (is_closing()) {
     return;
   }
-  if (timer.kind == TimerKind::stall) {
+  if (timer.kind == TimerKind::stall || timer.kind == TimerKind::handshake) {
     run();
   } else if (timer.kind == TimerKind::ping) {
     on_keep_alive_timer();
@@ -502,7 +507,7 @@ void Session::on_keep_alive_timer() {
 }
 
 void Session::on_gone(CloseCause cause) {
-  if (phase_ == Phase::ready && (framer_.has_input() || intake_.is_holding())) {
+  if (phase_ == Phase::ready && has_unread_input()) {
     run(true);
   }
   close(close_reason_of(cause), false);

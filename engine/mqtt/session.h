@@ -102,7 +102,20 @@ class Session final : public ClientConnection, private SessionClient {
   void on_link_drained();
   bool wants_deliveries() const;
 
-  bool is_waiting() const;
+  bool is_waiting() const {
+    return phase_ == Phase::authenticating || phase_ == Phase::opening || is_throttled_ ||
+           is_link_congested_ || publisher_.is_congested() || requests_.is_congested() ||
+           (is_packet_deferred_ && must_defer_packet());
+  }
+  // A change of subscriptions must not overtake the client's earlier messages.
+  bool must_defer_packet() const {
+    const PacketType type = framer_.packet().type();
+    return (type == PacketType::subscribe || type == PacketType::unsubscribe) && link_ != nullptr &&
+           link_->has_pending_publishes();
+  }
+  bool has_unread_input() const {
+    return is_packet_deferred_ || framer_.has_input() || intake_.is_holding();
+  }
   void run(bool is_last = false);
   void run_soon();
   // Goes on reading if the session has stopped waiting.
@@ -131,6 +144,7 @@ class Session final : public ClientConnection, private SessionClient {
   bool is_persistent_ = false;
   bool has_session_expiry_ = false;
   bool is_link_congested_ = false;
+  bool is_packet_deferred_ = false;  // the framer's packet has not been processed
   ClientLimits client_;
   std::size_t packet_size_limit_ = Handshake::connect_bytes_max;
   std::int64_t payload_max_ = -1;

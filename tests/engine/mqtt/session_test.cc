@@ -99,6 +99,30 @@ TEST(MqttSession, an_open_server_waits_ten_seconds_for_connect) {
   EXPECT_TRUE(broker.is_closed(client));
 }
 
+TEST(MqttSession, subscription_changes_do_not_overtake_earlier_messages) {
+  Broker broker;
+  const int client = broker.join("a");
+  const std::string unsubscribe = packet(0xA2, two_bytes(1) + '\0' + text("t"));
+  const std::string unsuback = packet(0xB0, two_bytes(1) + two_bytes(0));
+  EXPECT_EQ(broker.ask(client, publish("t", "1", 1) + subscribe("t")), puback(1) + suback(0));
+  EXPECT_EQ(broker.ask(client, publish("t", "2", 2) + unsubscribe),
+            publish("t", "2") + puback(2) + unsuback);
+}
+
+TEST(MqttSession, a_mosquitto_bridge_gets_retain_flags_but_not_its_own_messages) {
+  for (const std::string& protocol : {text("MQIsdp") + '\x83', text("MQTT") + '\x84'}) {
+    Broker broker;
+    const int other = broker.join("a");
+    const int bridge = broker.open_peer(ConnectionKind::mqtt, {});
+    EXPECT_EQ(broker.ask(bridge, packet(0x10, protocol + '\x02' + two_bytes(0) + text("b"))),
+              packet(0x20, two_bytes(0)));
+    broker.ask(bridge, packet(0x82, two_bytes(1) + text("#") + '\0'));
+    EXPECT_EQ(broker.ask(bridge, packet(0x30, text("t") + "own")), "");
+    broker.ask(other, packet(0x31, text("t") + '\0' + "kept"));
+    EXPECT_EQ(broker.take(bridge), packet(0x31, text("t") + "kept"));
+  }
+}
+
 TEST(MqttSession, refusals_keep_their_place_among_acknowledgements) {
   Broker broker;
   const int client = broker.join("a", two_bytes(0x1700));  // no reason strings
