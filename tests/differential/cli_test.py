@@ -39,6 +39,9 @@ consumer pause S C 1h -f
 consumer resume S C -f
 consumer report S => Pull
 consumer rm S D -f
+consumer add S P --pull --pinned-groups g --pinned-ttl 1h --defaults
+request $JS.API.CONSUMER.MSG.NEXT.S.P '{"batch":1,"group":"g"}' => Nats-Pin-Id
+consumer unpin S P g -f => Unpinned
 sub --stream S --all --count 4 => one
 sub --stream S --direct --all --count 4 => one
 stream purge S --keep 1 -f => Messages: 1
