@@ -84,7 +84,8 @@ def report_restart(title: str, nodes: list[cluster_case.Node]) -> None:
         if time.monotonic() - began > DEADLINE_S:
             raise TimeoutError("the servers did not become ready")
         time.sleep(0.1)
-    print(f"  ready after a restart of {title}: {time.monotonic() - began:.1f} s", flush=True)
+    print(f"  ready after a restart of {title}: {time.monotonic() - began:.1f} s, "
+          f"{max(map(cpu_seconds, nodes)):.1f} CPU-seconds on the busiest", flush=True)
 
 
 def measure(case: streams_test.StreamCase, options: argparse.Namespace) -> None:

@@ -6,6 +6,7 @@ import functools
 from concurrent.futures import ThreadPoolExecutor
 
 from compare import first_difference
+from deliberate import NO_REFERENCE
 from deployment import UNDISTURBED, sp
 from player import play
 
@@ -47,7 +48,8 @@ class Search:
         traces = self.traces(self.sides[:2], sequences, QUIET_S)
         results = [self.difference(sequence, ours, [theirs])
                    for sequence, (ours, theirs) in zip(sequences, traces, strict=True)]
-        differing = [index for index, each in enumerate(results) if each and not each.listed]
+        differing = [index for index, each in enumerate(results)
+                     if each and each.listed is not NO_REFERENCE]
         second = self.traces(self.sides[2:], [sequences[index] for index in differing], QUIET_S)
         for index, (other,) in zip(differing, second, strict=True):
             ours, theirs = traces[index]
