@@ -49,7 +49,7 @@ websocket: {{ include "rubus.customize" (list $block .websocket "config.websocke
 mqtt: {{ include "rubus.customize" (list (include "rubus.listener" (list $ "mqtt")) .mqtt "config.mqtt") }}
 {{- end }}
 {{- if .resolver.enabled }}
-resolver: {{ include "rubus.customize" (list (pick .resolver "dir") .resolver "config.resolver") }}
+resolver: {{ include "rubus.customize" (list (dict "type" "full" "dir" .resolver.dir) .resolver "config.resolver") }}
 {{- end }}
 {{- if include "rubus.isCluster" $ }}
 {{- $section := .cluster.enabled | ternary .cluster dict }}
