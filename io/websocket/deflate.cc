@@ -49,7 +49,7 @@ std::string_view Deflater::compress(std::string_view message) {
   return last_result_;
 }
 
-Inflater::Inflater() : stream_(std::make_unique<z_stream>()), trailer_(flush_trailer) {
+Inflater::Inflater() : stream_(std::make_unique<z_stream>()) {
   const int result = inflateInit2(stream_.get(), -MAX_WBITS);
   ensure(result == Z_OK, "zlib has memory for an inflater");
 }
@@ -74,11 +74,19 @@ void Inflater::expand(std::string_view& input, std::span<char>& output) {
 
 bool Inflater::finish(std::span<char>& output) {
   constexpr int between_blocks = 128;
-  expand(trailer_, output);
-  if (trailer_.empty() && !has_final_block_ && (stream_->data_type & between_blocks) == 0) {
-    has_failed_ = true;  // truncated
+  std::string_view input;
+  expand(input, output);
+  if (output.empty()) {
+    return false;
   }
-  return trailer_.empty() && !has_failed_;
+  // After a truncated message the trailer would decode to bytes that the peer never sent.
+  input = flush_trailer;
+  std::span<char> spare = output.first(1);
+  expand(input, spare);
+  if (spare.empty() || (!has_final_block_ && (stream_->data_type & between_blocks) == 0)) {
+    has_failed_ = true;
+  }
+  return !has_failed_;
 }
 
 }  // namespace rubus::io::websocket

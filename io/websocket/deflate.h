@@ -48,7 +48,6 @@ class Inflater {
 
  private:
   std::unique_ptr<z_stream_s> stream_;
-  std::string_view trailer_;  // the part that finish() has yet to feed
   bool has_final_block_ = false;
   bool has_failed_ = false;
 };

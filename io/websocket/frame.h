@@ -45,6 +45,7 @@ struct FrameSettings {
   bool requires_mask = false;  // on received frames
   bool sends_mask = false;
   bool compression = false;
+  bool refuses_text = false;  // MQTT allows only binary frames
 };
 
 using MaskKey = std::array<char, 4>;

@@ -75,7 +75,7 @@ std::string FrameReader::header_error() const {
       if (expects_continuation_) {
         return "new message started before final frame for previous message was received";
       }
-      return {};
+      return settings_.refuses_text && opcode() == Opcode::text ? "text frame not allowed" : "";
     case Opcode::close:
     case Opcode::ping:
     case Opcode::pong:

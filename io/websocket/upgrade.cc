@@ -206,6 +206,7 @@ Upgrade accept_request(const Request& request, ConnectionKind kind, const Upgrad
   Upgrade upgrade;
   upgrade.kind = kind;
   upgrade.frames.compression = !extension.empty();
+  upgrade.frames.refuses_text = kind == ConnectionKind::mqtt;
   upgrade.frames.requires_mask = request["Nats-No-Masking"] != "true";
   upgrade.facts.forwarded_for = forwarded_address(request);
   if (kind != ConnectionKind::leaf) {

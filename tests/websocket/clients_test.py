@@ -23,7 +23,8 @@ http {{
   server {{
     listen 127.0.0.1:{http}; listen 127.0.0.1:{https} ssl;
     ssl_certificate {keys.server_cert}; ssl_certificate_key {keys.server_key};
-    location / {{ root www; add_header Set-Cookie "token=$arg_token; HttpOnly"; }}
+    root www;
+    location = /index.html {{ add_header Set-Cookie "token=$arg_token; HttpOnly"; }}
     location /nats {{
       proxy_pass http://127.0.0.1:{port};
       proxy_http_version 1.1;

@@ -161,6 +161,8 @@ class Operation(WebSocketCase):
                 client.sendall(b"\x10\x0c\0\x04MQTT\x04\x02\0\0\0\0")
             for client in (by_tls, by_path, by_name):
                 self.assertEqual(client.recv(4), b"\x20\x02\0\0")
+        by_name.raw.sendall(frame(b"\xc0\0", FINAL | ws.TEXT))
+        self.assertEqual(by_name.wait_close(), (1002, "text frame not allowed"))
 
 
 if __name__ == "__main__":
