@@ -9,11 +9,12 @@ void PendingReplies::add(std::string_view reply, std::string_view text) {
     by_index_.hold(log_.last(), reply, text);
     return;
   }
-  if (log_.group() == nullptr || log_.group()->followers().empty()) {
+  const std::uint64_t ticket = request_read_index();
+  if (ticket == 0) {
     context_.post.send(account_, reply, text);
     return;
   }
-  by_ticket_.hold(request_read_index(), reply, text);
+  by_ticket_.hold(ticket, reply, text);
 }
 
 std::uint64_t PendingReplies::request_read_index() {

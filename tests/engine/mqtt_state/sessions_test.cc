@@ -166,6 +166,8 @@ TEST_F(MqttSessions, AFullQueueAffectsOnlyItsSession) {
 }
 
 TEST_F(MqttSessions, PacketIdsWrapButNotPastAnUnacknowledgedOne) {
+  options.mqtt.max_queued_messages = 200'000;  // no throttling
+  stage->shard.reload(options);
   const int reader = subscriber("s");
   const int writer = connect("p");
   std::size_t delivered = 0;

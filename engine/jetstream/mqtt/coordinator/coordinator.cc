@@ -63,7 +63,13 @@ void Coordinator::run() {
     execute_batches();
     feeds_.run(channels_);
     log_.end_entry();
-    log_.forget_recent();
+    // A large fan-out takes several steps, and should not read its message once per session.
+    const bool is_delivering =
+        std::any_of(channels_.begin(), channels_.end(),
+                    [](const auto& each) { return !each.second->ready.empty(); });
+    if (!is_delivering || log_.recent_bytes() > log_.context.step.memory.share(128, 1U << 20U)) {
+      log_.forget_recent();
+    }
   }
   lifecycle_.publish_wills();  // before the CONNACK of a successor
   for (const auto& [gateway, channel] : channels_) {

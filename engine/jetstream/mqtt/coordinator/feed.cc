@@ -29,6 +29,7 @@ void Feed::fetch(const FetchRetained& request) {
 }
 
 void Feed::cancel_fetches(std::string_view filter) {
+  log_.context.work += fetches_.size() / 4;
   for (std::size_t at = 0; at < fetches_.size(); ++at) {
     if (fetches_[at].request.subscription.filter == filter) {
       fetches_[at].end = 0;

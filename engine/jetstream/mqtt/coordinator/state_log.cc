@@ -59,6 +59,7 @@ std::uint64_t StateLog::store(std::string_view subject, std::string body,
   const MessageView view{host.writer().stamp(), subject, bytes.view(), header_size};
   const std::uint64_t sequence = host.writer().store(
       view, header_size == 0 ? PublishHeaders() : read_publish_headers(view.headers()), &bytes);
+  recent_bytes_ += std::max(bytes.size(), BlockPool::class_bytes_min);
   recent_[sequence] = {view.time, bytes.part(header_size, view.payload().size())};
   is_urgent_ = true;
   return sequence;

@@ -54,7 +54,11 @@ class StateLog {
 
   // Messages that were just stored are delivered without a read.
   const StoredRecord* find_recent(std::uint64_t sequence) const;
-  void forget_recent() { recent_.clear(); }
+  void forget_recent() {
+    recent_.clear();
+    recent_bytes_ = 0;
+  }
+  std::uint64_t recent_bytes() const { return recent_bytes_; }
 
   std::uint64_t wall_milliseconds() const;
   bool has_expired(const QueueItem& item) const {
@@ -72,6 +76,7 @@ class StateLog {
   bool is_urgent_ = false;
   Barrier barrier_;
   SortedMap<std::uint64_t, StoredRecord> recent_;
+  std::uint64_t recent_bytes_ = 0;
 };
 
 }  // namespace rubus::mqtt_state

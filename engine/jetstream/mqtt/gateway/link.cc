@@ -70,7 +70,14 @@ Link::Link(GatewayContext& context, ConnectionNumber number, const mqtt::Session
 }
 
 void Link::submit(Action action, std::optional<Verdict> verdict, bool is_silent) {
-  context_.commands.push_back({encode(Command{number_, std::move(action)}), verdict, is_silent});
+  std::string bytes;
+  if (const auto* const request = std::get_if<Publish>(&action)) {
+    const StateMessage& message = request->message;
+    bytes.reserve(message.subject.size() + message.reply.size() + message.headers.size() +
+                  message.payload.size() + 48);
+  }
+  Encoder(bytes).put(Command{number_, std::move(action)});
+  context_.commands.push_back({std::move(bytes), verdict, is_silent});
   pending_bytes_ += context_.commands.back().memory_bytes();
   context_.pending_memory.add(context_.commands.back().memory_bytes());
 }
@@ -258,6 +265,7 @@ void Link::on_routed(const Publish& request, const Outcome& outcome, std::uint64
   const bool is_accepted = result == StateResult::success;
   const bool is_slow = outcome.verdict == Verdict::routed_slowly;
   const bool is_only_live = message.qos == 0 && result == StateResult::quota_exceeded;
+  --pending_publishes_;
   if (is_only_live) {
     context_.jetstream.drops.add(context_.account.name(), state_stream_name, reason);
   }
@@ -267,7 +275,6 @@ void Link::on_routed(const Publish& request, const Outcome& outcome, std::uint64
     client_ != nullptr ? client_->on_publish_live(copy.command())
                        : copy.fan_out(context_.jetstream.delivery);
   }
-  --pending_publishes_;
   disconnect_if_due();
   if (message.qos == 0) {
     discharge(bytes);
@@ -339,16 +346,19 @@ void Link::subscribe(const StateSubscription& subscription, bool sends_retained)
   submit(Subscribe{subscription});
   if (sends_retained) {
     fetches_.push_back({++fetches_made_, subscription, 0});
+    fetch_index_.emplace(hash_of(subscription.filter, context_.step.table_seed), fetches_made_);
     memory_.add(fetches_.back().memory_bytes());
     submit(fetches_.back());
   }
 }
 
 void Link::unsubscribe(std::string_view filter) {
-  for (std::size_t at = 0; at < fetches_.size(); ++at) {
-    if (fetches_[at].subscription.filter == filter) {
-      fetches_[at].from = ~std::uint64_t{0};
-    }
+  const std::uint64_t hash = hash_of(filter, context_.step.table_seed);
+  for (auto at = fetch_index_.lower_bound(std::pair(hash, std::uint64_t{0}));
+       at != fetch_index_.end() && at->first == hash; at = fetch_index_.erase(at)) {
+    // On a new channel the fetch then finds nothing.
+    fetches_[static_cast<std::size_t>(at->second - fetches_.front().number)].from =
+        ~std::uint64_t{0};
   }
   submit(Unsubscribe{filter});
 }
@@ -361,6 +371,8 @@ void Link::on_fetch_progress(const FetchProgress& progress) {
     fetches_.front().from = std::max(fetches_.front().from, *progress.next);
   } else {
     memory_.set(memory_.bytes() - fetches_.front().memory_bytes());
+    fetch_index_.erase(std::pair(
+        hash_of(fetches_.front().subscription.filter, context_.step.table_seed), progress.number));
     fetches_.pop_front();
   }
 }

@@ -89,6 +89,7 @@ class Link final : public mqtt::SessionLink {
   SortedMap<std::uint64_t, Flight> in_flight_;  // by position
   std::uint64_t fetches_made_ = 0;
   SlimDeque<FetchRetained> fetches_;
+  SortedSet<std::pair<std::uint64_t, std::uint64_t>> fetch_index_;  // hash of the filter, number
 };
 
 }  // namespace rubus::mqtt_state
