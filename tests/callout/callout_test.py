@@ -125,7 +125,7 @@ class Configured(CalloutCase):
             ("invalid signature", lambda r: r.response(other, forged)),
             ("invalid signature", lambda r: r.grant(other, forged)),
             ("unknown key", lambda r: r.response(other)),
-            ("not an account key", lambda r: r.response(Key("U"))),
+            ("not an account key", lambda r: r.response(Key("O"))),
             ("configured issuer", lambda r: r.grant(other)),
             ("requires operator", lambda r: r.grant(other, issuer_account=self.account.public)),
             ("another request", lambda r: earlier.grant()),
@@ -291,6 +291,13 @@ class Configured(CalloutCase):
         request.reply(request.grant())
         self.assertEqual(pending.next(), VIOLATION)
 
+    def test_the_server_stops_cleanly_while_a_request_is_pending(self):
+        self.begin(timeout=15 if is_rubus() else 1)
+        self.apply()
+        self.request()
+        self.server.signal(signal.SIGINT)
+        self.assertEqual(self.server.wait_exit(), 0)
+
     def test_pending_requests_are_bounded(self):
         self.only_rubus()
         self.begin(top="memory_budget: 32MB, max_control_line: 64KB")
@@ -309,8 +316,7 @@ class Configured(CalloutCase):
 
 
 class WithOperator(CalloutCase):
-    def setUp(self):
-        super().setUp()
+    def begin(self, timeout=15):
         self.target, self.foreign, self.signer, self.scoped, self.delegate = map(Key, "AAAAA")
         self.xkey, service = CurveKey(), Key("U")
         self.sentinel = user_jwt(self.account, self.user, bearer_token=True)
@@ -321,13 +327,14 @@ class WithOperator(CalloutCase):
             self.account, signing_keys=[self.delegate.public], authorization={
                 "auth_users": [service.public], "allowed_accounts": [self.target.public],
                 "xkey": self.xkey.public})
-        self.serve(f'authorization {{timeout: 15}}\ndefault_sentinel: "{self.sentinel}"')
+        self.serve(f'authorization {{timeout: {timeout}}}\ndefault_sentinel: "{self.sentinel}"')
         self.push(self.target, signing_keys=self.signing_keys)
         self.push(self.foreign)
         self.service = self.bus(jwt=user_jwt(self.account, service, bearer_token=True))
         self.service.sub(SUBJECT).sync()
 
     def test_the_service_places_a_user_in_an_allowed_account(self):
+        self.begin()
         target, token = self.target.public, user_jwt(self.account, self.user)
         client = self.admit(lambda r: r.grant(self.target), {**ALICE, "jwt": token},
                             signer=self.user)
@@ -345,6 +352,7 @@ class WithOperator(CalloutCase):
         self.assert_closed(client, "User Authentication Revoked")
 
     def test_every_untrusted_key_refuses_the_client(self):
+        self.begin()
         target = self.target.public
         self.assert_refusals([
             ("allowed_accounts", lambda r: r.grant(self.foreign)),
@@ -355,7 +363,7 @@ class WithOperator(CalloutCase):
             ("unknown key", lambda r: r.response(self.delegate, issuer_account=target))])
 
     def test_a_sentinel_without_a_valid_signature_does_not_reach_the_service(self):
-        self.only_rubus()
+        self.begin(timeout=15 if is_rubus() else 1)  # nats-server waits for it
         client = self.apply({"jwt": user_jwt(self.account, self.user)}, signer=Key("U"))
         self.assertEqual(client.next(), VIOLATION)
         self.assertEqual(self.service.sync().take(), [])
