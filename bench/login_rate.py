@@ -39,7 +39,7 @@ def worst_round_trip_ms(client: Connection, during: Callable[[], None]) -> float
     stop.set()
     process.join()
     assert process.exitcode == 0
-    return worst.value * 1000
+    return float(worst.value) * 1000
 
 
 def cpu_ms(pid: int) -> float:

@@ -136,7 +136,7 @@ void Engine::take_inputs(std::span<const Input> inputs) {
   if (operator_mode_ != nullptr) {
     operator_mode_->on_time();
   }
-  if (logins_.close_expired() || operator_mode_ != nullptr) {
+  if (logins_.on_time() || operator_mode_ != nullptr) {
     settle();
   }
   if (latency_->wake_at() <= context_.now) {

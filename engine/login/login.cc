@@ -72,7 +72,12 @@ Credentials without_secrets(const Credentials& given) {
 }  // namespace
 
 struct Login::Attempt {
-  enum class Check : std::uint8_t { configured_secret, token_signature, nonce_signature };
+  enum class Check : std::uint8_t {
+    configured_secret,
+    deferred_token,
+    token_signature,
+    nonce_signature
+  };
 
   LoginRequest request;
   Check check = Check::configured_secret;  // of the job in progress
@@ -143,7 +148,14 @@ LoginStatus Login::begin(LoginRequest request) {
     return conclude(check_configured());
   }
   const bool is_mqtt = type_ == ConnectionType::mqtt || type_ == ConnectionType::mqtt_websocket;
-  return conclude(check_token(is_mqtt && given.jwt.empty() ? given.password : given.jwt));
+  attempt_->token = is_mqtt && given.jwt.empty() ? given.password : given.jwt;
+  if (logins_.deferred_.empty() && logins_.take_turn()) {
+    return conclude(check_token(attempt_->token));
+  }
+  attempt_->check = Attempt::Check::deferred_token;
+  return conclude(reserve(1024 + 3 * attempt_->token.size()) && logins_.defer(connection_)
+                      ? LoginStatus::pending
+                      : refuse("too many concurrent authentication attempts"));
 }
 
 LoginStatus Login::check_configured() {
@@ -257,6 +269,9 @@ void Login::on_job_done(const JobDone& done) {
 }
 
 LoginStatus Login::continue_after_job(bool accepted) {
+  if (attempt_->check == Attempt::Check::deferred_token) {
+    return check_token(attempt_->token);
+  }
   if (attempt_->check == Attempt::Check::token_signature) {
     return accepted ? check_account()
                     : check_sentinel("User JWT not valid: signature not verified");

@@ -38,12 +38,37 @@ bool Logins::on_job_done(const JobDone& done) {
   }
   job_memory_.set(job_memory_.bytes() - job->second);
   job_bytes_.erase(job);
-  const auto login = tracked_.find(step.jobs[done.ticket]);
+  const ConnectionId connection = step.jobs[done.ticket];
   step.jobs.erase(done.ticket);
-  if (login != tracked_.end()) {
-    login->second->on_job_done(done);
+  if (!step.options->authorization.operators.is_enabled() || take_turn()) {
+    resume(connection, done.accepted);
+  } else {
+    deferred_.emplace_front(connection, done.accepted);
   }
   return true;
+}
+
+bool Logins::take_turn() {
+  constexpr std::uint32_t turns_per_step = 16;
+  if (std::exchange(turn_step_, step.counters.steps) != step.counters.steps) {
+    turns_taken_ = 0;
+  }
+  return turns_taken_++ < turns_per_step;
+}
+
+bool Logins::defer(ConnectionId connection) {
+  constexpr std::size_t deferred_max = 16'384;
+  if (deferred_.size() >= deferred_max) {
+    return false;
+  }
+  deferred_.emplace_back(connection, false);
+  return true;
+}
+
+void Logins::resume(ConnectionId connection, bool accepted) {
+  if (const auto login = tracked_.find(connection); login != tracked_.end()) {
+    login->second->on_job_done({{}, accepted});
+  }
 }
 
 // A handler may change the index and close other connections.
@@ -70,7 +95,7 @@ void Logins::on_account_changed(const std::string& account) {
 
 // At least once a second, because the wall clock can jump.
 Instant Logins::wake_at() const {
-  Instant earliest = callouts.wake_at();
+  Instant earliest = deferred_.empty() ? callouts.wake_at() : step.now + nanoseconds(1);
   for (const WallTime time :
        {expiring_.empty() ? WallTime() : expiring_.begin()->first, directory.next_change()}) {
     if (time != WallTime()) {
@@ -81,8 +106,13 @@ Instant Logins::wake_at() const {
   return earliest;
 }
 
-bool Logins::close_expired() {
-  const bool is_callout_due = callouts.wake_at() <= step.now;
+bool Logins::on_time() {
+  const bool is_due = callouts.wake_at() <= step.now || !deferred_.empty();
+  while (!deferred_.empty() && take_turn()) {
+    const auto [connection, accepted] = deferred_.front();
+    deferred_.pop_front();
+    resume(connection, accepted);
+  }
   callouts.on_time();
   const std::size_t before = expiring_.size();
   while (!expiring_.empty() && expiring_.begin()->first <= step.wall) {
@@ -90,7 +120,7 @@ bool Logins::close_expired() {
     ensure(login != tracked_.end(), "a login that expires is tracked");
     login->second->end({"User Authentication Expired", CloseReason::authentication_expired});
   }
-  return is_callout_due || expiring_.size() != before;
+  return is_due || expiring_.size() != before;
 }
 
 }  // namespace rubus

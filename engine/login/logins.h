@@ -4,6 +4,7 @@
 
 #include <array>
 #include <cstdint>
+#include <deque>
 #include <memory>
 #include <string>
 #include <utility>
@@ -31,8 +32,8 @@ class Logins {
   bool on_job_done(const JobDone& done);
   void on_lookup_finished(const std::string& account);
   void on_account_changed(const std::string& account);
-  // False: no login has expired and no callout was due.
-  bool close_expired();
+  // Once a step: deferred logins, callout timeouts and expiry. False: nothing was due.
+  bool on_time();
   // For the next expiry of a user, an account or an activation.
   Instant wake_at() const;
 
@@ -46,6 +47,11 @@ class Logins {
 
   // False: too many are in progress.
   bool submit(Job job, ConnectionId connection);
+  // A step advances only a few JWT logins, so that a burst does not delay established clients.
+  bool take_turn();
+  // The login continues with on_job_done() in a later step. False: too many wait.
+  bool defer(ConnectionId connection);
+  void resume(ConnectionId connection, bool accepted);
   void notify(const ByAccount& index, const std::string& account, void (Login::*handler)());
 
   std::shared_ptr<const Options> rules_source_;
@@ -53,6 +59,9 @@ class Logins {
   SortedMap<ConnectionId, Login*> tracked_;  // pending, or admitted by a JWT
   ByAccount awaiting_account_;
   ByAccount admitted_;
+  std::deque<std::pair<ConnectionId, bool>> deferred_;  // job results first, then new logins
+  std::uint64_t turn_step_ = 0;
+  std::uint32_t turns_taken_ = 0;  // in that step
   SortedSet<std::pair<WallTime, ConnectionId>> expiring_;
   SortedMap<JobTicket, std::uint64_t> job_bytes_;  // a job may outlive its connection
   MemoryCharge job_memory_{step.memory, MemoryUse::queues};

@@ -40,4 +40,5 @@ add_library(rubus_config STATIC
   config_reload_jetstream.cc
   config_reload_peers.cc
   config_start_checks.cc)
-target_link_libraries(rubus_config PUBLIC rubus_flags rubus_engine OpenSSL::Crypto)
+target_link_libraries(rubus_config PUBLIC rubus_flags rubus_engine OpenSSL::Crypto
+                      ${sodium_library})

@@ -300,6 +300,16 @@ std::vector<std::string> start_warnings(const ServerConfig& config) {
         "Maximum payloads over 8.00 MB are generally discouraged and could lead to poor "
         "performance");
   }
+  const Options& options = config.engine;
+  const auto has_secret = [](const auto& block) {
+    return !block.token.empty() || !block.username.empty();
+  };
+  if (options.authorization.operators.is_enabled() &&
+      (has_secret(options.authorization) || has_secret(options.websocket.listener) ||
+       has_secret(options.mqtt_listener))) {
+    warnings.emplace_back(
+        "A configured token or user has no effect in operator mode: clients need a JWT");
+  }
   if (has_plain_text_password(config.engine)) {
     warnings.emplace_back("Plaintext passwords detected, use nkeys or bcrypt");
   }

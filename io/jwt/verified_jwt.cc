@@ -1,8 +1,7 @@
 #include "io/jwt/verified_jwt.h"
 
-#include <openssl/evp.h>
+#include <sodium.h>
 #include <algorithm>
-#include <memory>
 
 #include "engine/accounts/subject_mapping.h"
 #include "engine/text/quoted.h"
@@ -13,18 +12,11 @@ bool verify_ed25519(const Job& job) {
   const auto bytes = [](const std::string& text) {
     return reinterpret_cast<const unsigned char*>(text.data());
   };
-  if (job.hash.size() != 32 || job.signature.size() != 64) {
-    return false;
-  }
-  const std::unique_ptr<EVP_PKEY, decltype(&EVP_PKEY_free)> key(
-      EVP_PKEY_new_raw_public_key(EVP_PKEY_ED25519, nullptr, bytes(job.hash), job.hash.size()),
-      &EVP_PKEY_free);
-  const std::unique_ptr<EVP_MD_CTX, decltype(&EVP_MD_CTX_free)> context(EVP_MD_CTX_new(),
-                                                                        &EVP_MD_CTX_free);
-  return key != nullptr && context != nullptr &&
-         EVP_DigestVerifyInit(context.get(), nullptr, nullptr, nullptr, key.get()) == 1 &&
-         EVP_DigestVerify(context.get(), bytes(job.signature), job.signature.size(),
-                          bytes(job.secret), job.secret.size()) == 1;
+  static const bool is_ready = sodium_init() >= 0;
+  return is_ready && job.hash.size() == crypto_sign_PUBLICKEYBYTES &&
+         job.signature.size() == crypto_sign_BYTES &&
+         crypto_sign_verify_detached(bytes(job.signature), bytes(job.secret), job.secret.size(),
+                                     bytes(job.hash)) == 0;
 }
 
 std::optional<Jwt> verify_jwt(std::string_view token, std::string& error) {

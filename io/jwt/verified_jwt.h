@@ -1,4 +1,4 @@
-// Signature checks of JWTs, with OpenSSL. Safe to call from any thread.
+// Signature checks of JWTs, with libsodium. Safe to call from any thread.
 #pragma once
 
 #include <optional>

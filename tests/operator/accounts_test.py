@@ -97,7 +97,8 @@ class Sharing(OperatorCase):
             {"authorization": {"auth_users": ["ann"]}},
             {"trace": {"dest": "a.*"}},
         ]:
-            self.assertIn("error", self.claims("UPDATE", self.issue(self.account, **claims)), claims)
+            reply = self.claims("UPDATE", self.issue(self.account, **claims))
+            self.assertIn("error", reply, claims)
         self.assertEqual(self.claims("LIST")["data"], [self.system.public])
 
 
@@ -158,9 +159,9 @@ class LeafNodes(OperatorCase):
         self.address = f"127.0.0.1:{sp.free_port()}"
 
     def leaf(self, login, binary=None):
-        return self.start_with(
-            f'leafnodes {{reconnect: "50ms", remotes: [{{url: "nats://{self.address}", {login}}}]}}',
-            binary=binary)[0]
+        remote = f'{{url: "nats://{self.address}", {login}}}'
+        return self.start_with(f'leafnodes {{reconnect: "50ms", remotes: [{remote}]}}',
+                               binary=binary)[0]
 
     def write_creds(self, **nats):
         return self.workspace.file("leaf.creds",

@@ -155,8 +155,10 @@ class CommandLine(ClusterCase):
         self.wait_healthy(servers)
         self.nats("auth account add APP --defaults --jetstream --js-disk 10MB --js-memory 1MB")
         self.nats("auth user add ann APP --defaults --credential ann.creds")
-        self.assertIn(f"Success {len(names)} Failed 0", self.nats("auth account push APP", servers[0]))
-        self.nats(f"stream add S --subjects s --replicas {len(names)} --defaults", servers[-1], "ann")
+        self.assertIn(f"Success {len(names)} Failed 0",
+                      self.nats("auth account push APP", servers[0]))
+        self.nats(f"stream add S --subjects s --replicas {len(names)} --defaults",
+                  servers[-1], "ann")
         for server in servers:
             self.assertIn("Stored in Stream: S", self.nats("pub -J s hi", server, "ann"))
         self.assertIn("APP", self.nats("account info", servers[0], "ann"))

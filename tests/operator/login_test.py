@@ -1,9 +1,12 @@
 """Every reason to refuse or disconnect a user, each beside a login that succeeds."""
 
+import select
+import signal
+import socket
 import time
 
 from claims import HEADER, USER_LIMITS, Key, account_jwt, b64, encode, now, operator_jwt, user_jwt
-from operator_case import VIOLATION, OperatorCase, main, sp
+from operator_case import STORAGE, VIOLATION, OperatorCase, main, sp
 
 
 def window(start, end):
@@ -179,11 +182,23 @@ class Logins(OperatorCase):
 
     def test_the_connection_limit(self):
         error = "maximum account active connections exceeded"
-        first, second = self.login(self.account), self.login(self.account)
+        clients = {each.socket: each for each in map(self.login, [self.account] * 2)}
         self.push(self.account, limits={"conn": 1})
-        self.assert_closed(second, error)
+        closed = sp.wait_until(lambda: [each for each in select.select(clients, [], [], 0)[0]
+                                        if b"-ERR" in each.recv(4096, socket.MSG_PEEK)], "a close")
+        self.assert_closed(clients.pop(closed[0]), error)
         self.assertEqual(self.try_user(self.account).verdict, f"-ERR '{error}'")
-        self.assertEqual(first.run(), [])
+        self.assertEqual([each.run() for each in clients.values()], [[]])
+
+    def test_a_burst_admits_only_the_valid_logins(self):
+        valid = user_jwt(self.account, self.user, bearer_token=True)
+        self.server.signal(signal.SIGSTOP)
+        clients = [self.connect(self.server, handshake=False) for _ in range(60)]
+        for client, token in zip(clients, [valid, valid[:-20] + "A" * 20] * 30, strict=True):
+            client.send(f'CONNECT {{"verbose":false,"jwt":"{token}"}}\r\nPING\r\n')
+        self.server.signal(signal.SIGCONT)
+        self.assertEqual([client.line() and client.line_but_ping() for client in clients],
+                         ["PONG", VIOLATION] * 30)
 
     def test_monitoring(self):
         token = self.push(self.account, top={"name": '"<acme>'})
@@ -229,6 +244,35 @@ class ServerSettings(OperatorCase):
         for token in ("", "junk", user_jwt(Key("A"), self.user, {"iss": self.system.public})):
             self.assertFalse(self.attempt(token, None).may_publish("a"))
         self.refuses_user("no longer valid", self.account, top={"exp": 1})
+
+    def test_a_bearer_jwt_as_mqtt_password_and_as_websocket_cookie(self):
+        mqtt_port, web_port = sp.free_port(), sp.free_port()
+        self.serve(self.jetstream() + f'mqtt {{listen: "127.0.0.1:{mqtt_port}"}}\n'
+                   f'websocket {{listen: "127.0.0.1:{web_port}", no_tls: true, jwt_cookie: j}}')
+        self.push(self.account, limits=STORAGE)
+
+        def admits_mqtt(token):
+            body = b"\0\4MQTT\4\xc2\0\0\0\1c\0\1u" + len(token).to_bytes(2) + token.encode()
+            with sp.Client(mqtt_port, handshake=False) as client:
+                client.send(bytes([0x10, len(body) % 128 + 128, len(body) // 128]) + body)
+                return client.socket.recv(4)[3] == 0
+
+        def admits_websocket(token):
+            with sp.Client(web_port, handshake=False) as client:
+                client.send("GET / HTTP/1.1\r\nHost: a\r\nUpgrade: websocket\r\n"
+                            "Connection: Upgrade\r\nSec-WebSocket-Version: 13\r\n"
+                            f"Sec-WebSocket-Key: {'A' * 22}==\r\nCookie: j={token}\r\n\r\n")
+                self.assertIn("101", list(iter(client.line, ""))[0])
+                self.assertIn("INFO", client.line())
+                client.send(b"\x82\x8c\0\0\0\0CONNECT {}\r\n")
+                return "+OK" in client.line()
+
+        for is_bearer, types, expected in ((True, ["MQTT"], [True, False]),
+                                           (True, ["WEBSOCKET"], [False, True]),
+                                           (False, [], [False, False])):
+            token = user_jwt(self.account, self.user, bearer_token=is_bearer,
+                             allowed_connection_types=types)
+            self.assertEqual([admits_mqtt(token), admits_websocket(token)], expected)
 
     def assert_no_start(self, error, extra="", resolver="MEMORY"):
         server = self.launch("-c", self.configure(extra, resolver))

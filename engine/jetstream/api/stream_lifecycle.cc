@@ -50,6 +50,10 @@ std::optional<ApiError> check_tier(const ApiCall& call, const StreamConfig& conf
 
 // Unlike the limit of a whole account, that of a tier counts `max_bytes` once, not per replica.
 bool fits_tier(const ApiCall& call, const StreamConfig& config) {
+  const AccountJetstream& limits = call.streams.limits_for(config.replicas);
+  if ((config.storage == StorageKind::file ? limits.max_file : limits.max_memory) == 0) {
+    return false;  // not even a stream without `max_bytes`
+  }
   const AccountJetstream* const tier = call.streams.find_tier(config.replicas);
   if (tier == nullptr) {
     return true;

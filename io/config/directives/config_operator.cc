@@ -178,14 +178,6 @@ void settle_operator_mode(ConfigReading& reading, ConfigReport& report) {
     options.system_account = read.system_accounts.front();
   }
   check_operator_mode(reading);
-  const auto has_secret = [](const auto& block) {
-    return !block.token.empty() || !block.username.empty();
-  };
-  if (has_secret(options.authorization) || has_secret(options.websocket.listener) ||
-      has_secret(options.mqtt_listener)) {
-    reading.config.warnings.push_back(
-        {"A configured token or user has no effect in operator mode: clients need a JWT"});
-  }
   if (!operators.pinned_accounts.empty()) {
     operators.pinned_accounts.push_back(options.system_account);
   }
