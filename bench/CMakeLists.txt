@@ -23,7 +23,8 @@ if(RUBUS_TESTS)
   find_package(GTest REQUIRED)
   add_executable(alloc_budget_test alloc_budget_test.cc ../tests/engine/shard_harness.cc)
   set_target_properties(alloc_budget_test PROPERTIES ENABLE_EXPORTS ON)
-  target_link_libraries(alloc_budget_test PRIVATE rubus_bench_support rubus_sim_disk GTest::gtest_main)
+  target_link_libraries(alloc_budget_test PRIVATE
+    rubus_bench_support rubus_sim_disk GTest::gtest_main)
   # These operators are each other's counterpart, which g++ 12 does not see once it inlines one.
   target_compile_options(alloc_budget_test PRIVATE
     $<$<CXX_COMPILER_ID:GNU>:-Wno-mismatched-new-delete>)
