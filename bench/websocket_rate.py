@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """WebSocket fan-out per server CPU-second and idle memory, on Rubus and on nats-server.
 One WebSocket publisher sends a batch, and the next when every subscriber has received it.
+All subscribers get the same bytes, which Rubus compresses only once: its best case.
 """
 
 import argparse
