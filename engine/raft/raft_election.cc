@@ -25,7 +25,8 @@ std::size_t count_voters(const Membership& membership, const std::vector<MemberI
 void RaftGroup::be_patient() {
   const Duration timeout = context_.settings.election_timeout;
   const std::uint64_t draw = random_.below(static_cast<std::uint64_t>(timeout.nanoseconds));
-  patience_ = goes_first_ && commit_ == 0
+  // A new group's first member retries pre-votes quickly. A real vote has to wait for two fsyncs.
+  patience_ = goes_first_ && commit_ == 0 && term_ <= 1
                   ? timeout / 16
                   : timeout + timeout / 4 + nanoseconds(static_cast<std::int64_t>(draw));
 }

@@ -266,6 +266,9 @@ void RaftGroup::enter_term(std::uint64_t term) {
   vote_ = {};
   save_vote();
   become_follower({});
+  // Several terms without an entry suggest that votes take longer than the timeout to reach disks.
+  const std::uint64_t empty_terms = std::clamp<std::uint64_t>(term_ - log_.last().term, 3, 6);
+  patience_ = patience_ * static_cast<std::int64_t>(empty_terms - 2);
 }
 
 void RaftGroup::become_follower(MemberId leader) {
