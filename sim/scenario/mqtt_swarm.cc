@@ -16,7 +16,7 @@ Scenario mqtt_scenario(std::uint64_t seed) {
   Scenario scenario;
   scenario.seed = seed;
   scenario.knobs.streams = scenario.knobs.mqtt = 1;
-  scenario.knobs.disk_us = 100 + below(20'000);
+  scenario.knobs.disk_us = 100 + below(seed % 7 == 0 ? 60'000 : 20'000);
   scenario.knobs.peer_latency_us = 100 + below(5'000);
   scenario.knobs.peer_ping_ms = below(2) == 0 ? 1000 : 300;
   scenario.knobs.append_only = below(2);

@@ -39,7 +39,7 @@ MqttWorkload::MqttWorkload(Stage& stage, Nodes& nodes)
   for (const char* id : {"member-a", "member-b"}) {
     add_subscriber("group", {id, true, "$share/g/data/#", 2}, {"data/", true, true, false});
   }
-  add(Role::observer, {"observer", false, "#"}).receiver = "observer";
+  add(Role::observer, {"observer", false, "+/+"}).receiver = "observer";
   model_.add_receiver("observer", {"data/", false, true, false});
   add(Role::device, {.id = "device",
                      .is_persistent = random_.below(2) == 0,

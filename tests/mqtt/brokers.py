@@ -62,7 +62,7 @@ class Broker:
 
     def log_tails(self):
         return "\n".join(f"    {node.name}: {line:.220}" for node in self.nodes
-                         for line in node.log().splitlines()[-5:])
+                         for line in node.log().splitlines()[-6:])
 
     def propagate(self, node):
         """Returns when the other nodes know the subscriptions of this one."""
@@ -107,10 +107,13 @@ class Rubus(Broker):
                     wait_interest(here, there)
 
     def api(self, request, body=None):
-        with BusClient(self.running()[0].port) as client:
-            inbox = f"_INBOX.{os.urandom(8).hex()}"
-            client.sub(inbox).pub(f"$JS.API.{request}", json.dumps(body or {}), reply=inbox)
-            response = json.loads(client.message().payload)
+        def attempt():
+            with BusClient(self.running()[0].port) as client:
+                inbox = f"_INBOX.{os.urandom(8).hex()}"
+                client.sub(inbox).pub(f"$JS.API.{request}", json.dumps(body or {}), reply=inbox)
+                reply = json.loads(client.message().payload or "{}")
+            return reply.get("error", {}).get("code") != 503 and reply  # 503: during an election
+        response = sp.wait_until(attempt, f"a response to {request}")
         assert "error" not in response, response
         return response
 

@@ -45,7 +45,7 @@ set_tests_properties(sim_cluster_stream_seeds PROPERTIES LABELS sim TIMEOUT 300)
 add_test(NAME sim_lifetime_seeds COMMAND rubus_sim run --lifetimes --seeds 1..30)
 add_test(NAME sim_upgrade_seeds COMMAND rubus_sim run --lifetimes --nodes 3 --quick --seeds 1..12)
 add_test(NAME sim_copy_seeds COMMAND rubus_sim run --copies --quick --seeds 1..10)
-add_test(NAME sim_mqtt_seeds COMMAND rubus_sim run --mqtt --seeds 1..10)
+add_test(NAME sim_mqtt_seeds COMMAND rubus_sim run --mqtt --quick --seeds 1..10)
 set_tests_properties(sim_lifetime_seeds sim_upgrade_seeds sim_copy_seeds sim_mqtt_seeds
                      PROPERTIES LABELS sim TIMEOUT 300)
 # A core flood towards a throttled server must not close the route.

@@ -75,9 +75,9 @@ def every_retained_message_reaches_a_subscriber(t):
 
 @case5()
 def client_that_never_acknowledges_is_closed(t):
-    t.start(mqtt="max_queued_messages: 50, max_ack_pending: 5")
+    t.start(top="max_payload: 16KB, max_pending: 256KB", mqtt="max_ack_pending: 5")
     stalled, publisher = t.connect().subscribe("a"), t.connect()
-    publisher.publish_all([("a", "x")] * 100)
+    publisher.publish_all([("a", "x" * 10_000)] * 100)
     equal([each.kind for each in stalled.closed()], [p.PUBLISH] * 5 + [p.DISCONNECT])
 
 
