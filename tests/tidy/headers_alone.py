@@ -17,7 +17,7 @@ _NAME = re.compile(r"\bstd::(?:chrono::)?(\w+)")
 # header: what it is there for; a name may stand behind several.
 _PROVIDES = {
     "algorithm": "all_of any_of binary_search clamp copy copy_if equal fill find find_if "
-                 "lower_bound max min none_of reverse sort stable_sort upper_bound",
+                 "lower_bound max min none_of ranges reverse sort stable_sort upper_bound",
     "array": "array to_array",
     "atomic": "atomic memory_order_relaxed memory_order_acquire memory_order_release",
     "bit": "endian",
