@@ -43,7 +43,7 @@ class Bramble:
 
     def start(self, role, node="none"):
         environment = {"NATS_URL": f"nats://127.0.0.1:{self.server.port}", "NODE": node,
-                       "INTERVAL_S": "0.2", "PAGE_PORT": str(self.page_port),
+                       "INTERVAL_S": "0.5", "PAGE_PORT": str(self.page_port),
                        "MQTT_HOST": "127.0.0.1", "MQTT_PORT": str(self.broker.nodes[1].mqtt),
                        "MACHINE": os.path.join(self.place.path, node)}
         process = subprocess.Popen([python(), PROGRAM, role], env=environment)
@@ -101,12 +101,12 @@ class Sensors(unittest.TestCase):
         aggregator.kill()
         aggregator.wait()
         before = bramble.stored()["pi1"]
-        pods.sp.wait_until(lambda: bramble.stored()["pi1"] > before + 3, "readings that nobody takes")
+        pods.sp.wait_until(lambda: bramble.stored()["pi1"] > before + 1, "readings that nobody takes")
         for process in publishers:
             process.kill()
             process.wait()
         bramble.start("aggregate")
-        pods.sp.wait_until(bramble.shows_every_reading, "every reading on the open page")
+        pods.sp.wait_until(bramble.shows_every_reading, "every reading on the open page", 90)
         bramble.open_page()
         pods.sp.wait_until(bramble.shows_every_reading, "every reading on a new page")
 

@@ -69,9 +69,10 @@ async def publish() -> None:
     client.connect_async(Settings.mqtt_host, Settings.mqtt_port)
     client.loop_start()
     while True:
-        sent = client.publish(f"sensors/{Settings.node}", json.dumps(reading()), qos=1)
-        if sent.rc != mqtt.MQTT_ERR_SUCCESS:
-            print(f"not published: {mqtt.error_string(sent.rc)}", file=sys.stderr)
+        if client.is_connected():  # otherwise a new reading could overtake those that wait
+            client.publish(f"sensors/{Settings.node}", json.dumps(reading()), qos=1)
+        else:
+            print("not published: no MQTT connection", file=sys.stderr)
         await asyncio.sleep(Settings.interval_s)
 
 
