@@ -19,8 +19,8 @@ namespace {
 // A slot pays for a TLS handshake, an HTTP head and its share of the waiting sockets.
 constexpr std::uint64_t handshake_slot_bytes = 128 * 1024;
 constexpr std::size_t waiting_per_slot = 32;
-constexpr std::chrono::milliseconds slot_guarantee{1000};
 constexpr std::chrono::milliseconds slot_retry{50};
+constexpr std::chrono::microseconds slot_retry_per_waiter{100};
 
 }  // namespace
 
@@ -34,7 +34,7 @@ struct HandshakePool::Entry {
   std::shared_ptr<const HandshakePlan> plan;
   Outcome outcome;
   std::unique_ptr<Handshake> handshake;  // set while the entry is in active_
-  std::chrono::steady_clock::time_point active_since;
+  std::chrono::steady_clock::time_point keeps_slot_until;
   std::list<Handle>::iterator position;
   bool has_received = false;
 };
@@ -55,17 +55,22 @@ void HandshakePool::start(int descriptor, std::shared_ptr<const HandshakePlan> p
     return fail(entry, lower_case(error.message()));
   }
   entry->socket.non_blocking(true, error);
-  entry->deadline.expires_after(std::chrono::nanoseconds(entry->plan->timeout.nanoseconds));
-  entry->deadline.async_wait([this, entry](const boost::system::error_code&) {
-    if (entry->socket.is_open()) {
-      fail(entry, "timeout");
-    }
-  });
+  start_deadline(entry);
   if (entry->plan->is_dialed()) {
     return advance(entry);
   }
   wait(entry);
   drop_excess(waiting_, slots_ * waiting_per_slot);
+}
+
+// The timeout applies once to the wait for a slot, and once to the handshake.
+void HandshakePool::start_deadline(const Handle& entry) {
+  entry->deadline.expires_after(std::chrono::nanoseconds(entry->plan->timeout.nanoseconds));
+  entry->deadline.async_wait([this, entry](const boost::system::error_code&) {
+    if (entry->socket.is_open() && std::chrono::steady_clock::now() >= entry->deadline.expiry()) {
+      fail(entry, "timeout");
+    }
+  });
 }
 
 void HandshakePool::clear() {
@@ -79,13 +84,13 @@ void HandshakePool::clear() {
 // An unencrypted request usually arrives whole and leaves its slot at once, so it never waits.
 bool HandshakePool::must_wait_for_slot(const Entry& entry) const {
   return entry.plan->tls != nullptr && active_.size() >= slots_ &&
-         std::chrono::steady_clock::now() < active_.front()->active_since + slot_guarantee;
+         std::chrono::steady_clock::now() < active_.front()->keeps_slot_until;
 }
 
 void HandshakePool::advance(const Handle& entry) {
   if (entry->handshake == nullptr) {
     if (must_wait_for_slot(*entry)) {
-      entry->retry.expires_after(slot_retry);
+      entry->retry.expires_after(slot_retry + slot_retry_per_waiter * std::ssize(waiting_));
       entry->retry.async_wait([this, entry](const boost::system::error_code&) {
         if (entry->socket.is_open()) {
           advance(entry);
@@ -94,7 +99,10 @@ void HandshakePool::advance(const Handle& entry) {
       return;
     }
     entry->handshake = std::make_unique<Handshake>(entry->plan);
-    entry->active_since = std::chrono::steady_clock::now();
+    // Slow peers must be able to finish, and stalled ones must go before the waiting time out.
+    entry->keeps_slot_until = std::chrono::steady_clock::now() +
+                              std::chrono::nanoseconds(entry->plan->timeout.nanoseconds / 2);
+    start_deadline(entry);
     active_.splice(active_.end(), waiting_, entry->position);
   }
   transfer(entry);

@@ -40,6 +40,7 @@ class HandshakePool {
   using Handle = std::shared_ptr<Entry>;
   static constexpr std::size_t slots_max = 1024;
 
+  void start_deadline(const Handle& entry);
   bool must_wait_for_slot(const Entry& entry) const;
   void advance(const Handle& entry);
   void transfer(const Handle& entry);

@@ -36,13 +36,27 @@ class Limits(WebSocketCase):
     def test_stalled_handshakes_keep_no_client_out(self):
         for block, tls, data, count in (("", None, b"", 300), ("", None, b"GET /", 30),
                                         (self.tls_block(), self.tls_context(), b"\x16\x03", 12)):
-            self.serve(block + "handshake_timeout: 600", BUDGET)
+            self.serve(f"{block}handshake_timeout: {4 if tls else 600}", BUDGET)
             for _ in range(count):
                 self.open_socket(data)
             self.assert_echoes(self.client(tls=tls))
             self.server.wait_for("too many unfinished handshakes")
             self.server.signal(signal.SIGINT)
             self.assertEqual(self.server.wait_exit(), 0)
+
+    def test_slow_tls_clients_do_not_drop_one_another(self):
+        self.serve(self.tls_block() + "handshake_timeout: 600", BUDGET)
+        tls = self.tls_context()
+        slow = [self.enterContext(tls.wrap_socket(self.open_socket(b""),
+                                                  server_hostname="localhost"))
+                for _ in range(8)]
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            ninth = pool.submit(self.upgrade, tls=tls)
+            self.assertFalse(concurrent.futures.wait([ninth], 1.2).done)
+            for client in slow:
+                client.sendall(ws.request())
+                self.assertIn(b" 101 ", client.recv(100))
+            self.assertEqual(ninth.result().status, 101)
 
     def test_compression_counts_against_the_budget(self):
         self.serve("compression: true", BUDGET)
