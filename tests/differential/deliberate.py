@@ -173,6 +173,8 @@ DIFFERENCES = [
                lambda c: c.after(REMOVAL, '"deliver_policy":"last"'), diverges=True),
     Deliberate("Redeliveries follow the time of the last delivery or NAK", "^pull",
                lambda c: (c.after("-NAK|'wait'", "MSG.NEXT.*max_bytes") or
+                          c.after("pinned_client|overflow", "NAKED") and
+                          c.our_fields.keys() == c.their_fields.keys() or
                           c.after(r"-NAK|\+WPI") and c.after("timer_fires") and
                           c.our_fields.keys() == c.their_fields.keys()) and
                c.sent(r"ACK\.S\.\w\.[2-9]"), diverges=True),

@@ -55,7 +55,9 @@ class Player:
             is_waiting = any(session.awaited for session in self.sessions)
             if idle_s >= (silence_s if is_waiting else self.quiet_s) and not self.read(0):
                 break
-            assert time.monotonic() < end, f"{self.deployment.nodes[0].binary} never became idle"
+            assert time.monotonic() < end, "never became idle; (seed, step, messages): " + str([
+                (each.sequence.seed, len(each.trace), len(each.received))
+                for each in self.sessions if each.awaited or each.received])
             interval_s = 0.05 if is_waiting else self.quiet_s / 2
             if self.read(interval_s):
                 idle_s = 0
@@ -190,6 +192,6 @@ def play(binary, topology, sequences, quiet_s):
     with Deployment(binary, topology) as deployment:
         try:
             return Player(deployment, sequences, quiet_s).play()
-        except OSError as error:
+        except (AssertionError, OSError) as error:
             logs = [node.server.log()[-1500:] for node in deployment.nodes if node.server]
             raise AssertionError(f"{binary}: {error}; logs: {logs}") from error
