@@ -64,7 +64,8 @@ def main():
         if options.is_mosquitto:
             broker = Mosquitto(cleanup, options.server)
         elif options.suite != "system":
-            broker = Rubus(cleanup, options.server, options.nodes, top=f"shards: {options.shards}")
+            broker = Rubus(cleanup, options.server, options.nodes, top=f"shards: {options.shards}",
+                           mqtt="authorization { timeout: 30 }")
         with ThreadPoolExecutor(48 if options.suite == "conformance" else 8) as pool:
             failed = sum(pool.map(functools.partial(run_case, options, broker),
                                   *zip(*cases, strict=True)))

@@ -66,9 +66,9 @@ def delay_postpones_the_will(t):
 def resuming_cancels_a_delayed_will(t):
     watcher = t.connect().subscribe(t / "w")
     t.persistent(will=Will(t / "w", will_delay=500)).drop()
-    t.resume(will=Will(t / "w", will_delay=1))
+    t.resume(will=Will(t / "w", will_delay=3))
     client = t.resume()
-    watcher.quiet(2.1)
+    watcher.quiet(3.2)
     client.disconnect(session_expiry=0)
     watcher.quiet()
 

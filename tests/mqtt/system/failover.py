@@ -1,5 +1,6 @@
 """What survives the death of servers."""
 
+import os
 import signal
 
 import packets as p
@@ -9,9 +10,11 @@ from raw_client import equal
 
 
 def state_leader(t):
-    info = t.broker.api("STREAM.INFO.$MQTT_state")
-    equal(info["config"]["num_replicas"], 3)
-    return next(node for node in t.broker.nodes if node.name == info["cluster"]["leader"])
+    def leader_of_three():
+        group = t.broker.api("STREAM.INFO.$MQTT_state")["cluster"]
+        return sum(each["current"] for each in group.get("replicas", [])) == 2 and group["leader"]
+    name = sp.wait_until(leader_of_three, "three current replicas")
+    return next(node for node in t.broker.nodes if node.name == name)
 
 
 @case5()
@@ -52,6 +55,7 @@ def minority_acknowledges_nothing(t):
     followers = [node.server for node in nodes if node is not leader]
     for server in followers:
         server.signal(signal.SIGSTOP)
+        os.waitid(os.P_PID, server.pid, os.WSTOPPED)
     publisher.send(t.encode.publish(t / "a", "x", 1, 7)).quiet(2)
     for server in followers:
         server.signal(signal.SIGCONT)
