@@ -48,6 +48,9 @@ StreamSetCheck::StreamSetCheck(const Scenario& scenario) : has_others_(scenario.
     if (step.kind != StepKind::api || !step.subject.starts_with(create)) {
       continue;
     }
+    if (json_member(step.body, "persist_mode") == "async") {
+      continue;  // a crash may lose acknowledged messages; see StreamFeatureCheck
+    }
     const std::string name = step.subject.substr(create.size());
     if (!is_any([&name](const ScenarioStep& each) {
           return each.subject == "STREAM.DELETE." + name;
