@@ -12,6 +12,7 @@
 #include "engine/jetstream/backup/restore_session.h"
 #include "engine/jetstream/catalogue/feature_gate.h"
 #include "engine/jetstream/context/account_room.h"
+#include "engine/mqtt_state/protocol.h"
 #include "engine/routing/subject.h"
 #include "engine/stream/stream_config_json.h"
 
@@ -31,6 +32,20 @@ bool refuses_level(ApiCall& call, const ApiErrorKind& kind) {
 
 void request_backup(ApiCall& call) { call.context.transfers->begin_backup(call); }
 
+// An edited backup must not make the MQTT state stream drop messages: no update could undo that.
+std::optional<ApiError> check_restored_mqtt_state(const StreamConfig& config) {
+  if (config.name == mqtt_state::state_stream_name &&
+      (config.max_messages > 0 || config.max_bytes > 0 || config.max_age > Duration() ||
+       config.max_messages_per_subject > 0 || config.max_message_size > 0 ||
+       config.retention != Retention::limits || config.storage != StorageKind::file ||
+       config.is_async || config.is_sealed || !config.origins().empty() || !config.allow_rollup ||
+       !config.allow_message_ttl)) {
+    return api_errors::stream_invalid_config.with(
+        "this stream is reserved for MQTT: restore it with its original configuration");
+  }
+  return std::nullopt;
+}
+
 // The meta leader assigns a hidden stream; its leader continues in Transfers::begin_restore().
 void request_restore(ApiCall& call) {
   const MetaGroup* const metadata = call.find_metadata();
@@ -42,6 +57,9 @@ void request_restore(ApiCall& call) {
   StreamConfig& config = request.config;
   if (config.name.empty()) {
     config.name = call.name(0);
+  }
+  if (call.refuses(check_restored_mqtt_state(config))) {
+    return;
   }
   const bool is_sealed = std::exchange(config.is_sealed, false);  // allowed, unlike in a create
   if (call.refuses(check_new(call.name(0), config)) ||

@@ -194,6 +194,10 @@ TEST_F(MqttSessions, TheStateStreamIsHiddenFromSubscribersAndKeepsItsSettings) {
       stage->answer("$JS.API.STREAM.UPDATE.$MQTT_state", R"({"name":"$MQTT_state","max_msgs":1})"),
       "reserved"));
   stage->ask("$JS.API.STREAM.DELETE.$MQTT_state", "");
+  EXPECT_TRUE(has(stage->answer("$JS.API.STREAM.RESTORE.$MQTT_state",
+                                R"({"config":{"allow_rollup_hdrs":true,"allow_msg_ttl":true,)"
+                                R"("max_msgs":1},"state":{}})"),
+                  "reserved"));
   EXPECT_TRUE(has(stage->answer("$JS.API.STREAM.CREATE.$MQTT_state", R"({"name":"$MQTT_state"})"),
                   "reserved"));
   wait(client, seconds(2));
