@@ -91,9 +91,11 @@ class Cluster:
         return json.loads(body).get("meta_cluster", {}).get("leader") if status == 200 else None
 
     def incidents(self):
-        """Totals since the start. A stream's first election is not a leader change."""
+        """Totals since the start. First elections and planned transfers are no leader changes."""
         output = "".join(pod.output() for pod in self.pods)
-        elections = re.findall(r"JetStream cluster new stream leader for '([^']*)'", output)
+        elections = re.findall(
+            r"Raft election won: (account=\S+ stream=\S+) .*reason=election timeout", output
+        ) or re.findall(r"JetStream cluster new stream leader for '([^']*)'", output)  # nats-server
         return collections.Counter({
             "OOM kills": sum(pod.group.oom_kills() for pod in self.pods),
             "corruption reports": output.count("is corrupt"),  # no phase damages a file

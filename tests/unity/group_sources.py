@@ -129,7 +129,8 @@ def make_groups(paths: list[Path], is_large: bool) -> list[list[Source]]:
     by_folder: dict[Path, list[list[Source]]] = {}
     for path in sorted(paths):
         source = read_source(path)
-        groups = by_folder.setdefault(path.parent if len(paths) > 16 and not is_large else Path(), [])
+        folder = path.parent if len(paths) > 16 and not is_large else Path()
+        groups = by_folder.setdefault(folder, [])
         if not any(insert(group, source, is_large) for group in groups):
             groups.append([source])
     return [group for groups in by_folder.values() for group in groups]

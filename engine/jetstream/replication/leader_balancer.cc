@@ -7,6 +7,21 @@
 
 namespace rubus {
 
+namespace {
+
+// Such a peer's disk is busy, so that its vote for itself can take seconds to become durable.
+bool receives_snapshot(const GroupTable& groups, MemberId peer) {
+  bool found = false;
+  groups.for_each([&](const RaftGroup& group) {
+    for (const FollowerProgress& follower : group.followers()) {
+      found |= follower.id == peer && follower.state == FollowerProgress::State::snapshot;
+    }
+  });
+  return found;
+}
+
+}  // namespace
+
 // The delay keeps leaders off a server that restarts again at once.
 void LeaderBalancer::on_peer_joined() {
   if (context_.groups->size() > 1) {
@@ -38,6 +53,10 @@ void LeaderBalancer::run_round() {
     if (report.answer == 0 || report.leaders >= own || own - report.leaders < 2 ||
         report.is_stopping || keeper.certain().find(member) == nullptr ||
         std::ranges::find(avoided, member) != avoided.end()) {
+      continue;
+    }
+    if (receives_snapshot(*context_.groups, member)) {
+      uneven_at_ = std::max(uneven_at_, context_.step.now);
       continue;
     }
     // The other servers give their shares at the same time.
