@@ -6,6 +6,7 @@
 #include "engine/accounts/account_imports.h"
 #include "engine/accounts/accounts.h"
 #include "engine/accounts/service_step.h"
+#include "engine/accounts/trace_responses.h"
 #include "engine/base/ensure.h"
 #include "engine/base/random.h"
 #include "engine/delivery.h"
@@ -190,7 +191,10 @@ bool ServiceResponses::on_response(const MessageSource& source, const PublishCom
   }
   const bool is_empty = publish.total_size == 0;
   const bool is_last = found->terms->type == ResponseType::singleton || is_empty;
-  found->deadline = accounts_.step.now + found->terms->threshold;
+  const bool is_trace = found->terms->exported == trace_response_name;
+  if (!is_trace) {
+    found->deadline = accounts_.step.now + found->terms->threshold;
+  }
   // Copied: carrying it on may bring new requests into this table.
   const Response response = *found;
   if (has_passed(source.via, exporter_, response.terms->exported)) {
@@ -199,7 +203,9 @@ bool ServiceResponses::on_response(const MessageSource& source, const PublishCom
   RewrittenPublish message(publish);
   message.set_subject(response.reply);
   std::optional<Key> further;
-  if (!publish.reply.empty() && !is_acknowledgement(publish.reply)) {
+  if (is_trace) {
+    message.set_reply({});
+  } else if (!publish.reply.empty() && !is_acknowledgement(publish.reply)) {
     ServiceResponses& back = response.importer->responses(accounts_);
     further = back.expect(exporter_, publish.reply, response.terms);
     message.set_reply(back.subject_of(*further));

@@ -2,6 +2,7 @@
 
 #include "engine/accounts/account_imports.h"
 #include "engine/accounts/service_step.h"
+#include "engine/accounts/trace_responses.h"
 #include "engine/client/client_session.h"
 #include "engine/peer/peer_link.h"
 #include "engine/wire/header_edit.h"
@@ -18,9 +19,10 @@ class TraceReturnPath {
                   RewrittenPublish& message)
       : trace_(trace),
         responses_(to.responses(accounts)),
-        key_(responses_.expect(from, trace.destination,
-                               std::make_shared<const ResponseTerms>(ResponseTerms{
-                                   ResponseType::stream, seconds(10), "message trace"}))),
+        key_(responses_.expect(
+            from, trace.destination,
+            std::make_shared<const ResponseTerms>(ResponseTerms{
+                ResponseType::stream, seconds(10), std::string(trace_response_name)}))),
         destination_(std::exchange(trace.destination, responses_.subject_of(key_))),
         forwards_(trace.forwards()) {
     message.set_headers(accounts.step.pool,

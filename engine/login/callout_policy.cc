@@ -150,4 +150,24 @@ std::optional<Permissions> guard_callout_subject(std::optional<Permissions> perm
   return guarded;
 }
 
+std::optional<Permissions> guard_callout_traffic(std::optional<Permissions> permissions,
+                                                 const JwtUser& user,
+                                                 const std::optional<CalloutOptions>& service) {
+  const std::string_view account = user.user.account;
+  if (!service.has_value() ||
+      service->account != (account.empty() ? global_account_name : account) ||
+      std::ranges::count(service->auth_users, user.claims.subject) > 0) {
+    return guard_callout_subject(std::move(permissions), account, service);
+  }
+  Permissions guarded = std::move(permissions).value_or(Permissions());
+  for (std::vector<std::string>* const denied : {&guarded.publish_deny, &guarded.subscribe_deny}) {
+    for (const std::string_view subject : {callout_subject, std::string_view("$SYS._INBOX.>")}) {
+      if (std::ranges::count(*denied, subject) == 0) {
+        denied->emplace_back(subject);
+      }
+    }
+  }
+  return guarded;
+}
+
 }  // namespace rubus

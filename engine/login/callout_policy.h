@@ -34,4 +34,10 @@ std::optional<Permissions> guard_callout_subject(std::optional<Permissions> perm
                                                  std::string_view account,
                                                  const std::optional<CalloutOptions>& service);
 
+// The same for a user with a JWT. Unless it is one of the service's own users, it can also neither
+// read the requests, which contain other clients' credentials, nor answer them.
+std::optional<Permissions> guard_callout_traffic(std::optional<Permissions> permissions,
+                                                 const JwtUser& user,
+                                                 const std::optional<CalloutOptions>& service);
+
 }  // namespace rubus

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "engine/auth/nkey.h"
+#include "engine/auth/permission_template.h"
 #include "engine/login/callout_policy.h"
 #include "engine/login/logins.h"
 #include "engine/text/quoted.h"
@@ -57,6 +58,12 @@ std::string shared_secret(const Authorization& authorization) {
 
 std::int64_t lower_limit(std::int64_t a, std::int64_t b) {
   return a < 0 || b < 0 ? std::max(a, b) : std::min(a, b);
+}
+
+// In operator mode, the leafnodes block can still name a user and its account.
+bool lacks_valid_account(const Logins& logins, const User* user) {
+  return logins.step.options->authorization.operators.is_enabled() &&
+         (user == nullptr || !logins.directory.is_valid(user->account));
 }
 
 // Keeps what is_admitted_anonymously() looks at, without the secrets.
@@ -246,9 +253,12 @@ LoginStatus Login::check_account() {
                ? call_out(*service)
                : admit_jwt(*std::move(granted), account);
   }
+  if (request.nonce.empty()) {
+    return refuse("Signature missing: MQTT requires a bearer JWT");
+  }
   const std::optional<std::string> signature = decode_signature(request.credentials.signature);
   const std::optional<PublicKey> key = decode_user_nkey(claims.subject);
-  if (!signature.has_value() || !key.has_value() || request.nonce.empty()) {
+  if (!signature.has_value() || !key.has_value()) {
     return refuse(request.credentials.signature.empty() ? "Signature missing"
                                                         : "Signature not valid base64");
   }
@@ -374,6 +384,9 @@ void Login::announce_callout_refusal(std::string_view reason) const {
 }
 
 LoginStatus Login::admit_configured(const User* user) {
+  if (lacks_valid_account(logins_, user)) {
+    return refuse("Account JWT is missing or has expired");
+  }
   const Credentials& given = attempt_->request.credentials;
   jwt_user_.reset();
   jwt_facts_.reset();
@@ -393,8 +406,7 @@ LoginStatus Login::admit_configured(const User* user) {
 
 LoginStatus Login::admit_jwt(JwtUser user, const AccountClaims* account) {
   const StandardClaims& claims = user.claims;
-  user.user.permissions = guard_callout_subject(std::move(user.user.permissions), user.user.account,
-                                                callout_of(account));
+  user.user.permissions = guard_callout_traffic(user.user.permissions, user, callout_of(account));
   if (!attempt_->callout_account.empty()) {
     adapt_callout_user(user, attempt_->request.credentials.username);
   }
@@ -487,9 +499,18 @@ void Login::recheck_jwt() {
     return;
   }
   std::optional<Permissions>& permissions = jwt_user_->user.permissions;
-  std::optional<Permissions> fresh = guard_callout_subject(
-      jwt_user_->has_default_permissions ? account->default_permissions : permissions, name,
-      callout_of(account));
+  std::optional<Permissions> fresh = permissions;
+  if (jwt_user_->has_default_permissions) {
+    fresh = account->default_permissions;
+  } else if (jwt_user_->scope != nullptr) {  // templates can use the account's name and tags
+    fresh = jwt_user_->scope->rights.permissions;
+    if (std::string error; fresh.has_value() && !expand_permission_templates(
+                                                    *fresh, jwt_user_->claims, *account, error)) {
+      end({"Authorization Violation"});
+      return;
+    }
+  }
+  fresh = guard_callout_traffic(std::move(fresh), *jwt_user_, callout_of(account));
   if (!same_permissions(permissions, fresh)) {
     memory_.set(memory_.bytes() - std::min(memory_.bytes(), permission_bytes(permissions)));
     permissions = std::move(fresh);
@@ -503,6 +524,10 @@ void Login::recheck_configured() {
   const Options& rules = *logins_.rules(type_);
   const Authorization& now = rules.authorization;
   const User* const before = user();
+  if (lacks_valid_account(logins_, before)) {
+    end({"Account Authentication Expired", CloseReason::authentication_expired});
+    return;
+  }
   if (needs_callout(now, type_, configured_ != nullptr ? configured_->given : Credentials(),
                     before)) {
     end({"Authorization Violation"});

@@ -132,6 +132,10 @@ AccountOptions AccountDirectory::options_of(const AccountClaims& claims) {
     }
   };
   AccountOptions options = claims.options;
+  if (!claims.is_valid_at(step_.wall)) {
+    options.stream_imports.clear();
+    options.service_imports.clear();
+  }
   keep_authorized(options.stream_imports, claims.stream_activations, false);
   keep_authorized(options.service_imports, claims.service_activations, true);
   return options;

@@ -351,6 +351,15 @@ class WithOperator(CalloutCase):
         self.push(self.target, signing_keys=self.signing_keys, revocations={"*": now() + 5})
         self.assert_closed(client, "User Authentication Revoked")
 
+    def test_a_user_in_the_account_of_the_service_cannot_read_or_answer_requests(self):
+        self.only_rubus()
+        self.begin()
+        client = self.admit()
+        self.assertEqual(client.run("SUB > 1"), [])
+        self.admit()
+        self.assertEqual(client.run(), [])
+        self.assertFalse(client.may_publish("$SYS._INBOX.a.b"))
+
     def test_every_untrusted_key_refuses_the_client(self):
         self.begin()
         target = self.target.public

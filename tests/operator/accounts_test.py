@@ -134,6 +134,12 @@ class Streams(OperatorCase):
         self.assertEqual({name: [tier[key] for key in ("streams", "consumers", "storage")]
                           for name, tier in tiers.items()}, {"R1": [2, 1, 1231], "R3": [0, 0, 0]})
 
+    def test_streams_store_nothing_once_storage_is_withdrawn(self):
+        self.push(self.account, limits=STORAGE)
+        self.assertEqual([self.create("A"), self.code("A", "kept")], [None, None])
+        self.push(self.account)
+        self.assertEqual(self.client.ask("A", "refused")["error"]["code"], 503)
+
     def test_a_missing_tier(self):
         self.push(self.account, limits={"tiered_limits": {"R3": STORAGE}})
         self.assertEqual(self.create("A"), 10120)
@@ -201,6 +207,17 @@ class LeafNodes(OperatorCase):
         self.write_creds()
         leaf.wait_for("maximum account active connections exceeded")
         self.leaf(f'creds: "{file}.missing"').wait_for("no such file")
+
+    def test_a_configured_leaf_user_needs_a_valid_account(self):
+        self.only_rubus()
+        self.serve(f'leafnodes {{listen: "{self.address}", authorization {{'
+                   f"nkey: {self.user.public}, account: {self.account.public}}}}}")
+        self.push(self.account)
+        leaf = self.leaf(f"nkey: {self.user.seed}")
+        self.assert_joined(leaf, self.login(self.account))
+        self.push(self.account, top={"exp": 1})
+        leaf.wait_for("Account Authentication Expired")
+        leaf.wait_for("Authorization Violation")
 
     def test_an_nkey_logs_in_to_nats_server(self):
         hub, _ = self.start_with(

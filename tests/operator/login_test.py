@@ -159,6 +159,15 @@ class Logins(OperatorCase):
         self.push(self.account, signing_keys=[scope(self.signer)])
         self.assert_closed(client, "")
 
+    def test_a_withdrawn_account_tag_reaches_connected_users(self):
+        self.only_rubus()
+        keys = [scope(self.signer, pub={"allow": ["{{account-tag(r)}}"]})]
+        self.push(self.account, tags=["r:a", "r:b"], signing_keys=keys)
+        client = self.login(self.signer, **self.scoped)
+        self.assertTrue(client.may_publish("a"))
+        self.push(self.account, tags=["r:b"], signing_keys=keys)
+        self.assertEqual([client.may_publish(each) for each in "ab"], [False, True])
+
     def test_templates_that_refuse_the_user(self):
         tags = [f"{key}:{value}" for key in "abc" for value in range(17)]
         for reason, rule in [("invalid subject", {"deny": ["{{tag(none)}}"]}),
