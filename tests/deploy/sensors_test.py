@@ -101,7 +101,7 @@ class Sensors(unittest.TestCase):
         aggregator.kill()
         aggregator.wait()
         before = bramble.stored()["pi1"]
-        pods.sp.wait_until(lambda: bramble.stored()["pi1"] > before + 1, "readings that nobody takes")
+        pods.sp.wait_until(lambda: bramble.stored()["pi1"] > before + 1, "unprocessed readings")
         for process in publishers:
             process.kill()
             process.wait()
