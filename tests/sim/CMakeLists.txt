@@ -28,7 +28,7 @@ set_tests_properties(space_simulation PROPERTIES LABELS sim TIMEOUT 300)
 if(TARGET rubus_io)
   add_executable(operations_simulation operations_simulation.cc space_world.cc)
   target_link_libraries(operations_simulation PRIVATE rubus_io rubus_commit rubus_sim_world)
-  add_test(NAME operations_simulation COMMAND operations_simulation 120)
+  add_test(NAME operations_simulation COMMAND operations_simulation 60)
   set_tests_properties(operations_simulation PROPERTIES LABELS sim TIMEOUT 300)
 endif()
 

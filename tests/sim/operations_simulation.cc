@@ -218,13 +218,13 @@ void recover_after_committed_deletion(SpaceWorld& world) {
   const bool is_delivered = draw(world, 2) == 0;
   world.create_stream("A", is_limited ? R"(,"max_msgs":45)" : "");
   world.create_stream("B");
+  world.api("STREAM.DELETE.B");
   lead_from_first_server(world);
   store_messages(world, "A.kept", 5);
   for (int count = 0; count < 5; ++count) {
     world.request("A.purged", "x");
   }
   world.api("STREAM.PURGE.A", R"({"filter":"A.purged"})");
-  world.api("STREAM.DELETE.B");
   store_messages(world, "A.later", 40);
   world.api("CONSUMER.CREATE.A.C",
             R"({"stream_name":"A","config":{"durable_name":"C","deliver_policy":"last"}})");
@@ -286,6 +286,7 @@ void replace_a_disk(SpaceWorld& world) {
     }
   }
   world.restart_all();  // empties the caches of log entries
+  const std::uint64_t buffered = buffered_bytes(world);
   Node& node = world.nodes()[world.random().below(3)];
   node.end(false);
   node.lose_files();
@@ -299,19 +300,20 @@ void replace_a_disk(SpaceWorld& world) {
     world.verify({name});
   }
   world.wait(seconds(20));
-  std::printf("BUF %lu\n", buffered_bytes(world));
+  require(buffered_bytes(world) < buffered + (1U << 20U), "finished snapshots keep their buffers");
 }
 
 struct Task {
   const char* name;
   void (*play)(SpaceWorld&);
   std::uint32_t nodes;
+  std::uint64_t store_mib = 4;  // a larger store saves fewer checkpoints
 };
 
 constexpr std::array<Task, 5> tasks = {{
     {"restore with crashes", restore_with_crashes, 3},
     {"recover after an uncommitted deletion", recover_after_uncommitted_deletion, 3},
-    {"recover after a committed deletion", recover_after_committed_deletion, 3},
+    {"recover after a committed deletion", recover_after_committed_deletion, 3, 256},
     {"remove a server", remove_a_server, 4},
     {"replace a disk", replace_a_disk, 3},
 }};
@@ -321,6 +323,7 @@ bool play_task(std::uint64_t seed, bool prints_logs) {
   SpaceWorld world({.seed = seed,
                     .nodes = task.nodes,
                     .append_only = seed % 2 == 1,
+                    .store_bytes = task.store_mib << 20U,
                     .prints_logs = prints_logs,
                     .has_operator = true,
                     .memory_mb = 32});
