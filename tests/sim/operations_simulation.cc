@@ -299,8 +299,9 @@ void replace_a_disk(SpaceWorld& world) {
     wait_for_replicas(world, {name});
     world.verify({name});
   }
-  world.wait(seconds(20));
-  require(buffered_bytes(world) < buffered + (1U << 20U), "finished snapshots keep their buffers");
+  // The journal keeps its cache until the leaders have spread and it has been idle for a while.
+  world.eventually(seconds(120), "finished snapshots keep their buffers",
+                   [&] { return buffered_bytes(world) < buffered + (1U << 20U); });
 }
 
 struct Task {
