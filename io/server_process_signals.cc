@@ -4,6 +4,7 @@
 #include "io/config/config_reload.h"
 #include "io/config/config_start_checks.h"
 #include "io/process/clock_source.h"
+#include "io/process/memory_limit.h"
 #include "io/server_process.h"
 
 namespace rubus::io {
@@ -142,6 +143,9 @@ std::optional<std::string> ServerProcess::apply(const ServerConfig& fresh) {
   transport_ports_.configure(config_, tls_);
   if (monitor_tls != nullptr) {
     monitor_->set_tls(std::move(monitor_tls));
+  }
+  if (monitor_ != nullptr) {
+    monitor_->set_memory_budget(memory_budget_of(config_.engine.memory_budget));
   }
   config_load_time_ = now_wall();
   if (old.pid_file != config_.pid_file || old.ports_file_dir != config_.ports_file_dir) {

@@ -18,6 +18,23 @@ constexpr std::string_view unreadable_metadata =
     "the cluster metadata in this store is corrupt or from a newer release; use 'rubus stream copy "
     "NAME --from-store DIR'";
 
+// Zero and negative values mean no limit.
+void widen_limit(std::int64_t& limit, std::int64_t other) {
+  if (limit > 0 && (other <= 0 || other > limit)) {
+    limit = other;
+  }
+}
+
+void widen_limits(StreamConfig& config, const StreamConfig& other) {
+  widen_limit(config.max_messages, other.max_messages);
+  widen_limit(config.max_bytes, other.max_bytes);
+  widen_limit(config.max_messages_per_subject, other.max_messages_per_subject);
+  widen_limit(config.max_age.nanoseconds, other.max_age.nanoseconds);
+  if (other.retention == Retention::limits) {
+    config.retention = Retention::limits;
+  }
+}
+
 }  // namespace
 
 QuorumRecovery::QuorumRecovery(BlockPool& blocks, StoredLogs& store, WallTime now,
@@ -167,25 +184,27 @@ std::string QuorumRecovery::plan_stream(StoredLogs& store, GroupId group,
   }
   const bool was_alone = stream.members == std::vector{self_} && stream.config.replicas == 1 &&
                          catalogue_.find_move(group) == nullptr;
-  const std::string deletions =
+  std::string remarks =
       was_alone || deletions_ == UnconfirmedDeletions::apply ? "" : undo_deletions(replica);
+  if (!(replica.tail.config().value_or(stream.config) == stream.config)) {
+    remarks += "; an update was in progress and the wider limits apply: CHECK its configuration";
+  }
   make_only_voter(replica);
   if (!replica.is_complete) {
-    return "INCOMPLETE, this replica was damaged or still catching up" + deletions;
+    return "INCOMPLETE, this replica was damaged or still catching up" + remarks;
   }
   return "kept up to sequence " + number_text(store.find(replica.log.value)->last_sequence) +
-         (was_alone ? "; this was its only replica" : "; later messages may be missing") +
-         deletions;
+         (was_alone ? "; this was its only replica" : "; later messages may be missing") + remarks;
 }
 
-// The metadata can be uncommitted, or older than the replica. Its limits would then remove
-// messages, so the replica's configuration counts. Subjects stay, because they must not overlap
-// with others.
+// The metadata can be uncommitted, and either it or the replica can lag, so the wider limits count.
+// Subjects follow the metadata, because they must not overlap with those of other streams.
 void QuorumRecovery::assign(GroupId group, const CatalogueStream& stream, const Replica& replica) {
   StreamWanted assignment = current_assignment(group, stream);
   assignment.members = {self_};
   assignment.config = replica.tail.config().value_or(stream.config);
   assignment.config.subjects = stream.config.subjects;
+  widen_limits(assignment.config, stream.config);
   if (stream.config.is_restoring && !assignment.config.is_restoring) {
     append(replicas_[catalogue_group], catalogue_entry(RestoreEnded{group, true}));
   }

@@ -212,6 +212,20 @@ void recover_after_uncommitted_deletion(SpaceWorld& world) {
   world.api("CONSUMER.INFO.A.C");
 }
 
+// Only the metadata has the update. It raises one limit and lowers another.
+void recover_during_update(SpaceWorld& world) {
+  world.create_stream("A", R"(,"max_msgs":10)");
+  lead_from_first_server(world);
+  store_messages(world, "A.x", 10);
+  world.nodes()[1].end(true);
+  world.nodes()[2].end(true);
+  world.request("$JS.API.STREAM.UPDATE.A",
+                R"({"name":"A","subjects":["A.>"],"num_replicas":3,"max_bytes":2000})");
+  recover_first_server(world);
+  store_messages(world, "A.x", 3);
+  world.verify("A");
+}
+
 // Undoing a purge must not cost the messages after it. Provably committed deletions stay.
 void recover_after_committed_deletion(SpaceWorld& world) {
   const bool is_limited = draw(world, 2) == 0;
@@ -311,10 +325,11 @@ struct Task {
   std::uint64_t store_mib = 4;  // a larger store saves fewer checkpoints
 };
 
-constexpr std::array<Task, 5> tasks = {{
+constexpr std::array<Task, 6> tasks = {{
     {"restore with crashes", restore_with_crashes, 3},
     {"recover after an uncommitted deletion", recover_after_uncommitted_deletion, 3},
     {"recover after a committed deletion", recover_after_committed_deletion, 3, 256},
+    {"recover during an update", recover_during_update, 3},
     {"remove a server", remove_a_server, 4},
     {"replace a disk", replace_a_disk, 3},
 }};
@@ -323,7 +338,7 @@ bool play_task(std::uint64_t seed, bool prints_logs) {
   const Task& task = tasks[seed % tasks.size()];
   SpaceWorld world({.seed = seed,
                     .nodes = task.nodes,
-                    .append_only = seed % 2 == 1,
+                    .append_only = seed / tasks.size() % 2 == 1,
                     .store_bytes = task.store_mib << 20U,
                     .prints_logs = prints_logs,
                     .has_operator = true,

@@ -26,7 +26,7 @@ command_seeds() {
   local first=$((10#$1 * 1000000)) count seeds name percent program words failed=""
   count=$(number_option --count 5000 "${@:2}")
   setup_build
-  build release rubus-sim raft_simulation store_simulation space_simulation
+  build release rubus-sim raft_simulation store_simulation space_simulation operations_simulation
   mkdir -p build/simulation
   cd build/simulation || return  # the simulator writes failing scenarios to its working directory
   while read -r name percent program; do
@@ -50,6 +50,7 @@ load 4 rubus-sim run --load
 raft 400 raft_simulation
 store 400 store_simulation
 space 10 space_simulation
+operations 10 operations_simulation
 KINDS
   [ -z "$failed" ] || { say "seeds: failed:$failed; see build/simulation" && return 1; }
 }

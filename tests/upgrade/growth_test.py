@@ -130,6 +130,7 @@ class Growth(UpgradeCase):
                                       (nodes[2], ["--apply-deletions"], {2: "later"})):
             report = self.rubus("recover", node.store, "--force", *flags).stdout
             self.assertEqual("deletion of 1 message is UNDONE" in report, not flags, report)
+            self.assertNotIn("CHECK", report)
             self.assertEqual(self.read_all(node.start().connect(), "S"), expected)
             node.kill()
 
