@@ -355,6 +355,32 @@ bool send_over_links(const FanOut& fan) {
   fan.state.unfinished.clear();
 }
 
+// The MQTT state protocol carries the messages of every account, so even the clients and leaf nodes
+// of the system account can neither send nor receive it.
+[[gnu::noinline]] bool pass_between_servers(Account& account, const MessageSource& source,
+                                            const PublishCommand& publish,
+                                            const MatchResult& wanted) {
+  if (source.client != nullptr || source.via != nullptr ||
+      (source.peer != nullptr && source.kind != ConnectionKind::route)) {
+    return false;
+  }
+  bool is_taken = false;
+  for (const Subscription* remote : wanted.peers) {
+    if (remote->peer->kind() == ConnectionKind::route && remote->origin == 0 &&
+        remote->subject() == publish.subject &&
+        remote->peer->may_take(source, *remote, publish.subject)) {
+      remote->peer->forward(account, publish, source);
+      is_taken = true;
+    }
+  }
+  for (const Subscription* local : wanted.services) {
+    if (local->service->kind == ServiceKind::inbox) {
+      is_taken = deliver_to_inbox(*local->service, publish) || is_taken;
+    }
+  }
+  return is_taken;
+}
+
 }  // namespace
 
 bool Delivery::fan_out(Account& account, const MessageSource& source, const PublishCommand& publish,
@@ -365,6 +391,9 @@ bool Delivery::fan_out(Account& account, const MessageSource& source, const Publ
 bool Delivery::fan_out_as(Account& account, const MessageSource& source,
                           const PublishCommand& publish, const PublishCommand& shown,
                           const MatchResult& wanted) {
+  if (account.is_system() && publish.subject.starts_with("$MQTT.")) [[unlikely]] {
+    return pass_between_servers(account, source, publish, wanted);
+  }
   const FanOut fan{step_, state_, account, source, publish, shown, tracer};
   state_.asked += wanted.plain.size();
   bool taken = offer_plain(fan, wanted);

@@ -33,7 +33,8 @@ std::uint64_t cluster_scope(const StepContext& step) {
 
 StoredFor read_stored_mark(const StepContext& step, const Account& account,
                            const PublishCommand& publish) {
-  if (publish.header_size < mark_size) {
+  if (publish.header_size <= mark_size ||
+      publish.body[publish.header_size - mark_size - 1] != '\n') {
     return {};
   }
   const std::string_view mark = publish.body.substr(publish.header_size - mark_size, mark_size);

@@ -58,7 +58,7 @@ std::optional<std::uint64_t> Session::deadline() const {
 }
 
 bool SessionTable::apply(const Change& change) {
-  return std::visit([this](const auto& each) { return execute(each); }, change);
+  return std::visit([this](const auto& each) { return this->execute(each); }, change);
 }
 
 bool SessionTable::replay(std::string_view changes) {
@@ -142,7 +142,7 @@ bool SessionTable::execute(const SessionCreated& change) {
 bool SessionTable::execute(const SessionChanged& change) {
   Session* const session = find(change.session);
   return session != nullptr &&
-         std::visit([&](const auto& each) { return execute(*session, each); }, change.change);
+         std::visit([&](const auto& each) { return this->execute(*session, each); }, change.change);
 }
 
 bool SessionTable::execute(const BatchApplied& change) {

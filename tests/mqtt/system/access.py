@@ -5,6 +5,7 @@ import ssl
 
 import certificates
 import packets as p
+from brokers import BusClient
 from case import case, case5
 from raw_client import equal
 
@@ -129,3 +130,14 @@ def certificate_identifies_the_user_over_tls(t):
     subscriber = t.connect(tls=context, websocket={}).subscribe("a")
     t.connect(tls=context).publish("a", "x" * 100_000)
     subscriber.receives("x" * 100_000)
+
+
+@case5()
+def system_users_neither_send_nor_receive_state_messages(t):
+    node, = t.start(top="""no_auth_user: admin, system_account: SYS, accounts {
+        SYS { users: [{user: admin, password: x}] }
+        A { jetstream: enabled, users: [{user: a, password: x}] } }""", mqtt="no_auth_user: a")
+    with BusClient(node.port) as admin:
+        admin.sub("$MQTT.>").sub("end", "2").pub("end", "start").message()
+        t.connect().publish(t / "a", "secret")
+        equal(admin.pub("$MQTT.x", "forged").pub("end", "end").message().payload, b"end")

@@ -1,6 +1,7 @@
 """The documented limits, and clients that exceed them."""
 
 import packets as p
+from brokers import sp
 from case import case, case5
 from raw_client import equal
 
@@ -107,3 +108,31 @@ def server_limits_apply(t):
           [0x8f, 1, 1, 0x97])
     assert all(each.code for each in t.open().send_connect("second").closed())
     client.publish("c", "refused filter").publish("a", "x").receives("x")
+
+
+@case5()
+def refused_packet_id_is_free_after_a_crash(t):
+    t.start()
+    t.broker.api("STREAM.CREATE.S", {"name": "S", "subjects": ["full"], "max_msg_size": 1})
+    t.persistent().subscribe(t / "a", 2).disconnect()
+    publisher = t.persistent("publisher").send(t.encode.publish("full", "large", 2, 7))
+    equal(publisher.expect(p.PUBREC).code, 0x97)
+    t.broker.kill()
+    t.broker.start()
+    t.resume("publisher").send(t.encode.publish(t / "a", "new", 2, 7)).expect(p.PUBREC)
+    t.resume().receives("new")
+
+
+@case5()
+def expired_message_in_flight_gives_way_to_a_fresh_one(t):
+    t.start(mqtt="max_queued_messages: 1")
+    subscriber, publisher = t.persistent().subscribe(t / "a"), t.connect()
+    publisher.publish(t / "a", "old", message_expiry=1)
+    subscriber.held(text="old")
+    subscriber.disconnect()
+    # A retained message with a longer life shows when the server's clock has passed the expiry.
+    publisher.publish(t / "clock", "x", retain=True, message_expiry=2)
+    sp.wait_until(lambda: t.broker.api("STREAM.INFO.$MQTT_state")["state"]["messages"] == 1,
+                  "the expiry")
+    publisher.publish(t / "a", "fresh")
+    t.resume().receives("fresh")

@@ -16,9 +16,13 @@ void BatchExecutor::run() {
   }
   BatchApplied applied{channel_.gateway(), channel_.batch(), {}};
   bool reads_state = false;
+  bool has_routed_qos_2 = false;  // possibly without storing it, to a shared subscription
   for (Command command; commands.next(command);) {
     applied.verdicts.push_back(execute(command));
     report(command, applied.verdicts.back());
+    const auto* const publish = std::get_if<Publish>(&command.action);
+    has_routed_qos_2 = has_routed_qos_2 || (publish != nullptr && publish->message.qos == 2 &&
+                                            is_routed(applied.verdicts.back()));
     reads_state = reads_state || !(std::holds_alternative<Acknowledge>(command.action) ||
                                    std::holds_alternative<Resume>(command.action));
     if (log_.context.work > JetStreamContext::work_max) {
@@ -26,8 +30,8 @@ void BatchExecutor::run() {
     }
   }
   channel_.emit(0, BatchEnded());
-  // Any other batch has at most finished queue items, which is safe to repeat.
-  if (log_.has_urgent_changes()) {
+  // Any other batch is safe to repeat.
+  if (log_.has_urgent_changes() || has_routed_qos_2) {
     log_.apply(std::move(applied));
   } else if (reads_state) {
     log_.confirm_leadership();
@@ -163,6 +167,10 @@ Verdict BatchExecutor::on(Session& session, const Acknowledge& request) {
 }
 
 Verdict BatchExecutor::on(Session& session, const Resume& request) {
+  // Only a Resume with a window is followed by all unfinished fetches, so only it may open a feed.
+  if (request.window == 0 && feeds_.find(session) == nullptr) {
+    return Verdict::done;
+  }
   feeds_.open(channel_, session).resume(request.window);
   feeds_.wake(session);
   return Verdict::done;

@@ -14,7 +14,7 @@ constexpr std::int64_t retained_queue_max = 1024;
 }  // namespace
 
 void Feed::resume(std::uint16_t window) {
-  window_ = window;
+  window_ = window == 0 ? window_ : window;
   credit_ = credit_bytes;
 }
 

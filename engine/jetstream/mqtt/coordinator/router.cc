@@ -168,9 +168,12 @@ bool Router::is_full(const Session& session) const {
          (has_backlog(session) && !is_keeping_up(session) && is_under_pressure());
 }
 
+// A message that was sent is normally sent again even if it has expired. At QoS 1 it gives way when
+// it would cost an absent client a fresh message.
 void Router::drop_expired(Session& session) {
-  while (!session.queue.empty() && session.first_position >= session.sent &&
-         log_.has_expired(session.queue.front())) {
+  while (!session.queue.empty() && log_.has_expired(session.queue.front()) &&
+         (session.first_position >= session.sent ||
+          (!session.is_connected() && session.queue.front().qos == 1 && is_full(session)))) {
     log_.change(session, Acknowledge{session.first_position, true}, Urgency::lazy);
   }
 }

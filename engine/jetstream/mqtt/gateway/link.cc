@@ -124,7 +124,16 @@ void Link::on_outcome(const PendingCommand& pending, const Action& action, Outco
     on_routed(*published, outcome, pending.memory_bytes());
     return;
   }
-  if (client_ != nullptr && !pending.is_silent) {
+  if (pending.is_silent) {
+    const Reply refusal = std::move(replies_.front());
+    replies_.pop_front();
+    ++first_reply_;
+    if (client_ != nullptr) {
+      client_->on_published(refusal.packet_id, refusal.qos, refusal.result, refusal.reason);
+    }
+    discharge(refusal.bytes);
+    send_replies();
+  } else if (client_ != nullptr) {
     if (std::holds_alternative<Connect>(action)) {
       on_connected(outcome);
     } else if (const auto* const released = std::get_if<Release>(&action)) {
@@ -309,13 +318,17 @@ void Link::send_replies() {
       wake_at(replies_.front().due);
       return;
     }
+    // No PUBREL follows a refusal, and the client may reuse the packet id at once on any server.
+    if (Reply& first = replies_.front(); client_ != nullptr && is_version_5_ && first.qos == 2 &&
+                                         first.result != StateResult::success) {
+      first.due = Instant::never();  // on_outcome() sends it
+      submit_release(first.packet_id, true);
+      return;
+    }
     const Reply reply = std::move(replies_.front());
     replies_.pop_front();
     ++first_reply_;
     if (client_ != nullptr) {
-      if (reply.qos == 2 && reply.result != StateResult::success && is_version_5_) {
-        submit_release(reply.packet_id, true);  // no PUBREL follows a refusal
-      }
       client_->on_published(reply.packet_id, reply.qos, reply.result, reply.reason);
     }
     discharge(reply.bytes);
@@ -383,7 +396,7 @@ void Link::resume_if_wanted() {
   }
   if (client_->wants_deliveries()) {
     is_paused_ = false;
-    submit(Resume{window_});
+    submit(Resume{0});  // keeps the window
   } else {
     wake_at(context_.step.now + poll_interval);
   }
@@ -411,6 +424,9 @@ void Link::deliver(const Deliver& delivery) {
   const bool is_sent = client_->on_delivery(
       {delivery.message, delivery.identifiers, packet_id, delivery.is_duplicate});
   if (!is_sent && client_ != nullptr) {
+    context_.jetstream.drops.add(
+        context_.account.name(), state_stream_name,
+        "an MQTT client may not receive the message, or it is too large for it");
     acknowledge(packet_id);
   }
 }
