@@ -79,6 +79,10 @@ bool SessionLink::is_delivered_by_state(const PublishCommand& publish) const {
   return static_cast<const mqtt_state::Link*>(this)->is_delivered_by_state(publish);
 }
 
+void SessionLink::on_live_retained(std::string_view subject, std::string_view payload) {
+  static_cast<mqtt_state::Link*>(this)->on_live_retained(subject, payload);
+}
+
 void SessionLink::close(SessionEnd end, std::optional<std::uint32_t> expiry) {
   static_cast<mqtt_state::Link*>(this)->close(end, expiry);
 }

@@ -87,6 +87,9 @@ bool LiveDelivery::send(const PublishCommand& publish, const FilterOptions& opti
       session_.is_persistent() ? std::uint8_t{0} : std::min(flags.qos, options.qos);
   const std::string_view payload =
       publish.body.substr(publish.header_size, publish.total_size - publish.header_size);
+  if (flags.retain) [[unlikely]] {
+    session_.link().on_live_retained(publish.subject, payload);
+  }
   return session_.send_message({{publish.subject, publish.reply, headers, payload, qos,
                                  flags.retain && options.retain_as_published, flags.expiry},
                                 identifiers,

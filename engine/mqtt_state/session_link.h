@@ -133,6 +133,9 @@ class SessionLink {
   // True if the session state delivers this live message. Shared subscriptions must then skip it,
   // and so must a persistent session if one of its other matching subscriptions is above QoS 0.
   bool is_delivered_by_state(const PublishCommand& publish) const;
+  // Call for a live delivery that was published with the retain flag. It can overtake the message
+  // that it replaces, which the link then withholds.
+  void on_live_retained(std::string_view subject, std::string_view payload);
 
   // The last call; safe inside a fan-out. Earlier publishes still complete. `expiry` replaces the
   // session's.

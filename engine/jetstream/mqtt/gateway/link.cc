@@ -15,6 +15,8 @@ constexpr std::uint64_t pending_bytes_max = std::uint64_t{256} << 10U;
 constexpr std::size_t fetches_max = 16'384;
 constexpr std::uint64_t link_bytes = 320;
 constexpr std::uint64_t incoming_bytes = 4;
+constexpr std::size_t live_retained_max = 16'384;
+constexpr std::uint64_t live_retained_bytes = 32;
 
 std::pair<StateResult, std::string_view> describe(Verdict verdict) {
   switch (verdict) {
@@ -388,6 +390,28 @@ void Link::on_fetch_progress(const FetchProgress& progress) {
         hash_of(fetches_.front().subscription.filter, context_.step.table_seed), progress.number));
     fetches_.pop_front();
   }
+  if (fetches_.empty()) {
+    memory_.set(memory_.bytes() - live_retained_.size() * live_retained_bytes);
+    live_retained_.clear();
+  }
+}
+
+void Link::on_live_retained(std::string_view subject, std::string_view payload) {
+  if (fetches_.empty()) {
+    return;
+  }
+  memory_.set(memory_.bytes() - live_retained_.size() * live_retained_bytes);
+  if (live_retained_.size() >= live_retained_max || !context_.step.memory.admits_client_state(0)) {
+    live_retained_.clear();  // only recent ones matter: the coordinator skips replaced messages
+  }
+  live_retained_[hash_of(subject, context_.step.table_seed)] = {fetches_made_, hash_of(payload)};
+  memory_.add(live_retained_.size() * live_retained_bytes);
+}
+
+bool Link::is_overtaken(const StateMessage& retained) const {
+  const auto live = live_retained_.find(hash_of(retained.subject, context_.step.table_seed));
+  return live != live_retained_.end() && fetches_.front().number <= live->second.first &&
+         hash_of(retained.payload) != live->second.second;
 }
 
 void Link::resume_if_wanted() {
@@ -417,7 +441,8 @@ bool Link::begin_delivery(std::uint64_t position) {
 
 void Link::deliver(const Deliver& delivery) {
   const std::optional<std::uint64_t> position = delivery.position;
-  if (position.has_value() && !begin_delivery(*position)) {
+  if (position.has_value() ? !begin_delivery(*position)
+                           : delivery.message.retain && is_overtaken(delivery.message)) {
     return;
   }
   const std::uint16_t packet_id = position.has_value() ? packet_id_of(*position) : std::uint16_t{0};

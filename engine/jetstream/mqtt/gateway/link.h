@@ -19,6 +19,7 @@ class Link final : public mqtt::SessionLink {
   bool acknowledge(std::uint16_t packet_id);
   bool received(std::uint16_t packet_id);
   bool is_delivered_by_state(const PublishCommand& publish) const;
+  void on_live_retained(std::string_view subject, std::string_view payload);
   void close(mqtt::SessionEnd end, std::optional<std::uint32_t> expiry);
 
   void on_outcome(const PendingCommand& pending, const Action& action, Outcome& outcome);
@@ -61,6 +62,7 @@ class Link final : public mqtt::SessionLink {
   void resume_if_wanted();
   std::optional<std::uint64_t> find_in_flight(std::uint16_t packet_id) const;
   bool begin_delivery(std::uint64_t position);
+  bool is_overtaken(const StateMessage& retained) const;
   void deliver(const Deliver& delivery);
   void send_pubrel(std::uint64_t position);
   void on_fetch_progress(const FetchProgress& progress);
@@ -90,6 +92,9 @@ class Link final : public mqtt::SessionLink {
   std::uint64_t fetches_made_ = 0;
   SlimDeque<FetchRetained> fetches_;
   SortedSet<std::pair<std::uint64_t, std::uint64_t>> fetch_index_;  // hash of the filter, number
+  // While fetches are unfinished, by hash of the subject: the last fetch before a live retained
+  // message, and the hash of its payload.
+  SortedMap<std::uint64_t, std::pair<std::uint64_t, std::uint64_t>> live_retained_;
 };
 
 }  // namespace rubus::mqtt_state
