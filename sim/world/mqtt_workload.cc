@@ -275,9 +275,12 @@ void MqttWorkload::on_delivered(const Actor& actor, const MqttMessage& message) 
     has_seen_retained_ = true;
     if (message.topic != retained_topic || message.number < retained_floor_) {
       report("the retained " + message.topic + " #" + number_text(message.number) +
-             " is older than the acknowledged #" + number_text(retained_floor_));
+             " is older than the acknowledged or delivered #" + number_text(retained_floor_));
     }
   } else {
+    if (actor.role == Role::observer && message.topic == retained_topic) {
+      retained_floor_ = std::max(retained_floor_, message.number);
+    }
     report(model_.on_delivered(actor.receiver, message));
   }
 }
