@@ -209,14 +209,13 @@ std::optional<std::string> peer_port_error(const std::optional<ListenAddress>& a
          port + ": invalid port";
 }
 
+bool has_secret(const auto& block) { return !block.token.empty() || !block.username.empty(); }
+
 // The WebSocket port also leads to MQTT and leaf nodes, each with its own login but not its own
 // TLS.
 void warn_of_websocket_access(const Options& options, std::vector<std::string>& warnings) {
   const ListenerOptions& websocket = options.websocket.listener;
   const ListenerOptions& mqtt = options.mqtt_listener;
-  const auto has_secret = [](const ListenerOptions& listener) {
-    return !listener.token.empty() || !listener.username.empty();
-  };
   const auto check = [&](const std::string& peers, bool has_login, bool verifies) {
     if (has_secret(websocket) && !has_login && !options.authorization.is_required()) {
       warnings.push_back(peers + " can use the WebSocket port without credentials");
@@ -301,9 +300,6 @@ std::vector<std::string> start_warnings(const ServerConfig& config) {
         "performance");
   }
   const Options& options = config.engine;
-  const auto has_secret = [](const auto& block) {
-    return !block.token.empty() || !block.username.empty();
-  };
   if (options.authorization.operators.is_enabled() &&
       (has_secret(options.authorization) || has_secret(options.websocket.listener) ||
        has_secret(options.mqtt_listener))) {

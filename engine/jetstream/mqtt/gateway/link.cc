@@ -127,13 +127,7 @@ void Link::on_outcome(const PendingCommand& pending, const Action& action, Outco
     return;
   }
   if (pending.is_silent) {
-    const Reply refusal = std::move(replies_.front());
-    replies_.pop_front();
-    ++first_reply_;
-    if (client_ != nullptr) {
-      client_->on_published(refusal.packet_id, refusal.qos, refusal.result, refusal.reason);
-    }
-    discharge(refusal.bytes);
+    send_first_reply();
     send_replies();
   } else if (client_ != nullptr) {
     if (std::holds_alternative<Connect>(action)) {
@@ -327,14 +321,18 @@ void Link::send_replies() {
       submit_release(first.packet_id, true);
       return;
     }
-    const Reply reply = std::move(replies_.front());
-    replies_.pop_front();
-    ++first_reply_;
-    if (client_ != nullptr) {
-      client_->on_published(reply.packet_id, reply.qos, reply.result, reply.reason);
-    }
-    discharge(reply.bytes);
+    send_first_reply();
   }
+}
+
+void Link::send_first_reply() {
+  const Reply reply = std::move(replies_.front());
+  replies_.pop_front();
+  ++first_reply_;
+  if (client_ != nullptr) {
+    client_->on_published(reply.packet_id, reply.qos, reply.result, reply.reason);
+  }
+  discharge(reply.bytes);
 }
 
 void Link::release(std::uint16_t packet_id) { submit_release(packet_id, false); }

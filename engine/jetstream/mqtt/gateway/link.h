@@ -61,6 +61,7 @@ class Link final : public mqtt::SessionLink {
   void disconnect_if_due();
   void resume_if_wanted();
   std::optional<std::uint64_t> find_in_flight(std::uint16_t packet_id) const;
+  void send_first_reply();
   bool begin_delivery(std::uint64_t position);
   bool is_overtaken(const StateMessage& retained) const;
   void deliver(const Deliver& delivery);
