@@ -12,13 +12,6 @@
 
 namespace rubus {
 
-namespace {
-
-thread_local io::AbortHook abort_hook = nullptr;
-thread_local void* abort_hook_argument = nullptr;
-
-}  // namespace
-
 void ensure_failed(const char* sentence, const char* file, int line) {
   // No allocation, no locks: the heap may be what is broken.
   char text[512];
@@ -28,20 +21,12 @@ void ensure_failed(const char* sentence, const char* file, int line) {
     const std::size_t count = std::min(static_cast<std::size_t>(size), sizeof text - 1);
     [[maybe_unused]] const ssize_t written = ::write(STDERR_FILENO, text, count);
   }
-  if (abort_hook != nullptr) {
-    const io::AbortHook hook = abort_hook;
-    abort_hook = nullptr;  // a hook that breaks an invariant itself is not called again
-    hook(abort_hook_argument, text);
+  if (io::abort_hook != nullptr) {
+    const io::AbortHook hook = io::abort_hook;
+    io::abort_hook = nullptr;  // a hook that breaks an invariant itself is not called again
+    hook(io::abort_hook_argument, text);
   }
   std::abort();
 }
 
-namespace io {
-
-void set_abort_hook(AbortHook hook, void* argument) {
-  abort_hook = hook;
-  abort_hook_argument = argument;
-}
-
-}  // namespace io
 }  // namespace rubus

@@ -7,6 +7,13 @@ namespace rubus::io {
 
 using AbortHook = void (*)(void* argument, const char* sentence);
 
-void set_abort_hook(AbortHook hook, void* argument);
+// Inline, so that a program can link the shell with another ensure_failed(), as simulations do.
+inline thread_local AbortHook abort_hook = nullptr;
+inline thread_local void* abort_hook_argument = nullptr;
+
+inline void set_abort_hook(AbortHook hook, void* argument) {
+  abort_hook = hook;
+  abort_hook_argument = argument;
+}
 
 }  // namespace rubus::io
