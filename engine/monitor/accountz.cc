@@ -77,13 +77,17 @@ std::string_view response_text(ResponseType type) {
   return {};
 }
 
-void write_export(JsonWriter& json, std::string_view subject, std::string_view type,
-                  std::string_view response, const std::vector<std::string>& accounts,
-                  const ServiceExport* service = nullptr) {
+// `service` is null for a stream export.
+void write_export(JsonWriter& json, const Accounts& all, std::string_view exporter,
+                  std::string_view subject, const std::vector<std::string>& accounts,
+                  const ServiceExport* service) {
   json.begin_object({});
   json.text("subject", subject);
-  json.text("type", type);
-  json.text_if_set("response_type", response);
+  json.text("type", service == nullptr ? "stream" : "service");
+  write_export_claim(json, all, exporter, service != nullptr, subject);
+  if (service != nullptr) {
+    json.text("response_type", response_text(service->response_type));
+  }
   if (service != nullptr && !service->latency_subject.empty()) {
     json.begin_object("service_latency");
     json.literal("sampling", service->latency_sampling == 0
@@ -96,17 +100,16 @@ void write_export(JsonWriter& json, std::string_view subject, std::string_view t
   json.end_object();
 }
 
-void write_exports(JsonWriter& json, const AccountOptions& account) {
+void write_exports(JsonWriter& json, const Accounts& all, const AccountOptions& account) {
   if (account.service_exports.empty() && account.stream_exports.empty()) {
     return;
   }
   json.begin_array("exports");
   for (const ServiceExport& service : account.service_exports) {
-    write_export(json, service.subject, "service", response_text(service.response_type),
-                 service.accounts, &service);
+    write_export(json, all, account.name, service.subject, service.accounts, &service);
   }
   for (const StreamExport& stream : account.stream_exports) {
-    write_export(json, stream.subject, "stream", {}, stream.accounts);
+    write_export(json, all, account.name, stream.subject, stream.accounts, nullptr);
   }
   json.end_array();
 }
@@ -199,7 +202,7 @@ void write_detail(JsonWriter& json, std::string_view key, const MonitorFacts& fa
   json.number("client_connections", record.connections);
   json.number("subscriptions", record.subscriptions);
   write_mappings(json, account.mappings);
-  write_exports(json, account);
+  write_exports(json, facts.accounts, account);
   write_imports(json, account, record.name, options.system_account);
   write_account_jwt(json, facts.accounts, record.name);
   json.begin_object("sublist_stats");

@@ -10,6 +10,19 @@ const AccountClaims* find_account_claims(const Accounts& accounts, std::string_v
   return accounts.directory == nullptr ? nullptr : accounts.directory->find(key);
 }
 
+void write_revocations(JsonWriter& json, std::string_view name, const Revocations& revocations) {
+  if (revocations.issued_until.empty()) {
+    return;
+  }
+  json.begin_object(name);
+  for (const auto& [key, time] : revocations.issued_until) {
+    if (!key.empty()) {
+      json.text(key, go_time_text(time_of_claim(time)));
+    }
+  }
+  json.end_object();
+}
+
 }  // namespace
 
 std::string_view account_name_tag(const Accounts& accounts, std::string_view key) {
@@ -22,6 +35,20 @@ bool is_account_expired(const Accounts& accounts, std::string_view key) {
          !accounts.directory->is_valid(key);
 }
 
+void write_export_claim(JsonWriter& json, const Accounts& accounts, std::string_view key,
+                        bool is_service, std::string_view subject) {
+  const AccountClaims* const claims = find_account_claims(accounts, key);
+  if (claims == nullptr) {
+    return;
+  }
+  for (const ExportClaim& claim : claims->exports) {
+    if (claim.is_service == is_service && claim.subject == subject) {
+      json.truth_if_set("token_req", claim.requires_token);
+      write_revocations(json, "revoked_activations", claim.revocations);
+    }
+  }
+}
+
 void write_account_jwt(JsonWriter& json, const Accounts& accounts, std::string_view key) {
   json.text("name_tag", account_name_tag(accounts, key));
   const AccountClaims* const claims = find_account_claims(accounts, key);
@@ -32,15 +59,7 @@ void write_account_jwt(JsonWriter& json, const Accounts& accounts, std::string_v
   json.text("issuer_key", claims->issuer);
   json.texts_if_any("tags", claims->tags);
   json.literal("decoded_jwt", jwt_payload(accounts.directory->jwt_of(key)));
-  if (!claims->revocations.issued_until.empty()) {
-    json.begin_object("revoked_user");
-    for (const auto& [user, time] : claims->revocations.issued_until) {
-      if (!user.empty()) {
-        json.text(user, go_time_text(time_of_claim(time)));
-      }
-    }
-    json.end_object();
-  }
+  write_revocations(json, "revoked_user", claims->revocations);
 }
 
 void write_user_jwt(JsonWriter& json, const ConnectionRecord& connection,

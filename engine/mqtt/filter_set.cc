@@ -80,6 +80,7 @@ Reason FilterSet::put(std::string_view text, const ParsedFilter& parsed,
     owned_.append(made);
     session_.bound_account().insert(made);
     ++step_.counters.subscriptions;
+    ++subjects_;
     return made;
   };
   const std::string_view parent = parent_subject(subject);
@@ -102,6 +103,7 @@ bool FilterSet::remove(std::string_view text) {
     if (subscription != nullptr) {
       session_.bound_account().remove(subscription);
       --step_.counters.subscriptions;
+      --subjects_;
       owned_.unlink(subscription);
       Subscription::destroy(subscription);
     }

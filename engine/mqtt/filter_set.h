@@ -41,6 +41,8 @@ class FilterSet {
       : session_(session), step_(step), owned_(owned) {}
 
   std::size_t size() const { return filters_.size(); }
+  // A filter that ends in "/#" has two subjects.
+  std::size_t subjects() const { return subjects_; }
   Filter* find(std::string_view text) const;
   // Adds the filter or replaces its options. Logs a refusal.
   Reason put(std::string_view text, const ParsedFilter& parsed, const FilterOptions& options);
@@ -61,6 +63,7 @@ class FilterSet {
   StepContext& step_;
   OwnedSubscriptions& owned_;
   SortedMap<std::string_view, std::unique_ptr<Filter>> filters_;  // by Filter::text()
+  std::size_t subjects_ = 0;
 };
 
 }  // namespace rubus::mqtt

@@ -45,7 +45,7 @@ class Session final : public ClientConnection, private SessionClient {
   void drop_subscriptions() { filters_.clear(); }
   void remove_subscription(Subscription* subscription) { filters_.remove(subscription->sid()); }
   const User* user() const { return login_.user(); }
-  std::size_t subscriptions() const { return filters_.size(); }
+  std::size_t subscriptions() const { return filters_.subjects(); }
   ConnectionRecord record() const;
   std::uint64_t backlog_bytes() const {
     return outbound().held_bytes() + framer_.kept_bytes() + outbox_.queued_bytes();

@@ -55,6 +55,10 @@ class Sharing(OperatorCase):
         self.assertEqual(self.arrives(), ["s.x"])
         self.export([signer.public], token_req=True, revocations={self.account.public: now()})
         self.assertEqual(self.arrives(), [])
+        detail = self.server.get_json(f"/accountz?acc={self.exporter.public}")["account_detail"]
+        shown, = detail["exports"]
+        self.assertEqual([shown["token_req"], list(shown["revoked_activations"])],
+                         [True, [self.account.public]])
 
     def test_the_account_token_position(self):
         self.export(account_token_position=2)
