@@ -121,6 +121,7 @@ class ClientSession : public ClientConnection {
   void on_unsubscribe(const UnsubscribeCommand& command);
   void on_ping();
   void send_pong();
+  [[gnu::noinline]] void publish_without_stored_mark(const PublishCommand& written);
   [[gnu::noinline]] bool publish_traced(const PublishCommand& written);
   void send_connect_info();
   void report_publish_violation(std::string_view subject);

@@ -3,6 +3,7 @@
 
 #include "engine/base/text_number.h"
 #include "engine/client/client_session.h"
+#include "engine/mqtt_state/live_copy.h"
 #include "engine/routing/reserved_subjects.h"
 #include "engine/routing/subject.h"
 #include "engine/text/quoted.h"
@@ -163,6 +164,10 @@ void ClientSession::on_ending(ParseResult result) {
 
 void ClientSession::on_publish(const PublishCommand& written) {
   StepContext& step = context_.step;
+  if (written.has_headers && mqtt_state::has_stored_mark(written)) [[unlikely]] {
+    publish_without_stored_mark(written);
+    return;
+  }
   ++wire_.traffic.in_messages;
   wire_.traffic.in_bytes += written.total_size;
   ++step.counters.traffic.in_messages;
@@ -207,6 +212,12 @@ void ClientSession::on_publish(const PublishCommand& written) {
   if (!taken && connect_.no_responders && !publish.reply.empty()) {
     send_no_responders(publish.reply, publish.subject);
   }
+}
+
+void ClientSession::publish_without_stored_mark(const PublishCommand& written) {
+  RewrittenPublish message(written);
+  mqtt_state::cancel_stored_mark(context_.step.pool, message);
+  on_publish(message.command());
 }
 
 // False: it is an ordinary message after all.

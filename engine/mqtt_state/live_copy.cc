@@ -11,6 +11,7 @@ namespace {
 constexpr std::string_view version_line = "NATS/1.0\r\n";
 constexpr std::string_view mark_name = "Nmqtt-Stored:";
 constexpr std::string_view block_end = "\r\n\r\n";
+constexpr char cancelled = '-';
 constexpr std::size_t binding_size = 10;
 constexpr std::size_t mark_size = mark_name.size() + 1 + binding_size + block_end.size();
 
@@ -31,19 +32,32 @@ std::uint64_t cluster_scope(const StepContext& step) {
                                                : step.options->identity.server_id);
 }
 
+bool has_stored_mark(const PublishCommand& publish) {
+  if (publish.header_size <= mark_size) {
+    return false;
+  }
+  const std::string_view line = publish.body.substr(publish.header_size - mark_size - 1);
+  return line[0] == '\n' && line.substr(1).starts_with(mark_name) &&
+         line[1 + mark_name.size()] != cancelled;
+}
+
+void cancel_stored_mark(BlockPool& pool, RewrittenPublish& message) {
+  std::string block(message.headers());
+  block[block.size() - mark_size + mark_name.size()] = cancelled;
+  message.set_headers(pool, block);
+}
+
 StoredFor read_stored_mark(const StepContext& step, const Account& account,
                            const PublishCommand& publish) {
-  if (publish.header_size <= mark_size ||
-      publish.body[publish.header_size - mark_size - 1] != '\n') {
+  if (!has_stored_mark(publish)) {
     return {};
   }
-  const std::string_view mark = publish.body.substr(publish.header_size - mark_size, mark_size);
-  if (!mark.starts_with(mark_name) || mark.substr(mark_name.size() + 1, binding_size) !=
-                                          binding_of(step, account, publish.subject)) {
+  const std::string_view value =
+      publish.body.substr(publish.header_size - mark_size + mark_name.size(), 1 + binding_size);
+  if (value.substr(1) != binding_of(step, account, publish.subject)) {
     return {};
   }
-  const char kind = mark[mark_name.size()];
-  return {kind != 's', kind != 'q'};
+  return {value[0] != 's', value[0] != 'q'};
 }
 
 bool is_well_formed(const mqtt::StateMessage& message) {

@@ -2,7 +2,8 @@
 //
 // Its last header, Nmqtt-Stored, tells the receivers that get the message by a durable path to skip
 // this copy. The value is bound to the cluster, account and subject, so it has no effect once an
-// import, a leaf node or a client has carried the message elsewhere.
+// import or a leaf node has carried the message elsewhere. A client or leaf node may send a copy
+// back, so the server cancels the mark of every message that comes from one.
 #pragma once
 
 #include <cstdint>
@@ -12,6 +13,7 @@
 #include "engine/accounts/account.h"
 #include "engine/delivery.h"
 #include "engine/mqtt_state/session_link.h"
+#include "engine/wire/rewritten_publish.h"
 
 namespace rubus::mqtt_state {
 
@@ -25,6 +27,10 @@ std::uint64_t cluster_scope(const StepContext& step);
 
 StoredFor read_stored_mark(const StepContext& step, const Account& account,
                            const PublishCommand& publish);
+
+// Whether the last header is a mark that has not been cancelled.
+bool has_stored_mark(const PublishCommand& publish);
+void cancel_stored_mark(BlockPool& pool, RewrittenPublish& message);
 
 // False for a message that would break the framing of the NATS protocol.
 bool is_well_formed(const mqtt::StateMessage& message);

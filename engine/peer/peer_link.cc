@@ -5,6 +5,7 @@
 
 #include "engine/base/ensure.h"
 #include "engine/base/text_number.h"
+#include "engine/mqtt_state/live_copy.h"
 #include "engine/routing/subject.h"
 #include "engine/text/address_text.h"
 #include "engine/text/quoted.h"
@@ -245,6 +246,10 @@ void PeerLink::on_message(const PeerMessage& message) {
     }
     return;
   }
+  if (kind_ == ConnectionKind::leaf && mqtt_state::has_stored_mark(publish)) [[unlikely]] {
+    on_marked_message(message);
+    return;
+  }
   ++wire.traffic.in_messages;
   wire.traffic.in_bytes += publish.total_size;
   ++totals_.in_messages;
@@ -292,6 +297,13 @@ void PeerLink::on_message(const PeerMessage& message) {
     last_route_.epoch = cache.epoch();
   }
   context_.delivery.pass_on(to, source, publish, last_route_.entry->result);
+}
+
+void PeerLink::on_marked_message(PeerMessage message) {
+  RewrittenPublish rewritten(message.message);
+  mqtt_state::cancel_stored_mark(context_.step.pool, rewritten);
+  message.message = rewritten.command();
+  on_message(message);
 }
 
 bool PeerLink::may_publish_here(const Account& in, std::string_view subject) const {

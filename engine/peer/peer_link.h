@@ -215,6 +215,7 @@ class PeerLink {
   std::uint64_t visible_origin(const LeafInterest& interest) const;
   bool tells_origins() const;
   bool may_tell(std::string_view subject, std::string_view queue);
+  [[gnu::noinline]] void on_marked_message(PeerMessage message);
   void note_slow();
   void apply_parser_limits();
 

@@ -3,7 +3,7 @@
 import base64
 
 import packets as p
-from brokers import sp
+from brokers import Rubus, sp
 from case import case, case5
 from raw_client import equal
 
@@ -89,6 +89,34 @@ def stream_stores_each_kind_of_message_once(t):
     client.drop()
     watcher.receives(*"x" * 7)
     sp.wait_until(lambda: t.broker.api("STREAM.INFO.S")["state"]["messages"] == 7, "7 messages")
+
+
+@case5()
+def relayed_message_is_a_new_message(t):
+    hub, = t.start(top="leafnodes { listen: '127.0.0.1:-1' }")
+    t.broker.api("STREAM.CREATE.S", {"name": "S", "subjects": ["s"]})
+    subscriber, nats = t.persistent().subscribe("s"), t.nats(echo=False).sub("s").sync()
+    t.connect().publish("s", "first")
+    headers = nats.message().headers
+    assert b"Nmqtt-Stored" in headers, headers
+    port = hub.server.get_json("/varz")["leaf"]["port"]
+    leaf = Rubus(t, t.options.server,
+                 top=f"leafnodes {{ remotes: [{{url: 'nats://127.0.0.1:{port}'}}] }}").nodes[0]
+    sp.wait_until(lambda: any("s" in each.get("subscriptions_list", []) for each in
+                              leaf.server.get_json("/leafz?subs=1")["leafs"]), "the leaf node")
+    subscriber.receives("first")
+    for relay in (nats, t.nats(leaf)):
+        relay.pub("s", "again", headers=headers)
+        subscriber.receives("again")
+    sp.wait_until(lambda: t.broker.api("STREAM.INFO.S")["state"]["messages"] == 3, "3 messages")
+
+
+@case5()
+def monitoring_counts_the_subjects_that_it_lists(t):
+    node, = t.start()
+    t.connect().subscribe("a/#").subscribe("b")
+    row, = node.server.get_json("/connz?subs=1")["connections"]
+    equal((row["subscriptions"], sorted(row["subscriptions_list"])), (3, ["a", "a.>", "b"]))
 
 
 @case()
