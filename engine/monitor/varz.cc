@@ -137,6 +137,7 @@ void write_mqtt(JsonWriter& json, const ListenerOptions& listener, const MqttOpt
     json.number("max_topic_alias", settings.max_topic_alias);
     json.number("max_queued_messages", settings.max_queued_messages);
     json.number("max_queued_bytes", settings.max_queued_bytes);
+    json.text("discard", settings.discards_new ? "new" : "old");
     json.number("max_retained_messages", settings.max_retained_messages);
   }
   json.end_object();

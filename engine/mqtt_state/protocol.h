@@ -102,6 +102,7 @@ enum class Verdict : std::uint8_t {
   no_storage,
   too_many_retained,
   too_many_fetches,
+  queue_full,
 };
 
 // ---- events, from a coordinator -----------------------------------------------------------------

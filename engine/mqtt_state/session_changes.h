@@ -57,6 +57,11 @@ struct Enqueued {
   std::vector<std::uint32_t> more_identifiers;
   static auto fields(auto& v) { return std::tie(v.item, v.more_identifiers); }
 };
+// Removes an item that was never sent. Each later item takes the position before its own.
+struct Discarded {
+  std::uint64_t position = 0;
+  static auto fields(auto& v) { return std::tie(v.position); }
+};
 struct IncomingRecorded {
   std::uint16_t packet_id = 0;
   std::uint64_t token = 0;
@@ -65,7 +70,7 @@ struct IncomingRecorded {
 struct SessionChanged {
   SessionNumber session = 0;
   std::variant<SessionConnected, SessionDisconnected, SessionRemoved, WillCleared, Subscribe,
-               Unsubscribe, Enqueued, Acknowledge, IncomingRecorded, Release>
+               Unsubscribe, Enqueued, Acknowledge, IncomingRecorded, Release, Discarded>
       change;
   static auto fields(auto& v) { return std::tie(v.session, v.change); }
 };

@@ -34,8 +34,7 @@ void write_session(Encoder& out, const Session& session) {
   }
   std::uint64_t position = session.first_position;
   for (const QueueItem& item : session.queue) {
-    const auto more = session.more_identifiers.find(position++);
-    put(more == session.more_identifiers.end() ? Enqueued{item, {}} : Enqueued{item, more->second});
+    put(Enqueued{item, session.more_identifiers_at(position++)});
   }
 }
 
@@ -47,6 +46,11 @@ const QueueItem* Session::find_item(std::uint64_t position) const {
   }
   const QueueItem& item = queue[static_cast<std::size_t>(position - first_position)];
   return item.stage == Stage::finished ? nullptr : &item;
+}
+
+std::vector<std::uint32_t> Session::more_identifiers_at(std::uint64_t position) const {
+  const auto found = more_identifiers.find(position + shifts);
+  return found == more_identifiers.end() ? std::vector<std::uint32_t>() : found->second;
 }
 
 std::optional<std::uint64_t> Session::deadline() const {
@@ -235,7 +239,7 @@ bool SessionTable::execute(Session& session, const Enqueued& change) {
     ++references_[change.item.sequence];
     session.queued_bytes += change.item.size;
     if (!change.more_identifiers.empty()) {
-      session.more_identifiers[session.end_position()] = change.more_identifiers;
+      session.more_identifiers[session.end_position() + session.shifts] = change.more_identifiers;
       other_bytes_ += bytes_of(change.more_identifiers);
     }
   } else if (session.queue.empty()) {
@@ -259,6 +263,25 @@ bool SessionTable::execute(Session& session, const Acknowledge& change) {
   return true;
 }
 
+// Takes time in proportion to the items before the discarded one, which are those in flight.
+bool SessionTable::execute(Session& session, const Discarded& change) {
+  if (session.find_item(change.position) == nullptr || change.position == session.first_position) {
+    return false;
+  }
+  finish(session, change.position);
+  for (auto at = static_cast<std::size_t>(change.position - session.first_position); at > 0; --at) {
+    session.queue[at] = session.queue[at - 1];
+    const std::uint64_t key = session.first_position + at - 1 + session.shifts;
+    if (auto more = session.more_identifiers.extract(key)) {
+      session.more_identifiers[key + 1] = std::move(more.mapped());
+    }
+  }
+  session.queue.pop_front();
+  ++session.shifts;
+  --queued_items_;
+  return true;
+}
+
 void SessionTable::finish(Session& session, std::uint64_t position) {
   QueueItem& item = session.queue[static_cast<std::size_t>(position - session.first_position)];
   item.stage = Stage::finished;
@@ -269,7 +292,7 @@ void SessionTable::finish(Session& session, std::uint64_t position) {
     references_.erase(references);
     unreferenced_.push_back(item.sequence);
   }
-  if (const auto more = session.more_identifiers.find(position);
+  if (const auto more = session.more_identifiers.find(position + session.shifts);
       more != session.more_identifiers.end()) {
     other_bytes_ -= bytes_of(more->second);
     session.more_identifiers.erase(more);

@@ -33,7 +33,9 @@ struct Session {
 
   std::uint64_t first_position = 0;
   SlimDeque<QueueItem> queue;
-  SortedMap<std::uint64_t, std::vector<std::uint32_t>> more_identifiers;  // by position
+  // By position plus `shifts`, so that a Discarded change need not touch the later entries.
+  SortedMap<std::uint64_t, std::vector<std::uint32_t>> more_identifiers;
+  std::uint64_t shifts = 0;
   std::uint64_t queued_bytes = 0;
 
   // Items below this position may have reached the client. Logged only at a disconnect.
@@ -44,6 +46,8 @@ struct Session {
   std::uint64_t end_position() const { return first_position + queue.size(); }
   // Null if the item is finished or does not exist.
   const QueueItem* find_item(std::uint64_t position) const;
+  // The subscription identifiers of an item, apart from the one that it holds itself.
+  std::vector<std::uint32_t> more_identifiers_at(std::uint64_t position) const;
   // When the will is due or, without one, the session expires.
   std::optional<std::uint64_t> deadline() const;
 };
@@ -104,6 +108,7 @@ class SessionTable {
   static bool execute(Session& session, const Unsubscribe& change);
   bool execute(Session& session, const Enqueued& change);
   bool execute(Session& session, const Acknowledge& change);
+  bool execute(Session& session, const Discarded& change);
   bool execute(Session& session, const IncomingRecorded& change);
   bool execute(Session& session, const Release& change);
 

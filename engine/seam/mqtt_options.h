@@ -15,6 +15,7 @@ struct MqttOptions {
   std::int64_t max_queued_messages = 100'000;  // per session
   std::int64_t max_queued_bytes = 67'108'864;  // per session
   std::int64_t max_retained_messages = 100'000;  // per account
+  bool discards_new = false;                     // `discard: new`: a full queue refuses publishers
 };
 
 }  // namespace rubus

@@ -421,7 +421,7 @@ void fields(V& visit, S& value) {
 template <class V, Of<MqttOptions> S>
 void fields(V& visit, S& value) {
   auto& [max_keepalive, max_topic_alias, max_ack_pending, stream_replicas, max_queued_messages,
-         max_queued_bytes, max_retained_messages] = value;
+         max_queued_bytes, max_retained_messages, discards_new] = value;
   visit("max_keepalive", max_keepalive);
   visit("max_topic_alias", max_topic_alias);
   visit("max_ack_pending", max_ack_pending);
@@ -429,6 +429,7 @@ void fields(V& visit, S& value) {
   visit("max_queued_messages", max_queued_messages);
   visit("max_queued_bytes", max_queued_bytes);
   visit("max_retained_messages", max_retained_messages);
+  visit("discards_new", discards_new);
 }
 
 template <class V, Of<Options> S>

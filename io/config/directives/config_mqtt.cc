@@ -25,6 +25,14 @@ void read_max_keepalive(ListenerReading& block, const Field& field) {
   }
 }
 
+void read_discard(ListenerReading& block, const Field& field) {
+  const std::string policy = field.text().value_or("old");
+  if (policy != "old" && policy != "new") {
+    field.error("discard must be old or new");
+  }
+  block.config.engine.mqtt.discards_new = policy == "new";
+}
+
 // nats-server builds MQTT on JetStream consumers and API requests, which these keys tune.
 template <void (*check)(Checked&, const Field&)>
 void skip_consumer_setting(ListenerReading&, const Field& field) {
@@ -59,6 +67,7 @@ constexpr Directive<ListenerReading> mqtt_table[] = {
     {"stream_replicas", read_mqtt_number<&MqttOptions::stream_replicas, 0, 5>},
     {"max_queued_messages", read_mqtt_number<&MqttOptions::max_queued_messages, 1>},
     {"max_queued_bytes", read_mqtt_number<&MqttOptions::max_queued_bytes, 1>},
+    {"discard", read_discard},
     {"max_retained_messages", read_mqtt_number<&MqttOptions::max_retained_messages, 1>},
     {"ack_wait ackwait", skip_ack_wait},
     {"js_api_timeout api_timeout", skip_consumer_setting<check_duration>},

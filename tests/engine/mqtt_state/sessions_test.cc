@@ -158,11 +158,53 @@ TEST_F(MqttSessions, AFullQueueAffectsOnlyItsSession) {
   const int reader = subscriber("s");
   const int writer = connect("p");
   for (std::size_t id = 1; id <= 6; ++id) {
-    EXPECT_EQ(send(writer, publish(qos1, id, "m")), puback(id));
-    EXPECT_EQ(send(reader, puback(id)), publish(qos1, id, "m"));
+    EXPECT_EQ(send(writer, publish(qos1, id, std::to_string(id))), puback(id));
+    EXPECT_EQ(send(reader, puback(id)), publish(qos1, id, std::to_string(id)));
   }
   connect("away");
-  EXPECT_EQ(count_of(greeting, "T/a"), 4U);
+  EXPECT_EQ(greeting, resumed() + publish(qos1, 3, "3") + publish(qos1, 4, "4") +
+                          publish(qos1, 5, "5") + publish(qos1, 6, "6"));
+}
+
+TEST_F(MqttSessions, AFullQueueKeepsItsQos2MessagesInFlightAcrossCrashesAndCheckpoints) {
+  options.mqtt.max_queued_messages = 4;
+  stage->shard.reload(options);
+  const int reader = subscriber("s");
+  const auto publish_range = [this](std::size_t first, std::size_t last) {
+    const int writer = connect("p");
+    for (std::size_t id = first; id <= last; ++id) {
+      send(writer, publish(qos2, id, std::to_string(id)));
+    }
+    wait(writer, seconds(1));
+  };
+  publish_range(1, 2);
+  send(reader, pubrec(1));
+  stage->shard.hang_up(reader);
+  publish_range(3, 8);
+  crash();
+  publish_range(9, 10);
+  stage->add_stream("FILL", R"(,"max_msgs":1)");
+  for (int count = 0; count < 20; ++count) {
+    stage->ask("FILL.a", std::string(500'000, 'x'));
+  }
+  publish_range(11, 11);
+  crash();
+  connect("s");
+  EXPECT_EQ(greeting, resumed() + pubrel(1) + publish(qos2 | dup, 2, "2") + publish(qos2, 3, "10") +
+                          publish(qos2, 4, "11"));
+}
+
+TEST_F(MqttSessions, AClientThatNeverAcknowledgesKeepsOneMessageBeyondItsLimit) {
+  options.mqtt.max_queued_messages = 2;
+  stage->shard.reload(options);
+  const int reader = subscriber("s");
+  const int writer = connect("p");
+  for (std::size_t id = 1; id <= 9; ++id) {
+    send(writer, publish(qos1, id, std::to_string(id)));
+  }
+  EXPECT_EQ(wait(reader, seconds(1)), publish(qos1, 1, "1") + publish(qos1, 2, "2"));
+  EXPECT_TRUE(has(info(), R"("messages":3,)"));
+  EXPECT_EQ(send(reader, puback(1)), publish(qos1, 3, "9"));
 }
 
 TEST_F(MqttSessions, PacketIdsWrapButNotPastAnUnacknowledgedOne) {

@@ -38,7 +38,41 @@ def full_queue_harms_only_its_session(t):
     for payload in "1234567":
         publisher.publish("a", payload)
         reader.receives(payload)
-    t.resume().receives(*"12345").publish("a", "8").receives("8")
+    t.resume().receives(*"34567").publish("a", "8").receives("8")
+
+
+@case()
+def full_queue_refuses_publishers_with_discard_new(t):
+    node, = t.start(mqtt="max_queued_messages: 2, discard: new")
+    t.persistent().subscribe("a").disconnect()
+    reader, publisher = t.connect().subscribe("a"), t.connect()
+    publisher.publish("a", "1").publish("a", "2")
+    if t.is_v5:
+        equal([publisher.try_publish("a", "3", qos) for qos in (1, 2)], [0x97, 0x97])
+    else:
+        equal(publisher.send(t.encode.publish("a", "3", 1)).closed(), [])
+    node.server.wait_for("queue of MQTT client .*kept.* is full")
+    reader.receives("1", "2")
+    t.resume().receives("1", "2").publish("a", "4").receives("4")
+
+
+@case5()
+def discards_keep_identifiers_and_survive_the_leader(t):
+    t.start(3, mqtt="max_queued_messages: 4")
+    subscriber, publisher = t.persistent(), t.connect()
+    for identifier, name in enumerate(("a/+", "a/1", "a/6", "a/8"), 1):
+        subscriber.subscribe(name, 2, identifiers=identifier)
+    publisher.publish("a/1", qos=2)
+    subscriber.held(topic="a/1")
+    subscriber.disconnect()
+    for index in range(2, 9):
+        publisher.publish(f"a/{index}", qos=2)
+    t.broker.kill()
+    t.broker.start()
+    subscriber = t.resume()
+    received = [subscriber.held() for _ in range(4)]
+    equal([(each.topic, each.properties["identifiers"]) for each in received],
+          [("a/1", [1, 2]), ("a/6", [1, 3]), ("a/7", [1]), ("a/8", [1, 4])])
 
 
 @case5()
@@ -136,3 +170,16 @@ def expired_message_in_flight_gives_way_to_a_fresh_one(t):
                   "the expiry")
     publisher.publish(t / "a", "fresh")
     t.resume().receives("fresh")
+
+
+@case5()
+def messages_expire_behind_a_qos_2_message_in_flight(t):
+    t.start(mqtt="max_queued_messages: 3, discard: new")
+    subscriber, publisher = t.persistent().subscribe("a", 2), t.connect()
+    publisher.publish("a", "sent", 2)
+    subscriber.held(text="sent")
+    subscriber.disconnect()
+    publisher.publish_all((("a", "old"), ("a", "old")), message_expiry=1)
+    sp.wait_until(lambda: publisher.try_publish("a", "fresh") == 0, "the expiry")
+    subscriber = t.resume()
+    equal([subscriber.held().text for _ in range(2)], ["sent", "fresh"])

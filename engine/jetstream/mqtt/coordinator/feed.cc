@@ -41,6 +41,7 @@ void Feed::cancel_fetches(std::string_view filter) {
 }
 
 void Feed::on_acknowledged(const Acknowledge& ack) {
+  is_held_ = false;
   if (ack.position >= next_) {
     return;
   }
@@ -113,7 +114,8 @@ Feed::Lookup Feed::look_up(std::uint64_t sequence, const RecordLoader* loader,
 }
 
 bool Feed::may_send_item() const {
-  return credit_ > 0 && in_flight_ < window_ &&
+  const bool must_wait = is_held_ && in_flight_ > 0 && next_ >= session_.sent;
+  return credit_ > 0 && in_flight_ < window_ && !must_wait &&
          next_ < std::min(session_.end_position(), session_.first_position + packet_ids);
 }
 
@@ -133,21 +135,18 @@ bool Feed::send_items(const RecordLoader* loader) {
     if (lookup == Lookup::not_loaded) {
       return false;
     }
+    session_.sent = std::max(session_.sent, next_ + 1);
     if (lookup == Lookup::gone || (lookup == Lookup::expired && !delivery.is_duplicate)) {
       log_.change(session_, Acknowledge{next_, true});
       continue;
     }
     delivery.message.qos = item->qos;
     delivery.message.retain = item->retain;
-    if (const auto more = session_.more_identifiers.find(next_);
-        more != session_.more_identifiers.end()) {
-      delivery.identifiers = more->second;
-    }
+    delivery.identifiers = session_.more_identifiers_at(next_);
     if (item->identifier != 0) {
       delivery.identifiers.insert(delivery.identifiers.begin(), item->identifier);
     }
     ++in_flight_;
-    session_.sent = std::max(session_.sent, next_ + 1);
     deliver(std::move(delivery));
   }
   return true;

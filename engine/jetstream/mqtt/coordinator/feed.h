@@ -19,6 +19,8 @@ class Feed {
   void resume(std::uint16_t window);
   void fetch(const FetchRetained& request);
   void cancel_fetches(std::string_view filter);
+  // Sends no further message for the first time until the client acknowledges one.
+  void hold() { is_held_ = true; }
   // The item was unfinished before.
   void on_acknowledged(const Acknowledge& ack);
 
@@ -59,6 +61,7 @@ class Feed {
   std::uint64_t next_;           // position
   std::uint32_t in_flight_ = 0;  // unfinished items below next_
   std::uint16_t window_ = 0;
+  bool is_held_ = false;
   std::uint64_t credit_ = 0;  // bytes until Paused
   std::uint64_t last_fetch_ = 0;
   SlimDeque<Fetch> fetches_;

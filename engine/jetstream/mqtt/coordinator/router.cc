@@ -3,19 +3,10 @@
 #include <algorithm>
 
 #include "engine/jetstream/catalogue/meta_group.h"
-#include "engine/text/quoted.h"
 
 namespace rubus::mqtt_state {
 
 namespace {
-
-// What a session may queue however much the others hold.
-constexpr std::size_t assured_messages = 100;
-constexpr std::uint64_t assured_bytes = std::uint64_t{1} << 20U;
-
-bool has_backlog(const Session& session) {
-  return session.queue.size() >= assured_messages || session.queued_bytes >= assured_bytes;
-}
 
 // Equal for the matches that lead to one copy: those of a shared group, or the others of a session.
 std::pair<std::string_view, SessionNumber> copy_key(const FilterTable::Entry* match) {
@@ -31,6 +22,7 @@ Verdict Router::route(const StateMessage& message, const Session& publisher) {
   find_targets(message, publisher);
   const bool is_retained = message.retain && !message.payload.empty();
   Verdict verdict = is_retained ? check_retained(message) : Verdict::done;
+  verdict = verdict == Verdict::done ? check_queues() : verdict;
   if (verdict == Verdict::done &&
       (is_retained || std::any_of(targets_.begin(), targets_.end(),
                                   [](const Target& each) { return each.is_queued(); }))) {
@@ -50,15 +42,10 @@ Verdict Router::route(const StateMessage& message, const Session& publisher) {
       send_unstored(target, message);
       continue;
     }
-    drop_expired(session);
-    if (is_full(session)) {
-      log_.count_drop("the queue of MQTT client " + in_quotes(session.client_id) + " is full");
-      continue;
-    }
     item = item.sequence == 0 ? log_.store_queued(message) : item;
+    limits_.discard_for(session, item.size);
     enqueue(target, item);
-    if (is_keeping_up(session) &&
-        (has_reached(session, 2) || (has_backlog(session) && is_under_pressure()))) {
+    if (limits_.is_falling_behind(session)) {
       verdict = Verdict::routed_slowly;
     }
   }
@@ -114,13 +101,25 @@ Router::Match Router::choose_member(std::span<const Match> members) {
     const bool is_away =
         channel == nullptr || channel->is_overfull() || channel->silence() > seconds(2);
     const bool would_lose =
-        session.is_persistent && member->subscription.qos > 0 ? is_full(session) : is_away;
-    return std::tuple(would_lose, is_away, has_backlog(session), member->last_turn);
+        session.is_persistent && member->subscription.qos > 0 ? limits_.is_full(session) : is_away;
+    return std::tuple(would_lose, is_away, QueueLimits::has_backlog(session), member->last_turn);
   };
   const Match chosen = *std::min_element(members.begin(), members.end(),
                                          [&](Match a, Match b) { return rank(a) < rank(b); });
   chosen->last_turn = ++turns_;
   return chosen;
+}
+
+Verdict Router::check_queues() {
+  for (const Target& target : targets_) {
+    if (target.is_queued()) {
+      limits_.remove_expired(*target.session);
+      if (limits_.refuses(*target.session)) {
+        return Verdict::queue_full;
+      }
+    }
+  }
+  return Verdict::done;
 }
 
 Verdict Router::check_retained(const StateMessage& message) const {
@@ -135,47 +134,7 @@ Verdict Router::check_retained(const StateMessage& message) const {
   if (!log_.context.step.memory.admits_stream_state(0)) {
     return Verdict::no_memory;
   }
-  return exceeds_disk_share(2) ? Verdict::no_storage : Verdict::done;
-}
-
-bool Router::exceeds_disk_share(std::int64_t divisor) const {
-  const auto exceeds = [&](std::int64_t limit) {
-    return limit >= 0 && std::cmp_greater(log_.host.stream().bytes(), limit / divisor);
-  };
-  return exceeds(log_.context.step.options->jetstream.max_file_bytes) ||
-         exceeds(log_.host.streams().limits.max_file);
-}
-
-// Abandoned sessions must stop growing before publishers have to be refused.
-bool Router::is_under_pressure() const {
-  const MemoryBudget& memory = log_.context.step.memory;
-  return log_.table.queue_memory_bytes() > memory.share(4, std::uint64_t{256} << 20U) ||
-         exceeds_disk_share(4);
-}
-
-bool Router::is_keeping_up(const Session& session) const {
-  return session.is_connected() && log_.context.step.now < session.progress_at + seconds(10);
-}
-
-bool Router::has_reached(const Session& session, std::int64_t divisor) const {
-  const MqttOptions& options = log_.context.step.options->mqtt;
-  return std::cmp_greater_equal(session.queue.size(), options.max_queued_messages / divisor) ||
-         std::cmp_greater_equal(session.queued_bytes, options.max_queued_bytes / divisor);
-}
-
-bool Router::is_full(const Session& session) const {
-  return has_reached(session, 1) ||
-         (has_backlog(session) && !is_keeping_up(session) && is_under_pressure());
-}
-
-// A message that was sent is normally sent again even if it has expired. At QoS 1 it gives way when
-// it would cost an absent client a fresh message.
-void Router::drop_expired(Session& session) {
-  while (!session.queue.empty() && log_.has_expired(session.queue.front()) &&
-         (session.first_position >= session.sent ||
-          (!session.is_connected() && session.queue.front().qos == 1 && is_full(session)))) {
-    log_.change(session, Acknowledge{session.first_position, true}, Urgency::lazy);
-  }
+  return log_.exceeds_disk_share(2) ? Verdict::no_storage : Verdict::done;
 }
 
 void Router::enqueue(Target& target, QueueItem item) {

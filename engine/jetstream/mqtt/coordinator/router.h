@@ -1,7 +1,7 @@
 // Router: decides which sessions, retained topic and user stream take a message, within the limits.
 #pragma once
 
-#include "engine/jetstream/mqtt/coordinator/feed.h"
+#include "engine/jetstream/mqtt/coordinator/queue_limits.h"
 #include "engine/stream/filter_index.h"
 
 namespace rubus::mqtt_state {
@@ -15,7 +15,7 @@ class Router {
   Router(StateLog& log, Feeds& feeds, const Channels& channels)
       : log_(log), feeds_(feeds), channels_(channels) {}
 
-  // Queues and retains the message. A refusal changes nothing.
+  // Queues and retains the message. A refusal removes only expired messages.
   Verdict route(const StateMessage& message, const Session& publisher);
   // Empty if no user stream takes the subject.
   std::string_view find_stream(std::string_view subject);
@@ -37,18 +37,14 @@ class Router {
   void add_target(const StateMessage& message, std::span<const Match> matches);
   Match choose_member(std::span<const Match> members);
   Verdict check_retained(const StateMessage& message) const;
-  bool exceeds_disk_share(std::int64_t divisor) const;
-  bool is_under_pressure() const;
-  bool is_keeping_up(const Session& session) const;
-  bool has_reached(const Session& session, std::int64_t divisor) const;
-  bool is_full(const Session& session) const;
-  void drop_expired(Session& session);
+  Verdict check_queues();
   void enqueue(Target& target, QueueItem item);
   void send_unstored(Target& target, StateMessage message);
 
   StateLog& log_;
   Feeds& feeds_;
   const Channels& channels_;
+  QueueLimits limits_{log_, feeds_};
   std::vector<Match> matches_;
   std::vector<Target> targets_;
   std::uint64_t turns_ = 0;

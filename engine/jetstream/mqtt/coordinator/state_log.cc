@@ -119,6 +119,14 @@ Verdict StateLog::check_capacity(const StateMessage& message) const {
   return host.admission().has_storage_for(size_of(message)) ? Verdict::done : Verdict::no_storage;
 }
 
+bool StateLog::exceeds_disk_share(std::int64_t divisor) const {
+  const auto exceeds = [&](std::int64_t limit) {
+    return limit >= 0 && std::cmp_greater(host.stream().bytes(), limit / divisor);
+  };
+  return exceeds(context.step.options->jetstream.max_file_bytes) ||
+         exceeds(host.streams().limits.max_file);
+}
+
 void StateLog::count_drop(std::string_view reason) const {
   context.drops.add(host.account().name(), state_stream_name, reason);
 }

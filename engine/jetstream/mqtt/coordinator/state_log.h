@@ -40,6 +40,8 @@ class StateLog {
   // Deletes the messages of a batch that a crash cut off from its changes.
   void remove_unreferenced();
   Verdict check_capacity(const StateMessage& message) const;
+  // Whether the stream takes more than this fraction of the server's or the account's storage.
+  bool exceeds_disk_share(std::int64_t divisor) const;
   void count_drop(std::string_view reason) const;
 
   bool has_urgent_changes() const { return is_urgent_; }

@@ -37,6 +37,8 @@ std::pair<StateResult, std::string_view> describe(Verdict verdict) {
       return {StateResult::quota_exceeded, "JetStream storage for MQTT is used up"};
     case Verdict::too_many_retained:
       return {StateResult::quota_exceeded, "max_retained_messages is reached"};
+    case Verdict::queue_full:
+      return {StateResult::quota_exceeded, "the queue of a subscriber is full"};
     case Verdict::retry:
     case Verdict::invalid:
       break;
