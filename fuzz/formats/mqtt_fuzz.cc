@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/base/checksum.h"
 #include "engine/mqtt/message_headers.h"
 #include "engine/mqtt/topic.h"
 #include "engine/routing/subject.h"
