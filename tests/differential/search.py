@@ -37,7 +37,7 @@ class Search:
         """For each sequence, its trace on each side."""
         traces = []
         for batch in chunks(sequences, self.topology.batch_size):
-            sp._ports_handed_out.clear()  # no server of this process is running
+            sp.release_ports()
             with ThreadPoolExecutor() as pool:
                 runs = [pool.submit(play, *side, batch, quiet_s) for side in sides]
             traces += zip(*(run.result() for run in runs), strict=True)

@@ -6,6 +6,7 @@ exit, with a deadline. Ports come from a range below the kernel's ephemeral rang
 connection of a client can occupy the port of a server that is about to be restarted.
 """
 
+import fcntl
 import json
 import os
 import random
@@ -22,24 +23,35 @@ import urllib.request
 
 DEADLINE_S = 20.0
 PORT_FIRST, PORT_LAST = 16000, 16999
+SPARE_PORTS = 10000, 14999  # for a test whose own range is used up
 _ports_handed_out = set()
+# Tests run side by side. Each locks byte N of this file for port N, until it exits.
+_port_locks = os.open(os.path.join(tempfile.gettempdir(), f"rubus-test-ports-{os.getuid()}"),
+                      os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW, 0o600)
 
 
 def free_port():
-    """A port in the test range that nobody listens on now."""
-    for _ in range(2000):
-        port = random.randint(PORT_FIRST, PORT_LAST)
+    """A port in the test range that nobody listens on now, and that no other test has reserved."""
+    for attempt in range(2000):
+        port = random.randint(*((PORT_FIRST, PORT_LAST) if attempt < 1000 else SPARE_PORTS))
         if port in _ports_handed_out:
             continue
         with socket.socket() as probe:
             probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
             try:
+                fcntl.lockf(_port_locks, fcntl.LOCK_EX | fcntl.LOCK_NB, 1, port)
                 probe.bind(("127.0.0.1", port))
             except OSError:
                 continue
         _ports_handed_out.add(port)
         return port
     raise RuntimeError("no free port in the test range")
+
+
+def release_ports():
+    """Only while this process has no server that runs or will restart."""
+    _ports_handed_out.clear()
+    fcntl.lockf(_port_locks, fcntl.LOCK_UN)
 
 
 def wait_until(condition, what, deadline_s=DEADLINE_S):
