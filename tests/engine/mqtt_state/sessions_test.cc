@@ -189,9 +189,10 @@ TEST_F(MqttSessions, AFullQueueKeepsItsQos2MessagesInFlightAcrossCrashesAndCheck
   }
   publish_range(11, 11);
   crash();
-  connect("s");
-  EXPECT_EQ(greeting, resumed() + pubrel(1) + publish(qos2 | dup, 2, "2") + publish(qos2, 3, "10") +
-                          publish(qos2, 4, "11"));
+  const int resumer = connect("s");
+  EXPECT_EQ(greeting + wait(resumer, seconds(1)),
+            resumed() + pubrel(1) + publish(qos2 | dup, 2, "2") + publish(qos2, 3, "10") +
+                publish(qos2, 4, "11"));
 }
 
 TEST_F(MqttSessions, AClientThatNeverAcknowledgesKeepsOneMessageBeyondItsLimit) {

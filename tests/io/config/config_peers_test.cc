@@ -216,7 +216,7 @@ TEST(ConfigLeafnodes, what_the_engine_cannot_do_is_refused_with_its_place) {
   const auto remote = [](const std::string& inner) {
     return errors_of("leafnodes { remotes: [{url: \"nats://h:1\", " + inner + "}] }\n");
   };
-  EXPECT_EQ(remote("nkey: SUA"), refused("1:42", "nkey"));
+  EXPECT_EQ(remote("nkey: SUA"), "f.conf:1:42: Remote leafnode nkey is not a valid seed");
   EXPECT_EQ(remote("request_isolation: true"), refused("1:42", "request_isolation"));
   EXPECT_EQ(remote("proxy { url: \"http://p:1\" }"), refused("1:42", "proxy"));
   EXPECT_EQ(errors_of("leafnodes { remotes: [{url: \"ws://h:1\"}] }\n"), "");
