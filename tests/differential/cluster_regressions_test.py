@@ -77,7 +77,10 @@ class Cluster(StreamCase):
         self.assertEqual((event["type"], event["cluster"]),
                          ("io.nats.jetstream.advisory.v1.domain_leader_elected", "CL"))
 
-        self.client.sub("$JS.EVENT.ADVISORY.*.QUORUM_LOST.>")
+        # The survivor announces only the consumers whose creation it has applied.
+        sp.wait_until(lambda: self.followers[0].server.get_json("/jsz")["consumers"] == 1,
+                      "the consumer on the survivor")
+        self.client.sub("$JS.EVENT.ADVISORY.*.QUORUM_LOST.>").sync()
         self.first.kill()
         self.followers[1].kill()
         events = [json.loads(self.client.message(30).payload) for _ in range(2)]
