@@ -32,6 +32,47 @@ inline std::uint32_t crc_of_word(std::uint32_t word) {
          crc_tables[bytes_after + 1][word >> 16U & 0xFFU] ^ crc_tables[bytes_after][word >> 24U];
 }
 
+std::uint32_t update_crc(std::uint32_t crc, std::string_view bytes) {
+  for (; bytes.size() >= 16; bytes.remove_prefix(16)) {
+    const char* const at = bytes.data();
+    crc = crc_of_word<0>(load<std::uint32_t>(at + 12)) ^
+          crc_of_word<4>(load<std::uint32_t>(at + 8)) ^
+          crc_of_word<8>(load<std::uint32_t>(at + 4)) ^
+          crc_of_word<12>(load<std::uint32_t>(at) ^ crc);
+  }
+  for (const char byte : bytes) {
+    crc = crc_tables[0][(crc ^ static_cast<std::uint8_t>(byte)) & 0xFFU] ^ crc >> 8U;
+  }
+  return crc;
+}
+
+// x^209 + x^144 + x^54 + x^39 + x^14 + 1 is a multiple of the CRC's polynomial, and so is its 64th
+// power. Dividing by that needs only XORs of whole words, and leaves 209 words for the tables.
+constexpr std::size_t fold_degree = 209;
+
+// update_crc() from the initial value, for a whole number of words, at least fold_degree.
+std::uint32_t folded_crc(std::string_view bytes) {
+  constexpr std::size_t batch = 1024;
+  std::array<std::uint64_t, fold_degree + batch> quotient{0xFFFF'FFFFU};  // first the earlier words
+  const auto fold = [&](std::size_t at) {
+    return load<std::uint64_t>(bytes.data() + 8 * at) ^ quotient[at] ^ quotient[at + 14] ^
+           quotient[at + 39] ^ quotient[at + 54] ^ quotient[at + 144];
+  };
+  while (const std::size_t count = std::min(batch, bytes.size() / 8 - fold_degree)) {
+    for (std::size_t at = 0; at < count; ++at) {
+      quotient[fold_degree + at] = fold(at);
+    }
+    std::memmove(quotient.data(), &quotient[count], 8 * fold_degree);
+    bytes.remove_prefix(8 * count);
+  }
+  std::fill(quotient.begin() + fold_degree, quotient.end(), 0);
+  std::array<char, 8 * fold_degree> remainder{};
+  for (std::size_t at = 0; at < fold_degree; ++at) {
+    store(&remainder[8 * at], fold(at));
+  }
+  return update_crc(0, {remainder.data(), remainder.size()});
+}
+
 // FIPS 180-4.
 constexpr std::array<std::uint32_t, 64> sha_constants = {
     0x428a2f98, 0x71374491, 0xb5c0fbcf, 0xe9b5dba5, 0x3956c25b, 0x59f111f1, 0x923f82a4, 0xab1c5ed5,
@@ -170,18 +211,11 @@ class HighwayState {
 }  // namespace
 
 std::uint32_t crc32c(std::string_view bytes) {
-  std::uint32_t crc = ~std::uint32_t{0};
-  for (; bytes.size() >= 16; bytes.remove_prefix(16)) {
-    const char* const at = bytes.data();
-    crc = crc_of_word<0>(load<std::uint32_t>(at + 12)) ^
-          crc_of_word<4>(load<std::uint32_t>(at + 8)) ^
-          crc_of_word<8>(load<std::uint32_t>(at + 4)) ^
-          crc_of_word<12>(load<std::uint32_t>(at) ^ crc);
+  if (bytes.size() < 32 * fold_degree) {
+    return ~update_crc(~std::uint32_t{0}, bytes);
   }
-  for (const char byte : bytes) {
-    crc = crc_tables[0][(crc ^ static_cast<std::uint8_t>(byte)) & 0xFFU] ^ crc >> 8U;
-  }
-  return ~crc;
+  const std::size_t whole = bytes.size() / 8 * 8;
+  return ~update_crc(folded_crc(bytes.substr(0, whole)), bytes.substr(whole));
 }
 
 HashKey sha256(std::string_view bytes) {

@@ -51,6 +51,21 @@ std::string error_of_content(std::string_view content) {
   return ReadBack(bytes).reader.error();
 }
 
+TEST(Archive, CrcOfLongInputMatchesItsDefinition) {
+  std::string bytes;
+  std::uint32_t crc = ~std::uint32_t{0};
+  while (bytes.size() < 70'000) {
+    bytes.push_back(static_cast<char>(crc >> 7U ^ bytes.size()));
+    crc ^= static_cast<std::uint8_t>(bytes.back());
+    for (int bit = 0; bit < 8; ++bit) {
+      crc = (crc >> 1U) ^ ((crc & 1U) * 0x82F63B78U);
+    }
+    if (bytes.size() < 10'000 || bytes.size() % 61 == 0) {
+      ASSERT_EQ(crc32c(bytes), ~crc) << bytes.size();
+    }
+  }
+}
+
 TEST(Archive, ChecksumsMatchPublishedVectors) {
   HashKey counting{};
   std::iota(counting.begin(), counting.end(), '\0');
