@@ -44,11 +44,11 @@ class MatchCache {
   // subject, whichever epoch() reports.
   const Entry* find(const SubjectIndex& index, std::string_view subject);
 
-  // Acknowledgements of stream messages have a subject of their own each: they are matched without
-  // being remembered, so that they push nothing useful out. Valid until the next call.
+  // Acknowledgements of stream messages, and direct gets of keys, have a subject of their own each:
+  // they are matched without being remembered, so that they push nothing useful out. Valid until
+  // the next call.
   static bool is_fleeting(std::string_view subject) {
-    constexpr std::string_view acknowledgement = "$JS.ACK.";
-    return subject.substr(0, acknowledgement.size()) == acknowledgement;
+    return subject.starts_with("$JS.ACK.") || subject.starts_with("$JS.API.DIRECT.GET.");
   }
   const MatchResult& match_once(const SubjectIndex& index, std::string_view subject) {
     ++lookups_;

@@ -12,6 +12,7 @@ void SubjectTable::clear() {
     destroy_with_text(subject);
   }
   sorted_.clear();
+  hints_.reset(0);
   name_bytes_ = 0;
   std::vector<StreamSubject*>().swap(by_number_);  // gives the memory back
   std::vector<SubjectNumber>().swap(free_);
@@ -21,6 +22,10 @@ void SubjectTable::clear() {
 StreamSubject& SubjectTable::make(std::string_view name) {
   if (recent_ != nullptr && recent_->name() == name) {
     return *recent_;
+  }
+  if (StreamSubject* const known = find_hinted(name)) {
+    recent_ = known;
+    return *known;
   }
   const auto place = sorted_.lower_bound(name);
   if (place != sorted_.end() && (*place)->name() == name) {
@@ -39,12 +44,31 @@ StreamSubject& SubjectTable::make(std::string_view name) {
     by_number_[made->number] = made;
   }
   sorted_.insert(place, made);
+  hints_.add(name, made->number);
   name_bytes_ += name.size();
   recent_ = made;
   return *made;
 }
 
+StreamSubject* SubjectTable::find_hinted(std::string_view name) const {
+  if (!hints_.suits(size())) {
+    hints_.reset(size());
+    for (const StreamSubject* const subject : sorted_) {
+      hints_.add(subject->name(), subject->number);
+    }
+  }
+  StreamSubject* proposed = nullptr;
+  const bool is_found = hints_.find(name, [&](SubjectNumber number) {
+    proposed = by_number_[number];
+    return proposed->name() == name;
+  });
+  return is_found ? proposed : nullptr;
+}
+
 const StreamSubject* SubjectTable::find(std::string_view name) const {
+  if (const StreamSubject* const known = find_hinted(name)) {
+    return known;
+  }
   const auto found = sorted_.find(name);
   return found == sorted_.end() ? nullptr : *found;
 }
@@ -54,6 +78,7 @@ void SubjectTable::drop(StreamSubject& subject) {
   ensure(by_number_[subject.number] == &subject, "a subject is known by its number");
   dropped_.push_back(subject.number);
   sorted_.erase(&subject);
+  hints_.remove(subject.name(), subject.number);
   name_bytes_ -= subject.size;
   if (recent_ == &subject) {
     recent_ = nullptr;
@@ -71,7 +96,7 @@ void SubjectTable::release_dropped() {
 
 bool SubjectTable::restore(SubjectNumber number, std::string_view name) {
   constexpr SubjectNumber number_max = 1U << 28U;
-  if (name.empty() || number > number_max || has(number) || find(name) != nullptr) {
+  if (name.empty() || number > number_max || has(number) || sorted_.contains(name)) {
     return false;
   }
   if (number >= by_number_.size()) {

@@ -17,6 +17,7 @@
 #include "engine/base/sorted.h"
 #include "engine/base/trailing_text.h"
 #include "engine/routing/subject.h"
+#include "engine/stream/subject_hints.h"
 
 namespace rubus {
 
@@ -50,7 +51,9 @@ class SubjectTable {
   void clear();
 
   std::size_t size() const { return sorted_.size(); }
-  std::uint64_t memory_bytes() const { return name_bytes_ + size() * 64 + by_number_.size() * 16; }
+  std::uint64_t memory_bytes() const {
+    return name_bytes_ + size() * 64 + by_number_.size() * 16 + hints_.memory_bytes();
+  }
 
   // From a checkpoint: subjects keep the numbers that messages know them by. False: the name has
   // another number already.
@@ -102,7 +105,11 @@ class SubjectTable {
   // A text after `mismatch` such that nothing between the two matches.
   static std::string next_candidate(std::string_view pattern, std::string_view mismatch);
 
+  // Null does not mean that the subject is missing.
+  StreamSubject* find_hinted(std::string_view name) const;
+
   SortedSet<StreamSubject*, ByName> sorted_;
+  mutable SubjectHints hints_;  // built by the first lookup that needs it, not during a start
   std::vector<StreamSubject*> by_number_;
   std::vector<SubjectNumber> free_;
   std::vector<SubjectNumber> dropped_;

@@ -1,6 +1,7 @@
 #include "io/disk/disk_threads.h"
 
 #include <algorithm>
+#include <chrono>
 #include <memory>
 #include <system_error>
 #include <utility>
@@ -9,6 +10,14 @@
 #include "io/process/signals_blocked.h"
 
 namespace rubus::io {
+
+namespace {
+
+// Waking the shard costs more than a read from the page cache, so consecutive reads are reported
+// together. A result waits at most this long, plus one more read.
+constexpr std::chrono::microseconds read_batch_time{300};
+
+}  // namespace
 
 DiskThreads::DiskThreads(std::string folder, OnDone on_done)
     : folder_(std::move(folder)), on_done_(std::move(on_done)) {
@@ -64,20 +73,28 @@ DiskThreads::Lane DiskThreads::lane_of(DiskAction action) {
   return changes;
 }
 
-void DiskThreads::submit(DiskOp&& op, BlockPool& blocks) {
-  Order order;
-  order.lane = lane_of(op.action);
-  if (op.action == DiskAction::read || op.action == DiskAction::compress) {
-    order.room = Slice::adopt(blocks.take(static_cast<std::size_t>(op.size)), 0,
-                              static_cast<std::size_t>(op.size));
+void DiskThreads::submit(std::span<DiskOp> ops, BlockPool& blocks) {
+  Orders added;
+  std::array<bool, lanes> has_work{};
+  for (DiskOp& op : ops) {
+    Order& order = added.emplace_back();
+    order.lane = lane_of(op.action);
+    has_work[order.lane] = true;
+    if (op.action == DiskAction::read || op.action == DiskAction::compress) {
+      order.room = Slice::adopt(blocks.take(static_cast<std::size_t>(op.size)), 0,
+                                static_cast<std::size_t>(op.size));
+    }
+    order.op = std::move(op);
   }
-  order.op = std::move(op);
-  const Lane lane = order.lane;
   {
     const std::lock_guard<std::mutex> lock(mutex_);
-    orders_.push_back(std::move(order));
+    orders_.splice(orders_.end(), added);
   }
-  changed_[lane].notify_one();
+  for (std::size_t lane = 0; lane < lanes; ++lane) {
+    if (has_work[lane]) {
+      changed_[lane].notify_one();
+    }
+  }
 }
 
 // The first of the lane that need not wait for an earlier change of the same file. Writes overtake
@@ -143,7 +160,17 @@ void DiskThreads::reopen_files() {
 void DiskThreads::work(Lane lane) {
   auto files = std::make_unique<DiskFiles>(folder_);
   std::unique_lock<std::mutex> lock(mutex_);
+  std::vector<DiskDone> unreported;
+  std::chrono::steady_clock::time_point report_at;
   for (;;) {
+    if (!unreported.empty() && (!has_any(lane) || std::chrono::steady_clock::now() >= report_at)) {
+      lock.unlock();
+      for (DiskDone& done : unreported) {
+        on_done_(std::move(done));
+      }
+      unreported.clear();
+      lock.lock();
+    }
     auto order = orders_.end();
     changed_[lane].wait(lock, [this, lane, &order] {
       order = next_of(lane);
@@ -162,6 +189,11 @@ void DiskThreads::work(Lane lane) {
     lock.unlock();
     if (lane == reads && order->op.action == DiskAction::remove) {
       files->forget(order->op.file);
+    } else if (lane == reads) {
+      if (unreported.empty()) {
+        report_at = std::chrono::steady_clock::now() + read_batch_time;
+      }
+      unreported.push_back(files->perform(order->op, std::move(order->room)));
     } else if (ShardFolder::handles(order->op.action)) {
       DiskDone done = whole_folder_.perform(order->op);
       if (done.status != DiskStatus::not_found) {

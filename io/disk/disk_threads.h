@@ -19,6 +19,7 @@
 #include <functional>
 #include <list>
 #include <mutex>
+#include <span>
 #include <string>
 #include <thread>
 
@@ -43,8 +44,8 @@ class DiskThreads {
   // Waits for everything but reads.
   ~DiskThreads();
 
-  // From the thread that owns `blocks`.
-  void submit(DiskOp&& op, BlockPool& blocks);
+  // From the thread that owns `blocks`. Moves from `ops`.
+  void submit(std::span<DiskOp> ops, BlockPool& blocks);
 
  private:
   enum Lane : std::size_t { changes, reads, creations, lanes };

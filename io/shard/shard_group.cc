@@ -225,9 +225,9 @@ ShardLoop::Wishes ShardGroup::wishes_of(Shard& shard) {
             }
           },
       .disk =
-          [&shard](DiskOp&& op, BlockPool& blocks) {
+          [&shard](std::span<DiskOp> ops, BlockPool& blocks) {
             ensure(shard.disk != nullptr, "a shard without streams wants nothing of a disk");
-            shard.disk->submit(std::move(op), blocks);
+            shard.disk->submit(ops, blocks);
           },
       .reply = wishes_.reply,
       .ask_others =

@@ -49,7 +49,7 @@ class ShardLoop {
   struct Wishes {
     std::function<void(const LogLine&)> log;
     std::function<void(Job&&)> job;
-    std::function<void(DiskOp&&, BlockPool&)> disk;
+    std::function<void(std::span<DiskOp>, BlockPool&)> disk;
     std::function<void(MonitorReply&&)> reply;
     std::function<void(SnapshotWish&&)> ask_others;
     std::function<void(SnapshotGiven&&)> snapshot;

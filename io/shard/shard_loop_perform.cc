@@ -20,8 +20,8 @@ constexpr Duration linger_time = seconds(2);
 
 void ShardLoop::perform() {
   // First: disk and network work side by side.
-  for (DiskOp& op : output_.disk) {
-    wishes_.disk(std::move(op), shard_.blocks());
+  if (!output_.disk.empty()) {
+    wishes_.disk(output_.disk, shard_.blocks());
   }
   // Before the log: who reads there that no new client is taken may rely on it.
   if (output_.stop_listening) {

@@ -161,8 +161,10 @@ class DirectGet {
       last_ = next_;
       return context_.post.send(streams_.account, reply_, message.payload());
     }
-    std::string block(message.header_size > 0 ? message.headers().substr(0, message.header_size - 2)
-                                              : std::string_view("NATS/1.0\r\n"));
+    std::string block;
+    block.reserve(message.header_size + stream_.size() + message.subject.size() + 256);
+    block.append(message.header_size > 0 ? message.headers().substr(0, message.header_size - 2)
+                                         : std::string_view("NATS/1.0\r\n"));
     add_header(block, "Nats-Stream", stream_);
     add_header(block, "Nats-Subject", message.subject);
     add_header(block, "Nats-Sequence", number_text(next_));

@@ -85,6 +85,10 @@ std::uint64_t count_matching(const Stream& stream, std::string_view pattern,
 
 std::uint64_t find_message(const Stream& stream, const MessageGetRequest& request) {
   const MessageTable& messages = stream.messages();
+  if (!request.last_by_subject.empty() && !has_wildcard(request.last_by_subject)) {
+    const StreamSubject* const subject = messages.subjects().find(request.last_by_subject);
+    return subject == nullptr ? 0 : subject->last;
+  }
   if (!request.last_by_subject.empty()) {
     std::uint64_t last = 0;
     for_each_wanted(messages.subjects(), {&request.last_by_subject, 1},

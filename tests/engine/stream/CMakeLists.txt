@@ -3,7 +3,8 @@ set(stream_cases ${CMAKE_CURRENT_SOURCE_DIR}/stream_cases.tsv)
 set(consumer_cases ${CMAKE_CURRENT_SOURCE_DIR}/../consumer/consumer_cases.tsv)
 rubus_engine_test(stream_config_test unit
   config_cases_test.cc config_desk.cc message_table_test.cc ../consumer/consumer_update_test.cc
-  ../jetstream/api_requests_test.cc ../text/go_time_test.cc subject_filter_test.cc)
+  ../jetstream/api_requests_test.cc ../text/go_time_test.cc subject_filter_test.cc
+  subject_table_test.cc)
 target_compile_definitions(stream_config_test PRIVATE
   STREAM_CASES="${stream_cases}" CONSUMER_CASES="${consumer_cases}")
 rubus_engine_test(stream_config_prop prop config_prop.cc)

@@ -31,7 +31,7 @@ class Disk {
     op.size = size;
     op.pieces = std::move(pieces);
     op.then_sync = action == DiskAction::write;
-    threads_->submit(std::move(op), pool_);
+    threads_->submit({&op, 1}, pool_);
     return last_ticket_;
   }
   const DiskDone& answer(std::uint64_t ticket) {
