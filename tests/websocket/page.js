@@ -42,6 +42,6 @@ window.load = async (count) => {
 };
 
 window.isConnectedTo = (id) =>
-  connection.info.server_id === id && connection.rtt().then(() => true, () => false);
+  connection.info?.server_id === id && connection.rtt().then(() => true, () => false);
 
 window.extensions = () => connection.protocol.transport.socket.extensions;
