@@ -9,9 +9,8 @@
 namespace rubus::mqtt {
 
 void SessionClient::on_session_opened(bool is_present, bool is_persistent,
-                                      std::vector<StateSubscription> subscriptions) {
-  static_cast<Session*>(this)->on_session_opened(is_present, is_persistent,
-                                                 std::move(subscriptions));
+                                      const std::vector<StateSubscription>& subscriptions) {
+  static_cast<Session*>(this)->on_session_opened(is_present, is_persistent, subscriptions);
 }
 
 void SessionClient::on_session_lost(StateResult result, std::string_view reason) {

@@ -299,7 +299,7 @@ void Session::open_link() {
 }
 
 void Session::on_session_opened(bool is_present, bool persists,
-                                std::vector<StateSubscription> stored) {
+                                const std::vector<StateSubscription>& stored) {
   Connack connack = handshake_->connack();
   connack.is_session_present = is_present;
   connack.maximum_packet_size = publisher_.packet_size_limit();

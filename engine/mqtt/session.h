@@ -90,7 +90,8 @@ class Session final : public ClientConnection, private SessionClient {
   enum class Phase : std::uint8_t { awaiting_connect, authenticating, opening, ready };
 
   friend SessionClient;
-  void on_session_opened(bool is_present, bool persists, std::vector<StateSubscription> stored);
+  void on_session_opened(bool is_present, bool persists,
+                         const std::vector<StateSubscription>& stored);
   void on_session_lost(StateResult result, std::string_view reason);
   void on_subscription_changed(StateResult result);
   void on_publish_live(const PublishCommand& publish);

@@ -80,7 +80,7 @@ class SessionClient {
   // Send CONNACK and make `subscriptions` live. If `is_persistent`, the link owns all outgoing
   // packet ids, and live messages go out at QoS 0.
   void on_session_opened(bool is_present, bool is_persistent,
-                         std::vector<StateSubscription> subscriptions);
+                         const std::vector<StateSubscription>& subscriptions);
   // Send CONNACK or DISCONNECT, and close. The link is already closed and must not be used.
   void on_session_lost(StateResult result, std::string_view reason);
   // One for each subscribe() and unsubscribe(), in order, before the retained messages.

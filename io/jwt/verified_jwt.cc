@@ -52,7 +52,7 @@ std::optional<AccountClaims> verify_account_jwt(std::string_view token,
   }
   for (const MappingOptions& mapping : account->options.mappings) {
     if (mapping.destinations.empty() || !is_valid_mapping(mapping, error)) {
-      error = "invalid mapping " + in_quotes(mapping.source) + ": " + error;
+      error.insert(0, "invalid mapping " + in_quotes(mapping.source) + ": ");
       return std::nullopt;
     }
   }

@@ -75,7 +75,7 @@ TEST_F(Budget, stalled_subscribers_are_closed_and_a_reading_one_misses_nothing) 
 TEST_F(Budget, a_monitoring_response_gets_an_eighth) {
   for (int i = 0; i < 600; ++i) {
     const std::string number = std::to_string(i);
-    stage.send("SUB " + number + std::string(3990, 'x') + " " + number + "\r\n");
+    stage.send(("SUB " + number).append(3990, 'x').append(" ").append(number).append("\r\n"));
   }
   EXPECT_TRUE(has(stage.document("/subsz", "subs=1"), "an eighth of the memory budget"));
   EXPECT_TRUE(has(stage.document("/connz", "subs=1"), "an eighth of the memory budget"));

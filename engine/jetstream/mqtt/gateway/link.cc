@@ -208,7 +208,7 @@ void Link::on_connected(Outcome& outcome) {
   is_persistent_ = outcome.is_persistent;
   submit(Resume{window_});
   client_->on_session_opened(outcome.verdict == Verdict::session_present, is_persistent_,
-                             std::move(outcome.subscriptions));
+                             outcome.subscriptions);
 }
 
 void Link::on_new_channel() {
