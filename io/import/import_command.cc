@@ -61,6 +61,8 @@ class Importer {
       const std::string& name = plan.stream.asset.name;
       if (options_.skipped.contains(name)) {
         report_stream(name, "skipped");
+      } else if (name.starts_with("$MQTT_")) {
+        report_stream(name, "skipped: MQTT sessions and retained messages do not carry over");
       } else if (plan.peer == options_.name) {
         failures += try_import(plan.stream) ? 0U : 1U;
       } else if (failures == 0) {
