@@ -62,6 +62,11 @@ struct Discarded {
   std::uint64_t position = 0;
   static auto fields(auto& v) { return std::tie(v.position); }
 };
+// Commits before any item at or past the previous limit is sent.
+struct SendLimitRaised {
+  std::uint64_t position = 0;
+  static auto fields(auto& v) { return std::tie(v.position); }
+};
 struct IncomingRecorded {
   std::uint16_t packet_id = 0;
   std::uint64_t token = 0;
@@ -70,7 +75,8 @@ struct IncomingRecorded {
 struct SessionChanged {
   SessionNumber session = 0;
   std::variant<SessionConnected, SessionDisconnected, SessionRemoved, WillCleared, Subscribe,
-               Unsubscribe, Enqueued, Acknowledge, IncomingRecorded, Release, Discarded>
+               Unsubscribe, Enqueued, Acknowledge, IncomingRecorded, Release, Discarded,
+               SendLimitRaised>
       change;
   static auto fields(auto& v) { return std::tie(v.session, v.change); }
 };

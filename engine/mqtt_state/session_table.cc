@@ -26,6 +26,9 @@ void write_session(Encoder& out, const Session& session) {
   if (!session.is_connected()) {
     put(SessionDisconnected{session.disconnected_at, session.expiry, session.sent});
   }
+  if (session.send_limit > 0) {
+    put(SendLimitRaised{session.send_limit});
+  }
   for (const auto& [filter, entry] : session.subscriptions) {
     put(Subscribe{entry->subscription});
   }
@@ -88,6 +91,15 @@ std::string SessionTable::snapshot() const {
     out.put(Change(will));
   }
   return bytes;
+}
+
+// A new message can be discarded from one queue and then enter another.
+std::vector<std::uint64_t> SessionTable::take_unreferenced() {
+  std::vector<std::uint64_t> sequences = std::exchange(unreferenced_, {});
+  std::erase_if(sequences, [this](std::uint64_t each) { return is_referenced(each); });
+  std::sort(sequences.begin(), sequences.end());
+  sequences.erase(std::unique(sequences.begin(), sequences.end()), sequences.end());
+  return sequences;
 }
 
 Session* SessionTable::find(SessionNumber number) const {
@@ -263,7 +275,7 @@ bool SessionTable::execute(Session& session, const Acknowledge& change) {
   return true;
 }
 
-// Takes time in proportion to the items before the discarded one, which are those in flight.
+// Takes time in proportion to the items before the discarded one, which have been sent.
 bool SessionTable::execute(Session& session, const Discarded& change) {
   if (session.find_item(change.position) == nullptr || change.position == session.first_position) {
     return false;
@@ -280,6 +292,10 @@ bool SessionTable::execute(Session& session, const Discarded& change) {
   ++session.shifts;
   --queued_items_;
   return true;
+}
+
+bool SessionTable::execute(Session& session, const SendLimitRaised& change) {
+  return std::exchange(session.send_limit, change.position) < change.position;
 }
 
 void SessionTable::finish(Session& session, std::uint64_t position) {

@@ -40,7 +40,8 @@ struct Session {
 
   // Items below this position may have reached the client. Logged only at a disconnect.
   std::uint64_t sent = 0;
-  Instant progress_at;  // when the client last kept up; not replicated
+  std::uint64_t send_limit = 0;  // a replicated upper bound of `sent`, for the next leader
+  Instant progress_at;           // when the client last kept up; not replicated
 
   bool is_connected() const { return gateway != 0; }
   std::uint64_t end_position() const { return first_position + queue.size(); }
@@ -71,7 +72,7 @@ class SessionTable {
   // The changes that rebuild this table from an empty one.
   std::string snapshot() const;
   // The messages that lost their last reference since the previous call.
-  std::vector<std::uint64_t> take_unreferenced() { return std::exchange(unreferenced_, {}); }
+  std::vector<std::uint64_t> take_unreferenced();
 
   Session* find(SessionNumber number) const;
   Session* find(std::string_view client_id) const;
@@ -109,6 +110,7 @@ class SessionTable {
   bool execute(Session& session, const Enqueued& change);
   bool execute(Session& session, const Acknowledge& change);
   bool execute(Session& session, const Discarded& change);
+  static bool execute(Session& session, const SendLimitRaised& change);
   bool execute(Session& session, const IncomingRecorded& change);
   bool execute(Session& session, const Release& change);
 

@@ -208,6 +208,44 @@ TEST_F(MqttSessions, AClientThatNeverAcknowledgesKeepsOneMessageBeyondItsLimit) 
   EXPECT_EQ(send(reader, puback(1)), publish(qos1, 3, "9"));
 }
 
+TEST_F(MqttSessions, AMessageThatOneQueueDiscardsAtOnceStaysForTheOthers) {
+  options.mqtt.max_queued_messages = 1;
+  stage->shard.reload(options);
+  const int stalled = subscriber("stalled");
+  send(stalled, packet(0x82, word(2) + text("$share/g/T/a") + "\1"));
+  const int reader = connect("reader");
+  send(reader, packet(0x82, word(1) + text("$share/h/T/a") + "\1"));
+  const int writer = connect("p");
+  for (std::size_t id = 1; id <= 4; ++id) {
+    send(writer, publish(qos1, id, "m"));
+    EXPECT_EQ(send(reader, puback(id)), publish(qos1, id, "m"));
+  }
+}
+
+TEST_F(MqttSessions, ACrashLeavesMostOfABacklogDiscardable) {
+  options.mqtt.max_queued_messages = 1000;
+  options.mqtt.max_ack_pending = 1;
+  stage->shard.reload(options);
+  subscriber("s");
+  const auto publish_range = [this](std::size_t first, std::size_t last) {
+    std::string messages;
+    for (std::size_t id = first; id <= last; ++id) {
+      messages += publish(qos2, id, "<" + std::to_string(id) + ">");
+    }
+    const int writer = connect("p");
+    send(writer, messages);
+    wait(writer, seconds(1));
+  };
+  publish_range(1, 1000);
+  options.mqtt.max_ack_pending = 1000;
+  crash();
+  publish_range(1001, 1010);
+  const int reader = connect("s");
+  const std::string received = greeting + wait(reader, seconds(1));
+  EXPECT_EQ(count_of(received, "T/a"), 1000U);
+  EXPECT_TRUE(has(received, "<1>") && has(received, "<1001>") && has(received, "<1010>"));
+}
+
 TEST_F(MqttSessions, PacketIdsWrapButNotPastAnUnacknowledgedOne) {
   options.mqtt.max_queued_messages = 200'000;  // no throttling
   stage->shard.reload(options);

@@ -56,6 +56,17 @@ def full_queue_refuses_publishers_with_discard_new(t):
     t.resume().receives("1", "2").publish("a", "4").receives("4")
 
 
+@case()
+def will_skips_a_queue_that_refuses(t):
+    t.start(mqtt="max_queued_messages: 1, discard: new")
+    t.persistent("full").subscribe("#").disconnect()
+    reader = t.persistent().subscribe("status")
+    t.connect(will=p.Will("status", "offline", qos=1, retain=True)).publish("a", "x").drop()
+    reader.message(text="offline", qos=1)
+    t.connect().subscribe("status").receives("offline")
+    t.resume("full").receives("x")
+
+
 @case5()
 def discards_keep_identifiers_and_survive_the_leader(t):
     t.start(3, mqtt="max_queued_messages: 4")

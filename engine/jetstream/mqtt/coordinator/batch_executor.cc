@@ -104,7 +104,7 @@ Verdict BatchExecutor::on(Session& session, const Publish& request) {
   if (is_recorded && !log_.context.step.memory.admits_client_state(0)) {
     return Verdict::no_memory;
   }
-  const Verdict verdict = router_.route(request.message, session);
+  const Verdict verdict = router_.route(request.message, session, Router::Kind::publish);
   if (is_recorded && (verdict == Verdict::done || is_routed(verdict))) {
     log_.change(session, IncomingRecorded{request.packet_id, request.token});
   }

@@ -8,6 +8,8 @@ namespace {
 
 constexpr std::uint64_t credit_bytes = std::uint64_t{256} << 10U;
 constexpr std::size_t loaders_max = 16;
+// Sending commits once per this many items. After an election as many count as sent, wrongly.
+constexpr std::uint64_t send_limit_step = 512;
 // Retained messages enter the queue of a persistent session only while it is shorter than this.
 constexpr std::int64_t retained_queue_max = 1024;
 
@@ -41,7 +43,7 @@ void Feed::cancel_fetches(std::string_view filter) {
 }
 
 void Feed::on_acknowledged(const Acknowledge& ack) {
-  is_held_ = false;
+  is_held_ = is_held_ && !ack.is_final;
   if (ack.position >= next_) {
     return;
   }
@@ -77,8 +79,7 @@ std::vector<std::uint64_t> Feed::wanted() const {
     }
   };
   if (may_send_item()) {
-    const std::uint64_t end =
-        next_ + std::min<std::uint64_t>(window_ - in_flight_, RecordLoader::messages_max);
+    const std::uint64_t end = due_end();
     for (std::uint64_t at = next_; at < end; ++at) {
       if (const QueueItem* const item = session_.find_item(at)) {
         add(item->sequence);
@@ -119,6 +120,19 @@ bool Feed::may_send_item() const {
          next_ < std::min(session_.end_position(), session_.first_position + packet_ids);
 }
 
+std::uint64_t Feed::due_end() const {
+  return next_ + (may_send_item()
+                      ? std::min<std::uint64_t>(window_ - in_flight_, RecordLoader::messages_max)
+                      : 0);
+}
+
+void Feed::mark_sent() {
+  if (next_ >= session_.send_limit) {
+    log_.change(session_, SendLimitRaised{next_ + send_limit_step});
+  }
+  session_.sent = std::max(session_.sent, next_ + 1);
+}
+
 bool Feed::send_items(const RecordLoader* loader) {
   for (; may_send_item(); ++next_) {
     const QueueItem* const item = session_.find_item(next_);
@@ -135,7 +149,7 @@ bool Feed::send_items(const RecordLoader* loader) {
     if (lookup == Lookup::not_loaded) {
       return false;
     }
-    session_.sent = std::max(session_.sent, next_ + 1);
+    mark_sent();
     if (lookup == Lookup::gone || (lookup == Lookup::expired && !delivery.is_duplicate)) {
       log_.change(session_, Acknowledge{next_, true});
       continue;

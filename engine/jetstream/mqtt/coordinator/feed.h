@@ -26,6 +26,8 @@ class Feed {
 
   // `loader` is null, or has finished.
   Pumped pump(const RecordLoader* loader);
+  // The items before this position are sent, or will be as soon as they are loaded.
+  std::uint64_t due_end() const;
   // What to load after Pumped::needs_load.
   std::vector<std::uint64_t> wanted() const;
 
@@ -47,6 +49,7 @@ class Feed {
 
   Lookup look_up(std::uint64_t sequence, const RecordLoader* loader, StateMessage& message) const;
   bool may_send_item() const;
+  void mark_sent();
   // Both return false if they need a load.
   bool send_items(const RecordLoader* loader);
   bool send_found(const RecordLoader* loader);

@@ -22,7 +22,7 @@ Lifecycle::Lifecycle(StateLog& log, Feeds& feeds, Router& router, const Channels
       inherited_wills_(log.table.fired_wills().size()) {
   for (const auto& [number, session] : log_.table.sessions()) {
     if (session->is_connected()) {
-      session->sent = session->end_position();
+      session->sent = std::min(session->end_position(), session->send_limit);
       session->progress_at = log_.context.step.now;
     }
   }
@@ -117,7 +117,7 @@ void Lifecycle::fire_will(Session& session) {
     return;
   }
   if (StateMessage will; decode(session.will, will) && is_well_formed(will)) {
-    const Verdict verdict = router_.route(will, session);
+    const Verdict verdict = router_.route(will, session, Router::Kind::will);
     if (verdict != Verdict::done && !is_routed(verdict)) {
       log_.count_drop("a limit is reached, so an MQTT will goes to connected subscribers only");
     }

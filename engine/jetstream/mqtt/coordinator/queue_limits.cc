@@ -11,21 +11,14 @@ namespace {
 constexpr std::size_t assured_messages = 100;
 constexpr std::uint64_t assured_bytes = std::uint64_t{1} << 20U;
 
-// The end of the queue if there is none.
-std::uint64_t oldest_unsent(const Session& session) {
-  std::uint64_t position = std::clamp(session.sent, session.first_position, session.end_position());
+// The first unfinished item from `from` on that was never sent; otherwise the end of the queue.
+std::uint64_t oldest_unsent(const Session& session, std::uint64_t from = 0) {
+  std::uint64_t position =
+      std::clamp(std::max(from, session.sent), session.first_position, session.end_position());
   while (position < session.end_position() && session.find_item(position) == nullptr) {
     ++position;
   }
   return position;
-}
-
-// A message that was sent keeps its packet id while the client may use it: during the connection,
-// and at QoS 2 also in the next one.
-std::uint64_t oldest_discardable(const Session& session) {
-  return !session.is_connected() && !session.queue.empty() && session.queue.front().qos == 1
-             ? session.first_position
-             : oldest_unsent(session);
 }
 
 }  // namespace
@@ -47,7 +40,7 @@ bool QueueLimits::is_falling_behind(const Session& session) const {
 
 // A message that was sent is sent again even if it has expired, unless the queue is full.
 void QueueLimits::remove_expired(Session& session) {
-  for (;;) {
+  do {
     const std::uint64_t position =
         is_full(session) ? oldest_discardable(session) : oldest_unsent(session);
     const QueueItem* const item = session.find_item(position);
@@ -55,7 +48,7 @@ void QueueLimits::remove_expired(Session& session) {
       return;
     }
     remove(session, position);
-  }
+  } while (has_work_left());
 }
 
 bool QueueLimits::refuses(const Session& session) const {
@@ -77,7 +70,7 @@ void QueueLimits::discard_for(Session& session, std::uint64_t size) {
                                        session.queued_bytes + size > bytes_before);
   };
   bool has_discarded = false;
-  while (!has_discarded || must_free_more()) {
+  while (!has_discarded || (must_free_more() && has_work_left())) {
     const std::uint64_t position = oldest_discardable(session);
     if (position == session.end_position()) {
       // Everything is in flight. The new message stays unsent, so that the next can replace it.
@@ -90,6 +83,17 @@ void QueueLimits::discard_for(Session& session, std::uint64_t size) {
     count_drop(session, "its oldest messages are discarded");
     has_discarded = true;
   }
+}
+
+// A message that was sent keeps its packet id while the client may use it: during the connection,
+// and at QoS 2 also in the next one. One that is being loaded stays too, or a steady publisher
+// could keep the client from receiving anything.
+std::uint64_t QueueLimits::oldest_discardable(const Session& session) const {
+  if (!session.is_connected() && !session.queue.empty() && session.queue.front().qos == 1) {
+    return session.first_position;
+  }
+  const Feed* const feed = feeds_.find(session);
+  return oldest_unsent(session, feed == nullptr ? 0 : feed->due_end());
 }
 
 // Abandoned sessions must stop growing before publishers have to be refused.
@@ -114,7 +118,7 @@ void QueueLimits::remove(Session& session, std::uint64_t position) {
     log_.change(session, Acknowledge{position, true}, Urgency::lazy);
   } else {
     // Urgent: later items get other packet ids, which a new leader must know once they are sent.
-    log_.context.work += (position - session.first_position) / 16;
+    log_.context.work += (position - session.first_position) / 4;
     log_.change(session, Discarded{position});
   }
 }

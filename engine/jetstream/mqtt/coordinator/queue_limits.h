@@ -22,6 +22,8 @@ class QueueLimits {
   void discard_for(Session& session, std::uint64_t size);
 
  private:
+  std::uint64_t oldest_discardable(const Session& session) const;
+  bool has_work_left() const { return log_.context.work <= JetStreamContext::work_max; }
   bool is_under_pressure() const;
   bool is_keeping_up(const Session& session) const;
   bool has_reached(const Session& session, std::int64_t divisor) const;

@@ -18,11 +18,13 @@ std::pair<std::string_view, SessionNumber> copy_key(const FilterTable::Entry* ma
 
 }  // namespace
 
-Verdict Router::route(const StateMessage& message, const Session& publisher) {
+Verdict Router::route(const StateMessage& message, const Session& publisher, Kind kind) {
   find_targets(message, publisher);
+  if (remove_refusing_targets() && kind == Kind::publish) {
+    return Verdict::queue_full;
+  }
   const bool is_retained = message.retain && !message.payload.empty();
   Verdict verdict = is_retained ? check_retained(message) : Verdict::done;
-  verdict = verdict == Verdict::done ? check_queues() : verdict;
   if (verdict == Verdict::done &&
       (is_retained || std::any_of(targets_.begin(), targets_.end(),
                                   [](const Target& each) { return each.is_queued(); }))) {
@@ -110,16 +112,14 @@ Router::Match Router::choose_member(std::span<const Match> members) {
   return chosen;
 }
 
-Verdict Router::check_queues() {
-  for (const Target& target : targets_) {
-    if (target.is_queued()) {
-      limits_.remove_expired(*target.session);
-      if (limits_.refuses(*target.session)) {
-        return Verdict::queue_full;
-      }
-    }
-  }
-  return Verdict::done;
+bool Router::remove_refusing_targets() {
+  return std::erase_if(targets_, [this](const Target& target) {
+           if (!target.is_queued()) {
+             return false;
+           }
+           limits_.remove_expired(*target.session);
+           return limits_.refuses(*target.session);
+         }) > 0;
 }
 
 Verdict Router::check_retained(const StateMessage& message) const {

@@ -16,7 +16,9 @@ class Router {
       : log_(log), feeds_(feeds), channels_(channels) {}
 
   // Queues and retains the message. A refusal removes only expired messages.
-  Verdict route(const StateMessage& message, const Session& publisher);
+  // A will has no publisher that could try again, so it skips a queue that would refuse it.
+  enum class Kind : std::uint8_t { publish, will };
+  Verdict route(const StateMessage& message, const Session& publisher, Kind kind);
   // Empty if no user stream takes the subject.
   std::string_view find_stream(std::string_view subject);
   std::uint64_t metadata_index() const { return indexed_at_; }
@@ -37,7 +39,8 @@ class Router {
   void add_target(const StateMessage& message, std::span<const Match> matches);
   Match choose_member(std::span<const Match> members);
   Verdict check_retained(const StateMessage& message) const;
-  Verdict check_queues();
+  // Returns true if there were any.
+  bool remove_refusing_targets();
   void enqueue(Target& target, QueueItem item);
   void send_unstored(Target& target, StateMessage message);
 
