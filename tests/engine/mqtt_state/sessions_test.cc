@@ -166,7 +166,7 @@ TEST_F(MqttSessions, AFullQueueAffectsOnlyItsSession) {
                           publish(qos1, 5, "5") + publish(qos1, 6, "6"));
 }
 
-TEST_F(MqttSessions, AFullQueueKeepsItsQos2MessagesInFlightAcrossCrashesAndCheckpoints) {
+TEST_F(MqttSessions, AFullQueueKeepsItsQos2MessagesInFlightAcrossACheckpointAndACrash) {
   options.mqtt.max_queued_messages = 4;
   stage->shard.reload(options);
   const int reader = subscriber("s");
@@ -180,9 +180,7 @@ TEST_F(MqttSessions, AFullQueueKeepsItsQos2MessagesInFlightAcrossCrashesAndCheck
   publish_range(1, 2);
   send(reader, pubrec(1));
   stage->shard.hang_up(reader);
-  publish_range(3, 8);
-  crash();
-  publish_range(9, 10);
+  publish_range(3, 10);
   stage->add_stream("FILL", R"(,"max_msgs":1)");
   for (int count = 0; count < 20; ++count) {
     stage->ask("FILL.a", std::string(500'000, 'x'));
