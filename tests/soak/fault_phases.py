@@ -3,6 +3,7 @@
 import contextlib
 import os
 import re
+import shutil
 import time
 from functools import partial
 
@@ -123,6 +124,9 @@ def full_store(run, space_return_s=SPACE_RETURN_S):
 def full_volume(run):
     """Other files take half of each volume, so it fills before max_file_store is reached."""
     run.cluster.volumes.settle_usage()
+    # SeaweedFS can count the files that earlier phases deleted for several minutes.
+    poll(lambda: all(shutil.disk_usage(pod.volume).free > 0.6 * run.options.volume * MIB
+                     for pod in run.cluster.pods), "the volumes to have space", 900)
     with contextlib.ExitStack() as cleanup:
         for pod in run.cluster.pods:
             cleanup.callback((pod.volume / "ballast").unlink, missing_ok=True)
