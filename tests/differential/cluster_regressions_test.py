@@ -67,6 +67,19 @@ class Cluster(StreamCase):
         for _ in range(8):  # longer than the transfer; only the timer causes these
             self.assertEqual(worker.message().payload, b"x")
 
+    def test_a_restart_does_not_announce_a_memory_stream_again(self):
+        self.ask(self.client, "STREAM.CREATE.M",
+                 json.dumps({"name": "M", "storage": "memory", "num_replicas": 3}))
+        for node in self.nodes:
+            node.kill()
+        watcher = self.nodes[0].start().connect().sub("$JS.EVENT.ADVISORY.STREAM.*.M").sync()
+        for node in self.nodes[1:]:
+            node.start()
+        sp.wait_until(lambda: all(node.rollout()[0] == 200 for node in self.nodes), "the restart")
+        self.ask(self.nodes[0].connect(), "STREAM.DELETE.M")
+        while (event := watcher.message().subject.split(".")[4]) != "DELETED":
+            self.assertNotEqual(event, "CREATED")
+
     def test_elections_and_a_lost_quorum_are_announced(self):
         self.add_consumer()
         system = self.first.connect("sys").sub("$JS.EVENT.ADVISORY.DOMAIN.LEADER_ELECTED", "event")

@@ -46,14 +46,14 @@ bool apply_assignment(JetStreamContext& context, StreamTable& table, LogId log,
   StreamHost* host = table.find(log);
   const bool is_new = host == nullptr;
   const bool is_changed = !is_new && !(host->stream().config() == assigned.config);
+  const bool is_restarted = is_new && is_replicated_memory_log(log) &&
+                            context.groups->find_by_log(log)->log().term_at(1) > 1;
   if (is_new) {
     AccountStreams* const account = table.account_for_stream(assigned.account);
     if (account == nullptr) {
       return false;
     }
     // A memory stream that starts empty again reuses sequences, so its sources must see a new one.
-    const bool is_restarted =
-        is_replicated_memory_log(log) && context.groups->find_by_log(log)->log().term_at(1) > 1;
     host = &table.begin(*account, log, assigned.config,
                         is_restarted ? context.step.wall : assigned.created);
     if (host->group() != nullptr) {
@@ -70,7 +70,8 @@ bool apply_assignment(JetStreamContext& context, StreamTable& table, LogId log,
     return true;
   }
   for (const AssignmentReply& reply : replies) {
-    const bool took_effect_here = is_new || (is_changed && &reply == &replies.back());
+    const bool took_effect_here =
+        (is_new && !is_restarted) || (is_changed && &reply == &replies.back());
     reply_to_assignment(context, table, *host, reply, took_effect_here || !reply.may_repeat);
   }
   return true;
