@@ -32,7 +32,7 @@ class ConnectionEnded(Exception):
 class BusClient(sp.Client):
     """Messages go to `inbox` as they are read; -ERR lines to `errors`; each INFO to `info`."""
 
-    def __init__(self, port, user=None, *, host="127.0.0.1", **connect):
+    def __init__(self, port, user=None, *, host="127.0.0.1", timeout_s=None, **connect):
         options = {"protocol": 1, "lang": "test", "name": "bus"}
         if user is not None:
             options.update({"user": user, "pass": connect.pop("password", user)})
@@ -40,7 +40,7 @@ class BusClient(sp.Client):
         self.inbox, self.errors, self.infos, self.pongs = collections.deque(), [], 0, 0
         self.socket = None
         try:
-            super().__init__(port, options, host=host)
+            super().__init__(port, options, host=host, timeout_s=timeout_s)
             self.socket.setsockopt(sp.socket.IPPROTO_TCP, sp.socket.TCP_NODELAY, 1)
             self.sync()
         except Exception:

@@ -38,7 +38,8 @@ class Worker(threading.Thread):
         while self.client is None:
             node = self.random.choice(self.case.nodes)
             try:
-                self.client = node.dial()
+                # A connection made while its server dies may get neither INFO nor a reset.
+                self.client = node.dial(timeout_s=2)
                 self.client.socket.settimeout(2)
             except (OSError, AssertionError, ConnectionEnded, ValueError):  # half a greeting
                 pause(0.02)

@@ -242,8 +242,8 @@ def write_volume(folder, files):
 class Client:
     """The smallest possible NATS client on a raw socket; it only knows bytes and lines."""
 
-    def __init__(self, port, connect=None, *, host="127.0.0.1", handshake=True):
-        self.socket = socket.create_connection((host, port), timeout=DEADLINE_S)
+    def __init__(self, port, connect=None, *, host="127.0.0.1", handshake=True, timeout_s=None):
+        self.socket = socket.create_connection((host, port), timeout=timeout_s or DEADLINE_S)
         self.buffer = b""
         self.has_ended = False
         self.info = None
