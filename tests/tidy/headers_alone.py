@@ -20,7 +20,7 @@ _PROVIDES = {
                  "lower_bound max min none_of ranges reverse sort stable_sort upper_bound",
     "array": "array to_array",
     "atomic": "atomic memory_order_relaxed memory_order_acquire memory_order_release",
-    "bit": "endian",
+    "bit": "bit_ceil endian",
     "charconv": "to_chars from_chars chars_format",
     "chrono": "milliseconds nanoseconds microseconds seconds steady_clock system_clock "
               "duration_cast",
