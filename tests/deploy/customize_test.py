@@ -122,6 +122,14 @@ class Effects(unittest.TestCase):
         objects = render({"fullnameOverride": "n" * 48, "config": {"jetstream": {"enabled": True}}})
         self.assertEqual(len(only(objects, "StatefulSet")["metadata"]["name"]), 52)
 
+    def test_the_cluster_size_follows_a_merge_or_patch_of_the_replicas(self) -> None:
+        for change in ({"merge": {"spec": {"replicas": 2}}},
+                       {"patch": [{"op": "replace", "path": "/spec/replicas", "value": 2}]}):
+            objects = render(yaml.safe_load(chart.USER_VALUES) | {"statefulSet": change})
+            config = chart.server_config(only(objects, "StatefulSet"))
+            self.assertIn("jetstream_peers: 2", config)
+            self.assertNotIn("nats-disk-2", config)
+
     def test_leaf_credentials_are_only_in_secrets(self):
         self.assertNotIn("sesame", str(only(render("""
             config:

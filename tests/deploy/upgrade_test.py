@@ -13,9 +13,8 @@ import shutil
 import tempfile
 import unittest
 
-import yaml
-
 import chart
+import yaml
 from api_server import ApiServer
 from chart import CHART, Refused, put
 
@@ -82,6 +81,33 @@ class Release(unittest.TestCase):
                 for key, each in self.api.objects.items()
                 if key[0] in ("StatefulSet", "ConfigMap", "Secret")
                 and not key[1].startswith("sh.helm.release")}
+
+
+class Dependency(Release):
+    def parent(self, *aliases: str) -> str:
+        """A chart that depends on this one under each alias."""
+        folder = tempfile.mkdtemp()
+        self.addCleanup(shutil.rmtree, folder)
+        shutil.copytree(CHART, os.path.join(folder, "charts", "nats"))
+        dependencies = [{"name": "nats", "version": "*", "alias": alias} for alias in aliases]
+        with open(os.path.join(folder, "Chart.yaml"), "w", encoding="ascii") as file:
+            yaml.safe_dump({"apiVersion": "v2", "name": "app", "version": "1.0.0",
+                            "dependencies": dependencies}, file)
+        return folder
+
+    def test_an_alias_names_the_objects_as_it_does_upstream(self) -> None:
+        self.upgrade({}, self.parent("broker"))
+        selector = self.api.objects["Service", "nats-broker"]["spec"]["selector"]
+        self.assertEqual(selector["app.kubernetes.io/name"], "broker")
+
+    def test_each_alias_checks_only_its_own_volumes(self) -> None:
+        parent = self.parent("hub", "hub-edge")
+        values = {"hub": CORE, "hub-edge": STREAMS}
+        for _ in range(2):
+            self.upgrade(values, parent)
+        self.assertEqual(self.sets(), ["nats-hub-edge-disk", "nats-hub-mem"])
+        self.upgrade_is_refused(changed(values, "hub-edge.nameOverride", "other"),
+                                "nats-other-disk would start empty", parent)
 
 
 class Walls(Release):

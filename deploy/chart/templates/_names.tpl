@@ -1,12 +1,13 @@
 {{/* Names and labels. They are the upstream chart's, so that its releases can be taken over: the
      Service keeps its name and briefly selects the pods of both charts. */}}
 
+{{/* In a parent chart, .Chart.Name is the alias of the dependency. */}}
 {{- define "rubus.name" -}}
-{{ .Values.nameOverride | default "nats" | toString | trunc 63 | trimSuffix "-" }}
+{{ .Values.nameOverride | default .Chart.Name | toString | trunc 63 | trimSuffix "-" }}
 {{- end }}
 
 {{- define "rubus.fullname" -}}
-{{- $name := .Values.nameOverride | default "nats" | toString -}}
+{{- $name := .Values.nameOverride | default .Chart.Name | toString -}}
 {{- $full := contains $name .Release.Name | ternary .Release.Name (printf "%s-%s" .Release.Name $name) -}}
 {{ .Values.fullnameOverride | default $full | toString | trunc 63 | trimSuffix "-" }}
 {{- end }}
@@ -58,9 +59,16 @@ rubus/store: {{ include "rubus.hasVolumes" . | empty | ternary "memory" "disk" }
 {{- with .Values.config }}{{ if or .cluster.enabled .jetstream.enabled }}true{{ end }}{{ end -}}
 {{- end }}
 
+{{/* The size of the cluster. JetStream waits for this many servers before its first start. */}}
 {{- define "rubus.replicas" -}}
 {{- $cluster := .Values.config.cluster -}}
-{{- (.Values.statefulSet.merge.spec).replicas | default ($cluster.enabled | ternary $cluster.replicas 1) | int -}}
+{{- $given := (.Values.statefulSet.merge.spec).replicas -}}
+{{- range .Values.statefulSet.patch -}}
+  {{- if and (kindIs "map" .) (has .op (list "add" "replace")) (eq (toString .path) "/spec/replicas") -}}
+    {{- $given = .value -}}
+  {{- end -}}
+{{- end -}}
+{{- $given | default ($cluster.enabled | ternary $cluster.replicas 1) | int -}}
 {{- end }}
 
 {{- define "rubus.clientAddress" -}}

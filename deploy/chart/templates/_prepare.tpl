@@ -22,7 +22,10 @@
 {{- $live := dict "connected" (not (empty $sets)) "diskSet" dict "upstreamSet" dict "claims" dict "sets" dict -}}
 {{- range $sets.items -}}
   {{- $labels := dig "spec" "selector" "matchLabels" dict . -}}
-  {{- if eq (get $labels "app.kubernetes.io/instance") $.Release.Name -}}
+  {{- /* A parent chart can include this one under several aliases, which share the release. */ -}}
+  {{- $isOwn := or (eq (get $labels "app.kubernetes.io/name") (include "rubus.name" $))
+        (regexMatch (printf `^(%s-v?\d+\.|$)` (regexQuoteMeta $.Chart.Name)) (dig "metadata" "labels" "helm.sh/chart" "" .)) -}}
+  {{- if and $isOwn (eq (get $labels "app.kubernetes.io/instance") $.Release.Name) -}}
     {{- $_ := set $live.sets .metadata.name . -}}
     {{- if eq (get $labels "rubus/store") "disk" -}}
       {{- $_ := set $live "diskSet" . -}}
