@@ -303,6 +303,9 @@ int DiskFiles::open(DiskFile file) {
   if (descriptor < 0) {
     return -1;
   }
+  // Updating the access time costs a write, and can block a cached read. Only the owner may opt
+  // out.
+  ::fcntl(descriptor, F_SETFL, O_NOATIME);
   if (open_files_.size() == open_files_max) {
     const auto oldest = std::min_element(
         open_files_.begin(), open_files_.end(),
@@ -403,6 +406,20 @@ int DiskFiles::read(const DiskOp& op, const Slice& room, std::size_t& got) {
     got += static_cast<std::size_t>(bytes);
   }
   return 0;
+}
+
+bool DiskFiles::read_cached(const DiskOp& op, const Slice& buffer) {
+  ensure(buffer.size() == op.size, "the buffer has the size of the read");
+  const auto found = std::ranges::find(open_files_, op.file, &OpenFile::file);
+  if (!can_read_cached_ || found == open_files_.end()) {
+    return false;
+  }
+  found->last_use = ++uses_;
+  const iovec target{const_cast<char*>(buffer.data()), buffer.size()};
+  const ssize_t bytes =
+      ::preadv2(found->descriptor, &target, 1, static_cast<off_t>(op.offset), RWF_NOWAIT);
+  can_read_cached_ = bytes >= 0 || !is_not_offered(errno);
+  return bytes == static_cast<ssize_t>(buffer.size());
 }
 
 int DiskFiles::truncate(const DiskOp& op) {

@@ -7,7 +7,7 @@
 // the zeros cost more than they save, and the journal asks for none (DiskOp::skip_zeros).
 //
 // What a file system does not offer (FUSE: fallocate, the sync of a folder) is done without.
-// Descriptors stay open for the files that were used last. Belongs to one thread.
+// Descriptors stay open for the files that were used last. Used by one thread at a time.
 #pragma once
 
 #include <cstdint>
@@ -36,6 +36,9 @@ class DiskFiles {
   // `room` is where a read goes, or what was compressed. It always comes back as the answer's
   // bytes, whatever happened, so that a block never ends on a thread that is not its own.
   DiskDone perform(const DiskOp& op, Slice room);
+  // Fills `buffer` and returns true if the file is open and the page cache holds the whole range.
+  // Never waits for the device.
+  bool read_cached(const DiskOp& op, const Slice& buffer);
   // Another has removed it.
   void forget(DiskFile file);
 
@@ -58,6 +61,7 @@ class DiskFiles {
   int folder_;
   std::vector<OpenFile> open_files_;
   std::uint64_t uses_ = 0;
+  bool can_read_cached_ = true;  // FUSE and NFS cannot
 };
 
 }  // namespace rubus::io

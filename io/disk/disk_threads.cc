@@ -16,6 +16,14 @@ namespace {
 // Waking the shard costs more than a read from the page cache, so consecutive reads are reported
 // together. A result waits at most this long, plus one more read.
 constexpr std::chrono::microseconds read_batch_time{300};
+constexpr std::size_t queue_scan_max = 64;
+
+// Copying this much takes less time than handing the read to another thread.
+bool is_small_read(const DiskOp& op) {
+  constexpr std::uint64_t bytes_max = std::uint64_t{32} << 10U;
+  return op.action == DiskAction::read && op.file.kind == DiskFileKind::segment &&
+         op.size <= bytes_max;
+}
 
 }  // namespace
 
@@ -75,16 +83,44 @@ DiskThreads::Lane DiskThreads::lane_of(DiskAction action) {
 
 void DiskThreads::submit(std::span<DiskOp> ops, BlockPool& blocks) {
   Orders added;
-  std::array<bool, lanes> has_work{};
   for (DiskOp& op : ops) {
-    Order& order = added.emplace_back();
-    order.lane = lane_of(op.action);
-    has_work[order.lane] = true;
-    if (op.action == DiskAction::read || op.action == DiskAction::compress) {
-      order.room = Slice::adopt(blocks.take(static_cast<std::size_t>(op.size)), 0,
-                                static_cast<std::size_t>(op.size));
+    if (!is_small_read(op)) {
+      added.push_back(order_for(op, blocks));
     }
-    order.op = std::move(op);
+  }
+  enqueue(added);  // a flush does not wait for the reads below
+  for (DiskOp& op : ops) {
+    if (!is_small_read(op)) {
+      continue;
+    }
+    Order order = order_for(op, blocks);
+    if (read_cached(order)) {
+      on_done_(DiskDone{order.op.ticket, DiskStatus::done, std::move(order.room), nullptr});
+    } else {
+      added.push_back(std::move(order));
+    }
+  }
+  enqueue(added);
+}
+
+DiskThreads::Order DiskThreads::order_for(DiskOp& op, BlockPool& blocks) {
+  Order order;
+  order.lane = lane_of(op.action);
+  if (op.action == DiskAction::read || op.action == DiskAction::compress) {
+    order.room = Slice::adopt(blocks.take(static_cast<std::size_t>(op.size)), 0,
+                              static_cast<std::size_t>(op.size));
+  }
+  order.op = std::move(op);
+  return order;
+}
+
+void DiskThreads::enqueue(Orders& added) {
+  if (added.empty()) {
+    return;
+  }
+  std::array<bool, lanes> has_work{};
+  for (const Order& order : added) {
+    has_work[order.lane] = true;
   }
   {
     const std::lock_guard<std::mutex> lock(mutex_);
@@ -95,6 +131,17 @@ void DiskThreads::submit(std::span<DiskOp> ops, BlockPool& blocks) {
       changed_[lane].notify_one();
     }
   }
+}
+
+// Borrows the read thread's descriptors, unless it still has to close one of them.
+bool DiskThreads::read_cached(const Order& order) {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  const auto is_removal = [&order](const Order& other) {
+    return other.op.action == DiskAction::remove && other.op.file == order.op.file;
+  };
+  return idle_reader_ != nullptr && !must_reopen_[reads] && orders_.size() <= queue_scan_max &&
+         std::ranges::none_of(orders_, is_removal) &&
+         idle_reader_->read_cached(order.op, order.room);
 }
 
 // The first of the lane that need not wait for an earlier change of the same file. Writes overtake
@@ -172,10 +219,12 @@ void DiskThreads::work(Lane lane) {
       lock.lock();
     }
     auto order = orders_.end();
+    idle_reader_ = lane == reads ? files.get() : idle_reader_;
     changed_[lane].wait(lock, [this, lane, &order] {
       order = next_of(lane);
       return order != orders_.end() || must_reopen_[lane] || (stopping_ && !has_any(lane));
     });
+    idle_reader_ = lane == reads ? nullptr : idle_reader_;
     if (std::exchange(must_reopen_[lane], false)) {
       lock.unlock();
       files = std::make_unique<DiskFiles>(folder_);

@@ -7,6 +7,8 @@
 // the same file happen in the order in which they were asked for; operations on different files do
 // not wait for each other. So no read waits for a sync, and no flush for the zeros of a new file.
 //
+// submit() itself answers a small read that the page cache holds.
+//
 // Threads, not io_uring: a flush is one write and one sync, and that they are told to another
 // thread costs a few microseconds of the hundred (README).
 //
@@ -33,8 +35,8 @@ class DiskFiles;
 
 class DiskThreads {
  public:
-  // Called on a thread of the disk. The answer is to be moved, never copied: its block counts
-  // without atomics and belongs to whoever holds the answer.
+  // Called on a disk thread, or within submit(). The answer is to be moved, never copied: its block
+  // counts without atomics and belongs to the holder of the answer.
   using OnDone = std::function<void(DiskDone&&)>;
 
   // Throws std::system_error if the process may have no more threads.
@@ -58,6 +60,9 @@ class DiskThreads {
   using Orders = std::list<Order>;
 
   static Lane lane_of(DiskAction action);
+  static Order order_for(DiskOp& op, BlockPool& blocks);
+  void enqueue(Orders& added);
+  bool read_cached(const Order& order);
   void work(Lane lane);
   Orders::iterator next_of(Lane lane);
   bool has_any(Lane lane) const;
@@ -73,6 +78,7 @@ class DiskThreads {
   Orders orders_;                          // waiting or under way, oldest first; guarded by mutex_
   bool stopping_ = false;                  // guarded by mutex_
   std::array<bool, lanes> must_reopen_{};  // guarded by mutex_
+  DiskFiles* idle_reader_ = nullptr;       // set while the read thread waits; guarded by mutex_
   std::array<std::thread, lanes> threads_;
 };
 

@@ -78,6 +78,23 @@ TEST(DiskThreads, a_file_made_again_after_its_removal_is_there) {
   EXPECT_EQ(disk.answer(disk.submit(DiskAction::read, file, 100)).bytes.size(), 50U);
 }
 
+// Repeated reads come from the page cache, through descriptors that the read thread opened.
+TEST(DiskThreads, small_reads_see_a_segment_that_was_replaced) {
+  const TestFolder place;
+  Disk disk(place.path());
+  const DiskFile file{DiskFileKind::segment, 3};
+  for (int round = 0; round < 30; ++round) {
+    const std::string text = "round " + std::to_string(round);
+    disk.submit(DiskAction::create, file, 0);
+    disk.answer(disk.submit(DiskAction::write, file, 0, {text}));
+    for (const std::size_t size : {text.size(), text.size(), text.size() + 9, std::size_t{3}}) {
+      EXPECT_EQ(disk.answer(disk.submit(DiskAction::read, file, size)).bytes.view(),
+                text.substr(0, size));
+    }
+    disk.answer(disk.submit(DiskAction::remove, file, 0));
+  }
+}
+
 // Else a full disk would stay full.
 TEST(DiskThreads, a_removed_file_is_not_kept_open_by_who_read_it) {
   const TestFolder place;
