@@ -62,22 +62,34 @@ std::size_t match_size(const char* earlier, const char* later, std::size_t limit
   return size;
 }
 
-// Greedy matching on six-byte hashes. The stride grows while nothing matches.
+// Greedy matching of at least eight bytes: shorter matches save a sixth of the size of prose, but
+// take a third of the time. The stride grows while nothing matches.
 char* compress_block(char* out, std::string_view block) {
+  constexpr std::size_t short_literal = 16;
   std::array<std::uint16_t, 4096> positions{};
   const char* const bytes = block.data();
   std::size_t written = 0;
   for (std::size_t at = 1; at + 8 <= block.size();) {
     const auto word = load<std::uint64_t>(bytes + at);
-    std::uint16_t& slot = positions[(word << 16U) * 0x9E3779B97F4A7C15U >> 52U];
+    std::uint16_t& slot = positions[word * 0x9E3779B97F4A7C15U >> 52U];
     const std::size_t candidate = slot;
     slot = static_cast<std::uint16_t>(at);
-    if (load<std::uint32_t>(bytes + candidate) != static_cast<std::uint32_t>(word)) {
+    if (load<std::uint64_t>(bytes + candidate) != word) {
       at += 1 + (at - written) / 32;
       continue;
     }
-    const std::size_t size = match_size(bytes + candidate, bytes + at, block.size() - at);
-    out = write_copy(write_literal(out, bytes + written, at - written), at - candidate, size);
+    const std::size_t size =
+        8 + match_size(bytes + candidate + 8, bytes + at + 8, block.size() - at - 8);
+    const std::size_t literal = at - written;
+    if (literal <= short_literal && size <= 64 && written + short_literal <= block.size()) {
+      // The usual case, without branches. The copy overwrites the excess of the literal.
+      *out = static_cast<char>((literal - 1) << 2U);
+      std::memcpy(out + 1, bytes + written, short_literal);
+      out += literal + (literal != 0 ? 1 : 0);
+      out = store(out, (at - candidate) << 8U | (size - 1) << 2U | 2U, 3);
+    } else {
+      out = write_copy(write_literal(out, bytes + written, literal), at - candidate, size);
+    }
     at += size;
     written = at;
   }
