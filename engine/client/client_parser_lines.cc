@@ -1,5 +1,6 @@
 // The argument lines of PUB, HPUB, SUB and UNSUB.
 #include <array>
+#include <bit>
 #include <cstring>
 
 #include "engine/base/text_number.h"
@@ -16,6 +17,19 @@ struct Arguments {
   std::array<std::string_view, arguments_max> texts;
   std::size_t count = 0;
 };
+
+// Skips whole words in which no byte is a blank or a control character.
+const char* skip_plain_words(const char* at, const char* end) {
+  constexpr std::uint64_t ones = 0x0101'0101'0101'0101;
+  for (; end - at >= 8; at += 8) {
+    std::uint64_t word = 0;
+    std::memcpy(&word, at, sizeof word);
+    if (const std::uint64_t low = (word - ones * (' ' + 1)) & ~word & ones << 7U; low != 0) {
+      return at + std::countr_zero(low) / 8;
+    }
+  }
+  return at;
+}
 
 // Splits on runs of blanks, and of line ends where they separate too; stops counting at
 // arguments_max. Why by hand: find_first_of() with a set costs several times as much.
@@ -34,6 +48,7 @@ Arguments split(std::string_view line, bool line_ends_too) {
       break;
     }
     const char* const begin = at;
+    at = skip_plain_words(at, end);
     while (at < end && !separates(*at)) {
       ++at;
     }

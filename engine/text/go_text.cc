@@ -1,6 +1,7 @@
 #include "engine/text/go_text.h"
 
 #include <array>
+#include <charconv>
 #include <limits>
 
 #include "engine/base/text_number.h"
@@ -13,9 +14,13 @@ namespace {
 constexpr std::int64_t per_second = 1'000'000'000;
 
 void append_padded(std::string& text, std::int64_t value, std::size_t width) {
-  std::string digits;
-  append_number(digits, value);
-  text.append(width > digits.size() ? width - digits.size() : 0, '0').append(digits);
+  std::array<char, number_text_size_max> digits{};
+  const char* const end = std::to_chars(digits.data(), digits.data() + digits.size(), value).ptr;
+  const auto size = static_cast<std::size_t>(end - digits.data());
+  for (std::size_t at = size; at < width; ++at) {
+    text.push_back('0');
+  }
+  text.append(digits.data(), size);
 }
 
 // ".80267" for 802670000 of 9 digits; nothing for 0.
@@ -126,6 +131,7 @@ std::string go_time_text(WallTime time) {
   }
   const Date date = date_of(days);
   std::string text;
+  text.reserve(32);
   append_padded(text, date.year, 4);
   text.push_back('-');
   append_padded(text, date.month, 2);

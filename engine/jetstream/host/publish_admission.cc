@@ -1,6 +1,7 @@
 #include "engine/jetstream/host/publish_admission.h"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "engine/accounts/request_info.h"
@@ -425,13 +426,18 @@ void PublishAdmission::confirm(std::string_view reply, std::uint64_t sequence,
   if (reply.empty()) {
     return;
   }
-  append_json_string(ack_text_.assign("{\"stream\":"), stream_.config().name);
-  if (const std::string& domain = context_.step.options->jetstream.domain; !domain.empty()) {
-    append_json_string(ack_text_.append(",\"domain\":"), domain);
+  if (ack_prefix_size_ == 0) {  // neither the name nor the domain can change
+    append_json_string(ack_text_.assign("{\"stream\":"), stream_.config().name);
+    if (const std::string& domain = context_.step.options->jetstream.domain; !domain.empty()) {
+      append_json_string(ack_text_.append(",\"domain\":"), domain);
+    }
+    ack_prefix_size_ = ack_text_.append(",\"seq\":").size();
   }
-  ack_text_.append(",\"seq\":");
-  append_number(ack_text_, sequence);
-  ack_text_.append(more).append("}");
+  ack_text_.erase(ack_prefix_size_);
+  std::array<char, number_text_size_max> digits{};
+  ack_text_.append(digits.data(),
+                   static_cast<std::size_t>(write_number(digits.data(), sequence) - digits.data()));
+  ack_text_.append(more).push_back('}');
   answer(reply, ack_text_);
 }
 

@@ -79,7 +79,8 @@ class PublishAdmission {
   AtomicBatches atomic_batches_;
   FastBatches fast_batches_;
   SubjectRewriter rewriter_;
-  std::string ack_text_;  // reused
+  std::string ack_text_;             // reused
+  std::size_t ack_prefix_size_ = 0;  // the part of ack_text_ before the sequence
 };
 
 }  // namespace rubus
