@@ -196,6 +196,9 @@ DIFFERENCES = [
     Deliberate("An invalid request is refused before state is consulted", "^reply",
                lambda c: 10122 in c.our_fields.values() and 10027 in c.their_fields.values() or
                10169 in c.our_fields.values() and "duplicate" in str(c.their_fields)),
+    Deliberate("A new stream's size limit is checked before its consumer limit", "^reply",
+               lambda c: 10122 in c.our_fields.values() and 10026 in c.their_fields.values() and
+               c.sent(r"STREAM\.CREATE\.") and not c.is_cluster()),
     Deliberate("Shards close their clients independently", "^pull",
                lambda c: c.ours is None and "409 Server Shutdown" in c.their_fields.values()),
     Deliberate("Removing a message acknowledges no others", f"{PROGRESS}|{STATE}",
