@@ -199,6 +199,12 @@ DIFFERENCES = [
     Deliberate("A new stream's size limit is checked before its consumer limit", "^reply",
                lambda c: 10122 in c.our_fields.values() and 10026 in c.their_fields.values() and
                c.sent(r"STREAM\.CREATE\.") and not c.is_cluster()),
+    Deliberate("A cumulative ack covers earlier dead letters", r"\.num_redelivered$",
+               lambda c: (c.ours or 0) < (c.theirs or 0) and
+               c.after('"ack_policy":"all"', "MAX_DELIVERIES", "acknowledge")),
+    Deliberate("A cumulative ack covers earlier dead letters", STATE,
+               lambda c: c.after('"interest"') and
+               c.after('"ack_policy":"all"', "MAX_DELIVERIES", "acknowledge"), diverges=True),
     Deliberate("Shards close their clients independently", "^pull",
                lambda c: c.ours is None and "409 Server Shutdown" in c.their_fields.values()),
     Deliberate("Removing a message acknowledges no others", f"{PROGRESS}|{STATE}",
