@@ -158,13 +158,13 @@ void create_stream(ApiCall& call) {
   }
 }
 
-// That a stream is missing takes precedence over the account's limits.
+// As in nats-server, a missing stream is reported after the account's rules for `max_bytes`, but
+// before its consumer limit.
 StreamRules update_rules(const ApiCall& call, const StreamRequest& request) {
   StreamRules rules = stream_rules(call, request.config, request.pedantic);
   if (call.context.metadata->latest().find(call.streams.account.name(), call.name(0)) ==
       GroupId()) {
-    rules.is_max_bytes_required = false;
-    rules.max_consumers = rules.max_bytes_in_file = rules.max_bytes_in_memory = 0;
+    rules.max_consumers = 0;
   }
   return rules;
 }

@@ -302,6 +302,22 @@ TEST_F(Deliveries, the_account_limit_on_consumers_overrides_a_higher_one_of_the_
   EXPECT_TRUE(has(create("D", ""), "10026"));
 }
 
+TEST_F(Deliveries, an_update_of_a_missing_stream_checks_max_bytes_but_not_max_consumers) {
+  AccountOptions& account = stage.options.accounts.emplace_back();
+  account.name = "$G";
+  AccountJetstream& limits = account.jetstream.emplace();
+  limits.max_consumers = 1;
+  limits.disk_max_stream_bytes = 500;
+  limits.max_bytes_required = true;
+  stage.restart();
+  const auto update = [this](const std::string& members) {
+    return stage->ask("$JS.API.STREAM.UPDATE.T", R"({"name":"T")" + members + "}");
+  };
+  EXPECT_TRUE(has(update(""), "10113"));
+  EXPECT_TRUE(has(update(R"(,"max_bytes":900)"), "10122"));
+  EXPECT_TRUE(has(update(R"(,"max_bytes":100,"max_consumers":2)"), "10059"));
+}
+
 TEST_F(Deliveries, feature_level_1_refuses_new_settings_by_name) {
   stage.options.jetstream.max_feature_level = 1;
   stage.restart();
