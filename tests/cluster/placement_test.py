@@ -135,6 +135,10 @@ class Placement(StreamCase):
                                  ACCOUNTS.replace("1000000", "-1"))
         answer = self.ask(self.client, "STREAM.CREATE.S", '{"name":"S","num_replicas":2}')
         self.assertIn("server tag not unique", answer["error"]["description"])
+        for config in ({"placement": {"tags": ["absent"]}}, {"placement": {"cluster": "absent"}}):
+            answer = self.ask(self.client, "STREAM.CREATE.S", json.dumps({"name": "S"} | config))
+            self.assertEqual(answer["error"]["err_code"], 10005)
+            self.assertNotIn("not unique", answer["error"]["description"])
         name = self.stream_on_each_node(max_bytes=300_000)[0]
         self.assertEqual(
             self.call(self.client, f"STREAM.PEER.EVACUATE.{name}", peer=first.name), 10075)

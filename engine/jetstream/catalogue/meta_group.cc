@@ -13,10 +13,10 @@ namespace rubus {
 
 namespace {
 
-ApiError placement_error(const PlacementRequest& request) {
+ApiError placement_error(const PlacementRequest& request, bool lacks_unique_tags) {
   std::string text = "no suitable peers for placement";
   text.append(request.full.empty() ? "" : ", insufficient storage");
-  text.append(request.unique_tag.empty() ? "" : ", server tag not unique");
+  text.append(lacks_unique_tags ? ", server tag not unique" : "");
   if (!request.tags.empty()) {
     text.append(", tags not matched [");
     for (const std::string& tag : request.tags) {
@@ -109,13 +109,15 @@ std::optional<ApiError> place_replicas(const JetStreamContext& context, StreamWa
   }
   std::erase(request.kept, excluded);
   std::erase(present, excluded);
-  if (!apply_max_ha_assets(context, wanted, present)) {
-    return placement_error(request);
+  if (!apply_max_ha_assets(context, wanted, present) ||
+      (!placement.cluster.empty() && placement.cluster != context.step.cluster_name)) {
+    return placement_error(request, false);
   }
   std::vector<MemberId> members = place(metadata.latest(), present, request);
-  if (members.empty() ||
-      (!placement.cluster.empty() && placement.cluster != context.step.cluster_name)) {
-    return placement_error(request);
+  if (members.empty()) {
+    // unique_tag is the cause only if placement succeeds without it.
+    request.unique_tag.clear();
+    return placement_error(request, !place(metadata.latest(), present, request).empty());
   }
   wanted.members = std::move(members);
   return std::nullopt;
