@@ -49,6 +49,22 @@ class Backups(BackupCase):
         for node in (other, peer):
             self.ask(node.connect(), "STREAM.INFO.S", until=lambda a: a["state"]["messages"] == 1)
 
+    def test_sealed_counter_and_schedule_streams_are_restored(self):
+        (own,), (other,) = map(self.servers, (rubus(), rubus()))
+        client, configs = own.connect(), {}
+        for name, setting in (("COUNT", "allow_msg_counter"), ("PLAN", "allow_msg_schedules")):
+            self.add_stream(client, name, **{setting: True})
+            self.put(client, f"{name}.a", "", header("Nats-Incr: +1") if name == "COUNT" else None)
+            config = self.must(client, f"STREAM.INFO.{name}")["config"] | {"sealed": True}
+            configs[name] = self.must(client, f"STREAM.UPDATE.{name}", config)["config"]
+        self.copy_account(own, other)
+        restored = other.connect()
+        self.assert_holds(restored, self.describe_all(client))
+        for name, expected in configs.items():
+            config = self.must(restored, f"STREAM.INFO.{name}")["config"]
+            for key in ("sealed", "discard", "deny_purge", "allow_rollup_hdrs"):
+                self.assertEqual(config.get(key), expected.get(key), key)
+
     def test_delivery_counts_move_in_both_directions(self):
         nodes = [self.servers(binary)[0] for binary in (PEER, rubus(), PEER)]
         client = nodes[0].connect()

@@ -62,15 +62,18 @@ void request_restore(ApiCall& call) {
     return;
   }
   const bool is_sealed = std::exchange(config.is_sealed, false);  // allowed, unlike in a create
-  if (call.refuses(check_new(call.name(0), config)) ||
-      call.refuses(complete(config, stream_rules(call, config, false)))) {
+  if (call.refuses(check_new(call.name(0), config))) {
+    return;
+  }
+  // Sealing sets `discard: new`, which counters and schedules allow only on a sealed stream.
+  config.is_sealed = is_sealed;
+  if (call.refuses(complete(config, stream_rules(call, config, false)))) {
     return;
   }
   if (metadata->latest().find(call.streams.account.name(), config.name) != GroupId()) {
     call.refuse(api_errors::restore_name_in_use);
     return;
   }
-  config.is_sealed = is_sealed;
   config.is_restoring = true;
   if (std::optional<StreamWanted> wanted = assign_new_stream(call, std::move(config))) {
     wanted->created = request.created.value_or(wanted->created);
