@@ -167,7 +167,10 @@ void QuorumRecovery::plan(StoredLogs& store, WallTime now) {
   }
   report_ +=
       "Changes that only the other servers had stored are undone: streams, consumers, acks and\n"
-      "deletions. New messages reuse the sequences of missing ones.\n";
+      "deletions. New messages reuse the sequences of missing ones.\n"
+      "Other changes in this store are APPLIED even if they were never committed: publishes,\n"
+      "acks, expiries and consumer updates, with the messages that they remove, and\n"
+      "consumer deletions that remove no messages.\n";
 }
 
 std::string QuorumRecovery::plan_stream(StoredLogs& store, GroupId group,
@@ -186,6 +189,11 @@ std::string QuorumRecovery::plan_stream(StoredLogs& store, GroupId group,
                          catalogue_.find_move(group) == nullptr;
   std::string remarks =
       was_alone || deletions_ == UnconfirmedDeletions::apply ? "" : undo_deletions(replica);
+  if (const std::uint64_t rollups = was_alone ? 0 : replica.tail.unconfirmed_rollups();
+      rollups > 0) {
+    remarks += "; " + number_text(rollups) +
+               (rollups == 1 ? " unconfirmed rollup is" : " unconfirmed rollups are") + " APPLIED";
+  }
   if (!(replica.tail.config().value_or(stream.config) == stream.config)) {
     remarks += "; an update was in progress and the wider limits apply: CHECK its configuration";
   }

@@ -4,6 +4,8 @@
 #include <iterator>
 
 #include "engine/consumer/progress_steps.h"
+#include "engine/stream/message_view.h"
+#include "engine/stream/publish_headers.h"
 
 namespace rubus::io {
 
@@ -17,6 +19,15 @@ bool has_kind(const StoredEntry& entry, EntryKind kind) {
 bool is_deletion_request(const StoredEntry& entry) {
   return has_kind(entry, EntryKind::purged) || has_kind(entry, EntryKind::deleted) ||
          has_kind(entry, EntryKind::consumer_deleted);
+}
+
+bool is_rollup(const StoredEntry& entry) {
+  if (!has_kind(entry, EntryKind::message)) {
+    return false;
+  }
+  const std::optional<MessageView> message = read_message(entry.bytes.view());
+  return message.has_value() && message->header_size != 0 &&
+         !read_publish_headers(message->headers()).rollup.empty();
 }
 
 bool replay_entry(OfflineStream& stream, const StoredEntry& entry) {
@@ -86,6 +97,21 @@ std::uint64_t StreamTail::known_commit() const {
     }
   }
   return 0;
+}
+
+std::uint64_t StreamTail::unconfirmed_rollups() const {
+  const std::uint64_t commit = known_commit();
+  std::optional<StreamIdentity> identity = first_identity();
+  std::uint64_t count = 0;
+  for (const StoredEntry& entry : entries_) {
+    if (has_kind(entry, EntryKind::stream_config)) {
+      identity = read_stream_identity(entry.bytes.view());
+    } else if (entry.index > commit && identity.has_value() && identity->config.allow_rollup &&
+               is_rollup(entry)) {
+      ++count;
+    }
+  }
+  return count;
 }
 
 // Replays the entries twice in step: as logged, and without the deletions.

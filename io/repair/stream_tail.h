@@ -29,6 +29,8 @@ class StreamTail {
   std::optional<StreamConfig> config() const;
   // No value: every deletion of messages is known to be committed.
   std::optional<Rewrite> without_unconfirmed_deletions(BlockPool& blocks) const;
+  // Rollup messages that may not have been committed. They are kept, so their removals apply.
+  std::uint64_t unconfirmed_rollups() const;
 
  private:
   std::optional<StreamIdentity> first_identity() const;

@@ -134,6 +134,21 @@ class Growth(UpgradeCase):
             self.assertEqual(self.read_all(node.start().connect(), "S"), expected)
             node.kill()
 
+    def test_recover_reports_a_rollup_that_it_cannot_confirm(self):
+        nodes = self.stream_mesh()
+        self.create(nodes[0].connect(), allow_rollup_hdrs=True)
+        client = self.lead_from(nodes[0], "S")
+        self.publish(client, "s.x", "replaced")
+        reply = self.request(client, "s.x", "rollup", b"NATS/1.0\r\nNats-Rollup: all\r\n\r\n",
+                             wait_s=sp.DEADLINE_S)
+        self.assertEqual(json.loads(reply.payload)["seq"], 2)
+        self.wait_whole(client)
+        for node in nodes:
+            node.kill()
+        report = self.rubus("recover", nodes[1].store).stdout
+        self.assertIn("1 unconfirmed rollup is APPLIED", report)
+        self.assertIn("consumer deletions", report)
+
 
 if __name__ == "__main__":
     main()
