@@ -93,7 +93,7 @@ def store_mib(pod):
     return total / MIB
 
 
-def full_store(run, space_return_s=SPACE_RETURN_S):
+def full_store(run, hits_quota=False):
     """Publishes until the cluster refuses, reads everything back, and purges."""
     cluster, acks = run.cluster, AckLog(run.stream(), 64 * 1024)
     before = max(map(store_mib, cluster.pods))
@@ -108,6 +108,10 @@ def full_store(run, space_return_s=SPACE_RETURN_S):
             accepted = len(acks.checksums) * acks.size // MIB
             assert accepted <= run.options.volume, "the cluster accepts more than its volumes hold"
         run.figure("accepted, MiB", accepted)
+        # A SeaweedFS mount can count recent writes twice, so a fast publisher may hit the quota of
+        # a small volume. Every write then fails until the mount's next check, a purge included.
+        hits_quota = hits_quota or not all(takes_synced_write(pod.volume) for pod in cluster.pods)
+        space_return_s = SPACE_RETURN_S + (cluster.volumes.USAGE_LAG_S if hits_quota else 0)
         with run.reporting():
             run.verify(acks)
         start = time.monotonic()
@@ -132,8 +136,7 @@ def full_volume(run):
             cleanup.callback((pod.volume / "ballast").unlink, missing_ok=True)
             run.cluster.volumes.occupy(pod.volume / "ballast", run.options.volume // 2)
         run.cluster.volumes.settle_usage()
-        # Once a SeaweedFS quota is hit, every write fails until its next check, a purge included.
-        full_store(run, SPACE_RETURN_S + run.cluster.volumes.USAGE_LAG_S)
+        full_store(run, hits_quota=True)
 
 
 def audit(run):
