@@ -195,6 +195,8 @@ DIFFERENCES = [
                lambda c: c.ours == "404 No Messages" and c.sent("PAUSE"), diverges=True),
     Deliberate("An invalid request is refused before state is consulted", "^reply",
                lambda c: 10122 in c.our_fields.values() and 10027 in c.their_fields.values() or
+               10026 in c.our_fields.values() and c.sent(r"STREAM\.CREATE\.") and
+               any(code in c.their_fields.values() for code in (10027, 10058)) or
                10169 in c.our_fields.values() and "duplicate" in str(c.their_fields)),
     Deliberate("A new stream's size limit is checked before its consumer limit", "^reply",
                lambda c: 10122 in c.our_fields.values() and 10026 in c.their_fields.values() and
