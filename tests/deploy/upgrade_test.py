@@ -100,6 +100,13 @@ class Dependency(Release):
         selector = self.api.objects["Service", "nats-broker"]["spec"]["selector"]
         self.assertEqual(selector["app.kubernetes.io/name"], "broker")
 
+    def test_a_release_that_was_named_without_its_alias_keeps_its_names(self) -> None:
+        parent = self.parent("broker")
+        self.upgrade({"broker": STREAMS | {"nameOverride": "nats"}}, parent)  # as 7ccc37e named it
+        self.upgrade({"broker": STREAMS}, parent)
+        self.assertEqual(self.sets(), ["nats-disk"])
+        self.assertNotIn(("Service", "nats-broker"), self.api.objects)
+
     def test_each_alias_checks_only_its_own_volumes(self) -> None:
         parent = self.parent("hub", "hub-edge")
         values = {"hub": CORE, "hub-edge": STREAMS}

@@ -6,6 +6,21 @@
 {{ .Values.nameOverride | default .Chart.Name | toString | trunc 63 | trimSuffix "-" }}
 {{- end }}
 
+{{/* The chart of 7ccc37e ignored the alias. A release that it installed keeps its names and volumes. */}}
+{{- define "rubus.keepNameWithoutAlias" -}}
+{{- if and (ne .Chart.Name "nats") (not .Values.nameOverride) -}}
+  {{- range (lookup "apps/v1" "StatefulSet" (include "rubus.namespace" .) "").items -}}
+    {{- $labels := dig "spec" "selector" "matchLabels" dict . -}}
+    {{- $chart := dig "metadata" "labels" "helm.sh/chart" "" . -}}
+    {{- if and (hasKey $labels "rubus/store") (eq (get $labels "app.kubernetes.io/name") "nats")
+          (eq (get $labels "app.kubernetes.io/instance") $.Release.Name)
+          (regexMatch (printf `^%s-v?\d+\.` (regexQuoteMeta $.Chart.Name)) $chart) -}}
+      {{- $_ := set $.Values "nameOverride" "nats" -}}
+    {{- end -}}
+  {{- end -}}
+{{- end -}}
+{{- end }}
+
 {{- define "rubus.fullname" -}}
 {{- $name := .Values.nameOverride | default .Chart.Name | toString -}}
 {{- $full := contains $name .Release.Name | ternary .Release.Name (printf "%s-%s" .Release.Name $name) -}}

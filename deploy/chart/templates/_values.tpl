@@ -9,6 +9,7 @@
       "value" (pick .Values "nameOverride" "fullnameOverride" "namespaceOverride") -}}
 {{- include "rubus.expand" $overrides -}}
 {{- range $key, $value := $overrides.value }}{{ $_ := set $.Values $key $value }}{{ end -}}
+{{- include "rubus.keepNameWithoutAlias" . -}}
 {{- include "rubus.defaultNames" . -}}
 {{- $all := dict "ctx" . "path" list "value" .Values -}}
 {{- include "rubus.expand" $all -}}
