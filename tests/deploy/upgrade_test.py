@@ -107,6 +107,13 @@ class Dependency(Release):
         self.assertEqual(self.sets(), ["nats-disk"])
         self.assertNotIn(("Service", "nats-broker"), self.api.objects)
 
+    def test_a_changed_alias_does_not_start_on_empty_volumes(self) -> None:
+        self.upgrade({"hub": STREAMS}, self.parent("hub"))
+        renamed = self.parent("broker")
+        self.upgrade_is_refused({"broker": STREAMS}, "nats-broker-disk would start empty", renamed)
+        self.upgrade({"broker": STREAMS | {"nameOverride": "hub"}}, renamed)
+        self.assertEqual(self.sets(), ["nats-hub-disk"])
+
     def test_each_alias_checks_only_its_own_volumes(self) -> None:
         parent = self.parent("hub", "hub-edge")
         values = {"hub": CORE, "hub-edge": STREAMS}

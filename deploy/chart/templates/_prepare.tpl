@@ -32,6 +32,8 @@
     {{- else if eq .metadata.name $.Values.statefulSet.name -}}
       {{- $_ := set $live "upstreamSet" . -}}
     {{- end -}}
+  {{- else if and (eq (get $labels "app.kubernetes.io/instance") $.Release.Name) (eq (get $labels "rubus/store") "disk") -}}
+    {{- $_ := set $live "otherDiskSet" .metadata.name -}}
   {{- end -}}
 {{- end -}}
 {{- range (lookup "v1" "PersistentVolumeClaim" $namespace "").items -}}

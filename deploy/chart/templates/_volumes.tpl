@@ -78,6 +78,11 @@
           $name) -}}
   {{- end -}}
 {{- end -}}
+{{- /* The chart cannot tell a renamed dependency from an added one. */ -}}
+{{- if and .rubus.live.otherDiskSet (empty .rubus.live.sets) (include "rubus.hasVolumes" .) (not .Values.config.jetstream.leaveStreamsBehind) -}}
+  {{- fail (printf "%s serves streams from its volumes, and %s would start empty. If you changed the alias of this dependency, set nameOverride to its earlier name. If you added a dependency, set its config.jetstream.leaveStreamsBehind: true for this upgrade"
+        .rubus.live.otherDiskSet $wanted) -}}
+{{- end -}}
 {{- range .rubus.claimNames -}}
   {{- with get $.rubus.live.claims . }}{{ include "rubus.checkClaim" (dict "ctx" $ "live" .) }}{{ end -}}
 {{- end -}}
