@@ -178,6 +178,19 @@ int fill_reserve(int descriptor, const DiskOp& op) {
   return ::fsync(descriptor) == 0 ? 0 : errno;
 }
 
+// cachestat(2) of Linux 6.5, which the C library does not wrap. 1 if the page cache holds the whole
+// range, 0 if not, and -1 if the kernel does not say.
+int is_cached(int descriptor, std::uint64_t offset, std::uint64_t size) {
+  constexpr long cachestat = 451;  // on x86-64 and aarch64
+  static const auto page = static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
+  const std::array<std::uint64_t, 2> range = {offset, size};
+  std::array<std::uint64_t, 5> pages{};  // the first are the cached ones
+  if (::syscall(cachestat, descriptor, range.data(), pages.data(), 0) != 0) {
+    return -1;
+  }
+  return pages[0] == (offset + size - 1) / page - offset / page + 1 ? 1 : 0;
+}
+
 std::size_t compress(const DiskOp& op, const Slice& room) {
   ensure(room.size() >= op.size && op.pieces.size() == 1, "one piece is compressed into its room");
   return rubus::compress(op.pieces.front(), const_cast<char*>(room.data()),
@@ -412,6 +425,11 @@ bool DiskFiles::read_cached(const DiskOp& op, const Slice& buffer) {
   ensure(buffer.size() == op.size, "the buffer has the size of the read");
   const auto found = std::ranges::find(open_files_, op.file, &OpenFile::file);
   if (!can_read_cached_ || found == open_files_.end()) {
+    return false;
+  }
+  // RWF_NOWAIT alone would start the missing read here, which can block on a saturated device.
+  if (const int cached = is_cached(found->descriptor, op.offset, op.size); cached != 1) {
+    can_read_cached_ = cached == 0;
     return false;
   }
   found->last_use = ++uses_;

@@ -37,7 +37,7 @@ class DiskFiles {
   // bytes, whatever happened, so that a block never ends on a thread that is not its own.
   DiskDone perform(const DiskOp& op, Slice room);
   // Fills `buffer` and returns true if the file is open and the page cache holds the whole range.
-  // Never waits for the device.
+  // Does not wait for the device to answer.
   bool read_cached(const DiskOp& op, const Slice& buffer);
   // Another has removed it.
   void forget(DiskFile file);
@@ -61,7 +61,7 @@ class DiskFiles {
   int folder_;
   std::vector<OpenFile> open_files_;
   std::uint64_t uses_ = 0;
-  bool can_read_cached_ = true;  // FUSE and NFS cannot
+  bool can_read_cached_ = true;  // not on FUSE, NFS or Linux before 6.5
 };
 
 }  // namespace rubus::io
