@@ -318,6 +318,34 @@ void replace_a_disk(SpaceWorld& world) {
                    [&] { return buffered_bytes(world) < buffered + (1U << 20U); });
 }
 
+// The follower restarts while the leader waits for its disk, so the transfer starts again with a
+// read in flight. Afterwards the follower alone must have every message.
+void interrupt_a_snapshot(SpaceWorld& world) {
+  world.create_stream("A");
+  for (int round = 0; round < 60; ++round) {
+    world.publish({{"A.x", 30'000}});
+  }
+  world.restart_all();  // empties the caches
+  Node& follower = world.nodes()[0];
+  follower.end(false);
+  follower.lose_files();
+  world.wait(seconds(3));
+  for (const std::size_t other : {1U, 2U}) {
+    world.nodes()[other].slow_disks(milliseconds(100 + draw(world, 500)),
+                                    world.now() + seconds(25));
+  }
+  follower.start_later(0);
+  for (std::int64_t left = 1 + draw(world, 3); left > 0; --left) {
+    world.wait(milliseconds(1500 + draw(world, 4000)));
+    follower.end(false);
+    follower.start_later(draw(world, 50'000));
+  }
+  wait_for_replicas(world, "A");
+  world.wait(seconds(1));
+  recover_first_server(world);
+  world.verify("A");
+}
+
 struct Task {
   const char* name;
   void (*play)(SpaceWorld&);
@@ -325,13 +353,14 @@ struct Task {
   std::uint64_t store_mib = 4;  // a larger store saves fewer checkpoints
 };
 
-constexpr std::array<Task, 6> tasks = {{
+constexpr std::array<Task, 7> tasks = {{
     {"restore with crashes", restore_with_crashes, 3},
     {"recover after an uncommitted deletion", recover_after_uncommitted_deletion, 3},
     {"recover after a committed deletion", recover_after_committed_deletion, 3, 256},
     {"recover during an update", recover_during_update, 3},
     {"remove a server", remove_a_server, 4},
     {"replace a disk", replace_a_disk, 3},
+    {"interrupt a snapshot", interrupt_a_snapshot, 3},
 }};
 
 bool play_task(std::uint64_t seed, bool prints_logs) {

@@ -47,6 +47,7 @@ class SpaceWorld {
 
   const SpaceSetup& setup() const { return setup_; }
   RandomStream& random() { return random_; }
+  Instant now() const { return stage_.now; }
   Nodes& nodes() { return nodes_; }
   std::uint64_t volume_bytes() const { return setup_.store_bytes / 3 * 4; }
   std::uint64_t most_used_bytes();

@@ -1,6 +1,7 @@
 #include "engine/jetstream/replication/snapshot_desk.h"
 
 #include <algorithm>
+#include <tuple>
 
 #include "engine/base/ensure.h"
 #include "engine/base/text_number.h"
@@ -206,6 +207,9 @@ bool SnapshotDesk::on(CheckpointRead& read) {
   const Way way = asked->second;
   reading_.erase(asked);
   const auto found = sending_.find(way);
+  if (found != sending_.end() && (!found->second.is_reading || found->second.offset != 0)) {
+    return true;  // the transfer was restarted, and the other read has answered
+  }
   const StreamHost* const home = streams_.find(read.log);
   if (found == sending_.end() || home == nullptr || read.is_damaged ||
       read.index != found->second.at.index) {
@@ -233,8 +237,17 @@ void SnapshotDesk::make_piece(const Way& way, Sending& sending) {
   std::string().swap(sending.head);
   sending.head_bytes = 0;
   sending.is_reading = true;
+  const auto position = [](const Sending& of) {
+    return std::tuple(of.at, of.offset, of.next, of.last);
+  };
   context_.read(groups_.log_of(way.first), sending.next, sending.last, piece_bytes,
-                [this, way](MessagesRead& read) { on_messages(way, read); });
+                [this, way, position, asked_at = position(sending)](MessagesRead& read) {
+                  // A transfer that was restarted meanwhile needs other bytes.
+                  const auto found = sending_.find(way);
+                  if (found != sending_.end() && position(found->second) == asked_at) {
+                    on_messages(way, read);
+                  }
+                });
 }
 
 void SnapshotDesk::on_messages(const Way& way, MessagesRead& read) {
