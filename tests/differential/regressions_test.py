@@ -35,6 +35,17 @@ class Regressions(StreamCase):
     def fetch(self):
         return self.request(self.client, "$JS.API.CONSUMER.MSG.NEXT.S.C", wait_s=sp.DEADLINE_S)
 
+    def start_batches(self):
+        self.start()
+        self.create(self.client, replicas=1, allow_batched=True)
+        self.client.sub("batch.>", "batch")
+
+    def batch(self, control, replies, header="Color: red"):
+        """Publishes one message of a fast batch, and returns that many replies."""
+        self.client.pub("s.a", "x", reply=f"batch.{control}.$FI",
+                        headers=f"NATS/1.0\r\n{header}\r\n\r\n".encode())
+        return [json.loads(self.client.message().payload) for _ in range(replies)]
+
     def assert_subjects(self, *expected):
         """Now, and after replaying the log."""
         for _ in range(2):
@@ -115,6 +126,12 @@ class Regressions(StreamCase):
         for message in reversed([self.fetch(), self.fetch()]):
             self.request(self.client, message.reply, "-NAK")
         self.assertEqual([self.fetch().subject, self.fetch().subject], ["s.b", "s.a"])
+
+    def test_a_fast_batch_refuses_an_invalid_gap_mode_or_sequence(self):
+        self.start_batches()
+        for control in ("maybe.1.2", "ok.0.2", "ok.1.1", "ok.1.3", "ok.2.0", f"ok.{2**64 - 1}.1"):
+            (reply,) = self.batch(f"b.10.{control}", 1)
+            self.assertEqual(reply.get("error", {}).get("err_code"), 10206, control)
 
     def test_scoped_acks_and_max_ha_assets_in_a_cluster(self):
         nodes = self.stream_mesh(top="feature_flags { js_ack_fc_v2: true }",

@@ -1,6 +1,7 @@
 #include "engine/jetstream/host/fast_batches.h"
 
 #include <algorithm>
+#include <limits>
 
 #include "engine/base/text_number.h"
 #include "engine/jetstream/context/jetstream_context.h"
@@ -23,6 +24,16 @@ std::string_view take_last(std::string_view& subject) {
   return token;
 }
 
+bool has_valid_sequence(const FastBatches::Request& request) {
+  using Operation = FastBatches::Operation;
+  if (request.sequence == 1) {
+    return request.operation != Operation::append && request.operation != Operation::end;
+  }
+  // The largest sequence has no successor.
+  return request.operation != Operation::start && request.sequence != 0 &&
+         request.sequence != std::numeric_limits<std::uint64_t>::max();
+}
+
 }  // namespace
 
 FastBatches::Request FastBatches::read(std::string_view reply) {
@@ -31,7 +42,11 @@ FastBatches::Request FastBatches::read(std::string_view reply) {
   const std::uint64_t operation = parse_unsigned(take_last(reply)).value_or(9);
   request.operation = operation <= 4 ? static_cast<Operation>(operation) : Operation::unknown;
   request.sequence = parse_unsigned(take_last(reply)).value_or(0);
-  request.goes_on = take_last(reply) != "fail";
+  const std::string_view gap_mode = take_last(reply);
+  request.goes_on = gap_mode == "ok";
+  if ((!request.goes_on && gap_mode != "fail") || !has_valid_sequence(request)) {
+    request.operation = Operation::unknown;
+  }
   request.flow = parse_unsigned(take_last(reply)).value_or(0);
   request.flow = request.flow == 0 ? flow_default : request.flow;
   request.batch = take_last(reply);
@@ -63,9 +78,6 @@ FastBatches::Batch* FastBatches::find(const Request& request, ApiError& error) {
                           (request.operation == Operation::commit && request.sequence == 1);
     if (!is_start) {
       return refuse(api_errors::batch_id_unknown);
-    }
-    if (request.sequence != 1) {
-      return refuse(api_errors::batch_pattern_invalid);
     }
     if (batches_.size() >= batches_max) {
       return refuse(api_errors::batch_too_many);
