@@ -133,6 +133,14 @@ class Regressions(StreamCase):
             (reply,) = self.batch(f"b.10.{control}", 1)
             self.assertEqual(reply.get("error", {}).get("err_code"), 10206, control)
 
+    def test_a_repeated_sequence_ends_a_fast_batch(self):
+        self.start_batches()
+        self.batch("b.10.ok.1.0", 1)
+        self.batch("b.10.ok.2.1", 0)
+        self.assertEqual(self.batch("b.10.ok.2.1", 2), [
+            {"type": "gap", "last_seq": 3, "seq": 2},
+            {"stream": "S", "seq": 2, "batch": "b", "count": 2}])
+
     def test_scoped_acks_and_max_ha_assets_in_a_cluster(self):
         nodes = self.stream_mesh(top="feature_flags { js_ack_fc_v2: true }",
                                  store="limits { max_ha_assets: 1 }")

@@ -389,7 +389,12 @@ void PublishAdmission::publish_fast(const FastBatches::Request& request, const M
     }
     return !request.goes_on;
   };
-  if (request.sequence != batch->expected &&
+  if (request.sequence < batch->expected) {  // ends the batch in either gap mode
+    answer(reply, gap_text(batch->expected, request.sequence));
+    end(batch->expected - 1);
+    return;
+  }
+  if (request.sequence > batch->expected &&
       ends_by(gap_text(batch->expected, request.sequence), batch->expected - 1)) {
     return;
   }
