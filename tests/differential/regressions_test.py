@@ -141,6 +141,15 @@ class Regressions(StreamCase):
             {"type": "gap", "last_seq": 3, "seq": 2},
             {"stream": "S", "seq": 2, "batch": "b", "count": 2}])
 
+    def test_a_ping_reveals_lost_messages_of_a_fast_batch(self):
+        self.start_batches()
+        gap = {"type": "gap", "last_seq": 2, "seq": 3}
+        self.batch("a.2.fail.1.0", 1)
+        self.assertEqual(self.batch("a.2.fail.2.4", 2),
+                         [gap, {"stream": "S", "seq": 1, "batch": "a", "count": 1}])
+        self.batch("b.2.ok.1.0", 1)
+        self.assertEqual(self.batch("b.2.ok.2.4", 2), [gap, {"type": "ack", "seq": 2, "msgs": 2}])
+
     def test_scoped_acks_and_max_ha_assets_in_a_cluster(self):
         nodes = self.stream_mesh(top="feature_flags { js_ack_fc_v2: true }",
                                  store="limits { max_ha_assets: 1 }")

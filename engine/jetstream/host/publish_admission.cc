@@ -372,11 +372,8 @@ void PublishAdmission::publish_fast(const FastBatches::Request& request, const M
   }
   host_.wake_at(batch->until);
   const bool is_new = batch->expected == 1;
-  if (request.operation == Operation::ping || (is_new && request.operation == Operation::start)) {
+  if (is_new && request.operation == Operation::start) {
     answer(reply, FastBatches::word(*batch));
-  }
-  if (request.operation == Operation::ping) {
-    return;
   }
   const auto end = [&](std::uint64_t count) {
     confirm_batch(reply, batch->last, request.batch, count);
@@ -389,6 +386,18 @@ void PublishAdmission::publish_fast(const FastBatches::Request& request, const M
     }
     return !request.goes_on;
   };
+  if (request.operation == Operation::ping) {
+    // A ping carries the sequence of the last message sent, so it reveals lost messages.
+    if (request.sequence >= batch->expected) {
+      if (ends_by(gap_text(batch->expected, request.sequence + 1), batch->expected - 1)) {
+        return;
+      }
+      batch->expected = request.sequence + 1;
+      fast_batches_.word_after(request, *batch);
+    }
+    answer(reply, FastBatches::word(*batch));
+    return;
+  }
   if (request.sequence < batch->expected) {  // ends the batch in either gap mode
     answer(reply, gap_text(batch->expected, request.sequence));
     end(batch->expected - 1);
