@@ -150,6 +150,12 @@ class Regressions(StreamCase):
         self.batch("b.2.ok.1.0", 1)
         self.assertEqual(self.batch("b.2.ok.2.4", 2), [gap, {"type": "ack", "seq": 2, "msgs": 2}])
 
+    def test_flow_acks_keep_their_interval_after_a_gap(self):
+        self.start_batches()
+        self.batch("b.2.ok.1.0", 1)
+        self.assertEqual(self.batch("b.2.ok.5.1", 2)[1], {"type": "ack", "seq": 4, "msgs": 2})
+        self.assertEqual(self.batch("b.2.ok.6.1", 1), [{"type": "ack", "seq": 6, "msgs": 2}])
+
     def test_scoped_acks_and_max_ha_assets_in_a_cluster(self):
         nodes = self.stream_mesh(top="feature_flags { js_ack_fc_v2: true }",
                                  store="limits { max_ha_assets: 1 }")

@@ -102,9 +102,10 @@ std::string FastBatches::word_after(const Request& request, Batch& batch) const 
   if (request.sequence < batch.next_word) {
     return {};
   }
-  batch.told = request.sequence;
+  // After a gap, acknowledge only whole intervals.
+  batch.told += (request.sequence - batch.told) / batch.interval * batch.interval;
   batch.interval = std::min(batch.interval * 2, interval_max(request));
-  batch.next_word = request.sequence + batch.interval;
+  batch.next_word = batch.told + batch.interval;
   return word(batch);
 }
 
