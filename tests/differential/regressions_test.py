@@ -156,6 +156,16 @@ class Regressions(StreamCase):
         self.assertEqual(self.batch("b.2.ok.5.1", 2)[1], {"type": "ack", "seq": 4, "msgs": 2})
         self.assertEqual(self.batch("b.2.ok.6.1", 1), [{"type": "ack", "seq": 6, "msgs": 2}])
 
+    def test_a_refused_message_of_a_fast_batch_is_not_acknowledged(self):
+        self.start_batches()
+        wrong = "Nats-Expected-Stream: OTHER"
+        (reply,) = self.batch("a.1.fail.1.2", 1, wrong)
+        self.assertEqual((reply.get("stream"), reply["error"]["err_code"]), ("S", 10060))
+        self.batch("b.1.ok.1.0", 2)
+        self.batch("b.1.ok.2.1", 1, wrong)
+        error, end = self.batch("b.1.ok.3.2", 2, wrong)
+        self.assertEqual((error["type"], end["count"]), ("err", 2))
+
     def test_scoped_acks_and_max_ha_assets_in_a_cluster(self):
         nodes = self.stream_mesh(top="feature_flags { js_ack_fc_v2: true }",
                                  store="limits { max_ha_assets: 1 }")

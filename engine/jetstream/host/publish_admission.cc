@@ -412,15 +412,32 @@ void PublishAdmission::publish_fast(const FastBatches::Request& request, const M
     end(request.sequence - 1);
     return;
   }
-  const Result result = store(message, headers, source);
-  if (result.kind != PublishVerdict::Kind::refuse) {
-    batch->last = result.sequence;
-  } else if (ends_by(refusal_text(request.sequence, result.error), request.sequence - 1)) {
+  answer_fast(request, *batch, store(message, headers, source), is_new, reply);
+}
+
+void PublishAdmission::answer_fast(const FastBatches::Request& request, FastBatches::Batch& batch,
+                                   const Result& result, bool is_first, std::string_view reply) {
+  using Operation = FastBatches::Operation;
+  const auto end = [&](std::uint64_t count) {
+    confirm_batch(reply, batch.last, request.batch, count);
+    fast_batches_.end(request.batch);
+  };
+  if (result.kind == PublishVerdict::Kind::refuse) {
+    if (is_first && !request.goes_on) {  // answered like an ordinary publish
+      refuse(reply, result.error);
+      fast_batches_.end(request.batch);
+      return;
+    }
+    answer(reply, refusal_text(request.sequence, result.error));
+    if (!request.goes_on || request.operation == Operation::commit) {
+      end(request.sequence - 1);
+    }
     return;
   }
+  batch.last = result.sequence;
   if (request.operation == Operation::commit) {
     end(request.sequence);
-  } else if (const std::string ack = fast_batches_.word_after(request, *batch); !ack.empty()) {
+  } else if (const std::string ack = fast_batches_.word_after(request, batch); !ack.empty()) {
     answer(reply, ack);
   }
 }

@@ -65,6 +65,9 @@ class PublishAdmission {
                       std::string_view reply);
   void publish_fast(const FastBatches::Request& request, const MessageView& message,
                     const PublishHeaders& headers, const Slice* source, std::string_view reply);
+  // Replies to the message of a fast batch that had this result. May end `batch`.
+  void answer_fast(const FastBatches::Request& request, FastBatches::Batch& batch,
+                   const Result& result, bool is_first, std::string_view reply);
   // `more` holds further JSON members.
   void confirm(std::string_view reply, std::uint64_t sequence, std::string_view more);
   void confirm_batch(std::string_view reply, std::uint64_t sequence, std::string_view id,
