@@ -166,6 +166,16 @@ class Regressions(StreamCase):
         error, end = self.batch("b.1.ok.3.2", 2, wrong)
         self.assertEqual((error["type"], end["count"]), ("err", 2))
 
+    def test_a_duplicate_does_not_set_the_last_sequence_of_a_fast_batch(self):
+        self.start_batches()
+        same = "Nats-Msg-Id: 1"
+        self.batch("a.10.ok.1.0", 1, same)
+        self.batch("a.10.ok.2.1", 0)
+        self.assertEqual(self.batch("a.10.ok.3.2", 1, same),
+                         [{"stream": "S", "seq": 2, "batch": "a", "count": 3}])
+        self.assertEqual(self.batch("b.10.fail.1.2", 1, same),
+                         [{"stream": "S", "seq": 1, "duplicate": True, "batch": "b", "count": 1}])
+
     def test_scoped_acks_and_max_ha_assets_in_a_cluster(self):
         nodes = self.stream_mesh(top="feature_flags { js_ack_fc_v2: true }",
                                  store="limits { max_ha_assets: 1 }")

@@ -434,12 +434,26 @@ void PublishAdmission::answer_fast(const FastBatches::Request& request, FastBatc
     }
     return;
   }
-  batch.last = result.sequence;
-  if (request.operation == Operation::commit) {
-    end(request.sequence);
-  } else if (const std::string ack = fast_batches_.word_after(request, batch); !ack.empty()) {
-    answer(reply, ack);
+  const bool is_duplicate = result.kind == PublishVerdict::Kind::duplicate;
+  if (!is_duplicate) {
+    batch.last = result.sequence;
   }
+  if (request.operation != Operation::commit || is_duplicate) {
+    if (const std::string ack = fast_batches_.word_after(request, batch); !ack.empty()) {
+      answer(reply, ack);
+    }
+  }
+  if (request.operation != Operation::commit) {
+    return;
+  }
+  if (is_duplicate && is_first && !request.goes_on) {  // answered like an ordinary publish
+    std::string more = R"(,"duplicate": true,"batch":)";
+    append_json_string(more, request.batch);
+    confirm(reply, result.sequence, more.append(R"(,"count":1)"));
+    fast_batches_.end(request.batch);
+    return;
+  }
+  end(request.sequence);
 }
 
 void PublishAdmission::answer(std::string_view reply, std::string_view text) {
