@@ -55,6 +55,25 @@ class Cluster(StreamCase):
             stored = self.ask(client, "STREAM.MSG.GET.S", json.dumps({"seq": last}))["message"]
             self.assertNotIn("hdrs", stored)
 
+    def test_a_new_leader_does_not_answer_a_finished_restore(self):
+        client = self.client
+        reader = self.first.connect().sub("out.archive").sync()
+        saved = self.ask(client, "STREAM.SNAPSHOT.S", '{"deliver_subject":"out.archive"}')
+        archive = b"".join(iter(lambda: reader.message().payload, b""))
+        self.ask(client, "STREAM.DELETE.S")
+        body = json.dumps({key: saved[key] for key in ("config", "state")})
+        watcher = self.first.connect().sub("restore")
+        watcher.pub("$JS.API.STREAM.RESTORE.S", body, reply="restore")
+        upload = json.loads(watcher.message().payload)["deliver_subject"]
+        for chunk in (archive, b""):
+            self.request(client, upload, chunk, wait_s=sp.DEADLINE_S)
+        self.wait_whole(client)
+        before = self.leader(client)
+        self.ask(client, "STREAM.LEADER.STEPDOWN.S")
+        sp.wait_until(lambda: self.leader(client) is not before, "another leader")
+        watcher.pub("s.a", "x", reply="restore")
+        self.assertEqual(json.loads(watcher.message().payload), {"stream": "S", "seq": 1})
+
     def test_timers_run_after_a_failed_leadership_transfer(self):
         self.add_consumer(deliver_subject="out.c", ack_wait=100_000_000)
         self.publish(self.client, "s.a", "x")

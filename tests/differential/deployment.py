@@ -13,7 +13,7 @@ from cluster_case import Node, sp
 
 START_DEADLINE_S = 90
 # All subjects that operations use, so that an importing account can play any sequence.
-SERVICES = ["$JS.API.>", "$JS.ACK.>", "$JS.FC.>", "$KV.>", "s.>", "t.>"]
+SERVICES = ["$JS.API.>", "$JS.ACK.>", "$JS.FC.>", "$JS.SNAPSHOT.>", "$KV.>", "s.>", "t.>"]
 STREAMS = ["out.>", "$JS.EVENT.>"]
 
 

@@ -39,6 +39,9 @@ void Replication::carry_out(const std::vector<CatalogueKeeper::Change>& changes)
         unwanted != nullptr && catalogue_.leads()) {
       announce_deletion(context_, streams_, *unwanted, change.deleted_name, nullptr);
     }
+    if (std::holds_alternative<RestoreEnded>(change.command)) {
+      owed_.erase(change.group);  // or a later leader would answer the request as a creation
+    }
     const auto* const wanted = std::get_if<StreamWanted>(&change.command);
     if (wanted != nullptr && wanted->answer != StreamAnswer::none &&
         owed_[change.group].size() < askers_max) {
