@@ -12,6 +12,7 @@ ABSENT = "(absent)"
 TIME = re.compile(rb"2\d\d\d-\d\d-\d\dT[\d:.]+Z|(?<=\.)\d{19}(?=\.)")
 # The consumers of mirrors and sources, whose names are random or depend on the account.
 GENERATED_NAME = re.compile(r"(JS_MIRROR|JS_SRC)_[\w-]+")
+UPLOAD_SUBJECT = re.compile(r"(\$JS\.SNAPSHOT\.RESTORE\.\w+\.)[\w.-]+")
 # Values that differ between any two runs: only their presence is compared.
 VARIABLE = {"id", "server", "leader", "raft_group", "peer", "active", "pause_remaining",
             "ack_time", "_nats.ver", "account", "Nats-Pin-Id", "pinned_client_id", "pinned_id"}
@@ -77,8 +78,10 @@ def fields_of(step, messages):
         if step.event and message.subject == "$JS.EVENT.ADVISORY.API":
             continue  # caused by the player's own probes
         payload = TIME.sub(b"TIME", message.payload).decode(errors="replace")
-        payload = GENERATED_NAME.sub(r"\1", payload)
+        payload = UPLOAD_SUBJECT.sub(r"\1*", GENERATED_NAME.sub(r"\1", payload))
         content = json.loads(payload) if payload.startswith('{"') else {"data": payload}
+        if ".RESTORE_COMPLETE." in message.subject and content.get("bytes"):
+            content["bytes"] = "*"  # each server restores its own archive
         if message.headers:
             content = headers_of(message.headers) | content
         if message.reply:

@@ -93,6 +93,16 @@ def leader_moved(c):
                 c.sent("'step_down'")) for path in c.our_fields)
 
 
+def position_was_ignored(c):
+    """In the listing after a restore, of a consumer whose ack floor precedes a removed prefix."""
+    consumer = c.path.partition(".delivered.")[0]
+    first = max((value for path, value in c.our_fields.items()
+                 if path.endswith("state.first_seq")), default=0)
+    return (c.after("RESTORE_COMPLETE") and
+            c.their_fields.get(f"{consumer}.delivered.consumer_seq") == 0 and
+            c.our_fields.get(f"{consumer}.ack_floor.stream_seq", first) < first - 1)
+
+
 DIFFERENCES = [
     Deliberate("The API level is 4", r"_nats\.level|api\.level"),
     Deliberate("An unused stream has no sequences", r"state\.(num_)?deleted$",
@@ -103,6 +113,31 @@ DIFFERENCES = [
                lambda c: c.sent("CONSUMER.RESET") and not c.their_fields),
     Deliberate("A reset is answered and audited like any request", r"api\.(total|errors)",
                lambda c: c.after("CONSUMER.RESET")),
+    Deliberate("A complete backup always ends with status 204", r"^out\.archive#0\.status",
+               lambda c: (c.ours, c.theirs) == ("204", None)),
+    Deliberate("A restored consumer is announced", r"CONSUMER\.CREATED",
+               lambda c: c.theirs is None and c.sent("RESTORE_COMPLETE")),
+    Deliberate("A restore keeps every consumer's position", r"\.consumers\.\d\.delivered\.",
+               position_was_ignored, diverges=True),
+    Deliberate("A restore keeps the time of the last message", r"state\.last_ts",
+               lambda c: c.ours == "TIME" and c.after("RESTORE_COMPLETE") and
+               c.sibling("messages") == 0),
+    Deliberate("Creating a restored consumer again reports its current state",
+               r"^reply.*\.(delivered\.|ack_floor\.|num_(\w*pending|redel|waiting)|push_bound)",
+               lambda c: c.sent(r"API\.CONSUMER\.CREATE") and not c.sent(r"CONSUMER\.CREATED") and
+               c.after("RESTORE_COMPLETE")),
+    Deliberate("An oversized message is an error within its fast batch", r"\$FI#",
+               lambda c: 10054 in c.their_fields.values(), diverges=True),
+    Deliberate("A restore keeps unacknowledged messages", r"state\.messages",
+               lambda c: c.sent("RESTORE_COMPLETE") and c.after('"interest"', "opt_start_seq") and
+               (c.ours or 0) > (c.theirs or 0), diverges=True),
+    Deliberate("A restore's last reply names the stream's cluster", r"^reply[^#]*#0\.cluster\.",
+               lambda c: c.theirs is None and c.sent("RESTORE_COMPLETE")),
+    Deliberate("A restore works across an import", "^reply",
+               lambda c: c.history.imports and c.sent("RESTORE_COMPLETE") and
+               "RESTORE_COMPLETE" not in str(c.their_fields), diverges=True),
+    Deliberate("A delayed NAK is not a delivery", r"delivered\.last_active",
+               lambda c: c.ours is None and c.after("RESTORE_COMPLETE", "-NAK {")),
     Deliberate("A trace-only message gets no reply", "^reply",
                lambda c: c.sent("Trace-Only") and not c.our_fields),
     Deliberate("A publish is validated alike on one server and three", r"error\.err_code",

@@ -9,6 +9,7 @@ import random
 SECOND = 10**9
 # A timer is either LONG and never fires, or SHORT and armed by a step that waits for it.
 SHORT, LONG = SECOND, 3600 * SECOND
+ARCHIVE = "out.archive"  # the delivery subject of backups
 OPERATIONS, SETUPS = [], []
 
 
@@ -41,6 +42,21 @@ def request(subject, body="", headers=None, awaits_reply=True):
 
 def api(subject, body="", headers=None):
     return request("$JS.API." + subject, body, headers)
+
+
+def batch_publish(subject, body, headers, control):
+    """`control` is the end of the reply subject: ID, flow, gap mode, sequence and operation."""
+    return request(subject, body, headers, awaits_reply=False) | {"suffix": f".{control}.$FI"}
+
+
+def back_up(stream, body):
+    """Needs a subscription to ARCHIVE. The client keeps the chunks, which are not compared."""
+    return {"do": "back_up", "subject": f"$JS.API.STREAM.SNAPSHOT.{stream}", "options": body}
+
+
+def restore(stream):
+    """Asks to restore the last successful back_up(). The action `upload` then sends it."""
+    return {"do": "restore", "subject": f"$JS.API.STREAM.RESTORE.{stream}"}
 
 
 def pull(stream, consumer, body, respond=None):
@@ -92,6 +108,7 @@ class Generator(random.Random):
         self.limits = [{}, {}]
         self.stream, self.prefix = "S", "s"
         self.streams, self.consumers = {}, {}
+        self.copy = {}  # the configuration of the mirror or sourcing stream T
         self.published = 0
         self.steps = []
 

@@ -7,6 +7,7 @@ import selectors
 
 import deployment  # noqa: F401  (puts the cluster harness on the path)
 from bus_client import ConnectionEnded
+from sequence import ARCHIVE
 
 EVENTS = ["$JS.EVENT.ADVISORY.STREAM.>", "$JS.EVENT.ADVISORY.CONSUMER.>", "$JS.EVENT.METRIC.>"]
 
@@ -22,6 +23,9 @@ class Session:
         self.pulls = {}  # inbox: the automatic response to its deliveries
         self.unfinished = collections.defaultdict(dict)  # consumer: stream sequence: ack subject
         self.probed = {}
+        self.continuations = {}  # inbox: the function that takes its reply
+        self.manifest, self.chunks = None, []  # of the last backup
+        self.upload_subject = None  # of an accepted restore
         self.mark()
 
     @property
@@ -68,7 +72,14 @@ class Session:
         except (ConnectionEnded, ConnectionError):
             self.close()
         for message in client.take():
+            if message.sid == ARCHIVE and message.payload:
+                self.chunks.append(message.payload)
+                if message.reply and self.client:
+                    client.pub(message.reply)
+                continue
             self.awaited.discard(message.subject)
+            if message.subject in self.continuations:
+                self.continuations.pop(message.subject)(json.loads(message.payload or "{}"))
             if message.sid == "probe":
                 self.probed[message.subject[6:]] = json.loads(message.payload or "{}")
                 continue
@@ -96,8 +107,8 @@ class Session:
         self.requests += 1
         return f"{kind}.{self.requests}"
 
-    def request(self, subject, body, headers, awaits_reply):
-        reply = self.inbox("reply")
+    def request(self, subject, body, headers, awaits_reply, suffix=""):
+        reply = self.inbox("reply") + suffix
         if awaits_reply:
             self.awaited.add(reply)
         if len(self.nodes) == 1:
@@ -105,6 +116,38 @@ class Session:
         lines = "".join(f"{name}: {value}\r\n" for name, value in (headers or {}).items())
         self.client.pub(subject, body.replace("$TIME", self.time), reply=reply,
                         headers=f"NATS/1.0\r\n{lines}\r\n".encode() if lines else None)
+
+    def call(self, subject, body, continuation=None):
+        reply = self.inbox("reply")
+        self.awaited.add(reply)
+        if continuation:
+            self.continuations[reply] = continuation
+        self.client.pub(subject, body, reply=reply)
+
+    def back_up(self, subject, options):
+        def keep(reply):
+            if "config" in reply:
+                self.manifest = {key: reply[key] for key in ("config", "state")}
+            else:
+                self.awaited.discard(ARCHIVE)
+
+        self.manifest, self.chunks = None, []
+        self.awaited.add(ARCHIVE)  # an empty message ends the archive
+        self.call(subject, json.dumps(options | {"deliver_subject": ARCHIVE}), keep)
+
+    def restore(self, subject):
+        def keep(reply):
+            self.upload_subject = reply.get("deliver_subject")
+
+        if self.manifest:
+            self.call(subject, json.dumps(self.manifest), keep)
+
+    def upload(self):
+        """Sends one chunk, so that the number of replies does not depend on the archive."""
+        if self.upload_subject:
+            self.call(self.upload_subject, b"".join(self.chunks))
+            self.call(self.upload_subject, b"")
+        self.upload_subject = None
 
     def pull(self, subject, body, respond):
         inbox = self.inbox("pull")

@@ -1,4 +1,4 @@
-"""Consumer reset and priority groups."""
+"""Consumer reset, rate limits and priority groups."""
 
 from operations import consumers, streams
 from sequence import LONG, Step, api, operation, pull, setup
@@ -10,6 +10,16 @@ def reset(g):
         yield {"do": "cancel_pulls"}
         yield Step([api(f"CONSUMER.RESET.S.{name}", g.pick("", {"seq": g.stream_sequence()})),
                     {"do": "forget_deliveries", "prefix": f"S.{name}"}])
+
+
+@operation(1, "consumers")
+def limit_rate(g):
+    """The valid rates are too high to delay a delivery. A pull consumer accepts only 0."""
+    for name in consumers.one_of(g, "CPPP"):
+        rate = g.pick(0, 10**9, 10**9, 2**63, -1)
+        if name == "P" and rate >= 0:
+            g.consumers[name]["rate_limit_bps"] = rate
+        yield consumers.consumer_request(g, name, g.pick("", "update"), rate_limit_bps=rate)
 
 
 @setup("priority", 4)

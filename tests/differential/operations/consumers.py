@@ -60,6 +60,7 @@ def create_consumer(g, name=None):
             config |= {"name": config.pop("durable_name"), "inactive_threshold": LONG}
         if name == "P":
             config["deliver_subject"] = "out.P"
+            config |= g.some({"rate_limit_bps": [10**9]}, 0.1)
         else:
             config |= g.some({"max_waiting": [1, 2], "max_batch": [3]}, 0.1)
         g.consumers[name] = config

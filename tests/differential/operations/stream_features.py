@@ -1,7 +1,7 @@
 """Republish, subject transforms, counters, schedules, mirrors and sources."""
 
 from operations.streams import create_stream, fill, get_message, purge, stream_update
-from sequence import Step, api, operation, request, setup, subscribe
+from sequence import Step, api, mark, operation, request, setup, subscribe
 
 ROUTING = {
     "republish": [{"src": ">", "dest": "out.>"}, {"src": "s.*", "dest": "out.{{wildcard(1)}}"},
@@ -73,12 +73,18 @@ def cancel_schedule(g):
 def open_copies(g):
     yield create_stream(g)
     yield fill(g)
-    origin = {"name": "S"} | g.some({"opt_start_seq": [2]}, 0.3)
+    origin = {"name": "S"} | g.some({"opt_start_seq": [2]}, 0.25)
+    if g.chance(0.1 if "opt_start_seq" in origin else 0.4):
+        origin["opt_start_time"] = g.pick("$TIME", "$TIME", "2020-01-01T00:00:00Z",
+                                          "2099-01-01T00:00:00Z")
+        yield mark()
+        if g.chance(0.7):
+            yield fill(g)
     origin |= g.pick({}, {"filter_subject": g.pattern()},
                      {"subject_transforms": [{"src": "s.c.*", "dest": "s.{{wildcard(1)}}"}]})
     fields = g.pick({"mirror": origin, "subjects": []}, {"sources": [origin]})
     yield Step([create_stream(g, "T", **fields, **g.some({"max_msgs": [3]}, 0.2))], "wait")
-    del g.streams["T"]  # its final state would depend on how soon it reconnects
+    g.copy = g.streams.pop("T")  # its final state would depend on how soon it reconnects
 
 
 @operation(12, "copies")
@@ -86,3 +92,22 @@ def read_copy(g):
     if g.allows("step_down"):  # after one, nats-server takes ten seconds and more to reconnect
         yield g.pick(api("STREAM.INFO.T", {"subjects_filter": ">"}),
                      api("STREAM.MSG.GET.T", {"seq": g.stream_sequence()}))
+
+
+@operation(1.5, "copies")
+def promote_mirror(g):
+    if "mirror" in g.copy and g.allows("step_down"):
+        if g.chance(0.3):  # refused: a mirror has no subjects and keeps its origin
+            yield api("STREAM.UPDATE.T", g.copy | g.pick({"subjects": ["t.>"]},
+                                                         {"mirror": {"name": "OTHER"}}))
+        del g.copy["mirror"]
+        g.streams["T"] = g.copy = g.copy | {"subjects": ["t.>"]}
+        yield api("STREAM.UPDATE.T", g.copy)
+
+
+@operation(5, "copies")
+def use_promoted_mirror(g):
+    if "T" in g.streams:
+        if g.chance(0.2):  # refused: a promotion is final
+            yield api("STREAM.UPDATE.T", g.copy | {"mirror": {"name": "S"}, "subjects": []})
+        yield request("t.a", g.payload(), g.some({"Nats-Msg-Id": ["1"]}, 0.3))

@@ -13,7 +13,7 @@ DOUBTFUL = {"deny_purge": [True], "sealed": [True], "storage": ["memory"], "firs
             "retention": ["workqueue"], "discard_new_per_subject": [True], "max_msgs": [-5],
             "allow_msg_ttl": [False], "allow_direct": [False], "allow_atomic": [False],
             "duplicate_window": [-1, 2 * LONG], "subjects": [["s.>", "s.a"], ["s.*"]],
-            "name": ["OTHER"], "mirror_direct": [True]}
+            "name": ["OTHER"], "mirror_direct": [True], "persist_mode": ["async", "default"]}
 
 
 def create_stream(g, name="S", **fields):
@@ -39,6 +39,17 @@ def open_streams(g):
     if g.chance(0.08):
         fields |= {"discard": "new", "discard_new_per_subject": True, "max_msgs_per_subject": 2}
     yield create_stream(g, **fields)
+    yield fill(g)
+
+
+@setup("streams", 1.5)
+def open_async_stream(g):
+    g.replicas = 1
+    refused = g.some({"storage": ["memory"], "num_replicas": [3], "allow_atomic": [True],
+                      "persist_mode": ["never"]}, 0.3)
+    yield create_stream(g, "T", **{"persist_mode": "async"} | refused)
+    yield create_stream(g, persist_mode="async", allow_rollup_hdrs=True, allow_direct=True,
+                        allow_msg_ttl=True, **g.some(LIMITS, 0.25))
     yield fill(g)
 
 
