@@ -172,6 +172,11 @@ function(rubus_precompile folder)  # each target there and below takes the set t
       target_precompile_headers(precompiled_${set} PRIVATE ${precompiled_${set}})
     endif()
     target_precompile_headers(${target} REUSE_FROM precompiled_${set})
+    # Optimising instrumented code is slow, and these targets take little of the tests' run time.
+    if(RUBUS_SANITIZE AND NOT set STREQUAL "std")
+      target_compile_options(precompiled_${set} PRIVATE -O0)
+      target_compile_options(${target} PRIVATE -O0)
+    endif()
   endforeach()
 endfunction()
 # Not for clang: it writes the clone's path into the set, so that no compiler cache finds it again.
