@@ -81,7 +81,8 @@ bool PublishAdmission::is_congested() const {
   if (log.group() != nullptr && is_out_of_space()) {
     return false;  // messages are refused, so they need not wait
   }
-  const std::uint64_t window = context_.step.memory.share(48, uncommitted_window_max);
+  const std::uint64_t window =
+      window_.bytes(context_.step.memory.share(48, uncommitted_window_max));
   const std::uint64_t bytes = host_.uncommitted_bytes();
   return log.last() - log.durable() >= uncommitted_entries_max || bytes >= window ||
          (context_.waiting_bytes >= window && bytes >= uncommitted_window_min) || !log.has_room();
@@ -103,6 +104,7 @@ void PublishAdmission::enqueue(const PublishCommand& publish) {
 }
 
 void PublishAdmission::drain_queue() {
+  window_.observe(context_.flushes, context_.flushes_took);
   while (!queue_.empty() && is_open()) {
     process(queue_.pop().command());
   }

@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "engine/jetstream/host/atomic_batches.h"
+#include "engine/jetstream/host/commit_window.h"
 #include "engine/jetstream/host/fast_batches.h"
 #include "engine/jetstream/host/publish_queue.h"
 #include "engine/jetstream/host/subject_rewriter.h"
@@ -79,6 +80,7 @@ class PublishAdmission {
   const Stream& stream_;
   MessageIdQuota& id_quota_;
   PublishQueue queue_;
+  CommitWindow window_;
   AtomicBatches atomic_batches_;
   FastBatches fast_batches_;
   SubjectRewriter rewriter_;

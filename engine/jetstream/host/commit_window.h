@@ -1,0 +1,47 @@
+// CommitWindow: how many bytes a stream may have uncommitted. All streams share one journal, so a
+// small message waits for the bulk data before it. The window therefore shrinks while the server's
+// commits are slow, and grows again when they are fast.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+
+#include "engine/base/time.h"
+
+namespace rubus {
+
+class CommitWindow {
+ public:
+  // Takes the server's totals: the number of commits, and the time that they took.
+  void observe(std::uint64_t commits, Duration took) {
+    if (commits > commits_) {
+      const Duration mean{(took.nanoseconds - took_.nanoseconds) /
+                          static_cast<std::int64_t>(commits - commits_)};
+      if (mean > slow_commit) {
+        parts_ = std::max(parts_ / 2, parts_max / 4);
+      } else if (mean < fast_commit) {
+        parts_ = std::min(parts_ + 1, parts_max);
+      }
+    }
+    commits_ = commits;
+    took_ = took;
+  }
+
+  // `limit` is what memory allows.
+  std::uint64_t bytes(std::uint64_t limit) const {
+    return std::max(limit * parts_ / parts_max, std::min(limit, bytes_min));
+  }
+
+ private:
+  static constexpr Duration slow_commit = milliseconds(250);
+  static constexpr Duration fast_commit = milliseconds(125);
+  static constexpr std::uint64_t parts_max = 32;
+  // Below this, a flush costs about the same whatever its size.
+  static constexpr std::uint64_t bytes_min = std::uint64_t{1} << 20U;
+
+  std::uint64_t parts_ = parts_max;
+  std::uint64_t commits_ = 0;
+  Duration took_;
+};
+
+}  // namespace rubus

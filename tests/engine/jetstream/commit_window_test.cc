@@ -1,0 +1,44 @@
+#include "engine/jetstream/host/commit_window.h"
+
+#include <gtest/gtest.h>
+
+#include <cstdint>
+
+namespace rubus {
+namespace {
+
+constexpr std::uint64_t mebibyte = std::uint64_t{1} << 20U;
+
+class CommitWindows : public testing::Test {
+ protected:
+  // Returns the window after that many commits.
+  std::uint64_t after(int count, Duration each, std::uint64_t limit = 8 * mebibyte) {
+    for (int done = 0; done < count; ++done) {
+      took_ = took_ + each;
+      window_.observe(++commits_, took_);
+    }
+    return window_.bytes(limit);
+  }
+
+ private:
+  CommitWindow window_;
+  std::uint64_t commits_ = 0;
+  Duration took_;
+};
+
+TEST_F(CommitWindows, slow_commits_shrink_it_to_a_quarter_and_fast_ones_restore_it) {
+  EXPECT_EQ(after(100, milliseconds(200)), 8 * mebibyte);
+  EXPECT_EQ(after(1, milliseconds(400)), 4 * mebibyte);
+  EXPECT_EQ(after(100, milliseconds(400)), 2 * mebibyte);
+  EXPECT_EQ(after(100, milliseconds(200)), 2 * mebibyte);
+  EXPECT_EQ(after(4, milliseconds(1)), 3 * mebibyte);
+  EXPECT_EQ(after(100, milliseconds(1)), 8 * mebibyte);
+}
+
+TEST_F(CommitWindows, it_keeps_one_mebibyte_unless_memory_allows_less) {
+  EXPECT_EQ(after(10, seconds(1), 3 * mebibyte), mebibyte);
+  EXPECT_EQ(after(10, seconds(1), 1000), 1000U);
+}
+
+}  // namespace
+}  // namespace rubus
