@@ -313,6 +313,7 @@ void replace_a_disk(SpaceWorld& world) {
     wait_for_replicas(world, {name});
     world.verify({name});
   }
+  world.wait(seconds(3));  // for the crashed server to start
   // The journal keeps its cache until the leaders have spread and it has been idle for a while.
   world.eventually(seconds(120), "finished snapshots keep their buffers",
                    [&] { return buffered_bytes(world) < buffered + (1U << 20U); });
