@@ -319,8 +319,8 @@ void replace_a_disk(SpaceWorld& world) {
                    [&] { return buffered_bytes(world) < buffered + (1U << 20U); });
 }
 
-// The follower restarts while the leader waits for its disk, so the transfer starts again with a
-// read in flight. Afterwards the follower alone must have every message.
+// Leaders with slow disks step down during a transfer, which then starts again. Afterwards the
+// follower alone must have every message.
 void interrupt_a_snapshot(SpaceWorld& world) {
   world.create_stream("A");
   for (int round = 0; round < 60; ++round) {
@@ -332,14 +332,14 @@ void interrupt_a_snapshot(SpaceWorld& world) {
   follower.lose_files();
   world.wait(seconds(3));
   for (const std::size_t other : {1U, 2U}) {
-    world.nodes()[other].slow_disks(milliseconds(100 + draw(world, 500)),
-                                    world.now() + seconds(25));
+    Node& node = world.nodes()[other];
+    node.disk(0).let_overtake();
+    node.slow_disks(milliseconds(60 + draw(world, 60)), world.now() + seconds(25));
   }
   follower.start_later(0);
-  for (std::int64_t left = 1 + draw(world, 3); left > 0; --left) {
-    world.wait(milliseconds(1500 + draw(world, 4000)));
-    follower.end(false);
-    follower.start_later(draw(world, 50'000));
+  world.wait(milliseconds(1000 + draw(world, 1000)));
+  for (int round = 0; round < 2; ++round) {
+    world.api("STREAM.LEADER.STEPDOWN.A");
   }
   wait_for_replicas(world, "A");
   world.wait(seconds(1));
