@@ -143,6 +143,11 @@ DIFFERENCES = [
     Deliberate("A publish is validated alike on one server and three", r"error\.err_code",
                lambda c: c.ours in (10165, 10166) and c.sent("TTL': '(soon|0)'") or
                c.ours == 10077 and c.theirs is None and c.after('"interest"'), diverges=True),
+    Deliberate("A publish is validated alike on one server and three", r"\$FI#",
+               lambda c: c.ours == 10071 and c.theirs is None and c.is_cluster() and
+               c.sent("Nats-Msg-Id"), diverges=True),
+    Deliberate("A restored stream is announced only when it is complete", r"STREAM\.LEADER_ELECTED",
+               lambda c: c.ours is None and c.sent("RESTORE_COMPLETE")),
     Deliberate("An advisory is sent once", "TERMINATED",
                lambda c: c.ours is None and c.sent(r"\+TERM") and
                c.after(DELIVERY, f"TERMINATED|acknowledge|{PURGE}", r"\+TERM")),
