@@ -87,6 +87,11 @@ def only_pending_differs(c):
         str(c.ours).rpartition(".")[0] == str(c.theirs).rpartition(".")[0])
 
 
+def deliveries(fields):
+    """The ack subjects, whichever pulls received them."""
+    return sorted(value for path, value in fields.items() if path.endswith(".ack"))
+
+
 def leader_moved(c):
     return any("STREAM.LEADER_ELECTED" in path and
                (path not in c.their_fields and not ("#0" in path and c.sent("STREAM.CREATED")) or
@@ -163,6 +168,10 @@ DIFFERENCES = [
                lambda c: only_pending_differs(c) and (
                    c.after(r"opt_start_seq|RESET|PURGE.*filter.*[*>]") or
                    c.after("last_per_subject") and c.after(REMOVAL + "|restart|step_down"))),
+    Deliberate("`num_pending` is exact", r"num_pending|\.ack$",
+               lambda c: only_pending_differs(c) and (
+                   c.after("last_per_subject", "RESTORE_COMPLETE") or
+                   c.after("filter_subject", "PURGE.*keep"))),
     Deliberate("The ack floor passes dead letters and removed messages", r"ack_floor\.\w+_seq",
                lambda c: c.after("MAX_DELIVERIES") and (c.ours or 0) > (c.theirs or 0) or
                c.after(r"STREAM\.UPDATE.*TERMINATED")),
@@ -222,8 +231,14 @@ DIFFERENCES = [
                lambda c: c.ours is None and c.after("MAX_DELIVERIES|TERMINATED")),
     Deliberate("Activity means what clients do", r"CONSUMER\.DELETED",
                lambda c: c.ours is None and c.sent(r"repeat=.*\+WPI"), diverges=True),
+    Deliberate("Activity means what clients do", r"CONSUMER\.DELETED",
+               lambda c: c.theirs is None and c.sent("inactive_threshold.*'wait'") and
+               c.after("NAKED"), diverges=True),
     Deliberate("An unused stream has no sequences", r"state\.first_seq",
                lambda c: (c.ours, c.theirs) == (0, 1) and c.sibling("last_seq") == 0),
+    Deliberate("A restore keeps message IDs", r"\.duplicate$",
+               lambda c: c.ours and c.theirs is None and c.sent("Msg-Id") and
+               c.after("Msg-Id", "RESTORE_COMPLETE"), diverges=True),
     Deliberate("A skipped message's ID lasts for the whole window", "duplicate",
                lambda c: c.ours and c.after('"interest"', "Msg-Id", "STREAM.UPDATE"),
                diverges=True),
@@ -233,6 +248,15 @@ DIFFERENCES = [
                lambda c: c.ours is None and c.after("inactive_threshold", "STREAM.UPDATE")),
     Deliberate("A pause ends `no_wait` pulls at once", "^pull.*status",
                lambda c: c.ours == "404 No Messages" and c.sent("PAUSE"), diverges=True),
+    Deliberate("Resuming a consumer serves waiting pulls at once", r"^pull.*\.ack$",
+               lambda c: c.theirs is None and c.sent(r"API\.CONSUMER\.PAUSE") and
+               c.after("pause_until", "'pull'"), diverges=True),
+    Deliberate("An update's reply omits the pulls that it ended", r"^reply.*\.num_waiting$",
+               lambda c: c.sent(r"API\.CONSUMER\.CREATE") and (c.ours or 0) < (c.theirs or 0) and
+               "404 No Messages" in c.our_fields.values()),
+    Deliberate("A pull below its overflow threshold keeps its place", r"^pull.*\.ack$",
+               lambda c: c.after('"overflow"', "min_(ack_)?pending") and
+               deliveries(c.our_fields) == deliveries(c.their_fields), diverges=True),
     Deliberate("An invalid request is refused before state is consulted", "^reply",
                lambda c: 10122 in c.our_fields.values() and 10027 in c.their_fields.values() or
                10026 in c.our_fields.values() and c.sent(r"STREAM\.CREATE\.") and
@@ -241,6 +265,12 @@ DIFFERENCES = [
     Deliberate("A new stream's size limit is checked before its consumer limit", "^reply",
                lambda c: 10122 in c.our_fields.values() and 10026 in c.their_fields.values() and
                c.sent(r"STREAM\.CREATE\.") and not c.is_cluster()),
+    Deliberate("A full stream is reported before a full account", r"^reply.*\.error\.",
+               lambda c: c.sibling("err_code") == 10077 and 10002 in c.their_fields.values() and
+               c.after('"discard":"new"')),
+    Deliberate("Creating an existing stream again needs no room", r"^reply.*\.err_code$",
+               lambda c: (c.ours, c.theirs) == (None, 10027) and c.after("'reload'") and
+               c.sent(r"API\.STREAM\.CREATE\.") and not c.sent(r"STREAM\.CREATED"), diverges=True),
     Deliberate("A cumulative ack covers earlier dead letters", r"\.num_redelivered$",
                lambda c: (c.ours or 0) < (c.theirs or 0) and
                c.after('"ack_policy":"all"', "MAX_DELIVERIES", "acknowledge")),
