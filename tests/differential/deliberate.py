@@ -60,6 +60,11 @@ class Case:
     def is_cluster(self):
         return '"cluster":{"name"' in str(self.history.trace)
 
+    def was_refused(self, err_code):
+        """Whether Rubus gave this error in any step so far."""
+        played = self.history.trace[:len(self.history.lines)]
+        return f'"err_code":{err_code},' in str(played)
+
     def sibling(self, name):
         """Rubus's value of another field of the same object."""
         return self.our_fields.get(f"{self.path.rpartition('.')[0]}.{name}")
@@ -151,6 +156,9 @@ DIFFERENCES = [
     Deliberate("A publish is validated alike on one server and three", r"\$FI#",
                lambda c: c.ours == 10071 and c.theirs is None and c.is_cluster() and
                c.sent("Nats-Msg-Id"), diverges=True),
+    Deliberate("A wrong `Nats-Expected-Last-Msg-Id` affects only its message", "num_replicas$",
+               lambda c: not c.their_fields and c.is_cluster() and c.was_refused(10070),
+               diverges=True),
     Deliberate("A restored stream is announced only when it is complete", r"STREAM\.LEADER_ELECTED",
                lambda c: c.ours is None and c.sent("RESTORE_COMPLETE")),
     Deliberate("An advisory is sent once", "TERMINATED",
@@ -262,6 +270,10 @@ DIFFERENCES = [
                10026 in c.our_fields.values() and c.sent(r"STREAM\.CREATE\.") and
                any(code in c.their_fields.values() for code in (10027, 10058)) or
                10169 in c.our_fields.values() and "duplicate" in str(c.their_fields)),
+    Deliberate("A refused consumer does not exist", r"^reply.*\.config\.num_replicas$",
+               lambda c: c.ours is None and c.is_cluster() and c.was_refused(10100) and
+               c.sent(r"API\.CONSUMER\.(INFO|CREATE)") and
+               any(code in c.our_fields.values() for code in (10014, 10100)), diverges=True),
     Deliberate("A new stream's size limit is checked before its consumer limit", "^reply",
                lambda c: 10122 in c.our_fields.values() and 10026 in c.their_fields.values() and
                c.sent(r"STREAM\.CREATE\.") and not c.is_cluster()),
