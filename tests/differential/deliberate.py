@@ -113,6 +113,15 @@ def position_was_ignored(c):
             c.our_fields.get(f"{consumer}.ack_floor.stream_seq", first) < first - 1)
 
 
+def was_dropped_for_limit(c):
+    """nats-server lacks a stream or consumer, and the reloaded limits could be the cause."""
+    limits = c.history.sequence.limits[1]
+    if 10059 in c.their_fields.values():
+        return any(name.endswith("max_stream_bytes") for name in limits)
+    return "max_ack_pending" in limits and (
+        10014 in c.their_fields.values() or ".consumers." in c.path)
+
+
 DIFFERENCES = [
     Deliberate("The API level is 4", r"_nats\.level|api\.level"),
     Deliberate("An unused stream has no sequences", r"state\.(num_)?deleted$",
@@ -186,6 +195,12 @@ DIFFERENCES = [
     Deliberate("A restart is invisible to a consumer", PROGRESS,
                lambda c: c.after("opt_start_seq|RESET", "'restart'") or
                c.after("PINNED", "'restart'"), diverges=True),
+    Deliberate("A restart keeps what exceeds a lowered limit", r"^reply.*\.config\.num_replicas$",
+               lambda c: c.theirs is None and c.after("'reload'", "'restart'") and
+               was_dropped_for_limit(c), diverges=True),
+    Deliberate("A restart keeps messages below an updated `first_seq`", r"^reply.*\.status$",
+               lambda c: c.theirs == "404 No Results" and
+               c.after(r'STREAM\.UPDATE.*"first_seq":[1-9]', "'restart'"), diverges=True),
     Deliberate("API counts are current on every server", r"api\.(total|errors)",
                lambda c: c.is_cluster() and c.after("'(step_down|restart)'")),
     Deliberate("A memory stream loses its consumers when all replicas restart", "",
@@ -247,6 +262,10 @@ DIFFERENCES = [
     Deliberate("A restore keeps message IDs", r"\.duplicate$",
                lambda c: c.ours and c.theirs is None and c.sent("Msg-Id") and
                c.after("Msg-Id", "RESTORE_COMPLETE"), diverges=True),
+    Deliberate("Activity means what clients do", r"^reply.*\.config\.num_replicas$",
+               lambda c: c.ours is None and 10149 in c.our_fields.values() and
+               c.sent(r"inactive_threshold.*'wait'.*CONSUMER\.DELETED") and
+               c.after("NAKED"), diverges=True),
     Deliberate("A skipped message's ID lasts for the whole window", "duplicate",
                lambda c: c.ours and c.after('"interest"', "Msg-Id", "STREAM.UPDATE"),
                diverges=True),
