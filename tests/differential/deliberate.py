@@ -103,6 +103,13 @@ def leader_moved(c):
                 c.sent("'step_down'")) for path in c.our_fields)
 
 
+def repeats_single_replica(c):
+    """In a create or update reply of a stream with one replica, whose move has no election."""
+    reply = re.sub(r"(#\d+).*", r"\1", c.path)
+    return (re.search("stream_(create|update)", c.our_fields.get(f"{reply}.type", "")) and
+            c.our_fields.get(f"{reply}.config.num_replicas") == 1)
+
+
 def position_was_ignored(c):
     """In the listing after a restore, of a consumer whose ack floor precedes a removed prefix."""
     consumer = c.path.partition(".delivered.")[0]
@@ -168,7 +175,7 @@ DIFFERENCES = [
     Deliberate("A wrong `Nats-Expected-Last-Msg-Id` affects only its message", "num_replicas$",
                lambda c: not c.their_fields and c.is_cluster() and c.was_refused(10070),
                diverges=True),
-    Deliberate("A restored stream is announced only when it is complete", r"STREAM\.LEADER_ELECTED",
+    Deliberate("A restored stream is announced only when it is complete", r"\.LEADER_ELECTED",
                lambda c: c.ours is None and c.sent("RESTORE_COMPLETE")),
     Deliberate("An advisory is sent once", "TERMINATED",
                lambda c: c.ours is None and c.sent(r"\+TERM") and
@@ -224,6 +231,8 @@ DIFFERENCES = [
                lambda c: leader_moved(c) and c.theirs is None and (
                    "LEADER" in c.path or re.search("stream_(create|update)", c.our_fields.get(
                        re.sub(r"(#\d+).*", r"\1.type", c.path), "")))),
+    Deliberate("Stream leaders spread by themselves", "^reply",
+               lambda c: c.theirs is None and c.sent("'step_down'") and repeats_single_replica(c)),
     Deliberate("Stream leaders spread by themselves", "",
                lambda c: leader_moved(c) and not c.sent("'(step_down|restart)'"), diverges=True),
     Deliberate("A purge affects only the purged messages", PROGRESS,
@@ -299,7 +308,7 @@ DIFFERENCES = [
     Deliberate("A full stream is reported before a full account", r"^reply.*\.error\.",
                lambda c: c.sibling("err_code") == 10077 and 10002 in c.their_fields.values() and
                c.after('"discard":"new"')),
-    Deliberate("Creating an existing stream again needs no room", r"^reply.*\.err_code$",
+    Deliberate("Creating an existing stream again ignores `max_streams`", r"^reply.*\.err_code$",
                lambda c: (c.ours, c.theirs) == (None, 10027) and c.after("'reload'") and
                c.sent(r"API\.STREAM\.CREATE\.") and not c.sent(r"STREAM\.CREATED"), diverges=True),
     Deliberate("A cumulative ack covers earlier dead letters", r"\.num_redelivered$",
