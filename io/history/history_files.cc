@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstdio>
+#include <filesystem>
 #include <system_error>
 #include <utility>
 
@@ -98,6 +99,10 @@ int prepare_history(const std::string& folder, const std::string& name) {
 }
 
 int append_history(const std::string& folder, EventClass event_class, std::string_view records) {
+  // Once its cached listing has expired, a SeaweedFS mount reports stale sizes, and each append
+  // would overwrite the one before. Reading the directory reloads the listing.
+  std::error_code ignored;
+  const std::filesystem::directory_iterator listing(folder, ignored);
   const std::string path = history_file(folder, event_class, ".log");
   struct stat status {};
   if (::stat(path.c_str(), &status) == 0 &&
