@@ -230,9 +230,7 @@ DiskFiles::DiskFiles(const std::string& folder)
     : folder_(::open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)) {}
 
 DiskFiles::~DiskFiles() {
-  for (const OpenFile& open : open_files_) {
-    ::close(open.descriptor);
-  }
+  close_files();
   if (folder_ >= 0) {
     ::close(folder_);
   }
@@ -297,6 +295,13 @@ void DiskFiles::forget(DiskFile file) {
     ::close(found->descriptor);
     open_files_.erase(found);
   }
+}
+
+void DiskFiles::close_files() {
+  for (const OpenFile& open : open_files_) {
+    ::close(open.descriptor);
+  }
+  open_files_.clear();
 }
 
 int DiskFiles::open(DiskFile file) {

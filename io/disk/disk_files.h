@@ -41,6 +41,8 @@ class DiskFiles {
   bool read_cached(const DiskOp& op, const Slice& buffer);
   // Another has removed it.
   void forget(DiskFile file);
+  // The directory stays open.
+  void close_files();
 
  private:
   struct OpenFile {

@@ -204,6 +204,25 @@ void DiskThreads::reopen_files() {
   }
 }
 
+// Files are closed first, so that the probe separates their release from the listing that follows
+// it. A SeaweedFS 4.09 mount deadlocks if it lists a directory while it releases a file whose
+// metadata it is still trying to flush.
+DiskDone DiskThreads::perform_on_folder(const DiskOp& op, DiskFiles& files) {
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    must_close_.fill(true);
+    for (std::condition_variable& each : changed_) {
+      each.notify_one();
+    }
+  }
+  files.close_files();
+  DiskDone done = whole_folder_.perform(op);
+  if (done.status != DiskStatus::not_found) {
+    reopen_files();
+  }
+  return done;
+}
+
 void DiskThreads::work(Lane lane) {
   auto files = std::make_unique<DiskFiles>(folder_);
   std::unique_lock<std::mutex> lock(mutex_);
@@ -222,9 +241,16 @@ void DiskThreads::work(Lane lane) {
     idle_reader_ = lane == reads ? files.get() : idle_reader_;
     changed_[lane].wait(lock, [this, lane, &order] {
       order = next_of(lane);
-      return order != orders_.end() || must_reopen_[lane] || (stopping_ && !has_any(lane));
+      return order != orders_.end() || must_reopen_[lane] || must_close_[lane] ||
+             (stopping_ && !has_any(lane));
     });
     idle_reader_ = lane == reads ? nullptr : idle_reader_;
+    if (std::exchange(must_close_[lane], false)) {
+      lock.unlock();
+      files->close_files();
+      lock.lock();
+      continue;
+    }
     if (std::exchange(must_reopen_[lane], false)) {
       lock.unlock();
       files = std::make_unique<DiskFiles>(folder_);
@@ -244,11 +270,7 @@ void DiskThreads::work(Lane lane) {
       }
       unreported.push_back(files->perform(order->op, std::move(order->room)));
     } else if (ShardFolder::handles(order->op.action)) {
-      DiskDone done = whole_folder_.perform(order->op);
-      if (done.status != DiskStatus::not_found) {
-        reopen_files();
-      }
-      on_done_(std::move(done));
+      on_done_(perform_on_folder(order->op, *files));
     } else {
       // In two steps: nothing here may still refer to the room when the shard has it back.
       DiskDone done = files->perform(order->op, std::move(order->room));

@@ -68,6 +68,7 @@ class DiskThreads {
   bool has_any(Lane lane) const;
   void finish(Orders::iterator order);
   void reopen_files();
+  DiskDone perform_on_folder(const DiskOp& op, DiskFiles& files);
   void stop();
 
   const std::string folder_;
@@ -78,6 +79,7 @@ class DiskThreads {
   Orders orders_;                          // waiting or under way, oldest first; guarded by mutex_
   bool stopping_ = false;                  // guarded by mutex_
   std::array<bool, lanes> must_reopen_{};  // guarded by mutex_
+  std::array<bool, lanes> must_close_{};   // guarded by mutex_
   DiskFiles* idle_reader_ = nullptr;       // set while the read thread waits; guarded by mutex_
   std::array<std::thread, lanes> threads_;
 };
