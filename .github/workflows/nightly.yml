@@ -31,6 +31,10 @@ jobs:
           - {name: bramble, command: ./dev bramble}
           # A hosted runner's disk is too small for three full 5 GiB volumes.
           - {name: soak, command: ./dev soak --minutes 60 --volume 1024}
+          - name: outages
+            command: >-
+              ./dev soak --short --phases filer-outage --minutes 10
+              --mount-flag=-metadataFlushSeconds=1
     runs-on: ubuntu-latest
     container:
       image: debian:12

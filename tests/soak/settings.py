@@ -54,6 +54,8 @@ def parser_for(command, description, phases):
     add("--disk", choices=KINDS, default="seaweedfs", help="kind of volume (%(default)s)")
     add("--volume", type=at_least(64),
         help=f"MiB per volume ({Sizes.volume_mib}; {SHORT.volume_mib} with --short)")
+    add("--mount-flag", action="append", default=[], metavar="FLAG",
+        help="a further flag for `weed mount`, as --mount-flag=-name=value; may be repeated")
     add("--short", action="store_true", help="small workloads, and no timing checks")
     add("--phases", nargs="+", choices=[phase.name for phase in phases], metavar="PHASE",
         help="run only these: %(choices)s")

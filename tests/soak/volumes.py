@@ -31,6 +31,7 @@ class LocalVolumes:
 
     def __init__(self, sandbox, size_mib):
         self.sandbox, self.size_mib = sandbox, size_mib
+        self.mount_flags = []  # only for SeaweedFS
 
     def create(self, name):
         path = self.sandbox.folder / name
@@ -124,7 +125,7 @@ class SeaweedVolumes(LocalVolumes):
         self._spawn(name, "mount", f"-filer={LOOPBACK}:{self.PORTS['filer']}", f"-dir={path}",
                     f"-filer.path=/buckets/{name}", f"-collection={name}",
                     f"-collectionQuotaMB={self.size_mib}", f"-cacheDir={path}-cache",
-                    "-cacheCapacityMB=0", f"-localSocket={name}.socket")
+                    "-cacheCapacityMB=0", f"-localSocket={name}.socket", *self.mount_flags)
         poll(lambda: os.path.ismount(path) and takes_synced_write(path), f"the mount of {name}")
 
     def vacuum(self):
