@@ -222,7 +222,7 @@ void Decoder::take(Slice& slice) {
       std::memset(block->bytes() + filled, payload_filler, static_cast<std::size_t>(length));
     } else {
       const std::string_view bytes = take_bytes(length);
-      std::memcpy(block->bytes() + filled, bytes.data(), bytes.size());
+      bytes.copy(block->bytes() + filled, bytes.size());
     }
     filled += static_cast<std::size_t>(length);
   }

@@ -49,8 +49,10 @@ std::uint64_t decide_in(HeapMood mood) {
 }
 
 TEST(DoubleRun, a_decision_by_addresses_is_exposed) {
-  // A sanitizer brings its own operator new; then there is no mood to decide by.
-  EXPECT_EQ(decide_in(HeapMood::climbing) != decide_in(HeapMood::descending), is_heap_hostile());
+  if (!is_heap_hostile()) {
+    GTEST_SKIP() << "a sanitizer's operator new returns addresses in any order";
+  }
+  EXPECT_NE(decide_in(HeapMood::climbing), decide_in(HeapMood::descending));
 }
 
 std::uint64_t fresh_bytes_in(HeapMood mood) {
