@@ -29,6 +29,9 @@ rubus_store_test(store_test unit erase_test.cc pack_test.cc recovery_table_test.
                  sequence_set_test.cc shared_log_test.cc store_test.cc turned_bit_test.cc
                  journal_modes_test.cc point_read_test.cc regression_test.cc space_test.cc)
 rubus_store_test(store_prop prop store_prop.cc)
+if(RUBUS_SANITIZE)
+  set_tests_properties(store_prop PROPERTIES TIMEOUT 1500)
+endif()
 
 add_executable(store_simulation simulation_main.cc ../engine/seam/ensure_throw.cc)
 target_link_libraries(store_simulation PRIVATE rubus_store_test_support)
