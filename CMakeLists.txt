@@ -172,7 +172,7 @@ function(rubus_precompile folder)  # each target there and below takes the set t
       target_precompile_headers(precompiled_${set} PRIVATE ${precompiled_${set}})
     endif()
     target_precompile_headers(${target} REUSE_FROM precompiled_${set})
-    # Optimising instrumented code is slow, and these targets take little of the tests' run time.
+    # Optimising instrumented code is slow, so only the engine, store and simulator get it.
     if(RUBUS_SANITIZE AND NOT set STREQUAL "std")
       target_compile_options(precompiled_${set} PRIVATE -O0)
       target_compile_options(${target} PRIVATE -O0)

@@ -13,6 +13,7 @@
 #include <array>
 #include <cerrno>
 #include <mutex>
+#include <optional>
 #include <shared_mutex>
 #include <span>
 #include <string_view>
@@ -178,17 +179,17 @@ int fill_reserve(int descriptor, const DiskOp& op) {
   return ::fsync(descriptor) == 0 ? 0 : errno;
 }
 
-// cachestat(2) of Linux 6.5, which the C library does not wrap. 1 if the page cache holds the whole
-// range, 0 if not, and -1 if the kernel does not say.
-int is_cached(int descriptor, std::uint64_t offset, std::uint64_t size) {
+// cachestat(2) of Linux 6.5, which the C library does not wrap. Whether the page cache holds the
+// whole range; no value if the kernel does not say.
+std::optional<bool> is_cached(int descriptor, std::uint64_t offset, std::uint64_t size) {
   constexpr long cachestat = 451;  // on x86-64 and aarch64
   static const auto page = static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
   const std::array<std::uint64_t, 2> range = {offset, size};
   std::array<std::uint64_t, 5> pages{};  // the first are the cached ones
   if (::syscall(cachestat, descriptor, range.data(), pages.data(), 0) != 0) {
-    return -1;
+    return std::nullopt;
   }
-  return pages[0] == (offset + size - 1) / page - offset / page + 1 ? 1 : 0;
+  return pages[0] == (offset + size - 1) / page - offset / page + 1;
 }
 
 std::size_t compress(const DiskOp& op, const Slice& room) {
@@ -433,8 +434,9 @@ bool DiskFiles::read_cached(const DiskOp& op, const Slice& buffer) {
     return false;
   }
   // RWF_NOWAIT alone would start the missing read here, which can block on a saturated device.
-  if (const int cached = is_cached(found->descriptor, op.offset, op.size); cached != 1) {
-    can_read_cached_ = cached == 0;
+  const std::optional<bool> cached = is_cached(found->descriptor, op.offset, op.size);
+  if (!cached.value_or(false)) {
+    can_read_cached_ = cached.has_value();
     return false;
   }
   found->last_use = ++uses_;

@@ -195,10 +195,9 @@ void DiskThreads::finish(Orders::iterator order) {
   }
 }
 
-// A FUSE file system may keep a write error for as long as any descriptor of the file is open.
-void DiskThreads::reopen_files() {
+void DiskThreads::signal_all_lanes(std::array<bool, lanes>& flags) {
   const std::lock_guard<std::mutex> lock(mutex_);
-  must_reopen_.fill(true);
+  flags.fill(true);
   for (std::condition_variable& each : changed_) {
     each.notify_one();
   }
@@ -208,17 +207,12 @@ void DiskThreads::reopen_files() {
 // it. A SeaweedFS 4.09 mount deadlocks if it lists a directory while it releases a file whose
 // metadata it is still trying to flush.
 DiskDone DiskThreads::perform_on_folder(const DiskOp& op, DiskFiles& files) {
-  {
-    const std::lock_guard<std::mutex> lock(mutex_);
-    must_close_.fill(true);
-    for (std::condition_variable& each : changed_) {
-      each.notify_one();
-    }
-  }
+  signal_all_lanes(must_close_);
   files.close_files();
   DiskDone done = whole_folder_.perform(op);
   if (done.status != DiskStatus::not_found) {
-    reopen_files();
+    // A FUSE file system may keep a write error for as long as any descriptor of the file is open.
+    signal_all_lanes(must_reopen_);
   }
   return done;
 }

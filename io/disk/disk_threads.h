@@ -67,7 +67,7 @@ class DiskThreads {
   Orders::iterator next_of(Lane lane);
   bool has_any(Lane lane) const;
   void finish(Orders::iterator order);
-  void reopen_files();
+  void signal_all_lanes(std::array<bool, lanes>& flags);
   DiskDone perform_on_folder(const DiskOp& op, DiskFiles& files);
   void stop();
 

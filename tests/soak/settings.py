@@ -69,6 +69,8 @@ def parse(parser):
     options = parser.parse_args()
     options.sizes = SHORT if options.short else Sizes()
     options.timing = not options.short
+    if options.mount_flag and options.disk != "seaweedfs":
+        parser.error("--mount-flag needs --disk seaweedfs")
     options.volume = options.volume or options.sizes.volume_mib
     # A SeaweedFS mount counts a whole minute's writes against its quota, deleted or not. Whether
     # the short form exceeded a small quota would depend on the speed of the machine.
