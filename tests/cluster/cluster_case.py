@@ -157,9 +157,12 @@ class ClusterCase(unittest.TestCase):
                     if sp.re.search(pattern, line):
                         return line
             return None
-        return sp.wait_until(found, f"a log line /{pattern}/; the logs:\n" + "\n".join(
-            f"{node.name}: {line}" for node in nodes
-            for line in node.server.log().splitlines()[-15:]))
+        try:
+            return sp.wait_until(found, f"a log line /{pattern}/")
+        except AssertionError as error:
+            raise AssertionError(f"{error}; the logs:\n" + "\n".join(
+                f"{node.name}: {line}" for node in nodes
+                for line in node.server.log().splitlines()[-15:])) from None
 
     def assert_bus_works(self, publisher, *subscribers):
         """A message of publisher reaches each of the others exactly once."""

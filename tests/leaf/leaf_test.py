@@ -6,6 +6,7 @@ Run with Rubus in one place and nats-server in the other, both ways, and with on
 """
 
 import collections
+import signal
 import unittest
 
 import leaf_case
@@ -317,17 +318,17 @@ class Shapes(LeafCase):
             self.assertEqual(len(deliveries(client, *clients)), 4)
 
     def test_a_loop_of_leaf_links_is_noticed_and_no_message_runs_in_it(self):
-        first = self.node("first", binary=leaf_case.HUB)
-        second = self.node("second", binary=leaf_case.LEAF)
-        for node in (first, second):
-            node.leaf_port = sp.free_port()
-        for node, other in ((first, second), (second, first)):
-            node.configure(cluster=None, top=f"""leafnodes {{ listen: "127.0.0.1:{node.leaf_port}"
-              remotes: [ {{ url: "nats-leaf://127.0.0.1:{other.leaf_port}" }} ] }}""").launch()
-        for node in (first, second):
-            node.server.wait_ready()
-        self.wait_log([first, second], r"(?i)loop detected")
+        # One link after the other: when two links come up at once, nats-server can draw a separate
+        # loop token for each, and then neither end detects the loop.
+        port = sp.free_port()
+        first = self.hub("first").start()
+        second = self.leaf(first, name="second", leafnodes=f'listen: "127.0.0.1:{port}"').start()
+        self.wait_linked(first, second)
         a, b = self.clients([first, second])
+        self.assert_bus_works(a, b)
+        first.configure(cluster=None, top=f"""leafnodes {{ listen: "127.0.0.1:{first.leaf_port}"
+          remotes: [ {{ url: "nats-leaf://127.0.0.1:{port}" }} ] }}""").server.signal(signal.SIGHUP)
+        self.wait_log([first, second], r"(?i)loop detected")
         b.sub("round")
         for number in range(20):
             a.pub("round", f"{number}").sync()
