@@ -77,15 +77,15 @@ std::string read_config_request(std::string_view json, bool is_strict, ConsumerR
       {"metadata", &config.metadata},
       {"pause_until", &config.pause_until},
       {"priority_groups", &config.priority_groups},
-      {"priority_policy", go_word(priority_policies, config.priority_policy,
-                                  priority_policies.size(), "unknown priority policy: ")},
+      {"priority_policy",
+       go_word(priority_policies, config.priority_policy, "unknown priority policy: ")},
       {"priority_timeout", &config.priority_timeout},
   };
   const GoObject config_object{"ConsumerConfig", config_fields};
   const GoField fields[] = {
       {"stream_name", &request.stream_name},
       {"config", &config_object},
-      {"action", go_word(actions, request.action, actions.size(), "unknown consumer action: ")},
+      {"action", go_word(actions, request.action, "unknown consumer action: ")},
       {"pedantic", &request.pedantic},
   };
   std::string complaint = read_go_json(json, is_strict, {"CreateConsumerRequest", fields});

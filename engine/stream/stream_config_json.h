@@ -1,9 +1,8 @@
 // A StreamConfig as JSON: read from requests, shown in answers, and kept in the log.
 //
-// Read as Go's decoder reads it, texts of its complaints included. Fields of features that do not
-// exist yet are known by name: any value but their default is refused, none is ignored. Written in
-// nats-server's order. What is written without a server is the stored form: reading it
-// gives an equal value back, and later versions must still read it.
+// Read as Go's decoder reads it, texts of its complaints included. Written in nats-server's
+// order. What is written without a server is the stored form: reading it gives an equal value back,
+// and later versions must still read it.
 // Source: jetstream_api.md sections 0 and 3.
 #pragma once
 

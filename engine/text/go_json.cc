@@ -54,7 +54,6 @@ class GoDecoder {
   // False: the value is null, or of another type, which is told; then it is behind us.
   bool expect(JsonKind kind, std::string_view type);
   void complain_of_type(std::string_view value, std::string_view type);
-  void refuse_as_unsupported();
   // The text of the next value, which is then behind us.
   std::string_view raw_value();
 
@@ -183,19 +182,12 @@ void GoDecoder::operator()(GoMap* place) {
   }
 }
 
-void GoDecoder::refuse_as_unsupported() {
-  stopped_ = "\"" + std::string(path_.back()) + "\" is not supported by this server yet";
-}
-
 void GoDecoder::operator()(const GoWord& word) {
   const std::string_view raw = raw_value();
   const bool is_text = raw.size() >= 2 && raw.front() == '"';
   for (std::size_t index = 0; is_text && index < word.words.size(); ++index) {
     if (raw.substr(1, raw.size() - 2) == word.words[index]) {
       *word.place = static_cast<std::uint8_t>(index);
-      if (index >= word.supported) {
-        refuse_as_unsupported();
-      }
       return;
     }
   }

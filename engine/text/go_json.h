@@ -30,12 +30,10 @@ struct GoInt {
   std::int64_t* place;
 };
 
-// One of several words, kept as its index. Words from `supported` on belong to features that do not
-// exist here yet.
+// One of several words, kept as its index.
 struct GoWord {
   std::span<const std::string_view> words;
   std::uint8_t* place;
-  std::size_t supported = SIZE_MAX;
   // Of another word, which follows where this ends with a blank; empty: that of most types.
   std::string_view complaint = {};
 };
@@ -43,9 +41,9 @@ struct GoWord {
 // For an enumeration whose values are the indices of `words`.
 template <class Enum>
 GoWord go_word(std::span<const std::string_view> words, Enum& place,
-               std::size_t supported = SIZE_MAX, std::string_view complaint = {}) {
+               std::string_view complaint = {}) {
   static_assert(sizeof(Enum) == 1);
-  return {words, reinterpret_cast<std::uint8_t*>(&place), supported, complaint};
+  return {words, reinterpret_cast<std::uint8_t*>(&place), complaint};
 }
 
 template <class Enum>
