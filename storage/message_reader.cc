@@ -5,7 +5,6 @@
 
 #include "storage/journal/compression.h"
 #include "storage/journal/message_pack.h"
-#include "storage/ledger/message_probe.h"
 
 namespace rubus {
 
@@ -21,7 +20,7 @@ void MessageReader::read(const ReadMessages& wish, const Log* log,
     events.push_back(MessagesRead{wish.ticket, wish.log, {}, 0});
     return;
   }
-  Waiting waiting{wish, {{}, 0, {}}};
+  Waiting waiting{wish, {{}, 0, {}}, probe_spread_.bytes()};
   go_on(waiting, *log, events);
 }
 
@@ -95,7 +94,8 @@ void MessageReader::go_on(Waiting& waiting, const Log& log, std::vector<StoreEve
 bool MessageReader::probe(Waiting& waiting, MessageIndex::Runs::const_iterator run,
                           std::vector<StoreEvent>& events) {
   const ReadMessages& request = waiting.wish;
-  const std::optional<MessageProbe> plan = plan_probe(run->first, run->second, request.first);
+  const std::optional<MessageProbe> plan =
+      plan_probe(run->first, run->second, request.first, waiting.probe_spread);
   if (!plan.has_value()) {
     return false;
   }
@@ -115,8 +115,10 @@ bool MessageReader::probe(Waiting& waiting, MessageIndex::Runs::const_iterator r
   std::optional<Slice> body =
       find_probed(bytes, place, journal_.identity(), request.log.value, request.first);
   if (!body.has_value()) {
+    probe_spread_.on_miss();
     return false;
   }
+  probe_spread_.on_hit(*plan, static_cast<std::uint32_t>(body->data() - bytes.data()));
   MessagesRead answer{request.ticket, request.log, {}, 0};
   answer.messages.push_back({request.first, std::move(*body)});
   events.push_back(std::move(answer));

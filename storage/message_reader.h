@@ -9,6 +9,7 @@
 #include "storage/journal/flipped_bit.h"
 #include "storage/journal/journal.h"
 #include "storage/ledger/ledger.h"
+#include "storage/ledger/message_probe.h"
 
 namespace rubus {
 
@@ -40,6 +41,7 @@ class MessageReader {
   struct Waiting {
     ReadMessages wish;
     Fetched fetched;
+    std::uint32_t probe_spread;  // when the request arrived
   };
 
   void go_on(Waiting& waiting, const Log& log, std::vector<StoreEvent>& events);
@@ -55,6 +57,7 @@ class MessageReader {
   const Journal& journal_;
   DiskRequests& disk_;
   RecordRepair repair_;
+  ProbeSpread probe_spread_;
   SortedMap<std::uint64_t, Waiting> waiting_;  // by ticket
   // The pack that was read last: who reads messages one by one asks for it again.
   Place expanded_at_;  // segment 0: none

@@ -16,21 +16,41 @@ namespace rubus {
 struct MessageProbe {
   std::uint32_t offset = 0;  // within the run
   std::uint32_t bytes = 0;
+  std::uint32_t estimate = 0;  // of the message's position, from `offset`
+};
+
+// How far from their estimated positions recent messages lay. Probes read that much on either
+// side, so messages of even size cost little more than their own bytes.
+class ProbeSpread {
+ public:
+  std::uint32_t bytes() const { return bytes_; }
+  // `position`: of the message's body, from the start of the probe.
+  void on_hit(const MessageProbe& probe, std::uint32_t position) {
+    const std::uint32_t error =
+        std::max(position, probe.estimate) - std::min(position, probe.estimate);
+    bytes_ = std::min(widest, std::max(2 * error, bytes_ - (bytes_ + 63) / 64));
+  }
+  void on_miss() { bytes_ = widest; }
+
+ private:
+  static constexpr std::uint32_t widest = 4096;
+  std::uint32_t bytes_ = widest;
 };
 
 // `first` is the run's first sequence. No probe is made for a compressed or short run.
 inline std::optional<MessageProbe> plan_probe(std::uint64_t first, const Run& run,
-                                              std::uint64_t sequence) {
+                                              std::uint64_t sequence, std::uint32_t spread) {
   const std::uint64_t count = run.last - first + 1;
   if (run.held != 0 || count < 8 || count > run.bytes) {
     return std::nullopt;
   }
-  const std::uint64_t margin = run.bytes / count + run.bytes / 32;
+  const std::uint64_t margin = run.bytes / count + std::min(spread, run.bytes / 32);
   const std::uint64_t estimate = (sequence - first) * run.bytes / count;
   const std::uint64_t begin = estimate - std::min(estimate, margin);
   const std::uint64_t end =
       std::min<std::uint64_t>(run.bytes, estimate + run.bytes / count + margin);
-  return MessageProbe{static_cast<std::uint32_t>(begin), static_cast<std::uint32_t>(end - begin)};
+  return MessageProbe{static_cast<std::uint32_t>(begin), static_cast<std::uint32_t>(end - begin),
+                      static_cast<std::uint32_t>(estimate - begin)};
 }
 
 // The verified body of the message, if `bytes` contain all of it. A payload cannot pass for a

@@ -1,5 +1,6 @@
 #include <gtest/gtest.h>
 
+#include "storage/ledger/message_probe.h"
 #include "tests/storage/store_world.h"
 
 namespace rubus::test {
@@ -33,6 +34,23 @@ TEST(PointRead, messages_of_similar_size_take_one_disk_read) {
   restart_without_cache(world);
   EXPECT_EQ(read_one_by_one(world), 0);
   EXPECT_EQ(world.trouble(), "");
+}
+
+TEST(PointRead, probes_narrow_while_estimates_hold_and_widen_after_a_miss) {
+  const rubus::Run run{.last = 256, .place = {}, .bytes = 256 * 250};
+  ProbeSpread spread;
+  const auto plan = [&] {
+    return plan_probe(1, run, 100, spread.bytes()).value_or(MessageProbe());
+  };
+  const std::uint32_t widest = plan().bytes;
+  for (int hit = 0; hit < 500; ++hit) {
+    spread.on_hit(plan(), plan().estimate + 60);
+  }
+  EXPECT_EQ(plan().bytes, 3 * 250 + 4 * 60);
+  spread.on_hit(plan(), plan().estimate - 300);
+  EXPECT_EQ(plan().bytes, 3 * 250 + 4 * 300);
+  spread.on_miss();
+  EXPECT_EQ(plan().bytes, widest);
 }
 
 TEST(PointRead, uneven_sizes_other_logs_and_truncated_entries_do_not_change_the_result) {
