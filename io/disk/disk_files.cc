@@ -23,6 +23,7 @@
 #include "engine/base/ensure.h"
 #include "engine/base/random.h"
 #include "engine/base/text_number.h"
+#include "io/disk/file_system.h"
 #include "storage/journal/compression.h"
 
 namespace rubus::io {
@@ -198,13 +199,18 @@ std::size_t compress(const DiskOp& op, const Slice& room) {
                          static_cast<std::size_t>(op.size));
 }
 
+// A listing has this much if the file system does not say. It becomes the default storage limit, so
+// zero would refuse all messages until a restart. Later measurements still protect the disk.
+constexpr std::uint64_t unknown_free_bytes = std::uint64_t{1} << 40U;
+
 int measure(int folder, DiskListing& listing) {
   struct statvfs space {};
   if (::fstatvfs(folder, &space) != 0) {
     return errno;
   }
-  listing.free_bytes = std::uint64_t{space.f_bavail} * space.f_frsize;
-  return space.f_blocks == 0 ? EOPNOTSUPP : 0;
+  const std::optional<std::uint64_t> free_bytes = free_bytes_of(space);
+  listing.free_bytes = free_bytes.value_or(listing.free_bytes);
+  return free_bytes.has_value() ? 0 : EOPNOTSUPP;
 }
 
 DiskStatus status_of(const DiskOp& op, int error, bool is_sync) {
@@ -367,10 +373,8 @@ int DiskFiles::list(DiskListing& listing) const {
   std::sort(listing.files.begin(), listing.files.end(),
             [](const auto& a, const auto& b) { return a.file < b.file; });
   std::sort(listing.strange.begin(), listing.strange.end());
-  struct statvfs room {};
-  if (::fstatvfs(folder_, &room) == 0) {
-    listing.free_bytes = std::uint64_t{room.f_bavail} * room.f_frsize;
-  }
+  listing.free_bytes = unknown_free_bytes;
+  measure(folder_, listing);
   return error;
 }
 

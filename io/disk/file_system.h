@@ -1,7 +1,10 @@
 // The kind of file system that holds a directory, and what follows from it for the journal.
 #pragma once
 
+#include <sys/statvfs.h>
+
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -20,6 +23,15 @@ FileSystem file_system_of(const std::string& directory,
 
 // `magic` is the f_type of statfs().
 bool is_remote_file_system(std::uint32_t magic);
+
+// No value: the file system does not know. SeaweedFS reports no blocks while its filer is down, and
+// a single one, for 20 s, if it asks a restarted master that has no volume server yet.
+inline std::optional<std::uint64_t> free_bytes_of(const struct statvfs& space) {
+  if (space.f_blocks <= 1) {
+    return std::nullopt;
+  }
+  return std::uint64_t{space.f_bavail} * space.f_frsize;
+}
 
 inline constexpr std::string_view seaweedfs_warning =
     "SeaweedFS does not make an fsync durable: acknowledged messages can be lost if its servers "

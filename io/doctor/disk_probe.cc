@@ -84,7 +84,7 @@ std::optional<DiskProbe> probe_folder(const std::string& folder, Duration patien
     return std::nullopt;
   }
   DiskOp other;
-  other.action = DiskAction::list;
+  other.action = DiskAction::measure;
   probe.free_bytes = files.perform(other, {}).report->listing.free_bytes + create.size;
   const auto small = measure(files, small_bytes, append_only, patience, trouble);
   const auto large =

@@ -13,6 +13,20 @@
 namespace rubus::io {
 namespace {
 
+TEST(FileSystem, a_volume_without_a_size_is_not_full) {
+  const auto free_bytes = [](fsblkcnt_t blocks, fsblkcnt_t available) {
+    struct statvfs space {};
+    space.f_frsize = 512;
+    space.f_blocks = blocks;
+    space.f_bavail = available;
+    return free_bytes_of(space);
+  };
+  EXPECT_EQ(free_bytes(0, 0), std::nullopt);
+  EXPECT_EQ(free_bytes(1, 1), std::nullopt);
+  EXPECT_EQ(free_bytes(2048, 0), 0U);
+  EXPECT_EQ(free_bytes(2048, 3), 1536U);
+}
+
 TEST(FileSystem, the_innermost_and_latest_mount_counts) {
   const TestFolder folder;
   const std::string root = std::filesystem::canonical(folder.path());
