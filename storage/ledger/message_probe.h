@@ -16,7 +16,9 @@ namespace rubus {
 struct MessageProbe {
   std::uint32_t offset = 0;  // within the run
   std::uint32_t bytes = 0;
-  std::uint32_t estimate = 0;  // of the message's position, from `offset`
+  // Where the message starts if all have the same size, from `offset`.
+  std::uint32_t earliest = 0;
+  std::uint32_t latest = 0;
 };
 
 // How far from their estimated positions recent messages lay. Probes read that much on either
@@ -26,8 +28,8 @@ class ProbeSpread {
   std::uint32_t bytes() const { return bytes_; }
   // `position`: of the message's body, from the start of the probe.
   void on_hit(const MessageProbe& probe, std::uint32_t position) {
-    const std::uint32_t error =
-        std::max(position, probe.estimate) - std::min(position, probe.estimate);
+    const std::uint32_t nearest = std::clamp(position, probe.earliest, probe.latest);
+    const std::uint32_t error = std::max(position, nearest) - std::min(position, nearest);
     bytes_ = std::min(widest, std::max(2 * error, bytes_ - (bytes_ + 63) / 64));
   }
   void on_miss() { bytes_ = widest; }
@@ -41,16 +43,22 @@ class ProbeSpread {
 inline std::optional<MessageProbe> plan_probe(std::uint64_t first, const Run& run,
                                               std::uint64_t sequence, std::uint32_t spread) {
   const std::uint64_t count = run.last - first + 1;
-  if (run.held != 0 || count < 8 || count > run.bytes) {
+  if (run.held != 0 || count < 8 || count > run.bytes || run.live == 0) {
     return std::nullopt;
   }
-  const std::uint64_t margin = run.bytes / count + std::min(spread, run.bytes / 32);
-  const std::uint64_t estimate = (sequence - first) * run.bytes / count;
-  const std::uint64_t begin = estimate - std::min(estimate, margin);
-  const std::uint64_t end =
-      std::min<std::uint64_t>(run.bytes, estimate + run.bytes / count + margin);
+  // The padding of one or two flushes can lie anywhere. More than that is spread over the run.
+  constexpr std::uint64_t gaps_max = 8192;
+  const std::uint64_t others =
+      run.bytes - std::min<std::uint64_t>(run.bytes, run.own * count / run.live);
+  const std::uint64_t gaps = others <= gaps_max ? others : 0;
+  const std::uint64_t size = (run.bytes - gaps) / count;
+  const std::uint64_t margin = size + std::min(spread, run.bytes / 32);
+  const std::uint64_t earliest = (sequence - first) * (run.bytes - gaps) / count;
+  const std::uint64_t begin = earliest - std::min(earliest, margin);
+  const std::uint64_t end = std::min<std::uint64_t>(run.bytes, earliest + gaps + size + margin);
   return MessageProbe{static_cast<std::uint32_t>(begin), static_cast<std::uint32_t>(end - begin),
-                      static_cast<std::uint32_t>(estimate - begin)};
+                      static_cast<std::uint32_t>(earliest - begin),
+                      static_cast<std::uint32_t>(earliest + gaps - begin)};
 }
 
 // The verified body of the message, if `bytes` contain all of it. A payload cannot pass for a

@@ -36,18 +36,32 @@ TEST(PointRead, messages_of_similar_size_take_one_disk_read) {
   EXPECT_EQ(world.trouble(), "");
 }
 
+TEST(PointRead, page_padding_within_a_run_costs_no_second_read) {
+  StoreWorld world(1, {.identity = 42});
+  world.open();
+  for (std::size_t count = 1; count < 1500; ++count) {
+    world.append(1, 190, true, true);
+    if (count % 293 == 0) {
+      world.settle();
+    }
+  }
+  restart_without_cache(world);
+  EXPECT_EQ(read_one_by_one(world), 0);
+  EXPECT_EQ(world.trouble(), "");
+}
+
 TEST(PointRead, probes_narrow_while_estimates_hold_and_widen_after_a_miss) {
-  const rubus::Run run{.last = 256, .place = {}, .bytes = 256 * 250};
+  const rubus::Run run{.last = 256, .place = {}, .bytes = 256 * 250, .own = 256 * 250, .live = 256};
   ProbeSpread spread;
   const auto plan = [&] {
     return plan_probe(1, run, 100, spread.bytes()).value_or(MessageProbe());
   };
   const std::uint32_t widest = plan().bytes;
   for (int hit = 0; hit < 500; ++hit) {
-    spread.on_hit(plan(), plan().estimate + 60);
+    spread.on_hit(plan(), plan().latest + 60);
   }
   EXPECT_EQ(plan().bytes, 3 * 250 + 4 * 60);
-  spread.on_hit(plan(), plan().estimate - 300);
+  spread.on_hit(plan(), plan().earliest - 300);
   EXPECT_EQ(plan().bytes, 3 * 250 + 4 * 300);
   spread.on_miss();
   EXPECT_EQ(plan().bytes, widest);
