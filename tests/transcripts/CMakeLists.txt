@@ -1,4 +1,4 @@
-# One ctest per recorded conversation and way of playing it; the table in README.md says which.
+# One ctest per recorded conversation and way of playing it; README.md lists the exceptions.
 # As io/ does: a static libcrypto brings what it needs itself.
 set(OPENSSL_USE_STATIC_LIBS ${RUBUS_STATIC})
 find_package(OpenSSL REQUIRED)
@@ -45,6 +45,11 @@ file(GLOB_RECURSE present RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS
      ${CMAKE_CURRENT_SOURCE_DIR}/*.txt)
 list(FILTER present EXCLUDE REGEX "^(CMakeLists.txt$|jetstream/)")
 file(STRINGS README.md rows REGEX "^\\| [a-z_]+/[a-z0-9_]+\\.txt \\|")
+foreach(path IN LISTS present)
+  if(NOT rows MATCHES "\\| ${path} \\|")
+    list(APPEND rows "| ${path} | process simulator control | |")
+  endif()
+endforeach()
 
 foreach(row IN LISTS rows)
   string(REGEX MATCH "^\\| ([a-z_]+/[a-z0-9_]+)\\.txt \\| ([a-z ]+) \\|(.*)\\|$" matched "${row}")
@@ -68,7 +73,6 @@ foreach(row IN LISTS rows)
   if(NOT EXISTS ${file})
     message(FATAL_ERROR "tests/transcripts/README.md lists ${name}, which does not exist")
   endif()
-  list(REMOVE_ITEM present ${name}.txt)
   foreach(way IN LISTS ways)
     if(way STREQUAL "process")
       if(TARGET rubus)
@@ -111,10 +115,6 @@ foreach(table test start)
                          LABELS "transcript;control" TIMEOUT 120)
   endif()
 endforeach()
-
-if(present)
-  message(FATAL_ERROR "not in the table of tests/transcripts/README.md: ${present}")
-endif()
 
 # Conversations with streams have a text form, a player and a table of their own.
 add_subdirectory(jetstream)

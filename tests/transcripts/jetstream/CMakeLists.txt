@@ -1,9 +1,14 @@
-# One ctest per folder of conversations and way of playing them; the table in README.md says which.
+# One ctest per folder of conversations and way of playing them; README.md lists the exceptions.
 # `control` is the nats-server that the folder above has found, if any.
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS README.md)
 file(GLOB present RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS
      ${CMAKE_CURRENT_SOURCE_DIR}/*/*.txt)
 file(STRINGS README.md rows REGEX "^\\| [a-z_]+/[a-z0-9_]+\\.txt \\|")
+foreach(path IN LISTS present)
+  if(NOT rows MATCHES "\\| ${path} \\|")
+    list(APPEND rows "| ${path} | process control | |")
+  endif()
+endforeach()
 
 foreach(row IN LISTS rows)
   string(REGEX MATCH "^\\| (([a-z_]+)/[a-z0-9_]+\\.txt) \\| ([a-z ]+) \\|(.*)\\|$" matched "${row}")
@@ -20,16 +25,12 @@ foreach(row IN LISTS rows)
   if(NOT file IN_LIST present)
     message(FATAL_ERROR "tests/transcripts/jetstream/README.md lists ${file}, which is not there")
   endif()
-  list(REMOVE_ITEM present ${file})
   list(APPEND topics ${topic})
   string(REPLACE " " ";" ways "${ways}")
   foreach(way IN LISTS ways)
     list(APPEND ${way}_${topic} ${CMAKE_CURRENT_SOURCE_DIR}/${file})
   endforeach()
 endforeach()
-if(present)
-  message(FATAL_ERROR "not in the table of tests/transcripts/jetstream/README.md: ${present}")
-endif()
 
 function(add_jetstream_test way topic server)
   set(test ${way}:jetstream/${topic})
