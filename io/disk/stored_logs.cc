@@ -6,6 +6,7 @@
 
 #include "storage/journal/compression.h"
 #include "storage/journal/message_pack.h"
+#include "storage/journal/trouble.h"
 
 namespace rubus::io {
 
@@ -43,16 +44,38 @@ StoredLogs::Messages StoredLogs::read(LogId log, std::uint64_t& next) {
   Messages messages;
   for (auto run = index.find(next); run != index.runs().end() && messages.empty(); ++run) {
     const Place place = run->second.place;
-    requests_.read({DiskFileKind::segment, place.segment}, place.offset, run->second.bytes);
-    std::vector<DiskOp> ops;
-    requests_.take(ops);
-    Slice records = perform(ops.front()).bytes;
+    Slice records = read_run(run->second);
     while (repair_.put_right(records, place, recovery_.survey().identity())) {
     }
     take(records, *run, log, messages);
     next = run->second.last + 1;
   }
   return messages;
+}
+
+std::string StoredLogs::find_corrupt_message(LogId log) {
+  const Log& found = *ledger_.find(log.value);
+  for (const auto& each : found.messages.runs()) {
+    const auto& [first, run] = each;
+    Messages messages;
+    take(read_run(run), each, log, messages);
+    for (std::uint64_t sequence = found.dropped.next_missing(first); sequence <= run.last;
+         sequence = found.dropped.next_missing(sequence + 1)) {
+      if (!messages.contains(sequence)) {
+        return trouble_at({DiskFileKind::segment, run.place.segment}, run.place.offset, run.bytes,
+                          "message " + std::to_string(sequence) + " of log " +
+                              std::to_string(log.value) + " is corrupt");
+      }
+    }
+  }
+  return {};
+}
+
+Slice StoredLogs::read_run(const Run& run) {
+  requests_.read({DiskFileKind::segment, run.place.segment}, run.place.offset, run.bytes);
+  std::vector<DiskOp> ops;
+  requests_.take(ops);
+  return perform(ops.front()).bytes;
 }
 
 // In whatever order they lie; what is found first counts.
@@ -92,7 +115,9 @@ DiskDone StoredLogs::perform(const DiskOp& op) {
     return done;
   }
   for (const std::string_view piece : op.pieces) {
-    torn_bytes_ += recovery_.is_repairing() ? 0 : piece.size();
+    // Recovery also writes corrected bits, and the last whole frame once more.
+    const bool is_zeros = piece.find_first_not_of('\0') == std::string_view::npos;
+    torn_bytes_ += is_zeros && !recovery_.is_repairing() ? piece.size() : 0;
   }
   return {op.ticket, DiskStatus::done, {}, nullptr};
 }

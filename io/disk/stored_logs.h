@@ -1,7 +1,7 @@
 // StoredLogs: what a folder of the store holds, found as at a start, with nothing written there.
 //
-// The same code as in a server reads every byte. What it would write (zeros over a flush that a
-// crash tore, bits that it puts right) is left out.
+// The server's recovery reads it, which skips the messages of sealed segments. What it would write
+// (zeros over a flush that a crash tore, bits that it puts right) is left out.
 #pragma once
 
 #include <cstdint>
@@ -38,9 +38,12 @@ class StoredLogs {
   // are no more.
   using Messages = SortedMap<std::uint64_t, Slice>;
   Messages read(LogId log, std::uint64_t& next);
+  // Reads every message of the log. Names the first corrupt one and its place; empty: none is.
+  std::string find_corrupt_message(LogId log);
 
  private:
   DiskDone perform(const DiskOp& op);
+  Slice read_run(const Run& run);
   void take(const Slice& records, const MessageIndex::Runs::value_type& run, LogId log,
             Messages& messages);
 

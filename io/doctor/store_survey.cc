@@ -62,6 +62,9 @@ StoreSurvey survey_store(const std::string& folder) {
     each.last_index = log.last_index;
     each.last_sequence = log.last_sequence;
     each.dropped = log.dropped.count();
+    if (survey.damage.empty()) {
+      survey.damage = logs.find_corrupt_message(LogId{each.log});
+    }
   }
   return survey;
 }

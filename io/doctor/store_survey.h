@@ -1,7 +1,7 @@
 // StoreSurvey: what the recovery of a store finds in a folder, with nothing written there.
 //
-// The same code as at a start reads every byte; what it would write (zeros over a flush that a
-// crash tore) is left out and told.
+// It runs the recovery of a start and then reads every message. What recovery would write (zeros
+// over a flush that a crash tore) is left out and told.
 #pragma once
 
 #include <cstdint>

@@ -245,6 +245,7 @@ class Inspect(StoreCase):
         self.assertEqual(code, 0, text)
         self.assertIn("messages up to 50", text)
         self.assertIn("intact: all checksums match", text)
+        self.assertNotIn("torn write", text)
         self.assertTrue(json.loads(self.inspect("--json")[1])[0]["whole"])
         with open(segment, "rb") as file:
             self.assertEqual(file.read(), before)
@@ -259,6 +260,24 @@ class Inspect(StoreCase):
         code, text, _ = self.inspect()
         self.assertEqual(code, 1, text)
         self.assertRegex(text, r"DAMAGED: segment\.1, bytes? \d+")
+
+    def test_a_corrupt_message_in_a_sealed_segment_is_found(self):
+        server = self.start("-c", self.workspace.file(
+            "small.conf", f'jetstream {{ store_dir: "{self.place}", max_file_store: 16MB }}'))
+        server.wait_for(r"JetStream is ready")
+        self.ask(server, "$JS.API.STREAM.CREATE.S", '{"name": "S", "subjects": ["s"]}')
+        for number in range(1, 151):
+            self.ask(server, "s", f"text {number} " + "x" * 3000)
+        self.ask(server, "$JS.API.STREAM.MSG.DELETE.S", '{"seq": 2}')
+        server.signal(signal.SIGTERM)
+        self.assertEqual(server.wait_exit(), 0)
+        self.assertEqual(self.inspect()[0], 0)
+        with open(os.path.join(self.data, "shard.0", "segment.1"), "r+b") as file:
+            file.seek(file.read().index(b"text 10 "))
+            file.write(bytes(100))
+        code, text, _ = self.inspect()
+        self.assertEqual(code, 1, text)
+        self.assertRegex(text, r"DAMAGED: segment\.1, .*message 10 of log \d+ is corrupt")
 
     def test_a_store_in_use_is_not_read(self):
         self.serve()
