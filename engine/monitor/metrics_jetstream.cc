@@ -8,6 +8,7 @@
 #include "engine/jetstream/catalogue/catalogue_keeper.h"
 #include "engine/jetstream/catalogue/replicas.h"
 #include "engine/jetstream/mqtt/coordinator/state_log.h"
+#include "engine/meta/lost_quorum.h"
 #include "engine/monitor/jetstream_stats.h"
 #include "engine/monitor/raftz.h"
 
@@ -171,8 +172,6 @@ void add_consumer(Samples& samples, ConsumerHost& host, WallTime now) {
   }
 }
 
-// Streams that cannot elect a leader again, because half or more of their replicas were on stores
-// that have been wiped, quarantined or removed.
 std::uint64_t streams_without_majority(const JetStreamContext& context) {
   if (context.catalogue == nullptr) {
     return 0;
@@ -180,10 +179,7 @@ std::uint64_t streams_without_majority(const JetStreamContext& context) {
   const Catalogue& metadata = context.catalogue->certain();
   std::uint64_t count = 0;
   for (const auto& [group, stream] : metadata.streams()) {
-    const auto left =
-        std::count_if(stream.members.begin(), stream.members.end(),
-                      [&metadata](MemberId each) { return metadata.find(each) != nullptr; });
-    count += 2 * static_cast<std::size_t>(left) <= stream.members.size() ? 1U : 0U;
+    count += has_lost_quorum(metadata, group, stream) ? 1U : 0U;
   }
   return count;
 }

@@ -82,15 +82,25 @@ class Healing(StreamCase):
         node.launch().server.wait_ready()
         self.wait_healed(node)
 
-    def test_a_stream_whose_only_replica_is_quarantined_is_reported(self):
-        self.create(self.client, "ONLY", replicas=1)
-        node = self.leader(self.client, "ONLY")
+    def lose_replica(self, name, replicas):
+        """The loss is reported, and does not hold up the start of any server."""
+        self.create(self.client, name, replicas=replicas)
+        node = self.leader(self.client, name)
         node.kill()
         segments(node)[0].unlink()
         node.launch().server.wait_ready()
         sp.wait_until(lambda: re.search(r"rubus_jetstream_lost_streams\S* 1",
                                         str(sp.http_get(node.monitor_port, "/metrics")[2])),
                       "the metric to count the stream", 40)
+        sp.wait_until(lambda: all(each.rollout()[0] == 200 for each in self.nodes),
+                      "the startup probes to pass", 40)
+        return node
+
+    def test_a_stream_that_lost_one_of_two_replicas_is_reported(self):
+        self.lose_replica("PAIR", 2)
+
+    def test_a_stream_whose_only_replica_is_quarantined_is_reported(self):
+        node = self.lose_replica("ONLY", 1)
         self.leader(node.connect())
         listed = subprocess.run([node.binary, "stream", "ls", "--server",
                                  f"127.0.0.1:{node.client_port}"],

@@ -8,6 +8,7 @@
 #include "engine/jetstream/catalogue/feature_gate.h"
 #include "engine/jetstream/catalogue/node_frames.h"
 #include "engine/jetstream/catalogue/stored_group.h"
+#include "engine/meta/lost_quorum.h"
 #include "engine/text/quoted.h"
 
 namespace rubus {
@@ -291,6 +292,9 @@ bool CatalogueKeeper::is_moving_in() const {
         return node.first != self() && node.second.server_name == own->server_name;
       });
   const auto is_changing = [&](const auto& each) {
+    if (has_lost_quorum(certain_, each.first, each.second)) {
+      return false;  // no wait brings it back
+    }
     const std::vector<MemberId>& members = each.second.members;
     const RaftGroup* const here = groups_.find(each.first);
     if (here != nullptr && (!here->membership().learners.empty() ||
