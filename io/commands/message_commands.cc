@@ -228,6 +228,10 @@ int run_request(const std::vector<std::string>& arguments) {
     return complain("request", "no responders on " + go_quoted(subject), exit_nothing);
   }
   remark("request", "answered in " + milliseconds_text(now_monotonic() - begin));
+  if (answer->status() != 0) {
+    remark("request", "status " + std::to_string(answer->status()) + " " +
+                          visible_text(answer->status_text()));
+  }
   return print(raw ? answer->body + "\n" : message_text(*answer));
 }
 

@@ -89,12 +89,28 @@ class ServedStream : public MessageSource {
 // Publishes in order, and knows what came of it.
 class StreamTarget {
  public:
-  StreamTarget(ServerConnection& server, std::string stream)
-      : server_(server), stream_(std::move(stream)) {}
+  StreamTarget(ServerConnection& server, std::string stream, const json::object& config)
+      : server_(server), stream_(std::move(stream)) {
+    if (const json::value* const subjects = config.if_contains("subjects");
+        subjects != nullptr && subjects->is_array()) {
+      for (const json::value& subject : subjects->get_array()) {
+        subjects_.emplace_back(subject.is_string() ? subject.get_string().c_str() : "");
+      }
+    }
+  }
 
   const std::string& problem() const { return problem_; }
 
   void add(const ClientMessage& message) {
+    const auto covers = [&message](const std::string& pattern) {
+      return subject_matches(pattern, message.subject);
+    };
+    if (problem_.empty() && std::ranges::none_of(subjects_, covers)) {  // another stream may
+      problem_ = "the target stream does not cover the subject " + go_quoted(message.subject);
+    }
+    if (!problem_.empty()) {
+      return;
+    }
     server_.publish(message.subject, message.body, server_.answer_subject(),
                     headers_for(message.headers));
     ++unanswered_;
@@ -150,6 +166,7 @@ class StreamTarget {
 
   ServerConnection& server_;
   const std::string stream_;
+  std::vector<std::string> subjects_;
   std::size_t unanswered_ = 0;
   std::unordered_set<std::uint64_t> identifiers_;
   std::string problem_;
@@ -201,10 +218,19 @@ std::string config_for(const json::object& source, std::uint64_t replicas) {
 }
 
 // An empty stream of this name; `problem` says what is wrong.
-StreamAnswer prepare(StreamApi& api, const std::string& name, const std::string& config) {
+StreamAnswer prepare(StreamApi& api, const Copy& copy, const json::object& source) {
+  const std::string& name = copy.stream;
   StreamAnswer known = api.ask("STREAM.INFO." + name, "");
+  const json::object& config = known.error != 0 ? source : object_of(known.value, "config");
+  for (const char* const key : {"sources", "subject_transform"}) {
+    if (config.contains(key)) {  // the stream would store other messages than it is sent
+      known.problem = name + " cannot be filled with '" + key +
+                      "' set: create the target without it, on the subjects of the messages";
+      return known;
+    }
+  }
   if (known.error != 0) {
-    known = api.ask("STREAM.CREATE." + name, config);
+    known = api.ask("STREAM.CREATE." + name, config_for(source, copy.replicas));
   }
   const json::object& state = object_of(known.value, "state");
   const std::uint64_t messages = number_of(state, "messages");
@@ -233,6 +259,9 @@ bool are_joined(ServerConnection& there, ServerConnection& here) {
 std::string fault_in(const json::object& config) {
   if (config.contains("mirror")) {
     return "it is a mirror: copy its origin stream";
+  }
+  if (truth_of(config, "allow_msg_counter")) {
+    return "it holds counters, which cannot be published again: use a backup";
   }
   return truth_of(config, "no_ack") ? "it has no_ack set, so the copy cannot be confirmed" : "";
 }
@@ -289,11 +318,11 @@ int copy_from(Origin& origin, const Copy& wish, ServerConnection& here) {
     return fail(origin.place, wish.stream + " cannot be copied: " + fault);
   }
   StreamApi api(here);
-  const StreamAnswer made = prepare(api, wish.stream, config_for(origin.config, wish.replicas));
+  const StreamAnswer made = prepare(api, wish, origin.config);
   if (!made.problem.empty()) {
     return fail(target_place, made.problem);
   }
-  StreamTarget target(here, wish.stream);
+  StreamTarget target(here, wish.stream, object_of(made.value, "config"));
   const std::uint64_t copied = copy_messages(origin, target);
   if (!origin.messages.problem().empty() || !target.problem().empty()) {
     const bool is_source = !origin.messages.problem().empty();

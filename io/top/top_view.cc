@@ -257,7 +257,7 @@ void append_streams(std::vector<TopLine>& lines, const TopSample& sample, const 
     const bool is_orphan = stream->replicas > 0 && stream->leader.empty();
     sheet.row({stream->name, count_text(stream->messages), bytes_text(stream->bytes),
                rate_text(-falling), count_text(stream->consumers.size()), "", "", stream->account,
-               is_orphan ? "nobody" : stream->leader, replicas_text(*stream)},
+               is_orphan ? "none" : stream->leader, replicas_text(*stream)},
               is_orphan ? TopLook::alarm : TopLook::plain);
     std::vector<TopConsumer> consumers = stream->consumers;
     std::stable_sort(consumers.begin(), consumers.end(),

@@ -108,6 +108,15 @@ class Streams(StreamCase):
             self.assertEqual(code, wanted, complaint)
             self.assertIn(named, complaint)
 
+    def test_a_request_that_ends_with_a_status_shows_it(self):
+        server = self.serve()
+        self.ask(server, "stream", "add", "S", "--subjects", "s")
+        self.ask(server, "request", "$JS.API.CONSUMER.DURABLE.CREATE.S.C", json.dumps(
+            {"stream_name": "S", "config": {"durable_name": "C", "ack_policy": "explicit"}}))
+        remarks = self.run_tool("request", "$JS.API.CONSUMER.MSG.NEXT.S.C", '{"no_wait": true}',
+                                "-s", self.url(server))[2]
+        self.assertIn("status 404 No Messages", remarks)
+
     def test_a_server_without_streams_is_told_apart(self):
         code, complaint = self.refused(self.start(), "stream", "ls")
         self.assertEqual(code, NOTHING)
@@ -179,6 +188,28 @@ class Copy(StreamCase):
             code, complaint = self.refused(server, "stream", "copy", *arguments)
             self.assertEqual(code, wanted, complaint)
             self.assertIn(named, complaint)
+
+    def test_a_copy_never_reaches_another_stream(self):
+        origin, server = self.serve_both()
+        for each in (origin, server):
+            self.ask(each, "stream", "add", "ORDERS", "--subjects", "orders")
+        for name, config in (("ALL", {"sources": [{"name": "ORDERS"}]}),
+                             ("T", {"subjects": ["t"],
+                                    "subject_transform": {"src": "t", "dest": "orders"}}),
+                             ("C", {"subjects": ["c"], "allow_msg_counter": True})):
+            self.ask(origin, "request", f"$JS.API.STREAM.CREATE.{name}",
+                     json.dumps({"name": name, **config}))
+        self.ask(origin, "request", "t", "tea")
+
+        def complaint(name):
+            return self.refused(server, "stream", "copy", name, "--from", self.url(origin))[1]
+        self.assertIn("cannot be filled with 'sources' set", complaint("ALL"))
+        self.assertIn("cannot be filled with 'subject_transform' set", complaint("T"))
+        self.assertIn("it holds counters", complaint("C"))
+        self.ask(server, "stream", "add", "T", "--subjects", "t")
+        self.assertIn('does not cover the subject "orders"', complaint("T"))
+        self.assertEqual({each["config"]["name"]: each["state"]["messages"]
+                          for each in self.streams(server)}, {"ORDERS": 0, "T": 0})
 
 
 class Rescue(StreamCase):

@@ -244,7 +244,7 @@ class Top(ProcessCase):
         with MonitorStub({"/varz": "{}", "/connz": "{}", "/jsz": json.dumps(
                 {"account_details": [{"name": "APP", "stream_detail": streams}]})}) as url:
             _, out, _ = self.top("-m", url, "-o", "-d", "0.1")
-        self.assertRegex(out, r"\nA .* APP +n1 +3 *\nB .* APP +n2 +1 of 3 *\nC .* nobody +1 of 3")
+        self.assertRegex(out, r"\nA .* APP +n1 +3 *\nB .* APP +n2 +1 of 3 *\nC .* none +1 of 3")
 
     def test_names_cannot_command_the_terminal(self):
         self.start_watched()
