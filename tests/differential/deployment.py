@@ -12,6 +12,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 from cluster_case import Node, sp
 
 START_DEADLINE_S = 90
+SYSTEM_USER = "system"
 # All subjects that operations use, so that an importing account can play any sequence.
 SERVICES = ["$JS.API.>", "$JS.ACK.>", "$JS.FC.>", "$JS.SNAPSHOT.>", "$KV.>", "s.>", "t.>"]
 STREAMS = ["out.>", "$JS.EVENT.>"]
@@ -66,7 +67,7 @@ class Deployment(contextlib.ExitStack):
                       for number in range(topology.nodes)]
 
     def configure(self, limits):
-        accounts = {}
+        accounts = {"$SYS": {"users": [{"user": SYSTEM_USER, "password": SYSTEM_USER}]}}
         for number, each in enumerate(limits):
             accounts |= accounts_of(number, each, self.topology.imports)
         for node in self.nodes:

@@ -10,7 +10,7 @@ SECOND = 10**9
 # A timer is either LONG and never fires, or SHORT and armed by a step that waits for it.
 SHORT, LONG = SECOND, 3600 * SECOND
 ARCHIVE = "out.archive"  # the delivery subject of backups
-OPERATIONS, SETUPS = [], []
+OPERATIONS, SETUPS, ENDINGS = [], [], []
 
 
 @dataclasses.dataclass
@@ -42,6 +42,11 @@ def request(subject, body="", headers=None, awaits_reply=True):
 
 def api(subject, body="", headers=None):
     return request("$JS.API." + subject, body, headers)
+
+
+def system_api(subject):
+    """From the system account. `$ACCOUNT` is the account that owns the sequence's streams."""
+    return {"do": "system_request", "subject": "$JS.API." + subject}
 
 
 def batch_publish(subject, body, headers, control):
@@ -95,6 +100,14 @@ def operation(weight, *themes):
     """Registers a function of a Generator that yields steps, or actions as steps of their own."""
     def register(function):
         OPERATIONS.append((function, weight, themes))
+        return function
+    return register
+
+
+def ending(probability):
+    """Registers steps that follow the final state, so that they may destroy it."""
+    def register(function):
+        ENDINGS.append((function, probability))
         return function
     return register
 
@@ -175,4 +188,7 @@ def generate(seed, themes=(), length=28):
         if len(g.steps) < length:
             g.run(g.weighted(chosen)[0])
     g.run(final_state)
+    for function, probability in ENDINGS:
+        if g.chance(probability):
+            g.run(function)
     return Sequence(seed, g.limits, g.steps)

@@ -1,11 +1,12 @@
 """The client of one sequence: performs actions and records what arrives."""
 
 import collections
+import contextlib
 import datetime
 import json
 import selectors
 
-import deployment  # noqa: F401  (puts the cluster harness on the path)
+import deployment  # also puts the cluster harness on the path
 from bus_client import ConnectionEnded
 from sequence import ARCHIVE
 
@@ -123,6 +124,16 @@ class Session:
         if continuation:
             self.continuations[reply] = continuation
         self.client.pub(subject, body, reply=reply)
+
+    def system_request(self, subject):
+        """Waits for the reply, on a connection of its own."""
+        node = self.nodes[(self.number + self.requests) % len(self.nodes)]
+        reply = self.inbox("reply")
+        with contextlib.closing(node.dial(deployment.SYSTEM_USER)) as client:
+            client.sub(reply, "reply")
+            client.pub(subject.replace("$ACCOUNT", f"OWNER{self.number}"), reply=reply)
+            with contextlib.suppress(AssertionError):  # a timeout: the reply is compared as missing
+                self.received.append(client.message())
 
     def back_up(self, subject, options):
         def keep(reply):

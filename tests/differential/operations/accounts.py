@@ -1,7 +1,7 @@
-"""Account limits, usage, listings and the API audit."""
+"""Account limits, usage, listings, the API audit and account purge."""
 
-from operations.streams import create_stream
-from sequence import Step, api, operation, request, setup, subscribe
+from operations.streams import create_stream, restart
+from sequence import Step, api, ending, operation, request, setup, subscribe, system_api
 
 LIMITS = {"max_streams": [1, 2], "max_consumers": [1, 2], "max_ack_pending": [2, 100],
           "max_file": [2000, 6000], "max_mem": [2000], "disk_max_stream_bytes": [500]}
@@ -55,3 +55,19 @@ def bad_request(g):
                      "CONSUMER.DELETE.S.X", "CONSUMER.INFO.X.X", "CONSUMER.PAUSE.S.X",
                      "CONSUMER.RESET.S.X", "STREAM.MSG.GET.S", "STREAM.MSG.DELETE.S")
     yield api(subject, "", g.some({"Nats-Required-Api-Level": [1, 99]}, 0.2))
+
+
+@ending(0.1)
+def purge_account(g):
+    """The other sequences on the same servers would notice the loss of their streams."""
+    if g.chance(0.3):
+        yield system_api("ACCOUNT.PURGE.UNKNOWN")
+        yield api("STREAM.NAMES")
+    for _ in range(g.pick(1, 1, 2)):
+        yield system_api("ACCOUNT.PURGE.$ACCOUNT")
+    if g.chance(0.5):
+        yield from restart(g)
+    yield api("STREAM.NAMES")
+    yield request(g.subject(), g.payload())
+    yield create_stream(g)
+    yield api("CONSUMER.NAMES.S")
