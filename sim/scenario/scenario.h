@@ -66,6 +66,7 @@ struct Knobs {
   std::int64_t copies = 0;       // 1: CopyWorkload replaces the clients
   std::int64_t mqtt = 0;         // 1: MqttWorkload replaces the clients
   std::int64_t old_starts = 0;   // bit N - 1: the Nth process of each node has feature level 0
+  std::int64_t zones = 0;        // N: node k has the tag zone:(k mod N), which is the unique_tag
 
   bool is_old_start(std::uint32_t nth) const {
     return nth >= 1 && nth < 64 && ((old_starts >> (nth - 1)) & 1) != 0;
@@ -119,6 +120,7 @@ inline constexpr auto knob_names = std::to_array<KnobName>({
     {"copies", &Knobs::copies},
     {"mqtt", &Knobs::mqtt},
     {"old_starts", &Knobs::old_starts},
+    {"zones", &Knobs::zones},
 });
 
 struct ScenarioUser {

@@ -65,6 +65,9 @@ void set_users(const Scenario& scenario, const ScenarioNode& node, Options& opti
         std::none_of(options.accounts.begin(), options.accounts.end(), is_same)) {
       AccountOptions account;
       account.name = wish.account;
+      if (scenario.knobs.streams != 0 && account.name != options.system_account) {
+        account.jetstream.emplace();
+      }
       options.accounts.push_back(std::move(account));
     }
   }
@@ -166,6 +169,10 @@ Options node_options(const Scenario& scenario, const NodeStart& start) {
   set_limits(scenario, node, options);
   set_users(scenario, node, options);
   options.jetstream.max_feature_level = scenario.knobs.is_old_start(start.epoch) ? 0 : -1;
+  if (const std::int64_t zones = scenario.knobs.zones; zones > 0) {
+    options.jetstream.unique_tag = "zone:";
+    options.monitor.tags = {"zone:" + number_text(start.node % zones)};
+  }
   options.shard = {start.shard, static_cast<std::uint32_t>(node.shards)};
   const bool is_leaf = start.node >= cluster_size(scenario);
   if (scenario.knobs.leaf != 0) {

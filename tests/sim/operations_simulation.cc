@@ -17,27 +17,12 @@
 namespace rubus::sim {
 namespace {
 
-bool mentions(std::string_view text, std::string_view part) {
-  return text.find(part) != std::string_view::npos;
-}
-
-std::int64_t draw(SpaceWorld& world, std::uint64_t end) {
-  return static_cast<std::int64_t>(world.random().below(end));
-}
-
 void crash_any(SpaceWorld& world) {
   Node& node = world.nodes()[world.random().below(world.nodes().size())];
   if (node.is_up()) {
     node.end(draw(world, 2) == 0);
     node.start_later(draw(world, 3'000'000));
   }
-}
-
-void store_messages(SpaceWorld& world, const std::string& subject, std::size_t count) {
-  world.eventually(seconds(60), "publishes are not acknowledged", [&] {
-    count -= world.publish(std::vector<Publish>(count, {subject, 500})).stored;
-    return count == 0;
-  });
 }
 
 std::uint64_t message_count(SpaceWorld& world) {

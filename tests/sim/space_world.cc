@@ -14,6 +14,7 @@ namespace {
 
 constexpr Duration answer_time = seconds(3);
 constexpr std::uint64_t insufficient_resources = 10023;
+constexpr std::string_view subscription_sid = "sub:";  // followed by the subject
 
 Scenario scenario_for(const SpaceSetup& setup) {
   Scenario scenario;
@@ -22,6 +23,7 @@ Scenario scenario_for(const SpaceSetup& setup) {
   scenario.knobs.memory_mb = setup.memory_mb;
   scenario.knobs.store_mb = static_cast<std::int64_t>(setup.store_bytes >> 20U);
   scenario.knobs.append_only = setup.append_only ? 1 : 0;
+  scenario.knobs.zones = setup.zones;
   scenario.nodes.resize(setup.nodes);
   for (ScenarioNode& node : scenario.nodes) {
     for (std::uint32_t peer = 0; setup.nodes > 1 && peer < setup.nodes; ++peer) {
@@ -35,6 +37,13 @@ Scenario scenario_for(const SpaceSetup& setup) {
     scenario.no_auth_user = scenario.users[0].name = scenario.users[0].password = "app";
     scenario.users[1].name = scenario.users[1].password = "operator";
     scenario.users[1].account = "$SYS";
+  }
+  if (setup.has_tenant) {
+    scenario.links.emplace_back().returns = true;
+    scenario.users[0].account = "APP";  // beside other accounts, the global one has no JetStream
+    ScenarioUser& tenant = scenario.users.emplace_back();
+    tenant.name = tenant.password = "tenant";
+    tenant.account = "TENANT";
   }
   return scenario;
 }
@@ -73,10 +82,26 @@ std::uint64_t json_number(std::string_view text, const std::string& key) {
   return number_after(text, '"' + key + "\":");
 }
 
+bool mentions(std::string_view text, std::string_view part) {
+  return text.find(part) != std::string_view::npos;
+}
+
+std::int64_t draw(SpaceWorld& world, std::uint64_t end) {
+  return static_cast<std::int64_t>(world.random().below(end));
+}
+
+void store_messages(SpaceWorld& world, const std::string& subject, std::size_t count) {
+  world.eventually(seconds(60), "publishes are not acknowledged", [&] {
+    count -= world.publish(std::vector<Publish>(count, {subject, 500})).stored;
+    return count == 0;
+  });
+}
+
 SpaceWorld::SpaceWorld(const SpaceSetup& setup)
     : setup_(setup),
       stage_(scenario_for(setup), without_digests()),
       errands_(stage_, nodes_),
+      faults_(stage_, nodes_, errands_),
       clients_(stage_, nodes_),
       random_(setup.seed, "space workload") {
   stage_.network.on_arrival = [this](Wire& wire, std::size_t end) {
@@ -93,6 +118,10 @@ SpaceWorld::SpaceWorld(const SpaceSetup& setup)
     at.is_node ? nodes_[at.who].on_reset(wire, end) : clients_.on_reset(wire);
   };
   clients_.on_message = [this](std::uint32_t /*client*/, const Frame& frame) {
+    if (frame.sid.starts_with(subscription_sid)) {
+      received_.push_back(frame);
+      return;
+    }
     // A consumer delivers under the subject of the message.
     answers_.try_emplace(frame.reply.empty() ? frame.subject : "in." + number_text(requests_),
                          frame);
@@ -118,11 +147,10 @@ SpaceWorld::SpaceWorld(const SpaceSetup& setup)
   open.connect.no_responders = true;
   clients_.play(open);
   clients_.keep_listening(0, "in.*");
-  if (setup.has_operator) {
-    open.client = operator_client;
-    open.connect.user = open.connect.password = "operator";
+  for (open.client = 1; open.client < clients_.size(); ++open.client) {
+    open.connect.user = open.connect.password = stage_.scenario.users[open.client].name;
     clients_.play(open);
-    clients_.keep_listening(operator_client, "in.*");
+    clients_.keep_listening(open.client, "in.*");
   }
 }
 
@@ -190,10 +218,19 @@ Frame SpaceWorld::request(const std::string& subject, const std::string& body,
   return answers_[inbox];
 }
 
-std::string SpaceWorld::api(const std::string& name, const std::string& body) {
+void SpaceWorld::subscribe(const std::string& subject) {
+  ScenarioStep step;
+  step.kind = StepKind::subscribe;
+  step.subject = subject;
+  step.sid = std::string(subscription_sid) + subject;
+  clients_.play(step);
+}
+
+std::string SpaceWorld::api(const std::string& name, const std::string& body,
+                            std::uint32_t client) {
   std::string answer;
   eventually(seconds(15), name + " does not succeed", [&] {
-    answer = request("$JS.API." + name, body).payload();
+    answer = request("$JS.API." + name, body, client).payload();
     return !answer.empty() && json_number(answer, "err_code") == 0;
   });
   return answer;
