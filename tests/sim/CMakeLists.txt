@@ -25,6 +25,11 @@ target_link_libraries(space_simulation PRIVATE rubus_sim_world)
 add_test(NAME space_simulation COMMAND space_simulation 24)
 set_tests_properties(space_simulation PROPERTIES LABELS sim TIMEOUT 300)
 
+add_executable(feature_simulation feature_simulation.cc space_world.cc)
+target_link_libraries(feature_simulation PRIVATE rubus_sim_world)
+add_test(NAME feature_simulation COMMAND feature_simulation 40)
+set_tests_properties(feature_simulation PROPERTIES LABELS sim TIMEOUT 300)
+
 if(TARGET rubus_io)
   add_executable(operations_simulation operations_simulation.cc space_world.cc)
   target_link_libraries(operations_simulation PRIVATE rubus_io rubus_commit rubus_sim_world)

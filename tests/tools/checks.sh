@@ -26,7 +26,8 @@ command_seeds() {
   local first=$((10#$1 * 1000000)) count seeds name percent program words failed=""
   count=$(number_option --count 5000 "${@:2}")
   setup_build
-  build release rubus-sim raft_simulation store_simulation space_simulation operations_simulation
+  build release rubus-sim raft_simulation store_simulation space_simulation operations_simulation \
+    feature_simulation
   mkdir -p build/simulation
   cd build/simulation || return  # the simulator writes failing scenarios to its working directory
   while read -r name percent program; do
@@ -51,6 +52,7 @@ raft 400 raft_simulation
 store 400 store_simulation
 space 10 space_simulation
 operations 10 operations_simulation
+features 10 feature_simulation
 KINDS
   [ -z "$failed" ] || { say "seeds: failed:$failed; see build/simulation" && return 1; }
 }

@@ -1,0 +1,570 @@
+// Seeded checks, under faults, of JetStream features that the stream model does not describe.
+//
+//   feature_simulation [COUNT [FIRST [WORD]]]   plays seeds; with WORD, only features so named
+//   feature_simulation --seed N                 plays one seed and prints the servers' logs
+#include <algorithm>
+#include <array>
+#include <cstdio>
+#include <map>
+#include <set>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "engine/base/text_number.h"
+#include "engine/text/go_text.h"
+#include "sim/world/replicas.h"
+#include "tests/sim/space_world.h"
+
+namespace rubus::sim {
+namespace {
+
+constexpr std::int64_t fault_us_max = 3'000'000;
+
+bool one_in(SpaceWorld& world, std::uint64_t count) { return draw(world, count) == 0; }
+
+std::uint32_t any_node(SpaceWorld& world) {
+  return static_cast<std::uint32_t>(draw(world, world.setup().nodes));
+}
+
+void power_off_all(SpaceWorld& world) {
+  for (const Node& node : world.nodes()) {
+    world.inject({FaultKind::power_off, {node.number()}, {}, draw(world, fault_us_max)});
+  }
+}
+
+// Does not wait for the end of the fault, so faults may overlap.
+void inject_any_fault(SpaceWorld& world) {
+  static constexpr std::array kinds = {FaultKind::crash,  FaultKind::power_off, FaultKind::stop,
+                                       FaultKind::freeze, FaultKind::partition, FaultKind::one_way};
+  if (one_in(world, 6)) {
+    power_off_all(world);
+    return;
+  }
+  world.inject({kinds[world.random().below(kinds.size())],
+                {any_node(world)},
+                {},
+                draw(world, fault_us_max)});
+}
+
+// Also for elections, and for the bytes that a partition held back.
+void wait_for_faults_to_end(SpaceWorld& world) {
+  world.wait(microseconds(fault_us_max) + seconds(6));
+}
+
+// Repeats an API request through overlapping faults until it succeeds.
+std::string insist(SpaceWorld& world, const std::string& name, const std::string& body = {},
+                   std::uint32_t client = 0) {
+  std::string reply;
+  world.eventually(seconds(60), name + " does not succeed", [&] {
+    reply = world.request("$JS.API." + name, body, client).payload();
+    return !reply.empty() && !mentions(reply, "err_code");
+  });
+  return reply;
+}
+
+// The number in one token of a subject, counted from 0.
+std::uint64_t token_number(std::string_view subject, std::size_t index) {
+  for (; index > 0; --index) {
+    subject.remove_prefix(subject.find('.') + 1);
+  }
+  return parse_unsigned(subject.substr(0, subject.find('.'))).value_or(0);
+}
+
+// ---- account purge ------------------------------------------------------------------------------
+
+std::string tenant_api(SpaceWorld& world, const std::string& name, const std::string& body = {}) {
+  return insist(world, name, body, SpaceWorld::tenant_client);
+}
+
+std::string create_tenant_stream(SpaceWorld& world, const std::string& name) {
+  const std::uint64_t replicas = world.setup().nodes == 1 || one_in(world, 3) ? 1 : 3;
+  return tenant_api(world, "STREAM.CREATE." + name,
+                    R"({"name":")" + name + R"(","num_replicas":)" + number_text(replicas) +
+                        (one_in(world, 4) ? R"(,"storage":"memory"})" : "}"));
+}
+
+// Of all accounts, on all servers.
+std::size_t count_replicas(SpaceWorld& world) {
+  std::size_t count = 0;
+  for (Node& node : world.nodes()) {
+    std::string state;
+    node.shell(0).shard().describe(state);
+    state.resize(std::min({state.size(), state.find('\n'), state.find(" groups=")}));
+    for (std::size_t at = 0; (at = state.find(" stream=", at)) != std::string::npos; ++at) {
+      ++count;
+    }
+  }
+  return count;
+}
+
+// Both accounts have streams named A and B.
+void purge_an_account(SpaceWorld& world) {
+  for (const std::string name : {"A", "B"}) {
+    world.create_stream(name);
+    store_messages(world, name + ".x", 20);
+  }
+  const std::size_t kept_replicas = count_replicas(world);
+  for (const std::string name : {"A", "B", "C"}) {
+    create_tenant_stream(world, name);
+    tenant_api(world, "CONSUMER.CREATE." + name + ".C",
+               R"({"stream_name":")" + name + R"(","config":{"durable_name":"C"}})");
+    world.request(name, "purged", SpaceWorld::tenant_client);
+  }
+  require(count_replicas(world) >= kept_replicas + 3, "the new replicas are not counted");
+  if (one_in(world, 2)) {
+    inject_any_fault(world);
+    world.wait(milliseconds(draw(world, 1500)));
+  }
+  // The reply precedes the commit, so the operator repeats the request until it has had its effect.
+  world.eventually(seconds(60), "the account cannot be purged", [&] {
+    insist(world, "ACCOUNT.PURGE.TENANT", {}, SpaceWorld::operator_client);
+    if (one_in(world, 2)) {
+      inject_any_fault(world);
+    }
+    world.wait(milliseconds(100));
+    return json_number(tenant_api(world, "STREAM.NAMES"), "total") == 0;
+  });
+  one_in(world, 2) ? power_off_all(world) : inject_any_fault(world);
+  for (int round = 0; round < 2; ++round) {
+    wait_for_faults_to_end(world);
+    require(json_number(tenant_api(world, "STREAM.NAMES"), "total") == 0,
+            "a purged stream is back");
+    require(count_replicas(world) <= kept_replicas, "a server keeps a replica of a purged stream");
+    require(json_number(insist(world, "STREAM.NAMES"), "total") == 2,
+            "a stream of another account is gone");
+    power_off_all(world);
+  }
+  const std::string created = create_tenant_stream(world, "A");
+  require(json_number(created, "last_seq") == 0 && json_number(created, "consumer_count") == 0,
+          "a new stream has the state of a purged one");
+  wait_for_faults_to_end(world);
+  world.verify("A");
+  world.verify("B");
+}
+
+// ---- unique_tag ---------------------------------------------------------------------------------
+
+// The servers that a part of a stream info names.
+std::vector<std::uint32_t> servers_in(std::string_view text) {
+  constexpr std::string_view prefix = R"(":"node)";
+  std::vector<std::uint32_t> servers;
+  for (std::size_t at = 0; (at = text.find(prefix, at)) != std::string_view::npos;) {
+    at += prefix.size();
+    // A peer ID is "node" and four digits.
+    if (text[at + 1] == '"') {
+      servers.push_back(static_cast<std::uint32_t>(text[at] - '0'));
+    }
+  }
+  return servers;
+}
+
+void require_distinct_zones(SpaceWorld& world, const std::vector<std::uint32_t>& servers) {
+  std::set<std::int64_t> zones;
+  for (const std::uint32_t server : servers) {
+    require(zones.insert(server % world.setup().zones).second, "two replicas share a zone");
+  }
+}
+
+// During a move, an old replica may share the zone of its successor; only the target is checked.
+std::vector<std::uint32_t> check_assignment(SpaceWorld& world) {
+  const std::string info = insist(world, "STREAM.INFO.A");
+  const std::size_t desired = info.find(R"("desired")");
+  if (desired == std::string::npos) {
+    return servers_in(info);
+  }
+  std::vector<std::uint32_t> target =
+      servers_in(info.substr(desired, info.find(']', desired) - desired));
+  require_distinct_zones(world, target);
+  return target;
+}
+
+std::vector<std::uint32_t> wait_for_placement(SpaceWorld& world, std::int64_t without = -1) {
+  std::vector<std::uint32_t> servers;
+  world.eventually(seconds(60), "the replicas do not settle", [&] {
+    const std::string info = insist(world, "STREAM.INFO.A");
+    servers = servers_in(info);
+    return servers.size() == json_number(info, "num_replicas") && !mentions(info, "desired") &&
+           !mentions(info, R"("current":false)") && std::ranges::count(servers, without) == 0;
+  });
+  require_distinct_zones(world, servers);
+  return servers;
+}
+
+std::string server_field(const std::string& key, std::uint32_t server) {
+  return "{\"" + key + "\":\"node" + number_text(server) + "\"}";
+}
+
+std::string scaled_config(std::int64_t replicas) {
+  return R"({"name":"A","subjects":["A.>"],"allow_direct":true,"num_replicas":)" +
+         std::to_string(replicas) + "}";
+}
+
+// The request may be refused or lost.
+void request_any_move(SpaceWorld& world, std::uint32_t server) {
+  switch (draw(world, 5)) {
+    case 0:
+      world.ask("$JS.API.ACCOUNT.STREAM.MOVE.$G.A", server_field("server", server),
+                SpaceWorld::operator_client);
+      break;
+    case 1:
+      world.ask("$JS.API.SERVER.EVACUATE", server_field("peer", server),
+                SpaceWorld::operator_client);
+      break;
+    case 2:
+      world.ask("$JS.API.STREAM.UPDATE.A", scaled_config(1 + draw(world, 4)));
+      break;
+    default:
+      world.ask("$JS.API.STREAM.PEER.REMOVE.A", server_field("peer", server));
+  }
+  world.wait(microseconds(draw(world, 1000U << world.random().below(8))));
+  if (one_in(world, 4)) {
+    world.ask("$JS.API.STREAM.CANCEL_MOVE.A", {});
+  }
+}
+
+// Six servers in three or four zones, so that a replica can always leave its server.
+void place_by_unique_tag(SpaceWorld& world) {
+  world.create_stream("A");
+  store_messages(world, "A.x", 20);
+  std::vector<std::uint32_t> servers = wait_for_placement(world);
+  const auto any_replica = [&] { return servers[world.random().below(servers.size())]; };
+  const Frame refusal =
+      world.request("$JS.API.STREAM.UPDATE.A", scaled_config(world.setup().zones + 1));
+  require(mentions(refusal.payload(), "server tag not unique"), "more replicas than zones");
+  for (int round = 0; round < 6; ++round) {
+    request_any_move(world, any_replica());
+    if (one_in(world, 2)) {
+      inject_any_fault(world);
+    }
+    servers = check_assignment(world);
+    store_messages(world, "A.x", 3);
+  }
+  wait_for_faults_to_end(world);
+  wait_for_placement(world);
+  insist(world, "STREAM.UPDATE.A", scaled_config(3));
+  servers = wait_for_placement(world);
+
+  // The meta leader chooses these replacements by itself.
+  const std::uint32_t lost = any_replica();
+  const bool is_removed = one_in(world, 2);
+  world.nodes()[lost].end(false);
+  if (is_removed) {
+    world.wait(seconds(3));
+    insist(world, "SERVER.REMOVE", server_field("peer", lost), SpaceWorld::operator_client);
+  } else {
+    world.nodes()[lost].lose_files();
+    world.nodes()[lost].start_later(draw(world, fault_us_max));
+  }
+  wait_for_faults_to_end(world);
+  wait_for_placement(world, is_removed ? std::int64_t{lost} : -1);
+  world.verify("A");
+}
+
+// ---- consumers ----------------------------------------------------------------------------------
+
+struct Pulled {
+  std::string ack_subject;
+  std::uint64_t sequence = 0;
+  std::uint64_t consumer_sequence = 0;
+  WallTime time;
+  std::string payload;
+};
+
+// `settings`: further JSON fields, each after a comma.
+void create_consumer(SpaceWorld& world, const std::string& name, const std::string& settings = {}) {
+  world.subscribe("pull." + name);
+  insist(world, "CONSUMER.CREATE.A." + name,
+         R"({"stream_name":"A","config":{"durable_name":")" + name +
+             R"(","ack_policy":"explicit","ack_wait":1000000000)" + settings + "}}");
+}
+
+// Pulls once and acknowledges each delivery twice. Returns the other messages that arrived.
+std::vector<Frame> pull(SpaceWorld& world, const std::string& consumer, std::uint64_t batch,
+                        std::vector<Pulled>& deliveries) {
+  world.send({"$JS.API.CONSUMER.MSG.NEXT.A." + consumer,
+              "pull." + consumer,
+              {},
+              R"({"expires":100000000,"batch":)" + number_text(batch) + "}"});
+  world.wait(milliseconds(150));
+  std::vector<Frame> others;
+  for (Frame& frame : world.take_received()) {
+    if (!frame.reply.starts_with("$JS.ACK.A." + consumer + ".")) {
+      others.push_back(std::move(frame));
+      continue;
+    }
+    deliveries.push_back({frame.reply, token_number(frame.reply, 5), token_number(frame.reply, 6),
+                          WallTime{static_cast<std::int64_t>(token_number(frame.reply, 7))},
+                          std::string(frame.payload())});
+    world.send({frame.reply, {}, {}, "+ACK"});
+    world.send({frame.reply, {}, {}, "+ACK"});
+  }
+  return others;
+}
+
+bool is_drained(SpaceWorld& world, const std::string& consumer) {
+  const std::string info = insist(world, "CONSUMER.INFO.A." + consumer);
+  return json_number(info, "num_pending") == 0 && json_number(info, "num_ack_pending") == 0;
+}
+
+void drain(SpaceWorld& world, const std::string& consumer, std::vector<Pulled>& deliveries) {
+  world.eventually(seconds(60), "a consumer cannot be drained", [&] {
+    pull(world, consumer, 500, deliveries);
+    return is_drained(world, consumer);
+  });
+}
+
+// Every message of the stream, by sequence.
+std::map<std::uint64_t, Pulled> read_stream(SpaceWorld& world, const std::string& consumer) {
+  create_consumer(world, consumer);
+  std::vector<Pulled> deliveries;
+  drain(world, consumer, deliveries);
+  std::map<std::uint64_t, Pulled> messages;
+  for (const Pulled& each : deliveries) {
+    messages.emplace(each.sequence, each);
+  }
+  require(messages.size() == json_number(insist(world, "STREAM.INFO.A"), "messages"),
+          "a consumer skips messages");
+  return messages;
+}
+
+// The start is fixed when the consumer is created: it is the first message at or after the time,
+// or else the next one to be stored, even if that is stored before the time.
+void start_at_a_time(SpaceWorld& world) {
+  world.create_stream("A");
+  for (int round = 0; round < 6; ++round) {
+    store_messages(world, "A.x", 1 + world.random().below(8));
+    world.inject({FaultKind::clock, {any_node(world)}, {}, draw(world, 4'000'000) - 2'000'000});
+    if (one_in(world, 2)) {
+      inject_any_fault(world);
+    }
+  }
+  wait_for_faults_to_end(world);
+  std::map<std::uint64_t, Pulled> messages = read_stream(world, "BEFORE");
+  const std::uint64_t end = messages.rbegin()->first + 1;
+  const Pulled chosen = std::next(messages.begin(), draw(world, messages.size()))->second;
+  if (one_in(world, 3)) {
+    world.api("STREAM.MSG.DELETE.A", "{\"seq\":" + number_text(chosen.sequence) + "}");
+    messages.erase(chosen.sequence);
+  }
+  constexpr std::array offsets = {Duration(),      Duration(),     nanoseconds(1),
+                                  nanoseconds(-1), seconds(-3600), seconds(3600)};
+  const WallTime start = chosen.time + offsets[world.random().below(offsets.size())];
+  const auto found =
+      std::ranges::find_if(messages, [&](const auto& each) { return each.second.time >= start; });
+  const std::uint64_t first = found == messages.end() ? end : found->first;
+
+  inject_any_fault(world);
+  create_consumer(
+      world, "C",
+      R"(,"deliver_policy":"by_start_time","opt_start_time":")" + go_time_text(start) + "\"");
+  std::vector<Pulled> deliveries;
+  for (int round = 0; round < 3; ++round) {
+    store_messages(world, "A.x", 3);
+    inject_any_fault(world);
+    world.wait(milliseconds(draw(world, 3000)));
+    pull(world, "C", 2, deliveries);
+  }
+  wait_for_faults_to_end(world);
+  drain(world, "C", deliveries);
+  std::set<std::uint64_t> delivered;
+  for (const Pulled& each : deliveries) {
+    require(each.sequence >= first, "a message before the start time is delivered");
+    delivered.insert(each.sequence);
+  }
+  for (const auto& [sequence, message] : read_stream(world, "AFTER")) {
+    require(sequence < first || delivered.contains(sequence),
+            "a message after the start time is not delivered");
+  }
+}
+
+// Faults may lose samples, but never invent them. Without faults their share is exact.
+void sample_acks(SpaceWorld& world) {
+  constexpr std::array<std::uint64_t, 4> percents = {10, 25, 75, 100};
+  const std::uint64_t percent = percents[world.random().below(percents.size())];
+  world.create_stream("A");
+  create_consumer(world, "C", R"(,"sample_freq":")" + number_text(percent) + "%\"");
+  world.subscribe("$JS.EVENT.METRIC.CONSUMER.ACK.A.C");
+  std::vector<Pulled> acked;
+  std::uint64_t samples = 0;
+  const auto consume = [&](std::uint64_t batch) {
+    for (const Frame& frame : pull(world, "C", batch, acked)) {
+      const auto is_sampled = [&](const Pulled& each) {
+        return each.sequence == json_number(frame.payload(), "stream_seq") &&
+               each.consumer_sequence == json_number(frame.payload(), "consumer_seq") &&
+               token_number(each.ack_subject, 4) == json_number(frame.payload(), "deliveries");
+      };
+      if (frame.subject.starts_with("$JS.EVENT")) {
+        require(std::ranges::any_of(acked, is_sampled), "a sample names no acknowledged delivery");
+        ++samples;
+      }
+    }
+  };
+  const auto consume_all = [&] {
+    world.eventually(seconds(60), "a consumer cannot be drained", [&] {
+      consume(500);
+      return is_drained(world, "C");
+    });
+    consume(1);  // collects the last samples
+  };
+  store_messages(world, "A.x", 60);
+  for (int round = 0; round < 6; ++round) {
+    consume(10);
+    world.wait(microseconds(draw(world, 2000)));
+    inject_any_fault(world);
+    world.wait(milliseconds(draw(world, 4000)));
+  }
+  wait_for_faults_to_end(world);
+  consume_all();
+  // A crash can undo an ack, whose second copy then counts again.
+  require(100 * samples <= 2 * acked.size() * percent, "too many samples");
+  samples = 0;
+  store_messages(world, "A.x", 20);
+  consume_all();
+  require(100 * samples == 20 * percent, "the share of samples is wrong after the faults");
+}
+
+// ---- fast batches -------------------------------------------------------------------------------
+
+struct FastBatch {
+  bool ends_at_gap = false;
+  std::uint64_t acknowledged = 0;   // the highest batch sequence
+  std::uint64_t last_sequence = 0;  // in the stream, from the final reply
+  std::vector<std::uint64_t> stored;
+  std::uint64_t last_stored_at = 0;
+};
+
+// The publisher ignores the replies. Now and then it omits a message or sends one twice.
+void send_fast_batch(SpaceWorld& world, std::uint64_t id, bool ends_at_gap) {
+  const std::uint64_t size = 2 + world.random().below(40);
+  const std::uint64_t fault_at = world.random().below(size + size / 2);
+  const std::string prefix = "fast." + number_text(id) + "." +
+                             number_text(1 + world.random().below(8)) +
+                             (ends_at_gap ? ".fail." : ".ok.");
+  for (std::uint64_t number = 1; number <= size; ++number) {
+    const char* const operation = number == 1 ? ".0" : number < size ? ".1" : ".2";
+    for (std::int64_t copies = number > 1 && one_in(world, 40) ? 2 * draw(world, 2) : 1; copies > 0;
+         --copies) {
+      world.send({"A.x",
+                  prefix + number_text(number) + operation + ".$FI",
+                  {},
+                  number_text(id) + "." + number_text(number)});
+    }
+    if (number == fault_at) {
+      if (one_in(world, 4)) {
+        world.ask("$JS.API.STREAM.LEADER.STEPDOWN.A", {});
+      } else {
+        inject_any_fault(world);
+      }
+    }
+    // Some batches outlast an election.
+    world.wait(microseconds(draw(world, one_in(world, 20) ? 2'000'000 : 500)));
+  }
+}
+
+void check_fast_batch(const FastBatch& batch) {
+  require(std::ranges::adjacent_find(batch.stored, std::greater_equal()) == batch.stored.end(),
+          "a message of a batch is stored twice or out of order");
+  const std::uint64_t last = batch.stored.empty() ? 0 : batch.stored.back();
+  require(!batch.ends_at_gap || last == batch.stored.size(), "a batch continues after a gap");
+  require(last >= batch.acknowledged, "an acknowledged message of a batch is lost");
+  require(batch.last_sequence == 0 || batch.last_sequence == batch.last_stored_at,
+          "the final reply of a batch has a wrong sequence");
+}
+
+void publish_fast_batches(SpaceWorld& world) {
+  world.create_stream("A", R"(,"allow_batched":true)");
+  world.subscribe("fast.>");
+  std::array<FastBatch, 10> batches;
+  for (std::uint64_t id = 0; id < batches.size(); ++id) {
+    batches[id].ends_at_gap = !one_in(world, 3);
+    insist(world, "STREAM.INFO.A");
+    send_fast_batch(world, id, batches[id].ends_at_gap);
+  }
+  wait_for_faults_to_end(world);
+  bool is_any_acknowledged = false;
+  for (const Frame& frame : world.take_received()) {
+    FastBatch& batch = batches.at(token_number(frame.subject, 1));
+    const std::string_view reply = frame.payload();
+    if (mentions(reply, R"("type":"ack")")) {
+      batch.acknowledged = std::max(batch.acknowledged, json_number(reply, "seq"));
+    } else if (mentions(reply, R"("count")")) {
+      batch.acknowledged = std::max(batch.acknowledged, json_number(reply, "count"));
+      batch.last_sequence = json_number(reply, "seq");
+    }
+    is_any_acknowledged = is_any_acknowledged || batch.acknowledged > 0;
+  }
+  require(is_any_acknowledged, "no message of a batch is acknowledged");
+  for (const auto& [sequence, message] : read_stream(world, "C")) {
+    FastBatch& batch = batches.at(token_number(message.payload, 0));
+    batch.stored.push_back(token_number(message.payload, 1));
+    batch.last_stored_at = sequence;
+  }
+  std::ranges::for_each(batches, check_fast_batch);
+}
+
+struct Feature {
+  const char* name;
+  void (*play)(SpaceWorld&);
+};
+
+constexpr std::array<Feature, 5> features = {{
+    {"account_purge", purge_an_account},
+    {"unique_tag", place_by_unique_tag},
+    {"opt_start_time", start_at_a_time},
+    {"sample_freq", sample_acks},
+    {"fast_batch", publish_fast_batches},
+}};
+
+bool play_feature(std::uint64_t seed, std::string_view word, bool prints_logs) {
+  const Feature& feature = features[seed % features.size()];
+  if (!mentions(feature.name, word)) {
+    return true;
+  }
+  RandomStream random(seed, "feature setup");
+  SpaceSetup setup{.seed = seed,
+                   .nodes = std::array{1U, 3U, 3U, 4U}[random.below(4)],
+                   .append_only = random.below(2) == 0,
+                   .prints_logs = prints_logs,
+                   .has_operator = true,
+                   .has_tenant = feature.play == purge_an_account};
+  if (feature.play == place_by_unique_tag) {
+    setup.nodes = 6;
+    setup.zones = random.below(2) == 0 ? 3 : 4;
+  }
+  SpaceWorld world(setup);
+  try {
+    world.wait(seconds(3));
+    feature.play(world);
+    const std::string difference = compare_replicas(world.nodes(), true);
+    require(difference.empty(), difference);
+    return true;
+  } catch (const std::logic_error& failure) {
+    std::printf("seed %s: %s, %u nodes: %s\n", number_text(seed).c_str(), feature.name, setup.nodes,
+                failure.what());
+    for (Node& node : world.nodes()) {
+      node.abandon();
+    }
+    return false;
+  }
+}
+
+}  // namespace
+}  // namespace rubus::sim
+
+int main(int count, char** arguments) {
+  const bool is_single = count == 3 && std::string_view(arguments[1]) == "--seed";
+  const auto seeds = rubus::parse_unsigned(count > 1 ? arguments[1] : "100");
+  const auto first = rubus::parse_unsigned(count > 2 ? arguments[2] : "1");
+  if (count > 4 || !first || (!seeds && !is_single)) {
+    std::puts("usage: feature_simulation [COUNT [FIRST [WORD]]] | --seed N");
+    return 2;
+  }
+  bool has_passed = true;
+  for (std::uint64_t seed = *first; seed < *first + seeds.value_or(1); ++seed) {
+    has_passed =
+        rubus::sim::play_feature(seed, count > 3 ? arguments[3] : "", is_single) && has_passed;
+  }
+  return has_passed ? 0 : 1;
+}
