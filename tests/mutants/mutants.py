@@ -24,10 +24,11 @@ import zlib
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
-SEEDS_AT_ONCE = {"sim": 10, "raft": 250, "store": 250, "space": 12}
+SEEDS_AT_ONCE = {"sim": 10, "raft": 250, "store": 250, "space": 12, "feature": 25}
 # Who looks for what, and which of the changed files it is linked with (all, or those of a folder).
 PROGRAMS = {"sim": ("rubus-sim", ""), "raft": ("raft_simulation", "engine-raft-"),
-            "store": ("store_simulation", "storage-"), "space": ("space_simulation", "")}
+            "store": ("store_simulation", "storage-"), "space": ("space_simulation", ""),
+            "feature": ("feature_simulation", "")}
 BOTH_JOURNAL_MODES = ["store in_place", "store append_only"]  # what "seek: store" stands for
 STUCK_AFTER = 300  # seconds, for that many seeds
 CHOICE = """#include <cstdlib>
