@@ -117,15 +117,7 @@ void purge_an_account(SpaceWorld& world) {
     inject_any_fault(world);
     world.wait(milliseconds(draw(world, 1500)));
   }
-  // The reply precedes the commit, so the operator repeats the request until it has had its effect.
-  world.eventually(seconds(60), "the account cannot be purged", [&] {
-    insist(world, "ACCOUNT.PURGE.TENANT", {}, SpaceWorld::operator_client);
-    if (one_in(world, 2)) {
-      inject_any_fault(world);
-    }
-    world.wait(milliseconds(100));
-    return json_number(tenant_api(world, "STREAM.NAMES"), "total") == 0;
-  });
+  insist(world, "ACCOUNT.PURGE.TENANT", {}, SpaceWorld::operator_client);
   one_in(world, 2) ? power_off_all(world) : inject_any_fault(world);
   for (int round = 0; round < 2; ++round) {
     wait_for_faults_to_end(world);

@@ -77,16 +77,35 @@ bool apply_assignment(JetStreamContext& context, StreamTable& table, LogId log,
   return true;
 }
 
+void answer_account_purge(JetStreamContext& context, StreamTable& table, std::string_view inbox,
+                          const RequestOrigin& origin) {
+  const auto answer = [&context, &table, reply = std::string(inbox), origin] {
+    if (AccountStreams* const account = table.find_account(origin.account)) {
+      const ApiEndpoint endpoint{"", "account_purge", ""};
+      ApiCall call(context, table, *account);
+      call.resume(endpoint, reply, origin);
+      call.answer(nullptr, [](JsonWriter& json) { json.truth("initiated", true); });
+    }
+  };
+  context.catalogue == nullptr ? table.after_removals(answer) : answer();
+}
+
 void announce_deletion(JetStreamContext& context, StreamTable& table, const StreamUnwanted& command,
                        const std::string& name, StreamHost* host) {
+  const bool is_purge = !command.origin.account.empty();
+  if (is_purge && !command.reply.empty()) {
+    answer_account_purge(context, table, command.reply, command.origin);
+  }
   AccountStreams* const account = table.find_account(command.account);
   if (account == nullptr) {
     return;
   }
-  const ApiEndpoint endpoint{"", "stream_delete", ""};
-  ApiCall call(context, table, *account);
-  call.resume(endpoint, command.reply, command.origin);
-  call.answer(host, [](JsonWriter& json) { json.truth("success", true); });
+  if (!is_purge) {
+    const ApiEndpoint endpoint{"", "stream_delete", ""};
+    ApiCall call(context, table, *account);
+    call.resume(endpoint, command.reply, command.origin);
+    call.answer(host, [](JsonWriter& json) { json.truth("success", true); });
+  }
   publish_advisory(context, account->account, "STREAM.DELETED." + name, "stream_action",
                    [&name](JsonWriter& json) {
                      json.text("stream", name);

@@ -25,7 +25,12 @@ struct AssignmentReply {
 bool apply_assignment(JetStreamContext& context, StreamTable& table, LogId log,
                       const CatalogueStream& assigned, std::span<const AssignmentReply> replies);
 
-// With `host`, the reply waits until that stream's log is durable.
+// Replies in `origin.account`. A standalone server first waits until its deletions are durable.
+void answer_account_purge(JetStreamContext& context, StreamTable& table, std::string_view inbox,
+                          const RequestOrigin& origin);
+
+// With `host`, the reply waits until that stream's log is durable. A command whose origin names an
+// account belongs to an account purge.
 void announce_deletion(JetStreamContext& context, StreamTable& table, const StreamUnwanted& command,
                        const std::string& name, StreamHost* host);
 

@@ -5,6 +5,7 @@
 
 #include "engine/base/text_number.h"
 #include "engine/jetstream/api/page.h"
+#include "engine/jetstream/api/stream_assignment.h"
 #include "engine/jetstream/catalogue/feature_gate.h"
 #include "engine/jetstream/host/stream_table.h"
 #include "engine/meta/promises.h"
@@ -247,18 +248,41 @@ void purge_account(ApiCall& call) {
   metadata->latest().for_each_stream(
       account,
       [&groups](GroupId group, const CatalogueStream& /*stream*/) { groups.push_back(group); });
+  bool has_committed_streams = false;
+  metadata->certain().for_each_stream(
+      account,
+      [&](GroupId /*group*/, const CatalogueStream& /*stream*/) { has_committed_streams = true; });
+  if (groups.empty() && has_committed_streams) {  // their deletion may yet be undone
+    call.refuse(api_errors::cluster_not_available);
+    return;
+  }
   call.context.step.log(LogLevel::warning,
                         "JetStream purges account " + in_quotes(account) +
                             ", streams: " + number_text(std::uint64_t{groups.size()}));
+  RequestOrigin origin = call.origin();
+  origin.account = call.streams.account.name();
+  const bool has_origins = feature_level(call.context) >= feature::request_origins;
+  // In a cluster, the leader that commits the last deletion replies.
+  const bool replies_at_commit =
+      call.replication != nullptr && has_origins && !groups.empty() && !call.reply.empty();
   for (const GroupId group : groups) {
-    metadata->propose(StreamUnwanted{group, account, {}});
+    StreamUnwanted command{group, account, {}};
+    if (replies_at_commit && group == groups.back()) {
+      command.reply = call.reply;
+      command.origin = origin;
+    } else if (has_origins) {
+      command.origin.account = origin.account;
+    }
+    metadata->propose(command);
   }
   if (call.replication == nullptr) {
     call.table.delete_lost_if([&account](LogId /*log*/, const StreamTable::Lost& lost) {
       return lost.account == account;
     });
   }
-  call.answer(nullptr, [](JsonWriter& json) { json.truth("initiated", true); });
+  if (!replies_at_commit) {
+    answer_account_purge(call.context, call.table, call.reply, origin);
+  }
 }
 
 constexpr auto lifecycle_table = std::to_array<ApiEndpoint>({

@@ -66,6 +66,23 @@ void StreamTable::remove(StreamHost& home) {
   home.streams().by_name.erase(std::string(home.stream().config().name));
 }
 
+void StreamTable::after_removals(std::function<void()> action) {
+  constexpr std::size_t waiting_max = 64;  // further requests time out while the disk stalls
+  if (removal_actions_.size() < waiting_max) {
+    removal_actions_.push_back(std::move(action));
+  }
+  run_removal_actions();
+}
+
+void StreamTable::run_removal_actions() {
+  if (!removal_actions_.empty() &&
+      std::ranges::none_of(all_, [](const auto& each) { return each.second->is_ended(); })) {
+    for (const std::function<void()>& action : std::exchange(removal_actions_, {})) {
+      action();
+    }
+  }
+}
+
 std::unique_ptr<StreamHost> StreamTable::build(LogId log, std::string_view identity_bytes) {
   std::optional<StreamIdentity> identity = read_stream_identity(identity_bytes);
   if (!identity.has_value()) {
@@ -162,6 +179,7 @@ void StreamTable::unload_stored() {
     drop(log);
   }
   lost_.clear();
+  removal_actions_.clear();
 }
 
 void StreamTable::lose(LogId log, std::string_view why, std::string_view root) {
@@ -261,6 +279,7 @@ void StreamTable::on(const EntriesDurable& durable) {
   home->on_durable(durable.index);
   if (home->is_ended() && home->is_durable()) {
     finish(*home);
+    run_removal_actions();
   }
 }
 

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -50,6 +51,9 @@ class StreamTable {
   LogId next_log() { return {++newest_log_}; }
   // It is gone for everybody at once; its log goes when that is durable.
   void remove(StreamHost& home);
+  // Runs `action` once every removal is durable, or never if the store closes first. Standalone
+  // only.
+  void after_removals(std::function<void()> action);
 
   // With its first entry.
   StreamHost& begin(AccountStreams& streams, LogId log, StreamConfig config, WallTime created);
@@ -111,12 +115,14 @@ class StreamTable {
   // Null: the bytes say nothing that can be served, and the stream is lost.
   std::unique_ptr<StreamHost> build(LogId log, std::string_view identity);
   void finish(StreamHost& home);
+  void run_removal_actions();
 
   JetStreamContext& context_;
   ByAccount accounts_;
   ByNumber all_;
   SortedMap<LogId, StreamHost*> by_log_;
   SortedMap<LogId, Lost> lost_;
+  std::vector<std::function<void()>> removal_actions_;
   std::uint32_t made_ = 0;
   Instant next_id_sweep_;
   std::uint64_t newest_log_ = 0;

@@ -69,5 +69,7 @@ def purge_account(g):
         yield from restart(g)
     yield api("STREAM.NAMES")
     yield request(g.subject(), g.payload())
+    if any(g.limits):
+        yield from account_info(g)
     yield create_stream(g)
     yield api("CONSUMER.NAMES.S")
