@@ -237,6 +237,8 @@ void place_by_unique_tag(SpaceWorld& world) {
   wait_for_placement(world);
   insist(world, "STREAM.UPDATE.A", scaled_config(3));
   servers = wait_for_placement(world);
+  world.eventually(seconds(10), "a former member keeps its replica",
+                   [&] { return count_replicas(world) == 3; });
 
   // The meta leader chooses these replacements by itself.
   const std::uint32_t lost = any_replica();

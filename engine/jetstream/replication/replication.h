@@ -131,6 +131,7 @@ class Replication {
   void make_again(GroupId group);
   void leave(GroupId group);
   void tell_former_members();
+  void ask_for_dismissals();
   bool on_dismissal(std::string_view text);
   void take_news();
   bool try_checkpoint(GroupId id);
@@ -170,6 +171,8 @@ class Replication {
   bool is_begun_ = false;
   SortedSet<GroupId> reassigned_;  // their local replica may have to begin or end
   bool has_settled_ = false;       // since the catalogue was last found to be current
+  SortedSet<GroupId> unassigned_;  // kept here until their group has removed this server
+  Instant ask_for_dismissals_at_;
   Instant look_at_;
 };
 

@@ -4,6 +4,7 @@
 #include "engine/base/ensure.h"
 #include "engine/jetstream/host/stream_table.h"
 #include "engine/jetstream/replication/replication.h"
+#include "engine/raft/raft_frame.h"
 
 namespace rubus {
 
@@ -109,6 +110,32 @@ void Replication::settle_stream(GroupId id) {
       !group->membership().is_voter(self) && group->role() == RaftRole::follower;
   if (stream == nullptr ? id.value <= catalogue.applied() : group->is_former() || is_abandoned) {
     give_up(id);
+  } else if (stream != nullptr) {
+    unassigned_.insert(id);
+  }
+}
+
+// A replica that missed its removal is dismissed when its pre-vote reaches the leader. All members
+// that it knows may have left as well, so it also asks the assigned ones. Term 0 is never granted.
+void Replication::ask_for_dismissals() {
+  if (context_.step.now < ask_for_dismissals_at_) {
+    return;
+  }
+  ask_for_dismissals_at_ = context_.step.now + seconds(1);
+  erase_if(unassigned_, [this](GroupId id) {
+    const CatalogueStream* const stream = catalogue_.certain().find(id);
+    return stream == nullptr || groups_.find(id) == nullptr || has(stream->members, groups_.self());
+  });
+  for (const GroupId id : unassigned_) {
+    if (groups_.find(id)->leader() != MemberId()) {
+      continue;
+    }
+    for (const MemberId member : catalogue_.certain().find(id)->members) {
+      if (ByteQueue* const queue = links_.room_for(member)) {
+        write_frame(RaftLetter{id, member, {0, VoteRequest{{}, true}}}, context_.step.pool, *queue);
+        links_.wrote(member);
+      }
+    }
   }
 }
 
@@ -247,6 +274,7 @@ void Replication::look() {
   if (has_current_metadata()) {
     adoption_.offer();
     memory_.update();
+    ask_for_dismissals();
   }
   exchange_reports();
   balancer_.update();
