@@ -119,7 +119,8 @@ void PullQueue::add(std::string_view body, std::string_view reply) {
   }
   for (std::string* const text : {&request.pin, &request.group}) {
     if (text->size() > pin_id_size) {  // it matches nothing, and must not hold memory
-      std::string("?").swap(*text);
+      text->assign(1, '?');
+      text->shrink_to_fit();
     }
   }
   if (request.expires > Duration()) {
