@@ -119,8 +119,7 @@ void PullQueue::add(std::string_view body, std::string_view reply) {
   }
   for (std::string* const text : {&request.pin, &request.group}) {
     if (text->size() > pin_id_size) {  // it matches nothing, and must not hold memory
-      text->assign(1, '?');
-      text->shrink_to_fit();
+      std::string("?").swap(*text);
     }
   }
   if (request.expires > Duration()) {
