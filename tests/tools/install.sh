@@ -139,7 +139,7 @@ setup_go() {
 
 # The versions that conversations and tables were recorded with: a newer one may say other things,
 # and a test run must not depend on the day.
-nats_server_version=v2.15.2
+nats_server_version=v2.15.4
 nats_cli_version=v0.5.1
 refresh=no  # yes: install the newest versions instead
 
