@@ -5,8 +5,7 @@ find_program(RUBUS_NATS_SERVER nats-server
 function(add_accounts_test name label servers)
   add_test(NAME ${name} COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/accounts_test.py
                                 --servers ${servers} ${ARGN})
-  set_tests_properties(${name} PROPERTIES LABELS "${label}" TIMEOUT 240
-                       RESOURCE_LOCK cluster_ports)
+  set_tests_properties(${name} PROPERTIES LABELS "${label}" TIMEOUT 240)
 endfunction()
 
 if(TARGET rubus)

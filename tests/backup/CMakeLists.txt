@@ -4,6 +4,6 @@ if(TARGET rubus)
     add_test(NAME cluster_${part} COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/${part}_test.py
                                           --servers $<TARGET_FILE:rubus>)
     set_tests_properties(cluster_${part} PROPERTIES
-      LABELS cluster TIMEOUT 300 FIXTURES_REQUIRED interop_tools RESOURCE_LOCK cluster_ports)
+      LABELS cluster TIMEOUT 300 FIXTURES_REQUIRED interop_tools)
   endforeach()
 endif()

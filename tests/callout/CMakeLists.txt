@@ -5,7 +5,7 @@ find_program(RUBUS_NATS_SERVER nats-server
 function(add_callout_test name label server shards)
   add_test(NAME ${name} COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/callout_test.py
                                 --server ${server} ${ARGN})
-  set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT 240 RESOURCE_LOCK operator_ports
+  set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT 240
                        ENVIRONMENT RUBUS_TEST_SHARDS=${shards})
 endfunction()
 

@@ -9,9 +9,8 @@ function(add_cluster_tests prefix label servers)
     add_test(NAME ${prefix}_${part}
              COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/${part}_test.py --servers ${servers}
                      ${ARGN})
-    # One at a time: a port that waits for a killed server's return must not be given to another.
     set_tests_properties(${prefix}_${part} PROPERTIES
-      LABELS "${label}" TIMEOUT 240 FIXTURES_REQUIRED interop_tools RESOURCE_LOCK cluster_ports)
+      LABELS "${label}" TIMEOUT 240 FIXTURES_REQUIRED interop_tools)
   endforeach()
 endfunction()
 
@@ -20,7 +19,7 @@ function(add_mixed_test name label servers)
   add_test(NAME ${name} COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/mixed_test.py
                                 --servers ${servers} ${ARGN})
   set_tests_properties(${name} PROPERTIES
-    LABELS "${label}" TIMEOUT 180 FIXTURES_REQUIRED interop_tools RESOURCE_LOCK cluster_ports)
+    LABELS "${label}" TIMEOUT 180 FIXTURES_REQUIRED interop_tools)
 endfunction()
 
 if(TARGET rubus)
@@ -40,7 +39,7 @@ function(add_stream_test name part)
   add_test(NAME ${name} COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/${part}_test.py
                                 --servers $<TARGET_FILE:rubus> ${ARGN})
   set_tests_properties(${name} PROPERTIES
-    LABELS cluster TIMEOUT 300 RESOURCE_LOCK cluster_ports)
+    LABELS cluster TIMEOUT 300)
 endfunction()
 if(TARGET rubus)
   add_stream_test(cluster_streams streams)
@@ -53,7 +52,7 @@ if(TARGET rubus)
     add_test(NAME cluster_mirrors_from_nats COMMAND python3 mirrors_test.py Domains
              --servers ${RUBUS_NATS_SERVER},$<TARGET_FILE:rubus>)
     set_tests_properties(cluster_mirrors_to_nats cluster_mirrors_from_nats PROPERTIES
-      LABELS cluster TIMEOUT 300 RESOURCE_LOCK cluster_ports
+      LABELS cluster TIMEOUT 300
       WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
   endif()
   add_stream_test(cluster_placement placement)
@@ -83,7 +82,7 @@ function(add_operators_test name label server)
   add_test(NAME ${name} COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/operators_test.py
                                 --servers ${server})
   set_tests_properties(${name} PROPERTIES
-    LABELS ${label} TIMEOUT 300 FIXTURES_REQUIRED interop_tools RESOURCE_LOCK cluster_ports)
+    LABELS ${label} TIMEOUT 300 FIXTURES_REQUIRED interop_tools)
 endfunction()
 if(TARGET rubus)
   add_operators_test(cluster_operators cluster $<TARGET_FILE:rubus>)

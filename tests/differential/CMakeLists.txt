@@ -16,6 +16,6 @@ if(TARGET rubus)
     add_test(NAME differential_${name}
              COMMAND python3 ${here}/${name}_test.py --servers $<TARGET_FILE:rubus>)
     set_tests_properties(differential_${name} PROPERTIES
-      LABELS cluster RESOURCE_LOCK cluster_ports ENVIRONMENT NATS=${RUBUS_NATS_TOOL})
+      LABELS cluster ENVIRONMENT NATS=${RUBUS_NATS_TOOL})
   endforeach()
 endif()

@@ -19,7 +19,6 @@ if(TARGET rubus)
   add_incident_test(page process)
   add_incident_test(cluster cluster --servers $<TARGET_FILE:rubus>)
   add_incident_test(recordings cluster --servers $<TARGET_FILE:rubus>)
-  set_tests_properties(incident_cluster incident_recordings PROPERTIES RESOURCE_LOCK incident_ports)
   set_tests_properties(incident_page incident_cluster PROPERTIES
                        FIXTURES_REQUIRED dashboard_browser)
 endif()

@@ -29,8 +29,6 @@ function(add_interop_tests prefix label server)
     set_tests_properties(${prefix}_${part} PROPERTIES
       FIXTURES_REQUIRED interop_tools LABELS ${label} TIMEOUT 600)
   endforeach()
-  set_tests_properties(${prefix}_metrics ${prefix}_system_user PROPERTIES
-    RESOURCE_LOCK cluster_ports)
 endfunction()
 
 if(TARGET rubus)
@@ -40,7 +38,7 @@ function(add_mixed_system_test name servers)
   add_test(NAME ${name}
            COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/system_test.py --servers ${servers})
   set_tests_properties(${name} PROPERTIES
-    FIXTURES_REQUIRED interop_tools LABELS interop TIMEOUT 300 RESOURCE_LOCK cluster_ports)
+    FIXTURES_REQUIRED interop_tools LABELS interop TIMEOUT 300)
 endfunction()
 
 if(TARGET rubus AND RUBUS_NATS_SERVER)

@@ -8,7 +8,7 @@ function(add_leaf_test name label hub leaf)
   add_test(NAME ${name} COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/leaf_test.py
                                 --hub ${hub} --leaf ${leaf} ${ARGN})
   set_tests_properties(${name} PROPERTIES
-    LABELS ${label} TIMEOUT 240 RESOURCE_LOCK cluster_ports)
+    LABELS ${label} TIMEOUT 240)
 endfunction()
 
 if(TARGET rubus)

@@ -13,7 +13,7 @@ function(add_mqtt_test name label server)
   add_test(NAME ${name} COMMAND ${mqtt_tools}/venv/bin/python ${ARGN} --server ${server}
            WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
   set_tests_properties(${name} PROPERTIES
-    LABELS ${label} TIMEOUT 600 FIXTURES_REQUIRED mqtt_tools RESOURCE_LOCK mqtt_ports)
+    LABELS ${label} TIMEOUT 600 FIXTURES_REQUIRED mqtt_tools)
 endfunction()
 
 add_mqtt_test(control_mqtt_conformance control ${mqtt_tools}/mosquitto run.py conformance)

@@ -5,7 +5,7 @@ find_program(RUBUS_NATS_SERVER nats-server
 function(add_operator_test name label part server shards)
   add_test(NAME ${name} COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/${part}_test.py
                                 --server ${server} ${ARGN})
-  set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT 240 RESOURCE_LOCK operator_ports
+  set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT 240
                        FIXTURES_REQUIRED interop_tools ENVIRONMENT RUBUS_TEST_SHARDS=${shards})
 endfunction()
 

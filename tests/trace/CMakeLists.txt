@@ -6,14 +6,14 @@ find_program(RUBUS_NATS_SERVER nats-server
 function(add_trace_test name label first second)
   add_test(NAME ${name} COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/trace_test.py
                                 --hub ${first} --leaf ${second} ${ARGN})
-  set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT 240 RESOURCE_LOCK cluster_ports
+  set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT 240
                        FIXTURES_REQUIRED interop_tools)
 endfunction()
 
 function(add_trace_claims_test name label server)
   add_test(NAME ${name} COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/operator_test.py
                                 --server ${server})
-  set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT 120 RESOURCE_LOCK operator_ports)
+  set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT 120)
 endfunction()
 
 if(TARGET rubus)

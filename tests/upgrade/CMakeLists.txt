@@ -8,5 +8,5 @@ if(TARGET rubus)
            COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/memory_streams_test.py
                    --servers $<TARGET_FILE:rubus>)
   set_tests_properties(cluster_old_stores cluster_memory_streams cluster_growth PROPERTIES
-    LABELS cluster TIMEOUT 180 RESOURCE_LOCK cluster_ports)
+    LABELS cluster TIMEOUT 180)
 endif()
