@@ -12,7 +12,7 @@ namespace rubus {
 // A server that announces no level has level 0.
 using FeatureLevel = std::uint32_t;
 
-inline constexpr FeatureLevel newest_feature_level = 3;
+inline constexpr FeatureLevel newest_feature_level = 4;
 
 // The level that each feature needs.
 namespace feature {
@@ -36,6 +36,8 @@ inline constexpr FeatureLevel timed_stream_updates = 2;  // StreamUpdateEntry::t
 // Memory streams off the disk: MemoryStreamReseeded, NodeFrame::replica_status.
 inline constexpr FeatureLevel memory_logs = 2;
 inline constexpr FeatureLevel mqtt_sessions = 3;  // EntryKind::mqtt and its checkpoint part
+// Checkpoints with listed subjects, merged index pages and unfinished counts.
+inline constexpr FeatureLevel paged_index = 4;
 }  // namespace feature
 
 }  // namespace rubus
