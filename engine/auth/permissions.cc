@@ -7,50 +7,16 @@
 
 namespace rubus {
 
-namespace {
-
-// A subject with an empty token matches no pattern, not even one that ends with '>'.
-bool matches_any(const std::vector<std::string>& patterns, std::string_view subject) {
-  return !has_empty_token(subject) &&
-         std::any_of(patterns.begin(), patterns.end(), [subject](const std::string& pattern) {
-           return subject_matches(pattern, subject);
-         });
-}
-
-}  // namespace
-
-PermissionSet::PermissionSet(const Permissions& permissions)
-    : publish_restricted_(!permissions.publish_allow.empty() || permissions.responses.has_value()),
-      publish_allow_(permissions.publish_allow),
-      publish_deny_(permissions.publish_deny),
-      subscribe_allow_(patterns_of(permissions.subscribe_allow)),
-      subscribe_deny_(patterns_of(permissions.subscribe_deny)),
-      responses_(permissions.responses) {
-  denies_reserved_only_ =
-      !publish_restricted_ &&
-      std::all_of(publish_deny_.begin(), publish_deny_.end(),
-                  [](const std::string& pattern) { return pattern.starts_with('$'); });
-}
-
-std::vector<PermissionSet::SubscribePattern> PermissionSet::patterns_of(
-    const std::vector<std::string>& entries) {
-  std::vector<SubscribePattern> patterns;
-  for (const std::string& entry : entries) {
-    const std::size_t blank = entry.find_first_of(" \t");
-    if (blank == std::string::npos) {
-      patterns.push_back({entry, {}});
-      continue;
-    }
-    const std::size_t queue = entry.find_first_not_of(" \t", blank);
-    patterns.push_back(
-        {entry.substr(0, blank), queue == std::string::npos ? std::string() : entry.substr(queue)});
-  }
-  return patterns;
-}
-
-bool PermissionSet::SubscribePattern::concerns(std::string_view asked) const {
-  return queue.empty() || (!asked.empty() && subject_matches(queue, asked));
-}
+PermissionSet::PermissionSet(const Permissions& permissions, DollarSubjects dollar_subjects)
+    : publishes_only_responses_(permissions.publish_allow.empty() &&
+                                permissions.responses.has_value()),
+      denies_reserved_only_(
+          permissions.publish_allow.empty() && !publishes_only_responses_ &&
+          std::ranges::all_of(permissions.publish_deny,
+                              [](const std::string& pattern) { return pattern.starts_with('$'); })),
+      publish_(permissions.publish_allow, permissions.publish_deny, dollar_subjects),
+      subscribe_(permissions.subscribe_allow, permissions.subscribe_deny, dollar_subjects),
+      responses_(permissions.responses) {}
 
 bool PermissionSet::may_publish(std::string_view subject) {
   if (denies_reserved_only_ && !subject.starts_with('$')) [[likely]] {
@@ -59,8 +25,7 @@ bool PermissionSet::may_publish(std::string_view subject) {
   if (const bool* known = verdicts_.find(subject); known != nullptr) {
     return *known;
   }
-  const bool allowed = (!publish_restricted_ || matches_any(publish_allow_, subject)) &&
-                       !matches_any(publish_deny_, subject);
+  const bool allowed = !publishes_only_responses_ && publish_.permits_message(subject, {});
   if (verdicts_.size() >= cached_verdicts_max) {
     verdicts_.clear();
   }
@@ -94,43 +59,30 @@ bool PermissionSet::may_respond(std::string_view subject, Instant now) {
 }
 
 bool PermissionSet::may_subscribe(std::string_view subject, std::string_view queue) const {
-  // Plain entries and the queue entries that matter to this subscription, as one verdict each.
-  const auto judge = [subject, queue](const std::vector<SubscribePattern>& patterns, bool covers) {
-    bool plain = false;
-    bool has_queue_entry = false;
-    bool queue_named = false;
-    for (const SubscribePattern& pattern : patterns) {
-      const bool hit =
-          covers ? is_subset(subject, pattern.subject) : subject_matches(pattern.subject, subject);
-      if (!hit) {
-        continue;
-      }
-      if (pattern.queue.empty()) {
-        plain = true;
-      } else {
-        has_queue_entry = true;
-        queue_named = queue_named || subject_matches(pattern.queue, queue);
-      }
-    }
-    return !queue.empty() && has_queue_entry ? queue_named : plain;
-  };
-  const bool allowed = subscribe_allow_.empty() || judge(subscribe_allow_, true);
-  return allowed && !judge(subscribe_deny_, false);
+  return subscribe_.permits_subscription(subject, queue);
+}
+
+bool PermissionSet::may_receive(std::string_view subject, std::string_view queue) const {
+  return subscribe_.permits_message(subject, queue);
+}
+
+bool PermissionSet::accepts_interest(std::string_view subject, std::string_view queue) {
+  return queue.empty() || !publish_.has_queue_entries()
+             ? may_publish(subject)
+             : publish_.permits_subscription(subject, queue);
+}
+
+bool PermissionSet::may_forward(std::string_view subject, std::string_view queue) {
+  return queue.empty() || !publish_.has_queue_entries() ? may_publish(subject)
+                                                        : publish_.permits_message(subject, queue);
 }
 
 bool PermissionSet::needs_filter(std::string_view subject, std::string_view queue) const {
-  return has_wildcard(subject) && std::any_of(subscribe_deny_.begin(), subscribe_deny_.end(),
-                                              [subject, queue](const SubscribePattern& pattern) {
-                                                return pattern.concerns(queue) &&
-                                                       subjects_overlap(pattern.subject, subject);
-                                              });
+  return has_wildcard(subject) && subscribe_.denies_part_of(subject, queue);
 }
 
 bool PermissionSet::is_delivery_denied(std::string_view subject, std::string_view queue) const {
-  return std::any_of(subscribe_deny_.begin(), subscribe_deny_.end(),
-                     [subject, queue](const SubscribePattern& pattern) {
-                       return pattern.concerns(queue) && subject_matches(pattern.subject, subject);
-                     });
+  return subscribe_.denies_message(subject, queue);
 }
 
 void PermissionSet::remember_reply(std::string_view reply, Instant now, MemoryBudget& memory) {

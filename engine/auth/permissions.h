@@ -1,10 +1,9 @@
 // PermissionSet: what one connection may publish and subscribe, built from its user's Permissions.
 //
-// Rules (client_protocol.md §11): an absent or empty allow list allows all; deny overrules allow;
-// a subscription must lie wholly inside an allowed pattern; a wildcard subscription wider than a
-// deny is accepted, and the denied messages are filtered at delivery. Entries of the subscribe
-// lists may name a queue ("subject queue", the queue may have wildcards). With allow_responses and
-// no publish allow list, only responses may be published.
+// SubjectRules evaluates the lists. A wildcard subscription wider than a deny entry is accepted,
+// and the denied messages are filtered at delivery. With allow_responses and no publish allow
+// list, only responses may be published. On a link to another server, the publish lists say what
+// may be forwarded, and can then have queue entries too.
 // Publish verdicts are cached per connection, bounded.
 #pragma once
 
@@ -14,6 +13,7 @@
 #include <string_view>
 #include <vector>
 
+#include "engine/auth/subject_rules.h"
 #include "engine/base/lookup.h"
 #include "engine/base/memory_budget.h"
 #include "engine/base/sorted.h"
@@ -24,13 +24,19 @@ namespace rubus {
 
 class PermissionSet {
  public:
-  explicit PermissionSet(const Permissions& permissions);
+  explicit PermissionSet(const Permissions& permissions,
+                         DollarSubjects dollar_subjects = DollarSubjects::match_wildcards);
 
   // By the lists alone.
   bool may_publish(std::string_view subject);
   // By a remembered reply; counts the use. To be asked when may_publish() said no.
   bool may_respond(std::string_view subject, Instant now);
   bool may_subscribe(std::string_view subject, std::string_view queue) const;
+  // Whether some permitted subscription in `queue` could receive the message.
+  bool may_receive(std::string_view subject, std::string_view queue) const;
+  // For links: may_subscribe() and may_receive() of the other server, by the publish lists.
+  bool accepts_interest(std::string_view subject, std::string_view queue);
+  bool may_forward(std::string_view subject, std::string_view queue);
   // An accepted wildcard subscription that some deny pattern cuts into.
   bool needs_filter(std::string_view subject, std::string_view queue) const;
   bool is_delivery_denied(std::string_view subject, std::string_view queue) const;
@@ -48,32 +54,22 @@ class PermissionSet {
   static constexpr std::size_t reply_overhead = 96;
   static constexpr std::size_t reply_bytes_min = 16'384;  // even if the budget admits none
 
-  struct SubscribePattern {
-    std::string subject;
-    std::string queue;  // empty: plain and queue subscriptions
-
-    // The entry speaks of members of `asked` (empty: of plain subscriptions).
-    bool concerns(std::string_view asked) const;
-  };
   struct Reply {
     Instant remembered;
     std::int64_t used = 0;
   };
 
-  static std::vector<SubscribePattern> patterns_of(const std::vector<std::string>& entries);
   bool is_expired(const Reply& reply, Instant now) const;
   bool is_reply_table_full(const MemoryBudget& memory) const;
   void prune_replies(Instant now, const MemoryBudget& memory);
   using Replies = SortedMap<std::string, Reply>;
   Replies::iterator forget_reply(Replies::iterator reply);
 
-  bool publish_restricted_ = false;
+  bool publishes_only_responses_ = false;
   // Nothing but subjects that begin with '$' is denied: the rest needs no look-up.
   bool denies_reserved_only_ = false;
-  std::vector<std::string> publish_allow_;
-  std::vector<std::string> publish_deny_;
-  std::vector<SubscribePattern> subscribe_allow_;
-  std::vector<SubscribePattern> subscribe_deny_;
+  SubjectRules publish_;
+  SubjectRules subscribe_;
   std::optional<ResponsePermission> responses_;
   LookupMap<std::string, bool> verdicts_;
   Replies replies_;

@@ -144,8 +144,7 @@ std::vector<std::string> FilterSet::recheck() {
 bool FilterSet::may_receive(std::string_view subject) const {
   const PermissionSet* const permissions = session_.permissions();
   const auto is_allowed = [&](std::string_view group) {
-    return permissions->may_subscribe(subject, group) &&
-           !permissions->is_delivery_denied(subject, group);
+    return permissions->may_receive(subject, group);
   };
   if (permissions == nullptr || is_allowed({})) {
     return true;

@@ -444,9 +444,10 @@ std::uint64_t Session::filters_max() const {
 
 void Session::apply_permissions() {
   const User* const granted = user();
-  permissions_ = granted != nullptr && granted->permissions.has_value()
-                     ? std::make_unique<PermissionSet>(*granted->permissions)
-                     : nullptr;
+  permissions_ =
+      granted != nullptr && granted->permissions.has_value()
+          ? std::make_unique<PermissionSet>(*granted->permissions, DollarSubjects::must_be_named)
+          : nullptr;
 }
 
 void Session::apply_limits() {

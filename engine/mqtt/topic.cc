@@ -140,7 +140,8 @@ bool subject_to_topic(std::string_view subject, std::string& topic) {
       topic.push_back('/');
     }
   }
-  return is_valid_topic(topic);
+  std::string canonical;
+  return topic_to_subject(topic, canonical) && canonical == subject;
 }
 
 std::optional<ParsedFilter> parse_filter(std::string_view filter) {

@@ -17,8 +17,8 @@ bool is_valid_topic(std::string_view topic);
 
 // Replaces `subject`. False if the topic is invalid.
 bool topic_to_subject(std::string_view topic, std::string& subject);
-// Replaces `topic`. False if the result is not a valid topic. A slash that begins no escape is
-// dropped, as in nats-server.
+// Replaces `topic`. False unless `subject` is the subject of a topic. Permissions name subjects,
+// so a second subject for a topic would bypass them.
 bool subject_to_topic(std::string_view subject, std::string& topic);
 
 struct ParsedFilter {

@@ -1,6 +1,8 @@
 // Life of a leaf connection once it is open: bytes in, timers, close.
 #include "engine/peer/leaf_session.h"
 
+#include <algorithm>
+
 #include "engine/base/ensure.h"
 #include "engine/peer/leaf_rules.h"
 #include "engine/peer/leaf_table.h"
@@ -130,9 +132,11 @@ void LeafSession::on_interest(const PeerInterest& said) {
     refuse(error);
     return;
   }
-  // Messages to a wildcard are held against the rights one by one.
+  // Messages to a wildcard are held against the rights one by one. Interest that only its queue
+  // rules out is ignored instead: nats-server sends it, and would be closed again and again.
   const bool is_refused = !link_.is_spoke && !is_loop_token && !has_wildcard(said.subject) &&
-                          link_.filter != nullptr && !link_.filter->may_publish(said.subject);
+                          link_.filter != nullptr && !link_.filter->may_publish(said.subject) &&
+                          !link_.filter->may_forward(said.subject, said.queue);
   if (is_refused && !is_dialed()) {
     refuse(subscription_error(said.subject, said.queue));
     return;
@@ -170,7 +174,11 @@ void LeafSession::on_message(const PeerMessage& message) {
     return;
   }
   const std::string_view subject = message.message.subject;
-  if (link_.inbound != nullptr && !link_.inbound->may_publish(subject)) [[unlikely]] {
+  const auto permits_queue = [&](std::string_view queue) {
+    return link_.inbound->may_forward(subject, queue);
+  };
+  if (link_.inbound != nullptr && !link_.inbound->may_publish(subject) &&
+      std::ranges::none_of(message.queues, permits_queue)) [[unlikely]] {
     if (!is_dialed()) {
       refuse(publish_error(subject));
     }

@@ -177,7 +177,7 @@ bool PeerLink::on_interest(const PeerInterest& said) {
   }
   // Of a leaf node's wildcard each message is held against the rights by itself.
   const bool is_judged_whole = kind_ != ConnectionKind::leaf || !has_wildcard(said.subject);
-  if (filter != nullptr && is_judged_whole && !filter->may_publish(said.subject)) {
+  if (filter != nullptr && is_judged_whole && !filter->accepts_interest(said.subject, said.queue)) {
     return true;
   }
   const Key key = key_said(said);

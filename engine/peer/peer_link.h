@@ -92,7 +92,7 @@ class PeerLink {
   bool may_take(const MessageSource& source, const Subscription& subscription,
                 std::string_view subject) const {
     return may_take(source) && (subscription.origin == 0 || subscription.origin != source.origin) &&
-           (filter == nullptr || filter->may_publish(subject));
+           (filter == nullptr || filter->may_forward(subject, subscription.queue()));
   }
   // Leaf nodes are the last choice for a queue.
   bool is_last_choice(const Subscription& subscription) const {

@@ -62,6 +62,9 @@ void check_mappings(std::string_view bytes) {
   law(!is_mapped ||
           (is_valid_literal(subject) && mqtt::subject_to_topic(subject, topic) && topic == bytes),
       "a topic maps back", topic, bytes);
+  law(!mqtt::subject_to_topic(bytes, topic) ||
+          (mqtt::topic_to_subject(topic, subject) && subject == bytes),
+      "a topic has one subject");
   std::string properties;
   mqtt::append_header_properties(properties, bytes);
   check_publishes(

@@ -23,6 +23,7 @@ rubus_engine_test(engine_test unit
   client/client_parser_test.cc client/client_session_test.cc
   routing/interest_test.cc routing/match_cache_test.cc routing/subject_test.cc)
 rubus_engine_test(engine_prop prop
+  auth/permissions_prop.cc
   base/byte_queue_prop.cc base/slim_deque_prop.cc
   client/client_parser_prop.cc
   routing/pattern_set_prop.cc routing/subject_index_prop.cc)

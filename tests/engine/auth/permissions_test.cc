@@ -74,6 +74,16 @@ TEST(Permissions, a_queue_entry_allows_only_its_queue) {
   EXPECT_FALSE(set.may_subscribe("foo", ""));
 }
 
+TEST(Permissions, a_queue_name_lifts_no_deny) {
+  Permissions permissions;
+  permissions.subscribe_deny = {"secret.>", "> workers", " jobs\tv1 "};
+  const PermissionSet set(permissions);
+  EXPECT_FALSE(set.may_subscribe("secret.x", "anything"));
+  EXPECT_FALSE(set.may_subscribe("open", "workers"));
+  EXPECT_FALSE(set.may_subscribe("jobs", "v1"));
+  EXPECT_TRUE(set.may_subscribe("open", "anything"));
+}
+
 TEST(Permissions, with_allow_responses_alone_only_remembered_replies_may_be_published) {
   BlockPool pool;
   MemoryBudget memory(pool);

@@ -22,8 +22,14 @@ TEST(MqttTopic, maps_like_nats_server_and_escapes_the_rest) {
     EXPECT_TRUE(mqtt::subject_to_topic(subject, mapped));
     EXPECT_EQ(mapped, topic);
   }
-  EXPECT_TRUE(mqtt::subject_to_topic("o.a/b/%2F", mapped));
-  EXPECT_EQ(mapped, "o/ab%2F");
+}
+
+TEST(MqttTopic, has_no_second_subject) {
+  std::string mapped;
+  for (const char* const alias : {"home.do/or", "home.door/", "/home.door", "home..door", "home.*",
+                                  "home.>", "a.///", "a/%2F", "a\x01"}) {
+    EXPECT_FALSE(mqtt::subject_to_topic(alias, mapped)) << alias;
+  }
 }
 
 TEST(MqttTopic, refuses_what_the_standard_forbids) {

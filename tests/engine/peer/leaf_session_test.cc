@@ -343,6 +343,21 @@ TEST(LeafRights, a_literal_wish_outside_them_closes_and_a_wildcard_is_filtered) 
   EXPECT_TRUE(shard.is_closed(leaf));
 }
 
+TEST(LeafRights, queue_entries_apply_as_they_do_to_clients) {
+  Options options = hub_with_rights();
+  Permissions& rights = options.authorization.users[0].permissions.emplace();
+  rights.subscribe_allow = {"down.>", "jobs v1"};
+  rights.subscribe_deny = {"down.a workers"};
+  ShardHarness shard(options);
+  const int leaf = join(shard);
+  const int client = connect_client(shard);
+  shard.send(leaf,
+             "LS+ down.a workers 1\r\nLS+ down.* workers 1\r\nLS+ jobs v1 1\r\nLS+ * v2 1\r\n");
+  shard.take(leaf);
+  shard.send(client, "PUB down.a 1\r\n1\r\nPUB down.b 1\r\n2\r\nPUB jobs 1\r\n3\r\n");
+  EXPECT_EQ(shard.take(leaf), "LMSG down.b | workers 1\r\n2\r\nLMSG jobs | v1 1\r\n3\r\n");
+}
+
 TEST(LeafRights, what_the_leaf_denies_in_connect_is_not_sent) {
   ShardHarness shard(hub());
   const int leaf = join(shard, ",\"deny_pub\":[\"private.>\"]");
