@@ -14,6 +14,11 @@ only a timeout:
   sys: true
   varz: {auth_timeout: 5}
 
+an empty authorization block:
+  values: {config: {merge: {authorization: {}}}}
+  clients: {refused: [{}, {auth_token: leftover}, {user: anybody, pass: anybody}]}
+  sys: true
+
 accounts without users:
   values: {config: {merge: {accounts: {A: {}}}}}
   clients: {$G: *anyone}

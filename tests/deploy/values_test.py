@@ -174,6 +174,21 @@ class Values(unittest.TestCase):
             self.assertIn(f"{wrong} is not a value of this chart; use {right} instead",
                           str(refused.exception))
 
+    def test_a_misplaced_key_that_changes_nothing_gets_a_notice(self):
+        stray = {"service": {"type": "ClusterIP"}, "replicaCount": 1, "namespace": "messaging",
+                 "ingress": {"enabled": False}}
+        text = template(stray)
+        self.assertEqual(chart.objects_of(text), render())
+        for path in ("service.type", "replicaCount", "namespace", "ingress"):
+            self.assertIn(f"{path}: has no effect", text)
+        exposing = [{"op": "add", "path": "/spec/type", "value": "NodePort"}]
+        for values in ({"service": {"type": "NodePort"}}, {"replicaCount": 3},
+                       {"ingress": {"enabled": True}},
+                       {"service": {"type": "ClusterIP", "merge": {"spec": {"type": "NodePort"}}}},
+                       {"service": {"type": "ClusterIP", "patch": exposing}}):
+            with self.assertRaisesRegex(Refused, "is not a value of this chart; use"):
+                template(values)
+
     def test_the_values_file_of_the_former_chart_is_taken_as_it_is(self):
         former = chart.read_yaml(os.path.join(chart.ROOT, "tests", "deploy", "old_chart",
                                               "values.yaml"))

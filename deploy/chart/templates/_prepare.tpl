@@ -3,7 +3,7 @@
 {{- define "rubus.prepare" -}}
 {{- if not (hasKey . "rubus") -}}
   {{- $directives := .Files.Get "files/directives.yaml" | fromYaml -}}
-  {{- $_ := set . "rubus" (dict "notices" list "errors" list "directives" $directives) -}}
+  {{- $_ := set . "rubus" (dict "notices" list "errors" list "misplaced" list "directives" $directives) -}}
   {{- include "rubus.prepareValues" . -}}
   {{- include "rubus.lookUpRelease" . -}}
   {{- include "rubus.prepareConfig" . -}}

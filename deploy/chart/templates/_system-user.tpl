@@ -13,6 +13,9 @@
   {{- $listeners := pick $config "websocket" "ws" "mqtt" | toJson -}}
   {{- $isSingle = or $isSingle (regexMatch `(?i)("(token|user|username)|\$include)":|"auth\w+ation":"|"verify_and_map":true` $listeners) -}}
   {{- $isOpen = not (or $isSingle $config.no_auth_user (regexMatch `(?i)"users":("|\[[^\]])` $users)) -}}
+  {{- /* An empty block has no other purpose than to refuse anonymous clients. */ -}}
+  {{- $isLocked := and $isOpen (eq (toJson $config.authorization) "{}") -}}
+  {{- $isOpen = and $isOpen (not $isLocked) -}}
   {{- $system := get ($config.accounts | default dict) "$SYS" | default dict -}}
   {{- $sys := dict "user" "sys" "password" "<< $SYS_PASSWORD >>" -}}
   {{- $isManaged := pick $config "system_account" "system" "no_system_account" "no_system" "no_sys_acc" | values | compact -}}
@@ -30,6 +33,12 @@
         {{- $_ := set $config "ignore_unknown_credentials" true -}}
       {{- end -}}
     {{- end -}}
+  {{- end -}}
+  {{- if and $isLocked (or $hasSystemUser $system.users) -}}
+    {{- include "rubus.notice" (list . "config.merge.authorization: is empty, so only system users can connect. Remove it to admit every client.") -}}
+  {{- else if $isLocked -}}
+    {{- $isOpen = true -}}
+    {{- include "rubus.notice" (list . "config.merge.authorization: has no effect, because these values define no user. Every client can connect.") -}}
   {{- end -}}
 {{- end -}}
 {{- if and .Values.systemUser.existingSecret (not $hasSystemUser) -}}

@@ -24,6 +24,7 @@
   {{- end -}}
 {{- end -}}
 {{- include "rubus.validate" (dict "ctx" . "map" .Values "rules" $rules "prefix" "") -}}
+{{- include "rubus.judgeMisplaced" . -}}
 {{- $errors := list -}}
 {{- range .rubus.errors -}}
   {{- /* Earlier charts accepted any key in these sections while they were disabled. */ -}}
@@ -36,6 +37,39 @@
 {{- end -}}
 {{- with $errors }}{{ fail (join "\n" .) }}{{ end -}}
 {{- include "rubus.defaultNames" . -}}
+{{- end }}
+
+{{/* A misplaced key is an error, unless its right place has that value anyway. */}}
+{{- define "rubus.judgeMisplaced" -}}
+{{- $effective := deepCopy .Values -}}
+{{- $_ := set $effective "namespaceOverride" (include "rubus.namespace" .) -}}
+{{- if not .rubus.errors -}}
+  {{- if not $effective.config.cluster.enabled }}{{ $_ := set $effective.config.cluster "replicas" 1 }}{{ end -}}
+  {{- if not (regexMatch `/spec(/type)?"` (toJson $effective.service.patch)) -}}
+    {{- include "rubus.addDefaults" (list $effective.service.merge (dict "spec" (dict "type" "ClusterIP"))) -}}
+  {{- end -}}
+{{- end -}}
+{{- range .rubus.misplaced -}}
+  {{- $actual := $effective -}}
+  {{- range trimPrefix "use " .type | splitList "." -}}
+    {{- $actual = index (kindIs "map" $actual | ternary $actual dict) . -}}
+  {{- end -}}
+  {{- if include "rubus.differs" (list .value $actual) -}}
+    {{- $_ := set $.rubus "errors" (append $.rubus.errors (printf "%s is not a value of this chart; %s instead" .path .type)) -}}
+  {{- else -}}
+    {{- include "rubus.notice" (list $ (printf "%s: has no effect, but the result is what it asks for. To change it, %s." .path .type)) -}}
+  {{- end -}}
+{{- end -}}
+{{- end }}
+
+{{/* Not empty if the first value asks for anything that the second lacks: (list wanted actual). */}}
+{{- define "rubus.differs" -}}
+{{- $actual := index . 1 -}}
+{{- if and (kindIs "map" (index . 0)) (kindIs "map" $actual) -}}
+  {{- range $key, $value := index . 0 }}{{ include "rubus.differs" (list $value (index $actual $key)) }}{{ end -}}
+{{- else if ne (include "rubus.text" (index . 0)) (include "rubus.text" $actual) -}}
+  true
+{{- end -}}
 {{- end }}
 
 {{/* Sets the keys that a map lacks, unless a template yields the map: (list map defaults). */}}
@@ -121,7 +155,7 @@
     {{- $_ := set $field "error" (print " is not a value of this chart; the keys here are " (join ", " $known)) -}}
   {{- else if hasPrefix "use " $field.type -}}
     {{- if not (has (toJson $field.value) (list "null" `""` "{}" "[]")) -}}
-      {{- $_ := set $field "error" (printf " is not a value of this chart; %s instead" $rule) -}}
+      {{- $_ := set $.ctx.rubus "misplaced" (append $.ctx.rubus.misplaced $field) -}}
     {{- end -}}
   {{- else -}}
     {{- include "rubus.convert" $field -}}
