@@ -4,6 +4,7 @@
 #include <string>
 
 #include "engine/jetstream/catalogue/greeting.h"
+#include "engine/jetstream/catalogue/memory_report.h"
 #include "engine/jetstream/catalogue/node_report.h"
 #include "engine/meta/catalogue.h"
 #include "engine/stream/duplicate_window.h"
@@ -45,6 +46,12 @@ void run_target(std::string_view input) {
     const std::string frame = node_report_frame(*report);
     const std::optional<NodeReport> again = read_node_report(frame);
     law(again.has_value() && node_report_frame(*again) == frame, "a report keeps its content");
+  }
+  if (const std::optional<MemoryReport> report = read_memory_report(input)) {
+    const std::optional<MemoryReport> again =
+        read_memory_report(memory_report_frame(report->load, report->replicas));
+    law(again.has_value() && again->load == report->load && again->replicas == report->replicas,
+        "a memory report keeps its content");
   }
   Catalogue catalogue;
   if (CatalogueCommand command; read_catalogue_entry(input, command)) {

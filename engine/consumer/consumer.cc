@@ -33,6 +33,19 @@ PendingMessage read_pending(PackReader& reader) {
 
 }  // namespace
 
+std::uint64_t consumer_config_bytes(const ConsumerConfig& config) {
+  std::uint64_t bytes = config.description.size() + config.priority_groups.size() * 64 +
+                        config.backoff.size() * 8 + config.deliver_subject.size() +
+                        config.deliver_group.size() + 3 * config.filter_subject.size();
+  for (const auto& [key, value] : config.metadata) {
+    bytes += 64 + key.size() + value.size();
+  }
+  for (const std::string& filter : config.filter_subjects) {
+    bytes += 64 + 2 * filter.size();
+  }
+  return bytes;
+}
+
 Consumer::Consumer(std::uint32_t number, std::string name, ConsumerConfig config, WallTime created,
                    const Stream& stream)
     : number_(number),
@@ -92,7 +105,7 @@ void Consumer::begin_with_last(const Stream& stream) {
     next_ = last == 0 ? next_ : last;
     return;
   }
-  first_round_ = filter_.last_per_subject();
+  first_round_ = InitialSequences(filter_.last_per_subject());
 }
 
 std::uint64_t Consumer::count_from(const Stream& stream, std::uint64_t sequence) const {
@@ -107,7 +120,8 @@ bool Consumer::tracks_unmatched() const {
   const auto is_unmatched = [&](std::uint64_t sequence) {
     return messages.has(sequence) && !filter_.matches(messages.at(sequence).subject);
   };
-  bool found = std::ranges::any_of(first_round_, is_unmatched);
+  bool found = false;
+  first_round_.for_each([&](std::uint64_t each) { found = found || is_unmatched(each); });
   pending_.for_each(
       [&](const PendingMessage& each) { found = found || is_unmatched(each.sequence); });
   for (const auto& [sequence, letter] : dead_letters_) {
@@ -126,9 +140,8 @@ void Consumer::configure(ConsumerConfig config, const Stream& stream) {
     gapless_from_ = next_;
     cursor_ = {};
     left_ = count_from(stream, next_);
-    for (std::size_t at = first_round_at_; at < first_round_.size(); ++at) {
-      left_ += stream.messages().has(first_round_[at]) ? 1 : 0;
-    }
+    first_round_.for_each(
+        [&](std::uint64_t each) { left_ += stream.messages().has(each) ? 1 : 0; });
   }
 }
 
@@ -139,8 +152,7 @@ std::uint64_t Consumer::first_unacknowledged() const {
 void Consumer::reset(std::uint64_t sequence, const Stream& stream) {
   pending_.clear();
   dead_letters_.clear();
-  first_round_.clear();
-  first_round_at_ = 0;
+  first_round_ = {};
   cursor_ = {};
   next_ = std::max<std::uint64_t>(sequence, 1);
   gapless_from_ = next_;
@@ -151,24 +163,24 @@ void Consumer::reset(std::uint64_t sequence, const Stream& stream) {
 
 // ---- news of the stream -------------------------------------------------------------------------
 
-void Consumer::on_stored(std::uint64_t sequence, const StreamSubject& subject) {
-  if (sequence >= next_ && filter_.matches(subject.number) && ++left_ == 1) {
+bool Consumer::on_stored(std::uint64_t sequence, const StreamSubject& subject) {
+  if (sequence < next_ || !filter_.matches(subject.number)) {
+    return false;
+  }
+  if (++left_ == 1) {
     cursor_.skip_to(sequence);
   }
-}
-
-bool Consumer::is_in_first_round(std::uint64_t sequence) const {
-  return first_round_at_ < first_round_.size() &&
-         std::binary_search(first_round_.begin() + static_cast<std::ptrdiff_t>(first_round_at_),
-                            first_round_.end(), sequence);
+  return true;
 }
 
 void Consumer::on_removed(const Stream::Removed& removed) {
   const bool was_left = removed.sequence >= next_ ? filter_.matches(removed.subject)
-                                                  : is_in_first_round(removed.sequence);
+                                                  : first_round_.contains(removed.sequence);
   if (was_left) {
     ensure(left_ > 0, "a message that leaves unread was counted");
-    --left_;
+    if (--left_ == 0 && !first_round_.empty()) {
+      first_round_ = {};
+    }
   }
   if (!dead_letters_.empty()) {
     dead_letters_.erase(removed.sequence);
@@ -191,8 +203,7 @@ void Consumer::on_emptied(std::uint64_t next) {
   }
   pending_.clear();
   dead_letters_.clear();
-  first_round_.clear();
-  first_round_at_ = 0;
+  first_round_ = {};
   left_ = 0;
   next = std::max(next, next_);
   cursor_ = {};
@@ -233,12 +244,12 @@ void Consumer::exhaust(const PendingMessage& message) {
 
 std::optional<NextMessage> Consumer::next_new(const Stream& stream, std::uint64_t last) {
   const MessageTable& messages = stream.messages();
-  while (first_round_at_ < first_round_.size()) {
-    const std::uint64_t sequence = first_round_[first_round_at_];
+  while (!first_round_.empty()) {
+    const std::uint64_t sequence = first_round_.front();
     if (messages.has(sequence)) {
       return sequence <= last ? std::optional(NextMessage{sequence, 1}) : std::nullopt;
     }
-    ++first_round_at_;
+    first_round_.pop_front();
   }
   const std::optional<std::uint64_t> found = cursor_.next(filter_, next_);
   is_looking_ = !found.has_value();
@@ -264,14 +275,15 @@ std::uint64_t Consumer::deliver(const NextMessage& message, const EventTime& tim
   }
   ensure(left_ > 0, "a message that is handed out was counted");
   --left_;
-  while (first_round_at_ < first_round_.size() &&
-         first_round_[first_round_at_] < message.sequence) {
-    ++first_round_at_;  // gone meanwhile
+  while (!first_round_.empty() && first_round_.front() < message.sequence) {
+    first_round_.pop_front();  // gone meanwhile
   }
-  if (first_round_at_ < first_round_.size()) {
-    ++first_round_at_;
-  } else {
+  if (first_round_.empty()) {
     next_ = message.sequence + 1;
+  } else if (left_ == 0) {
+    first_round_ = {};  // the rest is gone
+  } else {
+    first_round_.pop_front();
   }
   delivered_.stream = std::max(delivered_.stream, message.sequence);
   if (config_.ack_policy == AckPolicy::none) {
@@ -359,16 +371,8 @@ std::optional<PendingMessage> Consumer::find_pending(std::uint64_t sequence) con
 }
 
 std::uint64_t Consumer::memory_bytes() const {
-  std::uint64_t bytes = pending_.memory_bytes() + dead_letters_.size() * 40 +
-                        first_round_.size() * 8 + cursor_.memory_bytes() +
-                        config_.description.size() + config_.priority_groups.size() * 64;
-  for (const auto& [key, value] : config_.metadata) {
-    bytes += 64 + key.size() + value.size();
-  }
-  for (const std::string& filter : config_.filter_subjects) {
-    bytes += 64 + 2 * filter.size();
-  }
-  return bytes;
+  return pending_.memory_bytes() + dead_letters_.size() * 40 + first_round_.memory_bytes() +
+         cursor_.memory_bytes() + consumer_config_bytes(config_);
 }
 
 std::size_t Consumer::redelivered() const {
@@ -381,7 +385,7 @@ bool Consumer::is_done_with(std::uint64_t sequence, SubjectNumber subject) const
   if (!filter_.matches(subject)) {
     return true;
   }
-  return sequence < next_ && !is_in_first_round(sequence) && !pending_.contains(sequence) &&
+  return sequence < next_ && !first_round_.contains(sequence) && !pending_.contains(sequence) &&
          !dead_letters_.contains(sequence);
 }
 
@@ -395,10 +399,8 @@ void Consumer::write(PackWriter& writer) const {
   }
   writer.number(next_);
   writer.number(left_);
-  writer.number(first_round_.size() - first_round_at_);
-  for (std::size_t at = first_round_at_; at < first_round_.size(); ++at) {
-    writer.number(first_round_[at]);
-  }
+  writer.number(first_round_.size());
+  first_round_.for_each([&writer](std::uint64_t each) { writer.number(each); });
   writer.number(pending_.size());
   pending_.for_each([&](const PendingMessage& message) {
     write_pending(writer, message);
@@ -456,7 +458,13 @@ void Consumer::restore(const ConsumerPosition& position, const Stream& stream, I
 
 void Consumer::reconcile(const Stream& stream) {
   const auto is_gone = [&stream](std::uint64_t each) { return !stream.messages().has(each); };
-  std::erase_if(first_round_, is_gone);
+  std::vector<std::uint64_t> initial;
+  first_round_.for_each([&](std::uint64_t each) {
+    if (!is_gone(each)) {
+      initial.push_back(each);
+    }
+  });
+  first_round_ = InitialSequences(initial);
   left_ = first_round_.size() + count_from(stream, next_);
   std::vector<std::uint64_t> gone;
   pending_.for_each([&](const PendingMessage& message) {
@@ -493,11 +501,11 @@ bool Consumer::read(PackReader& reader, Instant now, WallTime wall) {
   cursor_ = {};
   next_ = reader.number();
   left_ = reader.number();
-  first_round_.clear();
-  first_round_at_ = 0;
-  for (std::uint64_t left = reader.count(); left > 0; --left) {
-    first_round_.push_back(reader.number());
+  std::vector<std::uint64_t> initial(reader.count());
+  for (std::uint64_t& sequence : initial) {
+    sequence = reader.number();
   }
+  first_round_ = InitialSequences(initial);
   std::vector<PendingMessage> messages;
   std::vector<std::uint64_t> exhausted;
   for (std::uint64_t left = reader.count(); left > 0 && !reader.failed(); --left) {

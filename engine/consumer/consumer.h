@@ -21,6 +21,7 @@
 #include "engine/base/time.h"
 #include "engine/consumer/consumer_config.h"
 #include "engine/consumer/consumer_event.h"
+#include "engine/consumer/initial_sequences.h"
 #include "engine/consumer/pending_messages.h"
 #include "engine/stream/stream.h"
 #include "engine/stream/subject_filter.h"
@@ -55,6 +56,9 @@ struct GivenUp {
   PendingMessage message;
 };
 
+// An estimate of what a configuration adds to the memory of a consumer.
+std::uint64_t consumer_config_bytes(const ConsumerConfig& config);
+
 class Consumer {
  public:
   // `number` tells the consumers of a stream apart and is never given again.
@@ -77,6 +81,9 @@ class Consumer {
   // Where a reset without a sequence starts.
   std::uint64_t first_unacknowledged() const;
   std::size_t unacknowledged() const { return pending_.size() - pending_.exhausted().size(); }
+  std::size_t dead_letters() const { return dead_letters_.size(); }
+  // False if it is done with every message of the stream.
+  bool needs_messages() const { return left_ > 0 || !pending_.empty() || !dead_letters_.empty(); }
   std::size_t redelivered() const;
   std::uint64_t memory_bytes() const;  // an estimate
   bool wants(SubjectNumber subject) const { return filter_.matches(subject); }
@@ -87,7 +94,8 @@ class Consumer {
   void configure(ConsumerConfig config, const Stream& stream);
 
   // News of the stream. What is given up by them is left in given_up().
-  void on_stored(std::uint64_t sequence, const StreamSubject& subject);
+  // Returns true if it will deliver the message.
+  bool on_stored(std::uint64_t sequence, const StreamSubject& subject);
   void on_removed(const Stream::Removed& removed);
   // Nothing is left; the next message will be `next`.
   void on_emptied(std::uint64_t next);
@@ -182,7 +190,6 @@ class Consumer {
   void exhaust(const PendingMessage& message);
   void read_timers(PackReader& reader, std::vector<PendingMessage>& pending);
   std::optional<NextMessage> next_new(const Stream& stream, std::uint64_t last);
-  bool is_in_first_round(std::uint64_t sequence) const;
   void acknowledge_up_to(std::uint64_t sequence, WallTime wall,
                          std::vector<std::uint64_t>& settled);
   void drop_pending(std::uint64_t sequence);
@@ -199,9 +206,7 @@ class Consumer {
   MatchCursor cursor_;      // not replicated
   std::uint64_t left_ = 0;
   std::uint64_t gapless_from_ = 1;  // every match from here to next_ was delivered
-  // Of deliver policy last_per_subject: the messages to begin with, and which of them is next.
-  std::vector<std::uint64_t> first_round_;
-  std::size_t first_round_at_ = 0;
+  InitialSequences first_round_;    // of deliver policy last_per_subject
 
   PendingMessages pending_{config_};
   // Never delivered again, but not acknowledged: they stay in a work queue or interest stream.

@@ -27,10 +27,6 @@ std::optional<PendingMessage> PendingMessages::find(std::uint64_t sequence) cons
   return found == entries_.end() ? std::nullopt : std::optional(describe(*found));
 }
 
-std::uint64_t PendingMessages::memory_bytes() const {
-  return entries_.size() * 72 + queued_.size() * 40 + exhausted_.size() * 16;
-}
-
 Duration PendingMessages::timeout(const Entry& entry) const {
   if (entry.is_nak) {
     return entry.nak_delay;

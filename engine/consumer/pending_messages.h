@@ -39,6 +39,9 @@ struct PendingMessage {
 
 class PendingMessages {
  public:
+  // Includes a place in the redelivery queue, which a timeout fills without asking for memory.
+  static constexpr std::uint64_t bytes_each = 112;
+
   explicit PendingMessages(const ConsumerConfig& config) : config_(config) {}
 
   bool empty() const { return entries_.empty(); }
@@ -52,7 +55,7 @@ class PendingMessages {
       visit(describe(each));
     }
   }
-  std::uint64_t memory_bytes() const;
+  std::uint64_t memory_bytes() const { return size() * bytes_each; }
 
   // Adds or replaces the message and starts its timer at `time`.
   void put(const PendingMessage& message, const EventTime& time);

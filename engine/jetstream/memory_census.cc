@@ -1,12 +1,34 @@
 #include "engine/jetstream/memory_census.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "engine/base/text_number.h"
+#include "engine/jetstream/catalogue/meta_group.h"
 #include "engine/jetstream/host/sourcing/stream_sources.h"
+#include "engine/meta/config_memory.h"
 #include "engine/mqtt_state/session_table.h"
 
 namespace rubus {
+
+namespace {
+
+std::uint64_t replica_bytes_without_consumers(const StreamHost& host) {
+  const Stream& stream = host.stream();
+  std::uint64_t bytes = GrowthGate::replica_overhead + replica_config_bytes(stream.config()) +
+                        stream.memory_bytes() + host.held_reply_bytes();
+  if (host.keeps_payloads_in_memory()) {
+    bytes += stream.bytes() + stream.messages().messages() * StreamHost::memory_message_overhead;
+    bytes += host.group() == nullptr ? 0 : host.checkpoints().retained_log_bytes();
+  }
+  bytes += host.sources() == nullptr ? 0 : host.sources()->memory_bytes();
+  if (const mqtt_state::SessionTable* const sessions = host.state().find_mqtt_sessions()) {
+    bytes += sessions->memory_bytes();
+  }
+  return bytes;
+}
+
+}  // namespace
 
 void MemoryCensus::end_round() {
   const Instant now = context_.step.now;
@@ -23,37 +45,45 @@ void MemoryCensus::end_round() {
 }
 
 void MemoryCensus::count() {
-  // The Raft group, the store's index, the metadata entry and the subscriptions of an idle stream.
-  constexpr std::uint64_t stream_overhead = 10'240;
   StepContext& step = context_.step;
-  std::uint64_t total = 0;
+  std::uint64_t total =
+      context_.metadata == nullptr ? 0 : context_.metadata->latest().memory_bytes();
+  std::uint64_t consumer_bytes = 0;
+  ReplicaSizes replicas;
+  std::uint64_t unlisted_bytes = 0;
   std::uint64_t visited = 0;
   std::uint64_t largest_bytes = 0;
   const StreamHost* largest = nullptr;
   for (const auto& [number, host] : streams_.all()) {
     const Stream& stream = host->stream();
-    std::uint64_t bytes = stream_overhead + stream.memory_bytes() + host->held_reply_bytes();
-    if (host->keeps_payloads_in_memory()) {
-      bytes += stream.bytes() + stream.messages().messages() * StreamHost::memory_message_overhead;
-      bytes += host->group() == nullptr ? 0 : host->checkpoints().retained_log_bytes();
-    }
+    std::uint64_t bytes = 0;
     for (const auto& [name, consumer] : host->consumers()) {
-      bytes += consumer->memory_bytes();
+      bytes += consumer->count_memory();
     }
-    bytes += host->sources() == nullptr ? 0 : host->sources()->memory_bytes();
-    if (const mqtt_state::SessionTable* const sessions = host->state().find_mqtt_sessions()) {
-      bytes += sessions->memory_bytes();
-    }
+    consumer_bytes += bytes;
+    bytes += replica_bytes_without_consumers(*host);
     total += bytes;
-    visited += 4 * (1 + host->consumers().size()) + stream.messages().page_count();
+    bytes += stream.message_ids().bytes();  // charged by MessageIdQuota
+    ++replicas.count;
+    if (host->group() != nullptr && replicas.listed.size() < ReplicaSizes::listed_divisor &&
+        bytes >= step.memory.limit() / ReplicaSizes::listed_divisor) {
+      replicas.listed[host->group()->id()] = bytes;
+    } else {
+      unlisted_bytes += bytes;
+    }
+    visited += 4 * (1 + host->consumers().size()) + stream.messages().page_count() +
+               (stream.config().subjects.size() + stream.config().metadata.size()) / 64;
     if (bytes > largest_bytes) {
       largest_bytes = bytes;
       largest = host.get();
     }
   }
-  context_.state_memory.set(total);
+  replicas.unlisted_average =
+      unlisted_bytes / std::max<std::uint64_t>(1, replicas.count - replicas.listed.size());
+  context_.growth.set_counted(total, consumer_bytes, std::move(replicas));
   next_count_at_ = step.now + microseconds(10'000 + 20 * static_cast<std::int64_t>(visited));
-  if (largest != nullptr && !step.memory.admits_stream_state(0) && step.now >= warn_at_) {
+  if (largest != nullptr && !step.memory.admits_stream_state(step.memory.limit() / 1024) &&
+      step.now >= warn_at_) {
     warn_at_ = step.now + seconds(60);
     step.log(LogLevel::warning,
              "JetStream reached its share of the memory budget and refuses to grow streams; the "

@@ -1,4 +1,4 @@
-// MemoryCensus: charges the state of all streams and consumers to the memory budget.
+// MemoryCensus: charges the state of streams, consumers and metadata to the memory budget.
 //
 // It recounts after writes instead of following every change, which keeps the accounting off the
 // path of a message. The interval grows with the amount of state, so its share of CPU time is

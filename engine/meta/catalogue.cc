@@ -4,6 +4,7 @@
 #include <limits>
 
 #include "engine/base/ensure.h"
+#include "engine/meta/config_memory.h"
 #include "engine/raft/membership.h"
 #include "engine/stream/stream_config_json.h"
 
@@ -331,14 +332,18 @@ GroupId Catalogue::apply_one(std::uint64_t index, const StreamWanted& command) {
   stream_index_.remove(group, stream);
   if (feature_level_ >= feature::stream_moves && !stream.members.empty() &&
       stream.members != command.members) {
-    const auto move = moves_.try_emplace(group, StreamMove{0, stream.members, stream.config}).first;
+    const auto [move, is_new] =
+        moves_.try_emplace(group, StreamMove{0, stream.members, stream.config});
+    memory_bytes_ += is_new ? catalogue_config_bytes(stream.config) : 0;
     move->second.assigned_at = index;
   }
   stream.account = command.account;
   stream.created = command.created;
   const bool is_restoring = (is_free ? command.config : stream.config).is_restoring;
-  stream.config = command.config;
-  stream.config.is_restoring = is_restoring;  // only RestoreEnded changes it
+  memory_bytes_ -= is_free ? 0 : catalogue_config_bytes(stream.config);
+  stream.config = StreamConfig(command.config);  // a plain assignment keeps larger buffers
+  stream.config.is_restoring = is_restoring;     // only RestoreEnded changes it
+  memory_bytes_ += catalogue_config_bytes(stream.config);
   for (const MemberId member : stream.members) {
     if (std::find(command.members.begin(), command.members.end(), member) ==
         command.members.end()) {
@@ -360,9 +365,17 @@ GroupId Catalogue::apply_one(std::uint64_t /*index*/, const StreamUnwanted& comm
   }
   names_.erase({found->second.account, found->second.config.name});
   stream_index_.remove(command.group, found->second);
+  memory_bytes_ -= catalogue_config_bytes(found->second.config);
   streams_.erase(found);
-  moves_.erase(command.group);
+  erase_move(command.group);
   return command.group;
+}
+
+void Catalogue::erase_move(GroupId group) {
+  if (const auto move = moves_.find(group); move != moves_.end()) {
+    memory_bytes_ -= catalogue_config_bytes(move->second.config);
+    moves_.erase(move);
+  }
 }
 
 GroupId Catalogue::apply_one(std::uint64_t /*index*/, const FeatureLevelRaised& command) {
@@ -389,7 +402,7 @@ GroupId Catalogue::apply_one(std::uint64_t /*index*/, const MoveFinished& comman
   if (move == nullptr || move->assigned_at != command.assigned_at) {
     return {};
   }
-  moves_.erase(command.group);
+  erase_move(command.group);
   return command.group;
 }
 
@@ -398,7 +411,9 @@ GroupId Catalogue::apply_one(std::uint64_t index, const RestoreEnded& command) {
   if (found == streams_.end() || !found->second.config.is_restoring) {
     return {};
   }
+  memory_bytes_ -= catalogue_config_bytes(found->second.config);
   found->second.config.is_restoring = false;
+  memory_bytes_ += catalogue_config_bytes(found->second.config);
   return command.is_complete ? command.group
                              : apply_one(index, StreamUnwanted{command.group, {}, {}});
 }
@@ -449,7 +464,9 @@ bool Catalogue::read_section(PackReader& reader) {
       StreamMove& move = moves_[GroupId{reader.number()}];
       move.assigned_at = reader.number();
       move.members = read_members(reader);
-      return read_stored(reader.text(), move.config) && !move.members.empty();
+      const bool is_config = read_stored(reader.text(), move.config);
+      memory_bytes_ += is_config ? catalogue_config_bytes(move.config) : 0;
+      return is_config && !move.members.empty();
     }
     case CatalogueSection::evacuated_node:
       apply_one(0, NodeEvacuated{{reader.number()}, std::string(reader.text())});
@@ -533,6 +550,7 @@ bool Catalogue::read(PackReader& reader) {
       return false;
     }
     stream_index_.add(group, stream);
+    memory_bytes_ += catalogue_config_bytes(stream.config);
     streams_.emplace(group, std::move(stream));
   }
   while (!reader.rest().empty()) {

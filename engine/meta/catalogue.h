@@ -154,6 +154,8 @@ class Catalogue {
   const Names& names() const { return names_; }
   const StreamIndex& stream_index() const { return stream_index_; }
   std::uint64_t applied() const { return applied_; }
+  // What a server is charged for it; see config_memory.h.
+  std::uint64_t memory_bytes() const { return memory_bytes_; }
   FeatureLevel feature_level() const { return feature_level_; }
   // The entries after applied(), up to `index`, hold no commands.
   void skip_to(std::uint64_t index) { applied_ = index > applied_ ? index : applied_; }
@@ -202,6 +204,7 @@ class Catalogue {
   static GroupId apply_one(std::uint64_t /*index*/, const BarrierReached& /*command*/) {
     return {};
   }
+  void erase_move(GroupId group);
   void write_sections(PackWriter& writer) const;
   bool read_section(PackReader& reader);
 
@@ -212,6 +215,7 @@ class Catalogue {
   StreamIndex stream_index_;
   SortedMap<GroupId, StreamMove> moves_;
   SortedMap<std::pair<MemberId, LogId>, GroupId> adopted_;
+  std::uint64_t memory_bytes_ = 0;
   std::uint64_t applied_ = 0;
   FeatureLevel feature_level_ = 0;
 };

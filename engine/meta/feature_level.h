@@ -36,6 +36,8 @@ inline constexpr FeatureLevel timed_stream_updates = 2;  // StreamUpdateEntry::t
 // Memory streams off the disk: MemoryStreamReseeded, NodeFrame::replica_status.
 inline constexpr FeatureLevel memory_logs = 2;
 inline constexpr FeatureLevel mqtt_sessions = 3;  // EntryKind::mqtt and its checkpoint part
+// NodeFrame::memory_report.
+inline constexpr FeatureLevel memory_reports = 4;
 // Checkpoints with listed subjects, merged index pages and unfinished counts.
 inline constexpr FeatureLevel paged_index = 4;
 }  // namespace feature

@@ -81,6 +81,7 @@ class Stream {
   CounterTable& counters() { return counters_; }
   ScheduleTable& schedules() { return schedules_; }
   DuplicateWindow& message_ids() { return duplicates_; }
+  const DuplicateWindow& message_ids() const { return duplicates_; }
   PublishVerdict judge(const MessageView& message, const PublishHeaders& headers) const;
   // The first checks of judge(), which also apply to each message of a batch as it arrives.
   std::optional<ApiError> check_seal_and_size(const MessageView& message) const;

@@ -60,6 +60,7 @@ if(TARGET rubus)
   add_stream_test(cluster_accounts_2_shards accounts --shards 2 ReloadedLimits Messages
                   -k limit -k pong -k consumes -k trace -k abandoned)
   add_stream_test(cluster_back_pressure back_pressure)
+  add_stream_test(cluster_replica_memory replica_memory)
   add_stream_test(cluster_full_disk full_disk)
   set_tests_properties(cluster_full_disk PROPERTIES SKIP_RETURN_CODE 77)
   add_stream_test(cluster_registers registers)

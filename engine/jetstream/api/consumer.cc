@@ -68,6 +68,15 @@ std::optional<ApiError> check_feature_level(const ApiCall& call, const ApiErrorK
   return kind.with(std::string(what) + " requires feature level 2 on every server");
 }
 
+std::optional<ApiError> check_consumer_memory(const ApiCall& call, const StreamHost& home,
+                                              std::uint64_t bytes) {
+  if (call.context.growth.admits(home.group(), Growth::consumers, bytes)) {
+    return std::nullopt;
+  }
+  ++call.context.step.counters.memory_refusals;
+  return api_errors::insufficient_resources;
+}
+
 std::optional<ApiError> judge_room(const ApiCall& call, const StreamHost& home,
                                    const ConsumerConfig& config) {
   const std::int64_t most = config.feeds_stream() ? 0 : consumer_limit(call, home);
@@ -82,12 +91,7 @@ std::optional<ApiError> judge_room(const ApiCall& call, const StreamHost& home,
     return api_errors::consumer_create_failed.with(
         "mem_storage consumers cannot share a standalone work queue with a mirror or source");
   }
-  // Past the limit for messages: a consumer may be what empties a stream.
-  if (!call.context.step.memory.admits_client_state(call.context.step.memory.limit() / 32)) {
-    ++call.context.step.counters.memory_refusals;
-    return api_errors::insufficient_resources;
-  }
-  return std::nullopt;
+  return check_consumer_memory(call, home, ConsumerHost::estimate_memory(config, home.stream()));
 }
 
 void write_identity(JsonWriter& json, const ApiCall& call, const StreamHost& host) {
@@ -153,6 +157,12 @@ void change(ApiCall& call, StreamHost& home, ConsumerHost& host, ConsumerRequest
       call.refuses(judge_filters(call, home, wanted))) {
     return;
   }
+  const std::uint64_t bytes = consumer_config_bytes(wanted);
+  const std::uint64_t added = bytes - std::min(bytes, consumer_config_bytes(now));
+  if (added > 0 && call.refuses(check_consumer_memory(call, home, added))) {
+    return;
+  }
+  call.context.growth.charge_consumer(home.group(), added);
   if (now.is_sourcing) {
     host.reset(host.state().first_unacknowledged());
   }
@@ -202,7 +212,7 @@ void make(ApiCall& call, const ConsumerAddress& address) {
     return;
   }
   ConsumerHost& host = home->add_consumer(std::move(name), std::move(request.config));
-  call.context.state_memory.add(host.memory_bytes());
+  call.context.growth.charge_consumer(home->group(), host.memory_bytes());
   host.skip_to_start_sequence();
   tell(call, *home, host);
   home->advisories().consumer_action(host.state(), "create");

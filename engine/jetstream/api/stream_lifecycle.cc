@@ -8,6 +8,7 @@
 #include "engine/jetstream/api/stream_assignment.h"
 #include "engine/jetstream/catalogue/feature_gate.h"
 #include "engine/jetstream/host/stream_table.h"
+#include "engine/meta/config_memory.h"
 #include "engine/meta/promises.h"
 #include "engine/mqtt_state/protocol.h"
 #include "engine/routing/pattern_set.h"
@@ -69,14 +70,24 @@ bool fits_tier(const ApiCall& call, const StreamConfig& config) {
   return StorageRoom{tier->max_memory, tier->max_file}.can_promise(config, reserved);
 }
 
-std::optional<ApiError> check_stream_count(const ApiCall& call, const StreamConfig& config) {
-  if (auto error = check_tier(call, config)) {
-    return error;
+// Every server holds the configuration of every stream. `before` is null for a new stream.
+std::optional<ApiError> check_config_memory(const ApiCall& call, const StreamConfig* before,
+                                            const StreamConfig& config) {
+  const auto bytes_of = [](const StreamConfig& each) {
+    return catalogue_config_bytes(each) + replica_config_bytes(each);
+  };
+  // An operator can always change limits and replicas, which may be what frees memory.
+  constexpr std::uint64_t small_change = 512;
+  const std::uint64_t bytes = bytes_of(config);
+  const std::uint64_t added = bytes - std::min(bytes, before == nullptr ? 0 : bytes_of(*before));
+  const GrowthGate& gate = call.context.growth;
+  // Placement avoids a server that is full of streams, so that one refuses only later.
+  if (added <= small_change || (gate.own_load().admits(Growth::streams, added) &&
+                                gate.all_servers_admit(Growth::modest, added))) {
+    return std::nullopt;
   }
-  if (!call.context.admits_new_stream()) {
-    return api_errors::insufficient_resources;
-  }
-  return std::nullopt;
+  ++call.context.step.counters.memory_refusals;
+  return api_errors::insufficient_resources;
 }
 
 // The account and the servers that already hold the stream must be able to reserve `max_bytes`.
@@ -191,6 +202,7 @@ void update_stream(ApiCall& call) {
   const bool reserves_more =
       changes_tier || config.max_bytes > before.max_bytes || config.replicas > before.replicas;
   if ((changes_tier && call.refuses(check_tier(call, config))) ||
+      call.refuses(check_config_memory(call, &before, config)) ||
       (reserves_more && call.refuses(check_reservation(call, *wanted))) ||
       call.refuses(
           check_subject_overlap(call.context, metadata->latest(), wanted->account, config))) {
@@ -312,7 +324,8 @@ std::optional<StreamWanted> assign_new_stream(ApiCall& call, StreamConfig config
   }
   StreamWanted wanted{
       {}, call.streams.account.name(), call.context.step.wall, std::move(config), {}, {}};
-  if (call.refuses(check_stream_count(call, wanted.config)) ||
+  if (call.refuses(check_tier(call, wanted.config)) ||
+      call.refuses(check_config_memory(call, nullptr, wanted.config)) ||
       call.refuses(check_reservation(call, wanted)) ||
       call.refuses(
           check_subject_overlap(call.context, metadata.latest(), wanted.account, wanted.config)) ||
@@ -368,7 +381,13 @@ void propose_assignment(ApiCall& call, StreamWanted wanted, StreamAnswer answer)
   if (wanted.account != call.streams.account.name()) {
     wanted.origin.account = call.streams.account.name();
   }
+  const Catalogue& catalogue = call.context.metadata->latest();
+  const std::uint64_t before = catalogue.memory_bytes();
+  const std::uint64_t replica_bytes = replica_config_bytes(wanted.config);
   call.context.metadata->propose(CatalogueCommand(std::move(wanted)));
+  if (catalogue.memory_bytes() > before) {
+    call.context.growth.charge_locally(catalogue.memory_bytes() - before + replica_bytes);
+  }
 }
 
 }  // namespace rubus

@@ -79,7 +79,7 @@ std::optional<ApiError> add_saved_consumer(ApiCall& call, StreamHost& host,
       saved.asset.created == WallTime() ? context.step.wall : saved.asset.created;
   host.writer().restore_consumer(
       {{number, saved.asset.name, created, std::move(config)}, position_of(saved.state)});
-  context.state_memory.add(host.find_consumer(number)->memory_bytes());
+  context.growth.charge_consumer(host.group(), host.find_consumer(number)->memory_bytes());
   return std::nullopt;
 }
 

@@ -416,33 +416,42 @@ void CatalogueKeeper::save_checkpoint() {
   if (certain_.applied() == saved_at_ || group().applied() < certain_.applied()) {
     return;
   }
-  saved_.clear();
+  std::string().swap(saved_);
   PackWriter writer(saved_);
   certain_.write(writer);
-  saved_at_ = certain_.applied();
-  SaveCheckpoint checkpoint{
-      log_of(catalogue_group), saved_at_, {{0, saved_}, {raft_state_key, {}}}};
-  group().write_state(checkpoint.parts.back().bytes, saved_at_);
-  context_.step.store->list.emplace_back(std::move(checkpoint));
+  store_saved();
   groups_.use(catalogue_group)->on_checkpoint(saved_at_);
 }
 
-bool CatalogueKeeper::install(std::string_view bytes, std::uint64_t index) {
-  Catalogue next;
+void CatalogueKeeper::store_saved() {
+  saved_.shrink_to_fit();
+  saved_at_ = certain_.applied();
+  SaveCheckpoint checkpoint{log_of(catalogue_group), saved_at_, {}};
+  checkpoint.parts.push_back({0, saved_});
+  checkpoint.parts.push_back({raft_state_key, {}});
+  group().write_state(checkpoint.parts.back().bytes, saved_at_);
+  context_.step.store->list.emplace_back(std::move(checkpoint));
+}
+
+// The snapshot is decoded in the place of latest_, so that there are never three catalogues.
+bool CatalogueKeeper::install(std::string bytes, std::uint64_t index) {
   PackReader reader(bytes);
-  if (!next.read(reader) || next.applied() != index || !require_level(next.feature_level()) ||
+  if (!latest_.read(reader) || latest_.applied() != index ||
+      !require_level(latest_.feature_level()) ||
       !groups_.use(catalogue_group)->install_snapshot()) {
+    latest_ = certain_;
+    for (const Proposed& each : proposed_) {
+      latest_.apply(each.index, each.command);
+    }
     return false;
   }
   proposed_.clear();
-  certain_ = latest_ = std::move(next);
+  certain_ = {};
+  certain_ = latest_;
   whole_at_ = 0;
-  saved_ = bytes;
-  saved_at_ = certain_.applied();
-  SaveCheckpoint checkpoint{
-      log_of(catalogue_group), saved_at_, {{0, saved_}, {raft_state_key, {}}}};
-  group().write_state(checkpoint.parts.back().bytes, saved_at_);
-  context_.step.store->list.emplace_back(std::move(checkpoint));
+  std::string().swap(saved_);
+  saved_ = std::move(bytes);
+  store_saved();
   return true;
 }
 
@@ -537,7 +546,7 @@ void CatalogueKeeper::forget_replaced() {
 
 // Streams that a lost node kept go to another one, if anybody still has them.
 void CatalogueKeeper::replace_gone() {
-  if (latest_.applied() == whole_at_) {
+  if (latest_.applied() == whole_at_ && context_.step.now < retry_placement_at_) {
     return;
   }
   const auto is_known = [this](MemberId member) { return latest_.find(member) != nullptr; };
@@ -563,6 +572,7 @@ void CatalogueKeeper::replace_gone() {
     }
   }
   whole_at_ = latest_.applied();
+  retry_placement_at_ = incomplete.empty() ? Instant::never() : context_.step.now + seconds(5);
 }
 
 }  // namespace rubus

@@ -109,7 +109,7 @@ class CatalogueKeeper {
   }
   // What the log no longer holds, for a member that needs it; and at the other end.
   std::string_view saved() const { return saved_; }
-  bool install(std::string_view bytes, std::uint64_t index);
+  bool install(std::string bytes, std::uint64_t index);
 
   void on_joined(const MemberNode& node) { greet(node.id); }
   void on_left(const MemberNode& node) { greetings_.erase(node.id); }
@@ -131,6 +131,7 @@ class CatalogueKeeper {
     CatalogueCommand command;
   };
 
+  void store_saved();
   std::size_t reached_voters() const;
   Change commit(std::uint64_t index, CatalogueCommand command);
   std::vector<Change> settle_proposed(std::uint64_t index);
@@ -172,6 +173,7 @@ class CatalogueKeeper {
   SortedMap<MemberId, Greeting> greetings_;
   std::string halt_reason_;
   std::int64_t cluster_id_ = 0;
+  Instant retry_placement_at_ = Instant::never();  // a server may have memory by then
   Instant next_placement_log_;
   Instant next_refusal_log_;  // a refused peer reconnects again and again
   MemberId chosen_;           // who is to begin

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "engine/jetstream/catalogue/catalogue_keeper.h"
+#include "engine/jetstream/catalogue/replica_memory.h"
 #include "engine/jetstream/context/jetstream_context.h"
 #include "engine/meta/placement.h"
 #include "engine/meta/promises.h"
@@ -13,9 +14,11 @@ namespace rubus {
 
 namespace {
 
-ApiError placement_error(const PlacementRequest& request, bool lacks_unique_tags) {
+ApiError placement_error(const PlacementRequest& request, bool lacks_unique_tags,
+                         bool lacks_memory = false) {
   std::string text = "no suitable peers for placement";
   text.append(request.full.empty() ? "" : ", insufficient storage");
+  text.append(lacks_memory ? ", insufficient memory" : "");
   text.append(lacks_unique_tags ? ", server tag not unique" : "");
   if (!request.tags.empty()) {
     text.append(", tags not matched [");
@@ -113,11 +116,16 @@ std::optional<ApiError> place_replicas(const JetStreamContext& context, StreamWa
       (!placement.cluster.empty() && placement.cluster != context.step.cluster_name)) {
     return placement_error(request, false);
   }
+  const std::vector<MemberId> without_memory =
+      servers_without_memory(context.growth, context.catalogue->self(), metadata.latest(), wanted);
+  std::erase_if(present,
+                [&](MemberId each) { return std::ranges::count(without_memory, each) > 0; });
   std::vector<MemberId> members = place(metadata.latest(), present, request);
   if (members.empty()) {
     // unique_tag is the cause only if placement succeeds without it.
     request.unique_tag.clear();
-    return placement_error(request, !place(metadata.latest(), present, request).empty());
+    return placement_error(request, !place(metadata.latest(), present, request).empty(),
+                           !without_memory.empty());
   }
   wanted.members = std::move(members);
   return std::nullopt;

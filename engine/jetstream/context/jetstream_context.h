@@ -14,6 +14,7 @@
 #include "engine/delivery.h"
 #include "engine/jetstream/context/account_streams.h"
 #include "engine/jetstream/context/dropped_messages.h"
+#include "engine/jetstream/context/growth_gate.h"
 #include "engine/jetstream/context/post.h"
 #include "engine/jetstream/context/unbound_consumers.h"
 #include "engine/raft/raft_types.h"
@@ -53,7 +54,7 @@ struct JetStreamContext {
   Delivery& delivery;
   Post post;
   DroppedMessages drops{step};
-  MemoryCharge state_memory{step.memory, MemoryUse::streams};  // see MemoryCensus
+  GrowthGate growth{step.memory};
 
   // Messages of a log, from `first` on. `then` is called when they are there, in this step or a
   // later one; it looks up by number what it wants to use, which may be gone.
@@ -77,12 +78,6 @@ struct JetStreamContext {
   // Otherwise consumers and requests wait until some reads have completed.
   bool may_read() const { return reading_bytes < step.memory.share(8, std::uint64_t{256} << 20U); }
   bool has_capacity_for_requests() const { return work <= work_max && may_read(); }
-
-  bool admits_new_stream() {
-    const bool fits = step.memory.admits_stream_state(0);
-    step.counters.memory_refusals += fits ? 0U : 1U;
-    return fits;
-  }
 
   ApiServer server() const { return {step.options->identity.version, api_level}; }
   RandomStream tokens;

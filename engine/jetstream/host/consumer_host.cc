@@ -14,8 +14,10 @@ namespace rubus {
 
 namespace {
 
-// Unacknowledged messages that a consumer may have with the memory budget used up.
-constexpr std::size_t guaranteed_pending = 64;
+// Up to this many unacknowledged messages count as Growth::deliveries.
+constexpr std::size_t short_pending_list = 64;
+// Includes one pending message.
+constexpr std::uint64_t consumer_fixed_bytes = 2816;
 
 }  // namespace
 
@@ -295,9 +297,25 @@ void ConsumerHost::announce_given_up() {
 // ---- status -------------------------------------------------------------------------------------
 
 std::uint64_t ConsumerHost::memory_bytes() const {
-  constexpr std::uint64_t fixed_bytes = 2816;
-  return fixed_bytes + consumer_->memory_bytes() + pulls_.memory_bytes() +
+  return consumer_fixed_bytes + consumer_->memory_bytes() + pulls_.memory_bytes() +
          read_ahead_.memory_bytes();
+}
+
+std::uint64_t ConsumerHost::count_memory() {
+  charged_pending_ = consumer_->pending().size();
+  return memory_bytes();
+}
+
+std::uint64_t ConsumerHost::estimate_memory(const ConsumerConfig& config, const Stream& stream) {
+  const bool may_list_all_subjects =
+      config.deliver_policy == DeliverPolicy::last_per_subject &&
+      (config.filter_subjects.empty()
+           ? config.filter_subject.empty() || has_wildcard(config.filter_subject)
+           : std::ranges::any_of(config.filter_subjects,
+                                 [](const std::string& each) { return has_wildcard(each); }));
+  const std::uint64_t listed = may_list_all_subjects ? stream.messages().subjects().size() : 0;
+  return consumer_fixed_bytes + consumer_config_bytes(config) +
+         listed * InitialSequences::typical_bytes_each;
 }
 
 std::size_t ConsumerHost::waiting() {
@@ -312,7 +330,8 @@ Duration ConsumerHost::overdue() {
                               : pulls_.readiness() == PullQueue::Readiness::ready;
   };
   const bool is_due = consumer_->has_next() && consumer_->room() > 0 && !is_paused() &&
-                      now() >= pacer_.holds_until() && is_client_ready();
+                      now() >= pacer_.holds_until() && is_client_ready() &&
+                      has_memory_for_delivery();
   overdue_since_ = is_due ? std::min(overdue_since_, now()) : Instant::never();
   return is_due ? now() - overdue_since_ : Duration();
 }
@@ -412,6 +431,19 @@ void ConsumerHost::pump_push() {
   }
 }
 
+// However short memory is, a consumer gets its next message once it has acknowledged all others.
+// Dead letters stay, so that does not hold for a consumer that keeps making them.
+bool ConsumerHost::has_memory_for_delivery() const {
+  if (config().ack_policy == AckPolicy::none || context_.growth.is_ample()) {
+    return true;
+  }
+  const std::size_t unacknowledged = consumer_->unacknowledged();
+  return (unacknowledged == 0 && consumer_->dead_letters() < short_pending_list) ||
+         context_.growth.admits(home_.group(), unacknowledged < short_pending_list
+                                                   ? Growth::deliveries
+                                                   : Growth::consumers);
+}
+
 // False if there is no message, or if it is delayed and something will call pump() again.
 bool ConsumerHost::find_next(Ready& ready) {
   if (context_.handed_out >= JetStreamContext::handed_out_max) {
@@ -430,8 +462,7 @@ bool ConsumerHost::find_next(Ready& ready) {
       read_ahead_.clear();
       return false;
     }
-    if (next->deliveries == 1 && consumer_->unacknowledged() >= guaranteed_pending &&
-        !context_.step.memory.admits_client_state(0)) {
+    if (next->deliveries == 1 && !has_memory_for_delivery()) {
       retry_after(milliseconds(100));
       return false;
     }
@@ -535,6 +566,12 @@ void ConsumerHost::deliver(const Ready& ready, const MatchResult& subscribers,
   context_.post.hand_out(home_.account(), subscribers,
                          {target, ack_subject_, ready.message, ready.bytes, config().headers_only});
   home_.note_delivered(*this, ready.next);
+  // In batches, to keep the accounting off the path of a message.
+  if (consumer_->pending().size() > charged_pending_) {
+    const std::size_t batch = 1 + charged_pending_ / 16;
+    charged_pending_ += batch;
+    context_.growth.charge_consumer(home_.group(), batch * PendingMessages::bytes_each);
+  }
 }
 
 }  // namespace rubus

@@ -66,6 +66,10 @@ class ConsumerHost {
 
   // ---- status -----------------------------------------------------------------------------------
   std::uint64_t memory_bytes() const;
+  // The same for a census, after which further deliveries are charged as they happen.
+  std::uint64_t count_memory();
+  // What a new consumer would take.
+  static std::uint64_t estimate_memory(const ConsumerConfig& config, const Stream& stream);
   std::size_t waiting();  // pull requests whose inbox has a subscriber
   bool is_bound() { return push_.is_bound(); }
   const PullQueue::Pin& pin() const { return pulls_.pin(); }
@@ -99,6 +103,7 @@ class ConsumerHost {
   void pump_push();
   void retry_after(Duration delay);
   void wait_for_slow_client();
+  bool has_memory_for_delivery() const;
   bool find_next(Ready& ready);
   bool prepare(Ready& ready);
   void fetch(std::uint64_t sequence);
@@ -117,7 +122,8 @@ class ConsumerHost {
   Pacer pacer_;
   InactivityTimer inactivity_;
 
-  std::string ack_subject_;  // reused
+  std::string ack_subject_;          // reused
+  std::size_t charged_pending_ = 0;  // the most pending messages since the last census
   Instant overdue_since_ = Instant::never();
   Instant congested_since_ = Instant::never();
   std::int64_t sample_credit_ = 0;  // percent

@@ -1,7 +1,7 @@
 // MessageIdQuota: charges one stream's duplicate window to the memory budget, and bounds it.
 //
 // The ids of all streams share a fifth of the budget. The leader refuses an id beyond that rather
-// than forget one early. Followers store what the leader admitted.
+// than forget one early. The ids must fit every replica.
 #pragma once
 
 #include <cstddef>
@@ -17,12 +17,13 @@ class MessageIdQuota {
  public:
   MessageIdQuota(JetStreamContext& context, const Account& account, Stream& stream)
       : step_(context.step),
+        growth_(context.growth),
         account_(account),
         stream_(stream),
         charge_(context.step.memory, MemoryUse::message_ids) {}
 
   // Whether messages stamped `time` may add ids that cost `bytes`. Logs refusals.
-  bool admits(std::size_t bytes, WallTime time);
+  bool admits(const RaftGroup* group, std::size_t bytes, WallTime time);
   // After the stream has changed.
   void update() {
     if (stream_.message_ids().last_sequence() != last_sequence_) {
@@ -38,6 +39,7 @@ class MessageIdQuota {
   std::uint64_t shared_limit() const;
 
   StepContext& step_;
+  const GrowthGate& growth_;
   const Account& account_;
   Stream& stream_;
   MemoryCharge charge_;

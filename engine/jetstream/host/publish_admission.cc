@@ -8,6 +8,7 @@
 #include "engine/base/json_reader.h"
 #include "engine/base/text_number.h"
 #include "engine/jetstream/context/account_room.h"
+#include "engine/jetstream/host/message_growth.h"
 #include "engine/jetstream/host/stream_host.h"
 #include "engine/text/json_writer.h"
 #include "engine/wire/header_edit.h"
@@ -269,10 +270,10 @@ PublishAdmission::Result PublishAdmission::validate_and_store(const MessageView&
 std::optional<ApiError> PublishAdmission::check_resources(const MessageView& first,
                                                           std::uint64_t bytes,
                                                           std::size_t id_bytes) {
-  if (id_bytes > 0 && !id_quota_.admits(id_bytes, first.time)) {
+  if (id_bytes > 0 && !id_quota_.admits(host_.group(), id_bytes, first.time)) {
     return api_errors::too_many_requests;
   }
-  if (!has_memory_for(first) || is_out_of_space()) {
+  if ((!context_.growth.is_ample() && !reserve_memory(first)) || is_out_of_space()) {
     return api_errors::insufficient_resources;
   }
   if (!host_.log().has_room()) {
@@ -292,29 +293,15 @@ bool PublishAdmission::is_out_of_space() const {
          (host_.group() != nullptr ? !host_.group()->has_space() : context_.is_disk_full);
 }
 
-// With the budget used up, a stream still accepts a message that replaces another.
-bool PublishAdmission::has_memory_for(const MessageView& message) const {
-  const MemoryBudget& memory = context_.step.memory;
-  if (memory.admits_stream_state(0)) [[likely]] {
-    return true;
+bool PublishAdmission::reserve_memory(const MessageView& message) {
+  const MessageGrowth growth =
+      growth_by(message, stream_, host_.keeps_payloads_in_memory(), context_.step.memory.limit());
+  if (!context_.growth.admits(host_.group(), growth.kind, growth.subject_bytes)) {
+    ++context_.step.counters.memory_refusals;
+    return false;
   }
-  const StreamConfig& config = stream_.config();
-  const auto is_reached = [](std::int64_t limit, std::uint64_t count) {
-    return limit > 0 && count >= static_cast<std::uint64_t>(limit);
-  };
-  const StreamSubject* const subject = stream_.messages().subjects().find(message.subject);
-  const bool replaces =
-      is_reached(config.max_messages, stream_.messages().messages()) ||
-      is_reached(config.max_bytes, stream_.bytes() + stream_.size_of(message)) ||
-      (subject != nullptr && is_reached(config.max_messages_per_subject, subject->messages));
-  // A small stream is not the cause, and keeps working on the remaining margin.
-  const bool is_small = stream_.messages().page_count() * 8192 +
-                            stream_.messages().subjects().memory_bytes() +
-                            (host_.keeps_payloads_in_memory() ? stream_.bytes() : 0) <
-                        memory.limit() / 64;
-  const bool fits = (replaces || is_small) && memory.admits_client_state(memory.limit() / 32);
-  context_.step.counters.memory_refusals += fits ? 0U : 1U;
-  return fits;
+  context_.growth.charge(host_.group(), growth.subject_bytes);
+  return true;
 }
 
 void PublishAdmission::publish_atomic(const MessageView& message, const PublishHeaders& headers,
@@ -348,6 +335,11 @@ void PublishAdmission::publish_atomic(const MessageView& message, const PublishH
   std::optional<ApiError> error = stream_.judge_batch(members);
   if (!error.has_value()) {
     error = check_resources(members.front().view, size, id_bytes);
+  }
+  if (!error.has_value() && !context_.growth.is_ample() &&
+      !std::all_of(members.begin() + 1, members.end(),
+                   [this](const BatchMember& each) { return reserve_memory(each.view); })) {
+    error = api_errors::insufficient_resources;
   }
   if (error.has_value()) {
     refuse(reply, *error);

@@ -57,7 +57,7 @@ class PublishAdmission {
                             const Slice* source);
   std::optional<ApiError> add_to_counters(std::deque<BatchMember>& members) const;
   void answer(std::string_view reply, std::string_view text);
-  bool has_memory_for(const MessageView& message) const;
+  bool reserve_memory(const MessageView& message);
   bool is_out_of_space() const;
   void enqueue(const PublishCommand& publish);
   void drop_queue();

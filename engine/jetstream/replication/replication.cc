@@ -86,6 +86,7 @@ Replication::Replication(JetStreamContext& context, StreamTable& streams, Member
   links_.on_left = [this](const MemberNode& node) {
     catalogue_.on_left(node);
     reports_.on_left(node.id);
+    context_.growth.on_left(node.id);
   };
   links_.on_frame = [this](MemberId from, const Slice& frame) { return on_frame(from, frame); };
   context_.step.flow->is_remote_stream =
@@ -204,12 +205,15 @@ bool Replication::on_frame(MemberId from, const Slice& frame) {
         return false;
       }
       exchange_reports();
+      memory_reporter_.on_greeting();
       return true;
     case NodeFrame::report: {
       const bool is_valid = reports_.on_report(from, text);
       note_offers();
       return is_valid;
     }
+    case NodeFrame::memory_report:
+      return memory_reporter_.on_report(from, text);
     case NodeFrame::proposal:
       return catalogue_.on_proposal(text);
     case NodeFrame::dismissal:
@@ -251,6 +255,7 @@ void Replication::end_round() {
   }
   transfers_.transfer_due();
   memory_.end_round();
+  memory_reporter_.end_round();
   take_news();
   // After a halt, Raft counts entries as applied that the state does not contain.
   if (!checkpoints_due_.empty() && catalogue_.halt_reason().empty()) {
@@ -511,13 +516,14 @@ void Replication::on_news(SnapshotArrived& news) {
   }
   arriving_.append(news.bytes.view());
   const bool is_too_long = arriving_.size() > catalogue_bytes_max;
-  if (is_too_long || (news.is_last && !catalogue_.install(arriving_, news.at.index))) {
+  if (is_too_long ||
+      (news.is_last && !catalogue_.install(std::exchange(arriving_, {}), news.at.index))) {
     context_.step.log(LogLevel::error,
                       "JetStream meta group: rejected an invalid snapshot from the leader; check "
                       "that all servers run compatible versions");
   }
   if (is_too_long || news.is_last) {
-    arriving_ = {};
+    std::string().swap(arriving_);
     has_settled_ = false;
   }
 }

@@ -27,6 +27,7 @@
 #include "engine/jetstream/replication/leader_balancer.h"
 #include "engine/jetstream/replication/leader_transfers.h"
 #include "engine/jetstream/replication/memory/memory_replicas.h"
+#include "engine/jetstream/replication/memory_reporter.h"
 #include "engine/jetstream/replication/message_repair.h"
 #include "engine/jetstream/replication/metadata_barrier.h"
 #include "engine/jetstream/replication/report_exchange.h"
@@ -154,6 +155,7 @@ class Replication {
   ClusterSpace space_;
   StreamAdoption adoption_{context_, streams_};
   ReportExchange reports_{context_, streams_, links_};
+  MemoryReporter memory_reporter_{context_, links_};
   LeaderBalancer balancer_{context_, reports_,
                            [this](GroupId group, MemberId to) { return hand_over(group, to); }};
   QuorumWatch quorum_watch_{context_, streams_};

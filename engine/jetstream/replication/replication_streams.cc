@@ -277,6 +277,7 @@ void Replication::look() {
     ask_for_dismissals();
   }
   exchange_reports();
+  memory_reporter_.update();
   balancer_.update();
   quorum_watch_.update();
   stop_if_removed();

@@ -4,6 +4,7 @@ rubus_engine_test(jetstream_test unit
   feature_level_test.cc lifetimes_test.cc stream_time_test.cc streams_test.cc
   memory_budget_test.cc)
 rubus_engine_test(commit_window_test unit commit_window_test.cc)
+rubus_engine_test(state_growth_test unit state_growth_test.cc)
 rubus_engine_test(delivery_test unit
   delivery_test.cc server_advisories_test.cc stream_features_test.cc)
 rubus_engine_test(jetstream_prop prop

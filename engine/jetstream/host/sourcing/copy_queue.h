@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <utility>
 
 #include "engine/base/block.h"
 #include "engine/base/memory_budget.h"
@@ -32,6 +33,7 @@ class CopyQueue {
     return bytes >= std::uint64_t{64} << 10U &&
            (step_.memory.is_tight() || bytes >= step_.memory.share(6, std::uint64_t{128} << 20U));
   }
+  bool is_long() const { return bytes_ > block_bytes_max; }
   const QueuedCopy& front() const { return copies_.front(); }
 
   void push(const OriginDelivery& delivery, const PublishCommand& publish) {
@@ -61,6 +63,25 @@ class CopyQueue {
       block_ = {};
       used_ = 0;
     }
+  }
+
+  void clear() {
+    while (!empty()) {
+      pop();
+    }
+  }
+
+  // Also moves the first to a block of its own size.
+  void keep_only_front() {
+    QueuedCopy copy = front();
+    clear();
+    copy.bytes = Slice::copy_of(step_.pool, copy.bytes.view());
+    const std::size_t subject_size = copy.message.subject.size();
+    copy.message.subject = copy.bytes.view().substr(0, subject_size);
+    copy.message.body = copy.bytes.view().substr(subject_size);
+    bytes_ = copy.bytes.size();
+    copies_.push_back(std::move(copy));
+    update_charge();
   }
 
  private:

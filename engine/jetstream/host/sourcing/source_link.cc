@@ -16,6 +16,8 @@ namespace {
 
 constexpr Duration origin_silence_max = seconds(4);  // heartbeats come every second
 constexpr Duration refused_copy_retry = milliseconds(100);
+constexpr Duration refused_copy_patience = seconds(1);
+constexpr Duration dropped_copy_retry = seconds(3);
 constexpr std::size_t inbox_token_size = 12;
 constexpr std::uint64_t copy_work = 20;  // see JetStreamContext::work
 
@@ -177,8 +179,10 @@ void SourceLink::store_queued() {
   while (!queue_.empty() && host_.admission().is_open()) {
     if (std::optional<ApiError> error = writer_.store(queue_.front())) {
       report(*std::move(error));
+      release_refused();
       break;
     }
+    refused_since_ = Instant::never();
     error_.reset();
     context_.work += copy_work;
     queue_.pop();
@@ -188,6 +192,29 @@ void SourceLink::store_queued() {
     host_.go_on();
   } else if (!queue_.empty()) {
     host_.wake_at(now() + refused_copy_retry);
+  }
+}
+
+// What waits behind a refused message can be fetched again, so it gives up its memory. The refused
+// one stays, to find out when the stream accepts it, unless memory is too short even for that.
+void SourceLink::release_refused() {
+  const MemoryBudget& memory = context_.step.memory;
+  refused_since_ = std::min(refused_since_, now());
+  const bool is_stuck = queue_.is_long() && now() >= refused_since_ + refused_copy_patience;
+  const std::size_t before = queue_.size();
+  if (before > 1 && (is_stuck || memory.is_loaded())) {
+    queue_.keep_only_front();
+  } else if (memory.is_tight()) {
+    queue_.clear();
+  } else {
+    return;
+  }
+  pending_ += before - queue_.size();
+  if (state_ != State::idle) {
+    disconnect();
+  }
+  if (queue_.empty()) {
+    deadline_ = now() + dropped_copy_retry;
   }
 }
 

@@ -55,6 +55,7 @@ class SourceLink {
   void request();
   void on_response(const OriginResponse& response);
   void store_queued();
+  void release_refused();
   void reply_to_flow_control();
   void disconnect();
   void fail(ApiError error);
@@ -83,6 +84,7 @@ class SourceLink {
   std::optional<FlowReply> flow_reply_;
   std::uint32_t stalls_ = 0;  // heartbeats in a row that missed a flow control reply
 
+  Instant refused_since_ = Instant::never();  // of the first queued message
   std::uint64_t pending_ = 0;
   std::optional<Instant> heard_at_;
   std::optional<ApiError> error_;

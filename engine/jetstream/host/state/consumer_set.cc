@@ -43,6 +43,32 @@ bool ConsumerSet::has_acknowledged(std::uint64_t sequence, const StreamSubject& 
   });
 }
 
+ConsumerSet::Sequences ConsumerSet::take_unneeded_range(const MessageTable& messages) {
+  std::vector<std::string> patterns = std::exchange(suspected_patterns_, {});
+  if (std::exchange(suspects_all_, false)) {
+    patterns = {">"};
+  }
+  Sequences range{messages.end(), 0};
+  const auto add = [&](const StreamSubject& subject) {
+    // A consumer needs every match from its next sequence on.
+    std::uint64_t end = subject.last + 1;
+    for (const std::uint32_t number : by_filter_.find(subject.name())) {
+      if (const Consumer& consumer = find(number)->state(); consumer.wants(subject.number)) {
+        end = std::min(end, consumer.next_sequence());
+      }
+      if (end <= subject.not_before) {
+        return true;
+      }
+    }
+    range = {std::min(range.first, subject.not_before), std::max(range.end, end)};
+    return true;
+  };
+  for (const std::string& pattern : patterns) {
+    messages.subjects().for_each_matching(pattern, add);
+  }
+  return range;
+}
+
 // A consumer that tracks messages outside its filter has to learn of every removal.
 void ConsumerSet::index(const Consumer& consumer) {
   const std::vector<std::string> unfiltered;
@@ -63,6 +89,7 @@ void ConsumerSet::add(std::unique_ptr<Consumer> state) {
   counts_.listed += state->config().is_direct ? 0U : 1U;
   counts_.limited += state->config().feeds_stream() ? 0U : 1U;
   index(*state);
+  suspects_all_ = suspects_all_ || empty();  // on_stored() is not called without consumers
   auto consumer = std::make_unique<ConsumerHost>(context_, host_, agenda_, std::move(state));
   last_number_ = std::max(last_number_, number);
   by_number_[number] = consumer.get();
@@ -71,6 +98,9 @@ void ConsumerSet::add(std::unique_ptr<Consumer> state) {
 
 void ConsumerSet::configure(ConsumerHost& consumer, const ConsumerConfig& config,
                             const Stream& stream) {
+  const ConsumerConfig& current = consumer.state().config();
+  suspects_all_ = suspects_all_ || config.filter_subject != current.filter_subject ||
+                  config.filter_subjects != current.filter_subjects;
   unindex(consumer.state());
   consumer.state().configure(config, stream);
   index(consumer.state());
@@ -80,16 +110,22 @@ void ConsumerSet::configure(ConsumerHost& consumer, const ConsumerConfig& config
 void ConsumerSet::remove(const ConsumerHost& consumer) {
   counts_.listed -= consumer.state().config().is_direct ? 0U : 1U;
   counts_.limited -= consumer.state().config().feeds_stream() ? 0U : 1U;
+  if (!suspects_all_ && consumer.state().needs_messages()) {
+    suspects_all_ = consumer.state().filter().matches_all() || !suspected_patterns_.empty();
+    suspected_patterns_ = consumer.state().filter().patterns();
+  }
   unindex(consumer.state());
   by_number_.erase(consumer.state().number());
   by_name_.erase(std::string(consumer.state().name()));
 }
 
 void ConsumerSet::on_stored(std::uint64_t sequence, const StreamSubject& subject) {
+  bool is_needed = false;
   for (const std::uint32_t number : by_filter_.find(subject.name())) {
-    find(number)->state().on_stored(sequence, subject);
+    is_needed = find(number)->state().on_stored(sequence, subject) || is_needed;
     mark_active(number);
   }
+  suspects_all_ = suspects_all_ || !is_needed;
 }
 
 void ConsumerSet::on_removed(const Stream::Removed& removed, std::string_view subject) {

@@ -20,6 +20,10 @@ class ConsumerSet {
     std::uint64_t listed = 0;   // all but direct consumers
     std::uint64_t limited = 0;  // those that count towards max_consumers
   };
+  struct Sequences {
+    std::uint64_t first = 0;
+    std::uint64_t end = 0;
+  };
 
   ConsumerSet(JetStreamContext& context, StreamHost& host) : context_(context), host_(host) {}
 
@@ -39,6 +43,11 @@ class ConsumerSet {
   bool needs(std::uint64_t sequence, const StreamSubject& subject) const;
   // True if any consumer has acknowledged it.
   bool has_acknowledged(std::uint64_t sequence, const StreamSubject& subject) const;
+  // Bounds the messages that no consumer needs, by subjects and without reading the index. The
+  // caller removes them all; until the next call the set tracks where further ones can arise.
+  Sequences take_unneeded_range(const MessageTable& messages);
+  // For a change outside this class after which any message may be unneeded.
+  void suspect_all_messages() { suspects_all_ = true; }
 
   // State changes, on every replica. They send nothing.
   void add(std::unique_ptr<Consumer> state);
@@ -75,6 +84,9 @@ class ConsumerSet {
   ConsumerAgenda agenda_;
   std::uint32_t last_number_ = 0;
   Counts counts_;
+  // Unless suspects_all_, an interest stream has unneeded messages only on these patterns.
+  std::vector<std::string> suspected_patterns_;
+  bool suspects_all_ = true;
   bool is_replaying_ = false;
 };
 

@@ -137,7 +137,11 @@ bool LogReplay::replay_delivery(Consumer& consumer, std::uint64_t sequence, Wall
                                     !state_.is_outstanding(consumer, sequence))) {
       return sequence < messages.end();
     }
+    const std::uint64_t left = consumer.left();
     consumer.pass_over(state_.stream(), sequence);
+    if (consumer.left() != left) {
+      state_.consumers().suspect_all_messages();
+    }
   }
   const NextMessage message{sequence, before.has_value() ? before->deliveries + 1 : 1};
   return consumer.may_have_delivered(sequence) &&

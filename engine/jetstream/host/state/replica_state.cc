@@ -100,6 +100,7 @@ bool ReplicaState::execute(const StreamUpdateEntry& entry) {
     return false;
   }
   stream_.configure(entry.identity.config, entry.time);
+  consumers_.suspect_all_messages();
   return true;
 }
 
@@ -203,6 +204,7 @@ bool ReplicaState::execute(const EventStep& step) {
   step.consumer.apply(step.event, stream_, EventTime::recorded(step.wall, step_.now, step_.wall));
   consumers_.mark_active(step.consumer.number());
   if (step.event.may_release_messages()) {
+    consumers_.suspect_all_messages();
     remove_without_interest();
   }
   return true;
@@ -227,7 +229,8 @@ void ReplicaState::remove_without_interest() {
     return;
   }
   const MessageTable& messages = stream_.messages();
-  for (std::uint64_t at = messages.first(); at < messages.end(); at = messages.next(at + 1)) {
+  const auto [first, end] = consumers_.take_unneeded_range(messages);
+  for (std::uint64_t at = messages.next(first); at < end; at = messages.next(at + 1)) {
     apply_retention(at);
   }
 }

@@ -39,7 +39,7 @@ class UsageCharge {
     account_.tier_usage[tier_].stored.of(stream_.config().storage) += bytes;
     context_.stored.of(stream_.config().storage) += growth;
     if (is_in_memory_ && bytes > charged_) {
-      context_.state_memory.add(growth + memory_message_overhead);
+      context_.growth.charge_locally(growth + memory_message_overhead);
     }
     charged_ = bytes;
   }

@@ -101,7 +101,7 @@ Verdict BatchExecutor::on(Session& session, const Publish& request) {
   if (is_recorded && session.incoming.contains(request.packet_id)) {
     return Verdict::duplicate;
   }
-  if (is_recorded && !log_.context.step.memory.admits_client_state(0)) {
+  if (is_recorded && !log_.admits(Growth::clients)) {
     return Verdict::no_memory;
   }
   const Verdict verdict = router_.route(request.message, session, Router::Kind::publish);
@@ -128,7 +128,7 @@ Verdict BatchExecutor::on(Session& session, const Subscribe& request) {
   }
   const auto old = session.subscriptions.find(request.subscription.filter);
   if (old == session.subscriptions.end()) {
-    if (!log_.context.step.memory.admits_stream_state(0)) {
+    if (!log_.admits(Growth::streams)) {
       ++log_.context.step.counters.memory_refusals;
       return Verdict::no_memory;
     }

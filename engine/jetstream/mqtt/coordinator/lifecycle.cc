@@ -50,8 +50,7 @@ Verdict Lifecycle::connect(GatewayId gateway, ConnectionNumber connection, const
   }
   const bool is_present = session != nullptr;
   if (!is_present) {
-    const MemoryBudget& memory = log_.context.step.memory;
-    if (!(request.expiry > 0 ? memory.admits_stream_state(0) : memory.admits_client_state(0))) {
+    if (!log_.admits(request.expiry > 0 ? Growth::streams : Growth::clients)) {
       ++log_.context.step.counters.memory_refusals;
       return Verdict::no_memory;
     }

@@ -131,7 +131,7 @@ Verdict Router::check_retained(const StateMessage& message) const {
                              log_.context.step.options->mqtt.max_retained_messages)) {
     return Verdict::too_many_retained;
   }
-  if (!log_.context.step.memory.admits_stream_state(0)) {
+  if (!log_.admits(Growth::streams)) {
     return Verdict::no_memory;
   }
   return log_.exceeds_disk_share(2) ? Verdict::no_storage : Verdict::done;

@@ -111,8 +111,7 @@ void StateLog::remove_unreferenced() {
 }
 
 Verdict StateLog::check_capacity(const StateMessage& message) const {
-  const MemoryBudget& memory = context.step.memory;
-  if (!memory.admits_client_state(memory.limit() / 32)) {
+  if (!admits(Growth::modest)) {
     ++context.step.counters.memory_refusals;
     return Verdict::no_memory;
   }

@@ -39,6 +39,7 @@ class StateLog {
   void store_retained(const StateMessage& message);
   // Deletes the messages of a batch that a crash cut off from its changes.
   void remove_unreferenced();
+  bool admits(Growth growth) const { return context.growth.admits(host.group(), growth); }
   Verdict check_capacity(const StateMessage& message) const;
   // Whether the stream takes more than this fraction of the server's or the account's storage.
   bool exceeds_disk_share(std::int64_t divisor) const;

@@ -1,0 +1,78 @@
+// GrowthGate: decides whether replicated state may grow, by the memory of every server that would
+// hold it. It knows this server's load and the latest report of each connected peer.
+//
+// A peer that has not reported, or that its group no longer hears, refuses nothing.
+// See engine/decisions/0064-growth-fits-every-replica.md.
+#pragma once
+
+#include <cstdint>
+
+#include "engine/base/memory_budget.h"
+#include "engine/base/sorted.h"
+#include "engine/jetstream/context/memory_load.h"
+#include "engine/raft/raft_types.h"
+
+namespace rubus {
+
+class RaftGroup;
+
+// The memory of one server's stream replicas, for placing further ones.
+struct ReplicaSizes {
+  // A replica is listed if it takes at least this fraction of the budget.
+  static constexpr std::uint64_t listed_divisor = 256;
+
+  std::uint64_t count = 0;
+  std::uint64_t unlisted_average = 0;
+  SortedMap<GroupId, std::uint64_t> listed;
+
+  friend bool operator==(const ReplicaSizes&, const ReplicaSizes&) = default;
+};
+
+struct MemoryReport {
+  MemoryLoad load;
+  ReplicaSizes replicas;
+};
+
+class GrowthGate {
+ public:
+  // The Raft group and the store's index of an idle stream.
+  static constexpr std::uint64_t replica_overhead = 6144;
+
+  explicit GrowthGate(MemoryBudget& budget)
+      : budget_(budget), charge_(budget, MemoryUse::streams) {}
+
+  // True if no server is near a limit, so that a message needs no closer look.
+  bool is_ample() const { return budget_.state() <= budget_.limit() / 2 && are_peers_ample_; }
+  // `group` is that of a stream which this server leads, or null on a standalone server.
+  bool admits(const RaftGroup* group, Growth growth, std::uint64_t bytes = 0) const;
+  // For the cluster metadata, which every server holds.
+  bool all_servers_admit(Growth growth, std::uint64_t bytes) const;
+
+  // Growth counts at once, until the next census or report includes it.
+  void charge(const RaftGroup* group, std::uint64_t bytes);
+  void charge_consumer(const RaftGroup* group, std::uint64_t bytes);
+  // For growth that followers charge by themselves as they apply it.
+  void charge_locally(std::uint64_t bytes) { charge_.add(bytes); }
+
+  // The result of a census. `consumers` is part of `total`.
+  void set_counted(std::uint64_t total, std::uint64_t consumers, ReplicaSizes replicas);
+  MemoryLoad own_load() const;
+  const ReplicaSizes& own_replicas() const { return replicas_; }
+
+  void on_report(MemberId from, MemoryReport report);
+  void on_left(MemberId member);
+  const SortedMap<MemberId, MemoryReport>& peers() const { return peers_; }
+
+ private:
+  void charge_followers(const RaftGroup* group, std::uint64_t bytes, bool is_consumer);
+  void review_peers();
+
+  const MemoryBudget& budget_;
+  MemoryCharge charge_;
+  std::uint64_t consumer_bytes_ = 0;
+  ReplicaSizes replicas_;
+  SortedMap<MemberId, MemoryReport> peers_;
+  bool are_peers_ample_ = true;
+};
+
+}  // namespace rubus

@@ -1,0 +1,67 @@
+#include "engine/meta/config_memory.h"
+
+#include "engine/stream/stream_config_json.h"
+
+namespace rubus {
+
+namespace {
+
+constexpr std::uint64_t config_text_overhead = 48;
+
+std::uint64_t source_config_bytes(const SourceConfig& source) {
+  constexpr std::uint64_t fixed_bytes = 320;
+  std::uint64_t bytes = fixed_bytes + source.name.size() + source.filter.size() +
+                        source.api_prefix.size() + source.deliver_prefix.size() +
+                        source.consumer.size() + source.consumer_subject.size();
+  for (const TransformConfig& each : source.transforms) {
+    bytes += 2 * config_text_overhead + each.source.size() + each.destination.size();
+  }
+  return bytes;
+}
+
+std::uint64_t subject_list_bytes(const StreamConfig& config) {
+  std::uint64_t bytes = 0;
+  for (const std::string& subject : config.subjects) {
+    bytes += config_text_overhead + subject.size();
+  }
+  return bytes;
+}
+
+// What one copy holds on the heap.
+std::uint64_t config_heap_bytes(const StreamConfig& config) {
+  std::uint64_t bytes = config.name.size() + config.description.size() +
+                        config.placement.cluster.size() + config.placement.preferred.size() +
+                        subject_list_bytes(config);
+  for (const std::string& tag : config.placement.tags) {
+    bytes += config_text_overhead + tag.size();
+  }
+  for (const auto& [key, value] : config.metadata) {
+    bytes += 2 * config_text_overhead + key.size() + value.size();
+  }
+  for (const auto* const transform : {&config.subject_transform, &config.republish}) {
+    if (transform->has_value()) {
+      bytes += (*transform)->source.size() + (*transform)->destination.size();
+    }
+  }
+  for (const SourceConfig& source : config.origins()) {
+    bytes += source_config_bytes(source);
+  }
+  return bytes;
+}
+
+}  // namespace
+
+std::uint64_t replica_config_bytes(const StreamConfig& config) {
+  constexpr std::uint64_t subscription_bytes = 350;
+  return config_heap_bytes(config) + 2 * subject_list_bytes(config) +
+         config.subjects.size() * subscription_bytes;
+}
+
+std::uint64_t catalogue_config_bytes(const StreamConfig& config) {
+  constexpr std::uint64_t entry_bytes = 1024;
+  const std::uint64_t decoded =
+      entry_bytes + config_heap_bytes(config) + config.name.size() + subject_list_bytes(config);
+  return 2 * decoded + 3 * stored_text(config).size();
+}
+
+}  // namespace rubus
