@@ -9,7 +9,8 @@ namespace rubus {
 
 namespace {
 
-constexpr Duration flow_control_heartbeat = seconds(1);
+constexpr Duration flow_control_heartbeat = seconds(1);  // the default and the minimum
+constexpr Duration flow_control_heartbeat_max = seconds(60);
 constexpr Duration default_pin_timeout = seconds(120);
 constexpr std::size_t group_name_size_max = 16;
 constexpr std::size_t groups_max = 100;  // each pull request is compared with them
@@ -44,7 +45,9 @@ void set_feature_defaults(ConsumerConfig& config, bool is_pedantic) {
   }
   if (config.ack_policy == AckPolicy::flow_control && !is_pedantic) {
     config.flow_control = true;
-    config.idle_heartbeat = flow_control_heartbeat;
+    if (config.idle_heartbeat == Duration()) {
+      config.idle_heartbeat = flow_control_heartbeat;
+    }
   }
 }
 
@@ -58,9 +61,10 @@ std::optional<ApiError> check_flow_control_acks(const ConsumerConfig& config) {
   if (!config.flow_control) {
     return flow_control_needs(10219, "flow control");
   }
-  if (config.idle_heartbeat != flow_control_heartbeat) {
+  if (config.idle_heartbeat < flow_control_heartbeat ||
+      config.idle_heartbeat > flow_control_heartbeat_max) {
     return api_errors::stream_invalid_config.with(
-        "flow control ack policy heartbeat needs to be 1s");
+        "flow control ack policy heartbeat needs to be between 1s and 1m0s");
   }
   if (config.max_ack_pending <= 0) {
     return flow_control_needs(10220, "max ack pending");

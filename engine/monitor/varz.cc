@@ -159,6 +159,7 @@ void write_limits(JsonWriter& json, const MonitorFacts& facts) {
   json.number("https_port", std::uint64_t{monitor.https_port});
   json.literal("auth_timeout", seconds_text(options.authorization.timeout));
   json.number("max_control_line", limits.max_control_line);
+  json.number("max_connect_line", limits.max_control_line);
   json.number("max_payload", limits.max_payload);
   json.number("max_pending", limits.max_pending);
   write_cluster(json, options.cluster);

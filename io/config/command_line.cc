@@ -4,6 +4,7 @@
 
 #include "io/config/command_line_flags.h"
 #include "io/config/config_files.h"
+#include "io/config/config_start_checks.h"
 #include "io/config/directives/config_certificates.h"
 #include "io/config/language/config_text.h"
 
@@ -193,21 +194,6 @@ CommandOutcome read_signal(const std::string& given, std::string_view program,
   return outcome;
 }
 
-// `-t`: the reference's verdict, and no claim that a start would work unless it would.
-CommandOutcome check_config(const FlagReading& flags, std::string_view program,
-                            const ConfigSource& source) {
-  if (flags.config_file.empty()) {
-    return fail(program, "must specify [-c, --config] option to check configuration file syntax");
-  }
-  const ConfigOutcome read = read_config_file(flags.config_file, flags.config, source);
-  if (!read.errors.empty() || !read.warnings.empty()) {
-    return fail(program, joined(read.warnings, read.errors));
-  }
-  return leave(0, "",
-               std::string(program) + ": configuration file " + flags.config_file + " is valid (" +
-                   read.config.config_digest + ")\n");
-}
-
 CommandOutcome print_version(std::string_view version) {
   return leave(0, "nats-server: v" + std::string(version) + "\n", "");
 }
@@ -238,6 +224,24 @@ ConfigOutcome configure_from(const std::vector<FlagSetting>& flags, const Config
   outcome.config = std::move(reading.config);
   complete_config(outcome.config);
   return outcome;
+}
+
+// `-t`: refuses the file if a start with the same flags would refuse it before opening the log.
+CommandOutcome check_config(const FlagReading& flags, const std::vector<FlagSetting>& settings,
+                            std::string_view program, const ConfigSource& source) {
+  if (flags.config_file.empty()) {
+    return fail(program, "must specify [-c, --config] option to check configuration file syntax");
+  }
+  const ConfigOutcome read = configure_from(settings, source);
+  if (!read.errors.empty() || !read.warnings.empty()) {
+    return fail(program, joined(read.warnings, read.errors));
+  }
+  if (const auto refusal = start_refusal(read.config); refusal && !refusal->logged) {
+    return fail(program, refusal->text);
+  }
+  return leave(0, "",
+               std::string(program) + ": configuration file " + flags.config_file + " is valid (" +
+                   read.config.config_digest + ")\n");
 }
 
 }  // namespace
@@ -282,7 +286,7 @@ CommandOutcome interpret_command_line(const std::vector<std::string>& arguments,
     return read_signal(flags.signal, program, source);
   }
   if (flags.check_config) {
-    return check_config(flags, program, source);
+    return check_config(flags, scan.flags, program, source);
   }
   ConfigOutcome configured = configure(scan.flags, source);
   if (!configured.errors.empty()) {

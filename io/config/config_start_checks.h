@@ -1,7 +1,7 @@
 // Start checks: rules between directives, and the warnings a start prints.
 //
-// `-t` does not make them (as in the reference), a start and a reload do. The configuration must be
-// complete (complete_config). Listening itself may still fail; that is the shell's to report.
+// A start, a reload and `-t` make them. The configuration must be complete (complete_config).
+// Listening itself may still fail; that is the shell's to report.
 #pragma once
 
 #include <optional>

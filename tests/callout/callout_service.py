@@ -62,9 +62,10 @@ class Request:
             _raw(self.claims["iss"])) == 0
 
     def user(self, signer: claims.Key | None = None, top: dict | None = None,
-             **nats: object) -> str:
+             scoped: bool = False, **nats: object) -> str:
+        limits = {} if scoped else claims.USER_LIMITS
         return claims.encode(signer or self.issuer, self.nats["user_nkey"],
-                             {"type": "user", **nats}, **{"aud": "APP", **(top or {})})
+                             {"type": "user", **limits, **nats}, **{"aud": "APP", **(top or {})})
 
     def response(self, signer: claims.Key | None = None, top: dict | None = None,
                  **nats: object) -> str:

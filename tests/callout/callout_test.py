@@ -344,15 +344,21 @@ class WithOperator(CalloutCase):
                          (self.account.public, token, client.info["nonce"]))
         self.admit(lambda r: r.response(self.delegate, issuer_account=self.account.public,
                                         jwt=r.user(self.signer, issuer_account=target)))
-        scoped = self.admit(lambda r: r.grant(self.scoped, {"name": "bob"}, issuer_account=target))
+        scoped = self.admit(lambda r: r.grant(self.scoped, {"name": "bob"}, scoped=True,
+                                              issuer_account=target))
         self.assertEqual([scoped.may_publish(s) for s in ("own.bob", "own.eve")], [True, False])
         self.assertFalse(self.admit().may_publish(SUBJECT))
         self.login(self.target)
         self.push(self.target, signing_keys=self.signing_keys, revocations={"*": now() + 5})
         self.assert_closed(client, "User Authentication Revoked")
 
-    def test_a_user_in_the_account_of_the_service_cannot_read_or_answer_requests(self):
+    def test_a_limit_of_zero_is_no_limit(self):
         self.only_rubus()
+        self.begin()
+        client = self.admit(lambda r: r.grant(subs=0, payload=0))
+        self.assertEqual(client.run("SUB a 1", "PUB b 1", "x"), [])
+
+    def test_a_user_in_the_account_of_the_service_cannot_read_or_answer_requests(self):
         self.begin()
         client = self.admit()
         self.assertEqual(client.run("SUB > 1"), [])

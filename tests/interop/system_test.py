@@ -141,8 +141,8 @@ class System(ClusterCase):
             node = self.pair[name == "n2"]
             varz = node.server.get_json("/varz")
             self.assertEqual((data["server_name"], data["port"]), (name, node.client_port))
-            varz.pop("memory_budget", None)  # the CLI drops fields that nats-server lacks
-            self.assertEqual(set(varz) ^ set(data), set())
+            unknown_to_the_cli = {"memory_budget", "max_connect_line", "key_algorithms"}
+            self.assertEqual(set(varz) - unknown_to_the_cli, set(data))
 
     def test_request_connections_lists_clients_and_filters(self):
         data = self.request("connections")

@@ -159,7 +159,7 @@ class Streams(OperatorCase):
         self.refuses_user("lookup error", self.account)
         if is_rubus():
             sp.wait_until(lambda: self.server.get("/healthz")[0] == 200, "a healthy server")
-        self.push(self.account, limits=STORAGE)
+        self.push(self.account, top={"iat": now() + 1}, limits=STORAGE)  # after the deletion
         self.assertEqual(self.login(self.account).ask("A", "next")["seq"], 2)
 
 

@@ -6,7 +6,7 @@ import socket
 import time
 
 from claims import HEADER, USER_LIMITS, Key, account_jwt, b64, encode, now, operator_jwt, user_jwt
-from operator_case import STORAGE, VIOLATION, OperatorCase, main, sp
+from operator_case import STORAGE, VIOLATION, OperatorCase, is_rubus, main, sp
 
 
 def window(start, end):
@@ -250,7 +250,8 @@ class ServerSettings(OperatorCase):
         sentinel = user_jwt(self.account, Key("U"), bearer_token=True, pub={"deny": ["a"]})
         self.serve(f'default_sentinel: "{sentinel}"')
         self.push(self.account)
-        for token in ("", "junk", user_jwt(Key("A"), self.user, {"iss": self.system.public})):
+        invalid = ["junk", user_jwt(Key("A"), self.user, {"iss": self.system.public})]
+        for token in ["", *(invalid if is_rubus() else ())]:  # nats-server refuses these
             self.assertFalse(self.attempt(token, None).may_publish("a"))
         self.refuses_user("no longer valid", self.account, top={"exp": 1})
 

@@ -78,15 +78,15 @@ class Full(OperatorCase):
             files = Path(self.workspace.file(name + "-jwt")).iterdir()
             self.assertCountEqual([each.suffix for each in files], left)
 
-    def test_only_nats_server_accepts_older_and_foreign_jwts(self):
+    def test_older_and_foreign_jwts_are_refused(self):
         old = self.preloads[self.account.public] = self.issue(self.account)
         self.serve()
         self.push(self.account, revocations={"*": now() + 600})
         self.server.kill()
         self.serve()
-        self.assertIn("older than" if is_rubus() else "accepted", self.error("UPDATE", old))
-        self.assertEqual(self.try_user(self.account).verdict, VIOLATION if is_rubus() else "PONG")
-        self.assertIn("not a trusted operator" if is_rubus() else "accepted",
+        self.assertIn("older than", self.error("UPDATE", old))
+        self.assertEqual(self.try_user(self.account).verdict, VIOLATION)
+        self.assertIn("not a trusted operator" if is_rubus() else "not trusted",
                       self.error("UPDATE", account_jwt(Key("O"), self.account)))
 
     def test_a_push_that_cannot_be_stored_has_no_effect(self):

@@ -2,10 +2,11 @@
 
 Only the shape is compared with nats-server, never the numbers. Left out: the members of
 feature_flags (they belong to a version) and git_commit and gomemlimit, which depend on how that
-server was built and started, and memory_budget, which only Rubus has.
+server was built and started, memory_budget, which only Rubus has, and key_algorithms, since Rubus
+supports only Ed25519.
 """
 
-LEFT_OUT = {"git_commit", "gomemlimit", "memory_budget"}
+LEFT_OUT = {"git_commit", "gomemlimit", "memory_budget", "key_algorithms"}
 OPAQUE = {"feature_flags"}
 
 

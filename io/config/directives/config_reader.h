@@ -4,7 +4,7 @@
 // Every directive of the reference server is known by name and all its aliases, in every block.
 // Three fates: used; harmless without support (a remark); refused as not supported yet. All
 // complaints are collected. Cross-field rules are not looked at here: they are start checks
-// (config_start_checks.h), because `-t` does not make them.
+// (config_start_checks.h).
 //
 // Order of application: flags, file, flags again, then complete_config() for the defaults that
 // depend on other values. 0 stands for "the default" wherever the reference does so.

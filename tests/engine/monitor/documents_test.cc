@@ -26,6 +26,7 @@ constexpr const char* varz_document = R"({
   "https_port": 0,
   "auth_timeout": 0.25,
   "max_control_line": 4096,
+  "max_connect_line": 4096,
   "max_payload": 1048576,
   "max_pending": 67108864,
   "cluster": {},

@@ -25,7 +25,7 @@ TEST(MessageTable, pages_of_one_subject_come_back_with_what_is_gone_from_them) {
   for (std::uint32_t at = 0; at < 3000; ++at) {
     table.push("s", 100, WallTime{1000 + at});
   }
-  for (const std::uint64_t gone : {1, 2, 500, 1024, 1025, 2047, 2048, 3000}) {
+  for (const std::uint64_t gone : {1U, 2U, 500U, 1024U, 1025U, 2047U, 2048U, 3000U}) {
     table.remove(gone);
   }
   MessageTable again;
