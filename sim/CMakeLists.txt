@@ -83,6 +83,7 @@ add_library(rubus_sim_world STATIC
   world/mqtt_workload.cc
   world/node.cc
   world/node_options.cc
+  world/read_back.cc
   world/replicas.cc
   world/script_faults.cc
   world/script_runner.cc

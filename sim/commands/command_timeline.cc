@@ -7,6 +7,7 @@
 #include "engine/text/go_text.h"
 #include "sim/commands/commands.h"
 #include "sim/commands/recording_set.h"
+#include "sim/scenario/script.h"
 #include "sim/scenario/source_text.h"
 #include "sim/timeline/embedded.h"
 #include "sim/timeline/narrative.h"
@@ -39,6 +40,13 @@ RunHistory simulate(const Scenario& scenario, RunOptions options) {
   options.habits.digest_interval = 0;
   RunResult result = run_scenario(scenario, options);
   std::vector<Verdict>& verdicts = result.history.verdicts;
+  if (scenario.script != nullptr && verdicts.empty()) {
+    for (const Expectation& expectation : scenario.script->expectations) {
+      verdicts.push_back({false, result.history.end,
+                          "expect " + expectation.text + ": inconclusive: the run ended early",
+                          true});
+    }
+  }
   for (const std::string& violation : result.violations) {
     if (std::none_of(verdicts.begin(), verdicts.end(),
                      [&violation](const Verdict& each) { return each.text == violation; })) {

@@ -146,7 +146,7 @@ std::vector<NarrativeLine> narrate(const Timeline& timeline) {
     }
   }
   for (const Verdict& verdict : history.verdicts) {
-    if (!verdict.holds) {
+    if (!verdict.holds && !verdict.is_inconclusive) {
       lines.push_back({{verdict.at, verdict.at}, "FAILED", {}, verdict.text});
     }
   }
@@ -193,7 +193,8 @@ std::string narrative_text(const Timeline& timeline) {
         " more lines are on the timeline page; --from and --to select another part.");
   }
   for (const Verdict& verdict : timeline.history.verdicts) {
-    add((verdict.holds ? "ok      " : "FAILED  ") + verdict.text);
+    const char* const tag = verdict.is_inconclusive ? "UNKNOWN " : "FAILED  ";
+    add((verdict.holds ? "ok      " : tag) + verdict.text);
   }
   return text;
 }

@@ -104,6 +104,7 @@ std::string page_data(const Timeline& timeline, std::string_view title) {
   for (const Verdict& verdict : history.verdicts) {
     items.add("verdict", timeline.window, [&verdict](JsonWriter& json) {
       json.truth("holds", verdict.holds);
+      json.truth("inconclusive", verdict.is_inconclusive);
       json.text("text", verdict.text);
     });
   }

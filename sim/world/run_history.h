@@ -32,6 +32,7 @@ struct Verdict {
   bool holds = false;
   std::int64_t at = 0;
   std::string text;
+  bool is_inconclusive = false;  // the check could not finish; `holds` is false
 };
 
 struct RunHistory {

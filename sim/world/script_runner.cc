@@ -10,7 +10,11 @@ namespace rubus::sim {
 namespace {
 
 constexpr Duration script_tick = milliseconds(50);
-constexpr Duration script_timeout = seconds(60);  // without progress
+
+// One response can wait for a whole queue of disk operations.
+Duration patience_for(const Knobs& knobs) {
+  return seconds(60) + microseconds(knobs.disk_us + knobs.peer_latency_us) * 1000;
+}
 
 }  // namespace
 
@@ -19,7 +23,8 @@ ScriptRunner::ScriptRunner(Stage& stage, Nodes& nodes, Faults& faults)
       nodes_(nodes),
       script_(*stage.scenario.script),
       faults_(stage, nodes, faults),
-      deadline_(stage.now + script_timeout) {
+      patience_(patience_for(stage.scenario.knobs)),
+      deadline_(stage.now + patience_) {
   for (const ScriptLoad& load : script_.loads) {
     publishers_.emplace_back(stage, nodes, load);
   }
@@ -39,13 +44,14 @@ void ScriptRunner::on_step(std::uint32_t node, const ShardStep& step) {
 }
 
 void ScriptRunner::tick() {
-  std::uint64_t read_back = 0;
+  std::uint64_t progress = 0;
   for (SteadyPublisher& publisher : publishers_) {
     publisher.tick();
-    read_back += publisher.outcome().verified + publisher.outcome().lost;
+    const ReadBack::Outcome read = publisher.read_back();
+    progress += publisher.outcome().acknowledged + read.confirmed + read.lost;
   }
-  if (std::exchange(read_back_, read_back) != read_back) {
-    deadline_ = stage_.now + script_timeout;
+  if (std::exchange(progress_, progress) != progress && phase_ >= Phase::draining) {
+    deadline_ = stage_.now + patience_;
   }
   advance();
   if (!is_done()) {
@@ -69,16 +75,19 @@ void ScriptRunner::advance() {
   if (phase_ == Phase::creating && busy == publishers_.end()) {
     enter(Phase::settling, seconds(2));
   } else if (phase_ == Phase::creating && is_due) {
-    stage_.violate("a stream could not be created within a minute: " + busy->last_error());
+    stage_.violate("a stream could not be created within " +
+                   rounded_duration_text(patience_.nanoseconds / 1000) + ": " + busy->last_error());
   } else if (phase_ == Phase::settling && is_due) {
     start();
     enter(Phase::running, microseconds(script_.length_us) + script_tick * 5);
   } else if (phase_ == Phase::running && is_due) {
-    enter(Phase::draining, script_timeout);
+    enter(Phase::draining, patience_);
   } else if (phase_ == Phase::draining && (is_quiet || is_due)) {
     end_us_ = stage_.elapsed_us();
-    std::for_each(publishers_.begin(), publishers_.end(), [](auto& each) { each.verify(); });
-    enter(Phase::verifying, script_timeout);
+    for (SteadyPublisher& publisher : publishers_) {
+      publisher.verify(patience_ / 2);
+    }
+    enter(Phase::verifying, patience_);
   } else if (phase_ == Phase::verifying && (is_quiet || is_due)) {
     std::for_each(publishers_.begin(), publishers_.end(), [](auto& each) { each.close(); });
     enter(Phase::done, {});
@@ -105,7 +114,8 @@ void ScriptRunner::judge(Instant /*now*/) {
   }
   for (const Expectation& expectation : script_.expectations) {
     Verdict verdict = evaluate(expectation);
-    verdict.text = "expect " + expectation.text + ": " + verdict.text;
+    verdict.text = "expect " + expectation.text +
+                   (verdict.is_inconclusive ? ": inconclusive: " : ": ") + verdict.text;
     if (!verdict.holds) {
       violations.push_back(verdict.text);
     }
@@ -128,7 +138,9 @@ Verdict ScriptRunner::evaluate(const Expectation& expectation) const {
   }
   if (expectation.kind == Kind::leader_change || expectation.kind == Kind::no_leader_change) {
     std::vector<std::int64_t> changes = faults_.leader_changes();
-    std::erase_if(changes, [this](std::int64_t at) { return at < stage_.result.history.start; });
+    std::erase_if(changes, [this](std::int64_t at) {
+      return at < stage_.result.history.start || at > end_us_;
+    });
     return {changes.empty() == (expectation.kind == Kind::no_leader_change),
             changes.empty() ? end_us_ : changes.front(), number_text(changes.size()) + " occurred"};
   }
@@ -137,20 +149,28 @@ Verdict ScriptRunner::evaluate(const Expectation& expectation) const {
 
 Verdict ScriptRunner::evaluate_loss() const {
   std::uint64_t acknowledged = 0;
+  std::uint64_t confirmed = 0;
   std::uint64_t lost = 0;
   std::int64_t at = end_us_;
+  std::string last_error;
   for (const SteadyPublisher& publisher : publishers_) {
-    const SteadyPublisher::Outcome& outcome = publisher.outcome();
-    acknowledged += outcome.acknowledged;
-    lost += outcome.lost;
-    at = outcome.lost > 0 ? std::min(at, outcome.first_lost_at) : at;
+    const ReadBack::Outcome read = publisher.read_back();
+    acknowledged += publisher.outcome().acknowledged;
+    confirmed += read.confirmed;
+    lost += read.lost;
+    at = read.lost > 0 ? std::min(at, read.first_lost_at) : at;
+    last_error = publisher.is_idle() ? last_error : read.last_error;
   }
   const std::string of_all = " of " + number_text(acknowledged);
   if (lost > 0) {
-    return {false, at, number_text(lost) + of_all + " are lost"};
+    const bool is_complete = confirmed + lost == acknowledged;
+    return {false, at, (is_complete ? "" : "at least ") + number_text(lost) + of_all + " are lost"};
   }
-  if (read_back_ < acknowledged) {
-    return {false, at, number_text(acknowledged - read_back_) + of_all + " cannot be read"};
+  if (confirmed < acknowledged) {
+    return {false, at,
+            "read " + number_text(confirmed) + of_all +
+                " messages and none was missing, but the others cannot be read: " + last_error,
+            true};
   }
   return {true, at, "all " + number_text(acknowledged) + " were read back"};
 }

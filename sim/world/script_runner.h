@@ -37,9 +37,10 @@ class ScriptRunner : public Check {
   ScriptFaults faults_;
   std::deque<SteadyPublisher> publishers_;
   Phase phase_ = Phase::creating;
-  Instant deadline_;  // of the phase
-  std::uint64_t read_back_ = 0;
-  std::int64_t end_us_ = 0;  // of publishing
+  const Duration patience_;     // with a phase that makes no progress
+  Instant deadline_;            // of the phase
+  std::uint64_t progress_ = 0;  // messages acknowledged or read back
+  std::int64_t end_us_ = 0;     // of publishing
 };
 
 }  // namespace rubus::sim

@@ -1,9 +1,9 @@
 #include "sim/world/steady_publisher.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "engine/base/text_number.h"
-#include "engine/text/base64_text.h"
 #include "sim/client/stream_words.h"
 
 namespace rubus::sim {
@@ -28,12 +28,6 @@ SteadyPublisher::SteadyPublisher(Stage& stage, Nodes& nodes, const ScriptLoad& l
 
 std::string SteadyPublisher::inbox() const {
   return "_INBOX." + load_.stream + "." + number_text(static_cast<std::uint64_t>(phase_)) + ".";
-}
-
-std::string SteadyPublisher::payload(std::uint64_t message) const {
-  std::string text = number_text(message);
-  text.resize(static_cast<std::size_t>(load_.bytes) - 1, '.');
-  return text + '\n';  // the CPU model counts messages by line ends
 }
 
 bool SteadyPublisher::is_usable(const Node& node) const {
@@ -78,7 +72,7 @@ void SteadyPublisher::tick() {
     }
   }
   if (connection_) {
-    connection_->flush();
+    read_back_ ? read_back_->poll(*connection_) : connection_->flush();
   }
 }
 
@@ -98,12 +92,8 @@ void SteadyPublisher::send(std::uint64_t id) {
     connection_->publish("$JS.API.STREAM.CREATE." + load_.stream, reply,
                          R"({"name":")" + load_.stream + R"(","storage":"file","num_replicas":)" +
                              std::to_string(load_.replicas) + "}");
-  } else if (phase_ == Phase::publishing) {
-    connection_->publish_with_id(load_.stream, reply, number_text(id), payload(id));
   } else {
-    const Ack& ack = acks_[static_cast<std::size_t>(id)];
-    connection_->publish("$JS.API.STREAM.MSG.GET." + load_.stream, reply,
-                         R"({"seq":)" + std::to_string(ack.sequence) + "}");
+    connection_->publish_with_id(load_.stream, reply, number_text(id), script_payload(load_, id));
   }
 }
 
@@ -130,7 +120,7 @@ void SteadyPublisher::publish_next() {
   }
 }
 
-void SteadyPublisher::verify() {
+void SteadyPublisher::verify(Duration scan_patience) {
   if (!is_idle()) {
     end_wait(false);
     outcome_.highest_latency = std::max(outcome_.highest_latency,
@@ -139,14 +129,7 @@ void SteadyPublisher::verify() {
   }
   phase_ = Phase::verifying;
   pending_.clear();
-  next_ = 0;
-  read_next();
-}
-
-void SteadyPublisher::read_next() {
-  while (next_ < acks_.size() && pending_.size() < std::min<std::size_t>(window_of(load_), 256)) {
-    request(next_++);
-  }
+  read_back_.emplace(stage_, load_, std::move(acks_), scan_patience);
 }
 
 void SteadyPublisher::close() {
@@ -160,12 +143,15 @@ void SteadyPublisher::on_ready(const Wire& wire) {
   }
   if (connection_->has_input()) {
     connection_->read([this](const Frame& frame) { on_response(frame); });
-  } else {
-    connection_->flush();
   }
+  read_back_ ? read_back_->poll(*connection_) : connection_->flush();
 }
 
 void SteadyPublisher::on_response(const Frame& frame) {
+  if (read_back_) {
+    read_back_->on_response(frame);
+    return;
+  }
   const std::string prefix = inbox();
   const std::optional<std::uint64_t> id = frame.subject.starts_with(prefix)
                                               ? parse_unsigned(frame.subject.substr(prefix.size()))
@@ -174,18 +160,13 @@ void SteadyPublisher::on_response(const Frame& frame) {
     return;
   }
   const bool is_final = phase_ == Phase::creating ? !json_member(frame.payload(), "state").empty()
-                        : phase_ == Phase::publishing
-                            ? on_ack(*id, frame)
-                            : on_stored_message(acks_[static_cast<std::size_t>(*id)], frame);
+                                                  : on_ack(*id, frame);
   if (!is_final) {
     last_error_ = answer_of(frame);
     return;
   }
   pending_.erase(*id);
   waiting_since_ = stage_.elapsed_us();
-  if (phase_ == Phase::verifying) {
-    read_next();
-  }
 }
 
 bool SteadyPublisher::on_ack(std::uint64_t id, const Frame& frame) {
@@ -195,7 +176,7 @@ bool SteadyPublisher::on_ack(std::uint64_t id, const Frame& frame) {
   }
   const std::int64_t now = stage_.elapsed_us();
   const std::int64_t latency = now - pending_[id].first_sent;
-  acks_.push_back({id, sequence, now});
+  acks_.push_back({id, static_cast<std::uint64_t>(sequence), now});
   ++outcome_.acknowledged;
   ++stage_.result.acknowledged;
   stage_.result.history.add_latency(load_.stream, now, latency);
@@ -213,22 +194,6 @@ void SteadyPublisher::end_wait(bool has_ended) {
     outcome_.waits.push_back({load_.stream, waiting_since_, stage_.elapsed_us(), has_ended});
   }
   longest_wait_ = std::max(longest_wait_, length);
-}
-
-bool SteadyPublisher::on_stored_message(const Ack& ack, const Frame& frame) {
-  constexpr std::int64_t no_message_found = 10037;
-  constexpr std::int64_t stream_not_found = 10059;
-  const std::string_view data = json_member(frame.payload(), "data");
-  const std::int64_t error = json_number(frame.payload(), "err_code");
-  if (data.empty() && error != no_message_found && error != stream_not_found) {
-    return false;
-  }
-  if (data == base64_text(payload(ack.message))) {
-    ++outcome_.verified;
-  } else if (outcome_.lost++ == 0) {
-    outcome_.first_lost_at = ack.at;
-  }
-  return true;
 }
 
 }  // namespace rubus::sim

@@ -1,5 +1,7 @@
 """Written scenarios through the command line of rubus-sim."""
 
+import pathlib
+
 from incident_case import IncidentCase, main
 
 # What the analysis must infer from the servers' events, without knowing the injected fault.
@@ -66,6 +68,28 @@ class Scenarios(IncidentCase):
         self.run_text(text, "--seeds", "1..2")
         self.assertRegex(self.run_text(text, "--canary", "unsynced", status=1),
                          "are lost|cannot be read")
+
+    def test_the_example_of_the_manual_passes(self):
+        manual = pathlib.Path(__file__).parents[2] / "docs" / "scenarios.md"
+        example = manual.read_text().split("```text\nscenario 2\n")[1].split("```")[0]
+        self.assertIn("all 1750 were read back", self.run_text(example))
+
+    def test_reading_back_does_not_overload_a_disk(self):
+        for settings in ("disk 10ms\npublish 10/s to S\nrun for 3m",
+                         "publish 300/s to S\nrun for 20s",
+                         "nodes 1\ndisk 1s\npublish 100/s to S\npublish 9/s to T bytes=60000"):
+            with self.subTest(settings):
+                story = self.run_text(settings + "\nexpect no acknowledged message lost")
+                self.assertRegex(story, r"all [1-9]\d+ were read back")
+
+    def test_a_check_that_could_not_finish_says_so(self):
+        story = self.run_text("""
+            publish 10/s to S
+            at 950ms wipe n1 and n2 for 1s
+            run for 2s
+            expect no acknowledged message lost""", status=1)
+        self.assertRegex(story, r"\nUNKNOWN .*inconclusive: read 0 of 10 messages and none was")
+        self.assertNotIn("FAILED", story)
 
     def test_five_nodes_ride_out_what_stalls_three(self):
         text = """

@@ -270,7 +270,8 @@ addEventListener('resize', draw);
 document.title = byId('title').textContent = 'Timeline of ' + page.title;
 for (const name of streams) byId('stream').append(new Option(name, name));
 byId('notes').append(...page.notes.map(note => element('li', '', note)),
-  ...items.filter(item => item.type === 'verdict').map(({holds, text}) =>
-    element('li', holds ? 'holds' : 'fails', (holds ? 'OK: ' : 'Failed: ') + text)));
+  ...items.filter(item => item.type === 'verdict').map(({holds, inconclusive, text}) =>
+    element('li', holds ? 'holds' : 'fails',
+      (holds ? 'OK: ' : inconclusive ? 'Unknown: ' : 'Failed: ') + text)));
 listNarrative();
 draw();
