@@ -76,6 +76,7 @@ add_library(rubus_sim_world STATIC
   world/damage.cc
   world/ensure_throw.cc
   world/errands.cc
+  world/task/fault_injector.cc
   world/faults.cc
   world/history_capture.cc
   world/load_client.cc
@@ -83,15 +84,16 @@ add_library(rubus_sim_world STATIC
   world/mqtt_workload.cc
   world/node.cc
   world/node_options.cc
-  world/read_back.cc
+  world/script/read_back.cc
   world/replicas.cc
-  world/script_faults.cc
-  world/script_runner.cc
+  world/script/script_faults.cc
+  world/script/script_runner.cc
   world/shard_shell.cc
   world/stage.cc
-  world/steady_publisher.cc
+  world/script/steady_publisher.cc
   world/storage_faults.cc
   world/stream_users.cc
+  world/task/task_world.cc
   world/trace.cc
   world/copy_workload.cc
   world/requester.cc
@@ -101,6 +103,15 @@ add_library(rubus_sim_world STATIC
   commands/replay.cc)
 target_link_libraries(rubus_sim_world PUBLIC rubus_flags rubus_shard rubus_sim_disk
                       rubus_sim_formats)
+
+add_library(rubus_sim_tasks STATIC
+  tasks/feature_tasks.cc
+  tasks/memory_tasks.cc
+  tasks/mqtt_tasks.cc
+  tasks/operator_tasks.cc
+  tasks/space_tasks.cc
+  tasks/task.cc)
+target_link_libraries(rubus_sim_tasks PUBLIC rubus_sim_world)
 
 # Replaces operator new; for executables that run scenarios twice.
 add_library(rubus_hostile_heap OBJECT world/hostile_heap.cc)
@@ -125,4 +136,4 @@ if(CMAKE_BUILD_TYPE STREQUAL "Release" AND NOT RUBUS_SANITIZE)
   target_link_options(rubus_sim PRIVATE -static-libgcc -static-libstdc++)
 endif()
 set_target_properties(rubus_sim PROPERTIES OUTPUT_NAME rubus-sim)
-target_link_libraries(rubus_sim PRIVATE rubus_sim_world rubus_sim_commit rubus_hostile_heap)
+target_link_libraries(rubus_sim PRIVATE rubus_sim_tasks rubus_sim_commit rubus_hostile_heap)

@@ -1,5 +1,6 @@
 // run: scenarios by seed, by file or for some minutes; each twice, on heaps of opposite moods.
 // digest: the digest chains of the first seeds, one line each, to be compared between machines.
+#include <algorithm>
 #include <chrono>
 #include <fstream>
 #include <iostream>
@@ -14,6 +15,7 @@
 #include "sim/scenario/mqtt_swarm.h"
 #include "sim/scenario/stream_swarm.h"
 #include "sim/scenario/swarm.h"
+#include "sim/tasks/task.h"
 #include "sim/world/hostile_heap.h"
 
 namespace rubus::sim {
@@ -32,12 +34,16 @@ struct Plan {
   bool draws_copies = false;
   bool draws_mqtt = false;
   std::uint32_t load_nodes = 0;  // nonzero with --load
+  std::vector<Task> tasks;       // of --tasks; each runs with every seed
   bool goes_on = false;
   bool is_quick = false;  // each once, and a failure is told in a line
   std::uint64_t first = 1;
   std::uint64_t last = 0;
 
   Scenario draw(std::uint64_t seed) const {
+    if (!tasks.empty()) {
+      return task_scenario(tasks.front(), seed);
+    }
     if (draws_mqtt) {
       return mqtt_scenario(seed);
     }
@@ -78,6 +84,32 @@ bool read_size(Flags& flags, std::string_view name, std::uint32_t most, std::uin
   }
   size = static_cast<std::uint32_t>(*wanted);
   return true;
+}
+
+// Returns an error, or nothing.
+std::string read_tasks(const Flags& flags, Plan& plan) {
+  const std::string* const word = flags.find("tasks");
+  if (word == nullptr) {
+    return flags.why();
+  }
+  for (const char* other : {"load", "clusters", "streams", "lifetimes", "copies", "mqtt", "nodes",
+                            "clients", "steps", "shards", "rounds", "scenario"}) {
+    if (flags.find(other) != nullptr) {
+      return std::string("--tasks cannot be combined with --") + other;
+    }
+  }
+  std::string names;
+  for (const Task& task : all_tasks()) {
+    names.append("\n  ").append(task.name);
+    if (*word == "all" || mentions(task.name, *word)) {
+      plan.tasks.push_back(task);
+    }
+  }
+  if (flags.find("seed") == nullptr && flags.find("seeds") == nullptr) {
+    plan.last = 4;
+  }
+  return plan.tasks.empty() ? "--tasks needs \"all\" or a part of one of these names:" + names
+                            : flags.why();
 }
 
 // Empty: all is well.
@@ -146,7 +178,7 @@ std::string read_plan(Flags& flags, Plan& plan) {
   if (flags.find("seed") != nullptr) {
     plan.first = plan.last = flags.number("seed", 0).value_or(0);
   }
-  return flags.why();
+  return read_tasks(flags, plan);
 }
 
 bool run_one(const Scenario& scenario, const Plan& plan, Totals& totals) {
@@ -157,11 +189,21 @@ bool run_one(const Scenario& scenario, const Plan& plan, Totals& totals) {
     return true;
   }
   if (plan.goes_on || plan.is_quick) {
-    std::cout << "seed " << scenario.seed << ": " << result.violations.front() << std::endl;
+    std::cout << "seed " << scenario.seed << ": " << scenario.task_name
+              << (scenario.task_name.empty() ? "" : ": ") << result.violations.front() << std::endl;
   } else {
     print_failure(scenario, plan.options);
   }
   return plan.goes_on;
+}
+
+bool run_seed(std::uint64_t seed, const Plan& plan, Totals& totals) {
+  if (plan.tasks.empty()) {
+    return run_one(plan.draw(seed), plan, totals);
+  }
+  return std::all_of(plan.tasks.begin(), plan.tasks.end(), [&](const Task& task) {
+    return run_one(task_scenario(task, seed), plan, totals);
+  });
 }
 
 // A script runs once and is narrated. With --seeds, it runs for each seed and prints totals.
@@ -182,8 +224,8 @@ int run_script(Scenario scenario, Plan plan, const Flags& flags) {
 int run_file(const std::string& path, const Plan& plan, const Flags& flags) {
   std::string why;
   std::optional<Scenario> scenario = load_scenario_file(path, why);
-  if (!scenario) {
-    return wrong_usage(why);
+  if (!scenario || !plan.tasks.empty()) {
+    return wrong_usage(scenario ? "--tasks does not apply to " + path : why);
   }
   if (scenario->script != nullptr) {
     for (const char* other :
@@ -217,7 +259,7 @@ void run_minutes(std::uint64_t minutes, const Plan& plan, Totals& totals) {
       static_cast<std::uint64_t>(std::chrono::system_clock::now().time_since_epoch() /
                                  std::chrono::seconds(1)) *
       1'000'000;
-  while (Clock::now() < end && run_one(plan.draw(seed), plan, totals)) {
+  while (Clock::now() < end && run_seed(seed, plan, totals)) {
     ++seed;
   }
 }
@@ -227,6 +269,9 @@ void run_minutes(std::uint64_t minutes, const Plan& plan, Totals& totals) {
 std::optional<Scenario> draw_scenario(Flags& flags, RunOptions& options, std::string& error) {
   Plan plan;
   error = read_plan(flags, plan);
+  if (error.empty() && plan.tasks.size() > 1) {
+    error = "--tasks must name one task here";
+  }
   options = plan.options;
   return error.empty() ? std::optional(plan.draw(plan.first)) : std::nullopt;
 }
@@ -251,7 +296,7 @@ int run_with(const std::vector<std::string>& words, bool prints_report) {
   Plan plan;
   if (!flags.read(words,
                   {"seed", "seeds", "scenario", "minutes", "clients", "steps", "nodes", "shards",
-                   "rounds", "canary", "record", "report"},
+                   "rounds", "canary", "record", "report", "tasks"},
                   {"clusters", "streams", "load", "lifetimes", "copies", "mqtt", "survey", "quick",
                    "all-marks"}) ||
       flags.operands().size() > (flags.find("scenario") == nullptr ? 1U : 0U)) {
@@ -268,8 +313,8 @@ int run_with(const std::vector<std::string>& words, bool prints_report) {
   if (flags.find("minutes") != nullptr) {
     run_minutes(flags.number("minutes", 0).value_or(0), plan, totals);
   } else {
-    for (std::uint64_t seed = plan.first;
-         seed <= plan.last && run_one(plan.draw(seed), plan, totals); ++seed) {
+    for (std::uint64_t seed = plan.first; seed <= plan.last && run_seed(seed, plan, totals);
+         ++seed) {
     }
   }
   std::cout << (prints_report ? totals.report("run", words) : totals.line());

@@ -159,7 +159,8 @@ std::string select_window(const Flags& flags, Timeline& timeline) {
 std::string load_timeline(const std::vector<std::string>& words, Flags& flags, Timeline& timeline) {
   const std::vector<std::string_view> of_files = {"out", "from", "to"};
   std::vector<std::string_view> known = of_files;
-  known.insert(known.end(), {"seed", "clients", "steps", "nodes", "shards", "rounds", "canary"});
+  known.insert(known.end(),
+               {"seed", "clients", "steps", "nodes", "shards", "rounds", "canary", "tasks"});
   if (!flags.read(words, known, {"clusters", "streams", "load", "lifetimes", "copies", "mqtt"})) {
     return flags.why();
   }

@@ -24,9 +24,27 @@ std::string kind_of(const RunResult& result) {
   return kind;
 }
 
+// A task has no steps that could be left out.
+void print_task_failure(const Scenario& scenario, RunOptions options) {
+  options.has_trace = true;
+  const RunResult result = run_twice(scenario, options);
+  const std::string story = "sim-failure-" + number_text(scenario.seed) + ".log";
+  std::ofstream(story, std::ios::binary) << result.trace;
+  std::cout << "FAILED seed " << scenario.seed << " of " << scenario.task_name << ", build "
+            << git_commit() << "\n";
+  for (const std::string& what : result.violations) {
+    std::cout << "  " << what << "\n";
+  }
+  std::cout << "--- faults and logs are in " << story << "; reproduce with\n./dev sim --tasks "
+            << scenario.task_name << " --seed " << scenario.seed << "\n";
+}
+
 }  // namespace
 
 void print_failure(const Scenario& scenario, RunOptions options) {
+  if (scenario.task != nullptr) {
+    return print_task_failure(scenario, options);
+  }
   const std::string kind = kind_of(run_twice(scenario, options));
   const Scenario small = shrunk(
       scenario,

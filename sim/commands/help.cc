@@ -26,6 +26,8 @@ run                  Run random scenarios, each twice to check determinism. Shri
   --copies           Mirrors, sources and memory streams on three nodes and a leaf node
   --mqtt             MQTT sessions, retained messages and wills on one node or three
   --lifetimes        Expiry, wrong clocks, message ids, memory consumers and upgrades
+  --tasks WORD       With each seed (default 1..4), every task whose name contains WORD: features,
+                     memory, operations, space, one task's name, or all
   --nodes N          Nodes with --streams, --lifetimes (1) or --load (3); maximum with --clusters
   --clients N, --steps N, --shards N, --rounds N
                      Upper bounds of a random scenario
@@ -50,7 +52,7 @@ diverge FILE [FILE]  Find the first step at which two recordings or scenarios (*
 speed                Measure virtual seconds per real second.
   --seconds N        Virtual duration (default 60)
 
-Exit codes: 0 success, 1 a check failed, 2 invalid arguments.
+Exit codes: 0 success, 1 a check failed or could not finish, 2 invalid arguments.
 )";
 }
 

@@ -9,6 +9,7 @@
 
 #include <array>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -67,6 +68,8 @@ struct Knobs {
   std::int64_t mqtt = 0;         // 1: MqttWorkload replaces the clients
   std::int64_t old_starts = 0;   // bit N - 1: the Nth process of each node has feature level 0
   std::int64_t zones = 0;        // N: node k has the tag zone:(k mod N), which is the unique_tag
+  std::int64_t mqtt_queue = 0;   // max_queued_messages; 0: the default
+  std::int64_t mqtt_discards_new = 0;
 
   bool is_old_start(std::uint32_t nth) const {
     return nth >= 1 && nth < 64 && ((old_starts >> (nth - 1)) & 1) != 0;
@@ -121,6 +124,8 @@ inline constexpr auto knob_names = std::to_array<KnobName>({
     {"mqtt", &Knobs::mqtt},
     {"old_starts", &Knobs::old_starts},
     {"zones", &Knobs::zones},
+    {"mqtt_queue", &Knobs::mqtt_queue},
+    {"mqtt_discards_new", &Knobs::mqtt_discards_new},
 });
 
 struct ScenarioUser {
@@ -284,6 +289,7 @@ struct ScenarioStep {
 };
 
 struct Script;
+class TaskWorld;
 
 struct Scenario {
   std::uint64_t seed = 0;
@@ -298,6 +304,9 @@ struct Scenario {
   std::vector<Workload> workloads;       // if there are any, the only steps are faults
   std::vector<ScenarioStep> steps;       // by time; ties in this order
   std::shared_ptr<const Script> script;  // of a `scenario 2` file, which has no steps
+  // A task (sim/tasks/task.h) replaces steps and workloads. It has no text form.
+  std::function<void(TaskWorld&)> task;
+  std::string task_name;
 };
 
 std::string scenario_text(const Scenario& scenario);

@@ -175,6 +175,7 @@ void Node::end(bool is_host_down) {
   if (stage_.trace.is_on) {
     stage_.note("node " + number_text(number_) + " is gone");
   }
+  check_memory_limit();
   for (const Run& run : runs_) {
     add_marks(run.shell->shard(), stage_.result.marks);
   }
@@ -268,7 +269,7 @@ void Node::carry_out_later(std::uint32_t shard) {
       return;
     }
     SimDisk& disk = *directories_[shard].disk;
-    tell(shard, disk.carry_out(shell(shard).shard().blocks()));
+    tell(shard, shell(shard).carry_out(disk));
     if (!disk.is_idle()) {
       carry_out_later(shard);
     }
@@ -389,10 +390,10 @@ void Node::check_memory_limit() {
       idle_process_bytes + std::max(buffers, HeapMeter::of_node(number_).peak_bytes());
   const auto limit_mb = static_cast<std::uint64_t>(stage_.scenario.knobs.memory_mb);
   stage_.result.peak_memory = std::max(stage_.result.peak_memory, used);
-  if (used > limit_mb << 20U) {
+  if (used > limit_mb << 20U && !stage_.has_failed()) {
     stage_.violate("node " + number_text(number_) + " exceeds its memory limit of " +
-                   number_text(limit_mb) + " MiB, with " + number_text(buffers >> 20U) +
-                   " MiB in buffers");
+                   number_text(limit_mb) + " MiB: it reached " + number_text(used >> 20U) +
+                   " MiB, and has " + number_text(buffers >> 20U) + " MiB in buffers");
   }
 }
 

@@ -98,6 +98,10 @@ void set_limits(const Scenario& scenario, const ScenarioNode& node, Options& opt
   options.lame_duck_grace_period = milliseconds(knobs.lame_duck_ms / 3);
   options.jetstream.append_only = knobs.append_only != 0;
   options.mqtt_listener.enabled = knobs.mqtt != 0;
+  if (knobs.mqtt_queue > 0) {
+    options.mqtt.max_queued_messages = knobs.mqtt_queue;
+  }
+  options.mqtt.discards_new = knobs.mqtt_discards_new != 0;
   options.jetstream.enabled = knobs.streams != 0;
   options.jetstream.max_file_bytes = knobs.store_mb < 0 ? -1 : knobs.store_mb << 20U;
 }

@@ -22,9 +22,22 @@ ShardShell::ShardShell(Network& network, const Options& options, std::uint64_t s
       knobs_(knobs),
       heap_(heap),
       batch_inputs_(habits.one_input_per_batch ? 1 : static_cast<std::size_t>(knobs.batch_inputs)),
-      shard_(options, seed, started),
+      shard_([&] {
+        const HeapMeter::Scope metered(heap);
+        return DurableShard(options, seed, started);
+      }()),
       views_(16),
       nonces_(seed, "nonces") {}
+
+DiskDone ShardShell::carry_out(SimDisk& disk) {
+  BlockPool unmetered;
+  DiskDone done = disk.carry_out(unmetered);
+  const HeapMeter::Scope metered(heap_);
+  if (unmetered.blocks_in_use() > 0) {
+    done.bytes = Slice::copy_of(shard_.blocks(), done.bytes.view());
+  }
+  return done;
+}
 
 ShardShell::Socket* ShardShell::socket_of(Place place) {
   const auto found = slots_.find(place);

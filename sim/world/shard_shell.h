@@ -16,6 +16,7 @@
 
 #include "engine/base/random.h"
 #include "sim/check/check.h"
+#include "sim/disk/sim_disk.h"
 #include "sim/network/network.h"
 #include "sim/world/cpu_quota.h"
 #include "sim/world/heap_meter.h"
@@ -34,6 +35,8 @@ class ShardShell {
   void on_space(Wire& wire, std::size_t end, Instant now);
   void on_reset(Wire& wire, std::size_t end);
   void tell(Input input) { controls_.push_back(std::move(input)); }
+  // Performs the next operation of the shard's disk. The bytes that it reads count as this heap's.
+  DiskDone carry_out(SimDisk& disk);
 
   bool has_work() const { return !controls_.empty() || !readable_.empty() || is_writable_; }
   void turn(Instant now, WallTime wall);

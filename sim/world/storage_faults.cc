@@ -48,7 +48,8 @@ void StorageFaults::play(const Fault& fault, Node& node) {
     node.start_later(fault.us);
     excuse(node, end + reopen_bound);
   }
-  if (stage_.scenario.script == nullptr) {  // a script states its own expectations
+  // Scripts and tasks state their own expectations.
+  if (stage_.scenario.script == nullptr && stage_.scenario.task == nullptr) {
     expect_healthy_at_the_end(node);
   }
 }

@@ -19,8 +19,8 @@ constexpr std::uint64_t digest_interval = 16;  // of many shards: each step woul
 constexpr std::uint64_t load_digest_interval = 512;  // each hashes large queues
 
 RunOptions with_affordable_digests(const Scenario& scenario, RunOptions options) {
-  if (!scenario.workloads.empty() && options.habits.digest_interval == 1 &&
-      !options.keeps_digests && !options.keeps_recording) {
+  if ((!scenario.workloads.empty() || scenario.task != nullptr) &&
+      options.habits.digest_interval == 1 && !options.keeps_digests && !options.keeps_recording) {
     options.habits.digest_interval = load_digest_interval;
   }
   const bool is_many = scenario.nodes.size() > 1 || scenario.nodes.front().shards > 1;
@@ -83,6 +83,9 @@ World::World(const Scenario& scenario, const RunOptions& options)
 void World::attach_checks() {
   if (stage_.options.keeps_history) {
     stage_.checks.push_back(&capture_.emplace(stage_));
+  }
+  if (stage_.scenario.task != nullptr) {
+    return;  // it makes its own checks
   }
   if (stage_.scenario.script != nullptr) {
     stage_.checks.push_back(&script_.emplace(stage_, nodes_, faults_));
@@ -198,6 +201,12 @@ void World::record(const Node& node, const ShardStep& step) {
 
 void World::tell_of(const Node& node, std::uint32_t shard, const ShardStep& step) {
   const std::string who = "node " + number_text(node.number()) + "." + number_text(shard) + " ";
+  if (task_) {  // its traffic would displace the logs
+    for (const LogLine& line : step.output.logs) {
+      stage_.note(who + "logs: " + line.text);
+    }
+    return;
+  }
   for (const Input& input : step.batch.inputs) {
     const BytesReceived* received = std::get_if<BytesReceived>(&input);
     if (received != nullptr && step.wire_of(received->connection)->kind == ConnectionKind::client) {
@@ -258,6 +267,9 @@ void World::rest(Duration time) {
 
 // All steps, the end of every fault, and what it takes the servers to find each other again.
 void World::settle() {
+  if (stage_.scenario.task != nullptr) {
+    return play_task();
+  }
   if (script_ || polled_ || (workloads_ && stage_.scenario.steps.empty())) {
     return;
   }
@@ -275,8 +287,21 @@ void World::settle() {
   }
 }
 
+void World::play_task() {
+  task_.emplace(stage_, nodes_, errands_, faults_, clients_, [this] { happen(); });
+  try {
+    stage_.scenario.task(*task_);
+  } catch (const TaskFailure& failure) {
+    stage_.result.violations.clear();  // the failure repeats the first, with the task's context
+    stage_.violate(failure.what());
+  }
+}
+
 // Everybody is there and reads; everybody asks.
 void World::probe() {
+  if (task_) {
+    return;
+  }
   if (script_ || workloads_ || polled_) {
     while (!stage_.has_failed() && !(script_   ? script_->is_done()
                                      : polled_ ? polled_->is_done()
@@ -376,7 +401,8 @@ void World::judge() {
   if (!stage_.has_failed() && !script_) {
     check_memory();
   }
-  if (!stage_.has_failed() && (has_streams(stage_.scenario) || workloads_ || script_ || polled_) &&
+  if (!stage_.has_failed() &&
+      (has_streams(stage_.scenario) || workloads_ || script_ || polled_ || task_) &&
       nodes_.size() > 1) {
     if (const std::string what = compare_replicas(nodes_, stage_.scenario.knobs.lifetimes == 0);
         !what.empty()) {

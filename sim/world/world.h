@@ -26,9 +26,10 @@
 #include "sim/world/faults.h"
 #include "sim/world/history_capture.h"
 #include "sim/world/node.h"
-#include "sim/world/script_runner.h"
+#include "sim/world/script/script_runner.h"
 #include "sim/world/stage.h"
 #include "sim/world/stream_users.h"
+#include "sim/world/task/task_world.h"
 #include "sim/world/workloads.h"
 
 namespace rubus::sim {
@@ -50,6 +51,7 @@ class World {
   void run_until(Instant at);
   void rest(Duration time);
   void settle();
+  void play_task();
   void probe();
   void probe_streams();
   void publish_everything();
@@ -77,6 +79,7 @@ class World {
   std::optional<Workloads> workloads_;
   std::unique_ptr<PollingWorkload> polled_;
   std::optional<ScriptRunner> script_;
+  std::optional<TaskWorld> task_;
   std::optional<HistoryCapture> capture_;
   std::optional<RecordingWriter> recorder_;
   std::uint32_t recorded_epoch_ = 0;

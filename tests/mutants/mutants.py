@@ -24,11 +24,10 @@ import zlib
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
-SEEDS_AT_ONCE = {"sim": 10, "raft": 250, "store": 250, "space": 12, "feature": 25}
-# Who looks for what, and which of the changed files it is linked with (all, or those of a folder).
-PROGRAMS = {"sim": ("rubus-sim", ""), "raft": ("raft_simulation", "engine-raft-"),
-            "store": ("store_simulation", "storage-"), "space": ("space_simulation", ""),
-            "feature": ("feature_simulation", "")}
+SEEDS_AT_ONCE = {"sim": 10, "raft": 250, "store": 250, "recover": 10}
+# Who looks for what.
+PROGRAMS = {"sim": "rubus-sim", "raft": "component_simulation", "store": "component_simulation",
+            "recover": "component_simulation"}
 BOTH_JOURNAL_MODES = ["store in_place", "store append_only"]  # what "seek: store" stands for
 STUCK_AFTER = 300  # seconds, for that many seeds
 CHOICE = """#include <cstdlib>
@@ -79,12 +78,26 @@ def source_text(name, texts):
     return texts[name]
 
 
+def is_known_search(seeker, texts):
+    """Whether the program exists, and for rubus-sim its flags and tasks."""
+    kind, *words = seeker.split()
+    if kind != "sim":
+        return kind in PROGRAMS
+    usage = source_text("sim/commands/help.cc", texts)
+    tasks = [name for path in glob.glob("sim/tasks/*.cc", root_dir=ROOT)
+             for name in re.findall(r'\.name = "(.+?)"', source_text(path, texts))]
+    return all(f"{word} " in usage if word.startswith("--") else
+               word.isdigit() or any(word in task for task in tasks) for word in words)
+
+
 def misfits(mutants):
     """What no longer stands exactly once where a mistake wants to change it."""
     texts, found = {}, []
     for mutant in mutants:
         if not (mutant.what and mutant.seekers and mutant.changes):
             found.append(f"{mutant.name}: says too little")
+        found += [f"{mutant.name}: no such search: {seeker}" for seeker in mutant.seekers
+                  if not is_known_search(seeker, texts)]
         for name, old, new in mutant.changes:
             count = source_text(name, texts).count("\n".join(old)) if old else 0
             if count != 1:
@@ -178,7 +191,7 @@ class Search:
             self.seeds += SEEDS_AT_ONCE[kind]
             command = ([programs[kind], "run", *words, "--quick", "--seeds",
                         f"{first}..{self.seeds}"] if kind == "sim" else
-                       [programs[kind], str(SEEDS_AT_ONCE[kind]), str(first), *words])
+                       [programs[kind], kind, str(SEEDS_AT_ONCE[kind]), str(first), *words])
             self.take(run(command, number), first)
             self.seconds = processor_time() - began
 
@@ -186,7 +199,7 @@ class Search:
         status, text = run_result
         virtual = re.search(r"(\d+) virtual seconds", text)
         self.virtual += int(virtual.group(1)) if virtual else 0
-        found = re.search(r"^seed (\d+)(?:, number \d+ of this run, fails)?: (.*)", text, re.M)
+        found = re.search(r"^seed (\d+): (.*)", text, re.M)
         if found:
             self.seeds, self.told = int(found.group(1)), found.group(2)
         elif status != 0:
@@ -234,16 +247,10 @@ def play(options, mutants):
         if not chosen:
             continue
         objects = compile_sources(build, folder, chosen)
-        programs = {}
-        for kind in sorted({seeker.split()[0] for each in chosen for seeker in each.seekers}):
-            program, folder_name = PROGRAMS[kind]
-            # Only the files of its own mutants: it may not link what the others depend on.
-            own = {name.replace("/", "-") + ".o" for each in chosen for name, _, _ in each.changes
-                   if any(seeker.split()[0] == kind for seeker in each.seekers)}
-            programs[kind] = link(build, folder, program, [
-                each for each in objects
-                if (f"/{folder_name}" in each and os.path.basename(each) in own)
-                or "/choice" in each])
+        kinds = {seeker.split()[0] for each in chosen for seeker in each.seekers}
+        linked = {program: link(build, folder, program, objects)
+                  for program in sorted({PROGRAMS[kind] for kind in kinds})}
+        programs = {kind: linked[PROGRAMS[kind]] for kind in kinds}
         for mutant in chosen:
             for seeker in mutant.seekers:
                 searches = list(map(Search, BOTH_JOURNAL_MODES if seeker == "store" else [seeker]))

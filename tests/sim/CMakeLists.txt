@@ -7,8 +7,8 @@ add_executable(sim_test
   canary_test.cc cluster_model_test.cc cluster_parts_test.cc cluster_world_test.cc
   describe_difference_test.cc disk_world_test.cc naive_subject_test.cc pipe_test.cc
   pubsub_model_test.cc scenario_test.cc scenarios_test.cc server_frames_test.cc
-  load_test.cc mqtt_model_test.cc stream_model_test.cc stream_world_test.cc)
-target_link_libraries(sim_test PRIVATE rubus_sim_world rubus_hostile_heap GTest::gtest_main)
+  heap_meter_test.cc load_test.cc mqtt_model_test.cc stream_model_test.cc stream_world_test.cc)
+target_link_libraries(sim_test PRIVATE rubus_sim_tasks rubus_hostile_heap GTest::gtest_main)
 target_compile_definitions(sim_test PRIVATE
   RUBUS_SCENARIOS="${CMAKE_SOURCE_DIR}/tests/scenarios")
 add_test(NAME sim_test COMMAND sim_test)
@@ -20,22 +20,30 @@ target_link_libraries(sim_prop PRIVATE rubus_sim_world rubus_hostile_heap GTest:
 add_test(NAME sim_prop COMMAND sim_prop)
 set_tests_properties(sim_prop PROPERTIES LABELS sim TIMEOUT 300)
 
-add_executable(space_simulation space_simulation.cc space_world.cc)
-target_link_libraries(space_simulation PRIVATE rubus_sim_world)
-add_test(NAME space_simulation COMMAND space_simulation 24)
-set_tests_properties(space_simulation PROPERTIES LABELS sim TIMEOUT 300)
-
-add_executable(feature_simulation feature_simulation.cc space_world.cc)
-target_link_libraries(feature_simulation PRIVATE rubus_sim_world)
-add_test(NAME feature_simulation COMMAND feature_simulation 40)
-set_tests_properties(feature_simulation PROPERTIES LABELS sim TIMEOUT 300)
-
 if(TARGET rubus_io)
-  add_executable(operations_simulation operations_simulation.cc space_world.cc)
-  target_link_libraries(operations_simulation PRIVATE rubus_io rubus_commit rubus_sim_world)
-  add_test(NAME operations_simulation COMMAND operations_simulation 60)
-  set_tests_properties(operations_simulation PROPERTIES LABELS sim TIMEOUT 300)
+  add_executable(component_simulation
+    components_main.cc raft_component.cc recover_tasks.cc store_component.cc)
+  target_link_libraries(component_simulation PRIVATE rubus_raft_world rubus_store_test_support
+                        rubus_io rubus_commit rubus_sim_tasks rubus_hostile_heap)
+  add_test(NAME raft_simulation COMMAND component_simulation raft 1000)
+  add_test(NAME store_simulation COMMAND component_simulation store 1000)
+  add_test(NAME recover_simulation COMMAND component_simulation recover 9)
+  # A restart interrupts a compaction, and then the copy of a message is erased.
+  foreach(seed 1005821 2006466)
+    add_test(NAME store_simulation_${seed} COMMAND component_simulation store 1 ${seed})
+    set_tests_properties(store_simulation_${seed} PROPERTIES LABELS sim TIMEOUT 60)
+  endforeach()
+  set_tests_properties(raft_simulation store_simulation recover_simulation
+                       PROPERTIES LABELS sim TIMEOUT 300)
 endif()
+
+function(rubus_task_test name word seeds)
+  add_test(NAME sim_${name} COMMAND rubus_sim run --tasks ${word} --quick --survey --seeds ${seeds})
+  set_tests_properties(sim_${name} PROPERTIES LABELS sim TIMEOUT 300)
+endfunction()
+rubus_task_test(feature_tasks features/ 1..8)
+rubus_task_test(operator_tasks operations/ 1..9)
+rubus_task_test(space_tasks space/ 1..2)
 
 # A fixed range of seeds, so that a failure here is a failure everywhere.
 add_test(NAME sim_seeds COMMAND rubus_sim run --seeds 1..3000)

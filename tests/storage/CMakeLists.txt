@@ -32,13 +32,3 @@ rubus_store_test(store_prop prop store_prop.cc)
 if(RUBUS_SANITIZE)
   set_tests_properties(store_prop PROPERTIES TIMEOUT 1500)
 endif()
-
-add_executable(store_simulation simulation_main.cc ../engine/seam/ensure_throw.cc)
-target_link_libraries(store_simulation PRIVATE rubus_store_test_support)
-add_test(NAME store_simulation COMMAND store_simulation 1000)
-set_tests_properties(store_simulation PROPERTIES LABELS sim TIMEOUT 300)
-# A restart interrupts a compaction, and then the copy of a message is erased.
-foreach(seed 1005821 2006466)
-  add_test(NAME store_simulation_${seed} COMMAND store_simulation 1 ${seed})
-  set_tests_properties(store_simulation_${seed} PROPERTIES LABELS sim TIMEOUT 60)
-endforeach()

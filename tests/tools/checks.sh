@@ -26,15 +26,14 @@ command_seeds() {
   local first=$((10#$1 * 1000000)) count seeds name percent program words failed=""
   count=$(number_option --count 5000 "${@:2}")
   setup_build
-  build release rubus-sim raft_simulation store_simulation space_simulation operations_simulation \
-    feature_simulation
+  build release rubus-sim component_simulation
   mkdir -p build/simulation
   cd build/simulation || return  # the simulator writes failing scenarios to its working directory
   while read -r name percent program; do
     seeds=$(((count * percent + 99) / 100))
     case $program in
       rubus-sim*) read -ra words <<<"$program --seeds $first..$((first + seeds - 1))" ;;
-      *) words=("$program" "$seeds" "$first") ;;
+      *) read -ra words <<<"$program $seeds $first" ;;
     esac
     say "${words[*]}"
     "../release/${words[0]}" "${words[@]:1}" </dev/null 2>&1 | tee "$name.txt" || failed+=" $name"
@@ -48,11 +47,12 @@ replicated-lifetimes 20 rubus-sim run --lifetimes --nodes 3
 copies 10 rubus-sim run --copies
 mqtt 20 rubus-sim run --mqtt
 load 4 rubus-sim run --load
-raft 400 raft_simulation
-store 400 store_simulation
-space 10 space_simulation
-operations 10 operations_simulation
-features 10 feature_simulation
+features 2 rubus-sim run --tasks features/
+operations 1 rubus-sim run --tasks operations/
+space 1 rubus-sim run --quick --tasks space/
+raft 400 component_simulation raft
+store 400 component_simulation store
+recover 2 component_simulation recover
 KINDS
   [ -z "$failed" ] || { say "seeds: failed:$failed; see build/simulation" && return 1; }
 }

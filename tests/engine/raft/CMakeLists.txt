@@ -6,11 +6,6 @@ add_library(rubus_raft_world OBJECT
   wires.cc)
 target_link_libraries(rubus_raft_world PUBLIC rubus_raft)
 
-add_executable(raft_simulation simulation_main.cc ../seam/ensure_throw.cc)
-target_link_libraries(raft_simulation PRIVATE rubus_raft_world)
-add_test(NAME raft_simulation COMMAND raft_simulation 1000)
-set_tests_properties(raft_simulation PROPERTIES LABELS sim TIMEOUT 300)
-
 add_executable(raft_scenarios scenarios_main.cc ../seam/ensure_throw.cc)
 target_link_libraries(raft_scenarios PRIVATE rubus_raft_world)
 add_test(NAME raft_scenarios COMMAND raft_scenarios ${CMAKE_CURRENT_SOURCE_DIR}/scenarios)

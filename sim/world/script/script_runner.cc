@@ -1,4 +1,4 @@
-#include "sim/world/script_runner.h"
+#include "sim/world/script/script_runner.h"
 
 #include <algorithm>
 #include <utility>

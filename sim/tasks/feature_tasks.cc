@@ -1,92 +1,36 @@
-// Seeded checks, under faults, of JetStream features that the stream model does not describe.
-//
-//   feature_simulation [COUNT [FIRST [WORD]]]   plays seeds; with WORD, only features so named
-//   feature_simulation --seed N                 plays one seed and prints the servers' logs
+// JetStream features that the stream model does not describe.
 #include <algorithm>
 #include <array>
-#include <cstdio>
 #include <map>
 #include <set>
-#include <stdexcept>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "engine/base/text_number.h"
 #include "engine/text/go_text.h"
-#include "sim/world/replicas.h"
-#include "tests/sim/space_world.h"
+#include "sim/tasks/task.h"
 
 namespace rubus::sim {
 namespace {
 
-constexpr std::int64_t fault_us_max = 3'000'000;
-
-bool one_in(SpaceWorld& world, std::uint64_t count) { return draw(world, count) == 0; }
-
-std::uint32_t any_node(SpaceWorld& world) {
-  return static_cast<std::uint32_t>(draw(world, world.setup().nodes));
-}
-
-void power_off_all(SpaceWorld& world) {
-  for (const Node& node : world.nodes()) {
-    world.inject({FaultKind::power_off, {node.number()}, {}, draw(world, fault_us_max)});
-  }
-}
-
-// Does not wait for the end of the fault, so faults may overlap.
-void inject_any_fault(SpaceWorld& world) {
-  static constexpr std::array kinds = {FaultKind::crash,  FaultKind::power_off, FaultKind::stop,
-                                       FaultKind::freeze, FaultKind::partition, FaultKind::one_way};
-  if (one_in(world, 6)) {
-    power_off_all(world);
-    return;
-  }
-  world.inject({kinds[world.random().below(kinds.size())],
-                {any_node(world)},
-                {},
-                draw(world, fault_us_max)});
-}
-
-// Also for elections, and for the bytes that a partition held back.
-void wait_for_faults_to_end(SpaceWorld& world) {
-  world.wait(microseconds(fault_us_max) + seconds(6));
-}
-
-// Repeats an API request through overlapping faults until it succeeds.
-std::string insist(SpaceWorld& world, const std::string& name, const std::string& body = {},
-                   std::uint32_t client = 0) {
-  std::string reply;
-  world.eventually(seconds(60), name + " does not succeed", [&] {
-    reply = world.request("$JS.API." + name, body, client).payload();
-    return !reply.empty() && !mentions(reply, "err_code");
-  });
-  return reply;
-}
-
-// The number in one token of a subject, counted from 0.
-std::uint64_t token_number(std::string_view subject, std::size_t index) {
-  for (; index > 0; --index) {
-    subject.remove_prefix(subject.find('.') + 1);
-  }
-  return parse_unsigned(subject.substr(0, subject.find('.'))).value_or(0);
-}
-
 // ---- account purge ------------------------------------------------------------------------------
 
-std::string tenant_api(SpaceWorld& world, const std::string& name, const std::string& body = {}) {
-  return insist(world, name, body, SpaceWorld::tenant_client);
+std::string tenant_api(TaskWorld& world, const std::string& name, const std::string& body = {}) {
+  return world.api(name, body, TaskWorld::tenant_client);
 }
 
-std::string create_tenant_stream(SpaceWorld& world, const std::string& name) {
-  const std::uint64_t replicas = world.setup().nodes == 1 || one_in(world, 3) ? 1 : 3;
+std::string create_tenant_stream(TaskWorld& world, const std::string& name) {
+  const bool is_single =
+      world.nodes().size() == 1 || (!world.faults().may_lose_data() && !one_in(world, 3));
+  const std::uint64_t replicas = is_single ? 1 : 3;
   return tenant_api(world, "STREAM.CREATE." + name,
                     R"({"name":")" + name + R"(","num_replicas":)" + number_text(replicas) +
                         (one_in(world, 4) ? R"(,"storage":"memory"})" : "}"));
 }
 
 // Of all accounts, on all servers.
-std::size_t count_replicas(SpaceWorld& world) {
+std::size_t count_replicas(TaskWorld& world) {
   std::size_t count = 0;
   for (Node& node : world.nodes()) {
     std::string state;
@@ -100,38 +44,43 @@ std::size_t count_replicas(SpaceWorld& world) {
 }
 
 // Both accounts have streams named A and B.
-void purge_an_account(SpaceWorld& world) {
+void purge_an_account(TaskWorld& world) {
+  if (one_in(world, 2)) {
+    world.faults().spare_stored_data();
+  }
   for (const std::string name : {"A", "B"}) {
     world.create_stream(name);
     store_messages(world, name + ".x", 20);
   }
+  world.end_faults();
   const std::size_t kept_replicas = count_replicas(world);
   for (const std::string name : {"A", "B", "C"}) {
     create_tenant_stream(world, name);
     tenant_api(world, "CONSUMER.CREATE." + name + ".C",
                R"({"stream_name":")" + name + R"(","config":{"durable_name":"C"}})");
-    world.request(name, "purged", SpaceWorld::tenant_client);
+    world.request(name, "purged", TaskWorld::tenant_client);
   }
   require(count_replicas(world) >= kept_replicas + 3, "the new replicas are not counted");
+  world.faults().start();
   if (one_in(world, 2)) {
-    inject_any_fault(world);
+    world.faults().strike();
     world.wait(milliseconds(draw(world, 1500)));
   }
-  insist(world, "ACCOUNT.PURGE.TENANT", {}, SpaceWorld::operator_client);
-  one_in(world, 2) ? power_off_all(world) : inject_any_fault(world);
+  world.api("ACCOUNT.PURGE.TENANT", {}, TaskWorld::operator_client);
+  one_in(world, 2) ? world.faults().power_off_all() : world.faults().strike();
   for (int round = 0; round < 2; ++round) {
-    wait_for_faults_to_end(world);
-    require(json_number(tenant_api(world, "STREAM.NAMES"), "total") == 0,
-            "a purged stream is back");
+    world.end_faults();
+    require(number_in(tenant_api(world, "STREAM.NAMES"), "total") == 0, "a purged stream is back");
     require(count_replicas(world) <= kept_replicas, "a server keeps a replica of a purged stream");
-    require(json_number(insist(world, "STREAM.NAMES"), "total") == 2,
+    require(number_in(world.api("STREAM.NAMES"), "total") == 2,
             "a stream of another account is gone");
-    power_off_all(world);
+    world.faults().power_off_all();
   }
+  world.faults().start();
   const std::string created = create_tenant_stream(world, "A");
-  require(json_number(created, "last_seq") == 0 && json_number(created, "consumer_count") == 0,
+  require(number_in(created, "last_seq") == 0 && number_in(created, "consumer_count") == 0,
           "a new stream has the state of a purged one");
-  wait_for_faults_to_end(world);
+  world.end_faults();
   world.verify("A");
   world.verify("B");
 }
@@ -152,16 +101,16 @@ std::vector<std::uint32_t> servers_in(std::string_view text) {
   return servers;
 }
 
-void require_distinct_zones(SpaceWorld& world, const std::vector<std::uint32_t>& servers) {
+void require_distinct_zones(TaskWorld& world, const std::vector<std::uint32_t>& servers) {
   std::set<std::int64_t> zones;
   for (const std::uint32_t server : servers) {
-    require(zones.insert(server % world.setup().zones).second, "two replicas share a zone");
+    require(zones.insert(server % world.knobs().zones).second, "two replicas share a zone");
   }
 }
 
 // During a move, an old replica may share the zone of its successor; only the target is checked.
-std::vector<std::uint32_t> check_assignment(SpaceWorld& world) {
-  const std::string info = insist(world, "STREAM.INFO.A");
+std::vector<std::uint32_t> check_assignment(TaskWorld& world) {
+  const std::string info = world.api("STREAM.INFO.A");
   const std::size_t desired = info.find(R"("desired")");
   if (desired == std::string::npos) {
     return servers_in(info);
@@ -172,12 +121,12 @@ std::vector<std::uint32_t> check_assignment(SpaceWorld& world) {
   return target;
 }
 
-std::vector<std::uint32_t> wait_for_placement(SpaceWorld& world, std::int64_t without = -1) {
+std::vector<std::uint32_t> wait_for_placement(TaskWorld& world, std::int64_t without = -1) {
   std::vector<std::uint32_t> servers;
   world.eventually(seconds(60), "the replicas do not settle", [&] {
-    const std::string info = insist(world, "STREAM.INFO.A");
+    const std::string info = world.api("STREAM.INFO.A");
     servers = servers_in(info);
-    return servers.size() == json_number(info, "num_replicas") && !mentions(info, "desired") &&
+    return servers.size() == number_in(info, "num_replicas") && !mentions(info, "desired") &&
            !mentions(info, R"("current":false)") && std::ranges::count(servers, without) == 0;
   });
   require_distinct_zones(world, servers);
@@ -194,18 +143,20 @@ std::string scaled_config(std::int64_t replicas) {
 }
 
 // The request may be refused or lost.
-void request_any_move(SpaceWorld& world, std::uint32_t server) {
+void request_any_move(TaskWorld& world, std::uint32_t server) {
+  const bool keeps_three = world.faults().may_lose_data();
   switch (draw(world, 5)) {
     case 0:
       world.ask("$JS.API.ACCOUNT.STREAM.MOVE.$G.A", server_field("server", server),
-                SpaceWorld::operator_client);
+                TaskWorld::operator_client);
       break;
     case 1:
       world.ask("$JS.API.SERVER.EVACUATE", server_field("peer", server),
-                SpaceWorld::operator_client);
+                TaskWorld::operator_client);
       break;
     case 2:
-      world.ask("$JS.API.STREAM.UPDATE.A", scaled_config(1 + draw(world, 4)));
+      world.ask("$JS.API.STREAM.UPDATE.A",
+                scaled_config(keeps_three ? 3 + draw(world, 2) : 1 + draw(world, 4)));
       break;
     default:
       world.ask("$JS.API.STREAM.PEER.REMOVE.A", server_field("peer", server));
@@ -217,25 +168,31 @@ void request_any_move(SpaceWorld& world, std::uint32_t server) {
 }
 
 // Six servers in three or four zones, so that a replica can always leave its server.
-void place_by_unique_tag(SpaceWorld& world) {
+void place_by_unique_tag(TaskWorld& world) {
+  if (one_in(world, 2)) {
+    world.faults().spare_stored_data();
+  }
   world.create_stream("A");
   store_messages(world, "A.x", 20);
   std::vector<std::uint32_t> servers = wait_for_placement(world);
   const auto any_replica = [&] { return servers[world.random().below(servers.size())]; };
-  const Frame refusal =
-      world.request("$JS.API.STREAM.UPDATE.A", scaled_config(world.setup().zones + 1));
-  require(mentions(refusal.payload(), "server tag not unique"), "more replicas than zones");
+  world.eventually(seconds(15), "more replicas than zones are not refused", [&] {
+    const Frame reply =
+        world.request("$JS.API.STREAM.UPDATE.A", scaled_config(world.knobs().zones + 1));
+    require(!mentions(reply.payload(), R"("config")"), "more replicas than zones");
+    return mentions(reply.payload(), "server tag not unique");
+  });
   for (int round = 0; round < 6; ++round) {
     request_any_move(world, any_replica());
     if (one_in(world, 2)) {
-      inject_any_fault(world);
+      world.faults().strike();
     }
     servers = check_assignment(world);
     store_messages(world, "A.x", 3);
   }
-  wait_for_faults_to_end(world);
+  world.end_faults();
   wait_for_placement(world);
-  insist(world, "STREAM.UPDATE.A", scaled_config(3));
+  world.api("STREAM.UPDATE.A", scaled_config(3));
   servers = wait_for_placement(world);
   world.eventually(seconds(10), "a former member keeps its replica",
                    [&] { return count_replicas(world) == 3; });
@@ -246,12 +203,12 @@ void place_by_unique_tag(SpaceWorld& world) {
   world.nodes()[lost].end(false);
   if (is_removed) {
     world.wait(seconds(3));
-    insist(world, "SERVER.REMOVE", server_field("peer", lost), SpaceWorld::operator_client);
+    world.api("SERVER.REMOVE", server_field("peer", lost), TaskWorld::operator_client);
   } else {
     world.nodes()[lost].lose_files();
-    world.nodes()[lost].start_later(draw(world, fault_us_max));
+    world.nodes()[lost].start_later(draw(world, 3'000'000));
   }
-  wait_for_faults_to_end(world);
+  world.wait(seconds(9));
   wait_for_placement(world, is_removed ? std::int64_t{lost} : -1);
   world.verify("A");
 }
@@ -267,15 +224,15 @@ struct Pulled {
 };
 
 // `settings`: further JSON fields, each after a comma.
-void create_consumer(SpaceWorld& world, const std::string& name, const std::string& settings = {}) {
+void create_consumer(TaskWorld& world, const std::string& name, const std::string& settings = {}) {
   world.subscribe("pull." + name);
-  insist(world, "CONSUMER.CREATE.A." + name,
-         R"({"stream_name":"A","config":{"durable_name":")" + name +
-             R"(","ack_policy":"explicit","ack_wait":1000000000)" + settings + "}}");
+  world.api("CONSUMER.CREATE.A." + name, R"({"stream_name":"A","config":{"durable_name":")" + name +
+                                             R"(","ack_policy":"explicit","ack_wait":1000000000)" +
+                                             settings + "}}");
 }
 
 // Pulls once and acknowledges each delivery twice. Returns the other messages that arrived.
-std::vector<Frame> pull(SpaceWorld& world, const std::string& consumer, std::uint64_t batch,
+std::vector<Frame> pull(TaskWorld& world, const std::string& consumer, std::uint64_t batch,
                         std::vector<Pulled>& deliveries) {
   world.send({"$JS.API.CONSUMER.MSG.NEXT.A." + consumer,
               "pull." + consumer,
@@ -297,12 +254,12 @@ std::vector<Frame> pull(SpaceWorld& world, const std::string& consumer, std::uin
   return others;
 }
 
-bool is_drained(SpaceWorld& world, const std::string& consumer) {
-  const std::string info = insist(world, "CONSUMER.INFO.A." + consumer);
-  return json_number(info, "num_pending") == 0 && json_number(info, "num_ack_pending") == 0;
+bool is_drained(TaskWorld& world, const std::string& consumer) {
+  const std::string info = world.api("CONSUMER.INFO.A." + consumer);
+  return number_in(info, "num_pending") == 0 && number_in(info, "num_ack_pending") == 0;
 }
 
-void drain(SpaceWorld& world, const std::string& consumer, std::vector<Pulled>& deliveries) {
+void drain(TaskWorld& world, const std::string& consumer, std::vector<Pulled>& deliveries) {
   world.eventually(seconds(60), "a consumer cannot be drained", [&] {
     pull(world, consumer, 500, deliveries);
     return is_drained(world, consumer);
@@ -310,7 +267,7 @@ void drain(SpaceWorld& world, const std::string& consumer, std::vector<Pulled>& 
 }
 
 // Every message of the stream, by sequence.
-std::map<std::uint64_t, Pulled> read_stream(SpaceWorld& world, const std::string& consumer) {
+std::map<std::uint64_t, Pulled> read_stream(TaskWorld& world, const std::string& consumer) {
   create_consumer(world, consumer);
   std::vector<Pulled> deliveries;
   drain(world, consumer, deliveries);
@@ -318,23 +275,24 @@ std::map<std::uint64_t, Pulled> read_stream(SpaceWorld& world, const std::string
   for (const Pulled& each : deliveries) {
     messages.emplace(each.sequence, each);
   }
-  require(messages.size() == json_number(insist(world, "STREAM.INFO.A"), "messages"),
+  require(messages.size() == number_in(world.api("STREAM.INFO.A"), "messages"),
           "a consumer skips messages");
   return messages;
 }
 
 // The start is fixed when the consumer is created: it is the first message at or after the time,
 // or else the next one to be stored, even if that is stored before the time.
-void start_at_a_time(SpaceWorld& world) {
+void start_at_a_time(TaskWorld& world) {
   world.create_stream("A");
   for (int round = 0; round < 6; ++round) {
     store_messages(world, "A.x", 1 + world.random().below(8));
-    world.inject({FaultKind::clock, {any_node(world)}, {}, draw(world, 4'000'000) - 2'000'000});
+    const auto node = static_cast<std::uint32_t>(draw(world, world.nodes().size()));
+    world.inject({FaultKind::clock, {node}, {}, draw(world, 4'000'000) - 2'000'000});
     if (one_in(world, 2)) {
-      inject_any_fault(world);
+      world.faults().strike();
     }
   }
-  wait_for_faults_to_end(world);
+  world.end_faults();
   std::map<std::uint64_t, Pulled> messages = read_stream(world, "BEFORE");
   const std::uint64_t end = messages.rbegin()->first + 1;
   const Pulled chosen = std::next(messages.begin(), draw(world, messages.size()))->second;
@@ -349,18 +307,19 @@ void start_at_a_time(SpaceWorld& world) {
       std::ranges::find_if(messages, [&](const auto& each) { return each.second.time >= start; });
   const std::uint64_t first = found == messages.end() ? end : found->first;
 
-  inject_any_fault(world);
+  world.faults().start();
+  world.faults().strike();
   create_consumer(
       world, "C",
       R"(,"deliver_policy":"by_start_time","opt_start_time":")" + go_time_text(start) + "\"");
   std::vector<Pulled> deliveries;
   for (int round = 0; round < 3; ++round) {
     store_messages(world, "A.x", 3);
-    inject_any_fault(world);
+    world.faults().strike();
     world.wait(milliseconds(draw(world, 3000)));
     pull(world, "C", 2, deliveries);
   }
-  wait_for_faults_to_end(world);
+  world.end_faults();
   drain(world, "C", deliveries);
   std::set<std::uint64_t> delivered;
   for (const Pulled& each : deliveries) {
@@ -374,7 +333,7 @@ void start_at_a_time(SpaceWorld& world) {
 }
 
 // Faults may lose samples, but never invent them. Without faults their share is exact.
-void sample_acks(SpaceWorld& world) {
+void sample_acks(TaskWorld& world) {
   constexpr std::array<std::uint64_t, 4> percents = {10, 25, 75, 100};
   const std::uint64_t percent = percents[world.random().below(percents.size())];
   world.create_stream("A");
@@ -385,9 +344,9 @@ void sample_acks(SpaceWorld& world) {
   const auto consume = [&](std::uint64_t batch) {
     for (const Frame& frame : pull(world, "C", batch, acked)) {
       const auto is_sampled = [&](const Pulled& each) {
-        return each.sequence == json_number(frame.payload(), "stream_seq") &&
-               each.consumer_sequence == json_number(frame.payload(), "consumer_seq") &&
-               token_number(each.ack_subject, 4) == json_number(frame.payload(), "deliveries");
+        return each.sequence == number_in(frame.payload(), "stream_seq") &&
+               each.consumer_sequence == number_in(frame.payload(), "consumer_seq") &&
+               token_number(each.ack_subject, 4) == number_in(frame.payload(), "deliveries");
       };
       if (frame.subject.starts_with("$JS.EVENT")) {
         require(std::ranges::any_of(acked, is_sampled), "a sample names no acknowledged delivery");
@@ -406,10 +365,10 @@ void sample_acks(SpaceWorld& world) {
   for (int round = 0; round < 6; ++round) {
     consume(10);
     world.wait(microseconds(draw(world, 2000)));
-    inject_any_fault(world);
+    world.faults().strike();
     world.wait(milliseconds(draw(world, 4000)));
   }
-  wait_for_faults_to_end(world);
+  world.end_faults();
   consume_all();
   // A crash can undo an ack, whose second copy then counts again.
   require(100 * samples <= 2 * acked.size() * percent, "too many samples");
@@ -430,7 +389,7 @@ struct FastBatch {
 };
 
 // The publisher ignores the replies. Now and then it omits a message or sends one twice.
-void send_fast_batch(SpaceWorld& world, std::uint64_t id, bool ends_at_gap) {
+void send_fast_batch(TaskWorld& world, std::uint64_t id, bool ends_at_gap) {
   const std::uint64_t size = 2 + world.random().below(40);
   const std::uint64_t fault_at = world.random().below(size + size / 2);
   const std::string prefix = "fast." + number_text(id) + "." +
@@ -449,7 +408,7 @@ void send_fast_batch(SpaceWorld& world, std::uint64_t id, bool ends_at_gap) {
       if (one_in(world, 4)) {
         world.ask("$JS.API.STREAM.LEADER.STEPDOWN.A", {});
       } else {
-        inject_any_fault(world);
+        world.faults().strike();
       }
     }
     // Some batches outlast an election.
@@ -467,25 +426,25 @@ void check_fast_batch(const FastBatch& batch) {
           "the final reply of a batch has a wrong sequence");
 }
 
-void publish_fast_batches(SpaceWorld& world) {
+void publish_fast_batches(TaskWorld& world) {
   world.create_stream("A", R"(,"allow_batched":true)");
   world.subscribe("fast.>");
   std::array<FastBatch, 10> batches;
   for (std::uint64_t id = 0; id < batches.size(); ++id) {
     batches[id].ends_at_gap = !one_in(world, 3);
-    insist(world, "STREAM.INFO.A");
+    world.api("STREAM.INFO.A");
     send_fast_batch(world, id, batches[id].ends_at_gap);
   }
-  wait_for_faults_to_end(world);
+  world.end_faults();
   bool is_any_acknowledged = false;
   for (const Frame& frame : world.take_received()) {
     FastBatch& batch = batches.at(token_number(frame.subject, 1));
     const std::string_view reply = frame.payload();
     if (mentions(reply, R"("type":"ack")")) {
-      batch.acknowledged = std::max(batch.acknowledged, json_number(reply, "seq"));
+      batch.acknowledged = std::max(batch.acknowledged, number_in(reply, "seq"));
     } else if (mentions(reply, R"("count")")) {
-      batch.acknowledged = std::max(batch.acknowledged, json_number(reply, "count"));
-      batch.last_sequence = json_number(reply, "seq");
+      batch.acknowledged = std::max(batch.acknowledged, number_in(reply, "count"));
+      batch.last_sequence = number_in(reply, "seq");
     }
     is_any_acknowledged = is_any_acknowledged || batch.acknowledged > 0;
   }
@@ -498,67 +457,31 @@ void publish_fast_batches(SpaceWorld& world) {
   std::ranges::for_each(batches, check_fast_batch);
 }
 
-struct Feature {
-  const char* name;
-  void (*play)(SpaceWorld&);
-};
+void add_tenant(Scenario& scenario) {
+  scenario.links.emplace_back().returns = true;
+  scenario.users[0].account = "APP";  // beside other accounts, the global one has no JetStream
+  ScenarioUser& tenant = scenario.users.emplace_back();
+  tenant.name = tenant.password = "tenant";
+  tenant.account = "TENANT";
+}
 
-constexpr std::array<Feature, 5> features = {{
-    {"account_purge", purge_an_account},
-    {"unique_tag", place_by_unique_tag},
-    {"opt_start_time", start_at_a_time},
-    {"sample_freq", sample_acks},
-    {"fast_batch", publish_fast_batches},
-}};
-
-bool play_feature(std::uint64_t seed, std::string_view word, bool prints_logs) {
-  const Feature& feature = features[seed % features.size()];
-  if (!mentions(feature.name, word)) {
-    return true;
-  }
-  RandomStream random(seed, "feature setup");
-  SpaceSetup setup{.seed = seed,
-                   .nodes = std::array{1U, 3U, 3U, 4U}[random.below(4)],
-                   .append_only = random.below(2) == 0,
-                   .prints_logs = prints_logs,
-                   .has_operator = true,
-                   .has_tenant = feature.play == purge_an_account};
-  if (feature.play == place_by_unique_tag) {
-    setup.nodes = 6;
-    setup.zones = random.below(2) == 0 ? 3 : 4;
-  }
-  SpaceWorld world(setup);
-  try {
-    world.wait(seconds(3));
-    feature.play(world);
-    const std::string difference = compare_replicas(world.nodes(), true);
-    require(difference.empty(), difference);
-    return true;
-  } catch (const std::logic_error& failure) {
-    std::printf("seed %s: %s, %u nodes: %s\n", number_text(seed).c_str(), feature.name, setup.nodes,
-                failure.what());
-    for (Node& node : world.nodes()) {
-      node.abandon();
-    }
-    return false;
-  }
+void add_zones(Scenario& scenario) {
+  scenario.knobs.zones = RandomStream(scenario.seed, "zones").below(2) == 0 ? 3 : 4;
 }
 
 }  // namespace
-}  // namespace rubus::sim
 
-int main(int count, char** arguments) {
-  const bool is_single = count == 3 && std::string_view(arguments[1]) == "--seed";
-  const auto seeds = rubus::parse_unsigned(count > 1 ? arguments[1] : "100");
-  const auto first = rubus::parse_unsigned(count > 2 ? arguments[2] : "1");
-  if (count > 4 || !first || (!seeds && !is_single)) {
-    std::puts("usage: feature_simulation [COUNT [FIRST [WORD]]] | --seed N");
-    return 2;
-  }
-  bool has_passed = true;
-  for (std::uint64_t seed = *first; seed < *first + seeds.value_or(1); ++seed) {
-    has_passed =
-        rubus::sim::play_feature(seed, count > 3 ? arguments[3] : "", is_single) && has_passed;
-  }
-  return has_passed ? 0 : 1;
+std::vector<Task> feature_tasks() {
+  return {
+      {.name = "features/account_purge", .play = purge_an_account, .configure = add_tenant},
+      {.name = "features/unique_tag",
+       .play = place_by_unique_tag,
+       .nodes = {6},
+       .configure = add_zones},
+      {.name = "features/opt_start_time", .play = start_at_a_time},
+      {.name = "features/sample_freq", .play = sample_acks},
+      {.name = "features/fast_batch", .play = publish_fast_batches},
+  };
 }
+
+}  // namespace rubus::sim

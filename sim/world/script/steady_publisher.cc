@@ -1,4 +1,4 @@
-#include "sim/world/steady_publisher.h"
+#include "sim/world/script/steady_publisher.h"
 
 #include <algorithm>
 #include <utility>

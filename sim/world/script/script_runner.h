@@ -5,8 +5,8 @@
 #include <deque>
 
 #include "sim/check/check.h"
-#include "sim/world/script_faults.h"
-#include "sim/world/steady_publisher.h"
+#include "sim/world/script/script_faults.h"
+#include "sim/world/script/steady_publisher.h"
 
 namespace rubus::sim {
 

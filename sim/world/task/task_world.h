@@ -1,13 +1,15 @@
-// SpaceWorld: simulated servers on finite disks, and one client that waits for its answers.
+// TaskWorld: the world as a task sees it (sim/tasks/task.h): clients that wait for their responses,
+// the nodes, and faults. Each call lets the simulation run until it can return.
 //
-// Each disk is a third larger than max_file_store, as in the Helm chart. Unlike a scenario, a
-// workload reacts to what the servers answer. Every failed check throws std::logic_error.
+// Each disk is a third larger than max_file_store, as in the Helm chart. A failed check throws
+// TaskFailure.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <stdexcept>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -15,25 +17,17 @@
 
 #include "sim/world/clients.h"
 #include "sim/world/errands.h"
-#include "sim/world/faults.h"
 #include "sim/world/node.h"
 #include "sim/world/stage.h"
+#include "sim/world/task/fault_injector.h"
 
 namespace rubus::sim {
 
-void require(bool is_true, const std::string& otherwise);
-
-struct SpaceSetup {
-  std::uint64_t seed = 0;
-  std::uint32_t nodes = 1;
-  bool append_only = false;
-  std::uint64_t store_bytes = std::uint64_t{4} << 20U;
-  bool prints_logs = false;
-  bool has_operator = false;   // a second client, in the system account
-  std::int64_t memory_mb = 0;  // 0: no limit
-  bool has_tenant = false;     // with has_operator: a third client, in the account TENANT
-  std::int64_t zones = 0;      // see Knobs::zones
+struct TaskFailure : std::runtime_error {
+  using std::runtime_error::runtime_error;
 };
+
+void require(bool is_true, const std::string& otherwise);
 
 struct Publish {
   std::string subject;  // begins with the name of its stream, which is one letter
@@ -46,22 +40,32 @@ struct PublishCounts {
   std::string failure;      // of the last one that was not stored
 };
 
-class SpaceWorld {
+class TaskWorld {
  public:
-  explicit SpaceWorld(const SpaceSetup& setup);
+  // `happen` plays the next entry of the agenda.
+  TaskWorld(Stage& stage, Nodes& nodes, Errands& errands, Faults& faults, Clients& clients,
+            std::function<void()> happen);
 
-  const SpaceSetup& setup() const { return setup_; }
+  Stage& stage() { return stage_; }
+  const Knobs& knobs() const { return stage_.scenario.knobs; }
   RandomStream& random() { return random_; }
   Instant now() const { return stage_.now; }
   Nodes& nodes() { return nodes_; }
-  std::uint64_t volume_bytes() const { return setup_.store_bytes / 3 * 4; }
+  std::uint64_t store_bytes() const { return static_cast<std::uint64_t>(knobs().store_mb) << 20U; }
+  std::uint64_t volume_bytes() const { return store_bytes() / 3 * 4; }
   std::uint64_t most_used_bytes();
 
   void wait(Duration time);
-  // Repeats `attempt` until it succeeds; fails with `what` after `limit`.
+  // Repeats `attempt` until it succeeds; fails with `what` after `limit`. Random faults pause
+  // then, and the limit starts again when the last one has ended.
   void eventually(Duration limit, const std::string& what, const std::function<bool()>& attempt);
   void restart_all();
   void inject(const Fault& fault) { faults_.play(fault); }
+  FaultInjector& faults() { return injector_; }
+  // Stops the random faults, and waits until every node is up and healthy.
+  void end_faults();
+  // The body of a monitoring response; empty if none came.
+  std::string monitor(Node& node, const std::string& path);
 
   // The first answer; its subject is empty if none came.
   Frame request(const std::string& subject, const std::string& body, std::uint32_t client = 0);
@@ -85,13 +89,15 @@ class SpaceWorld {
 
  private:
   bool run_until(Duration limit, const std::function<bool()>& is_done);
+  void wait_until_healthy();
 
-  SpaceSetup setup_;
-  Stage stage_;
-  Nodes nodes_;
-  Errands errands_;
-  Faults faults_;
-  Clients clients_;
+  Stage& stage_;
+  Nodes& nodes_;
+  Errands& errands_;
+  Faults& faults_;
+  Clients& clients_;
+  std::function<void()> happen_;
+  FaultInjector injector_;
   RandomStream random_;
   std::uint64_t requests_ = 0;
   std::vector<Frame> received_;
@@ -100,11 +106,19 @@ class SpaceWorld {
 };
 
 // The number after "key": in a JSON text; 0 if there is none.
-std::uint64_t json_number(std::string_view text, const std::string& key);
+std::uint64_t number_in(std::string_view text, std::string_view key);
 bool mentions(std::string_view text, std::string_view part);
 // A random number below `end`.
-std::int64_t draw(SpaceWorld& world, std::uint64_t end);
+std::int64_t draw(TaskWorld& world, std::uint64_t end);
+inline bool one_in(TaskWorld& world, std::uint64_t count) { return draw(world, count) == 0; }
+// The number in one token of a subject, counted from 0.
+std::uint64_t token_number(std::string_view subject, std::size_t index);
+// Repeats a step-down until `node` leads the stream.
+void move_leader(TaskWorld& world, const std::string& stream, std::uint32_t node);
+// Waits for three current replicas, none of them on the server `without`, and compares them.
+void wait_for_replicas(TaskWorld& world, const std::string& stream,
+                       const std::string& without = "no server");
 // Publishes until that many messages are acknowledged.
-void store_messages(SpaceWorld& world, const std::string& subject, std::size_t count);
+void store_messages(TaskWorld& world, const std::string& subject, std::size_t count);
 
 }  // namespace rubus::sim

@@ -1,4 +1,4 @@
-#include "sim/world/script_faults.h"
+#include "sim/world/script/script_faults.h"
 
 #include <algorithm>
 #include <tuple>

@@ -1,4 +1,4 @@
-#include "sim/world/read_back.h"
+#include "sim/world/script/read_back.h"
 
 #include <algorithm>
 #include <utility>

@@ -13,7 +13,7 @@
 
 #include "sim/scenario/script.h"
 #include "sim/world/load_connection.h"
-#include "sim/world/read_back.h"
+#include "sim/world/script/read_back.h"
 
 namespace rubus::sim {
 

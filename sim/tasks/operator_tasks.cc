@@ -1,0 +1,177 @@
+// What operators do: restore a backup, remove a server, replace a disk. Each task times its own
+// crashes.
+#include <string>
+#include <vector>
+
+#include "engine/archive/archive_writer.h"
+#include "engine/base/text_number.h"
+#include "sim/tasks/task.h"
+
+namespace rubus::sim {
+namespace {
+
+void crash_any(TaskWorld& world) {
+  Node& node = world.nodes()[world.random().below(world.nodes().size())];
+  if (node.is_up()) {
+    node.end(draw(world, 2) == 0);
+    node.start_later(draw(world, 3'000'000));
+  }
+}
+
+// ---- restore ------------------------------------------------------------------------------------
+
+constexpr std::uint64_t archived_messages = 60;
+
+std::string archived_payload(std::uint64_t sequence) {
+  return RandomStream(sequence, "payload").token(300);
+}
+
+std::string make_archive(archive::Format format) {
+  archive::ArchiveWriter writer(format, {"A", {}, R"({"name":"A"})"},
+                                {archived_messages, 0, 3, 500, {}, 1});
+  writer.add(archive::SavedConsumer{{"C", {}, R"({"durable_name":"C","ack_policy":"explicit"})"},
+                                    {{2, 6}, {2, 6}, {}, {}}});
+  for (std::uint64_t sequence = 3; sequence <= 3 * archived_messages; sequence += 3) {
+    writer.add(archive::Message{sequence, {1000}, "A.x", archived_payload(sequence)});
+  }
+  writer.finish();
+  return std::string(writer.output());
+}
+
+// Sends all but the final empty chunk, and returns the subject for it; empty after a failure.
+std::string upload(TaskWorld& world, const std::string& bytes, bool crashes) {
+  constexpr std::size_t chunk = 4096;
+  const std::string reply(
+      world
+          .request(
+              "$JS.API.STREAM.RESTORE.A",
+              R"({"config":{"name":"A","subjects":["A.>"],"allow_direct":true,"num_replicas":3}})")
+          .payload());
+  const std::size_t start = reply.find("$JS.SNAPSHOT");
+  if (start == std::string::npos) {
+    return {};
+  }
+  std::string subject = reply.substr(start, reply.find('"', start) - start);
+  for (std::size_t at = 0; at < bytes.size(); at += chunk) {
+    if (crashes && draw(world, 8) == 0) {
+      crash_any(world);
+    }
+    const Frame ack = world.request(subject, bytes.substr(at, chunk));
+    if (ack.subject.empty() || ack.body_size > 0) {
+      return {};
+    }
+  }
+  return subject;
+}
+
+// The stream appears whole or not at all, and a failed restore can be repeated.
+void restore_with_crashes(TaskWorld& world) {
+  const std::string bytes =
+      make_archive(draw(world, 2) == 0 ? archive::Format::tar : archive::Format::natsarc);
+  if (const std::string subject = upload(world, bytes, true); !subject.empty()) {
+    world.ask(subject, {});
+    world.wait(microseconds(draw(world, 100U << world.random().below(10))));
+    draw(world, 3) == 0 ? world.restart_all() : crash_any(world);
+  }
+  world.eventually(seconds(90), "the restore cannot be repeated", [&] {
+    if (mentions(world.request("$JS.API.STREAM.INFO.A", {}).payload(), R"("state")")) {
+      return true;
+    }
+    const std::string subject = upload(world, bytes, false);
+    return !subject.empty() && mentions(world.request(subject, {}).payload(), R"("state")");
+  });
+  world.wait(seconds(3));
+  world.restart_all();
+  wait_for_replicas(world, "A");
+  require(number_in(world.api("STREAM.INFO.A"), "messages") == archived_messages,
+          "the restored stream is incomplete");
+  require(number_in(world.api("CONSUMER.INFO.A.C"), "num_pending") == archived_messages - 2,
+          "the consumer lost its position");
+  for (std::uint64_t sequence = 3; sequence <= 3 * archived_messages; sequence += 3) {
+    const Frame got =
+        world.request("$JS.API.DIRECT.GET.A", "{\"seq\":" + number_text(sequence) + "}");
+    require(got.payload() == archived_payload(sequence), "a restored message differs");
+  }
+}
+
+// ---- membership ---------------------------------------------------------------------------------
+
+void remove_a_server(TaskWorld& world) {
+  world.create_stream("A");
+  store_messages(world, "A.x", 5 + world.random().below(200));
+  Node& removed = world.nodes()[world.random().below(world.nodes().size())];
+  const std::string name = "\"node" + number_text(removed.number()) + "\"";
+  const bool is_down = draw(world, 2) == 0;
+  if (is_down) {
+    removed.end(false);
+  }
+  world.eventually(seconds(60), "the server cannot be removed", [&] {
+    const Frame reply = world.request("$JS.API.SERVER.REMOVE", "{\"peer\":" + name + "}",
+                                      TaskWorld::operator_client);
+    return mentions(reply.payload(), R"("success":true)") ||
+           mentions(reply.payload(), "not a member");
+  });
+  world.wait(milliseconds(draw(world, 400)));
+  crash_any(world);
+  store_messages(world, "A.x", 20);
+  wait_for_replicas(world, "A", name);
+  world.wait(seconds(3));
+  world.restart_all();
+  wait_for_replicas(world, "A", name);
+  world.verify("A");
+}
+
+std::uint64_t buffered_bytes(TaskWorld& world) {
+  std::uint64_t bytes = 0;
+  for (Node& node : world.nodes()) {
+    bytes += node.shell(0).shard().blocks().bytes_in_use();
+  }
+  return bytes;
+}
+
+// More snapshots than the memory budget admits at once. None keeps its buffer afterwards.
+void replace_a_disk(TaskWorld& world) {
+  const std::string names = "ABCDEFGHIJKLMNOP";
+  for (const char name : names) {
+    world.create_stream({name});
+  }
+  for (int round = 0; round < 4; ++round) {
+    for (const char name : names) {
+      world.publish({{std::string{name} + ".x", 30'000}});
+    }
+  }
+  world.restart_all();  // empties the caches of log entries
+  const std::uint64_t buffered = buffered_bytes(world);
+  Node& node = world.nodes()[world.random().below(3)];
+  node.end(false);
+  node.lose_files();
+  node.start_later(3'000'000);
+  world.wait(milliseconds(3000 + draw(world, 2000)));
+  if (draw(world, 2) == 0) {
+    crash_any(world);
+  }
+  for (const char name : names) {
+    wait_for_replicas(world, {name});
+    world.verify({name});
+  }
+  world.wait(seconds(3));  // for the crashed server to start
+  // The journal keeps its cache until the leaders have spread and it has been idle for a while.
+  world.eventually(seconds(120), "finished snapshots keep their buffers",
+                   [&] { return buffered_bytes(world) < buffered + (1U << 20U); });
+}
+
+}  // namespace
+
+std::vector<Task> operator_tasks() {
+  std::vector<Task> tasks = {
+      {.name = "operations/restore", .play = restore_with_crashes, .nodes = {3}},
+      {.name = "operations/remove_server", .play = remove_a_server, .nodes = {4}},
+      {.name = "operations/replace_disk", .play = replace_a_disk, .nodes = {3}},
+  };
+  for (Task& task : tasks) {
+    task.has_random_faults = false;
+  }
+  return tasks;
+}
+
+}  // namespace rubus::sim

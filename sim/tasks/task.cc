@@ -1,0 +1,54 @@
+#include "sim/tasks/task.h"
+
+#include "engine/base/text_number.h"
+
+namespace rubus::sim {
+
+Scenario task_scenario(const Task& task, std::uint64_t seed) {
+  Scenario scenario;
+  scenario.seed = seed;
+  scenario.task_name = task.name;
+  scenario.task = [play = task.play, has_faults = task.has_random_faults](TaskWorld& world) {
+    world.wait(seconds(3));  // for the cluster to form
+    if (has_faults) {
+      world.faults().start();
+    }
+    play(world);
+    if (world.faults().is_running()) {
+      world.end_faults();
+    }
+  };
+  scenario.knobs.streams = 1;
+  scenario.knobs.memory_mb = task.memory_mib;
+  scenario.knobs.store_mb = task.store_mib;
+  // Eight consecutive seeds combine both journal modes with each of up to four cluster sizes.
+  scenario.knobs.append_only = static_cast<std::int64_t>((seed / 2 + (seed - 1) / 4) % 2);
+  const std::uint32_t nodes = task.nodes[(seed - 1) % task.nodes.size()];
+  scenario.nodes.resize(nodes);
+  for (ScenarioNode& node : scenario.nodes) {
+    for (std::uint32_t peer = 0; nodes > 1 && peer < nodes; ++peer) {
+      node.routes.push_back("node" + number_text(peer));
+    }
+  }
+  scenario.links.resize(2, {.returns = true});
+  scenario.users.resize(2);
+  scenario.no_auth_user = scenario.users[0].name = scenario.users[0].password = "app";
+  ScenarioUser& system_user = scenario.users[TaskWorld::operator_client];
+  system_user.name = system_user.password = "operator";
+  system_user.account = "$SYS";
+  if (task.configure != nullptr) {
+    task.configure(scenario);
+  }
+  return scenario;
+}
+
+std::vector<Task> all_tasks() {
+  std::vector<Task> all;
+  for (const auto list : {feature_tasks, mqtt_tasks, operator_tasks, space_tasks, memory_tasks}) {
+    const std::vector<Task> tasks = list();
+    all.insert(all.end(), tasks.begin(), tasks.end());
+  }
+  return all;
+}
+
+}  // namespace rubus::sim

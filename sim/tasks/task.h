@@ -1,0 +1,36 @@
+// Task: a workload written as a function that sends requests, waits for the responses and checks
+// them. `rubus-sim run --tasks WORD` runs it in the same world as a scenario.
+//
+// By default a task runs under random faults of every kind, until it calls end_faults(), and on
+// nodes whose real allocations must stay within a small memory limit.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+#include <vector>
+
+#include "sim/scenario/scenario.h"
+#include "sim/world/task/task_world.h"
+
+namespace rubus::sim {
+
+struct Task {
+  std::string_view name = {};
+  void (*play)(TaskWorld&) = nullptr;
+  std::vector<std::uint32_t> nodes = {3, 1, 3, 4};  // consecutive seeds take them in turn
+  std::int64_t store_mib = 4;                       // small, so that checkpoints are frequent
+  std::int64_t memory_mib = 32;
+  bool has_random_faults = true;
+  void (*configure)(Scenario&) = nullptr;
+};
+
+Scenario task_scenario(const Task& task, std::uint64_t seed);
+
+std::vector<Task> all_tasks();
+std::vector<Task> feature_tasks();
+std::vector<Task> memory_tasks();
+std::vector<Task> mqtt_tasks();
+std::vector<Task> operator_tasks();
+std::vector<Task> space_tasks();
+
+}  // namespace rubus::sim
