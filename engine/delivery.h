@@ -71,8 +71,9 @@ class Delivery {
   // mappings apply once more.
   bool republish(Account& account, const MessageSource& source, RewrittenPublish& message);
   // Publishes in the server's name, without mappings. Not for use during a fan-out.
-  bool publish_internal(Account& account, std::string_view subject, std::string_view payload,
-                        std::string_view reply = {}, std::string_view headers = {});
+  bool publish_internal(Account& account, OriginKind origin, std::string_view subject,
+                        std::string_view payload, std::string_view reply = {},
+                        std::string_view headers = {});
 
   // A client that publishes goes on in the next step once this one has asked `asked_max` receivers:
   // others are not to wait for one that reaches thousands with each message.
@@ -90,6 +91,8 @@ class Delivery {
   // the asker, in full if the import shares that.
   void tell_server(const MessageSource& source, RequestInfo& info) const;
   void tell_asker(const MessageSource& source, bool in_full, RequestInfo& info) const;
+  // For the log: who sent a request for which is_logged_request() holds, also on another server.
+  std::string describe_sender(const MessageSource& source) const;
 
   // What takes requests to the system account, which knows everything and so is known to nobody
   // here. Set by the engine when it is made. Whether the message counts as taken.
@@ -102,6 +105,7 @@ class Delivery {
  private:
   static constexpr std::uint64_t check_interval = 256;
 
+  void note_refused(const Account& account, std::string_view subject);
   void check_load(const MessageSource& source);
   void pause_if_closed(const MessageSource& source, std::uint64_t gate);
   bool fan_out_as(Account& account, const MessageSource& source, const PublishCommand& publish,
@@ -111,9 +115,12 @@ class Delivery {
   bool call_traced(const Service& service, const MessageSource& source,
                    const PublishCommand& publish);
   bool call(const Service& service, const MessageSource& source, const PublishCommand& publish);
+  bool serve(const Service& service, const MessageSource& source, const PublishCommand& publish);
 
   StepContext& step_;
   FanOutState state_;
+  std::uint64_t refused_ = 0;  // messages whose origin may not use their subject
+  Instant next_refusal_warning_;
 };
 
 }  // namespace rubus

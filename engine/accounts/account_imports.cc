@@ -204,7 +204,8 @@ bool AccountImports::on_request(std::uint32_t number, const MessageSource& sourc
   const std::string_view reply = publish.reply;
   if (!reply.empty() && reply.substr(0, acknowledgement_prefix.size()) != acknowledgement_prefix) {
     ServiceResponses& responses = exporter.responses(accounts_);
-    key = responses.expect(importer_, reply, asked.terms);
+    key = responses.expect(importer_, reply, publish.origin.is_reply_restricted, asked.terms);
+    message.set_origin({publish.origin.kind, false});
     const Options& options = *accounts_.step.options;
     // The longer subject must still fit a control line.
     const bool names_requester = (options.shard.index != 0 || options.cluster.enabled) &&
@@ -216,8 +217,8 @@ bool AccountImports::on_request(std::uint32_t number, const MessageSource& sourc
   RequestInfo info = info_for(asked, source);
   info.reply =
       reply.ends_with(fast_batch_suffix) ? std::string(reply) : imported_fast_batch_reply(publish);
-  message.set_headers(accounts_.step.pool,
-                      set_header(message.headers(), request_info_header, info.json()));
+  message.set_headers(accounts_.step.pool, set_header(without_request_info(message.headers()),
+                                                      request_info_header, info.json()));
   const bool is_trace_only = source.trace != nullptr && source.trace->is_trace_only();
   const bool is_measured = asked.measured != nullptr && !is_trace_only;
   if (is_measured) {
@@ -230,6 +231,7 @@ bool AccountImports::on_request(std::uint32_t number, const MessageSource& sourc
   step.exported = asked.terms->exported;
   step.shares = source.via != nullptr ? source.via->shares : asked.rule.shares();
   step.info = &info;
+  step.leaf = source.via != nullptr ? source.via->leaf : source.peer;
   step.importer = &importer_;
   step.imported_subject = publish.subject;
   step.allows_trace = asked.allows_trace;

@@ -11,8 +11,9 @@ namespace rubus {
 
 class InternalInbox {
  public:
-  InternalInbox(Account& account, std::string_view subject, InboxService::Handler handler)
-      : service_(account, std::move(handler)),
+  InternalInbox(Account& account, std::string_view subject, InboxService::Handler handler,
+                OriginKind least = OriginKind::output)
+      : service_(account, std::move(handler), least),
         subscription_(Subscription::create_for_service(&service_, subject)) {
     account.insert(subscription_);
   }

@@ -1,11 +1,56 @@
 #include "engine/accounts/request_info.h"
 
+#include <algorithm>
+
 #include "engine/base/json_reader.h"
 #include "engine/stream/publish_headers.h"
 #include "engine/text/go_text.h"
+#include "engine/text/json_members.h"
 #include "engine/text/json_writer.h"
 
 namespace rubus {
+
+namespace {
+
+constexpr std::string_view request_info_lower = "nats-request-info";
+
+bool is_request_info_line(std::string_view line) {
+  std::string_view name = line.substr(0, line.find(':'));
+  name.remove_prefix(std::min(name.size(), name.find_first_not_of(" \t\v\f")));
+  return equals_ignoring_case(name.substr(0, name.find_first_of(" \t\v\f")), request_info_lower);
+}
+
+}  // namespace
+
+// Every publish with headers pays for this, so it looks for the rarest letter first.
+bool mentions_request_info(std::string_view headers) {
+  constexpr std::size_t offset = request_info_lower.find('q');
+  for (const char letter : {'q', 'Q'}) {
+    for (std::size_t at = headers.find(letter, offset); at != std::string_view::npos;
+         at = headers.find(letter, at + 1)) {
+      if (equals_ignoring_case(headers.substr(at - offset, request_info_lower.size()),
+                               request_info_lower)) {
+        return true;
+      }
+    }
+  }
+  return false;
+}
+
+std::string without_request_info(std::string_view headers) {
+  constexpr std::string_view line_end = "\r\n";
+  std::string block;
+  while (!headers.empty()) {
+    std::string line(headers.substr(0, headers.find(line_end)));
+    headers.remove_prefix(std::min(headers.size(), line.size() + line_end.size()));
+    std::ranges::replace_if(
+        line, [](char byte) { return byte == '\r' || byte == '\n'; }, ' ');
+    if (!line.empty() && !is_request_info_line(line)) {
+      block.append(line).append(line_end);
+    }
+  }
+  return block.empty() || block == "NATS/1.0\r\n" ? std::string() : block.append(line_end);
+}
 
 std::string RequestInfo::json() const {
   std::string text;

@@ -38,6 +38,12 @@ struct RequestInfo {
 
 constexpr std::string_view fast_batch_suffix = ".$FI";
 
+// Whether the name of the header occurs anywhere in the block, in any case.
+bool mentions_request_info(std::string_view headers);
+// The block without anything that a client library could read as this header: lines of that name in
+// any case go, and a bare CR or LF becomes a space. Empty if only the version line would remain.
+std::string without_request_info(std::string_view headers);
+
 // The publisher's own reply subject if an import has replaced that of a fast batch, else empty.
 std::string imported_fast_batch_reply(const PublishCommand& publish);
 

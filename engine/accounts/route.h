@@ -10,14 +10,16 @@
 #include <string_view>
 
 #include "engine/accounts/account.h"
+#include "engine/routing/reply_address.h"
 #include "engine/routing/subject_index.h"
 
 namespace rubus {
 
 class Route {
  public:
-  // Valid until the subscriptions change, or the next call.
-  const MatchResult& find(const Account& account, std::string_view subject) {
+  // Takes a subject or a reply address. Valid until the subscriptions change, or the next call.
+  const MatchResult& find(const Account& account, std::string_view address) {
+    const std::string_view subject = read_reply_address(address).subject;
     const std::uint64_t changes = account.inserts() + account.removes();
     if (changes != changes_ || subject != subject_ || &account != account_) {
       account_ = &account;

@@ -214,7 +214,8 @@ void ServiceLatency::flush() {
   }
   for (const Outgoing& message : std::exchange(outbox_, {})) {
     if (Account* const account = accounts_.find(message.account)) {
-      accounts_.delivery.publish_internal(*account, message.subject, message.payload);
+      accounts_.delivery.publish_internal(*account, OriginKind::event, message.subject,
+                                          message.payload);
     }
   }
   // A results subject can itself be a measured service. Metrics about metrics would never end.

@@ -10,6 +10,7 @@
 #include "engine/base/ensure.h"
 #include "engine/base/random.h"
 #include "engine/delivery.h"
+#include "engine/routing/origin_rules.h"
 
 namespace rubus {
 
@@ -107,6 +108,7 @@ std::pair<const Account*, std::string_view> ServiceResponses::requester_named_in
 }
 
 ServiceResponses::Key ServiceResponses::expect(Account& importer, std::string_view reply,
+                                               bool is_reply_restricted,
                                                std::shared_ptr<const ResponseTerms> terms) {
   const std::size_t units = units_of(reply);
   while (units_ + units > units_max ||
@@ -115,8 +117,8 @@ ServiceResponses::Key ServiceResponses::expect(Account& importer, std::string_vi
   }
   const Key key = fresh_key();
   const Instant deadline = accounts_.step.now + terms->threshold;
-  pending_.insert(key,
-                  Response{&importer, std::string(reply), std::move(terms), deadline, deadline});
+  pending_.insert(key, Response{&importer, std::string(reply), std::move(terms), deadline, deadline,
+                                is_reply_restricted});
   Share& share = shares_[importer.name()];
   share.expiries.insert({deadline, key});
   share.units += units;
@@ -202,14 +204,18 @@ bool ServiceResponses::on_response(const MessageSource& source, const PublishCom
   }
   RewrittenPublish message(publish);
   message.set_subject(response.reply);
+  MessageOrigin origin = publish.origin;
+  origin.kind = response_origin(origin.kind, response.reply, response.is_reply_restricted);
   std::optional<Key> further;
   if (is_trace) {
     message.set_reply({});
   } else if (!publish.reply.empty() && !is_acknowledgement(publish.reply)) {
     ServiceResponses& back = response.importer->responses(accounts_);
-    further = back.expect(exporter_, publish.reply, response.terms);
+    further = back.expect(exporter_, publish.reply, origin.is_reply_restricted, response.terms);
+    origin.is_reply_restricted = false;
     message.set_reply(back.subject_of(*further));
   }
+  message.set_origin(origin);
   ServiceStep step;
   step.before = source.via;
   step.exporter = &exporter_;

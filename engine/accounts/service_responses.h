@@ -53,7 +53,8 @@ class ServiceResponses {
   ServiceResponses& operator=(const ServiceResponses&) = delete;
 
   // From now on an answer to subject_of(key) goes to `reply` in `importer`.
-  Key expect(Account& importer, std::string_view reply, std::shared_ptr<const ResponseTerms> terms);
+  Key expect(Account& importer, std::string_view reply, bool is_reply_restricted,
+             std::shared_ptr<const ResponseTerms> terms);
   std::string subject_of(Key key) const;
   // subject_of(key) + ".<importer in hex>.<reply>". For a pull request that may leave this shard or
   // server: the consumer can then watch the requester's inbox.
@@ -104,6 +105,7 @@ class ServiceResponses {
     std::shared_ptr<const ResponseTerms> terms;
     Instant deadline;
     Instant listed;  // where its expiry entry stands
+    bool is_reply_restricted = false;
   };
   struct Expiry {
     Instant deadline;

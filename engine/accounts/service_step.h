@@ -12,6 +12,7 @@
 namespace rubus {
 
 class Account;
+class PeerLink;
 
 struct ServiceStep {
   const ServiceStep* before = nullptr;
@@ -19,6 +20,7 @@ struct ServiceStep {
   std::string_view exported;  // the export's subject; empty: none
   bool shares = false;
   const RequestInfo* info = nullptr;  // null: of a response
+  const PeerLink* leaf = nullptr;     // that sent the request, if one did
   // For the trace of a request.
   Account* importer = nullptr;
   std::string_view imported_subject;

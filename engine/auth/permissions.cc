@@ -85,7 +85,8 @@ bool PermissionSet::is_delivery_denied(std::string_view subject, std::string_vie
   return subscribe_.denies_message(subject, queue);
 }
 
-void PermissionSet::remember_reply(std::string_view reply, Instant now, MemoryBudget& memory) {
+void PermissionSet::remember_reply(std::string_view reply, Instant now, MemoryBudget& memory,
+                                   bool is_restricted) {
   if (!responses_.has_value() || may_publish(reply)) {
     return;
   }
@@ -95,9 +96,16 @@ void PermissionSet::remember_reply(std::string_view reply, Instant now, MemoryBu
   if (is_reply_table_full(memory)) {
     prune_replies(now, memory);
   }
-  if (replies_.insert_or_assign(std::string(reply), Reply{now, 0}).second) {
+  const auto [place, is_new] = replies_.try_emplace(std::string(reply), Reply{now, 0, false});
+  place->second = {now, 0, is_restricted || place->second.is_restricted};
+  if (is_new) {
     reply_memory_->add(reply_overhead + reply.size());
   }
+}
+
+bool PermissionSet::is_reply_restricted(std::string_view subject) const {
+  const auto found = replies_.find(subject);
+  return found == replies_.end() || found->second.is_restricted;
 }
 
 bool PermissionSet::is_reply_table_full(const MemoryBudget& memory) const {

@@ -41,7 +41,10 @@ class PermissionSet {
   bool needs_filter(std::string_view subject, std::string_view queue) const;
   bool is_delivery_denied(std::string_view subject, std::string_view queue) const;
   // A message with `reply` was delivered: with allow_responses the reply becomes publishable.
-  void remember_reply(std::string_view reply, Instant now, MemoryBudget& memory);
+  void remember_reply(std::string_view reply, Instant now, MemoryBudget& memory,
+                      bool is_restricted = true);
+  // False only for a remembered reply that all of its requesters may publish to.
+  bool is_reply_restricted(std::string_view subject) const;
 
   template <class V>
   void visit(V& v) const {
@@ -57,6 +60,7 @@ class PermissionSet {
   struct Reply {
     Instant remembered;
     std::int64_t used = 0;
+    bool is_restricted = true;
   };
 
   bool is_expired(const Reply& reply, Instant now) const;

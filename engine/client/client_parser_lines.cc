@@ -65,6 +65,7 @@ bool has_line_end(std::string_view text) {
 
 ParseResult ClientParser::parse_publish(std::string_view argument, bool is_header_publish) {
   publish_ = {};
+  publish_.origin.kind = OriginKind::request;
   const std::size_t sizes = is_header_publish ? 2 : 1;
   const Arguments found = split(argument, false);
   if ((is_header_publish && !limits.headers) ||

@@ -94,6 +94,7 @@ class ClientSession : public ClientConnection {
       return text_of(a) == text_of(b);
     }
   };
+  // A publish whose subject or origin is not the one that the parser gave it.
   struct MappedPublish {
     PublishCommand command;
     std::string subject;
@@ -113,7 +114,8 @@ class ClientSession : public ClientConnection {
   void on_publish(const PublishCommand& written);
   const MatchResult& look_up(const PublishCommand& publish);
   const PublishCommand& mapped_publish(const PublishCommand& written);
-  bool may_publish(const PublishCommand& publish);
+  const PublishCommand* admit(const PublishCommand& publish);
+  [[gnu::noinline]] const PublishCommand* admit_restricted(const PublishCommand& publish);
   [[gnu::noinline]] bool deliver_bare(Subscription& subscription, const PublishCommand& publish,
                                       const ClientConnection* from);
   void on_subscribe(const SubscribeCommand& command);
@@ -121,7 +123,8 @@ class ClientSession : public ClientConnection {
   void on_unsubscribe(const UnsubscribeCommand& command);
   void on_ping();
   void send_pong();
-  [[gnu::noinline]] void publish_without_stored_mark(const PublishCommand& written);
+  [[gnu::noinline]] void publish_without_server_headers(const PublishCommand& written);
+  void publish_written(const PublishCommand& written);
   [[gnu::noinline]] bool publish_traced(const PublishCommand& written);
   void send_connect_info();
   void report_publish_violation(std::string_view subject);

@@ -1,9 +1,11 @@
 // Commands of a client and the messages delivered to it.
 #include <cstring>
 
+#include "engine/accounts/request_info.h"
 #include "engine/base/text_number.h"
 #include "engine/client/client_session.h"
 #include "engine/mqtt_state/live_copy.h"
+#include "engine/routing/origin_rules.h"
 #include "engine/routing/reserved_subjects.h"
 #include "engine/routing/subject.h"
 #include "engine/text/quoted.h"
@@ -163,11 +165,16 @@ void ClientSession::on_ending(ParseResult result) {
 }
 
 void ClientSession::on_publish(const PublishCommand& written) {
-  StepContext& step = context_.step;
-  if (written.has_headers && mqtt_state::has_stored_mark(written)) [[unlikely]] {
-    publish_without_stored_mark(written);
-    return;
+  if (written.has_headers && (mqtt_state::has_stored_mark(written) ||
+                              mentions_request_info(header_block_of(written)))) [[unlikely]] {
+    publish_without_server_headers(written);
+  } else {
+    publish_written(written);
   }
+}
+
+void ClientSession::publish_written(const PublishCommand& written) {
+  StepContext& step = context_.step;
   ++wire_.traffic.in_messages;
   wire_.traffic.in_bytes += written.total_size;
   ++step.counters.traffic.in_messages;
@@ -191,10 +198,11 @@ void ClientSession::on_publish(const PublishCommand& written) {
   if (!account_->mappings.empty()) [[unlikely]] {
     carried = &mapped_publish(written);
   }
-  const PublishCommand& publish = *carried;
-  if (!may_publish(publish)) {
+  carried = admit(*carried);
+  if (carried == nullptr) {
     return;
   }
+  const PublishCommand& publish = *carried;
   if (connect_.verbose) {
     send_ok();
   }
@@ -214,10 +222,15 @@ void ClientSession::on_publish(const PublishCommand& written) {
   }
 }
 
-void ClientSession::publish_without_stored_mark(const PublishCommand& written) {
+void ClientSession::publish_without_server_headers(const PublishCommand& written) {
   RewrittenPublish message(written);
-  mqtt_state::cancel_stored_mark(context_.step.pool, message);
-  on_publish(message.command());
+  if (mentions_request_info(message.headers())) {
+    message.set_headers(context_.step.pool, without_request_info(message.headers()));
+  }
+  if (mqtt_state::has_stored_mark(message.command())) {
+    mqtt_state::cancel_stored_mark(context_.step.pool, message);
+  }
+  publish_written(message.command());
 }
 
 // False: it is an ordinary message after all.
@@ -244,12 +257,12 @@ bool ClientSession::publish_traced(const PublishCommand& written) {
   } else if (trace != nullptr && publish.subject != written.subject) {
     trace->add_mapping(publish.subject);
   }
-  if (may_publish(publish)) {
+  if (const PublishCommand* const admitted = admit(publish)) {
     if (connect_.verbose) {
       send_ok();
     }
     if (!started.must_drop &&
-        !context_.delivery.fan_out(*account_, source, publish, look_up(publish)) &&
+        !context_.delivery.fan_out(*account_, source, *admitted, look_up(publish)) &&
         connect_.no_responders && !publish.reply.empty()) {
       send_no_responders(publish.reply, publish.subject);
     }
@@ -302,7 +315,9 @@ const PublishCommand& ClientSession::mapped_publish(const PublishCommand& writte
   return mapped;
 }
 
-[[gnu::always_inline]] inline bool ClientSession::may_publish(const PublishCommand& publish) {
+// The message with the origin that the permissions give it. Null: refused.
+[[gnu::always_inline]] inline const PublishCommand* ClientSession::admit(
+    const PublishCommand& publish) {
   if (!publish.same_subject || !last_route_.is_judged) {
     // A reserved subject is refused whatever the permissions say.
     last_route_.entry = nullptr;
@@ -310,22 +325,41 @@ const PublishCommand& ClientSession::mapped_publish(const PublishCommand& writte
     last_route_.allowed = !is_reserved_subject(publish.subject, account_->is_system()) &&
                           (permissions_ == nullptr || permissions_->may_publish(publish.subject));
   }
-  if (!last_route_.allowed) [[unlikely]] {
-    const bool is_response = !is_reserved_subject(publish.subject, account_->is_system()) &&
-                             permissions_ != nullptr &&
-                             permissions_->may_respond(publish.subject, context_.step.now);
-    if (!is_response) {
-      report_publish_violation(publish.subject);
-      return false;
-    }
+  if (last_route_.allowed &&
+      (publish.reply.empty() || (permissions_ == nullptr && !is_reserved_reply(publish.reply))))
+      [[likely]] {
+    return &publish;
   }
-  if (!publish.reply.empty() && is_reserved_reply(publish.reply)) [[unlikely]] {
+  return admit_restricted(publish);
+}
+
+const PublishCommand* ClientSession::admit_restricted(const PublishCommand& publish) {
+  MessageOrigin origin = publish.origin;
+  if (!last_route_.allowed) {
+    const bool may_be_response =
+        permissions_ != nullptr && !is_reserved_subject(publish.subject, account_->is_system());
+    // First, because the last response that is allowed ends the permission.
+    const bool is_restricted =
+        !may_be_response || permissions_->is_reply_restricted(publish.subject);
+    if (!may_be_response || !permissions_->may_respond(publish.subject, context_.step.now)) {
+      report_publish_violation(publish.subject);
+      return nullptr;
+    }
+    origin.kind = response_origin(origin.kind, publish.subject, is_restricted);
+  }
+  if (is_reserved_reply(publish.reply)) {
     const std::string text = "Permissions Violation for Publish with Reply of ";
     log(LogLevel::error, "Publish Violation - Reply " + in_quotes(publish.reply));
     send_error(text + in_quotes(publish.reply));
-    return false;
+    return nullptr;
   }
-  return true;
+  origin.is_reply_restricted = !publish.reply.empty() && !permissions_->may_publish(publish.reply);
+  if (mapped_ == nullptr) {
+    mapped_ = std::make_unique<MappedPublish>();
+  }
+  mapped_->command = publish;
+  mapped_->command.origin = origin;
+  return &mapped_->command;
 }
 
 void ClientSession::report_publish_violation(std::string_view subject) {
@@ -488,7 +522,8 @@ bool ClientSession::deliver(Subscription& subscription, const PublishCommand& pu
   wire_.touch();
   check_pending();
   if (permissions_ != nullptr && !publish.reply.empty()) {
-    permissions_->remember_reply(publish.reply, context_.step.now, context_.step.memory);
+    permissions_->remember_reply(publish.reply, context_.step.now, context_.step.memory,
+                                 publish.origin.is_reply_restricted);
   }
   if (traces()) [[unlikely]] {
     trace_out(line);

@@ -11,6 +11,8 @@
 #include "engine/peer/peer_link.h"
 #include "engine/peer/route_backlog.h"
 #include "engine/routing/inbox_service.h"
+#include "engine/routing/origin_rules.h"
+#include "engine/routing/reply_address.h"
 
 namespace rubus {
 
@@ -56,6 +58,13 @@ bool has_room(const FanOut& fan, const ClientConnection& to) {
   return true;
 }
 
+// A stream import leaves the reply subject as it is, though the publisher may publish nothing in
+// the importing account.
+MessageOrigin imported_origin(const PublishCommand& publish) {
+  return {publish.origin.kind, !publish.reply.empty() && (publish.origin.is_reply_restricted ||
+                                                          !is_server_reply(publish.reply))};
+}
+
 // However many wishes behind it want the message, a link gets it once, with all the groups that it
 // shall serve.
 bool offer_imported(const FanOut& fan, const Shadow& shadow, std::string_view subject) {
@@ -96,11 +105,20 @@ bool offer_imported(const FanOut& fan, const Shadow& shadow, std::string_view su
   }
   RewrittenPublish message(fan.publish);
   message.set_subject(shadow.rule->here_of(fan.publish.subject));
+  message.set_origin(imported_origin(fan.publish));
+  const OriginKind origin = fan.publish.origin.kind;
+  if (!may_use_subject(origin, message.command().subject, shadow.home->importer().is_system())) {
+    return false;
+  }
   if (original.kind == SubscriptionKind::client) {
     return original.session->deliver(original, message.command(), fan.source.client);
   }
   if (original.kind == SubscriptionKind::service) {
-    return deliver_to_inbox(*original.service, message.command());
+    if (message.command().origin.is_reply_restricted && !is_server_reply(fan.publish.reply)) {
+      message.set_reply(restricted_reply_address(fan.publish.reply));
+    }
+    return may_call_service(origin, *original.service) &&
+           deliver_to_inbox(*original.service, message.command());
   }
   return offer_imported(fan, shadow, message.command().subject);
 }
@@ -129,6 +147,7 @@ bool offer(const FanOut& fan, Subscription& subscription) {
   const Shadow& shadow = *subscription.shadow;
   RewrittenPublish message(fan.publish);
   message.set_subject(shadow.rule->here_of(fan.publish.subject));
+  message.set_origin(imported_origin(fan.publish));
   fan.source.trace->add_stream_export(shadow.home->importer().name(), message.command().subject);
   if (subscription.session != nullptr && shadow.rule->allows_trace()) {
     return fan.traced().to_client(subscription, message.command(),
@@ -327,6 +346,7 @@ bool send_over_links(const FanOut& fan) {
 // What imports brought for leaf nodes. Apart for the same reason.
 [[gnu::noinline]] void send_imported(const FanOut& fan) {
   RewrittenPublish message(fan.publish);
+  message.set_origin(imported_origin(fan.publish));
   for (const FanOutState::Imported& each : fan.state.imported) {
     if (is_filling(fan.step, each.link->wire)) [[unlikely]] {
       slow_down(fan, *each.link);
@@ -391,6 +411,10 @@ bool Delivery::fan_out(Account& account, const MessageSource& source, const Publ
 bool Delivery::fan_out_as(Account& account, const MessageSource& source,
                           const PublishCommand& publish, const PublishCommand& shown,
                           const MatchResult& wanted) {
+  if (!may_use_subject(publish.origin.kind, publish.subject, account.is_system())) [[unlikely]] {
+    note_refused(account, publish.subject);
+    return false;
+  }
   if (account.is_system() && publish.subject.starts_with("$MQTT.")) [[unlikely]] {
     return pass_between_servers(account, source, publish, wanted);
   }

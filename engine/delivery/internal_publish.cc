@@ -6,7 +6,7 @@
 
 namespace rubus {
 
-bool Delivery::publish_internal(Account& account, std::string_view subject,
+bool Delivery::publish_internal(Account& account, OriginKind origin, std::string_view subject,
                                 std::string_view payload, std::string_view reply,
                                 std::string_view headers) {
   MatchResult receivers;
@@ -29,6 +29,7 @@ bool Delivery::publish_internal(Account& account, std::string_view subject,
   PublishCommand message;
   message.subject = subject;
   message.reply = reply;
+  message.origin.kind = origin;
   message.body = body.view();
   message.source = &body;
   message.has_headers = !headers.empty();

@@ -1,9 +1,20 @@
 // Delivery: a message that goes on in an account under a new name.
 #include "engine/accounts/account.h"
+#include "engine/accounts/service_step.h"
 #include "engine/delivery.h"
 #include "engine/delivery/traced_delivery.h"
 
 namespace rubus {
+
+namespace {
+
+// Of this server, or on its way back through a service import.
+bool is_permitted_response(const MessageSource& source, const PublishCommand& publish) {
+  return publish.origin.kind == OriginKind::output && source.peer == nullptr &&
+         (source.via == nullptr || source.via->info == nullptr);
+}
+
+}  // namespace
 
 bool Delivery::republish(Account& account, const MessageSource& source, RewrittenPublish& message) {
   MessageSource from = source;
@@ -17,6 +28,10 @@ bool Delivery::republish(Account& account, const MessageSource& source, Rewritte
           source.trace->add_mapping(mapped);
         }
         message.set_subject(std::move(mapped));
+        if (is_permitted_response(source, message.command())) {
+          // The requester's permission was for the subject that it named.
+          message.set_origin({OriginKind::reply, message.command().origin.is_reply_restricted});
+        }
         // The peer could not know which groups want the new subject.
         from.all_queues = source.queues.empty();
         break;

@@ -5,9 +5,10 @@
 #include "engine/accounts/service_latency.h"
 #include "engine/accounts/service_responses.h"
 #include "engine/delivery.h"
-#include "engine/delivery/stored_subject.h"
 #include "engine/delivery/traced_delivery.h"
 #include "engine/routing/inbox_service.h"
+#include "engine/routing/origin_rules.h"
+#include "engine/routing/reply_address.h"
 #include "engine/wire/flow_control.h"
 #include "engine/wire/header_edit.h"
 
@@ -21,12 +22,17 @@ bool has_request_info(const MessageSource& source, const PublishCommand& publish
              std::string_view::npos;
 }
 
+// A delivery or a flow control request. A stream does not answer those.
+bool has_consumer_reply(const PublishCommand& publish) { return publish.reply.starts_with("$JS."); }
+
 // A stream gets the message without what imports and consumers added for its transport.
 [[gnu::noinline]] bool store_unwrapped(const Delivery& delivery, BlockPool& pool,
                                        const Service& stream, const MessageSource& source,
                                        const PublishCommand& publish) {
   RewrittenPublish message(publish);
-  message.set_reply(std::string(publish.reply.substr(0, stored_subject_mark(publish.reply))));
+  if (has_consumer_reply(publish)) {
+    message.set_reply({});
+  }
   // The stream reads the parameters of a fast batch from the header, and then removes it.
   if (has_request_info(source, publish) && imported_fast_batch_reply(publish).empty()) {
     message.set_headers(pool, remove_header(message.headers(), request_info_header));
@@ -52,9 +58,26 @@ bool has_request_info(const MessageSource& source, const PublishCommand& publish
 
 bool Delivery::call(const Service& service, const MessageSource& source,
                     const PublishCommand& publish) {
+  if (!may_call_service(publish.origin.kind, service)) [[unlikely]] {
+    return false;
+  }
   if (source.trace != nullptr && service.kind != ServiceKind::service_import) [[unlikely]] {
     return call_traced(service, source, publish);
   }
+  // An import records the restriction itself, and passes the message on.
+  if (!publish.origin.is_reply_restricted || publish.reply.empty() ||
+      service.kind == ServiceKind::service_import || service.kind == ServiceKind::import_response ||
+      has_consumer_reply(publish)) [[likely]] {
+    return serve(service, source, publish);
+  }
+  const std::string address = restricted_reply_address(publish.reply);
+  PublishCommand addressed = publish;
+  addressed.reply = address;
+  return serve(service, source, addressed);
+}
+
+bool Delivery::serve(const Service& service, const MessageSource& source,
+                     const PublishCommand& publish) {
   switch (service.kind) {
     case ServiceKind::service_import:
       return service.account->imports()->on_request(service.number, source, publish);
@@ -79,8 +102,7 @@ bool Delivery::call(const Service& service, const MessageSource& source,
       // Read first: the request may delete the service.
       const GateId gate = is_stream ? service.number : api_gate;
       const bool is_wrapped =
-          is_stream && (has_request_info(source, publish) ||
-                        stored_subject_mark(publish.reply) != std::string_view::npos);
+          is_stream && (has_request_info(source, publish) || has_consumer_reply(publish));
       const bool is_taken = is_wrapped
                                 ? store_unwrapped(*this, step_.pool, service, source, publish)
                                 : ask_jetstream(service, source, publish);

@@ -82,7 +82,7 @@ void Tracer::report(const MessageTrace& trace) {
   trace.write_report(json);
   json.end_object();
   if (Account* const account = accounts.find(trace.account())) {
-    accounts.delivery.publish_internal(*account, trace.destination, text);
+    accounts.delivery.publish_internal(*account, OriginKind::output, trace.destination, text);
   }
 }
 

@@ -13,6 +13,7 @@
 #include "engine/jetstream/host/sourcing/stream_sources.h"
 #include "engine/jetstream/quarantine.h"
 #include "engine/jetstream/replication/replication.h"
+#include "engine/routing/origin_rules.h"
 #include "engine/routing/subject.h"
 #include "engine/wire/flow_control.h"
 
@@ -274,11 +275,15 @@ Instant JetStream::wake_at() const {
 
 bool JetStream::on_message(const Service& service, const MessageSource& source,
                            const PublishCommand& publish) {
+  std::string sender;
+  if (service.kind == ServiceKind::jetstream && is_logged_request(publish.subject)) [[unlikely]] {
+    sender = context_.delivery.describe_sender(source);
+  }
   if (source.client == nullptr && source.peer == nullptr) {
-    keep_own(service, publish);
+    keep_own(service, publish, std::move(sender));
     return true;
   }
-  if (serve(service, source, publish)) {
+  if (serve(service, source, publish, sender)) {
     return true;
   }
   // The sender's server saw a subscription with wildcards, so it did not report "no responders".
@@ -294,18 +299,19 @@ bool JetStream::on_message(const Service& service, const MessageSource& source,
   return false;
 }
 
-// What JetStream itself says may be meant for JetStream: an answer, or a message out of a stream,
-// goes wherever a client wants it. Who says it is in the middle of something, so it is heard later.
-void JetStream::keep_own(const Service& service, const PublishCommand& publish) {
+// What JetStream itself says may be meant for JetStream: a mirror's request, or a message that
+// another stream stores. Who says it is in the middle of something, so it is heard later.
+void JetStream::keep_own(const Service& service, const PublishCommand& publish,
+                         std::string sender) {
   const std::size_t bytes_max = context_.step.memory.share(8, std::size_t{64} << 20U);
-  KeptMessage message = KeptMessage::copy_of(context_.step.pool, publish);
+  OwnMessage message{service, KeptMessage::copy_of(context_.step.pool, publish), std::move(sender)};
   if (own_bytes_ + message.size() > bytes_max) {
     context_.drops.add(service.account->name(), {},
                        "too many messages from JetStream to its own subjects");
     return;
   }
   own_bytes_ += message.size();
-  own_.push_back({service, std::move(message)});
+  own_.push_back(std::move(message));
 }
 
 void JetStream::hear_own() {
@@ -313,8 +319,8 @@ void JetStream::hear_own() {
   for (std::size_t left = std::min(own_.size(), at_once_max); left > 0; --left) {
     const OwnMessage own = std::move(own_.front());
     own_.pop_front();
-    own_bytes_ -= own.message.size();
-    serve(own.service, MessageSource::of_engine(), own.message.command());
+    own_bytes_ -= own.size();
+    serve(own.service, MessageSource::of_engine(), own.message.command(), own.sender);
   }
   if (!own_.empty()) {
     go_on();
@@ -322,7 +328,7 @@ void JetStream::hear_own() {
 }
 
 bool JetStream::serve(const Service& service, const MessageSource& source,
-                      const PublishCommand& publish) {
+                      const PublishCommand& publish, std::string_view sender) {
   if (service.kind == ServiceKind::stream) {
     StreamHost* const home = streams_.find(service.number);
     if (home == nullptr || home->is_ended()) {
@@ -335,12 +341,12 @@ bool JetStream::serve(const Service& service, const MessageSource& source,
   ensure(streams != nullptr, "an account that is listened for is known");
   switch (static_cast<Ear>(service.number)) {
     case Ear::api:
-      return on_api(*streams, publish.subject.substr(api_prefix.size()), source, publish);
+      return on_api(*streams, publish.subject.substr(api_prefix.size()), source, publish, sender);
     case Ear::domain_api:
       return on_api(*streams,
                     publish.subject.substr(api_prefix.size() + 1 +
                                            context_.step.options->jetstream.domain.size()),
-                    source, publish);
+                    source, publish, sender);
     case Ear::acknowledgement:
       return on_acknowledgement(*streams, publish);
     case Ear::transfer:
@@ -353,7 +359,8 @@ bool JetStream::serve(const Service& service, const MessageSource& source,
 }
 
 bool JetStream::on_api(AccountStreams& streams, std::string_view subject,
-                       const MessageSource& source, const PublishCommand& publish) {
+                       const MessageSource& source, const PublishCommand& publish,
+                       std::string_view sender) {
   constexpr std::string_view next = "CONSUMER.MSG.NEXT.";
   if (state_ == State::store_closed && replication_ != nullptr) {
     return false;  // other servers answer
@@ -361,6 +368,7 @@ bool JetStream::on_api(AccountStreams& streams, std::string_view subject,
   ApiCall call(context_, streams_, streams);
   call.body = payload_of(publish);
   call.reply = publish.reply;
+  call.sender = sender;
   call.headers = publish.body.substr(0, publish.header_size);
   call.is_from_client = source.kind != ConnectionKind::route;
   const bool is_next = subject.substr(0, next.size()) == next;
@@ -411,8 +419,8 @@ void JetStream::fill_asker(const AccountStreams& streams, const MessageSource& s
 void JetStream::put_off(ApiCall& call, std::string_view subject) {
   const std::size_t bytes_max = context_.step.memory.share(16, std::size_t{16} << 20U);
   PutOff request{call.streams.account.name(), std::string(subject),    std::string(call.headers),
-                 std::string(call.body),      std::string(call.reply), std::move(call.asker),
-                 call.is_from_client};
+                 std::string(call.body),      std::string(call.reply), std::string(call.sender),
+                 std::move(call.asker),       call.is_from_client};
   if (put_off_bytes_ + request.size() > bytes_max) {
     context_.drops.add(request.account, {}, "the API request queue is full");
     ++dropped_requests_;
@@ -442,6 +450,7 @@ void JetStream::take_up() {
     call.headers = request.headers;
     call.body = request.body;
     call.reply = request.reply;
+    call.sender = request.sender;
     call.asker = request.asker;
     call.is_from_client = request.is_from_client;
     if (request.subject.substr(0, direct_prefix.size()) == direct_prefix) {

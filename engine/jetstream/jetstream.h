@@ -103,11 +103,12 @@ class JetStream {
   void on(EntriesRead& read);
   void on(CheckpointRead& read);
 
-  bool serve(const Service& service, const MessageSource& source, const PublishCommand& publish);
-  void keep_own(const Service& service, const PublishCommand& publish);
+  bool serve(const Service& service, const MessageSource& source, const PublishCommand& publish,
+             std::string_view sender);
+  void keep_own(const Service& service, const PublishCommand& publish, std::string sender);
   void hear_own();
   bool on_api(AccountStreams& streams, std::string_view subject, const MessageSource& source,
-              const PublishCommand& publish);
+              const PublishCommand& publish, std::string_view sender);
   void fill_asker(const AccountStreams& streams, const MessageSource& source, RequestInfo& asker);
   void on_request(ApiCall& call, std::string_view subject);
   void put_off(ApiCall& call, std::string_view subject);
@@ -142,11 +143,13 @@ class JetStream {
     std::string headers;
     std::string body;
     std::string reply;
+    std::string sender;
     RequestInfo asker;
     bool is_from_client = false;
 
     std::size_t size() const {
-      return subject.size() + headers.size() + body.size() + reply.size() + sizeof(PutOff);
+      return subject.size() + headers.size() + body.size() + reply.size() + sender.size() +
+             sizeof(PutOff);
     }
   };
   std::deque<PutOff> put_off_;
@@ -156,6 +159,9 @@ class JetStream {
   struct OwnMessage {
     Service service;
     KeptMessage message;
+    std::string sender;
+
+    std::size_t size() const { return message.size() + sender.size(); }
   };
   std::deque<OwnMessage> own_;
   std::size_t own_bytes_ = 0;

@@ -104,11 +104,12 @@ void Callouts::send(Request& request) {
   const std::string prefix =
       "$SYS._INBOX." + options.identity.node_hash + number_text(options.shard.index) + ".";
   if (!inboxes_.contains(account->name())) {
-    inboxes_.emplace(account->name(),
-                     std::make_unique<InternalInbox>(
-                         *account, prefix + "*", [this, account](const PublishCommand& message) {
-                           return on_response(*account, message);
-                         }));
+    inboxes_.emplace(account->name(), std::make_unique<InternalInbox>(
+                                          *account, prefix + "*",
+                                          [this, account](const PublishCommand& message) {
+                                            return on_response(*account, message);
+                                          },
+                                          OriginKind::reply));
   }
   const std::string headers = request.service_key.empty()
                                   ? std::string()
@@ -117,7 +118,8 @@ void Callouts::send(Request& request) {
   request.stage = Stage::waiting;
   schedule(request, request.deadline);
   const bool is_taken = accounts_.delivery.publish_internal(
-      *account, callout_subject, request.payload, prefix + request.outcome.user_key, headers);
+      *account, OriginKind::request, callout_subject, request.payload,
+      prefix + request.outcome.user_key, headers);
   // After a restart the service reconnects together with the clients that wait for it.
   if (Request* const unsent = find(connection);
       unsent != nullptr && !is_taken && unsent->stage == Stage::waiting) {

@@ -90,12 +90,13 @@ bool LiveDelivery::send(const PublishCommand& publish, const FilterOptions& opti
   if (flags.retain) [[unlikely]] {
     session_.link().on_live_retained(publish.subject, payload);
   }
-  return session_.send_message({{publish.subject, publish.reply, headers, payload, qos,
-                                 flags.retain && options.retain_as_published, flags.expiry},
-                                identifiers,
-                                0,
-                                false},
-                               publish.source);
+  return session_.send_message(
+      {{publish.subject, publish.reply, headers, payload, qos,
+        flags.retain && options.retain_as_published, flags.expiry, publish.origin},
+       identifiers,
+       0,
+       false},
+      publish.source);
 }
 
 }  // namespace rubus::mqtt

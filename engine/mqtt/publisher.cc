@@ -6,6 +6,7 @@
 #include "engine/mqtt/message_headers.h"
 #include "engine/mqtt/session.h"
 #include "engine/mqtt/topic.h"
+#include "engine/routing/origin_rules.h"
 #include "engine/routing/reserved_subjects.h"
 #include "engine/text/quoted.h"
 #include "engine/wire/message_line.h"
@@ -47,7 +48,7 @@ MaybeError Publisher::on_publish(const Publish& publish) {
     }
     return std::nullopt;
   }
-  if (publish.qos == 0 && !publish.retain && !session_.link().has_pending_publishes()) [[likely]] {
+  if (publish.qos == 0 && !message.retain && !session_.link().has_pending_publishes()) [[likely]] {
     publish_now(message);
   } else {
     submitted_ += publish.qos > 0 ? 1U : 0U;
@@ -151,8 +152,16 @@ std::uint32_t Publisher::packet_size_limit() const {
       std::clamp<std::int64_t>(payload - header_allowance, header_allowance, packet_bytes_max));
 }
 
-MaybeError Publisher::check_permissions(const StateMessage& message) {
+// Also gives the message its origin.
+MaybeError Publisher::check_permissions(StateMessage& message) {
   PermissionSet* const permissions = session_.permissions();
+  message.origin = {OriginKind::request, permissions != nullptr && !message.reply.empty() &&
+                                             !permissions->may_publish(message.reply)};
+  if (permissions != nullptr && !permissions->may_publish(message.subject)) [[unlikely]] {
+    message.origin.kind = response_origin(OriginKind::request, message.subject,
+                                          permissions->is_reply_restricted(message.subject));
+    message.retain = message.retain && may_be_stored(message.origin.kind);
+  }
   if (is_reserved_subject(message.subject, session_.bound_account().is_system()) ||
       is_mqtt_internal(message.subject) ||
       (permissions != nullptr && !permissions->may_publish(message.subject) &&
@@ -181,6 +190,7 @@ void Publisher::publish_now(const StateMessage& message) {
                          static_cast<std::uint32_t>(size),
                          true,
                          false,
+                         message.origin,
                          {},
                          body.view(),
                          &body};

@@ -54,7 +54,7 @@ class Publisher {
 
   MaybeError resolve_topic(const Publish& publish);
   MaybeError check_size(const StateMessage& message) const;
-  MaybeError check_permissions(const StateMessage& message);
+  MaybeError check_permissions(StateMessage& message);
   void publish_now(const StateMessage& message);
   void answer(std::uint16_t packet_id, std::uint8_t qos, const Error& result);
   void answer_deferred();

@@ -399,7 +399,8 @@ bool Session::send_message(const StateDelivery& delivery, const Slice* source) {
   }
   const StateMessage& message = delivery.message;
   if (permissions_ != nullptr && !message.reply.empty()) {
-    permissions_->remember_reply(message.reply, context_.step.now, context_.step.memory);
+    permissions_->remember_reply(message.reply, context_.step.now, context_.step.memory,
+                                 message.origin.is_reply_restricted);
   }
   if (traces()) [[unlikely]] {
     log(LogLevel::trace, "->> " + publish_text(context_.step.mqtt_workspace->topic, message.qos,

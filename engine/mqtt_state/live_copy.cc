@@ -86,6 +86,7 @@ LiveCopy::LiveCopy(StepContext& step, Account& account, const mqtt::StateMessage
   }
   command_.subject = message.subject;
   command_.reply = message.reply;
+  command_.origin = message.origin;
   command_.has_headers = !body.empty();
   command_.header_size = static_cast<std::uint32_t>(body.size());
   command_.total_size = static_cast<std::uint32_t>(body.size() + message.payload.size());

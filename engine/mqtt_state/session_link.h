@@ -32,6 +32,8 @@ struct StateMessage {
   bool retain = false;
   // Seconds. In a delivery it is the time that remains, and overrides what the headers say.
   std::optional<std::uint32_t> expiry;
+  // Not encoded: a message that comes out of the state was a client's, with a restricted reply.
+  MessageOrigin origin = {OriginKind::request, true};
 };
 
 struct StateSubscription {

@@ -22,7 +22,7 @@ std::string host_and_port(std::string_view host, std::uint16_t port) {
 }  // namespace
 
 bool read_leaf_info(std::string_view json, LeafInfo& info) {
-  const std::array<JsonField, 24> fields = {{{"server_id", &info.server_id},
+  const std::array<JsonField, 25> fields = {{{"server_id", &info.server_id},
                                              {"server_name", &info.server_name},
                                              {"version", &info.version},
                                              {"proto", &info.protocol},
@@ -44,23 +44,34 @@ bool read_leaf_info(std::string_view json, LeafInfo& info) {
                                              {"import", &info.import_filter},
                                              {"export", &info.export_filter},
                                              {"info_on_connect", &info.info_on_connect},
+                                             {"rubus_origins", &info.message_origins},
                                              {"leafnode_urls", &info.leafnode_urls},
                                              {"ws_connect_urls", &info.websocket_urls}}};
   return read_json_fields(json, fields);
 }
 
 bool read_leaf_connect(std::string_view json, LeafConnect& connect) {
-  const std::array<JsonField, 20> fields = {
-      {{"version", &connect.version},   {"jwt", &connect.jwt},
-       {"nkey", &connect.nkey},         {"sig", &connect.signature},
-       {"user", &connect.username},     {"pass", &connect.password},
-       {"auth_token", &connect.token},  {"server_id", &connect.server_id},
-       {"domain", &connect.domain},     {"name", &connect.name},
-       {"is_hub", &connect.is_hub},     {"cluster", &connect.cluster},
-       {"headers", &connect.headers},   {"deny_pub", &connect.deny_publish},
-       {"isolate", &connect.isolate},   {"compress_mode", &connect.compression},
-       {"gateway", &connect.gateway},   {"remote_account", &connect.remote_account},
-       {"protocol", &connect.protocol}, {"lang", &connect.language}}};
+  const std::array<JsonField, 21> fields = {{{"version", &connect.version},
+                                             {"jwt", &connect.jwt},
+                                             {"nkey", &connect.nkey},
+                                             {"sig", &connect.signature},
+                                             {"user", &connect.username},
+                                             {"pass", &connect.password},
+                                             {"auth_token", &connect.token},
+                                             {"server_id", &connect.server_id},
+                                             {"domain", &connect.domain},
+                                             {"name", &connect.name},
+                                             {"is_hub", &connect.is_hub},
+                                             {"cluster", &connect.cluster},
+                                             {"headers", &connect.headers},
+                                             {"deny_pub", &connect.deny_publish},
+                                             {"isolate", &connect.isolate},
+                                             {"compress_mode", &connect.compression},
+                                             {"gateway", &connect.gateway},
+                                             {"remote_account", &connect.remote_account},
+                                             {"protocol", &connect.protocol},
+                                             {"lang", &connect.language},
+                                             {"rubus_origins", &connect.message_origins}}};
   return read_json_fields(json, fields);
 }
 
@@ -100,6 +111,7 @@ std::string leaf_info_line(const LeafInfo& info, const Options& options) {
   member.truth_if_set("info_on_connect", info.info_on_connect);
   member.texts_if_any("leafnode_urls", info.leafnode_urls);
   member.texts_if_any("ws_connect_urls", info.websocket_urls);
+  member.truth_if_set("rubus_origins", info.message_origins);
   member.end();
   return line.append(" \r\n");
 }
@@ -125,6 +137,7 @@ std::string leaf_connect_line(const LeafConnect& connect) {
   member.text_if_set("compress_mode", connect.compression);
   member.text_if_set("remote_account", connect.remote_account);
   member.number("protocol", connect.protocol);
+  member.truth_if_set("rubus_origins", connect.message_origins);
   member.end();
   return line.append("\r\n");
 }
@@ -151,6 +164,7 @@ LeafInfo own_leaf_info(const Options& options, std::string_view cluster) {
   info.cluster = is_named ? leaf_cluster_name(options, cluster) : std::string();
   info.compression = "off";
   info.info_on_connect = true;
+  info.message_origins = true;
   if (!leaf.no_advertise) {
     info.leafnode_urls.push_back(info.ip);
   }

@@ -41,6 +41,7 @@ struct LeafInfo {
   bool info_on_connect = false;                // CONNECT will be answered
   std::vector<std::string> leafnode_urls;
   std::vector<std::string> websocket_urls;
+  bool message_origins = false;  // rubus_origins
 };
 
 struct LeafConnect {
@@ -64,6 +65,7 @@ struct LeafConnect {
   std::int64_t protocol = 0;
   std::string language;  // only clients say it
   std::string jwt;
+  bool message_origins = false;  // rubus_origins
 };
 
 // The values of the wire; false if the text is no object, or a known key has the wrong type.

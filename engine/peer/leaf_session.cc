@@ -7,6 +7,7 @@
 #include "engine/peer/leaf_rules.h"
 #include "engine/peer/leaf_table.h"
 #include "engine/peer/link_event.h"
+#include "engine/routing/origin_rules.h"
 #include "engine/routing/subject.h"
 #include "engine/text/quoted.h"
 
@@ -182,6 +183,18 @@ void LeafSession::on_message(const PeerMessage& message) {
     if (!is_dialed()) {
       refuse(publish_error(subject));
     }
+    return;
+  }
+  const std::string_view reply = message.message.reply;
+  if (!api_operation_of(reply).empty()) [[unlikely]] {
+    // Whoever answered would make that request. The leaf node's client chose it, so the link stays.
+    link_.log(LogLevel::error, "Publish Violation - Reply " + in_quotes(reply));
+    return;
+  }
+  if (link_.inbound != nullptr && !reply.empty() && !link_.inbound->may_publish(reply)) {
+    PeerMessage restricted = message;
+    restricted.message.origin.is_reply_restricted = true;
+    link_.on_message(restricted);
     return;
   }
   link_.on_message(message);

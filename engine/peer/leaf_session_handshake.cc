@@ -300,6 +300,7 @@ void LeafSession::answer_connect(const std::optional<Permissions>& rights) {
   link_.is_isolated = connect_.isolate || options.leaf.isolate_leafnode_interest;
   link_.remote_protocol = connect_.protocol;
   link_.form.headers = connect_.headers && options.headers;
+  link_.form.message_origins = connect_.message_origins;
   limit(hub_filter(rights, connect_), rights.value_or(Permissions{}));
   join();
 }
@@ -417,6 +418,7 @@ void LeafSession::send_connect(LeafConnect connect) {
   connect.compression = "off";
   connect.remote_account = link_.account->name();
   connect.protocol = peer_protocol;
+  connect.message_origins = true;
   link_.send(leaf_connect_line(connect));
   remote_cluster_ = origin_of(info_.cluster, info_.server_name, info_.server_id);
   if (!is_peer_word(remote_cluster_)) {
@@ -426,6 +428,7 @@ void LeafSession::send_connect(LeafConnect connect) {
   link_.is_spoke = !remote->is_hub;
   link_.remote_protocol = info_.protocol;
   link_.form.headers = info_.headers && options.headers;
+  link_.form.message_origins = info_.message_origins;
   phase_ = Phase::awaiting_answer;
   if (info_.info_on_connect) {
     link_.wire.arm(TimerKind::handshake, answer_time);

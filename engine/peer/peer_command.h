@@ -6,6 +6,7 @@
 // Source: cluster_protocol.md sections C and D.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <string_view>
 #include <vector>
@@ -15,6 +16,14 @@
 namespace rubus {
 
 enum class PeerFlavour : std::uint8_t { route, leaf };
+
+// Of a peer's messages until it sends an ORIGIN line, which nats-server and older releases never
+// do.
+constexpr MessageOrigin initial_link_origin{OriginKind::request, false};
+// The words of an ORIGIN line: by OriginKind, and by is_reply_restricted.
+constexpr std::array<std::string_view, 4> origin_kind_words = {"reply", "output", "event",
+                                                               "request"};
+constexpr std::array<std::string_view, 2> origin_reply_words = {"open", "restricted"};
 
 // RS+ LS+ RS- LS-. `weight` counts the members of `queue`; it says nothing without one.
 struct PeerInterest {

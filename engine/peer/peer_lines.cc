@@ -87,6 +87,13 @@ void append_no_interest(std::string& text, const PeerLineForm& form, const PeerI
   append_line(text, interest, [&](char* at) { return write_no_interest(at, form, interest); });
 }
 
+std::string origin_line(MessageOrigin origin, std::string_view sender) {
+  std::string line = "ORIGIN ";
+  line.append(origin_kind_words[static_cast<std::size_t>(origin.kind)]).append(" ");
+  line.append(origin_reply_words[origin.is_reply_restricted ? 1 : 0]);
+  return line.append(sender.empty() ? "" : " ").append(sender).append("\r\n");
+}
+
 std::size_t message_head_size_max(const PeerMessageHead& head) {
   constexpr std::size_t fixed = 16;  // verb, blanks, indicator
   std::size_t size = fixed + head.origin.size() + head.account.size() + head.subject.size() +

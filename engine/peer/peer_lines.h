@@ -23,6 +23,7 @@ struct PeerLineForm {
   bool headers = true;            // false: headers are cut off
   bool leaf_origin = true;  // routes: the peer announced lnoc, else LS and LMSG become RS, RMSG
   bool leaf_unsub_origin = true;  // routes: the peer announced lnocu, else LS- has no origin
+  bool message_origins = false;   // the peer announced rubus_origins: it reads ORIGIN lines
 };
 
 // Room that write_interest() and write_no_interest() need at most.
@@ -45,6 +46,10 @@ struct PeerMessageHead {
   std::span<const std::string_view> queues;  // the groups the receiver shall serve
   const PublishCommand* publish = nullptr;
 };
+
+// "ORIGIN <kind> <reply>[ <sender>]": holds for the messages that follow, until the next such line.
+// A connection starts with initial_link_origin, so the line can only lower a message's authority.
+std::string origin_line(MessageOrigin origin, std::string_view sender);
 
 std::size_t message_head_size_max(const PeerMessageHead& head);
 char* write_message_head(char* at, const PeerLineForm& form, const PeerMessageHead& head);

@@ -58,6 +58,7 @@ PeerLink::PeerLink(SessionContext& context, const ConnectionOpened& opened, Clie
       totals_(totals_of(context.step.counters, opened.kind, uncounted_)) {
   form.flavour = flavour_of(opened.kind);
   form.has_account_token = opened.kind != ConnectionKind::leaf;
+  form.message_origins = opened.kind == ConnectionKind::sibling;
   apply_parser_limits();
 }
 

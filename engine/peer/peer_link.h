@@ -216,6 +216,7 @@ class PeerLink {
   bool tells_origins() const;
   bool may_tell(std::string_view subject, std::string_view queue);
   [[gnu::noinline]] void on_marked_message(PeerMessage message);
+  [[gnu::noinline]] void send_origin(const PublishCommand& publish, const MessageSource& source);
   void note_slow();
   void apply_parser_limits();
 
@@ -230,6 +231,7 @@ class PeerLink {
   bool has_ended_ = false;
   bool is_flushed_end_ = false;
   bool is_slow_ = false;
+  MessageOrigin sent_origin_ = initial_link_origin;  // what the peer assumes of the next message
   LookupSet<Subscription*, KeyHash, KeyEqual> subscriptions_;
   OwnedSubscriptions owned_;
   LastRoute last_route_;

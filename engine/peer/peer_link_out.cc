@@ -3,6 +3,7 @@
 
 #include "engine/base/ensure.h"
 #include "engine/peer/peer_link.h"
+#include "engine/routing/origin_rules.h"
 
 namespace rubus {
 
@@ -160,7 +161,21 @@ void PeerLink::send_error(std::string_view text) {
   send(std::string("-ERR '").append(text).append("'\r\n"));
 }
 
+// A leaf node is not told who this server's users are.
+void PeerLink::send_origin(const PublishCommand& publish, const MessageSource& source) {
+  const bool names_sender = kind_ != ConnectionKind::leaf && is_logged_request(publish.subject);
+  if (names_sender || publish.origin != sent_origin_) {
+    sent_origin_ = publish.origin;
+    wire.send(
+        origin_line(sent_origin_, names_sender ? context_.delivery.describe_sender(source) : ""));
+  }
+}
+
 void PeerLink::forward(Account& from, const PublishCommand& publish, const MessageSource& source) {
+  if ((publish.origin != sent_origin_ || publish.subject.starts_with('$')) &&
+      form.message_origins) {
+    send_origin(publish, source);
+  }
   PeerMessageHead head;
   head.origin = kind_ == ConnectionKind::leaf ? std::string_view()
                                               : context_.links.origin_name(source.origin);

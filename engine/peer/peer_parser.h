@@ -67,6 +67,8 @@ class PeerParser {
   std::string_view argument() const { return argument_; }
   const PeerInterest& interest() const { return interest_; }
   const PeerMessage& message() const { return message_; }
+  // Who sent the message, as the last ORIGIN line said. That line is no result of its own.
+  std::string_view sender() const { return sender_; }
 
   bool has_input() const { return at_ < input_.size(); }
   // What was fed and not used up, for whoever reads on from here.
@@ -105,6 +107,7 @@ class PeerParser {
     route_message,      // RMSG
     header_message,     // HMSG
     leaf_message,       // LMSG
+    origin,
   };
   static LineGrammar grammar_of(PeerFlavour flavour);
 
@@ -121,6 +124,7 @@ class PeerParser {
 
   // peer_parser_lines.cc
   PeerResult on_line(std::string_view argument, bool is_in_input);
+  PeerResult parse_origin(std::string_view argument);
   PeerResult parse_interest(std::string_view argument);
   PeerResult parse_message(std::string_view argument, bool is_in_input);
   bool split(std::string_view argument);
@@ -146,6 +150,8 @@ class PeerParser {
   std::string_view argument_;
   PeerInterest interest_;
   PeerMessage message_;
+  MessageOrigin origin_ = initial_link_origin;
+  std::string sender_;
 
   PayloadAssembly payload_;
 };

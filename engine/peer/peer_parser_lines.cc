@@ -1,5 +1,6 @@
 // The argument lines of interest and messages. Which words a line may have follows from their
 // count alone, given the flavour of the connection and whether it names accounts.
+#include <algorithm>
 #include <cstring>
 
 #include "engine/base/text_number.h"
@@ -64,6 +65,8 @@ PeerResult PeerParser::on_line(std::string_view argument, bool is_in_input) {
     case Verb::header_message:
     case Verb::leaf_message:
       return parse_message(argument, is_in_input);
+    case Verb::origin:
+      return parse_origin(argument);
     case Verb::ping:
       return PeerResult::ping;
     case Verb::pong:
@@ -96,6 +99,27 @@ bool PeerParser::split(std::string_view argument) {
     }
     words_.emplace_back(begin, static_cast<std::size_t>(at - begin));
   }
+}
+
+PeerResult PeerParser::parse_origin(std::string_view argument) {
+  if (!split(argument) || words_.size() < 2) {
+    return end(PeerResult::argument_error);
+  }
+  const auto* const kind = std::ranges::find(origin_kind_words, words_[0]);
+  const auto* const reply = std::ranges::find(origin_reply_words, words_[1]);
+  if (kind == origin_kind_words.end() || reply == origin_reply_words.end()) {
+    return end(PeerResult::argument_error);
+  }
+  origin_ = {static_cast<OriginKind>(kind - origin_kind_words.begin()),
+             reply != origin_reply_words.begin()};
+  message_.message.origin = origin_;  // for next_repeated_message()
+  sender_.clear();
+  if (words_.size() > 2) {
+    constexpr std::size_t sender_size_max = 1024;
+    sender_ = trimmed(argument).substr(static_cast<std::size_t>(words_[2].data() - argument.data()),
+                                       sender_size_max);
+  }
+  return PeerResult::need_more;
 }
 
 PeerResult PeerParser::parse_interest(std::string_view argument) {
@@ -150,6 +174,7 @@ bool PeerParser::parse_names(std::size_t names) {
   message_.origin = origins == 1 ? words_[0] : std::string_view();
   message_.account = accounts == 1 ? words_[origins] : std::string_view();
   message_.message = {};
+  message_.message.origin = origin_;
   message_.message.subject = words_[subject];
   std::size_t at = subject + 1;
   if (names == at + 1) {

@@ -43,6 +43,7 @@ struct RouteInfo {
   bool lame_duck = false;
   bool leaf_origin = false;        // lnoc
   bool leaf_unsub_origin = false;  // lnocu
+  bool message_origins = false;    // rubus_origins
   std::int64_t gossip_mode = 0;    // 1: not to be passed on
   std::string account;             // route_account: a connection for this account alone
   std::string request_id;          // route_acc_add_reqid

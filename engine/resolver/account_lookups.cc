@@ -39,7 +39,7 @@ void AccountLookups::start(const std::string& key) {
   const std::string subject = "$SYS.REQ.ACCOUNT." + key + ".CLAIMS.LOOKUP";
   lookup->second.answers_missing = count_responders(subject);
   has_news_ = has_news_ || lookup->second.answers_missing == 0;
-  channel_.publish(subject, channel_.inbox("lookup." + key), {});
+  channel_.request(subject, channel_.inbox("lookup." + key), {});
 }
 
 // A late answer still counts: it may be newer than the first.

@@ -65,7 +65,7 @@ MatchResult ResolverChannel::listeners(std::string_view subject) const {
   return found;
 }
 
-void ResolverChannel::publish(std::string_view subject, std::string_view reply,
+void ResolverChannel::enqueue(OriginKind origin, std::string_view subject, std::string_view reply,
                               std::string_view payload) {
   if (subject.empty() || system_account() == nullptr) {
     return;
@@ -76,7 +76,7 @@ void ResolverChannel::publish(std::string_view subject, std::string_view reply,
   }
   queued_bytes_ += 256 + subject.size() + payload.size();
   queued_.push_back({std::string(subject), std::string(reply),
-                     Slice::copy_of(step.pool, std::string(payload) + "\r\n")});
+                     Slice::copy_of(step.pool, std::string(payload) + "\r\n"), origin});
 }
 
 void ResolverChannel::flush() {
@@ -86,6 +86,7 @@ void ResolverChannel::flush() {
     PublishCommand command;
     command.subject = next.subject;
     command.reply = next.reply;
+    command.origin.kind = next.origin;
     command.body = next.body.view();
     command.source = &next.body;
     command.total_size = static_cast<std::uint32_t>(command.body.size() - 2);

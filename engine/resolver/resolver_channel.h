@@ -14,6 +14,7 @@
 
 #include "engine/accounts/accounts.h"
 #include "engine/routing/inbox_service.h"
+#include "engine/routing/reply_address.h"
 
 namespace rubus {
 
@@ -39,7 +40,14 @@ class ResolverChannel {
   void count_interest(Account& account) const;
   // Everything that subscribes to `subject`.
   MatchResult listeners(std::string_view subject) const;
-  void publish(std::string_view subject, std::string_view reply, std::string_view payload);
+  void request(std::string_view subject, std::string_view reply, std::string_view payload) {
+    enqueue(OriginKind::request, subject, reply, payload);
+  }
+  // `address` is the reply of a Message.
+  void respond(std::string_view address, std::string_view payload) {
+    const ReplyAddress to = read_reply_address(address);
+    enqueue(to.origin, to.subject, {}, payload);
+  }
   bool has_queued() const { return !queued_.empty(); }
   void flush();
 
@@ -55,9 +63,12 @@ class ResolverChannel {
     std::string subject;
     std::string reply;
     Slice body;
+    OriginKind origin;
   };
 
   Account* system_account() const;
+  void enqueue(OriginKind origin, std::string_view subject, std::string_view reply,
+               std::string_view payload);
 
   Accounts& accounts_;
   std::vector<std::unique_ptr<InboxService>> services_;

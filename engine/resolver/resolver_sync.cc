@@ -27,12 +27,12 @@ ResolverSync::ResolverSync(ResolverChannel& channel, const AccountDirectory& dir
 }
 
 void ResolverSync::request() {
-  channel_.publish(pack_subject, channel_.inbox("pack"), directory_.hash());
+  channel_.request(pack_subject, channel_.inbox("pack"), directory_.hash());
 }
 
 void ResolverSync::on_request(const ResolverChannel::Message& request) {
   if (request.payload == directory_.hash()) {
-    channel_.publish(request.reply, {}, {});
+    channel_.respond(request.reply, {});
   } else if (answers_.size() >= pack_answers_max) {
     ++channel_.step.counters.memory_refusals;
   } else if (!request.reply.empty()) {
@@ -50,12 +50,12 @@ void ResolverSync::on_time() {
   const AccountDirectory::Entries& entries = directory_.entries();
   auto at = entries.upper_bound(answer.last_key);
   for (std::size_t bytes = 0; at != entries.end() && bytes < pack_part_bytes; ++at) {
-    channel_.publish(answer.reply, {}, at->first + "|" + at->second->jwt);
+    channel_.respond(answer.reply, at->first + "|" + at->second->jwt);
     bytes += at->second->jwt.size();
     answer.last_key = at->first;
   }
   if (at == entries.end()) {
-    channel_.publish(answer.reply, {}, {});
+    channel_.respond(answer.reply, {});
     answers_.pop_front();
   }
 }

@@ -14,10 +14,13 @@ namespace rubus {
 struct InboxService : Service {
   using Handler = std::function<bool(const PublishCommand&)>;
 
-  InboxService(Account& owner, Handler on_message)
-      : Service{ServiceKind::inbox, &owner, 0}, handler(std::move(on_message)) {}
+  InboxService(Account& owner, Handler on_message, OriginKind least = OriginKind::output)
+      : Service{ServiceKind::inbox, &owner, 0},
+        handler(std::move(on_message)),
+        least_origin(least) {}
 
   Handler handler;
+  OriginKind least_origin;  // of the messages that it gets
 };
 
 inline bool deliver_to_inbox(const Service& inbox, const PublishCommand& publish) {

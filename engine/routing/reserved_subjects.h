@@ -6,7 +6,7 @@
 namespace rubus {
 
 inline bool is_reserved_reply(std::string_view reply) {
-  return reply.starts_with("_R_.") || reply.starts_with("$JS.ACK.") || reply.starts_with("_GR_.") ||
+  return reply.starts_with("_R_.") || reply.starts_with("$JS.") || reply.starts_with("_GR_.") ||
          reply.starts_with("$GR.");
 }
 

@@ -42,7 +42,7 @@ ClaimsService::ClaimsService(ResolverChannel& channel, const AccountDirectory& d
   }
   if (kind_ == ResolverKind::full) {
     channel.subscribe("$SYS.REQ.ACCOUNT.*.CLAIMS.LOOKUP", [this](const Request& request) {
-      channel_.publish(request.reply, {},
+      channel_.respond(request.reply,
                        directory_.jwt_of(account_in_claims_subject(request.subject)));
     });
   }
@@ -93,7 +93,7 @@ void ClaimsService::on_list(const Request& request) {
   json.end_array();
   write_server(json, "server", channel_.step, ++replies_);
   json.end_object();
-  channel_.publish(request.reply, {}, text);
+  channel_.respond(request.reply, text);
 }
 
 void ClaimsService::respond(std::string_view reply, const std::string& account, std::string message,
@@ -114,7 +114,7 @@ void ClaimsService::respond(std::string_view reply, const std::string& account, 
   json.text(is_success ? "message" : "description", message);
   json.end_object();
   json.end_object();
-  channel_.publish(reply, {}, text);
+  channel_.respond(reply, text);
 }
 
 }  // namespace rubus

@@ -30,7 +30,7 @@ void RemoteConnections::watch_limited_accounts(const AccountDirectory& directory
 void RemoteConnections::ask(const std::string& account) {
   constexpr std::uint32_t questions_max = 16;
   if (!servers_.empty() && questions_++ < questions_max) {
-    channel_.publish("$SYS.REQ.ACCOUNT." + account + ".CONNS", channel_.inbox("conns"), {});
+    channel_.request("$SYS.REQ.ACCOUNT." + account + ".CONNS", channel_.inbox("conns"), {});
   }
 }
 

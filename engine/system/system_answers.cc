@@ -8,6 +8,7 @@
 #include "engine/monitor/jsz.h"
 #include "engine/monitor/snapshot.h"
 #include "engine/peer/peer_link.h"
+#include "engine/routing/reply_address.h"
 #include "engine/routing/subject.h"
 #include "engine/system/system_services.h"
 #include "engine/system/user_info.h"
@@ -216,7 +217,7 @@ bool SystemServices::is_heard(std::string_view account, std::string_view subject
 
 void SystemServices::begin_answering() {
   Request next = next_asked();
-  if (!is_heard(account_name_, next.reply, imports_followed)) {
+  if (!is_heard(account_name_, read_reply_address(next.reply).subject, imports_followed)) {
     count_turn(0);
     return;
   }

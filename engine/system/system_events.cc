@@ -195,7 +195,7 @@ void SystemServices::on_disconnect(const ConnectionRecord& closed) {
 
 void SystemServices::on_callout_refusal(const ConnectionRecord& refused, std::string_view reason) {
   if (Account* const account = accounts_.find(refused.account)) {
-    delivery_.publish_internal(*account, "$SYS.ACCOUNT.CLIENT.AUTH.ERR",
+    delivery_.publish_internal(*account, OriginKind::event, "$SYS.ACCOUNT.CLIENT.AUTH.ERR",
                                client_event("client_disconnect", refused, reason));
   }
 }

@@ -8,6 +8,7 @@
 #include "engine/connections.h"
 #include "engine/delivery.h"
 #include "engine/monitor/snapshot.h"
+#include "engine/routing/reply_address.h"
 #include "engine/routing/subject.h"
 #include "engine/system/server_json.h"
 #include "engine/system/user_info.h"
@@ -131,7 +132,13 @@ bool SystemServices::is_wanted(std::string_view subject) const {
 
 void SystemServices::publish(std::string subject, std::string payload) {
   if (!subject.empty()) {
-    waiting_.push_back({std::move(subject), {}, std::move(payload)});
+    waiting_.push_back({std::move(subject), OriginKind::event, std::move(payload)});
+  }
+}
+
+void SystemServices::answer(const Request& request, std::string payload) {
+  if (const ReplyAddress to = read_reply_address(request.reply); !to.subject.empty()) {
+    waiting_.push_back({std::string(to.subject), to.origin, std::move(payload)});
   }
 }
 
@@ -186,6 +193,7 @@ void SystemServices::publish_waiting() {
         (came_through_import(each.subject) ? "" : " ") + number_text(size) + "\r\n";
     PublishCommand command;
     command.subject = each.subject;
+    command.origin.kind = each.origin;
     command.total_size = static_cast<std::uint32_t>(size);
     command.line_tail = tail;
     command.body = bytes.view();

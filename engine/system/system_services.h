@@ -121,15 +121,15 @@ class SystemServices {
   };
   struct Waiting {
     std::string subject;
-    std::string reply;
+    OriginKind origin;
     std::string payload;
   };
 
   Account* system_account() const { return accounts_.find(account_name_); }
   bool is_wanted(std::string_view subject) const;
   bool is_heard(std::string_view account, std::string_view subject, int imports_max) const;
-  void publish(std::string subject, std::string payload);
-  void answer(const Request& request, std::string payload) { publish(request.reply, payload); }
+  void publish(std::string subject, std::string payload);  // an event
+  void answer(const Request& request, std::string payload);
   std::string envelope(std::string_view key, std::string_view value);
   std::string refusal(int code, std::string_view description, bool with_data);
 

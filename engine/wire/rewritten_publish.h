@@ -26,6 +26,7 @@ class RewrittenPublish {
     command_.subject = subject_;
   }
   void set_reply(std::string reply);
+  void set_origin(MessageOrigin origin) { command_.origin = origin; }
   // The payload is copied behind the new block.
   void set_headers(BlockPool& pool, std::string_view block);
   // The payload stays where it is.

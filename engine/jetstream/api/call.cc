@@ -6,6 +6,7 @@
 #include "engine/jetstream/host/stream_host.h"
 #include "engine/routing/subject.h"
 #include "engine/stream/publish_headers.h"
+#include "engine/text/quoted.h"
 
 namespace rubus {
 
@@ -141,6 +142,13 @@ void ApiCall::say(StreamHost* home, std::string_view text) {
     home->answer(reply, text);
   }
   tell_audit(text);
+}
+
+void ApiCall::log_removal(std::string_view event, std::string_view detail) const {
+  context.step.log(LogLevel::info, std::string(event) +
+                                       ": account=" + in_quotes(streams.account.name()) +
+                                       " stream=" + in_quotes(name(0)) + std::string(detail) + " " +
+                                       std::string(sender));
 }
 
 void ApiCall::refuse(const ApiError& error) {

@@ -99,6 +99,8 @@ class ApiCall {
     say(home, text);
   }
   void say(StreamHost* home, std::string_view text);
+  // Logs that the sender deleted or purged the stream of the request.
+  void log_removal(std::string_view event, std::string_view detail = {}) const;
 
   JetStreamContext& context;
   StreamTable& table;
@@ -108,7 +110,8 @@ class ApiCall {
   std::string_view rest;  // tokens behind those of the endpoint
   std::string_view headers;
   std::string_view body;
-  std::string_view reply;
+  std::string_view reply;              // a reply address
+  std::string_view sender;             // only if is_logged_request()
   bool is_from_client = false;         // of this server, not of another one
   RequestInfo asker;                   // of the audit; without a server: nobody watches
   Replication* replication = nullptr;  // for what a cluster decides (cluster_requests.cc)

@@ -13,6 +13,7 @@
 #include "engine/jetstream/catalogue/feature_gate.h"
 #include "engine/jetstream/host/sourcing/origin_protocol.h"
 #include "engine/jetstream/host/stream_host.h"
+#include "engine/routing/origin_rules.h"
 #include "engine/text/go_json.h"
 #include "engine/text/go_text.h"
 
@@ -187,6 +188,10 @@ void make(ApiCall& call, const ConsumerAddress& address) {
   if (config.is_direct && config.is_sourcing && !config.name.empty()) {
     adapt_sourcing_request(config, home->stream().config().retention,
                            call.context.tokens.token(made_up_name_size));
+  }
+  if (!is_valid_destination(config.deliver_subject, call.streams.account.is_system())) {
+    call.refuse(api_errors::deliver_subject_invalid);
+    return;
   }
   if (call.refuses(complete(config, home->stream().config(),
                             rules_for(call, home->stream().config(), request.pedantic))) ||

@@ -65,6 +65,7 @@ void purge(ApiCall& call) {
         api_errors::purge_failed.with("no stream has sequence " + number_text(request.sequence)));
   } else {
     const std::uint64_t count = home->purge({request.sequence, request.keep, request.filter});
+    call.log_removal("Stream purged", " messages=" + number_text(count));
     call.answer(home, [count](JsonWriter& json) {
       json.truth("success", true);
       json.number("purged", count);

@@ -11,7 +11,9 @@
 #include "engine/meta/config_memory.h"
 #include "engine/meta/promises.h"
 #include "engine/mqtt_state/protocol.h"
+#include "engine/routing/origin_rules.h"
 #include "engine/routing/pattern_set.h"
+#include "engine/routing/reply_address.h"
 #include "engine/stream/source_rules.h"
 #include "engine/stream/stream_config_json.h"
 #include "engine/text/quoted.h"
@@ -106,10 +108,30 @@ std::optional<ApiError> check_reservation(const ApiCall& call, const StreamWante
   return std::nullopt;
 }
 
+// An older release that finds a reply address in the metadata log would take it for a subject.
+std::string reply_for_command(const ApiCall& call) {
+  const bool is_understood =
+      call.replication == nullptr || feature_level(call.context) >= feature::reply_addresses;
+  return std::string(is_understood ? call.reply : read_reply_address(call.reply).subject);
+}
+
 // A standalone server's metadata lacks the streams that it could not recover.
 bool is_unrecovered(const ApiCall& call, std::string_view name) {
   return call.replication == nullptr && call.streams.find(name) == nullptr &&
          call.table.has_lost(call.streams, name);
+}
+
+// A stream that an older release gave such a destination can still be changed in other ways.
+std::optional<ApiError> check_republish(const ApiCall& call, const StreamConfig* current,
+                                        const StreamConfig& wanted) {
+  if (!wanted.republish.has_value() ||
+      (current != nullptr && current->republish == wanted.republish) ||
+      is_valid_destination(wanted.republish->destination, call.streams.account.is_system())) {
+    return std::nullopt;
+  }
+  return api_errors::stream_invalid_config.with("republish destination " +
+                                                in_quotes(wanted.republish->destination) +
+                                                " is a reserved subject");
 }
 
 std::optional<ApiError> complete_request(const ApiCall& call, StreamRequest& request,
@@ -123,6 +145,9 @@ std::optional<ApiError> complete_request(const ApiCall& call, StreamRequest& req
         catalogue.find(catalogue.find(call.streams.account.name(), name));
     return stream == nullptr ? nullptr : &stream->config;
   };
+  if (auto error = check_republish(call, find(request.config.name), request.config)) {
+    return error;
+  }
   return complete_from_origins(request.config, find, request.pedantic);
 }
 
@@ -224,11 +249,13 @@ void delete_stream(ApiCall& call) {
     return;
   }
   if (is_unrecovered(call, call.name(0))) {
+    call.log_removal("Deleting stream");
     call.table.give_up_lost(call.streams, call.name(0));
     call.answer(nullptr, [](JsonWriter& json) { json.truth("success", true); });
   } else if (const auto stream =
                  find_assignment(call, call.streams.account.name(), call.name(0), true)) {
-    metadata->propose(StreamUnwanted{stream->group, stream->account, std::string(call.reply),
+    call.log_removal("Deleting stream");
+    metadata->propose(StreamUnwanted{stream->group, stream->account, reply_for_command(call),
                                      origin_for_command(call)});
   }
 }
@@ -270,7 +297,8 @@ void purge_account(ApiCall& call) {
   }
   call.context.step.log(LogLevel::warning,
                         "JetStream purges account " + in_quotes(account) +
-                            ", streams: " + number_text(std::uint64_t{groups.size()}));
+                            ", streams: " + number_text(std::uint64_t{groups.size()}) + ", " +
+                            std::string(call.sender));
   RequestOrigin origin = call.origin();
   origin.account = call.streams.account.name();
   const bool has_origins = feature_level(call.context) >= feature::request_origins;
@@ -280,7 +308,7 @@ void purge_account(ApiCall& call) {
   for (const GroupId group : groups) {
     StreamUnwanted command{group, account, {}};
     if (replies_at_commit && group == groups.back()) {
-      command.reply = call.reply;
+      command.reply = reply_for_command(call);
       command.origin = origin;
     } else if (has_origins) {
       command.origin.account = origin.account;
@@ -375,7 +403,7 @@ std::optional<std::vector<GroupId>> select_streams(ApiCall& call, StreamListRequ
 }
 
 void propose_assignment(ApiCall& call, StreamWanted wanted, StreamAnswer answer) {
-  wanted.reply = call.reply;
+  wanted.reply = reply_for_command(call);
   wanted.answer = answer;
   wanted.origin = origin_for_command(call);
   if (wanted.account != call.streams.account.name()) {

@@ -5,6 +5,7 @@
 
 #include "engine/base/text_number.h"
 #include "engine/jetstream/api/asset_info.h"
+#include "engine/routing/reply_address.h"
 
 namespace rubus {
 
@@ -29,7 +30,7 @@ std::uint64_t backup_window_bytes(const JetStreamContext& context, std::int64_t 
 BackupSession::BackupSession(JetStreamContext& shared, StreamHost& host,
                              const BackupRequest& request, std::string client)
     : Transfer(shared, host, "ACK", ".>", std::move(client)),
-      target_(request.deliver_subject),
+      target_(restricted_reply_address(request.deliver_subject)),
       chunk_size_(chosen_size(request.chunk_size, 128U << 10U,
                               std::min<std::uint64_t>(payload_limit(shared), 1U << 20U))),
       window_(std::max<std::uint64_t>(
@@ -86,7 +87,9 @@ bool BackupSession::may_start(const StreamHost& host) {
   }
   committed_at_ = std::min(committed_at_, now());
   const MatchResult& interest = route_.find(account(), target_);
-  const auto is_exact = [this](const Subscription* each) { return each->subject() == target_; };
+  const auto is_exact = [subject = read_reply_address(target_).subject](const Subscription* each) {
+    return each->subject() == subject;
+  };
   return std::ranges::any_of(interest.plain, is_exact) ||
          std::ranges::any_of(interest.peers, is_exact) ||
          now() - committed_at_ >= subscriber_timeout;

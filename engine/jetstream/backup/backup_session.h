@@ -27,7 +27,7 @@ class BackupSession : public Transfer {
   std::string send_chunks();
   Instant end(StreamHost* host, const std::string& failure);
 
-  const std::string target_;
+  const std::string target_;  // a restricted reply address: no stream stores the chunks
   const std::size_t chunk_size_;
   const std::uint64_t window_;  // chunks
   const std::uint64_t index_;   // of the last entry that the backup reflects

@@ -13,6 +13,7 @@
 #include "engine/jetstream/catalogue/feature_gate.h"
 #include "engine/jetstream/context/account_room.h"
 #include "engine/mqtt_state/protocol.h"
+#include "engine/routing/origin_rules.h"
 #include "engine/routing/subject.h"
 #include "engine/stream/stream_config_json.h"
 
@@ -143,7 +144,8 @@ void Transfers::begin_backup(ApiCall& call) {
       refuses_level(call, api_errors::backup_failed)) {
     return;
   }
-  if (!is_valid_literal(request.deliver_subject)) {
+  if (!is_valid_literal(request.deliver_subject) ||
+      !is_valid_destination(request.deliver_subject, call.streams.account.is_system())) {
     call.refuse(api_errors::backup_subject_invalid);
   } else if (by_stream_.contains(host->number())) {
     call.refuse(api_errors::backup_failed.with("snapshot in progress"));

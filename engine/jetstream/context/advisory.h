@@ -28,7 +28,7 @@ void publish_advisory(JetStreamContext& context, Account& account, std::string_v
   write(json);
   json.text_if_set("domain", context.step.options->jetstream.domain);
   json.end_object();
-  context.post.send(account, subject, text);
+  context.post.send_event(account, subject, text);
 }
 
 }  // namespace rubus

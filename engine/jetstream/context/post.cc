@@ -15,14 +15,15 @@ void Post::fill(PublishCommand& command, std::string_view reply, std::size_t hea
   write_line_tail(tail_, command);
 }
 
-bool Post::send(Account& account, std::string_view subject, std::string_view reply,
-                std::string_view headers, std::string_view payload) {
+bool Post::publish(Account& account, OriginKind origin, std::string_view subject,
+                   std::string_view reply, std::string_view headers, std::string_view payload) {
   if (!is_heard(account, subject)) {
     return false;
   }
   body_.assign(headers).append(payload).append("\r\n");
   PublishCommand command;
   command.subject = subject;
+  command.origin.kind = origin;
   command.body = body_;
   Slice bytes;
   if (!Wire::copies(body_.size())) {
@@ -57,7 +58,9 @@ bool Post::hand_out(Account& account, const MatchResult& wanted, const Stored& s
     command.source = &copy;
   }
   fill(command, stored.reply, header_size);
-  return delivery_.hand_out(account, stored.target, command, wanted);
+  const ReplyAddress to = read_reply_address(stored.target);
+  command.origin.kind = to.origin;
+  return delivery_.hand_out(account, to.subject, command, wanted);
 }
 
 }  // namespace rubus

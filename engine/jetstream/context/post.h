@@ -12,6 +12,7 @@
 #include "engine/accounts/account.h"
 #include "engine/accounts/route.h"
 #include "engine/delivery.h"
+#include "engine/routing/reply_address.h"
 #include "engine/stream/message_view.h"
 
 namespace rubus {
@@ -22,19 +23,32 @@ class Post {
   Post(const Post&) = delete;
   Post& operator=(const Post&) = delete;
 
+  // To a reply address or a destination that a client chose, so never as a request.
   // False: nobody listens. An empty subject is nobody's.
-  bool send(Account& account, std::string_view subject, std::string_view payload) {
-    return send(account, subject, {}, {}, payload);
+  bool send(Account& account, std::string_view address, std::string_view payload) {
+    return send(account, address, {}, {}, payload);
   }
   // `headers` is a whole block, or empty.
-  bool send(Account& account, std::string_view subject, std::string_view reply,
-            std::string_view headers, std::string_view payload);
+  bool send(Account& account, std::string_view address, std::string_view reply,
+            std::string_view headers, std::string_view payload) {
+    const ReplyAddress to = read_reply_address(address);
+    return publish(account, to.origin, to.subject, reply, headers, payload);
+  }
+  // An advisory or a metric.
+  void send_event(Account& account, std::string_view subject, std::string_view payload) {
+    publish(account, OriginKind::event, subject, {}, {}, payload);
+  }
+  // A request of the server's own. No client may be able to choose what it asks for.
+  bool request(Account& account, std::string_view subject, std::string_view reply,
+               std::string_view headers, std::string_view payload) {
+    return publish(account, OriginKind::request, subject, reply, headers, payload);
+  }
   bool is_heard(const Account& account, std::string_view subject) {
     return !subject.empty() && !route_.find(account, subject).empty();
   }
 
   struct Stored {
-    std::string_view target;  // what its reader listens on
+    std::string_view target;  // a deliver subject or a reply address
     std::string_view reply;
     const MessageView& message;
     const Slice& bytes;  // that the message lies in
@@ -43,6 +57,8 @@ class Post {
   bool hand_out(Account& account, const MatchResult& wanted, const Stored& stored);
 
  private:
+  bool publish(Account& account, OriginKind origin, std::string_view subject,
+               std::string_view reply, std::string_view headers, std::string_view payload);
   void fill(PublishCommand& command, std::string_view reply, std::size_t header_size);
 
   StepContext& step_;

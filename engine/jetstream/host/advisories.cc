@@ -48,7 +48,7 @@ void StreamAdvisories::advise(std::string_view event, std::string_view consumer,
   write(json);
   json.text_if_set("domain", context_.step.options->jetstream.domain);
   json.end_object();
-  context_.post.send(account_, subject, text);
+  context_.post.send_event(account_, subject, text);
 }
 
 void StreamAdvisories::stream_action(std::string_view action) const {

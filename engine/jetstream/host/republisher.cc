@@ -1,7 +1,11 @@
 #include "engine/jetstream/host/republisher.h"
 
+#include <utility>
+
 #include "engine/jetstream/readers/status_block.h"
+#include "engine/routing/origin_rules.h"
 #include "engine/text/go_text.h"
+#include "engine/text/quoted.h"
 
 namespace rubus {
 
@@ -10,6 +14,15 @@ void Republisher::add(JetStreamContext& context, const Account& account, const S
   const StreamConfig& config = stream.config();
   const std::string_view subject =
       rewriter_.rewrite(*config.republish, message.subject, context.tokens);
+  if (!is_valid_destination(subject, account.is_system())) [[unlikely]] {
+    if (!std::exchange(has_warned_, true)) {
+      context.step.log(
+          LogLevel::warning,
+          "Stream does not republish to a reserved subject: account=" + in_quotes(account.name()) +
+              " stream=" + in_quotes(config.name) + " subject=" + in_quotes(subject));
+    }
+    return;
+  }
   if (!context.post.is_heard(account, subject)) {
     return;
   }

@@ -22,6 +22,7 @@ class Republisher {
  private:
   SubjectRewriter rewriter_;
   HeldAnswers held_;  // by sequence: packed headers, then the payload
+  bool has_warned_ = false;
 };
 
 }  // namespace rubus

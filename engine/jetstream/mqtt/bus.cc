@@ -18,7 +18,9 @@ Bus::Bus(JetStreamContext& context)
     : context_(context),
       account_(system_account(context)),
       prefix_("$MQTT." + number_text(cluster_scope(context.step)) + "."),
-      inbox_(account_, [this](const PublishCommand& publish) { return keep(publish); }) {}
+      inbox_(
+          account_, [this](const PublishCommand& publish) { return keep(publish); },
+          OriginKind::request) {}
 
 Bus::~Bus() {
   for (const auto& [address, subscription] : subscriptions_) {
@@ -59,7 +61,7 @@ void Bus::count_interest(const Account& account) const {
 }
 
 bool Bus::send(std::string_view address, const Envelope& envelope) {
-  return context_.post.send(account_, address, encode(envelope));
+  return context_.post.request(account_, address, {}, {}, encode(envelope));
 }
 
 bool Bus::keep(const PublishCommand& publish) {

@@ -1,14 +1,28 @@
 #include "engine/jetstream/readers/push_target.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "engine/jetstream/readers/status_block.h"
+#include "engine/routing/origin_rules.h"
+#include "engine/text/quoted.h"
 
 namespace rubus {
 
 bool PushTarget::is_bound() {
   const ConsumerConfig& config = consumer_.config();
   if (!config.is_push()) {
+    return false;
+  }
+  if (!is_valid_destination(config.deliver_subject, account_.is_system())) [[unlikely]] {
+    if (!std::exchange(has_warned_, true)) {
+      context_.step.log(
+          LogLevel::warning,
+          "Consumer delivers nothing because its deliver subject is reserved: account=" +
+              in_quotes(account_.name()) + " stream=" + in_quotes(stream_.config().name) +
+              " consumer=" + in_quotes(consumer_.name()) +
+              " subject=" + in_quotes(config.deliver_subject));
+    }
     return false;
   }
   const MatchResult& match = subscribers();

@@ -25,7 +25,8 @@ class PushTarget {
   const MatchResult& subscribers() {
     return route_.find(account_, consumer_.config().deliver_subject);
   }
-  // The deliver subject has a subscriber, in the deliver group if there is one.
+  // The deliver subject has a subscriber, in the deliver group if there is one. Never true of a
+  // reserved subject, which an older release or a backup may have stored.
   bool is_bound();
   bool is_window_open() const { return flow_.sent <= flow_.window; }
 
@@ -58,6 +59,7 @@ class PushTarget {
   const Consumer& consumer_;
   Route route_;
   Flow flow_;
+  bool has_warned_ = false;
   Instant next_heartbeat_ = Instant::never();
 };
 

@@ -11,7 +11,9 @@ MirrorDirect::MirrorDirect(JetStreamContext& context, StreamHost& host)
       host_(host),
       origin_(*host.stream().config().mirror),
       subject_("$JS.API.DIRECT.GET." + origin_.name),
-      inbox_(host.account(), [this](const PublishCommand& request) { return forward(request); }),
+      inbox_(
+          host.account(), [this](const PublishCommand& request) { return forward(request); },
+          OriginKind::request),
       subscriptions_(host.account()),
       take_over_at_(origin_.is_external ? context.step.now : Instant::never()) {}
 

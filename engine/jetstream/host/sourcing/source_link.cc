@@ -6,6 +6,7 @@
 #include "engine/base/text_number.h"
 #include "engine/jetstream/host/publish_admission.h"
 #include "engine/jetstream/host/stream_host.h"
+#include "engine/routing/origin_rules.h"
 #include "engine/stream/source_config_json.h"
 #include "engine/text/quoted.h"
 #include "engine/wire/header_edit.h"
@@ -21,6 +22,13 @@ constexpr Duration dropped_copy_retry = seconds(3);
 constexpr std::size_t inbox_token_size = 12;
 constexpr std::uint64_t copy_work = 20;  // see JetStreamContext::work
 
+// A client chose the prefix, so it must not turn a consumer request into another operation.
+bool has_safe_api_prefix(const SourceConfig& source) {
+  const std::string subject = source.api_prefix + ".CONSUMER";
+  return source.api_prefix.empty() || api_operation_of(subject) == "CONSUMER" ||
+         is_valid_destination(subject, false);
+}
+
 }  // namespace
 
 SourceLink::SourceLink(JetStreamContext& context, StreamHost& host, SourceConfig source,
@@ -31,11 +39,14 @@ SourceLink::SourceLink(JetStreamContext& context, StreamHost& host, SourceConfig
       consumer_name_(std::move(consumer_name)),
       writer_(context, host, source_),
       queue_(context.step),
-      inbox_(host.account(),
-             [this](const PublishCommand& publish) {
-               on_message(publish);
-               return true;
-             }),
+      response_inbox_(
+          host.account(),
+          [this](const PublishCommand& publish) {
+            on_message(publish);
+            return true;
+          },
+          OriginKind::reply),
+      inbox_(host.account(), response_inbox_.handler),
       subscriptions_(host.account()),
       next_warning_(now() + seconds(10)) {}
 
@@ -133,10 +144,13 @@ void SourceLink::request() {
                                 is_legacy_};
   const OriginRequest message = consumer_request(source_, consumer, writer_.position());
   const std::string reply = "$JSC.R." + token;
-  subscriptions_.add(inbox_, reply);
+  subscriptions_.add(response_inbox_, reply);
   state_ = State::requesting;
   deadline_ = now() + seconds(std::min<std::int64_t>(2 + failures_, 8));
-  if (!context_.post.send(host_.account(), message.subject, reply, message.headers, message.body)) {
+  if (!has_safe_api_prefix(source_)) {
+    fail(setup_error("the external api prefix is a reserved subject"));
+  } else if (!context_.post.request(host_.account(), message.subject, reply, message.headers,
+                                    message.body)) {
     fail(setup_error("no responders on " + message.subject));
   }
 }
@@ -234,7 +248,7 @@ void SourceLink::reply_to_flow_control() {
   const std::string headers =
       set_header(set_header({}, "Nats-Last-Consumer", number_text(reply.deliveries)),
                  "Nats-Last-Stream", number_text(reply.sequence));
-  context_.post.send(host_.account(), reply.subject, {}, headers, {});
+  context_.post.request(host_.account(), reply.subject, {}, headers, {});
 }
 
 void SourceLink::disconnect() {
@@ -271,10 +285,10 @@ void SourceLink::report(ApiError error) {
 }
 
 void SourceLink::delete_consumer() {
-  if (may_be_durable_ && !source_.has_consumer) {
-    context_.post.send(host_.account(),
-                       origin_api_subject(source_, "DELETE") + "." + consumer_name_,
-                       "$JSC.R." + context_.tokens.token(inbox_token_size), {}, {});
+  if (may_be_durable_ && !source_.has_consumer && has_safe_api_prefix(source_)) {
+    context_.post.request(host_.account(),
+                          origin_api_subject(source_, "DELETE") + "." + consumer_name_,
+                          "$JSC.R." + context_.tokens.token(inbox_token_size), {}, {});
   }
 }
 

@@ -67,6 +67,8 @@ class SourceLink {
   const std::string consumer_name_;
   CopyWriter writer_;
   CopyQueue queue_;
+  // Across a leaf node with permissions the response is a restricted reply; no delivery is.
+  InboxService response_inbox_;
   InboxService inbox_;
   StreamSubscriptions subscriptions_;
 

@@ -70,7 +70,7 @@ void Gateway::on_event(Event& event) {
   } else if (std::holds_alternative<Evicted>(event.notice)) {
     // This server closed the connection to shut down, and the client has moved.
     context_.commands.push_back(
-        {encode(Command{event.connection, Disconnect()}), std::nullopt, true});
+        {encode(Command{event.connection, Disconnect()}), std::nullopt, true, {}});
   }
 }
 

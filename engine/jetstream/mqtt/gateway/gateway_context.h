@@ -13,6 +13,7 @@ struct PendingCommand {
   // Set if the gateway decides it alone. It still waits for the commands before it.
   std::optional<Verdict> verdict;
   bool is_silent = false;  // the client did not ask for it
+  MessageOrigin origin;    // of a Publish, whose encoding leaves it out
 
   std::uint64_t memory_bytes() const { return bytes.size() + 128; }
 };

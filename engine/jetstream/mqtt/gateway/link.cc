@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "engine/mqtt_state/live_copy.h"
+#include "engine/routing/origin_rules.h"
 
 namespace rubus::mqtt_state {
 
@@ -75,13 +76,15 @@ Link::Link(GatewayContext& context, ConnectionNumber number, const mqtt::Session
 
 void Link::submit(Action action, std::optional<Verdict> verdict, bool is_silent) {
   std::string bytes;
+  MessageOrigin origin;
   if (const auto* const request = std::get_if<Publish>(&action)) {
     const StateMessage& message = request->message;
+    origin = message.origin;
     bytes.reserve(message.subject.size() + message.reply.size() + message.headers.size() +
                   message.payload.size() + 48);
   }
   Encoder(bytes).put(Command{number_, std::move(action)});
-  context_.commands.push_back({std::move(bytes), verdict, is_silent});
+  context_.commands.push_back({std::move(bytes), verdict, is_silent, origin});
   pending_bytes_ += context_.commands.back().memory_bytes();
   context_.pending_memory.add(context_.commands.back().memory_bytes());
 }
@@ -125,7 +128,7 @@ void Link::on_outcome(const PendingCommand& pending, const Action& action, Outco
     lose(result, reason);
   }
   if (const auto* const published = std::get_if<Publish>(&action)) {
-    on_routed(*published, outcome, pending.memory_bytes());
+    on_routed(*published, pending.origin, outcome, pending.memory_bytes());
     return;
   }
   if (pending.is_silent) {
@@ -266,8 +269,12 @@ void Link::publish(const StateMessage& message, std::uint16_t packet_id) {
   submit(Publish{message, packet_id, message.qos == 2 ? context_.random.next() : 0}, verdict);
 }
 
-void Link::on_routed(const Publish& request, const Outcome& outcome, std::uint64_t bytes) {
-  const StateMessage& message = request.message;
+void Link::on_routed(Publish request, MessageOrigin origin, Outcome& outcome, std::uint64_t bytes) {
+  StateMessage& message = request.message;
+  message.origin = origin;
+  if (!may_be_stored(origin.kind)) {
+    outcome.stream = {};
+  }
   const auto [result, reason] = describe(outcome.verdict);
   const bool is_accepted = result == StateResult::success;
   const bool is_slow = outcome.verdict == Verdict::routed_slowly;

@@ -55,7 +55,7 @@ class Link final : public mqtt::SessionLink {
   void wake_at(Instant at);
   void try_connect();
   void on_connected(Outcome& outcome);
-  void on_routed(const Publish& request, const Outcome& outcome, std::uint64_t bytes);
+  void on_routed(Publish request, MessageOrigin origin, Outcome& outcome, std::uint64_t bytes);
   void send_replies();
   void discharge(std::uint64_t bytes);
   void disconnect_if_due();
