@@ -169,6 +169,19 @@ bool LeafSession::closes_loop(std::string_view subject) {
   return false;
 }
 
+namespace {
+
+// A hub's consumer asks for acknowledgements on subjects that this server need not be allowed to
+// subscribe to. Only deny_imports says that the hub may not use them here.
+bool is_reply_of_hub(std::string_view reply, const LeafRemote* remote) {
+  return is_server_reply(reply) && remote != nullptr &&
+         std::ranges::none_of(remote->deny_imports, [reply](const std::string& denied) {
+           return subject_matches(denied, reply);
+         });
+}
+
+}  // namespace
+
 void LeafSession::on_message(const PeerMessage& message) {
   if (!is_joined()) {
     close("the peer sent a message before the handshake completed", true);
@@ -191,7 +204,8 @@ void LeafSession::on_message(const PeerMessage& message) {
     link_.log(LogLevel::error, "Publish Violation - Reply " + in_quotes(reply));
     return;
   }
-  if (link_.inbound != nullptr && !reply.empty() && !link_.inbound->may_publish(reply)) {
+  if (link_.inbound != nullptr && !reply.empty() && !link_.inbound->may_publish(reply) &&
+      !(is_dialed() && is_reply_of_hub(reply, table_.remote_of(dial_)))) {
     PeerMessage restricted = message;
     restricted.message.origin.is_reply_restricted = true;
     link_.on_message(restricted);
