@@ -51,27 +51,17 @@ bool read_leaf_info(std::string_view json, LeafInfo& info) {
 }
 
 bool read_leaf_connect(std::string_view json, LeafConnect& connect) {
-  const std::array<JsonField, 21> fields = {{{"version", &connect.version},
-                                             {"jwt", &connect.jwt},
-                                             {"nkey", &connect.nkey},
-                                             {"sig", &connect.signature},
-                                             {"user", &connect.username},
-                                             {"pass", &connect.password},
-                                             {"auth_token", &connect.token},
-                                             {"server_id", &connect.server_id},
-                                             {"domain", &connect.domain},
-                                             {"name", &connect.name},
-                                             {"is_hub", &connect.is_hub},
-                                             {"cluster", &connect.cluster},
-                                             {"headers", &connect.headers},
-                                             {"deny_pub", &connect.deny_publish},
-                                             {"isolate", &connect.isolate},
-                                             {"compress_mode", &connect.compression},
-                                             {"gateway", &connect.gateway},
-                                             {"remote_account", &connect.remote_account},
-                                             {"protocol", &connect.protocol},
-                                             {"lang", &connect.language},
-                                             {"rubus_origins", &connect.message_origins}}};
+  const std::array<JsonField, 20> fields = {
+      {{"version", &connect.version},   {"jwt", &connect.jwt},
+       {"nkey", &connect.nkey},         {"sig", &connect.signature},
+       {"user", &connect.username},     {"pass", &connect.password},
+       {"auth_token", &connect.token},  {"server_id", &connect.server_id},
+       {"domain", &connect.domain},     {"name", &connect.name},
+       {"is_hub", &connect.is_hub},     {"cluster", &connect.cluster},
+       {"headers", &connect.headers},   {"deny_pub", &connect.deny_publish},
+       {"isolate", &connect.isolate},   {"compress_mode", &connect.compression},
+       {"gateway", &connect.gateway},   {"remote_account", &connect.remote_account},
+       {"protocol", &connect.protocol}, {"lang", &connect.language}}};
   return read_json_fields(json, fields);
 }
 
@@ -137,7 +127,6 @@ std::string leaf_connect_line(const LeafConnect& connect) {
   member.text_if_set("compress_mode", connect.compression);
   member.text_if_set("remote_account", connect.remote_account);
   member.number("protocol", connect.protocol);
-  member.truth_if_set("rubus_origins", connect.message_origins);
   member.end();
   return line.append("\r\n");
 }
@@ -164,7 +153,6 @@ LeafInfo own_leaf_info(const Options& options, std::string_view cluster) {
   info.cluster = is_named ? leaf_cluster_name(options, cluster) : std::string();
   info.compression = "off";
   info.info_on_connect = true;
-  info.message_origins = true;
   if (!leaf.no_advertise) {
     info.leafnode_urls.push_back(info.ip);
   }

@@ -41,7 +41,8 @@ struct LeafInfo {
   bool info_on_connect = false;                // CONNECT will be answered
   std::vector<std::string> leafnode_urls;
   std::vector<std::string> websocket_urls;
-  bool message_origins = false;  // rubus_origins
+  // rubus_origins: in the answer to CONNECT, and then in an INFO of the leaf before its interest.
+  bool message_origins = false;
 };
 
 struct LeafConnect {
@@ -65,7 +66,6 @@ struct LeafConnect {
   std::int64_t protocol = 0;
   std::string language;  // only clients say it
   std::string jwt;
-  bool message_origins = false;  // rubus_origins
 };
 
 // The values of the wire; false if the text is no object, or a known key has the wrong type.

@@ -287,6 +287,7 @@ void LeafSession::answer_connect(const std::optional<Permissions>& rights) {
   info.nonce.clear();
   info.compression.clear();
   info.connect_info = true;
+  info.message_origins = true;
   info.remote_account = link_.account->name();
   info.account_is_system = link_.account->is_system();
   info.import_filter = import_told(rights);
@@ -300,7 +301,6 @@ void LeafSession::answer_connect(const std::optional<Permissions>& rights) {
   link_.is_isolated = connect_.isolate || options.leaf.isolate_leafnode_interest;
   link_.remote_protocol = connect_.protocol;
   link_.form.headers = connect_.headers && options.headers;
-  link_.form.message_origins = connect_.message_origins;
   limit(hub_filter(rights, connect_), rights.value_or(Permissions{}));
   join();
 }
@@ -314,6 +314,7 @@ void LeafSession::on_info(std::string_view json) {
     return;
   }
   if (!is_dialed()) {
+    link_.form.message_origins = link_.form.message_origins || info.message_origins;
     return;
   }
   table_.learn_urls(dial_, transport_ != nullptr ? info.websocket_urls : info.leafnode_urls);
@@ -418,7 +419,6 @@ void LeafSession::send_connect(LeafConnect connect) {
   connect.compression = "off";
   connect.remote_account = link_.account->name();
   connect.protocol = peer_protocol;
-  connect.message_origins = true;
   link_.send(leaf_connect_line(connect));
   remote_cluster_ = origin_of(info_.cluster, info_.server_name, info_.server_id);
   if (!is_peer_word(remote_cluster_)) {
@@ -428,7 +428,6 @@ void LeafSession::send_connect(LeafConnect connect) {
   link_.is_spoke = !remote->is_hub;
   link_.remote_protocol = info_.protocol;
   link_.form.headers = info_.headers && options.headers;
-  link_.form.message_origins = info_.message_origins;
   phase_ = Phase::awaiting_answer;
   if (info_.info_on_connect) {
     link_.wire.arm(TimerKind::handshake, answer_time);
@@ -444,6 +443,10 @@ void LeafSession::on_answer(const LeafInfo& info) {
     return;
   }
   remote_account_ = info.remote_account;
+  link_.form.message_origins = info.message_origins;
+  if (info.message_origins) {
+    link_.send("INFO {\"rubus_origins\":true}\r\n");
+  }
   const Permissions filter = spoke_filter(*remote, info);
   Permissions inbound;
   inbound.publish_deny = remote->deny_imports;

@@ -242,7 +242,7 @@ TEST(Streams, a_reader_that_is_jetstream_itself_harms_nobody) {
   }
   stage.publish("$JS.API.CONSUMER.MSG.NEXT.S.C", "$JS.API.STREAM.DELETE.S", "10");
   stage.answer("s.1", "three");
-  EXPECT_TRUE(has(stage.send("PING\r\n"), "PONG"));
+  EXPECT_TRUE(has(stage.answer("$JS.API.STREAM.INFO.S", ""), R"("name":"S")"));
 }
 
 TEST(Streams, who_subscribes_after_the_push_consumer_was_made_gets_what_is_there) {
