@@ -6,10 +6,6 @@ namespace rubus::bench {
 
 namespace {
 
-constexpr std::int64_t wall_offset = 1'700'000'000'000'000'000;
-// More than one read of 64 KiB can leave on a connection: every delivery is taken at once.
-constexpr std::size_t views_max = 16384;
-
 Options quiet_options() {
   Options options;
   options.identity.server_id = "NBENCH";
@@ -46,14 +42,14 @@ std::size_t delivery_size(std::string_view subject, std::size_t payload) {
          std::to_string(payload).size() + payload;
 }
 
-ShardDriver::ShardDriver() : shard_(quiet_options(), 1, WallTime{wall_offset}), views_(views_max) {}
+ShardDriver::ShardDriver() : driver_(quiet_options(), 1) {}
 
 ConnectionId ShardDriver::connect(std::string_view commands) {
   ConnectionOpened opened;
   opened.connection = {opened_++, 1};
   opened.remote.bytes = {127, 0, 0, 1};
   opened.remote.port = 50000;
-  inputs_.push_back(opened);
+  driver_.add(opened);
   step();
   receive(opened.connection,
           R"(CONNECT {"verbose":false,"pedantic":false,"headers":true,"no_responders":true,)"
@@ -69,24 +65,17 @@ ConnectionId ShardDriver::connect(std::string_view commands) {
   return opened.connection;
 }
 
-void ShardDriver::receive(ConnectionId from, std::string_view bytes) {
-  receive(from, Slice::copy_of(shard_.blocks(), bytes));
-}
-
 std::uint64_t ShardDriver::step() {
   now_ = now_ + microseconds(50);
-  shard_.step({now_, WallTime{now_.nanoseconds + wall_offset}, inputs_}, output_);
-  inputs_.clear();
-  ensure(output_.closes.empty(), "no connection of a benchmark is closed");
+  const Output& output = driver_.step(now_);
+  ensure(output.closes.empty(), "no connection of a benchmark is closed");
   std::uint64_t total = 0;
-  for (const ConnectionId connection : output_.sendable) {
+  for (const ConnectionId connection : output.sendable) {
     std::uint64_t sent = 0;
-    const std::size_t count = shard_.gather(connection, views_);
-    ensure(count < views_max, "one step's deliveries are taken at once");
-    for (std::size_t at = 0; at < count; ++at) {
-      sent += views_[at].size;
+    for (const ByteView& view : driver_.waiting(connection)) {
+      sent += view.size;
     }
-    inputs_.push_back(BytesSent{connection, sent});
+    driver_.add(BytesSent{connection, sent});
     total += sent;
   }
   return total;

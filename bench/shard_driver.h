@@ -1,8 +1,6 @@
-// ShardDriver: drives a DurableShard as the production shell does, without sockets.
+// ShardDriver: a DrivenShard whose clients read at once, as on a fast network.
 //
-// Decides nothing about the engine: one batch per call, sendable bytes are gathered at once and
-// reported as sent with the next batch, reads arrive in pooled blocks. The vectors are reused, so
-// that after warm-up every allocation left is the engine's own. Virtual time: 50 µs a step.
+// Sendable bytes are reported as sent with the next batch. Virtual time: 50 µs a step.
 // Used by the benchmarks of whole steps and by the allocation budget.
 #pragma once
 
@@ -12,7 +10,7 @@
 #include <string_view>
 #include <vector>
 
-#include "storage/durable_shard.h"
+#include "sim/driver/driven_shard.h"
 
 namespace rubus::bench {
 
@@ -38,24 +36,19 @@ class ShardDriver {
   ConnectionId connect(std::string_view commands = {});
 
   // A read to be part of the next step: as the kernel gives it, copied into a pooled block …
-  void receive(ConnectionId from, std::string_view bytes);
+  void receive(ConnectionId from, std::string_view bytes) { driver_.receive(from, bytes); }
   // … or a reference to bytes that lie in a block already.
-  void receive(ConnectionId from, const Slice& bytes) {
-    inputs_.push_back(BytesReceived{from, bytes});
-  }
+  void receive(ConnectionId from, const Slice& bytes) { driver_.add(BytesReceived{from, bytes}); }
   // One step; returns how many bytes the connections got.
   std::uint64_t step();
 
-  BlockPool& blocks() { return shard_.blocks(); }
-  const DurableShard& shard() const { return shard_; }
+  BlockPool& blocks() { return driver_.shard().blocks(); }
+  const DurableShard& shard() const { return driver_.shard(); }
 
  private:
-  DurableShard shard_;
+  sim::DrivenShard driver_;
   Instant now_{1'000'000'000};
   std::uint32_t opened_ = 0;
-  Output output_;
-  std::vector<Input> inputs_;
-  std::vector<ByteView> views_;
 };
 
 }  // namespace rubus::bench

@@ -9,19 +9,13 @@ namespace rubus::fuzz {
 
 namespace {
 
-constexpr std::int64_t wall_offset = 1'700'000'000'000'000'000;
 constexpr Duration year = seconds(std::int64_t{365} * 86'400);
 // Beyond a century of uptime nothing is promised.
 constexpr Instant latest = Instant{1'000'000'000} + year * 100;
 
 }  // namespace
 
-ShardStory::ShardStory(const Options& options, std::uint64_t seed)
-    : shard_(std::make_unique<DurableShard>(options, seed, WallTime{wall_offset})) {}
-
-ShardStory::~ShardStory() {
-  batch_.clear();  // slices go before the pool
-}
+ShardStory::ShardStory(const Options& options, std::uint64_t seed) : driver_(options, seed) {}
 
 ConnectionId ShardStory::id_of(std::size_t slot) const {
   return {static_cast<std::uint32_t>(slot), connections_[slot].generation};
@@ -115,7 +109,7 @@ void ShardStory::receive(std::size_t slot, std::string_view bytes) {
   note_odd_bytes(connection, bytes);
   fed_ += bytes.size();
   ++reads_;
-  add(BytesReceived{id_of(slot), Slice::copy_of(shard_->blocks(), bytes)});
+  driver_.receive(id_of(slot), bytes);
 }
 
 void ShardStory::acknowledge(std::size_t slot, std::size_t parts) {
@@ -223,8 +217,7 @@ void ShardStory::advance(Duration length) {
 }
 
 void ShardStory::step() {
-  shard_->step({now_, WallTime{now_.nanoseconds + wall_offset}, batch_}, output_);
-  batch_.clear();
+  driver_.step(now_);
   check_outputs();
   for (std::size_t slot = 0; slot < slots; ++slot) {
     check_connection(slot);
@@ -235,16 +228,10 @@ void ShardStory::step() {
 }
 
 std::string ShardStory::gathered(ConnectionId id) {
-  views_.resize(std::max<std::size_t>(views_.size(), 16));
-  std::size_t count = shard_->gather(id, views_);
-  while (count == views_.size()) {  // there may be more
-    views_.resize(views_.size() * 2);
-    count = shard_->gather(id, views_);
-  }
   std::string bytes;
-  for (std::size_t at = 0; at < count; ++at) {
-    law(views_[at].size > 0, "no piece is empty");
-    bytes.append(views_[at].data, views_[at].size);
+  for (const ByteView& view : driver_.waiting(id)) {
+    law(view.size > 0, "no piece is empty");
+    bytes.append(view.data, view.size);
   }
   return bytes;
 }
@@ -327,7 +314,7 @@ void ShardStory::obey_closes() {
   }
 }
 
-void ShardStory::check_memory() const {
+void ShardStory::check_memory() {
   // Received bytes lie in blocks of a power of two; a payload in progress may double once more; a
   // queue may pin a block of which it needs a part, also of a publisher that is gone. Queues end in
   // a block that is not full, and a payload that has begun takes 64 KiB at once.
@@ -336,12 +323,12 @@ void ShardStory::check_memory() const {
     bound += connection.open ? std::size_t{256} << 10U : 0;
     bound += 4 * connection.waiting.size();
   }
-  law(shard_->blocks().bytes_in_use() <= bound, "memory follows what came and what waits",
-      std::to_string(shard_->blocks().bytes_in_use()), std::to_string(bound));
+  law(driver_.shard().blocks().bytes_in_use() <= bound, "memory follows what came and what waits",
+      std::to_string(driver_.shard().blocks().bytes_in_use()), std::to_string(bound));
 }
 
 void ShardStory::add_outputs_to_trace() {
-  trace_.add(shard_->digest());
+  trace_.add(driver_.shard().digest());
   trace_.add(static_cast<std::uint64_t>(output_.wake_at.nanoseconds));
   for (const LogLine& line : output_.logs) {
     trace_.add(std::string_view(line.text));
@@ -368,7 +355,7 @@ void ShardStory::finish() {
     hang_up(slot, CloseCause::peer_closed);
   }
   step();
-  law(shard_->blocks().blocks_in_use() == 0, "without connections no block is in use");
+  law(driver_.shard().blocks().blocks_in_use() == 0, "without connections no block is in use");
 }
 
 }  // namespace rubus::fuzz

@@ -22,7 +22,7 @@
 
 #include "engine/base/digest.h"
 #include "sim/client/server_frames.h"
-#include "storage/durable_shard.h"
+#include "sim/driver/driven_shard.h"
 
 namespace rubus::fuzz {
 
@@ -31,7 +31,6 @@ class ShardStory {
   static constexpr std::size_t slots = 6;
 
   ShardStory(const Options& options, std::uint64_t seed);
-  ~ShardStory();
 
   // Each adds inputs to the batch that the next step() delivers.
   void open(std::size_t slot, bool is_v6);
@@ -79,20 +78,18 @@ class ShardStory {
     sim::ServerFrames frames;
   };
 
-  void add(Input input) { batch_.push_back(std::move(input)); }
+  void add(Input input) { driver_.add(std::move(input)); }
   ConnectionId id_of(std::size_t slot) const;
   std::string gathered(ConnectionId id);
   void note_odd_bytes(Connection& connection, std::string_view bytes);
   void obey_closes();
   void check_outputs();
   void check_connection(std::size_t slot);
-  void check_memory() const;
+  void check_memory();
   void add_outputs_to_trace();
 
-  std::unique_ptr<DurableShard> shard_;
-  Output output_;
-  std::vector<Input> batch_;
-  std::vector<ByteView> views_;
+  sim::DrivenShard driver_;
+  const Output& output_ = driver_.output();
   std::array<Connection, slots> connections_;
   std::vector<JobTicket> jobs_;
   std::deque<DialPeer> dials_;

@@ -22,11 +22,10 @@ ShardShell::ShardShell(Network& network, const Options& options, std::uint64_t s
       knobs_(knobs),
       heap_(heap),
       batch_inputs_(habits.one_input_per_batch ? 1 : static_cast<std::size_t>(knobs.batch_inputs)),
-      shard_([&] {
+      driver_([&] {
         const HeapMeter::Scope metered(heap);
-        return DurableShard(options, seed, started);
+        return DrivenShard(options, seed, started);
       }()),
-      views_(16),
       nonces_(seed, "nonces") {}
 
 DiskDone ShardShell::carry_out(SimDisk& disk) {
@@ -34,7 +33,7 @@ DiskDone ShardShell::carry_out(SimDisk& disk) {
   DiskDone done = disk.carry_out(unmetered);
   const HeapMeter::Scope metered(heap_);
   if (unmetered.blocks_in_use() > 0) {
-    done.bytes = Slice::copy_of(shard_.blocks(), done.bytes.view());
+    done.bytes = Slice::copy_of(driver_.shard().blocks(), done.bytes.view());
   }
   return done;
 }
@@ -144,9 +143,10 @@ std::size_t ShardShell::read_size(const Socket& socket) const {
   if (knobs_.read_bytes <= 0) {
     return 0;
   }
-  const std::size_t usual = socket.wire->kind == ConnectionKind::client && shard_.is_memory_short()
-                                ? low_memory_bytes
-                                : static_cast<std::size_t>(knobs_.read_bytes);
+  const std::size_t usual =
+      socket.wire->kind == ConnectionKind::client && driver_.shard().is_memory_short()
+          ? low_memory_bytes
+          : static_cast<std::size_t>(knobs_.read_bytes);
   return std::min(std::max(usual, socket.next_read_bytes), turn_bytes_max);
 }
 
@@ -162,7 +162,7 @@ std::size_t ShardShell::collect_reads(Socket& socket) {
     taken += bytes.size();
     work_.add_read(bytes);
     const HeapMeter::Scope metered(heap_);
-    inputs_.push_back(BytesReceived{socket.id, Slice::copy_of(shard_.blocks(), bytes)});
+    inputs_.push_back(BytesReceived{socket.id, Slice::copy_of(driver_.shard().blocks(), bytes)});
     if (wanted > 0) {
       break;
     }
@@ -246,9 +246,9 @@ void ShardShell::step(Instant now, WallTime wall, std::span<Input> inputs) {
   const InputBatch batch{now, wall, inputs};
   {
     const HeapMeter::Scope metered(heap_);
-    shard_.step(batch, output_);
+    driver_.step(batch);
   }
-  for (const DiskOp& operation : output_.disk) {
+  for (const DiskOp& operation : driver_.output().disk) {
     ++work_.system_calls;
     for (const std::string_view piece : operation.pieces) {
       work_.bytes += piece.size();
@@ -256,12 +256,12 @@ void ShardShell::step(Instant now, WallTime wall, std::span<Input> inputs) {
   }
   ++steps_;
   fresh_.clear();
-  for (const ConnectionId id : output_.sendable) {
+  for (const ConnectionId id : driver_.output().sendable) {
     take_fresh(id);
   }
   const bool is_digest_due = habits_.digest_interval != 0 && steps_ % habits_.digest_interval == 0;
-  on_step({batch, output_, fresh_, wires_,
-           is_digest_due ? std::optional(shard_.digest()) : std::nullopt});
+  on_step({batch, driver_.output(), fresh_, wires_,
+           is_digest_due ? std::optional(driver_.shard().digest()) : std::nullopt});
   for (Input& input : inputs) {
     if (const ConnectionClosed* closed = std::get_if<ConnectionClosed>(&input)) {
       Socket& socket = sockets_[closed->connection.slot];
@@ -274,15 +274,6 @@ void ShardShell::step(Instant now, WallTime wall, std::span<Input> inputs) {
   obey(now);
 }
 
-std::span<const ByteView> ShardShell::gather(ConnectionId id) {
-  std::size_t filled = shard_.gather(id, views_);
-  while (filled == views_.size()) {
-    views_.resize(views_.size() * 4);
-    filled = shard_.gather(id, views_);
-  }
-  return std::span(views_).first(filled);
-}
-
 // What newly waits on a connection goes to the outbox, through the tamper if there is one.
 void ShardShell::take_fresh(ConnectionId id) {
   Socket* socket = known_socket(id);
@@ -292,7 +283,7 @@ void ShardShell::take_fresh(ConnectionId id) {
   std::uint64_t skip = socket->queued;
   std::uint64_t total = 0;
   const std::size_t begin = socket->outbox.size();
-  for (const ByteView& view : gather(id)) {
+  for (const ByteView& view : driver_.waiting(id)) {
     total += view.size;
     const std::size_t skipped = static_cast<std::size_t>(std::min<std::uint64_t>(skip, view.size));
     skip -= skipped;
@@ -301,7 +292,7 @@ void ShardShell::take_fresh(ConnectionId id) {
   if (total < socket->queued) {
     // Only a close that throws the queue away may take bytes back.
     const bool is_closed =
-        std::any_of(output_.closes.begin(), output_.closes.end(),
+        std::any_of(driver_.output().closes.begin(), driver_.output().closes.end(),
                     [id](const CloseConnection& wish) { return wish.connection == id; });
     if (!is_closed) {
       violations.push_back("bytes vanished from the queue of a connection");
@@ -322,7 +313,7 @@ void ShardShell::take_fresh(ConnectionId id) {
 // What is written must still be what was seen when it was queued.
 void ShardShell::check_stability(const Socket& socket, std::size_t bytes) {
   std::size_t at = 0;
-  for (const ByteView& view : gather(socket.id)) {
+  for (const ByteView& view : driver_.waiting(socket.id)) {
     const std::size_t size = std::min(view.size, bytes - at);
     if (socket.outbox.compare(at, size, view.data, size) != 0) {
       violations.push_back("bytes changed while they waited to be sent to connection " +
@@ -346,7 +337,7 @@ std::size_t ShardShell::write_size(const Socket& socket) {
   if (knobs_.write_pieces <= 0 || size == 0 || tamper) {
     return size;
   }
-  const std::span<const ByteView> views = gather(socket.id);
+  const std::span<const ByteView> views = driver_.waiting(socket.id);
   const auto pieces = std::min(views.size(), static_cast<std::size_t>(knobs_.write_pieces));
   std::size_t gathered = 0;
   for (const ByteView& view : views.first(pieces)) {
@@ -392,7 +383,7 @@ void ShardShell::flush(Socket& socket, Instant now) {
 }
 
 void ShardShell::obey(Instant now) {
-  for (const ReadAppetite& appetite : output_.appetite) {
+  for (const ReadAppetite& appetite : driver_.output().appetite) {
     Socket* socket = known_socket(appetite.connection);
     if (socket != nullptr && socket->is_open) {
       socket->is_paused = appetite.paused;
@@ -402,7 +393,7 @@ void ShardShell::obey(Instant now) {
       }
     }
   }
-  for (const CloseConnection& wish : output_.closes) {
+  for (const CloseConnection& wish : driver_.output().closes) {
     Socket* socket = known_socket(wish.connection);
     if (socket == nullptr || !socket->is_open) {
       continue;
@@ -431,7 +422,7 @@ void ShardShell::flush_all(Instant now) {
 }
 
 Instant ShardShell::wake_at() const {
-  Instant at = output_.wake_at;
+  Instant at = driver_.output().wake_at;
   for (const Socket& socket : sockets_) {
     if (socket.is_open) {
       at = std::min(at, socket.linger_until);

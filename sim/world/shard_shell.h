@@ -17,11 +17,11 @@
 #include "engine/base/random.h"
 #include "sim/check/check.h"
 #include "sim/disk/sim_disk.h"
+#include "sim/driver/driven_shard.h"
 #include "sim/network/network.h"
 #include "sim/world/cpu_quota.h"
 #include "sim/world/heap_meter.h"
 #include "sim/world/run.h"
-#include "storage/durable_shard.h"
 
 namespace rubus::sim {
 
@@ -47,7 +47,7 @@ class ShardShell {
   // When to turn even if nothing happens: the shard's wish, or a linger limit.
   Instant wake_at() const;
 
-  DurableShard& shard() { return shard_; }
+  DurableShard& shard() { return driver_.shard(); }
   std::size_t open_sockets() const;
   std::uint64_t waiting_bytes() const;
 
@@ -76,7 +76,6 @@ class ShardShell {
   using Place = std::pair<WireNumber, std::size_t>;
   Socket* socket_of(Place place);
   Socket* known_socket(ConnectionId id);
-  std::span<const ByteView> gather(ConnectionId id);
   void collect();
   std::size_t collect_reads(Socket& socket);
   std::size_t read_size(const Socket& socket) const;
@@ -95,8 +94,7 @@ class ShardShell {
   ShellWork work_;
   bool is_writable_ = false;  // a blocked write can continue in the next turn
   std::size_t batch_inputs_;
-  DurableShard shard_;
-  Output output_;
+  DrivenShard driver_;
   std::vector<Socket> sockets_;     // by slot
   std::vector<const Wire*> wires_;  // of them
   std::map<Place, std::uint32_t> slots_;
@@ -104,7 +102,6 @@ class ShardShell {
   std::vector<Place> readable_;    // in order of arrival
   std::vector<Input> inputs_;      // of this turn
   std::vector<FreshBytes> fresh_;  // of this step
-  std::vector<ByteView> views_;    // reused
   RandomStream nonces_;
   std::uint64_t steps_ = 0;
 };

@@ -1,14 +1,9 @@
 #include "tests/engine/shard_harness.h"
 
-#include <array>
+#include <algorithm>
+#include <utility>
 
 namespace rubus::test {
-
-namespace {
-
-constexpr std::int64_t wall_offset = 1'700'000'000'000'000'000;
-
-}  // namespace
 
 Options ShardHarness::default_options() {
   Options options;
@@ -24,7 +19,7 @@ Options ShardHarness::default_options() {
 ShardHarness::ShardHarness(const Options& options, std::uint64_t seed,
                            std::shared_ptr<SimDisk> disk)
     : disk_(disk != nullptr ? std::move(disk) : std::make_shared<SimDisk>(seed)),
-      shard_(std::make_unique<DurableShard>(options, seed, WallTime{wall_offset})) {}
+      driver_(options, seed) {}
 
 ShardHarness::~ShardHarness() = default;
 
@@ -51,7 +46,8 @@ int ShardHarness::connect(std::string_view json) {
 
 void ShardHarness::send_only(int client, std::string_view text) {
   if (!text.empty()) {
-    step({BytesReceived{id_of(client), Slice::copy_of(shard_->blocks(), text)}});
+    driver_.receive(id_of(client), text);
+    step({});
   }
 }
 
@@ -99,69 +95,67 @@ bool ShardHarness::finish_job(bool accepted) {
 
 void ShardHarness::advance(Duration length) {
   const Instant until = now_ + length;
-  while (output_.wake_at <= until) {
-    now_ = std::max(now_, output_.wake_at);
+  while (driver_.output().wake_at <= until) {
+    now_ = std::max(now_, driver_.output().wake_at);
     step({});
   }
   now_ = until;
   step({});
 }
 
-void ShardHarness::flush(int client, std::vector<Input>& follow_up) {
+void ShardHarness::flush(int client) {
   if (not_reading_.count(client) != 0) {
     return;
   }
-  std::array<ByteView, 16> views;
-  const std::size_t count = shard_->gather(id_of(client), views);
   std::uint64_t sent = 0;
-  for (std::size_t at = 0; at < count; ++at) {
-    received_[client].append(views[at].data, views[at].size);
-    sent += views[at].size;
+  for (const ByteView& view : driver_.waiting(id_of(client), 16)) {
+    received_[client].append(view.data, view.size);
+    sent += view.size;
   }
   if (sent > 0) {
-    follow_up.push_back(BytesSent{id_of(client), sent});
+    driver_.add(BytesSent{id_of(client), sent});
   }
 }
 
 void ShardHarness::step(std::vector<Input> inputs) {
-  for (;;) {
-    shard_->step({now_, WallTime{now_.nanoseconds + wall_offset} + clock_error_, inputs}, output_);
-    const Instant wake_at = output_.wake_at;
-    std::vector<Input> follow_up;
-    for (const ReadAppetite& appetite : output_.appetite) {
-      const int client = static_cast<int>(appetite.connection.slot);
-      if (appetite.paused) {
-        paused_.insert(client);
-      } else {
-        paused_.erase(client);
-      }
-    }
-    for (int client = 1; client <= opened_; ++client) {
-      flush(client, follow_up);
-    }
-    for (const CloseConnection& wish : output_.closes) {
-      closed_.insert(static_cast<int>(wish.connection.slot));
-      follow_up.push_back(ConnectionClosed{wish.connection, CloseCause::peer_closed});
-    }
-    for (const DiskOp& op : output_.disk) {
-      disk_->ask(op);
-    }
-    while (!is_disk_stalled_ && !disk_->is_idle()) {
-      follow_up.emplace_back(disk_->carry_out(shard_->blocks()));
-    }
-    jobs_.insert(jobs_.end(), output_.jobs.begin(), output_.jobs.end());
-    logs_.insert(logs_.end(), output_.logs.begin(), output_.logs.end());
-    replies_.insert(replies_.end(), output_.replies.begin(), output_.replies.end());
-    resolves_.insert(resolves_.end(), output_.resolves.begin(), output_.resolves.end());
-    dials_.insert(dials_.end(), output_.dials.begin(), output_.dials.end());
-    tls_.insert(tls_.end(), output_.tls.begin(), output_.tls.end());
-    finished_ = finished_ || output_.finished;
-    output_.wake_at = wake_at;
-    if (follow_up.empty()) {
-      return;
-    }
-    inputs = std::move(follow_up);
+  for (Input& input : inputs) {
+    driver_.add(std::move(input));
   }
+  do {
+    obey(driver_.step(now_, clock_error_));
+  } while (driver_.has_inputs());
+}
+
+void ShardHarness::obey(const Output& output) {
+  for (const ReadAppetite& appetite : output.appetite) {
+    const int client = static_cast<int>(appetite.connection.slot);
+    if (appetite.paused) {
+      paused_.insert(client);
+    } else {
+      paused_.erase(client);
+    }
+  }
+  for (int client = 1; client <= opened_; ++client) {
+    flush(client);
+  }
+  for (const CloseConnection& wish : output.closes) {
+    closed_.insert(static_cast<int>(wish.connection.slot));
+    driver_.add(ConnectionClosed{wish.connection, CloseCause::peer_closed});
+  }
+  for (const DiskOp& op : output.disk) {
+    disk_->ask(op);
+  }
+  while (!is_disk_stalled_ && !disk_->is_idle()) {
+    driver_.add(disk_->carry_out(shard().blocks()));
+  }
+  jobs_.insert(jobs_.end(), output.jobs.begin(), output.jobs.end());
+  logs_.insert(logs_.end(), output.logs.begin(), output.logs.end());
+  replies_.insert(replies_.end(), output.replies.begin(), output.replies.end());
+  resolves_.insert(resolves_.end(), output.resolves.begin(), output.resolves.end());
+  dials_.insert(dials_.end(), output.dials.begin(), output.dials.end());
+  tls_.insert(tls_.end(), output.tls.begin(), output.tls.end());
+  finished_ = finished_ || output.finished;
+  is_listening_ = is_listening_ && !output.stop_listening;
 }
 
 }  // namespace rubus::test

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "sim/disk/sim_disk.h"
-#include "storage/durable_shard.h"
+#include "sim/driver/driven_shard.h"
 
 namespace rubus::test {
 
@@ -36,6 +36,7 @@ class ShardHarness {
   bool is_closed(int client) const { return closed_.count(client) != 0; }
   void hang_up(int client);
   void stop_reading(int client) { not_reading_.insert(client); }
+  void resume_reading(int client) { not_reading_.erase(client); }
   void stall_disk(bool is_stalled) { is_disk_stalled_ = is_stalled; }
   // Lets time pass in steps of the engine's own wake-ups.
   void advance(Duration length);
@@ -48,7 +49,7 @@ class ShardHarness {
   bool finish_job(bool accepted);
   void step(std::vector<Input> inputs);
 
-  DurableShard& shard() { return *shard_; }
+  DurableShard& shard() { return driver_.shard(); }
   const std::shared_ptr<SimDisk>& disk() const { return disk_; }
   const std::vector<Job>& jobs() const { return jobs_; }
   const std::vector<LogLine>& logs() const { return logs_; }
@@ -60,18 +61,20 @@ class ShardHarness {
   static ConnectionId id_of(int client) { return {static_cast<std::uint32_t>(client), 1}; }
   bool is_paused(int client) const { return paused_.count(client) != 0; }
   bool is_finished() const { return finished_; }
+  bool is_listening() const { return is_listening_; }
+  Duration until_wake() const { return driver_.output().wake_at - now_; }
 
   // The first INFO and the PONG after CONNECT are taken off.
   int connect(std::string_view json = R"({"verbose":false,"pedantic":false})");
 
  private:
-  void flush(int client, std::vector<Input>& follow_up);
+  void flush(int client);
+  void obey(const Output& output);
 
   std::shared_ptr<SimDisk> disk_;
-  std::unique_ptr<DurableShard> shard_;
+  sim::DrivenShard driver_;
   Instant now_{1'000'000'000};
   Duration clock_error_;
-  Output output_;
   int opened_ = 0;
   std::map<int, std::string> received_;
   std::set<int> closed_;
@@ -84,6 +87,7 @@ class ShardHarness {
   std::vector<DialPeer> dials_;
   std::vector<StartTls> tls_;
   bool finished_ = false;
+  bool is_listening_ = true;
   bool is_disk_stalled_ = false;
 };
 
