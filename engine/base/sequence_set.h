@@ -1,7 +1,8 @@
-// SequenceSet: numbers of messages, kept as ranges that do not touch.
+// SequenceSet: numbers of messages, seen as ranges that do not touch.
 //
-// Costs what it holds and not what it spans: one entry for each run of neighbours, whatever its
-// length. Adding costs a search and the ranges that melt into one.
+// The last range is kept apart, so a set of one range allocates nothing and growth at the end is
+// cheap. The others cost about four bytes each and at most a bit per number, plus 128 bytes for
+// each SequenceChunk in which a range begins or ends. The length of a range costs nothing.
 #pragma once
 
 #include <algorithm>
@@ -9,106 +10,132 @@
 #include <cstdint>
 #include <iterator>
 #include <limits>
+#include <utility>
 
 #include "engine/base/ensure.h"
+#include "engine/base/sequence_chunk.h"
 #include "engine/base/sorted.h"
 
 namespace rubus {
 
 class SequenceSet {
  public:
-  using Ranges = SortedMap<std::uint64_t, std::uint64_t>;  // first to last
+  class Ranges;
 
   void add(std::uint64_t first, std::uint64_t last) {
     ensure(first <= last, "a range has a first and a last");
-    ensure(last < std::numeric_limits<std::uint64_t>::max(), "there is a number behind the last");
-    auto next = ranges_.upper_bound(first);
-    if (next != ranges_.begin()) {
-      const auto before = std::prev(next);
-      if (before->second + 1 >= first) {
-        if (before->second >= last) {
-          return;
-        }
-        first = before->first;
-        count_ -= before->second - before->first + 1;
-        next = ranges_.erase(before);
-      }
+    ensure(last < none, "there is a number behind the last");
+    if (first >= tail_first_ && first <= tail_end_) {
+      tail_end_ = std::max(tail_end_, last + 1);
+    } else {
+      add_elsewhere(first, last + 1);
     }
-    while (next != ranges_.end() && next->first <= last + 1) {
-      last = std::max(last, next->second);
-      count_ -= next->second - next->first + 1;
-      next = ranges_.erase(next);
-    }
-    ranges_.emplace_hint(next, first, last);
-    count_ += last - first + 1;
   }
-
   void remove(std::uint64_t first, std::uint64_t last) {
-    auto range = ranges_.upper_bound(first);
-    if (range != ranges_.begin() && std::prev(range)->second >= first) {
-      --range;
-    }
-    while (range != ranges_.end() && range->first <= last) {
-      const auto [from, to] = *range;
-      count_ -= std::min(to, last) - std::max(from, first) + 1;
-      range = ranges_.erase(range);
-      if (from < first) {
-        range = std::next(ranges_.emplace_hint(range, from, first - 1));
-      }
-      if (to > last) {
-        range = std::next(ranges_.emplace_hint(range, last + 1, to));
-      }
+    if (first < tail_end_ && first <= last) {
+      remove_within(first, std::min(last, tail_end_ - 1) + 1);
     }
   }
+  void clear() { *this = SequenceSet(); }
 
   bool has(std::uint64_t number) const { return next_missing(number) != number; }
   // The smallest from `from` on that is not in the set.
   std::uint64_t next_missing(std::uint64_t from) const {
-    const auto next = ranges_.upper_bound(from);
-    if (next == ranges_.begin()) {
-      return from;
-    }
-    const std::uint64_t last = std::prev(next)->second;
-    return last < from ? from : last + 1;
+    return from >= tail_first_ ? std::max(from, tail_end_) : find(from, false);
   }
-
   // The smallest from `from` on that is in the set; the largest number there is: none.
   std::uint64_t next_present(std::uint64_t from) const {
-    if (has(from)) {
-      return from;
+    if (from >= tail_first_) {
+      return from < tail_end_ ? from : none;
     }
-    const auto next = ranges_.upper_bound(from);
-    return next == ranges_.end() ? none : next->first;
+    return std::min(find(from, true), tail_first_);
   }
   // Where the range begins that holds `number`, which is in the set.
-  std::uint64_t first_of(std::uint64_t number) const {
-    ensure(has(number), "it is in the set");
-    return std::prev(ranges_.upper_bound(number))->first;
-  }
+  std::uint64_t first_of(std::uint64_t number) const;
 
-  std::uint64_t count() const { return count_; }  // of the numbers
-  std::uint64_t count_in(std::uint64_t first, std::uint64_t last) const {
-    std::uint64_t count = 0;
-    for (std::uint64_t from = next_present(first); from <= last && from != none;) {
-      const std::uint64_t end = next_missing(from);
-      count += std::min(end, last + 1) - from;
-      from = next_present(end);
-    }
-    return count;
-  }
-  bool empty() const { return ranges_.empty(); }
-  std::uint64_t last() const { return empty() ? 0 : std::prev(ranges_.end())->second; }
-  const Ranges& ranges() const { return ranges_; }
-  void clear() {
-    ranges_.clear();
-    count_ = 0;
-  }
+  std::uint64_t count() const { return chunked_count_ + tail_end_ - tail_first_; }  // of numbers
+  // Visits the chunks between the two, not their ranges.
+  std::uint64_t count_in(std::uint64_t first, std::uint64_t last) const;
+  bool empty() const { return tail_end_ == 0; }
+  std::uint64_t last() const { return empty() ? 0 : tail_end_ - 1; }
+  // Pairs of first and last, in ascending order. A change to the set invalidates the iterators.
+  Ranges ranges() const;
+  // An estimate that is the same on every machine.
+  std::uint64_t memory_bytes() const { return chunk_bytes_; }
 
  private:
+  using Chunks = SortedMap<std::uint64_t, SequenceChunk>;  // by their first number
   static constexpr std::uint64_t none = std::numeric_limits<std::uint64_t>::max();
 
-  Ranges ranges_;
-  std::uint64_t count_ = 0;
+  void add_elsewhere(std::uint64_t first, std::uint64_t end);
+  void remove_within(std::uint64_t first, std::uint64_t end);
+
+  // These see only the chunks. `end` is exclusive.
+  std::uint64_t find(std::uint64_t from, bool is_member) const;
+  std::uint64_t edge_up_to(std::uint64_t number) const;
+  std::uint64_t count_chunked(std::uint64_t first, std::uint64_t end) const;
+  void assign(std::uint64_t first, std::uint64_t end, bool is_member);
+  // Takes the chunk out of the totals until close(), and creates it if necessary.
+  Chunks::iterator open(std::uint64_t base);
+  void close(Chunks::iterator chunk);
+
+  // All ranges but the last. Only chunks with an edge are stored.
+  Chunks chunks_;
+  std::uint64_t chunked_count_ = 0;
+  std::uint64_t edge_count_ = 0;
+  std::uint64_t chunk_bytes_ = 0;
+  // The last range, with an exclusive end. Both are 0 in an empty set.
+  std::uint64_t tail_first_ = 0;
+  std::uint64_t tail_end_ = 0;
 };
+
+class SequenceSet::Ranges {
+ public:
+  using Range = std::pair<std::uint64_t, std::uint64_t>;
+
+  class Iterator {
+   public:
+    using iterator_category = std::bidirectional_iterator_tag;
+    using value_type = Range;
+    using difference_type = std::ptrdiff_t;
+    using pointer = const Range*;
+    using reference = Range;
+
+    explicit Iterator(const SequenceSet& set) : set_(&set) {}  // the end
+    // The first range that begins at `from` or later.
+    Iterator(const SequenceSet& set, std::uint64_t from);
+
+    Range operator*() const { return range_; }
+    const Range* operator->() const { return &range_; }
+    Iterator& operator++();
+    Iterator& operator--();
+    bool operator==(const Iterator& other) const { return range_.first == other.range_.first; }
+
+   private:
+    std::uint64_t next_edge();
+
+    const SequenceSet* set_;
+    Chunks::const_iterator chunk_;
+    std::uint32_t cursor_ = 0;
+    bool is_tail_ahead_ = false;
+    Range range_{none, none};
+  };
+
+  explicit Ranges(const SequenceSet& set) : set_(set) {}
+
+  Iterator begin() const { return {set_, 0}; }
+  Iterator end() const { return Iterator(set_); }
+  Iterator lower_bound(std::uint64_t first) const { return {set_, first}; }
+  Iterator upper_bound(std::uint64_t first) const {
+    return first == none ? end() : lower_bound(first + 1);
+  }
+  bool empty() const { return set_.empty(); }
+  std::size_t size() const { return empty() ? 0 : set_.edge_count_ / 2 + 1; }
+
+ private:
+  const SequenceSet& set_;
+};
+
+inline SequenceSet::Ranges SequenceSet::ranges() const { return Ranges(*this); }
 
 }  // namespace rubus

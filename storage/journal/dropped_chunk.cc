@@ -10,7 +10,7 @@ namespace {
 
 constexpr std::uint64_t sequence_end = std::uint64_t{1} << 63U;
 
-using Range = SequenceSet::Ranges::const_iterator;
+using Range = SequenceSet::Ranges::Iterator;
 
 void write_ranges(Range range, Range end, std::uint64_t chunk, std::string& bytes) {
   PackWriter writer(bytes);
@@ -25,7 +25,7 @@ void write_ranges(Range range, Range end, std::uint64_t chunk, std::string& byte
 }  // namespace
 
 void write_dropped_chunk(const SequenceSet& dropped, std::uint64_t chunk, std::string& bytes) {
-  const SequenceSet::Ranges& ranges = dropped.ranges();
+  const SequenceSet::Ranges ranges = dropped.ranges();
   write_ranges(ranges.lower_bound(chunk << 16U), ranges.lower_bound((chunk + 1) << 16U), chunk,
                bytes);
 }

@@ -2,7 +2,11 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
+#include <array>
+#include <iterator>
 #include <set>
+#include <string>
 
 #include "engine/base/random.h"
 
@@ -36,6 +40,124 @@ TEST(SequenceSet, agrees_with_a_set_of_single_numbers) {
       ASSERT_NE(first, before + 1);  // neighbours have melted into one
       before = last;
     }
+  }
+}
+
+constexpr std::uint64_t chunk = SequenceChunk::size;
+
+// A set, and one byte for each of the numbers from `base` on.
+struct ModelledSet {
+  std::uint64_t base;
+  std::string members = std::string(5 * chunk, '0');
+  SequenceSet set{};
+
+  void assign(std::uint64_t first, std::uint64_t count, bool is_member) {
+    count = std::min(count, members.size() - 1 - first);
+    members.replace(first, count, count, is_member ? '1' : '0');
+    if (count > 0 && is_member) {
+      set.add(base + first, base + first + count - 1);
+    } else if (count > 0) {
+      set.remove(base + first, base + first + count - 1);
+    }
+  }
+  std::uint64_t next(char state, std::uint64_t from) const {
+    const std::size_t found = members.find(state, from);
+    return found == std::string::npos ? UINT64_MAX : base + found;
+  }
+  void check_at(std::uint64_t at) const {
+    ASSERT_EQ(set.next_missing(base + at), next('0', at));
+    ASSERT_EQ(set.next_present(base + at), next('1', at));
+    const bool continues = at > 0 && members[at - 1] == '1';
+    const auto range = set.ranges().lower_bound(base + at);
+    ASSERT_EQ(range == set.ranges().end() ? UINT64_MAX : range->first,
+              next('1', continues ? members.find('0', at) : at));
+    if (members[at] == '1') {
+      ASSERT_EQ(set.first_of(base + at), base + members.rfind('0', at) + 1);
+      const auto holder = std::prev(set.ranges().upper_bound(base + at));
+      ASSERT_EQ(holder->first, set.first_of(base + at));
+    }
+  }
+  // Also counts the members in [from, to].
+  void check_all(std::uint64_t from, std::uint64_t to) const {
+    std::uint64_t end = 0;
+    std::uint64_t count = 0;
+    std::uint64_t within = 0;
+    std::size_t ranges = 0;
+    for (const auto& [first, last] : set.ranges()) {
+      ASSERT_EQ(first, next('1', end));
+      ASSERT_EQ(last + 1, next('0', first - base));
+      end = last + 1 - base;
+      count += last - first + 1;
+      within += std::clamp(end, from, to + 1) - std::clamp(first - base, from, to + 1);
+      ++ranges;
+    }
+    ASSERT_EQ(next('1', end), UINT64_MAX);
+    ASSERT_EQ(set.last(), end == 0 ? 0 : base + end - 1);
+    ASSERT_EQ(set.count(), count);
+    ASSERT_EQ(set.count_in(0, UINT64_MAX), count);
+    ASSERT_EQ(set.count_in(base + from, base + to), within);
+    ASSERT_EQ(set.ranges().size(), ranges);
+  }
+};
+
+// Mostly at the border of a chunk or of a bitmap's word.
+std::uint64_t some_position(RandomStream& random) {
+  const std::array<std::uint64_t, 4> offsets = {0, 64, chunk, random.below(chunk)};
+  const std::uint64_t position = random.below(4) * chunk + offsets[random.below(4)];
+  return position + random.below(3) - std::min(position, random.below(3));
+}
+
+void change_and_check(ModelledSet& model, RandomStream& random, std::uint64_t long_one_in) {
+  const std::uint64_t one = some_position(random);
+  const std::uint64_t other = some_position(random);
+  const auto [low, high] = std::minmax(one, other);
+  const bool is_long = random.below(long_one_in) == 0;
+  model.assign(is_long ? low : one, is_long ? high - low : 1 + random.below(3),
+               random.below(2) == 0);
+  model.check_at(one);
+  model.check_at(other);
+  const std::uint64_t from = some_position(random);
+  model.check_all(from, std::max(from, some_position(random)));
+}
+
+TEST(SequenceSet, agrees_with_a_model_across_chunks) {
+  RandomStream random(1, "chunks");
+  for (int round = 0; round < 60 && !HasFailure(); ++round) {
+    ModelledSet model{round % 2 == 0 ? 0 : std::uint64_t{1} << 55U};
+    for (int step = 0; step < 60 && !HasFailure(); ++step) {
+      change_and_check(model, random, 3);
+    }
+    model.set.remove(0, UINT64_MAX);
+    EXPECT_TRUE(model.set.empty());
+    EXPECT_EQ(model.set.memory_bytes(), 0U);
+  }
+}
+
+TEST(SequenceSet, agrees_with_a_model_where_chunks_are_bitmaps) {
+  RandomStream random(1, "bitmaps");
+  for (int round = 0; round < 6 && !HasFailure(); ++round) {
+    ModelledSet model{0};
+    for (std::uint64_t at = chunk - 100; at < 3 * chunk + 100; at += 1 + random.below(40)) {
+      model.assign(at, 1 + random.below(4), true);
+    }
+    ASSERT_LT(model.set.memory_bytes(), model.set.ranges().size() * 4);
+    for (int step = 0; step < 30 && !HasFailure(); ++step) {
+      change_and_check(model, random, 12);
+    }
+  }
+}
+
+TEST(SequenceSet, costs_a_bit_per_number_or_a_few_bytes_per_range) {
+  constexpr std::uint64_t ranges = 40'000;
+  for (const std::uint64_t distance : {2U, 10U, 100U, 1000U}) {
+    SequenceSet set;
+    for (std::uint64_t at = 0; at < ranges; ++at) {
+      set.add(at * distance, at * distance);
+    }
+    EXPECT_LT(set.memory_bytes(), std::min(ranges * 7, ranges * distance / 7) + chunk / 8)
+        << distance;
+    set.add(0, ranges * distance);
+    EXPECT_EQ(set.memory_bytes(), 0U);
   }
 }
 

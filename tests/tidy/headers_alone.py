@@ -17,7 +17,8 @@ _NAME = re.compile(r"\bstd::(?:chrono::)?(\w+)")
 # header: what it is there for; a name may stand behind several.
 _PROVIDES = {
     "algorithm": "all_of any_of binary_search clamp copy copy_if equal fill find find_if "
-                 "lower_bound max min none_of ranges reverse sort stable_sort upper_bound",
+                 "lower_bound max min none_of partition_point ranges reverse rotate sort "
+                 "stable_sort upper_bound",
     "array": "array to_array",
     "atomic": "atomic memory_order_relaxed memory_order_acquire memory_order_release",
     "bit": "bit_ceil endian",
@@ -40,7 +41,7 @@ _PROVIDES = {
     "iosfwd": "ostream istream",
     "iostream": "ostream istream cout cerr",
     "istream": "istream",
-    "iterator": "make_move_iterator next prev",
+    "iterator": "bidirectional_iterator_tag make_move_iterator next prev",
     "limits": "numeric_limits",
     "list": "list",
     "map": "map multimap",
