@@ -26,7 +26,7 @@ TEST(Erase, overwrites_the_message_and_nothing_else) {
   world.settle();
   EXPECT_FALSE(world.is_on_disk(gone->substr(0, 20)));
   EXPECT_FALSE(world.is_on_disk(gone->substr(gone->size() - 20)));
-  for (const std::uint64_t sequence : {1, 2, 4, 5}) {
+  for (const std::uint64_t sequence : {1U, 2U, 4U, 5U}) {
     EXPECT_TRUE(world.is_on_disk(*world.message(1, sequence))) << sequence;
   }
   for (int start = 0; start < 2; ++start) {
@@ -121,7 +121,7 @@ TEST(Erase, outlives_the_cleaning_of_the_segment_that_asks_for_it) {
 
 // The reader puts the bit right for itself; on the disk it stays until the next start.
 TEST(Erase, finds_a_message_behind_a_head_with_a_wrong_bit) {
-  for (const std::uint64_t wrong : {2, 3}) {
+  for (const std::uint64_t wrong : {2U, 3U}) {
     StoreWorld world(1, small_store());
     fill(world, 5, 100);
     world.append(1, 60'000, true, true);  // the next segment

@@ -42,11 +42,11 @@ bool is_packed(const SimDisk& disk, const std::string& text) {
 }
 
 // Of each ten messages of two logs that take turns one stays.
-void fill_and_thin_out(StoreWorld& world, int rounds) {
+void fill_and_thin_out(StoreWorld& world, std::uint32_t rounds) {
   world.save_when_wanted();
   world.open();
   world.open();
-  for (int round = 0; round < rounds; ++round) {
+  for (std::uint32_t round = 0; round < rounds; ++round) {
     for (int count = 0; count < 10; ++count) {
       world.append(round % 2 + 1, 200, true, true);
     }
@@ -198,7 +198,7 @@ TEST(Pack, one_that_counts_no_more_hides_none_behind_it) {
     world.open();
   }
   world.settle();
-  for (const std::uint64_t filler : {2, 3, 4, 5}) {
+  for (const std::uint64_t filler : {2U, 3U, 4U, 5U}) {
     fill_segment(world, 10, filler);
   }
   clean_segment_of(world, 3);

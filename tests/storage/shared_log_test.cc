@@ -189,7 +189,7 @@ TEST(SharedLog, an_end_that_was_cut_off_is_replaced_with_its_messages) {
 }
 
 TEST(SharedLog, entries_are_read_back_to_the_checkpoint_before_the_newest) {
-  for (const std::size_t cache_bytes : {0, 1 << 20}) {
+  for (const std::size_t cache_bytes : {0U, 1U << 20U}) {
     Desk desk(cache_bytes);
     desk.open();
     for (std::uint64_t index = 1; index <= 900; ++index) {
@@ -207,7 +207,7 @@ TEST(SharedLog, entries_are_read_back_to_the_checkpoint_before_the_newest) {
 }
 
 TEST(SharedLog, the_newest_checkpoint_is_read_before_and_after_it_is_durable) {
-  for (const std::size_t cache_bytes : {0, 1 << 20}) {
+  for (const std::size_t cache_bytes : {0U, 1U << 20U}) {
     Desk desk(cache_bytes);
     desk.open();
     desk.wish(ReadCheckpoint{{1}, shared_log});

@@ -73,7 +73,7 @@ TEST(Store, a_record_may_be_larger_than_a_segment) {
   small.cache_bytes = 0;
   StoreWorld world(1, small);
   world.open();
-  for (const std::size_t bytes : {10, 300'000, 10, 70'000, 10}) {
+  for (const std::size_t bytes : {10U, 300'000U, 10U, 70'000U, 10U}) {
     world.append(1, bytes, true, true);
   }
   world.settle();
