@@ -7,6 +7,9 @@ if(TARGET rubus)
   add_test(NAME cluster_memory_streams
            COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/memory_streams_test.py
                    --servers $<TARGET_FILE:rubus>)
-  set_tests_properties(cluster_old_stores cluster_memory_streams cluster_growth PROPERTIES
-    LABELS cluster TIMEOUT 180)
+  add_test(NAME cluster_old_features
+           COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/old_features_test.py
+                   --servers $<TARGET_FILE:rubus>)
+  set_tests_properties(cluster_old_stores cluster_old_features cluster_memory_streams cluster_growth
+    PROPERTIES LABELS cluster TIMEOUT 180)
 endif()

@@ -16,13 +16,14 @@ CENTURY_NS = 100 * 365 * 86400 * 10**9
 
 
 class UpgradeCase(streams_test.StreamCase):
-    def start_servers(self, count, store="max_file_store: 8MB"):
+    def start_servers(self, count, store="max_file_store: 8MB", top=""):
         """Servers n1, n2, ... whose stores are the workspace's folders of these names."""
         if count > 1:
-            return self.stream_mesh(count, store=store)
+            return self.stream_mesh(count, top, store)
         node = self.node()
         node.store = os.path.join(self.workspace.path, node.name)
-        node.configure(cluster=None, top=f'jetstream {{ store_dir: "{node.store}", {store} }}')
+        node.configure(cluster=None,
+                       top=f'jetstream {{ store_dir: "{node.store}", {store} }}\n{top}')
         node.start().server.wait_for("JetStream is ready")
         return [node]
 
@@ -54,6 +55,12 @@ class UpgradeCase(streams_test.StreamCase):
                                          each["ack_floor"]["stream_seq"], each["num_ack_pending"],
                                          each["num_pending"]] for each in consumers}}))
 
+    def force_checkpoints(self, client, replicas):
+        self.create(client, "FILLER", replicas, max_msgs=1)
+        for _ in range(100):
+            self.publish(client, "filler.a", "x" * 30_000)
+        self.must(client, "STREAM.DELETE.FILLER")
+
     def lead_from(self, node, stream):
         """Makes the node the stream's leader, so that answers come from its replica."""
         client = node.connect()
@@ -70,6 +77,6 @@ class UpgradeCase(streams_test.StreamCase):
     def feature_level(self, node):
         return node.server.get_json("/jsz").get("meta_cluster", {}).get("feature_level", 0)
 
-    def wait_feature_level(self, nodes):
-        sp.wait_until(lambda: all(self.feature_level(node) > 0 for node in nodes),
+    def wait_feature_level(self, nodes, above=0):
+        sp.wait_until(lambda: all(self.feature_level(node) > above for node in nodes),
                       "every server to commit the feature level", 60)
