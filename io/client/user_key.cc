@@ -32,7 +32,7 @@ std::string part_behind(std::string_view text, std::string_view heading) {
 }  // namespace
 
 std::optional<std::string> UserKey::read(const std::string& path) {
-  const FileReading file = world_config_source().read_file(path);
+  const FileReading file = read_text_file(path, 1U << 20U);
   return file.error ? file.error : parse(file.text);
 }
 

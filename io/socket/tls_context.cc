@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <array>
 #include <ctime>
+#include <filesystem>
 
 namespace rubus::io {
 
@@ -80,6 +81,17 @@ bool set_curves(SSL_CTX* context, const std::vector<std::string>& curves, std::s
   return true;
 }
 
+// OpenSSL would search all of a wrong file, or an endless device, for a PEM header.
+bool may_be_pem_file(const std::string& path, std::string& problem) {
+  std::error_code error;
+  const std::uintmax_t size = std::filesystem::file_size(path, error);
+  if (error ? std::filesystem::is_character_file(path, error) : size > (16U << 20U)) {
+    problem = path + ": not a PEM file of at most 16 MiB";
+    return false;
+  }
+  return true;
+}
+
 bool believe(SSL_CTX* context, const std::string& ca_file, std::string& problem) {
   if (ca_file.empty()) {
     return SSL_CTX_set_default_verify_paths(context) == 1;
@@ -116,6 +128,11 @@ std::optional<std::string> openssl_cipher_name(const std::string& name) {
 TlsContext::Handle TlsContext::make_one(const SSL_METHOD* method, const TlsFiles& files,
                                         const std::pair<std::string, std::string>* pair,
                                         Trust trust, std::string& problem) {
+  if (!may_be_pem_file(files.ca_file, problem) ||
+      (pair != nullptr &&
+       !(may_be_pem_file(pair->first, problem) && may_be_pem_file(pair->second, problem)))) {
+    return nullptr;
+  }
   Handle context(SSL_CTX_new(method));
   SSL_CTX* const raw = context.get();
   if (raw == nullptr) {

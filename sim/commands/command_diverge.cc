@@ -21,8 +21,8 @@ struct Side {
 bool play(const std::string& path, HeapMood mood, std::uint64_t step, Side& side,
           std::string& why) {
   std::string bytes;
-  if (!read_file(path, bytes)) {
-    why = "cannot read " + path;
+  why = read_file(path, path.ends_with(".scn") ? Expected::scenario : Expected::recording, bytes);
+  if (!why.empty()) {
     return false;
   }
   if (path.ends_with(".scn")) {

@@ -1,11 +1,14 @@
+#include <sys/mman.h>
+
 #include <algorithm>
+#include <array>
 #include <filesystem>
 #include <fstream>
 #include <iostream>
-#include <iterator>
 
 #include "engine/base/text_number.h"
 #include "sim/commands/commands.h"
+#include "sim/scenario/source_text.h"
 
 namespace rubus::sim {
 
@@ -65,13 +68,66 @@ int wrong_usage(const std::string& why) {
   return 2;
 }
 
-bool read_file(const std::string& path, std::string& bytes) {
-  std::ifstream file(path, std::ios::binary);
-  if (std::error_code ignored; !file || std::filesystem::is_directory(path, ignored)) {
-    return false;
+namespace {
+
+constexpr std::size_t read_piece_bytes = std::size_t{1} << 20U;
+constexpr std::size_t text_file_bytes_max = std::size_t{64} << 20U;
+
+bool begins_as_text_input(std::string_view head, Expected expected) {
+  const std::size_t first = head.find_first_not_of(" \t\r\n\xEF\xBB\xBF");
+  if (expected == Expected::anything && first != std::string_view::npos && head[first] == '{') {
+    return true;
   }
-  bytes.assign(std::istreambuf_iterator<char>(file), std::istreambuf_iterator<char>());
-  return true;
+  const std::vector<SourceLine> lines = source_lines(head);
+  return expected != Expected::recording && !lines.empty() && lines[0].words[0] == "scenario";
+}
+
+// The simulator's operator new aborts when it fails.
+bool can_allocate(std::size_t bytes) {
+  void* const probe =
+      ::mmap(nullptr, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+  return probe != MAP_FAILED && ::munmap(probe, bytes) == 0;
+}
+
+// False at the end of the file.
+bool append_piece(std::ifstream& file, std::string& bytes) {
+  const std::size_t before = bytes.size();
+  bytes.resize(before + read_piece_bytes);
+  file.read(&bytes[before], read_piece_bytes);
+  bytes.resize(before + static_cast<std::size_t>(file.gcount()));
+  return file.good();
+}
+
+}  // namespace
+
+std::string read_file(const std::string& path, Expected expected, std::string& bytes) {
+  std::ifstream file(path, std::ios::binary);
+  std::error_code error;
+  bytes.clear();
+  if (!file || std::filesystem::is_directory(path, error)) {
+    return "cannot read " + path;
+  }
+  if (!append_piece(file, bytes)) {
+    return {};  // its parser says best what is wrong with it
+  }
+  const bool is_recording = expected != Expected::scenario && bytes.starts_with("RUBUSREC");
+  if (!is_recording && !begins_as_text_input(bytes, expected)) {
+    constexpr std::array names = {"a scenario", "a recording",
+                                  "a scenario, an incident or a recording"};
+    return path + ": this is not " + names.at(static_cast<std::size_t>(expected));
+  }
+  if (const std::uintmax_t size = std::filesystem::file_size(path, error); is_recording && !error) {
+    if (!can_allocate(size + read_piece_bytes)) {
+      return path + ": the recording does not fit in memory";
+    }
+    bytes.reserve(size + read_piece_bytes);
+  }
+  while (append_piece(file, bytes)) {
+    if (!is_recording && bytes.size() >= text_file_bytes_max) {
+      return path + ": a scenario or an incident must be smaller than 64 MiB";
+    }
+  }
+  return {};
 }
 
 }  // namespace rubus::sim

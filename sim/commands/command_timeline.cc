@@ -103,8 +103,10 @@ std::string load_files(const std::vector<std::string>& paths, RunHistory& histor
   std::vector<std::string> recordings;
   for (const std::string& path : paths) {
     std::string text;
-    std::string error;
-    read_file(path, text);
+    std::string error = read_file(path, Expected::anything, text);
+    if (!error.empty() && !text.empty()) {
+      return error;
+    }
     const std::size_t first = text.find_first_not_of(" \t\r\n\xEF\xBB\xBF");
     if (text.starts_with("RUBUSREC")) {
       recordings.push_back(path);
@@ -195,7 +197,11 @@ std::string write_output(const Flags& flags, const std::string& path, const std:
 
 std::optional<Scenario> load_scenario_file(const std::string& name, std::string& error) {
   std::string text;
-  if (!read_file(name, text)) {
+  error = read_file(name, Expected::scenario, text);
+  if (!error.empty() && !text.empty()) {
+    return std::nullopt;
+  }
+  if (!error.empty()) {
     text = example_text(name);
     if (text.empty()) {
       error = "cannot read " + name + suggestion(name, example_names());

@@ -32,7 +32,11 @@ class Flags {
 
 std::string_view help_text();
 int wrong_usage(const std::string& why);
-bool read_file(const std::string& path, std::string& bytes);
+
+enum class Expected : std::uint8_t { scenario, recording, anything };  // anything: an incident too
+// Returns the error, or nothing. A large file is read only if it begins as expected.
+// After an error, `bytes` is empty only if the file could not be opened.
+std::string read_file(const std::string& path, Expected expected, std::string& bytes);
 
 // Runs twice, on heaps of opposite moods, and adds a violation if the digests differ.
 RunResult run_twice(const Scenario& scenario, RunOptions options);

@@ -17,9 +17,9 @@ std::string replay_files(std::vector<std::string> paths, const ReplayOptions& op
   for (std::size_t at = 0; at < paths.size(); ++at) {
     const std::string path = paths[at];
     std::string bytes;
-    if (!read_file(path, bytes)) {
+    if (std::string error = read_file(path, Expected::recording, bytes); !error.empty()) {
       if (at < named) {
-        return "cannot read " + path;
+        return error;
       }
       std::cerr << "rubus-sim: the recording of another shard is missing: " << path << "\n";
       continue;

@@ -17,6 +17,9 @@ endfunction()
 add_incident_test(scenarios sim)
 if(TARGET rubus)
   add_incident_test(page process)
+  if(NOT RUBUS_SANITIZE)  # the test limits the address space
+    add_incident_test(wrong_files process --servers $<TARGET_FILE:rubus>)
+  endif()
   add_incident_test(cluster cluster --servers $<TARGET_FILE:rubus>)
   add_incident_test(recordings cluster --servers $<TARGET_FILE:rubus>)
   set_tests_properties(incident_page incident_cluster PROPERTIES

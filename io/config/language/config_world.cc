@@ -8,6 +8,7 @@
 #include <cerrno>
 #include <cstdlib>
 #include <cstring>
+#include <utility>
 
 namespace rubus::io {
 
@@ -22,9 +23,16 @@ std::string reason_of(int error) {
   return reason;
 }
 
-FileReading read_whole_file(const std::string& path) {
-  // A configuration larger than this is a mistake (a device, a core dump), not a configuration.
-  constexpr std::size_t size_max = 256u << 20;
+}  // namespace
+
+FileReading read_text_file(const std::string& path, std::size_t size_max) {
+  constexpr std::size_t binary_size_max = 1U << 20U;  // the parsers say what is wrong with those
+  const std::string too_large = "read " + path + ": file too large (the limit is " +
+                                std::to_string(size_max >> 20U) + " MiB)";
+  if (struct stat facts{};
+      ::stat(path.c_str(), &facts) == 0 && std::cmp_greater(facts.st_size, size_max)) {
+    return {{}, too_large};
+  }
   const int file = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
   if (file < 0) {
     return {{}, "open " + path + ": " + reason_of(errno)};
@@ -44,7 +52,12 @@ FileReading read_whole_file(const std::string& path) {
       break;
     }
     if (reading.text.size() + static_cast<std::size_t>(count) > size_max) {
-      reading.error = "read " + path + ": file too large";
+      reading.error = too_large;
+      break;
+    }
+    if (reading.text.size() > binary_size_max &&
+        std::memchr(piece.data(), 0, static_cast<std::size_t>(count)) != nullptr) {
+      reading.error = "read " + path + ": not a text file";
       break;
     }
     reading.text.append(piece.data(), static_cast<std::size_t>(count));
@@ -53,10 +66,10 @@ FileReading read_whole_file(const std::string& path) {
   return reading;
 }
 
-}  // namespace
-
 ConfigSource world_config_source() {
-  return {read_whole_file, [](const std::string& name) -> std::optional<std::string> {
+  // A configuration larger than this is a mistake (a device, a core dump), not a configuration.
+  const auto read_file = [](const std::string& path) { return read_text_file(path, 64U << 20U); };
+  return {read_file, [](const std::string& name) -> std::optional<std::string> {
             const char* const value = std::getenv(name.c_str());
             return value == nullptr ? std::nullopt : std::optional<std::string>(value);
           }};

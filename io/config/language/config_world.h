@@ -5,6 +5,9 @@
 
 namespace rubus::io {
 
+// Refuses a file of more than `size_max` bytes, or a large binary one, without loading it.
+FileReading read_text_file(const std::string& path, std::size_t size_max);
+
 ConfigSource world_config_source();
 
 }  // namespace rubus::io
