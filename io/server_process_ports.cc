@@ -1,4 +1,5 @@
 // ServerProcess, third part: its ports, and what others are told about them.
+#include "io/config/config_reload_peers.h"
 #include "io/process/memory_limit.h"
 #include "io/process/process_files.h"
 #include "io/process/server_identity.h"
@@ -84,7 +85,11 @@ TlsContexts ServerProcess::make_tls(const ServerConfig& config, std::string& pro
     if (engine.leaf.remotes[i].tls.enabled) {  // a URL that says tls:// enables it
       const TlsFiles files =
           i < config.leaf_remote_tls.size() ? config.leaf_remote_tls[i] : TlsFiles{};
-      made.dialed_leaf[i] = TlsContext::make_dialing(files, problem);
+      const std::shared_ptr<TlsContext> context = TlsContext::make_dialing(files, problem);
+      if (context != nullptr) {
+        context->leaf_remote = identity_of(engine.leaf.remotes[i]);
+      }
+      made.dialed_leaf[i] = context;
     }
   }
   return made;

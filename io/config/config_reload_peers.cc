@@ -119,11 +119,6 @@ std::int64_t fresh_port_of(const std::optional<ListenAddress>& fresh,
 
 // ---- leaf nodes ---------------------------------------------------------------------------------
 
-// What tells remotes apart: the reference goes by URLs, passwords included, and account.
-std::string identity_of(const LeafRemote& remote) {
-  return fingerprint(remote.urls) + remote.account;
-}
-
 std::string remote_name(const LeafRemote& remote) {
   std::string urls;
   for (const RemoteUrl& url : remote.urls) {
@@ -237,6 +232,10 @@ std::string without_routes(ClusterOptions cluster) {
 }
 
 }  // namespace
+
+std::string identity_of(const LeafRemote& remote) {
+  return fingerprint(remote.urls) + remote.account;
+}
 
 std::optional<std::string> peer_reload_refusal(const ServerConfig& old, const ServerConfig& fresh) {
   Refusal refusal;

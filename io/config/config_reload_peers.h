@@ -32,4 +32,7 @@ std::optional<std::string> peer_reload_refusal(const ServerConfig& old, const Se
 std::vector<std::string> cluster_and_leaf_lines(const ServerConfig& old, const ServerConfig& fresh);
 std::vector<std::string> route_lines(const ServerConfig& old, const ServerConfig& fresh);
 
+// What tells remotes apart: the reference goes by URLs, passwords included, and account.
+std::string identity_of(const LeafRemote& remote);
+
 }  // namespace rubus::io

@@ -159,9 +159,12 @@ void ShardLoop::attach(TcpSocket& socket, Negotiated& negotiated) {
   if (negotiated.facts.is_websocket) {
     socket.websocket =
         std::make_unique<WebSocketLink>(negotiated.frames, deflater_, negotiated.received);
-    if (!negotiated.received.empty()) {
+    if (!close_if_unpinned(socket) && !negotiated.received.empty()) {
       queue_ready(socket);
     }
+    return;
+  }
+  if (close_if_unpinned(socket)) {
     return;
   }
   if (!negotiated.received.empty()) {
@@ -207,9 +210,10 @@ void ShardLoop::adopt_dialed(const DialPeer& peer, std::shared_ptr<const TlsCont
   }
   ConnectionOpened& opened = std::get<ConnectionOpened>(inputs_[before]);
   opened.dial = peer.ticket;
-  TcpSocket& socket = *find(opened.connection);
-  socket.dialed = std::make_unique<const DialPeer>(peer);
-  socket.dialed_tls = std::move(tls);
+  if (TcpSocket* const socket = find(opened.connection)) {
+    socket->dialed = std::make_unique<const DialPeer>(peer);
+    socket->dialed_tls = std::move(tls);
+  }
 }
 
 TcpSocket* ShardLoop::find(ConnectionId connection) {

@@ -69,8 +69,8 @@ class ShardLoop {
   void record_to(FlightRecorder* recorder) { recorder_ = recorder; }
   void write_history_to(HistoryWriter* history) { history_ = history; }
 
-  // For handshakes that begin from now on.
-  void set_tls(TlsContexts tls) { tls_ = std::move(tls); }
+  // For handshakes that begin from now on. Connections whose key is no longer pinned are closed.
+  void set_tls(TlsContexts tls);
 
   // Takes over an accepted, non-blocking descriptor.
   void adopt(int descriptor, const Address& remote, ConnectionKind kind,
@@ -140,6 +140,8 @@ class ShardLoop {
   std::shared_ptr<const TlsContext> tls_without_settings();
   std::shared_ptr<const TlsContext> accepting_tls(ConnectionKind kind) const;
   std::shared_ptr<const TlsContext> dialing_tls(const DialPeer& peer) const;
+  std::shared_ptr<const TlsContext> current_tls(const TcpSocket& socket) const;
+  bool close_if_unpinned(TcpSocket& socket);
   void decrypt(TcpSocket& socket, std::string_view ciphertext);
   void refuse_tls(TcpSocket& socket, const std::string& problem);
   void perform_tls(const StartTls& wish);

@@ -6,6 +6,8 @@
 //               └─────────────────► waiting        ▲
 //               └─► peeking ───────────────────────┘   (first byte 0x16)
 //                         └──────► plain               (any other first byte)
+#include <algorithm>
+
 #include "io/shard/shard_loop.h"
 #include "io/socket/tls_stream.h"
 
@@ -88,6 +90,7 @@ std::shared_ptr<const TlsContext> ShardLoop::accepting_tls(ConnectionKind kind) 
     case ConnectionKind::leaf:
       return tls_.leaf;
     case ConnectionKind::mqtt:
+      return tls_.mqtt;
     case ConnectionKind::sibling:
       return nullptr;
   }
@@ -100,6 +103,42 @@ std::shared_ptr<const TlsContext> ShardLoop::dialing_tls(const DialPeer& peer) c
     return tls_.dialed_route;
   }
   return peer.leaf_remote < tls_.dialed_leaf.size() ? tls_.dialed_leaf[peer.leaf_remote] : nullptr;
+}
+
+void ShardLoop::set_tls(TlsContexts tls) {
+  tls_ = std::move(tls);
+  for (const Slot& slot : slots_) {
+    if (slot.socket != nullptr) {
+      close_if_unpinned(*slot.socket);
+    }
+  }
+}
+
+// The settings that a new handshake like the finished one of `socket` would get.
+std::shared_ptr<const TlsContext> ShardLoop::current_tls(const TcpSocket& socket) const {
+  if (!socket.tls->is_dialed()) {
+    return socket.websocket != nullptr ? tls_.websocket : accepting_tls(socket.kind);
+  }
+  if (socket.kind == ConnectionKind::route) {
+    return tls_.dialed_route;
+  }
+  const auto found = std::ranges::find_if(tls_.dialed_leaf, [&socket](const auto& each) {
+    return each != nullptr && each->leaf_remote == socket.tls->context().leaf_remote;
+  });
+  return found == tls_.dialed_leaf.end() ? nullptr : *found;
+}
+
+// Also called after each handshake, which may have begun before a reload.
+bool ShardLoop::close_if_unpinned(TcpSocket& socket) {
+  if (socket.state.phase != TlsPhase::established) {
+    return false;
+  }
+  const std::shared_ptr<const TlsContext> current = current_tls(socket);
+  if (current == nullptr || socket.tls->is_pinned_by(*current)) {
+    return false;
+  }
+  refuse_tls(socket, "certificate not pinned");
+  return true;
 }
 
 // A hub may ask for TLS that nobody configured here: then the authorities of the system decide.
@@ -195,6 +234,10 @@ void ShardLoop::decrypt(TcpSocket& socket, std::string_view ciphertext) {
   if (socket.state.phase == TlsPhase::handshaking && tls.state() != TlsStream::State::handshaking &&
       tls.has_been_established()) {
     socket.state.phase = TlsPhase::established;
+    if (close_if_unpinned(socket)) {
+      return_read_block(block);
+      return;
+    }
     inputs_.emplace_back(TlsChanged{socket.connection(), TlsStage::established, tls.facts()});
     queue_flush(socket);  // what was queued meanwhile
   }

@@ -41,6 +41,8 @@ class TlsContext {
   WallTime certificate_end() const;
   const std::vector<std::string>& pinned_certs() const { return pinned_certs_; }
 
+  std::string leaf_remote;  // identifies the remote that it dials, across reloads
+
  private:
   struct Free {
     void operator()(SSL_CTX* context) const { SSL_CTX_free(context); }

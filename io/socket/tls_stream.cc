@@ -202,12 +202,12 @@ void TlsStream::note_result(int result) {
   state_ = State::failed;
 }
 
-bool TlsStream::is_pinned() const {
-  if (context_->pinned_certs().empty()) {
+bool TlsStream::is_pinned_by(const TlsContext& context) const {
+  if (context.pinned_certs().empty()) {
     return true;
   }
   X509* const peer = SSL_get0_peer_certificate(stream_.get());
-  const auto& pins = context_->pinned_certs();
+  const auto& pins = context.pinned_certs();
   return peer != nullptr && std::find(pins.begin(), pins.end(), spki_sha256(peer)) != pins.end();
 }
 
@@ -218,7 +218,7 @@ void TlsStream::shake_hands() {
     note_result(result);
     return;
   }
-  if (!is_pinned()) {
+  if (!is_pinned_by(*context_)) {
     problem_ = "certificate not pinned";
     incoming_ = {};
     state_ = State::failed;

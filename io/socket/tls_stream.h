@@ -49,10 +49,13 @@ class TlsStream {
   std::string_view outgoing() const { return std::string_view(outgoing_).substr(outgoing_begin_); }
   void consume_outgoing(std::size_t bytes);
 
+  const TlsContext& context() const { return *context_; }
+  bool is_dialed() const { return SSL_is_server(stream_.get()) == 0; }
   State state() const { return state_; }
   bool has_been_established() const { return established_once_; }
   const std::string& problem() const { return problem_; }
   // Once established.
+  bool is_pinned_by(const TlsContext& context) const;
   std::shared_ptr<const TlsFacts> facts() const;
 
  private:
@@ -63,7 +66,6 @@ class TlsStream {
 
   void connect_pipe();
   void shake_hands();
-  bool is_pinned() const;
   void note_result(int result);
   bool encrypt(const char* place, std::size_t bytes);
 

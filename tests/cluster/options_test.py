@@ -8,6 +8,7 @@ only: nats-server tries one address of a name at random and gives up a name that
 there it works now and then.
 """
 
+import pathlib
 import signal
 import ssl
 import unittest
@@ -45,6 +46,16 @@ class Tls(ClusterCase):
         self.wait_log([nodes[0], plain], r"(?i)tls|handshake|malformed|parse")
         self.wait_left_out(plain)
         self.assert_bus_works(clients[1], clients[0], clients[2])
+
+    def test_a_reload_closes_routes_whose_key_is_no_longer_pinned(self):
+        right, wrong = certificates.pins(self.key), certificates.pins(self.made.ca_key)
+        nodes = self.mesh(3, cluster=self.block().replace("timeout", f"{right}, timeout"))
+        if not all(node.is_rubus for node in nodes):
+            self.skipTest("nats-server keeps routes after this reload")
+        file = pathlib.Path(nodes[1].file)
+        file.write_text(file.read_text().replace(right, wrong))
+        nodes[1].server.signal(signal.SIGHUP)
+        sp.wait_until(lambda: not nodes[1].peers(), "its routes close")
 
     def test_a_node_without_a_certificate_of_the_right_authority_is_refused(self):
         nodes = self.mesh(2, cluster=self.block())

@@ -6,6 +6,7 @@ Run with Rubus in one place and nats-server in the other, both ways, and with on
 """
 
 import collections
+import pathlib
 import signal
 import unittest
 
@@ -482,6 +483,20 @@ class Tls(LeafCase):
             else:
                 self.wait_log([leaf], r"(?i)tls|certificate")
                 self.assertEqual(self.leafs(leaf), [])
+
+    def test_a_reload_closes_the_link_to_a_hub_that_is_no_longer_pinned(self):
+        hub = self.hub(leafnodes=self.hub_block())
+        right, wrong = map(leaf_case.cluster_case.certificates.pins,
+                           (self.made.server_key, self.made.ca_key))
+        leaf = self.leaf(hub, scheme="tls", host="localhost",
+                         remote=f'tls {{ ca_file: "{self.made.ca}", {right} }}')
+        if not leaf.is_rubus:
+            self.skipTest("nats-server does not check the pins of a remote again")
+        self.wait_linked(hub.start(), leaf.start())
+        file = pathlib.Path(leaf.file)
+        file.write_text(file.read_text().replace(right, wrong))
+        leaf.server.signal(signal.SIGHUP)
+        sp.wait_until(lambda: not self.leafs(leaf), "the link closes")
 
     def test_a_hub_that_asks_for_a_certificate_gets_one_or_refuses(self):
         hub = self.hub(leafnodes=self.hub_block(

@@ -5,6 +5,7 @@ private key is stored in it.
 """
 
 import collections
+import hashlib
 import os
 import subprocess
 
@@ -37,6 +38,13 @@ def sign(directory, name, ca, ca_key, extensions):
     _openssl("x509", "-req", "-in", request, "-CA", ca, "-CAkey", ca_key, "-CAcreateserial",
              "-out", cert, "-days", "2", "-extfile", extension_file)
     return cert, key
+
+
+def pins(*keys):
+    """The pinned_certs directive for these private key files."""
+    digests = [hashlib.sha256(subprocess.check_output(
+        ["openssl", "pkey", "-in", key, "-pubout", "-outform", "der"])).hexdigest() for key in keys]
+    return f"pinned_certs: {digests}"
 
 
 def make(directory):

@@ -225,6 +225,22 @@ class Tls(ProcessCase):
         old.send("PING\r\n")
         self.assertEqual(old.line_but_ping(), "PONG")
 
+    def pins(self, *keys):
+        return f", timeout: 20, {certificates.pins(*keys)}"
+
+    def test_a_reload_closes_a_client_whose_key_is_no_longer_pinned(self):
+        server, file = self.start_with(self.verifying(self.pins(self.made.client_key)))
+        client = self.open(server)
+        self.info(client)
+        self.assert_serves(self.secure(client, self.context(with_certificate=True)))
+        self.rewrite(file, self.verifying(self.pins(self.made.ca_key, self.made.client_key)))
+        server.signal(signal.SIGHUP)
+        server.wait_for("Reloaded server configuration")
+        self.assertEqual(client.flush(), [])
+        self.rewrite(file, self.verifying(self.pins(self.made.ca_key)))
+        server.signal(signal.SIGHUP)
+        self.assertTrue(client.is_closed())
+
     def test_a_missing_or_unusable_certificate_stops_the_start(self):
         cases = {
             f'tls {{ cert_file: "{self.made.server_cert}" }}': "missing 'key_file'",
