@@ -6,6 +6,7 @@
 #include "engine/mqtt/message_headers.h"
 #include "engine/mqtt/session.h"
 #include "engine/mqtt/topic.h"
+#include "engine/mqtt_state/publisher_mark.h"
 #include "engine/routing/origin_rules.h"
 #include "engine/routing/reserved_subjects.h"
 #include "engine/text/quoted.h"
@@ -52,6 +53,9 @@ MaybeError Publisher::on_publish(const Publish& publish) {
     publish_now(message);
   } else {
     submitted_ += publish.qos > 0 ? 1U : 0U;
+    if (message.retain) {
+      mark_publisher(message);
+    }
     session_.link().publish(message, publish.packet_id);
     session_.check_link();
   }
@@ -92,6 +96,18 @@ MaybeError Publisher::translate(const Publish& publish, StateMessage& message) {
     }
   }
   return check_permissions(message);
+}
+
+// The configuration cannot tell later what a JWT, a callout or allow_responses permitted.
+void Publisher::mark_publisher(StateMessage& message) const {
+  const User* const user = session_.configured_user();
+  PermissionSet* const permissions = session_.permissions();
+  if (user != nullptr && (permissions == nullptr || permissions->may_publish(message.subject))) {
+    std::string& block = context_.step.mqtt_workspace->headers;
+    block = std::string(message.headers);
+    mqtt_state::add_publisher_mark(block, user->name);
+    message.headers = block;
+  }
 }
 
 // Leaves the subject in the workspace.

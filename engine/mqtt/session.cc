@@ -290,6 +290,7 @@ void Session::open_link() {
       fail({error->reason, "the will is refused: " + std::string(error->text)});
       return;
     }
+    publisher_.mark_publisher(message);
     will_subject_ = message.subject;
     memory_.add(will_subject_.size());
     request.will = message.subject.empty() ? std::nullopt : std::optional(message);

@@ -71,6 +71,8 @@ class Session final : public ClientConnection, private SessionClient {
   bool is_persistent() const { return is_persistent_; }
   bool has_queued_messages() const { return outbox_.queued_bytes() > 0; }
   Account& bound_account() const { return *account_; }
+  // Null if a JWT, a callout or the shared secret admitted the client.
+  const User* configured_user() const { return login_.jwt_facts() == nullptr ? user() : nullptr; }
   PermissionSet* permissions() const { return permissions_.get(); }
   std::int64_t payload_max() const { return payload_max_; }
   std::uint64_t filters_max() const;

@@ -122,7 +122,9 @@ void StateService::provision() {
   if (is_serving_ && now >= scale_at_) {
     scale_at_ = now + seconds(1);
     for (const auto& [account, coordinator] : coordinators_) {
-      scale_state_stream(context_, account);
+      if (const AccountStreams* const streams = streams_.find_account(account)) {
+        scale_state_stream(context_, *streams);
+      }
     }
   }
 }

@@ -11,11 +11,29 @@ namespace rubus::mqtt_state {
 
 namespace {
 
-// As many of the configured replicas as the connected servers can hold.
-std::int32_t possible_replicas(const JetStreamContext& context) {
+// As many of the configured replicas as the connected servers can hold, and the account has a tier
+// for. 0 if there is no such tier.
+std::int32_t possible_replicas(const JetStreamContext& context, const AccountStreams& account) {
   const std::int64_t configured = context.step.options->mqtt.stream_replicas;
-  return static_cast<std::int32_t>(std::min<std::int64_t>(
-      {configured > 0 ? configured : 3, 5, std::ssize(context.metadata->present())}));
+  std::int64_t replicas = std::min<std::int64_t>(
+      {configured > 0 ? configured : 3, 5, std::ssize(context.metadata->present())});
+  while (replicas > 0 && (account.lacks_tier(replicas) ||
+                          (!account.tiers.empty() && account.limits_for(replicas).max_file == 0))) {
+    --replicas;
+  }
+  return static_cast<std::int32_t>(replicas);
+}
+
+bool has_reached_max_streams(const JetStreamContext& context, const AccountStreams& account,
+                             std::int32_t replicas) {
+  std::int64_t others = 0;
+  context.metadata->latest().for_each_stream(
+      account.account.name(), [&](GroupId /*group*/, const CatalogueStream& other) {
+        const bool shares_limit = account.tiers.empty() || other.config.replicas == replicas;
+        others += shares_limit && other.config.name != state_stream_name ? 1 : 0;
+      });
+  const std::int64_t limit = account.limits_for(replicas).max_streams;
+  return limit >= 0 && others >= limit;
 }
 
 }  // namespace
@@ -42,9 +60,16 @@ std::optional<std::string> create_state_stream(JetStreamContext& context,
   config.name = state_stream_name;
   config.description = "MQTT sessions, queued messages and retained messages";
   config.allow_rollup = config.allow_message_ttl = true;
-  config.replicas = possible_replicas(context);
+  config.replicas = possible_replicas(context, account);
   if (metadata.present().size() * 2 <= metadata.latest().nodes().size()) {
     return std::nullopt;
+  }
+  if (config.replicas == 0) {
+    return "cannot create the stream $MQTT_state: the account has no JetStream tier with file "
+           "storage for the available servers";
+  }
+  if (has_reached_max_streams(context, account, config.replicas)) {
+    return "cannot create the stream $MQTT_state: maximum number of streams reached";
   }
   StreamRules rules;
   rules.is_clustered = context.catalogue != nullptr;
@@ -59,14 +84,16 @@ std::optional<std::string> create_state_stream(JetStreamContext& context,
   return std::nullopt;
 }
 
-void scale_state_stream(JetStreamContext& context, const std::string& account) {
+void scale_state_stream(JetStreamContext& context, const AccountStreams& account) {
   MetaGroup& metadata = *context.metadata;
-  const GroupId group = metadata.latest().find(account, state_stream_name);
+  const GroupId group = metadata.latest().find(account.account.name(), state_stream_name);
   if (!metadata.leads() || group == GroupId() || metadata.latest().find_move(group) != nullptr) {
     return;
   }
   StreamWanted wanted = current_assignment(group, *metadata.latest().find(group));
-  if (const std::int32_t replicas = possible_replicas(context); replicas > wanted.config.replicas) {
+  if (const std::int32_t replicas = possible_replicas(context, account);
+      replicas > wanted.config.replicas &&
+      (account.tiers.empty() || !has_reached_max_streams(context, account, replicas))) {
     wanted.config.replicas = replicas;
     if (!place_replicas(context, wanted).has_value()) {
       metadata.propose(wanted);

@@ -15,6 +15,6 @@ std::optional<std::string> create_state_stream(JetStreamContext& context,
                                                const AccountStreams& account);
 
 // Acts only on the meta leader.
-void scale_state_stream(JetStreamContext& context, const std::string& account);
+void scale_state_stream(JetStreamContext& context, const AccountStreams& account);
 
 }  // namespace rubus::mqtt_state

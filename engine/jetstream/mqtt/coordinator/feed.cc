@@ -209,7 +209,7 @@ bool Feed::send_found(const RecordLoader* loader) {
     if (lookup == Lookup::not_loaded) {
       break;
     }
-    if (lookup == Lookup::found) {
+    if (lookup == Lookup::found && log_.admits_publisher(message)) {
       send_retained(message, current.request.subscription);
     }
     last = found.front();

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "engine/mqtt_state/live_copy.h"
+#include "engine/mqtt_state/publisher_mark.h"
 
 namespace rubus::mqtt_state {
 
@@ -115,7 +116,8 @@ void Lifecycle::fire_will(Session& session) {
   if (session.will.empty()) {
     return;
   }
-  if (StateMessage will; decode(session.will, will) && is_well_formed(will)) {
+  StateMessage will;
+  if (decode(session.will, will) && is_well_formed(will) && log_.admits_publisher(will)) {
     const Verdict verdict = router_.route(will, session, Router::Kind::will);
     if (verdict != Verdict::done && !is_routed(verdict)) {
       log_.count_drop("a limit is reached, so an MQTT will goes to connected subscribers only");
@@ -144,7 +146,9 @@ void Lifecycle::publish_wills() {
     const bool is_outdated = inherited_wills_ > 0 && session != nullptr && session->is_connected();
     inherited_wills_ -= inherited_wills_ > 0 ? 1U : 0U;
     if (StateMessage will; !is_outdated && decode(fired.message, will)) {
-      LiveCopy(log_.context.step, log_.host.account(), will, {fired.is_routed, false})
+      std::string headers;
+      LiveCopy(log_.context.step, log_.host.account(), without_publisher_mark(will, headers),
+               {fired.is_routed, false})
           .fan_out(log_.context.delivery);
     }
     log_.apply(WillPublished());

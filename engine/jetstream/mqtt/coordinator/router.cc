@@ -124,8 +124,13 @@ bool Router::remove_refusing_targets() {
 
 Verdict Router::check_retained(const StateMessage& message) const {
   const Stream& stream = log_.host.stream();
-  if (stream.messages().subjects().find(retained_subject(message.subject)) != nullptr) {
-    return Verdict::done;
+  const std::uint64_t size = retained_size(stream, message);
+  if (const auto* const old =
+          stream.messages().subjects().find(retained_subject(message.subject))) {
+    // A topic can always be updated within the same multiple of 256 bytes.
+    const std::uint64_t freed = stream.messages().at(old->last).size;
+    return size > (freed | 255U) && log_.exceeds_disk_share(2, size - freed) ? Verdict::no_storage
+                                                                             : Verdict::done;
   }
   if (std::cmp_greater_equal(count_retained(stream),
                              log_.context.step.options->mqtt.max_retained_messages)) {
@@ -134,7 +139,7 @@ Verdict Router::check_retained(const StateMessage& message) const {
   if (!log_.admits(Growth::streams)) {
     return Verdict::no_memory;
   }
-  return log_.exceeds_disk_share(2) ? Verdict::no_storage : Verdict::done;
+  return log_.exceeds_disk_share(2, size) ? Verdict::no_storage : Verdict::done;
 }
 
 void Router::enqueue(Target& target, QueueItem item) {

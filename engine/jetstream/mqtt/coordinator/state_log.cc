@@ -16,6 +16,14 @@ std::size_t size_of(const StateMessage& message) {
          message.payload.size();
 }
 
+std::string retained_headers(const StateMessage& message) {
+  std::string headers = "NATS/1.0\r\nNats-Rollup: sub\r\n";
+  if (message.expiry.has_value()) {
+    headers += "Nats-TTL: " + number_text(std::max<std::uint64_t>(*message.expiry, 1)) + "\r\n";
+  }
+  return headers + "\r\n";
+}
+
 }  // namespace
 
 std::string retained_subject(std::string_view subject) {
@@ -25,6 +33,20 @@ std::string retained_subject(std::string_view subject) {
 std::uint64_t count_retained(const Stream& stream) {
   const SubjectTable& subjects = stream.messages().subjects();
   return subjects.size() - (subjects.find(queued_subject) == nullptr ? 0U : 1U);
+}
+
+std::uint64_t retained_size(const Stream& stream, const StateMessage& message) {
+  StateMessage head = message;
+  head.payload = {};
+  const std::string headers = retained_headers(message);
+  std::string body = headers + encode(head);
+  body.pop_back();  // the length of the payload
+  PackWriter(body).number(message.payload.size());
+  return stream.size_of({{},
+                         retained_subject(message.subject),
+                         body.append("\r\n"),
+                         static_cast<std::uint32_t>(headers.size())}) +
+         message.payload.size();
 }
 
 StateLog::StateLog(JetStreamContext& jetstream, StreamHost& stream_host)
@@ -85,11 +107,7 @@ void StateLog::store_retained(const StateMessage& message) {
     }
     return;
   }
-  std::string headers = "NATS/1.0\r\nNats-Rollup: sub\r\n";
-  if (message.expiry.has_value()) {
-    headers += "Nats-TTL: " + number_text(std::max<std::uint64_t>(*message.expiry, 1)) + "\r\n";
-  }
-  store(subject, headers + "\r\n", message);
+  store(subject, retained_headers(message), message);
 }
 
 void StateLog::remove_unreferenced() {
@@ -115,15 +133,31 @@ Verdict StateLog::check_capacity(const StateMessage& message) const {
     ++context.step.counters.memory_refusals;
     return Verdict::no_memory;
   }
-  return host.admission().has_storage_for(size_of(message)) ? Verdict::done : Verdict::no_storage;
+  const std::uint64_t size = size_of(message) + 64;  // with its frame
+  return host.admission().has_storage_for(size) && !exceeds_disk_share(1, size)
+             ? Verdict::done
+             : Verdict::no_storage;
 }
 
-bool StateLog::exceeds_disk_share(std::int64_t divisor) const {
-  const auto exceeds = [&](std::int64_t limit) {
-    return limit >= 0 && std::cmp_greater(host.stream().bytes(), limit / divisor);
+bool StateLog::exceeds_disk_share(std::int64_t divisor, std::uint64_t added) const {
+  const auto exceeds = [&](std::int64_t limit, std::int64_t copies) {
+    return limit >= 0 && std::cmp_greater(host.stream().bytes() + added, limit / copies / divisor);
   };
-  return exceeds(context.step.options->jetstream.max_file_bytes) ||
-         exceeds(host.streams().limits.max_file);
+  const AccountStreams& account = host.streams();
+  const std::int64_t replicas = std::max<std::int64_t>(host.stream().config().replicas, 1);
+  const AccountJetstream& limits = account.limits_for(replicas);
+  // The limit of a whole account counts every replica, that of a tier only one.
+  return exceeds(context.step.options->jetstream.max_file_bytes, 1) ||
+         exceeds(limits.max_file, account.tiers.empty() ? replicas : 1) ||
+         (limits.disk_max_stream_bytes > 0 && exceeds(limits.disk_max_stream_bytes, 1));
+}
+
+bool StateLog::admits_publisher(const StateMessage& message) {
+  if (!publishers_.is_denied(context.step.options, message)) {
+    return true;
+  }
+  count_drop("a retained MQTT message or will is withheld: its user may no longer publish it");
+  return false;
 }
 
 void StateLog::count_drop(std::string_view reason) const {

@@ -5,6 +5,7 @@
 #pragma once
 
 #include "engine/jetstream/host/stream_host.h"
+#include "engine/mqtt_state/publisher_mark.h"
 #include "engine/mqtt_state/session_table.h"
 
 namespace rubus::mqtt_state {
@@ -23,6 +24,8 @@ struct StoredRecord {
 // The subject, or pattern, in the state stream for that of a retained message.
 std::string retained_subject(std::string_view subject);
 std::uint64_t count_retained(const Stream& stream);
+// What the message adds to Stream::bytes() when it is retained.
+std::uint64_t retained_size(const Stream& stream, const StateMessage& message);
 
 class StateLog {
  public:
@@ -41,8 +44,11 @@ class StateLog {
   void remove_unreferenced();
   bool admits(Growth growth) const { return context.growth.admits(host.group(), growth); }
   Verdict check_capacity(const StateMessage& message) const;
-  // Whether the stream takes more than this fraction of the server's or the account's storage.
-  bool exceeds_disk_share(std::int64_t divisor) const;
+  // Whether the stream, with `added` more bytes, takes more than this fraction of what the server
+  // and the account allow it.
+  bool exceeds_disk_share(std::int64_t divisor, std::uint64_t added = 0) const;
+  // False, and counted, if the message's publisher may no longer publish it.
+  bool admits_publisher(const StateMessage& message);
   void count_drop(std::string_view reason) const;
 
   bool has_urgent_changes() const { return is_urgent_; }
@@ -75,6 +81,7 @@ class StateLog {
  private:
   std::uint64_t store(std::string_view subject, std::string body, const StateMessage& message);
 
+  PublisherCheck publishers_{host.account().name()};
   std::string changes_;
   bool is_urgent_ = false;
   Barrier barrier_;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "engine/mqtt_state/live_copy.h"
+#include "engine/mqtt_state/publisher_mark.h"
 #include "engine/routing/origin_rules.h"
 
 namespace rubus::mqtt_state {
@@ -274,6 +275,10 @@ void Link::on_routed(Publish request, MessageOrigin origin, Outcome& outcome, st
   message.origin = origin;
   if (!may_be_stored(origin.kind)) {
     outcome.stream = {};
+  }
+  std::string headers;
+  if (message.retain) {
+    message = without_publisher_mark(message, headers);
   }
   const auto [result, reason] = describe(outcome.verdict);
   const bool is_accepted = result == StateResult::success;
