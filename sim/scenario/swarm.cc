@@ -109,7 +109,7 @@ void Drawer::draw_users(Scenario& scenario) {
     bob.subscribe_allow = {"a.>", "_INBOX.>", "rpc"};
   }
   if (chance("bob is denied to subscribe", 50)) {
-    bob.subscribe_deny = {"a.c", "a.b.c:q1"};
+    bob.subscribe_deny = {"a.c", "a.b.c:q1", "a.*:q2"};
   }
   if (chance("bob responds", 50)) {
     bob.may_respond = true;
