@@ -155,6 +155,10 @@ bool is_admitted_anonymously(const Options& options, const Credentials& given) {
 
 std::string nonce_text(const Nonce& nonce) { return encode_base64_url(nonce); }
 
+std::string shown_username(const Credentials& given) {
+  return !given.token.empty() && given.username == given.token ? "[REDACTED]" : given.username;
+}
+
 LoginDecision decide_login(const Options& options, const Credentials& given, const TlsFacts* tls,
                            std::string_view nonce) {
   const Authorization& authorization = options.authorization;

@@ -65,4 +65,7 @@ bool allows_type(const User& user, ConnectionType type);
 // The nonce as INFO shows it and clients sign it.
 std::string nonce_text(const Nonce& nonce);
 
+// For logs and monitoring. A leaf node sends the token of its URL as the user name too.
+std::string shown_username(const Credentials& given);
+
 }  // namespace rubus

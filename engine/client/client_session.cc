@@ -270,7 +270,7 @@ ConnectionRecord ClientSession::record() const {
   shown.lang = connect_.lang;
   shown.version = connect_.version;
   shown.user = user() != nullptr ? (user()->nkey.empty() ? user()->name : user()->nkey)
-                                 : connect_.credentials.username;
+                                 : shown_username(connect_.credentials);
   if (shown.user.empty() && !connect_.credentials.token.empty()) {
     shown.user = "[REDACTED]";
   }

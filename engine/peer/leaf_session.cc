@@ -379,7 +379,9 @@ LeafRecord LeafSession::record(SubscriptionRoom* room) const {
   record.is_isolated = link_.is_isolated;
   record.connection = link_.record(room);
   ConnectionRecord& shown = record.connection;
-  shown.user = is_dialed() || !user_name_.empty() ? user_name_ : connect_.username;
+  shown.user = is_dialed() || !user_name_.empty()
+                   ? user_name_
+                   : shown_username({connect_.token, connect_.username, {}, {}, {}, {}});
   shown.version = connect_.version;
   shown.name = shown.name.empty() ? connect_.name : shown.name;
   shown.account = link_.account == nullptr ? std::string() : link_.account->name();

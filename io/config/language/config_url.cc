@@ -236,7 +236,7 @@ std::string shown_url(const RemoteUrl& url) {
     text = url.tls ? "wss://" : "ws://";
   }
   if (!url.username.empty() || !url.password.empty()) {
-    text += url.username + (url.password.empty() ? "@" : ":xxxxx@");
+    text += url.password.empty() ? "xxxxx@" : url.username + ":xxxxx@";  // alone it is a token
   }
   const bool v6 = url.host.find(':') != std::string::npos;
   return text + (v6 ? "[" + url.host + "]" : url.host) + ":" + std::to_string(url.port) + url.path;

@@ -376,6 +376,29 @@ TEST(LeafRights, the_api_of_jetstream_stays_here) {
             "-ERR 'Permissions Violation for Subscription to \"$JS.API.INFO\"'\r\n");
 }
 
+TEST(LeafHub, shows_no_token_in_monitoring_or_the_log) {
+  Options options = hub();
+  options.authorization.token = "s3cret-right";
+  ShardHarness shard(options);
+  for (const std::string token : {"s3cret-right", "s3cret-wrong"}) {
+    shard.send(shard.open_peer(ConnectionKind::leaf, {}),
+               std::string(R"(CONNECT {"server_id":"NL","name":"L","user":")")
+                   .append(token)
+                   .append(R"(","auth_token":")")
+                   .append(token)
+                   .append("\"}\r\n"));
+  }
+  shard.step({MonitorAsked{{1},
+                           std::make_shared<const MonitorQuestion>(
+                               MonitorQuestion{"/connz", "auth=1&state=all", {}, {}})}});
+  std::string shown = shard.replies().at(0).body;
+  EXPECT_NE(shown.find("[REDACTED]"), std::string::npos) << shown;
+  for (const LogLine& line : shard.logs()) {
+    shown += line.text;
+  }
+  EXPECT_EQ(shown.find("s3cret"), std::string::npos) << shown;
+}
+
 // ---- refusals -----------------------------------------------------------------------------------
 
 std::string refusal(const Options& options, std::string_view said) {
