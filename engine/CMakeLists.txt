@@ -20,6 +20,9 @@ if(CMAKE_BUILD_TYPE STREQUAL "Release")
   endforeach()
 endif()
 target_link_libraries(rubus_base PUBLIC absl::flat_hash_map absl::flat_hash_set absl::btree)
+# For the shell only, which cannot see the targets that this folder imports.
+add_library(rubus_absl_time INTERFACE)
+target_link_libraries(rubus_absl_time INTERFACE absl::time)
 
 # Consensus stands on its own, so that its simulation builds in seconds.
 file(GLOB raft_sources CONFIGURE_DEPENDS raft/*.cc)

@@ -409,7 +409,7 @@ void Engine::on(const TlsChanged& changed) {
 }
 
 void Engine::on(const JobDone& done) {
-  if (logins_.on_job_done(done) ||
+  if (logins_.on_job_done(done) || jetstream_.context().time_zones.on_job_done(done) ||
       (operator_mode_ != nullptr && operator_mode_->on_job_done(done))) {
     return;
   }

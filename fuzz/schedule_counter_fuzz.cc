@@ -1,5 +1,6 @@
 // The parsers behind Nats-Schedule, Nats-Incr and Nats-Counter-Sources.
-// Input: two lines, read as a pattern and a time zone, and as an increment and a sources header.
+// Input: two lines, read as a pattern and encoded zone rules, and as an increment and a sources
+// header.
 #include <string>
 
 #include "engine/schedule/schedule_pattern.h"
@@ -12,10 +13,12 @@ namespace rubus::fuzz {
 void run_target(std::string_view input) {
   const std::string_view first = input.substr(0, input.find('\n'));
   const std::string_view second = input.substr(std::min(input.size(), first.size() + 1));
-  if (const auto pattern = SchedulePattern::parse(first, second); pattern && pattern->repeats()) {
+  const TimeZone zone = TimeZone::decode(second).value_or(TimeZone());
+  if (const auto pattern = SchedulePattern::parse(first, !second.empty());
+      pattern && pattern->repeats()) {
     std::optional<WallTime> time = WallTime{1'800'000'000'000'000'000};
     for (int count = 0; count < 3 && time.has_value(); ++count) {
-      const std::optional<WallTime> next = pattern->next(*time);
+      const std::optional<WallTime> next = pattern->next(*time, zone);
       law(!next.has_value() || *next > *time, "a repeating schedule advances");
       time = next;
     }

@@ -58,6 +58,7 @@ add_library(rubus_io STATIC
   process/server_identity.cc
   process/server_secrets.cc
   process/start_pages.cc
+  process/time_zones.cc
   log/log_sink.cc
   log/log_syslog.cc
   disk/data_directory.cc
@@ -147,7 +148,7 @@ target_compile_definitions(rubus_io PUBLIC
   BOOST_ASIO_DISABLE_FENCED_BLOCK)
 target_link_libraries(rubus_io PUBLIC
   rubus_flags rubus_config rubus_shard rubus_compression rubus_dashboard_page rubus_websocket
-  Boost::headers Boost::json OpenSSL::SSL OpenSSL::Crypto ${sodium_library}
+  rubus_absl_time Boost::headers Boost::json OpenSSL::SSL OpenSSL::Crypto ${sodium_library}
   ${crypt_shared_library} Threads::Threads)
 
 # Linked into executables, not into the library: tests may choose otherwise.

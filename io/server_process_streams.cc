@@ -8,6 +8,7 @@
 #include "io/disk/file_system.h"
 #include "io/process/memory_limit.h"
 #include "io/process/process_facts.h"
+#include "io/process/time_zones.h"
 #include "io/server_process.h"
 
 namespace rubus::io {
@@ -120,6 +121,7 @@ JetstreamOptions ServerProcess::told_jetstream() const {
   JetstreamOptions options = config_.engine.jetstream;
   options.store_dir = streams_path_;
   options.append_only = is_append_only_;
+  options.time_zones = options.enabled ? list_time_zones() : std::string();
   if (options.max_memory_bytes < 0) {
     options.max_memory_bytes = memory_room_;
   }

@@ -3,8 +3,9 @@
 
 Usage: oci.py --output FILE --version VERSION [--revision COMMIT] [--time SECONDS] ARCH=BINARY...
 The file is an OCI layout for all given architectures (amd64, arm64). It holds the server, the C
-library that the binary asks for, and certificates of the public authorities; no shell. What it is
-called when it is imported into a node (`k3s ctr images import`) is localhost/rubus:VERSION.
+library that the binary asks for, certificates of the public authorities and tzdata; no shell. What
+it is called when it is imported into a node (`k3s ctr images import`) is
+localhost/rubus:VERSION.
 """
 
 import argparse
@@ -24,6 +25,7 @@ LAYER_BYTES_MAX = 25 << 20
 TRIPLETS = {"amd64": "x86_64-linux-gnu", "arm64": "aarch64-linux-gnu"}
 INTERPRETERS = {"amd64": "lib64/ld-linux-x86-64.so.2", "arm64": "lib/ld-linux-aarch64.so.1"}
 AUTHORITIES = "/etc/ssl/certs/ca-certificates.crt"
+ZONES = "/usr/share/zoneinfo"
 LICENCES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "licences.py")
 # Where a runtime mounts things, and where a server without a store_dir keeps its streams.
 FOLDERS = {"dev": 0o755, "proc": 0o555, "sys": 0o555, "tmp": 0o1777}
@@ -76,6 +78,16 @@ def read(path):
         return file.read()
 
 
+def zone_files() -> dict[str, tuple[int, bytes]]:
+    """The zones that the server accepts, and tzdata.zi, whose first line names their release."""
+    names = {os.path.relpath(os.path.join(folder, name), ZONES)
+             for folder, _, found in os.walk(ZONES) for name in found}
+    if "Europe/Paris" not in names:
+        sys.exit(f"{ZONES} has no time zones; install tzdata")
+    return {f"{ZONES[1:]}/{name}": (0o644, read(f"{ZONES}/{name}"))
+            for name in names if name[0].isupper() or name == "tzdata.zi"}
+
+
 def files_of(architecture, binary):
     """path -> (mode, content), or (None, target) for a link."""
     triplet = TRIPLETS[architecture]
@@ -86,13 +98,14 @@ def files_of(architecture, binary):
     # Where Debian's OpenSSL looks by default.
     files["usr/lib/ssl/cert.pem"] = (None, "../../../etc/ssl/certs/ca-certificates.crt")
     files["usr/lib/ssl/certs"] = (None, "../../../etc/ssl/certs")
+    files.update(zone_files())
     interpreter = INTERPRETERS[architecture]
     files[interpreter] = (0o755, read(find_library(os.path.basename(interpreter), triplet)))
     for name, path in needed_libraries(binary, triplet).items():
         if name != os.path.basename(interpreter):
             files[f"lib/{triplet}/{name}"] = (0o644, read(path))
     files["usr/share/doc/rubus/copyright"] = (
-        0o644, subprocess.check_output([sys.executable, LICENCES, "libc6", "libcrypt1"]))
+        0o644, subprocess.check_output([sys.executable, LICENCES, "libc6", "libcrypt1", "tzdata"]))
     return files
 
 

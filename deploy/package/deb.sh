@@ -40,8 +40,8 @@ Package: rubus
 Version: $debian_version
 Architecture: $architecture
 Maintainer: Rubus maintainers <rubus@localhost>
-Depends: libc6 (>= ${libc#GLIBC_}), libcrypt1, init-system-helpers
-Recommends: ca-certificates
+Depends: libc6 (>= ${libc#GLIBC_}), libcrypt1, init-system-helpers, tzdata
+Recommends: ca-certificates, tzdata-legacy
 Section: net
 Priority: optional
 Installed-Size: $(du -sk --apparent-size "$root/usr" | cut -f 1)

@@ -9,10 +9,10 @@ namespace rubus {
 namespace {
 
 // When the longest window that is open now closes; 0 if none is open.
-WallTime end_of_connect_window(const UserRights& rights, WallTime now) {
+WallTime end_of_connect_window(const UserRights& rights, const TimeZone& zone, WallTime now) {
   constexpr std::int64_t day = 86'400;
   const std::int64_t utc = now.nanoseconds / seconds(1).nanoseconds;
-  const std::int64_t local = rights.zone.to_local(utc);
+  const std::int64_t local = zone.to_local(utc);
   std::int64_t longest = 0;
   for (const ConnectWindow& window : rights.windows) {
     const std::int64_t length = (window.end - window.start + day) % day;
@@ -22,7 +22,7 @@ WallTime end_of_connect_window(const UserRights& rights, WallTime now) {
   if (longest == 0) {
     return {};
   }
-  const std::int64_t daylight_shift = rights.zone.to_local(utc + longest) - (local + longest);
+  const std::int64_t daylight_shift = zone.to_local(utc + longest) - (local + longest);
   return WallTime() + seconds(utc + std::max<std::int64_t>(longest - daylight_shift, 1));
 }
 
@@ -50,7 +50,7 @@ std::optional<JwtUser> apply_user_rights(const StandardClaims& claims, const Use
   const auto has_client = [&attempt](const NetworkRange& range) {
     return range.contains(attempt.remote);
   };
-  const WallTime window_end = end_of_connect_window(rights, attempt.now);
+  const WallTime window_end = end_of_connect_window(rights, attempt.zone, attempt.now);
   if (!claims.is_valid_at(attempt.now)) {
     error = "User JWT no longer valid: it has expired or is not yet valid";
   } else if (rights.requires_proxy) {
@@ -76,6 +76,15 @@ std::optional<JwtUser> apply_user_rights(const StandardClaims& claims, const Use
   granted.expires = earlier == WallTime() ? later : earlier;
   granted.is_bearer = rights.is_bearer;
   return granted;
+}
+
+std::string time_zone_of(const UserClaims& claims, const AccountClaims& account,
+                         const OperatorOptions& operators) {
+  const auto signer = find_signer(account, claims.issuer, operators);
+  if (!signer.has_value()) {
+    return {};
+  }
+  return *signer == nullptr ? claims.rights.zone : (*signer)->rights.zone;
 }
 
 std::optional<JwtUser> authorize_jwt_user(const UserClaims& claims, const AccountClaims& account,

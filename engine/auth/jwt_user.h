@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "engine/auth/account_claims.h"
+#include "engine/schedule/time_zone.h"
 #include "engine/seam/shard_snapshot.h"
 
 namespace rubus {
@@ -15,6 +16,7 @@ struct ConnectAttempt {
   ConnectionType type = ConnectionType::standard;
   Address remote;
   WallTime now;
+  TimeZone zone = {};  // the one that the user's rights name
 };
 
 struct JwtUser {
@@ -37,6 +39,10 @@ struct LoginEnd {
 // Applies `rights` without an account JWT: validity, connection type, source and connect times.
 std::optional<JwtUser> apply_user_rights(const StandardClaims& claims, const UserRights& rights,
                                          const ConnectAttempt& attempt, std::string& error);
+
+// The time zone that authorize_jwt_user() needs. Empty if the account does not trust the issuer.
+std::string time_zone_of(const UserClaims& claims, const AccountClaims& account,
+                         const OperatorOptions& operators);
 
 // Also applies the account's signing keys, scopes, revocations and default permissions.
 std::optional<JwtUser> authorize_jwt_user(const UserClaims& claims, const AccountClaims& account,

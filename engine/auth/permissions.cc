@@ -7,6 +7,31 @@
 
 namespace rubus {
 
+bool same_permissions(const std::optional<Permissions>& a, const std::optional<Permissions>& b) {
+  if (!a.has_value() || !b.has_value()) {
+    return a.has_value() == b.has_value();
+  }
+  const ResponsePermission left = a->responses.value_or(ResponsePermission());
+  const ResponsePermission right = b->responses.value_or(ResponsePermission());
+  return a->publish_allow == b->publish_allow && a->publish_deny == b->publish_deny &&
+         a->subscribe_allow == b->subscribe_allow && a->subscribe_deny == b->subscribe_deny &&
+         a->responses.has_value() == b->responses.has_value() &&
+         left.messages_max == right.messages_max && left.time_to_live == right.time_to_live;
+}
+
+std::uint64_t permission_bytes(const std::optional<Permissions>& permissions) {
+  std::uint64_t bytes = 0;
+  if (permissions.has_value()) {
+    for (const auto* const list : {&permissions->publish_allow, &permissions->publish_deny,
+                                   &permissions->subscribe_allow, &permissions->subscribe_deny}) {
+      for (const std::string& entry : *list) {
+        bytes += 2 * (entry.size() + 64);
+      }
+    }
+  }
+  return bytes;
+}
+
 PermissionSet::PermissionSet(const Permissions& permissions, DollarSubjects dollar_subjects)
     : publishes_only_responses_(permissions.publish_allow.empty() &&
                                 permissions.responses.has_value()),

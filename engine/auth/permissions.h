@@ -22,6 +22,10 @@
 
 namespace rubus {
 
+bool same_permissions(const std::optional<Permissions>& a, const std::optional<Permissions>& b);
+// Counts the session's PermissionSet too.
+std::uint64_t permission_bytes(const std::optional<Permissions>& permissions);
+
 class PermissionSet {
  public:
   explicit PermissionSet(const Permissions& permissions,

@@ -123,11 +123,7 @@ UserRights read_user_rights(const ClaimObject& object, std::int64_t absent_limit
     rights.windows.push_back({read_time_of_day(window, "start"), read_time_of_day(window, "end")});
   }
   const std::string location = object.text("times_location");
-  if (!location.empty() && location != "Local") {
-    const std::optional<TimeZone> zone = TimeZone::find(location);
-    object.require(zone.has_value(), "unknown time zone", location);
-    rights.zone = zone.value_or(TimeZone());
-  }
+  rights.zone = location == "Local" ? std::string() : location;
   rights.connection_types = read_allowed_types(object);
   rights.is_bearer = object.boolean("bearer_token");
   rights.requires_proxy = object.boolean("proxy_required");

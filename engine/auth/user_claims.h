@@ -9,7 +9,6 @@
 #include "engine/auth/claim_object.h"
 #include "engine/auth/jwt.h"
 #include "engine/auth/network_range.h"
-#include "engine/schedule/time_zone.h"
 #include "engine/seam/options.h"
 
 namespace rubus {
@@ -24,9 +23,9 @@ struct UserRights {
   std::optional<Permissions> permissions;
   std::int64_t subscriptions_max = 0;  // negative: unlimited
   std::int64_t payload_max = 0;
-  std::vector<NetworkRange> sources;   // empty: any
-  std::vector<ConnectWindow> windows;  // empty: always
-  TimeZone zone;
+  std::vector<NetworkRange> sources;             // empty: any
+  std::vector<ConnectWindow> windows;            // empty: always
+  std::string zone;                              // of the windows; empty: UTC
   std::optional<std::uint8_t> connection_types;  // bit set of ConnectionType; none: all
   bool is_bearer = false;
   bool requires_proxy = false;

@@ -4,6 +4,7 @@
 
 #include "engine/auth/nkey.h"
 #include "engine/auth/permission_template.h"
+#include "engine/auth/permissions.h"
 #include "engine/login/callout_policy.h"
 #include "engine/login/logins.h"
 #include "engine/text/quoted.h"
@@ -13,32 +14,6 @@ namespace rubus {
 namespace {
 
 constexpr std::size_t user_jwt_bytes_max = 65'536;
-
-bool same_permissions(const std::optional<Permissions>& a, const std::optional<Permissions>& b) {
-  if (!a.has_value() || !b.has_value()) {
-    return a.has_value() == b.has_value();
-  }
-  const ResponsePermission left = a->responses.value_or(ResponsePermission());
-  const ResponsePermission right = b->responses.value_or(ResponsePermission());
-  return a->publish_allow == b->publish_allow && a->publish_deny == b->publish_deny &&
-         a->subscribe_allow == b->subscribe_allow && a->subscribe_deny == b->subscribe_deny &&
-         a->responses.has_value() == b->responses.has_value() &&
-         left.messages_max == right.messages_max && left.time_to_live == right.time_to_live;
-}
-
-// Counts the session's PermissionSet too.
-std::uint64_t permission_bytes(const std::optional<Permissions>& permissions) {
-  std::uint64_t bytes = 0;
-  if (permissions.has_value()) {
-    for (const auto* const list : {&permissions->publish_allow, &permissions->publish_deny,
-                                   &permissions->subscribe_allow, &permissions->subscribe_deny}) {
-      for (const std::string& entry : *list) {
-        bytes += 2 * (entry.size() + 64);
-      }
-    }
-  }
-  return bytes;
-}
 
 void fill_from_cookies(const TransportFacts& transport, Credentials& given) {
   const auto fill = [](std::string& field, const std::string& cookie) {
@@ -83,7 +58,8 @@ struct Login::Attempt {
     configured_secret,
     deferred_token,
     token_signature,
-    nonce_signature
+    nonce_signature,
+    time_zone
   };
 
   LoginRequest request;
@@ -94,6 +70,9 @@ struct Login::Attempt {
   bool has_looked_up = false;
   bool has_signed_nonce = false;
   std::string callout_account;  // once set, `claims` come from the service in that account
+  std::optional<CalloutOutcome> callout_outcome;  // while the zone of its user is loaded
+  std::string zone_name;
+  std::string zone;  // the result of the job for `zone_name`
 };
 
 // What a reload is compared with.
@@ -238,9 +217,12 @@ LoginStatus Login::check_account() {
   if (account == nullptr) {
     return refuse("Account JWT lookup error: no trusted JWT for account " + claims.account());
   }
+  if (std::string zone = time_zone_of(claims, *account, operators); zone != attempt_->zone_name) {
+    return load_time_zone(std::move(zone));
+  }
   std::string error;
-  std::optional<JwtUser> granted = authorize_jwt_user(
-      claims, *account, operators, {type_, request.remote, logins_.step.wall}, error);
+  std::optional<JwtUser> granted =
+      authorize_jwt_user(claims, *account, operators, connect_attempt(), error);
   if (!granted.has_value()) {
     return refuse(error);
   }
@@ -273,6 +255,23 @@ LoginStatus Login::wait_for(Job job) {
              : refuse("too many concurrent authentication attempts");
 }
 
+LoginStatus Login::load_time_zone(std::string name) {
+  attempt_->check = Attempt::Check::time_zone;
+  attempt_->zone_name = std::move(name);
+  return wait_for({{}, JobKind::time_zone, attempt_->zone_name, {}, {}});
+}
+
+ConnectAttempt Login::connect_attempt() const {
+  return {type_, attempt_->request.remote, logins_.step.wall,
+          TimeZone::decode(attempt_->zone).value_or(TimeZone())};
+}
+
+void Login::keep_job_result(const std::string& result) {
+  if (attempt_ != nullptr && attempt_->check == Attempt::Check::time_zone) {
+    attempt_->zone = result;
+  }
+}
+
 void Login::on_job_done(const JobDone& done) {
   ensure(attempt_ != nullptr, "only a pending login has a job");
   report(conclude(continue_after_job(done.accepted)));
@@ -285,6 +284,13 @@ LoginStatus Login::continue_after_job(bool accepted) {
   if (attempt_->check == Attempt::Check::token_signature) {
     return accepted ? check_account()
                     : check_sentinel("User JWT not valid: signature not verified");
+  }
+  if (attempt_->check == Attempt::Check::time_zone) {
+    const std::optional<CalloutOutcome> outcome = std::exchange(attempt_->callout_outcome, {});
+    if (!accepted) {
+      return refuse("User JWT not valid: unknown time zone " + in_quotes(attempt_->zone_name));
+    }
+    return outcome.has_value() ? check_callout(*outcome) : check_account();
   }
   if (attempt_->check == Attempt::Check::nonce_signature) {
     attempt_->has_signed_nonce = accepted;
@@ -357,8 +363,12 @@ LoginStatus Login::check_callout(const CalloutOutcome& outcome) {
                ? check_account()
                : refuse("the memory budget is used up");
   }
-  std::optional<JwtUser> granted = apply_user_rights(
-      *claims, claims->rights, {type_, attempt_->request.remote, step.wall}, error);
+  if (claims->rights.zone != attempt_->zone_name) {
+    attempt_->callout_outcome = CalloutOutcome(outcome);
+    return load_time_zone(claims->rights.zone);
+  }
+  std::optional<JwtUser> granted =
+      apply_user_rights(*claims, claims->rights, connect_attempt(), error);
   if (!granted.has_value()) {
     return refuse("auth callout: " + error);
   }
@@ -373,7 +383,7 @@ void Login::announce_callout_refusal(std::string_view reason) const {
   record.remote = request.remote;
   record.start = record.stop = logins_.step.wall;
   record.account = attempt_->callout_account;
-  record.user = request.credentials.username;
+  record.user = shown_username(request.credentials);
   record.name = request.description.name;
   record.lang = request.description.lang;
   record.version = request.description.version;
@@ -408,7 +418,7 @@ LoginStatus Login::admit_jwt(JwtUser user, const AccountClaims* account) {
   const StandardClaims& claims = user.claims;
   user.user.permissions = guard_callout_traffic(user.user.permissions, user, callout_of(account));
   if (!attempt_->callout_account.empty()) {
-    adapt_callout_user(user, attempt_->request.credentials.username);
+    adapt_callout_user(user, shown_username(attempt_->request.credentials));
   }
   if (!reserve(1024 + 2 * attempt_->token.size() + 3 * claims.name.size() +
                64 * claims.tags.size() + permission_bytes(user.user.permissions))) {
@@ -424,7 +434,7 @@ LoginStatus Login::admit_jwt(JwtUser user, const AccountClaims* account) {
 
 LoginStatus Login::refuse(std::string_view reason) {
   const std::string& key = attempt_->claims.subject;
-  const std::string& name = key.empty() ? attempt_->request.credentials.username : key;
+  const std::string name = key.empty() ? shown_username(attempt_->request.credentials) : key;
   refusal_ = "authentication error";
   if (!name.empty()) {
     refusal_.append(" - User ").append(in_quotes(name));

@@ -79,6 +79,7 @@ class Login {
   struct ConfiguredGrant;
 
   // Called by Logins.
+  void keep_job_result(const std::string& result);
   void on_job_done(const JobDone& done);
   void on_lookup_finished();
   void end(const LoginEnd& why);
@@ -89,6 +90,8 @@ class Login {
   LoginStatus check_account();
   LoginStatus continue_after_job(bool accepted);
   LoginStatus wait_for(Job job);
+  LoginStatus load_time_zone(std::string name);
+  ConnectAttempt connect_attempt() const;
   LoginStatus settle_configured(bool is_accepted, const User* user);
   LoginStatus call_out(const CalloutOptions& service);
   LoginStatus check_callout(const CalloutOutcome& outcome);

@@ -40,6 +40,9 @@ bool Logins::on_job_done(const JobDone& done) {
   job_bytes_.erase(job);
   const ConnectionId connection = step.jobs[done.ticket];
   step.jobs.erase(done.ticket);
+  if (const auto login = tracked_.find(connection); login != tracked_.end()) {
+    login->second->keep_job_result(done.result);
+  }
   if (!step.options->authorization.operators.is_enabled() || take_turn()) {
     resume(connection, done.accepted);
   } else {

@@ -58,19 +58,17 @@ std::optional<std::uint64_t> parse_value(std::string_view text, const Range& ran
 
 }  // namespace
 
-std::optional<SchedulePattern> SchedulePattern::parse(std::string_view text,
-                                                      std::string_view zone) {
+std::optional<SchedulePattern> SchedulePattern::parse(std::string_view text, bool has_zone) {
   constexpr std::string_view at = "@at ";
   constexpr std::string_view every = "@every ";
   SchedulePattern pattern;
   bool is_valid = false;
   if (text.starts_with(at)) {
-    is_valid = zone.empty() && go_parse_time(text.substr(at.size()), pattern.at_.emplace()).empty();
+    is_valid = !has_zone && go_parse_time(text.substr(at.size()), pattern.at_.emplace()).empty();
   } else if (text.starts_with(every)) {
-    is_valid = zone.empty() && go_parse_duration(text.substr(every.size()), pattern.interval_) &&
+    is_valid = !has_zone && go_parse_duration(text.substr(every.size()), pattern.interval_) &&
                pattern.interval_ >= seconds(1);
-  } else if (const auto found = zone.empty() ? TimeZone() : TimeZone::find(zone)) {
-    pattern.zone_ = *found;
+  } else {
     for (const auto& [alias, cron] : aliases) {
       text = text == alias ? cron : text;
     }
@@ -128,7 +126,7 @@ bool SchedulePattern::matches_day(std::int64_t day_number) const {
          (needs_both ? by_day && by_weekday : by_day || by_weekday);
 }
 
-std::optional<WallTime> SchedulePattern::next(WallTime time) const {
+std::optional<WallTime> SchedulePattern::next(WallTime time, const TimeZone& zone) const {
   if (at_.has_value()) {
     return std::max(*at_, WallTime());
   }
@@ -143,7 +141,7 @@ std::optional<WallTime> SchedulePattern::next(WallTime time) const {
   // Leap days are at most eight years apart.
   const std::int64_t end = std::min(last_second, start + 8 * 366 * per_day);
   for (std::int64_t utc = start + 1; utc < end;) {
-    const std::int64_t local = zone_.to_local(utc);
+    const std::int64_t local = zone.to_local(utc);
     const std::int64_t to_next_hour = per_hour - local % per_hour;
     if (!matches_day(local / per_day)) {
       // Stop short of midnight, because daylight saving may shorten the day.

@@ -16,12 +16,12 @@ namespace rubus {
 
 class SchedulePattern {
  public:
-  // `zone` is an IANA name or empty for UTC. Only a cron pattern may have one.
-  static std::optional<SchedulePattern> parse(std::string_view text, std::string_view zone);
+  // Only a cron pattern may have a time zone.
+  static std::optional<SchedulePattern> parse(std::string_view text, bool has_zone);
 
   bool repeats() const { return !at_.has_value(); }
   // The time of @at, else the first occurrence after `time`. Nothing if there is none.
-  std::optional<WallTime> next(WallTime time) const;
+  std::optional<WallTime> next(WallTime time, const TimeZone& zone) const;
 
  private:
   struct Field {
@@ -38,7 +38,6 @@ class SchedulePattern {
   std::optional<WallTime> at_;
   Duration interval_;
   std::array<Field, 6> fields_ = {};
-  TimeZone zone_;
 };
 
 }  // namespace rubus

@@ -1,53 +1,49 @@
 #include "engine/schedule/time_zone.h"
 
-#include <string>
+#include <algorithm>
+#include <iterator>
 
-#include "engine/schedule/time_zone_table.h"
-#include "engine/text/calendar.h"
+#include "engine/base/packed.h"
 
 namespace rubus {
 
-namespace {
-
-constexpr std::int64_t seconds_per_day = 86'400;
-
-std::int64_t local_time_of(const TimeZone::Transition& transition, std::int64_t year) {
-  const std::int64_t first = days_since_1970(year, transition.month, 1);
-  std::int64_t day =
-      first + (transition.weekday - weekday_of(first) + 7) % 7 + (transition.week - 1) * 7;
-  if (date_of(day).month != transition.month) {
-    day -= 7;
+std::optional<TimeZone> TimeZone::decode(std::string_view bytes) {
+  constexpr std::int64_t offset_max = 86'399;
+  TimeZone zone;
+  PackReader reader(bytes);
+  while (!reader.rest().empty()) {
+    const Period period{reader.signed_number(), reader.signed_number()};
+    if (reader.failed() || period.offset < -offset_max || period.offset > offset_max ||
+        (!zone.periods.empty() && period.start <= zone.periods.back().start)) {
+      return std::nullopt;
+    }
+    zone.periods.push_back(period);
   }
-  return day * seconds_per_day + transition.minute * 60;
+  return zone;
 }
 
-}  // namespace
-
-std::optional<TimeZone> TimeZone::find(std::string_view name) {
-  if (name.empty() || name.find(' ') != std::string_view::npos) {
-    return std::nullopt;
+std::string TimeZone::encode() const {
+  std::string bytes;
+  PackWriter writer(bytes);
+  for (const Period& period : periods) {
+    writer.signed_number(period.start);
+    writer.signed_number(period.offset);
   }
-  const std::string word = std::string(" ").append(name).append(" ");
-  for (const NamedTimeZones& each : time_zone_table) {
-    if (each.names.find(word) != std::string_view::npos) {
-      return each.zone;
-    }
-  }
-  return std::nullopt;
+  return bytes;
 }
 
 std::int64_t TimeZone::to_local(std::int64_t utc) const {
-  const std::int64_t standard = utc + standard_minutes * 60;
-  const std::int64_t daylight = utc + daylight_minutes * 60;
-  if (standard == daylight) {
-    return standard;
+  if (periods.empty()) {
+    return utc;
   }
-  const std::int64_t year = date_of(standard / seconds_per_day).year;
-  const bool has_started = standard >= local_time_of(daylight_start, year);
-  const bool has_ended = daylight >= local_time_of(daylight_end, year);
-  const bool spans_new_year = daylight_start.month > daylight_end.month;
-  const bool is_daylight = spans_new_year ? has_started || !has_ended : has_started && !has_ended;
-  return is_daylight ? daylight : standard;
+  const auto later =
+      std::ranges::upper_bound(std::next(periods.begin()), periods.end(), utc, {}, &Period::start);
+  return utc + std::prev(later)->offset;
+}
+
+bool is_listed_time_zone(std::string_view names, std::string_view name) {
+  return name.find(' ') == std::string_view::npos &&
+         names.find(std::string(" ").append(name).append(" ")) != std::string_view::npos;
 }
 
 }  // namespace rubus

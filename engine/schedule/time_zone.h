@@ -1,34 +1,33 @@
-// TimeZone: the present offset and daylight saving rule of an IANA zone, for cron schedules.
-// The rules are compiled in, because the engine reads no files.
+// TimeZone: the UTC offsets of one zone over time. The shell reads them from the system's tzdata
+// when a job asks for them. See engine/decisions/0066-time-zones.md.
 #pragma once
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
+#include <vector>
 
 namespace rubus {
 
+// Times are seconds since 1970, offsets seconds east of UTC.
 struct TimeZone {
-  struct Transition {
-    std::int16_t month = 0;
-    std::int16_t week = 0;     // 5 is the last
-    std::int16_t weekday = 0;  // 0 is Sunday
-    std::int16_t minute = 0;   // from midnight, in the local time before the transition
+  struct Period {
+    std::int64_t start = 0;  // in UTC
+    std::int64_t offset = 0;
   };
 
-  static std::optional<TimeZone> find(std::string_view name);
-  // Both in seconds since 1970.
+  // The result of JobKind::time_zone. Offsets must be less than a day, and starts must ascend.
+  static std::optional<TimeZone> decode(std::string_view bytes);
+  std::string encode() const;
+
   std::int64_t to_local(std::int64_t utc) const;
 
-  std::int16_t standard_minutes = 0;  // east of UTC
-  std::int16_t daylight_minutes = 0;
-  Transition daylight_start;
-  Transition daylight_end;
+  // The first one also covers all earlier times. Empty: UTC.
+  std::vector<Period> periods;
 };
 
-struct NamedTimeZones {
-  TimeZone zone;
-  std::string_view names;  // each between spaces
-};
+// `names` is JetstreamOptions::time_zones.
+bool is_listed_time_zone(std::string_view names, std::string_view name);
 
 }  // namespace rubus

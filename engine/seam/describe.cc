@@ -22,11 +22,11 @@ constexpr std::array<std::string_view, std::variant_size_v<Input>> input_names =
     "HostResolved",     "DialFailed",     "ProcessSampled",    "SnapshotAsked",     "SnapshotTaken",
     "ReloadDone",       "DiskDone",       "HistoryLoaded",     "AccountsResolved"};
 
-constexpr std::array<std::string_view, 10> job_names = {"bcrypt",          "ed25519",
-                                                        "callout_request", "callout_response",
-                                                        "sign_with_seed",  "sign_with_credentials",
-                                                        "account_push",    "account_merge",
-                                                        "account_delete",  "account_fetch"};
+constexpr std::array<std::string_view, 11> job_names = {
+    "bcrypt",           "ed25519",        "callout_request",
+    "callout_response", "sign_with_seed", "sign_with_credentials",
+    "account_push",     "account_merge",  "account_delete",
+    "account_fetch",    "time_zone"};
 
 std::string_view name_of(ResolverKind kind) {
   constexpr std::array<std::string_view, 5> names = {"none", "memory", "full", "cache", "url"};

@@ -355,6 +355,7 @@ struct JetstreamOptions {
   std::string unique_tag;        // replicas go to servers that differ in the tag with this prefix
   bool has_scoped_acks = false;  // the feature flag js_ack_fc_v2
   bool writes_tar_backups = false;  // backup_format: tar
+  std::string time_zones{};         // the names that the system knows, each between spaces
 };
 
 // What clients and monitoring are told about this server; decides nothing.

@@ -26,12 +26,7 @@ constexpr ApiErrorKind invalid_zone{400, 10223, "message schedules time zone is 
 
 std::optional<SchedulePattern> pattern_of(const MessageView& message) {
   return SchedulePattern::parse(header_value(message.headers(), "Nats-Schedule"),
-                                header_value(message.headers(), zone_header));
-}
-
-std::optional<WallTime> first_due(const MessageView& message) {
-  const std::optional<SchedulePattern> pattern = pattern_of(message);
-  return pattern.has_value() ? pattern->next(message.time) : std::nullopt;
+                                !schedule_zone(message).empty());
 }
 
 std::optional<ApiError> check_new_schedule(const StreamConfig& config, const MessageView& message,
@@ -47,10 +42,7 @@ std::optional<ApiError> check_new_schedule(const StreamConfig& config, const Mes
   if (!config.allow_schedules) {
     return api_errors::schedules_disabled;
   }
-  if (!header(zone_header).empty() && !TimeZone::find(header(zone_header)).has_value()) {
-    return invalid_zone;
-  }
-  if (!first_due(message).has_value()) {
+  if (!first_occurrence(message, {}).has_value()) {
     return invalid_pattern;
   }
   const std::string_view ttl = header(ttl_header);
@@ -90,6 +82,25 @@ bool is_inherited(std::string_view line) {
 
 }  // namespace
 
+std::string_view schedule_zone(const MessageView& schedule) {
+  return header_value(schedule.headers(), zone_header);
+}
+
+std::optional<WallTime> first_occurrence(const MessageView& schedule, const TimeZone& zone) {
+  const std::optional<SchedulePattern> pattern = pattern_of(schedule);
+  return pattern.has_value() ? pattern->next(schedule.time, zone) : std::nullopt;
+}
+
+std::optional<ApiError> check_schedule_zone(const Stream& stream, const MessageView& message,
+                                            const PublishHeaders& headers, std::string_view zones) {
+  if (headers.schedule.empty() || !stream.config().allow_schedules) {
+    return std::nullopt;
+  }
+  const std::string_view zone = schedule_zone(message);
+  return zone.empty() || is_listed_time_zone(zones, zone) ? std::nullopt
+                                                          : std::optional<ApiError>(invalid_zone);
+}
+
 std::optional<ApiError> check_schedule(const Stream& stream, const MessageView& message,
                                        const PublishHeaders& headers) {
   if (!headers.schedule.empty()) {
@@ -126,7 +137,7 @@ std::optional<ApiError> check_cancellation_of(const PublishHeaders& earlier,
 }
 
 std::string scheduled_headers(const MessageView& schedule, const MessageView& content, WallTime due,
-                              WallTime now) {
+                              WallTime now, const TimeZone& zone) {
   std::string block = "NATS/1.0\r\n";
   std::string_view rest = content.headers();
   for (auto end = rest.find("\r\n"); end != std::string_view::npos; end = rest.find("\r\n")) {
@@ -138,9 +149,9 @@ std::string scheduled_headers(const MessageView& schedule, const MessageView& co
   }
   std::optional<WallTime> next;
   if (const auto pattern = pattern_of(schedule); pattern.has_value() && pattern->repeats()) {
-    next = pattern->next(due);
+    next = pattern->next(due, zone);
     if (next.has_value() && *next <= now) {
-      next = pattern->next(now);  // missed occurrences are not made up for
+      next = pattern->next(now, zone);  // missed occurrences are not made up for
     }
   }
   const auto add = [&block](std::string_view name, std::string_view value) {
@@ -179,8 +190,8 @@ const StreamSubject* ScheduleTable::on_stored(const MessageTable& messages,
                                               const MessageView& message,
                                               const PublishHeaders& headers) {
   if (!headers.schedule.empty()) {
-    if (const std::optional<WallTime> time = first_due(message)) {
-      set(subject.last, *time);
+    if (const std::optional<WallTime> time = first_occurrence(message, {})) {
+      set(subject.last, schedule_zone(message).empty() ? *time : message.time);
     }
   } else if (headers.scheduler.empty()) {
     erase(messages.first_of(subject));  // an ordinary message on its subject stops a schedule

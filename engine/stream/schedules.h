@@ -11,6 +11,7 @@
 
 #include "engine/base/packed.h"
 #include "engine/base/sorted.h"
+#include "engine/schedule/time_zone.h"
 #include "engine/stream/api_error.h"
 #include "engine/stream/message_table.h"
 #include "engine/stream/message_view.h"
@@ -20,7 +21,15 @@ namespace rubus {
 
 class Stream;
 
-// Validates the schedule headers of a message from a client.
+// Empty for UTC.
+std::string_view schedule_zone(const MessageView& schedule);
+// None if the schedule is invalid or never due.
+std::optional<WallTime> first_occurrence(const MessageView& schedule, const TimeZone& zone);
+
+// Comes before check_schedule(). `zones` is JetstreamOptions::time_zones.
+std::optional<ApiError> check_schedule_zone(const Stream& stream, const MessageView& message,
+                                            const PublishHeaders& headers, std::string_view zones);
+// Validates the other schedule headers of a message from a client.
 std::optional<ApiError> check_schedule(const Stream& stream, const MessageView& message,
                                        const PublishHeaders& headers);
 // For a message of an atomic batch whose Nats-Scheduler names the subject of an `earlier` one.
@@ -30,9 +39,11 @@ std::optional<ApiError> check_cancellation_of(const PublishHeaders& earlier,
 
 // The header block of the message that `schedule`, due at `due`, produces from `content`.
 std::string scheduled_headers(const MessageView& schedule, const MessageView& content, WallTime due,
-                              WallTime now);
+                              WallTime now, const TimeZone& zone);
 
 // When each schedule is due. A schedule rolls up its subject, so it is the first message there.
+// Applying a message uses no time zone rules, which may differ between replicas: a new schedule
+// with a zone is due at once, and the leader then postpones it to its first occurrence.
 class ScheduleTable {
  public:
   using Queue = SortedSet<std::pair<WallTime, std::uint64_t>>;  // time and sequence

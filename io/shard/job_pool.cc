@@ -11,6 +11,7 @@
 #include "engine/base/ensure.h"
 #include "io/jwt/verified_jwt.h"
 #include "io/process/clock_source.h"
+#include "io/process/time_zones.h"
 #include "io/shard/callout_jobs.h"
 
 namespace rubus::io {
@@ -46,6 +47,7 @@ bool run_job(const Job& job) {
     case JobKind::account_merge:
     case JobKind::account_delete:
     case JobKind::account_fetch:
+    case JobKind::time_zone:
       return false;
   }
   ensure(false, "a job is of a known kind");
@@ -102,6 +104,10 @@ JobDone JobPool::perform(const Job& job) const {
   }
   if (secrets_ != nullptr && job.kind == JobKind::callout_response) {
     return verify_callout_response(*secrets_, job);
+  }
+  if (job.kind == JobKind::time_zone) {
+    const std::optional<TimeZone> zone = load_time_zone(job.secret, now_wall());
+    return {job.ticket, zone.has_value(), zone.value_or(TimeZone()).encode()};
   }
   return {job.ticket, run_job(job)};
 }

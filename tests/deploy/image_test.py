@@ -84,6 +84,11 @@ class Image(unittest.TestCase):
             self.assertTrue(b"Version 2.1, February 1999"
                             in tar.extractfile("usr/share/doc/rubus/copyright").read())
 
+    def test_it_carries_the_time_zones(self):
+        with self.layout.layer() as tar:
+            for zone in ("Europe/Paris", "America/Argentina/Salta", "UTC"):
+                self.assertEqual(tar.extractfile(f"usr/share/zoneinfo/{zone}").read(4), b"TZif")
+
     def test_it_trusts_the_authorities_in_its_bundle(self):
         root = os.path.join(self.place.path, "trusting")
         with self.layout.layer() as tar:

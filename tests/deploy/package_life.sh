@@ -21,8 +21,8 @@ if [ ! -x "$root/usr/bin/dpkg" ]; then
   mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Created-By: Packages' | head -n 1)
   say "debootstrap"
   mkdir -p "$place"
-  debootstrap --variant=minbase --include=systemd,init-system-helpers "${names[$release]}" "$root" \
-    "$mirror" >"$place/$release.log" 2>&1 || fail "debootstrap, see $place/$release.log"
+  debootstrap --variant=minbase --include=systemd,init-system-helpers,tzdata "${names[$release]}" \
+    "$root" "$mirror" >"$place/$release.log" 2>&1 || fail "debootstrap, see $place/$release.log"
 fi
 
 # The same package with a higher number, for the upgrade.

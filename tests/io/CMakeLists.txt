@@ -11,6 +11,7 @@ add_executable(io_test
   socket/tls_stream_test.cc
   process/machine_pace_test.cc
   process/server_identity_test.cc
+  process/time_zones_test.cc
   client/command_flags_test.cc
   client/server_words_test.cc
   import/inventory_test.cc

@@ -16,6 +16,7 @@
 #include "engine/jetstream/context/dropped_messages.h"
 #include "engine/jetstream/context/growth_gate.h"
 #include "engine/jetstream/context/post.h"
+#include "engine/jetstream/context/time_zone_cache.h"
 #include "engine/jetstream/context/unbound_consumers.h"
 #include "engine/raft/raft_types.h"
 #include "engine/seam/store.h"
@@ -55,6 +56,7 @@ struct JetStreamContext {
   Post post;
   DroppedMessages drops{step};
   GrowthGate growth{step.memory};
+  TimeZoneCache time_zones{step};
 
   // Messages of a log, from `first` on. `then` is called when they are there, in this step or a
   // later one; it looks up by number what it wants to use, which may be gone.

@@ -247,6 +247,9 @@ std::optional<ApiError> PublishAdmission::add_to_counters(std::deque<BatchMember
 PublishAdmission::Result PublishAdmission::validate_and_store(const MessageView& message,
                                                               const PublishHeaders& headers,
                                                               const Slice* source) {
+  if (auto error = check_schedule_zone(stream_, message, headers, context_.time_zones.names())) {
+    return {PublishVerdict::Kind::refuse, 0, std::move(*error)};
+  }
   PublishVerdict verdict = stream_.judge(message, headers);
   if (verdict.kind != PublishVerdict::Kind::store) {
     return {verdict.kind, verdict.duplicate_of, std::move(verdict.error)};
@@ -328,6 +331,11 @@ void PublishAdmission::publish_atomic(const MessageView& message, const PublishH
   std::uint64_t size = 0;
   std::size_t id_bytes = 0;
   for (BatchMember& member : members) {
+    if (const auto error = check_schedule_zone(stream_, member.view, member.headers,
+                                               context_.time_zones.names())) {
+      refuse(reply, *error);
+      return;
+    }
     member.view.time = stream_.stamp(context_.step.wall);
     size += stream_.size_of(member.view);
     id_bytes += DuplicateWindow::cost_of(member.headers.message_id);

@@ -6,6 +6,7 @@
 
 #include "engine/jetstream/host/publish_admission.h"
 #include "engine/jetstream/host/stream_host.h"
+#include "engine/text/quoted.h"
 
 namespace rubus {
 
@@ -135,21 +136,48 @@ bool StoredMessageJobs::run_schedules() {
     MessageView schedule;
     MessageView content;
     const Read result = read_schedule(sequence, schedule, content);
-    is_waiting = is_waiting || result == Read::waiting || !host_.admission().is_open();
+    const TimeZoneCache::Lookup found = context_.time_zones.find(schedule_zone(schedule));
+    is_waiting =
+        is_waiting || result == Read::waiting || found.is_loading || !host_.admission().is_open();
     if (result == Read::lost) {
       stream_.schedules().erase(sequence);
     } else if (!is_waiting && stream_.schedules().due(sequence).has_value()) {
-      produce(sequence, schedule, content);
+      if (!postpone(sequence, schedule, found.zone)) {
+        produce(sequence, schedule, content, *found.zone);
+      }
       has_produced = true;
     }
   }
   return has_produced || !is_waiting;
 }
 
-void StoredMessageJobs::produce(std::uint64_t sequence, const MessageView& schedule,
-                                const MessageView& content) {
+// Only the leader knows the zone's rules, so only it can tell whether the schedule is really due.
+bool StoredMessageJobs::postpone(std::uint64_t sequence, const MessageView& schedule,
+                                 const TimeZone* zone) {
   const WallTime wall = context_.step.wall;
-  std::string body = scheduled_headers(schedule, content, *stream_.schedules().due(sequence), wall);
+  const std::string_view name = schedule_zone(schedule);
+  if (zone == nullptr) {
+    stream_.schedules().set(sequence, wall + refusal_retry);
+    context_.drops.add(host_.account().name(), stream_.config().name,
+                       "a scheduled message is postponed: cannot load the time zone " +
+                           in_quotes(name.substr(0, 64)));
+    return true;
+  }
+  if (name.empty()) {
+    return false;
+  }
+  const WallTime first = first_occurrence(schedule, *zone).value_or(wall + seconds(86'400));
+  if (first > wall) {
+    stream_.schedules().set(sequence, first);
+  }
+  return first > wall;
+}
+
+void StoredMessageJobs::produce(std::uint64_t sequence, const MessageView& schedule,
+                                const MessageView& content, const TimeZone& zone) {
+  const WallTime wall = context_.step.wall;
+  std::string body =
+      scheduled_headers(schedule, content, *stream_.schedules().due(sequence), wall, zone);
   MessageView message;
   message.time = host_.writer().stamp();
   message.subject =

@@ -36,7 +36,9 @@ class StoredMessageJobs {
   bool load_counters();
   bool run_schedules();
   Read read_schedule(std::uint64_t sequence, MessageView& schedule, MessageView& content);
-  void produce(std::uint64_t sequence, const MessageView& schedule, const MessageView& content);
+  bool postpone(std::uint64_t sequence, const MessageView& schedule, const TimeZone* zone);
+  void produce(std::uint64_t sequence, const MessageView& schedule, const MessageView& content,
+               const TimeZone& zone);
 
   JetStreamContext& context_;
   StreamHost& host_;

@@ -179,13 +179,14 @@ TEST(OperatorMode, in_any_order_of_events_exactly_the_valid_users_stay_connected
 
 TEST(JwtUser, a_connect_window_ends_at_its_local_time_across_a_daylight_saving_change) {
   UserRights rights;
-  rights.zone = TimeZone::find("Europe/Berlin").value();
+  const TimeZone berlin{{{0, 3600}, {1'774'746'000, 7200}}};
   rights.windows = {{79'200, 21'600}};                  // 22:00 to 06:00
   const WallTime start = time_of_claim(1'774'731'600);  // 2026-03-28, 22:00 CET
   std::string error;
-  EXPECT_EQ(apply_user_rights({}, rights, {{}, {}, start}, error).value().expires,
+  EXPECT_EQ(apply_user_rights({}, rights, {{}, {}, start, berlin}, error).value().expires,
             start + seconds(3600) * 7);
-  EXPECT_FALSE(apply_user_rights({}, rights, {{}, {}, start - seconds(1)}, error).has_value());
+  EXPECT_FALSE(
+      apply_user_rights({}, rights, {{}, {}, start - seconds(1), berlin}, error).has_value());
 }
 
 TEST(ListenerRules, the_name_of_a_certificate_user_opens_no_other_listener) {

@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "engine/schedule/schedule_pattern.h"
+#include "engine/schedule/time_zone.h"
 #include "engine/text/decimal.h"
 #include "engine/text/go_text.h"
 #include "tests/engine/has.h"
@@ -31,6 +31,15 @@ class StreamFeatures : public testing::Test {
                      "error"));
   }
   std::size_t produced_in(Duration length) { return count_of(stage.wait(length), "Scheduler:"); }
+  // Restarts on a system whose only zone has this offset, and loads it when the leader asks.
+  void restart_with_zone(std::int64_t offset) {
+    stage.restart();
+    EXPECT_EQ(produced_in(milliseconds(50)), 0U);
+    ASSERT_EQ(stage->shard.jobs().size(), 1U);
+    const Job job = stage->shard.jobs().front();
+    EXPECT_EQ(job.secret, "A/B");
+    stage->shard.step({JobDone{job.ticket, true, TimeZone{{{0, offset}}}.encode()}});
+  }
   std::string info() { return stage->ask("$JS.API.STREAM.INFO.S", ""); }
 
   RestartableStage stage;
@@ -84,6 +93,32 @@ TEST_F(StreamFeatures, a_repeating_schedule_samples_its_source_until_it_is_cance
   EXPECT_TRUE(has(stage.wait(seconds(2)), "reading"));
   put("S.other", "Nats-Scheduler: S.s\r\nNats-Schedule-Next: purge");
   EXPECT_EQ(produced_in(seconds(30)), 0U);
+}
+
+// The clock starts at 22:13:20 UTC.
+TEST_F(StreamFeatures, the_time_zone_rules_of_the_leader_decide_and_the_log_needs_none) {
+  const std::string daily = "0 15 23 * * *\r\nNats-Schedule-Time-Zone: A/B";
+  add_schedules();
+  EXPECT_TRUE(has(put("S.s", "Nats-Schedule-Target: S.t\r\nNats-Schedule: " + daily), "10223"));
+  stage.options.jetstream.time_zones = " A/B ";
+  stage.restart();
+  schedule("S.s", daily);
+  restart_with_zone(0);
+  EXPECT_EQ(produced_in(seconds(30)), 0U);
+
+  stage.options.jetstream.time_zones = {};
+  stage.restart();
+  EXPECT_EQ(produced_in(seconds(20)), 0U);
+
+  stage.options.jetstream.time_zones = " A/B ";
+  restart_with_zone(3600);
+  EXPECT_EQ(produced_in(seconds(40)), 0U);
+  EXPECT_TRUE(has(stage.wait(seconds(10)), "Nats-Schedule-Next: 2023-11-15T22:15:00Z"));
+
+  stage.options.jetstream.time_zones = {};
+  stage.restart();
+  EXPECT_EQ(produced_in(seconds(60)), 0U);
+  EXPECT_TRUE(has(info(), R"("messages":2,)"));
 }
 
 TEST_F(StreamFeatures, a_cancellation_in_a_batch_sees_the_earlier_messages_of_the_batch) {
@@ -156,30 +191,6 @@ TEST_F(StreamFeatures, feature_level_1_refuses_them_by_name) {
   stage.restart();
   EXPECT_TRUE(has(stage->ask("$JS.API.STREAM.CREATE.S", R"({"name":"S","allow_msg_counter":true})"),
                   "allow_msg_counter requires feature level 2"));
-}
-
-std::string next_time(std::string_view text, std::string_view zone, std::string_view after) {
-  WallTime time;
-  EXPECT_EQ(go_parse_time(after, time), "");
-  const std::optional<SchedulePattern> pattern = SchedulePattern::parse(text, zone);
-  const std::optional<WallTime> next = pattern.has_value() ? pattern->next(time) : std::nullopt;
-  return next.has_value() ? go_time_text(*next) : "none";
-}
-
-TEST(SchedulePatterns, follow_the_calendar_and_daylight_saving) {
-  const std::string_view saturday = "2027-03-27T12:00:00Z";  // Europe changes the next night
-  EXPECT_EQ(next_time("*/20 5-7 * * * *", "", saturday), "2027-03-27T12:05:00Z");
-  EXPECT_EQ(next_time("0 0 0 29 FEB *", "", saturday), "2028-02-29T00:00:00Z");
-  EXPECT_EQ(next_time("0 0 0 1 * tue", "", saturday), "2027-03-30T00:00:00Z");
-  EXPECT_EQ(next_time("@daily", "Europe/Paris", saturday), "2027-03-27T23:00:00Z");
-  EXPECT_EQ(next_time("0 0 0 * * mon", "Europe/Paris", saturday), "2027-03-28T22:00:00Z");
-  EXPECT_EQ(next_time("0 30 2 * * *", "Europe/Paris", saturday), "2027-03-29T00:30:00Z");
-  EXPECT_EQ(next_time("@yearly", "Australia/Sydney", saturday), "2027-12-31T13:00:00Z");
-  EXPECT_EQ(next_time("@monthly", "Europe/Dublin", saturday), "2027-03-31T23:00:00Z");
-  EXPECT_EQ(next_time("@hourly", "Asia/Kolkata", saturday), "2027-03-27T12:30:00Z");
-  for (const char* const text : {"0 0 0 30 2 *", "60 * * * * *", "*/0 * * * * *", "* * * * *"}) {
-    EXPECT_EQ(next_time(text, "", saturday), "none") << text;
-  }
 }
 
 TEST(Decimals, add_like_integers) {
