@@ -1,7 +1,6 @@
-#include <sys/mman.h>
-
 #include <algorithm>
 #include <array>
+#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <iostream>
@@ -84,9 +83,10 @@ bool begins_as_text_input(std::string_view head, Expected expected) {
 
 // The simulator's operator new aborts when it fails.
 bool can_allocate(std::size_t bytes) {
-  void* const probe =
-      ::mmap(nullptr, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-  return probe != MAP_FAILED && ::munmap(probe, bytes) == 0;
+  void* const volatile probe = std::malloc(bytes);  // volatile, or the call is optimized away
+  const bool is_possible = probe != nullptr;
+  std::free(probe);
+  return is_possible;
 }
 
 // False at the end of the file.
