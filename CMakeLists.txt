@@ -33,6 +33,8 @@ option(RUBUS_COVERAGE "instrument for gcov" OFF)
 option(RUBUS_LTO "link-time optimisation" OFF)
 option(RUBUS_UNITY "compile the sources of a folder together, which is faster" ON)
 option(RUBUS_UNITY_LARGE "with 3 GiB of memory per core, compile several folders together" OFF)
+option(RUBUS_UNITY_EDITS "compile recently edited sources outside their unity group" OFF)
+option(RUBUS_FUZZ_TESTS "register a short run of each libFuzzer target as a test" OFF)
 
 # One cache for all clones of the tree, however the build is started: paths are relative to the
 # clone. The sloppiness is what ccache asks for before it keeps precompiled headers; nothing here
@@ -47,7 +49,8 @@ endif()
 
 # A quick linker for what is linked often and shipped never.
 find_program(RUBUS_MOLD mold)
-if(RUBUS_MOLD AND CMAKE_BUILD_TYPE STREQUAL "RelWithDebInfo" AND NOT RUBUS_SANITIZE)
+if(RUBUS_MOLD AND (RUBUS_FUZZ OR
+                   (CMAKE_BUILD_TYPE STREQUAL "RelWithDebInfo" AND NOT RUBUS_SANITIZE)))
   add_link_options(-fuse-ld=mold)
 endif()
 
@@ -104,6 +107,16 @@ if(RUBUS_EXTRA_FLAGS)
   target_link_options(rubus_flags INTERFACE ${extra_flags})
 endif()
 
+if(RUBUS_FUZZ)
+  # Coverage of the standard library and Abseil would cost time and guide the fuzzer nowhere. The
+  # path is relative, so that ccache sees the same command in every clone.
+  set(untraced _ZSt _ZNSt _ZNKSt _ZN9__gnu_cxx _ZNK9__gnu_cxx _ZN4absl _ZNK4absl)
+  list(JOIN untraced "*\nfun:" untraced)
+  file(CONFIGURE OUTPUT untraced.txt CONTENT "fun:${untraced}*\n")
+  target_compile_options(rubus_flags INTERFACE
+    $<$<COMPILE_LANGUAGE:CXX>:-fsanitize-coverage-ignorelist=untraced.txt>)
+endif()
+
 # ---- folders -----------------------------------------------------------------------------------
 if(RUBUS_TESTS)
   enable_testing()
@@ -133,56 +146,7 @@ include(tests/unity/unity.cmake)
 if(RUBUS_UNITY)
   rubus_group_sources()
 endif()
-
-# ---- precompiled headers ------------------------------------------------------------------------
-# Parsing the standard library, Abseil, Asio and GoogleTest anew for each of 400 files was most of
-# the build. Own headers are in none of the sets, so that a change rebuilds only what includes it.
-# Each header still includes what it uses: tests/tidy sees to that.
-set(precompiled_std
-  <algorithm> <array> <cstdint> <cstring> <deque> <functional> <limits> <map> <memory> <optional>
-  <span> <string> <string_view> <tuple> <type_traits> <utility> <variant> <vector>
-  <absl/container/btree_map.h> <absl/container/btree_set.h> <absl/container/flat_hash_map.h>
-  <absl/container/flat_hash_set.h>)
-set(precompiled_asio ${precompiled_std}
-  <boost/asio/io_context.hpp> <boost/asio/ip/tcp.hpp> <boost/asio/post.hpp>
-  <boost/asio/steady_timer.hpp>)
-set(precompiled_test ${precompiled_std} <gtest/gtest.h>)
-file(CONFIGURE OUTPUT precompiled.cc CONTENT "")
-function(rubus_precompile folder)  # each target there and below takes the set that fits it
-  rubus_compiled_targets(${folder} targets)
-  foreach(target IN LISTS targets)
-    if(target MATCHES "_files$")
-      continue()
-    endif()
-    get_target_property(linked ${target} LINK_LIBRARIES)
-    # With what such targets define: otherwise the compiler would not take the set.
-    set(set std)
-    set(definitions "")
-    if(linked MATCHES "Boost::headers|rubus_io")
-      set(set asio)
-      set(definitions $<TARGET_PROPERTY:rubus_io,INTERFACE_COMPILE_DEFINITIONS>)
-    elseif(linked MATCHES "GTest::|test_support")
-      set(set test)
-      set(definitions GTEST_HAS_PTHREAD=1)
-    endif()
-    if(NOT TARGET precompiled_${set})
-      add_library(precompiled_${set} OBJECT ${CMAKE_BINARY_DIR}/precompiled.cc)
-      target_link_libraries(precompiled_${set} PRIVATE rubus_flags)
-      target_compile_definitions(precompiled_${set} PRIVATE ${definitions})
-      target_precompile_headers(precompiled_${set} PRIVATE ${precompiled_${set}})
-    endif()
-    target_precompile_headers(${target} REUSE_FROM precompiled_${set})
-    # Optimising instrumented code is slow, so only the engine, store and simulator get it.
-    if(RUBUS_SANITIZE AND NOT set STREQUAL "std")
-      target_compile_options(precompiled_${set} PRIVATE -O0)
-      target_compile_options(${target} PRIVATE -O0)
-    endif()
-  endforeach()
-endfunction()
-# Not for clang: it writes the clone's path into the set, so that no compiler cache finds it again.
-if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  rubus_precompile(${CMAKE_SOURCE_DIR})
-endif()
+include(tests/unity/precompiled.cmake)
 
 # ---- purity -------------------------------------------------------------------------------------
 # The pure archives may link each other and header-only or value-only libraries, never Boost,

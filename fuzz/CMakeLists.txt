@@ -1,6 +1,6 @@
-# Fuzz targets. With RUBUS_FUZZ (clang, preset fuzz-clang) each NAME_fuzz.cc becomes the libFuzzer
-# binary NAME_fuzz; otherwise it becomes NAME_fuzz_replay, which runs the committed corpus as a test
-# with any compiler.
+# Fuzz targets. With RUBUS_FUZZ (clang, presets fuzz-*) they form one libFuzzer program, and each
+# NAME_fuzz is a link to it. Otherwise each NAME_fuzz.cc becomes NAME_fuzz_replay, which runs the
+# committed corpus as a test with any compiler.
 set(fuzz_targets schedule_counter_fuzz
   mqtt_state_fuzz
   incident_fuzz scenario_fuzz archive_fuzz nats_store_fuzz sourcing_fuzz
@@ -43,27 +43,53 @@ set(support_sources
   ../tests/engine/ensure_print.cc
   ../tests/engine/shard_harness.cc)
 add_library(rubus_fuzz_support OBJECT ${support_sources})
-if(RUBUS_FUZZ)
-  # Only what is judged is traced: coverage of the judges would cost time and lead nowhere.
-  list(TRANSFORM fuzz_targets APPEND .cc OUTPUT_VARIABLE target_sources)
-  set_source_files_properties(${support_sources} ${target_sources}
-    PROPERTIES COMPILE_OPTIONS -fno-sanitize=fuzzer-no-link)
-endif()
 target_link_libraries(rubus_fuzz_support PUBLIC rubus_shard rubus_sim_disk)
+
+if(RUBUS_FUZZ)
+  # One program, because each link of the instrumented engine writes over 100 MB.
+  list(JOIN fuzz_targets ") TARGET(" listed)
+  file(CONFIGURE OUTPUT targets.cc CONTENT [[
+#include "fuzz/target.h"
+namespace rubus::fuzz {
+#define TARGET(name) void run_##name(std::string_view input);
+TARGET(@listed@)
+#undef TARGET
+Target find_target(std::string_view program) {
+#define TARGET(name) if (program == #name) return run_##name;
+  TARGET(@listed@)
+  return nullptr;
+}
+}
+]] @ONLY)
+  add_executable(fuzz_program ${CMAKE_CURRENT_BINARY_DIR}/targets.cc)
+  target_link_options(fuzz_program PRIVATE -fsanitize=fuzzer)
+elseif(RUBUS_FUZZ_TESTS)
+  add_test(NAME libfuzzer_build COMMAND ${CMAKE_SOURCE_DIR}/dev build fuzz-quick fuzz_program)
+  set_tests_properties(libfuzzer_build PROPERTIES
+    FIXTURES_SETUP fuzz_program LABELS libfuzzer TIMEOUT 3600)
+endif()
 
 foreach(target IN LISTS fuzz_targets)
   string(REPLACE "_fuzz" "" name ${target})
   file(GLOB source ${target}.cc formats/${target}.cc)
   if(RUBUS_FUZZ)
-    set(program ${target})
-    add_executable(${program} ${source})
-    target_link_options(${program} PRIVATE -fsanitize=fuzzer)
+    set(program fuzz_program)
+    target_sources(${program} PRIVATE ${source})
+    # Coverage of the checks themselves would cost time and guide the fuzzer nowhere.
+    set_source_files_properties(${source} PROPERTIES COMPILE_DEFINITIONS run_target=run_${target}
+                                COMPILE_OPTIONS -fno-sanitize=fuzzer-no-link)
+    file(CREATE_LINK ${program} ${CMAKE_BINARY_DIR}/${target} SYMBOLIC)
   else()
     set(program ${target}_replay)
     add_executable(${program} ${source})
     add_test(NAME ${program}
              COMMAND ${program} ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name})
     set_tests_properties(${program} PROPERTIES LABELS fuzz TIMEOUT 120)
+    if(RUBUS_FUZZ_TESTS)
+      add_test(NAME libfuzzer_${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run.sh quick ${name})
+      set_tests_properties(libfuzzer_${name} PROPERTIES
+        FIXTURES_REQUIRED fuzz_program LABELS libfuzzer TIMEOUT 3600)
+    endif()
   endif()
   target_link_libraries(${program} PRIVATE rubus_fuzz_support)
   if(name STREQUAL "config")

@@ -27,6 +27,7 @@ constexpr std::size_t line_size_max = 2000;
 Options with_streams() {
   Options options = test::ShardHarness::default_options();
   options.jetstream.enabled = true;
+  options.jetstream.max_file_bytes = 4'000'000;  // each start fills a segment: 16 KiB, not 16 MiB
   return options;
 }
 

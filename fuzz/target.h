@@ -12,6 +12,10 @@ namespace rubus::fuzz {
 // Defined once by each target.
 void run_target(std::string_view input);
 
+// The libFuzzer program holds every target under a name of its own; the build generates this.
+using Target = void (*)(std::string_view input);
+Target find_target(std::string_view program);
+
 // Prints the sentence, the place and the two values (if any), then aborts.
 [[noreturn]] void law_broken(std::string_view sentence, std::string_view seen,
                              std::string_view wanted, const char* file, int line);

@@ -15,6 +15,7 @@ function(add_incident_test part label)
 endfunction()
 
 add_incident_test(scenarios sim)
+set_property(TEST incident_scenarios APPEND PROPERTY LABELS realtime)
 if(TARGET rubus)
   add_incident_test(page process)
   if(NOT RUBUS_SANITIZE)  # the test limits the address space

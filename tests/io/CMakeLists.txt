@@ -32,4 +32,4 @@ add_executable(io_test
 target_link_libraries(io_test PRIVATE
   rubus_ensure_abort rubus_io GTest::gtest_main ${CMAKE_DL_LIBS})
 add_test(NAME io_test COMMAND io_test)
-set_tests_properties(io_test PROPERTIES LABELS unit TIMEOUT 120)
+set_tests_properties(io_test PROPERTIES LABELS "unit;realtime" TIMEOUT 120)

@@ -56,7 +56,8 @@ def release_ports():
 
 def wait_until(condition, what, deadline_s=DEADLINE_S):
     """Polls until condition() is true and returns its value; raises with `what` otherwise."""
-    end = time.monotonic() + deadline_s
+    started = time.monotonic()
+    end = started + deadline_s
     pause = threading.Event()
     while True:
         value = condition()
@@ -64,7 +65,8 @@ def wait_until(condition, what, deadline_s=DEADLINE_S):
             return value
         if time.monotonic() > end:
             raise AssertionError(f"waited {deadline_s:.0f} s in vain for: {what}")
-        pause.wait(0.005)
+        # Less often as the wait grows, so that waiting leaves the cores to other tests.
+        pause.wait(min(max(0.005, (time.monotonic() - started) / 20), 0.05))
 
 
 class Server:

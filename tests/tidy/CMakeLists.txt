@@ -25,8 +25,7 @@ set_tests_properties(tidy planted_sins PROPERTIES LABELS tidy TIMEOUT 600)
 add_test(NAME lint COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/lint.py
                            --build ${CMAKE_BINARY_DIR})
 add_test(NAME lint_test COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/lint_test.py)
-# One job, because ctest runs another test beside it.
-set_tests_properties(lint lint_test PROPERTIES LABELS tidy TIMEOUT 1800 ENVIRONMENT RUBUS_JOBS=1)
+set_tests_properties(lint lint_test PROPERTIES LABELS tidy TIMEOUT 1800)
 
 # Each header stands alone: x.cc includes x.h first (headers_alone.py sees to it), and what has no
 # such file is compiled by itself here. The nightly workflow builds the target headers_alone.

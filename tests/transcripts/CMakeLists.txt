@@ -116,5 +116,11 @@ foreach(table test start)
   endif()
 endforeach()
 
+# These two choose ports without reserving them.
+if(TARGET rubus AND control)
+  set_tests_properties(process:config/start_cases control:config/start_cases PROPERTIES
+                       RESOURCE_LOCK config_ports)
+endif()
+
 # Conversations with streams have a text form, a player and a table of their own.
 add_subdirectory(jetstream)

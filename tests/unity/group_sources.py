@@ -1,6 +1,6 @@
 """Groups the sources of each CMake target into unity translation units.
 
-    group_sources.py TARGETS_FILE OUTPUT_FOLDER [--large]
+    group_sources.py TARGETS_FILE OUTPUT_FOLDER [--large] [--edits]
 
 Each line of TARGETS_FILE is "target;source;source...". The output is one source per group, and
 groups.cmake, which sets unity_sources_<target>.
@@ -10,8 +10,12 @@ for it once. A file joins a group only if it mentions no file-local name of the 
 so grouping cannot change which declaration a name refers to.
 
 With --large, groups span folders: a full build is faster, and a rebuild of one file slower.
+With --edits, a source that changed since the previous call leaves its group and stays outside, so
+that further edits recompile only that file.
 """
 
+import hashlib
+import json
 import os
 import re
 import sys
@@ -21,6 +25,8 @@ from pathlib import Path
 
 GROUP_LINES_MAX = 3500  # keeps the compiler under about 1 GiB
 LARGE_GROUP_FILES_MAX = 40  # about 2 GiB; counts files, so that an edit rarely regroups them
+EDITS_AT_ONCE_MAX = 8  # more is a checkout or a rebase
+EDITED_FILES_MAX = 16  # each one outside a group slows the rebuild after a change to a header
 
 TEXT = re.compile(
     r"""R"(\w*)\(.*?\)\1"|//[^\n]*|/\*.*?\*/|"(?:\\.|[^"\\\n])*"|(?<!\w)'(?:\\.[^']*|[^'\\])'""",
@@ -142,25 +148,41 @@ def write_if_changed(path: Path, lines: list[str]) -> None:
         path.write_text(text, encoding="utf-8")
 
 
-def write_group(folder: Path, target: str, group: list[Source]) -> Path:
+def edited_sources(paths: set[str], state: Path) -> set[Path]:
+    now = {path: hashlib.sha256(Path(path).read_bytes()).hexdigest() for path in sorted(paths)}
+    before, edited = json.loads(state.read_text()) if state.exists() else (now, [])
+    changed = [path for path in now if before.get(path, now[path]) != now[path]]
+    if len(changed) <= EDITS_AT_ONCE_MAX:
+        edited = list(dict.fromkeys(changed + edited))[:EDITED_FILES_MAX]
+    state.write_text(json.dumps([now, edited]))
+    return set(map(Path, edited))
+
+
+def write_units(folder: Path, target: str, group: list[Source], edited: set[Path]) -> list[Path]:
+    """Edited sources leave after the grouping, so that the other groups stay as they are."""
     first = min(each.path for each in group)
-    if len(group) == 1:
-        return first
+    members = [each for each in group if each.path not in edited]
+    if len(members) <= 1:
+        return [each.path for each in group]
     # All headers come first, so that no file-local name is visible in one.
-    lines = list(dict.fromkeys(line for each in group for line in each.includes))
-    lines += [f'#include "{os.path.relpath(each.path)}"' for each in group]
+    lines = list(dict.fromkeys(line for each in members for line in each.includes))
+    lines += [f'#include "{os.path.relpath(each.path)}"' for each in members]
     path = folder / f"{target}-{first.parent.name}-{first.name}"
     write_if_changed(path, lines)
-    return path
+    return [path, *(each.path for each in group if each.path in edited)]
 
 
 def main() -> None:
     targets, folder = Path(sys.argv[1]), Path(sys.argv[2])
+    rows = [line.split(";") for line in targets.read_text(encoding="utf-8").splitlines()]
+    edited: set[Path] = set()
+    if "--edits" in sys.argv[3:]:
+        edited = edited_sources({path for row in rows for path in row[1:]}, folder / "edits.json")
     settings = []
-    for line in targets.read_text(encoding="utf-8").splitlines():
-        target, *sources = line.split(";")
+    for target, *sources in rows:
         groups = make_groups([Path(each) for each in sources], "--large" in sys.argv[3:])
-        units = ";".join(str(write_group(folder, target, group)) for group in groups)
+        units = ";".join(str(unit) for group in groups
+                         for unit in write_units(folder, target, group, edited))
         settings.append(f'set(unity_sources_{target} "{units}")')
     write_if_changed(folder / "groups.cmake", settings)
     for path in folder.glob("*.cc"):

@@ -50,7 +50,12 @@ function(rubus_group_sources)
   if(RUBUS_UNITY_LARGE AND mebibytes_per_core GREATER 3000)
     set(size --large)
   endif()
+  set(edits "")
+  if(RUBUS_UNITY_EDITS)
+    set(edits --edits)
+  endif()
   execute_process(COMMAND python3 tests/unity/group_sources.py ${out}/targets.txt ${out} ${size}
+                          ${edits}
                   WORKING_DIRECTORY ${CMAKE_SOURCE_DIR} COMMAND_ERROR_IS_FATAL ANY)
   include(${out}/groups.cmake)
 
