@@ -70,13 +70,13 @@ class Admission(ServerCase):
         self.reload(node, SYSTEM_ONLY + "max_payload: 1000")
         self.assertTrue(is_open(client))
         if node.is_rubus:
-            self.assertIn("anonymous clients are admitted", node.server.log())
+            node.server.wait_for("anonymous clients are admitted")
             self.reload(node, SYSTEM_ONLY + "authorization {}")
             sp.wait_until(lambda: not is_open(client), "the anonymous client to be closed")
 
     def test_a_no_break_space_before_a_value_is_reported(self):
         node = self.single("server_tags:\u00a0ssd")
-        self.assertIn('"server_tags" has a no-break space', node.server.log())
+        node.server.wait_for('"server_tags" has a no-break space')
 
     def test_any_other_authentication_refuses_them(self):
         for top in (SYSTEM_ONLY + "authorization {}", SYSTEM_ONLY.replace("$SYS", "A {}, $SYS"),

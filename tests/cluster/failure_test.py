@@ -104,7 +104,7 @@ class Death(ClusterCase):
             nodes[1].start()
             guest = nodes[1].connect()
             Flow(guest, stays, "stays").wait(f"messages after kill {turn + 1}")
-            self.assertEqual(len(nodes[0].peers()), 1)
+            self.wait_mesh(nodes)
             guest.close()
 
     def test_the_seed_may_die_and_newcomers_join_through_any_other_node(self):

@@ -215,7 +215,8 @@ class Refusals(ClusterCase):
     def assert_unharmed(self, *joined):
         """The pair still has one route, its clients reach each other both ways."""
         for node, other in (self.pair, self.pair[::-1]):
-            self.assertEqual(node.peers(), sorted([other.name, *joined]))
+            wanted = sorted([other.name, *joined])
+            sp.wait_until(lambda: node.peers() == wanted, f"{node.name} to have routes to {wanted}")
         a, b = self.clients_of_pair
         self.assert_bus_works(a, b)
         self.assert_bus_works(b, a)

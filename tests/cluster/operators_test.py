@@ -90,8 +90,9 @@ class Operators(StreamCase):
         nodes = self.stream_mesh()
         leader = self.wait_agreed(nodes)
         for node in nodes:
+            sp.wait_until(lambda: self.jsz(node)["meta_cluster"]["cluster_size"] == 3, "3 members")
             meta = self.jsz(node)["meta_cluster"]
-            self.assertEqual((meta["name"], meta["cluster_size"]), ("CL", 3))
+            self.assertEqual(meta["name"], "CL")
             others = sorted(other.name for other in nodes if other is not node)
             self.assertEqual([replica["name"] for replica in meta["replicas"]], others)
             self.assertEqual(self.jsz(node, "?leader-only=1") is not None, node.name == leader)

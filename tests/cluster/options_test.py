@@ -69,8 +69,8 @@ class Tls(ClusterCase):
         clients = self.clients(nodes)
         self.assert_bus_works(clients[0], clients[1])
         if stranger.is_rubus:  # the next server of a rollout must not follow it
-            sp.wait_until(lambda: "certificates" in stranger.rollout()[1], "it to be held up")
-            self.assertEqual(stranger.rollout()[0], 503)
+            sp.wait_until(lambda: (answer := stranger.rollout())[0] == 503
+                          and "certificates" in answer[1], "it to be held up")
             sp.wait_until(lambda: nodes[0].rollout()[0] == 200, "others to be well")
             stranger.configure(routes=[nodes[0].url], cluster=self.block())
             stranger.server.signal(signal.SIGHUP)

@@ -200,8 +200,7 @@ class Trouble(StreamCase):
             self.spoil(node, b"the one that is damaged")
         self.make_consumer(client)
         self.assertEqual(self.first_of(client).payload, b"the next")
-        self.assertIn("message 1 is corrupt on every replica",
-                      "".join(node.server.log() for node in nodes))
+        self.wait_log(nodes, "message 1 is corrupt on every replica")
 
     def test_damage_that_nobody_asked_for_is_found_and_mended(self):
         nodes = self.stream_mesh()
@@ -237,7 +236,7 @@ class Trouble(StreamCase):
         self.spoil(leader, b"the one that is damaged")
         lagging.launch().server.wait_ready()
         self.wait_whole(client)
-        self.assertIn("is corrupt on disk", leader.server.log())
+        leader.server.wait_for("is corrupt on disk")
         self.assertIs(self.leader(client), leader)
         self.ask(client, "STREAM.MSG.GET.S", '{"seq":1}')  # finds that it is damaged
         self.wait_mended(leader)

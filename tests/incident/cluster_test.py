@@ -104,7 +104,8 @@ class Incidents(IncidentCase):
         leader, stalled = self.roles(others)
         with stalled_disk(stalled.server):
             self.traffic(leader, 2)
-            self.assertRegex(stalled.server.get("/metrics")[2], r"disk_waiting_seconds\S+ [1-9]")
+            sp.wait_until(lambda: re.search(r"disk_waiting_seconds\S+ [1-9]",
+                                            stalled.server.get("/metrics")[2]), "a stalled disk")
         self.traffic(leader, 1)
         killed.start()
         self.traffic(leader, 2.5)

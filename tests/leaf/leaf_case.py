@@ -51,6 +51,10 @@ class LeafCase(ClusterCase):
             sp.wait_until(lambda: hub.name in self.leafs(leaf),  # pylint: disable=W0640
                           f"{leaf.name} to have {hub.name}", deadline_s)
 
+    def wait_unlinked(self, node):
+        """At each attempt, either end may list a link until it has heard or sent the refusal."""
+        sp.wait_until(lambda: self.leafs(node) == [], f"{node.name} to have no leaf links")
+
     def linked_pair(self, **options):
         """A hub and a leaf, started and linked."""
         hub = self.hub().start()

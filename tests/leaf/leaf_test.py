@@ -193,7 +193,7 @@ class Accounts(LeafCase):
             stranger.start()
             line = self.wait_log([stranger], r"(?i)authorization")
             self.assertNotIn("secret", line)
-            self.assertEqual(self.leafs(stranger), [])
+            self.wait_unlinked(stranger)
         self.assertNotIn("guess", hub.server.log())
         self.wait_linked(hub, leaf)
 
@@ -363,13 +363,13 @@ class Terms(LeafCase):
         hub = self.hub(cluster="", cluster_name="SAME").start()
         leaf = self.leaf(hub, cluster="", cluster_name="SAME").start()
         self.wait_log([leaf], r"remote leafnode has same cluster name")
-        self.assertEqual(self.leafs(hub), [])
+        self.wait_unlinked(hub)
 
     def test_a_leaf_below_the_minimum_version_is_refused(self):
         hub = self.hub(leafnodes='min_version: "2.99.0"').start()
         leaf = self.leaf(hub).start()
         self.wait_log([leaf], r"minimum version required")
-        self.assertEqual(self.leafs(hub), [])
+        self.wait_unlinked(hub)
 
 
 class Failures(LeafCase):
@@ -482,7 +482,7 @@ class Tls(LeafCase):
                 self.assert_bus_works(clients[1], clients[0])
             else:
                 self.wait_log([leaf], r"(?i)tls|certificate")
-                self.assertEqual(self.leafs(leaf), [])
+                self.wait_unlinked(leaf)
 
     def test_a_reload_closes_the_link_to_a_hub_that_is_no_longer_pinned(self):
         hub = self.hub(leafnodes=self.hub_block())
@@ -509,7 +509,7 @@ class Tls(LeafCase):
                           f'cert_file: "{self.made.client_cert}", '
                           f'key_file: "{self.made.client_key}" }}').start()
         self.wait_linked(hub, known)
-        self.assertEqual(self.leafs(anonymous), [])
+        self.wait_unlinked(anonymous)
 
     def test_a_hub_that_maps_certificates_admits_no_anonymous_leaf(self):
         # With users only in the system account, the server otherwise admits anonymous connections.
@@ -520,7 +520,7 @@ class Tls(LeafCase):
             leaf = self.leaf(hub).start()
             if key == "verify_and_map" and hub.is_rubus:  # nats-server admits it
                 self.wait_log([leaf], r"Authorization Violation")
-                self.assertEqual(self.leafs(hub), [])
+                self.wait_unlinked(hub)
             else:
                 self.wait_linked(hub, leaf)
 

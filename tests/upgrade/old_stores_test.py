@@ -50,7 +50,7 @@ class OldStores(UpgradeCase):
     def test_memory_consumers_that_7ccc37e_did_not_log(self):
         expected = self.open_fixture("7ccc37e-memory-consumers", 1)
         client = self.nodes[0].connect()
-        self.assertEqual(self.nodes[0].server.get("/healthz")[0], 200)
+        sp.wait_until(lambda: self.nodes[0].server.get("/healthz")[0] == 200, "a healthy server")
         self.assertEqual(self.summary(client, "LIMITED")["consumers"],
                          expected["LIMITED"]["consumers"])
         for text in ("a1", "a2"):
