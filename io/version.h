@@ -6,7 +6,7 @@
 
 namespace rubus::io {
 
-inline constexpr char own_version[] = "0.1.0";
+inline constexpr char own_version[] = "0.2.0";
 inline constexpr char claimed_nats_version[] = "2.15.0";
 inline constexpr char toolchain_name[] = "rubus-cpp20";  // INFO "go": honest, this is not Go
 

@@ -35,8 +35,8 @@ jobs:
           fetch-depth: 0
       - name: Compare the tag with the version of the binary
         run: |
-          if ! grep -qF "own_version[] = \"${GITHUB_REF_NAME#v}\";" io/version.h; then
-            echo "Set own_version in io/version.h to ${GITHUB_REF_NAME#v} before tagging" >&2
+          if [ "$(./dev version)" != "${GITHUB_REF_NAME#v}" ]; then
+            echo "Run ./dev version ${GITHUB_REF_NAME#v} and commit before tagging" >&2
             exit 1
           fi
       - name: Build

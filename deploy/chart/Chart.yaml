@@ -3,9 +3,9 @@ apiVersion: v2
 name: nats
 description: Rubus, a NATS-compatible message broker, with the values of the former chart "nats"
 type: application
-# Both are the server's own version (io/version.h); a test holds them together.
-version: 0.1.0
-appVersion: 0.1.0
+# `./dev version X.Y.Z` sets both together with io/version.h; a test checks that they agree.
+version: 0.2.0
+appVersion: 0.2.0
 kubeVersion: ">=1.21.0-0"
 keywords: [nats, jetstream, messaging, raspberry-pi]
 annotations:

@@ -8,8 +8,8 @@ metadata:
     app.kubernetes.io/instance: nats
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: nats
-    app.kubernetes.io/version: 0.1.0
-    helm.sh/chart: nats-0.1.0
+    app.kubernetes.io/version: VERSION
+    helm.sh/chart: nats-VERSION
   name: nats
 spec:
   maxUnavailable: 1
@@ -28,8 +28,8 @@ metadata:
     app.kubernetes.io/instance: nats
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: nats
-    app.kubernetes.io/version: 0.1.0
-    helm.sh/chart: nats-0.1.0
+    app.kubernetes.io/version: VERSION
+    helm.sh/chart: nats-VERSION
   name: nats-password
 ---
 # Source: nats/templates/box.yaml
@@ -41,8 +41,8 @@ metadata:
     app.kubernetes.io/instance: nats
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: nats
-    app.kubernetes.io/version: 0.1.0
-    helm.sh/chart: nats-0.1.0
+    app.kubernetes.io/version: VERSION
+    helm.sh/chart: nats-VERSION
   name: nats-box-contexts
 stringData:
   default.json: '{"url":"nats://nats:4222"}'
@@ -58,8 +58,8 @@ metadata:
     app.kubernetes.io/instance: nats
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: nats
-    app.kubernetes.io/version: 0.1.0
-    helm.sh/chart: nats-0.1.0
+    app.kubernetes.io/version: VERSION
+    helm.sh/chart: nats-VERSION
   name: nats-live
 stringData:
   live.conf: |
@@ -93,8 +93,8 @@ metadata:
     app.kubernetes.io/instance: nats
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: nats
-    app.kubernetes.io/version: 0.1.0
-    helm.sh/chart: nats-0.1.0
+    app.kubernetes.io/version: VERSION
+    helm.sh/chart: nats-VERSION
   name: nats-system
 type: Opaque
 ---
@@ -107,8 +107,8 @@ metadata:
     app.kubernetes.io/instance: nats
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: nats
-    app.kubernetes.io/version: 0.1.0
-    helm.sh/chart: nats-0.1.0
+    app.kubernetes.io/version: VERSION
+    helm.sh/chart: nats-VERSION
   name: nats-password
 rules:
 - apiGroups:
@@ -130,8 +130,8 @@ metadata:
     app.kubernetes.io/instance: nats
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: nats
-    app.kubernetes.io/version: 0.1.0
-    helm.sh/chart: nats-0.1.0
+    app.kubernetes.io/version: VERSION
+    helm.sh/chart: nats-VERSION
   name: nats-password
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -150,8 +150,8 @@ metadata:
     app.kubernetes.io/instance: nats
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: nats
-    app.kubernetes.io/version: 0.1.0
-    helm.sh/chart: nats-0.1.0
+    app.kubernetes.io/version: VERSION
+    helm.sh/chart: nats-VERSION
   name: nats
 spec:
   ports:
@@ -174,8 +174,8 @@ metadata:
     app.kubernetes.io/instance: nats
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: nats
-    app.kubernetes.io/version: 0.1.0
-    helm.sh/chart: nats-0.1.0
+    app.kubernetes.io/version: VERSION
+    helm.sh/chart: nats-VERSION
   name: nats-headless
 spec:
   clusterIP: None
@@ -205,8 +205,8 @@ metadata:
     app.kubernetes.io/instance: nats
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: nats
-    app.kubernetes.io/version: 0.1.0
-    helm.sh/chart: nats-0.1.0
+    app.kubernetes.io/version: VERSION
+    helm.sh/chart: nats-VERSION
   name: nats-box
 spec:
   replicas: 1
@@ -312,8 +312,8 @@ metadata:
     app.kubernetes.io/instance: nats
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: nats
-    app.kubernetes.io/version: 0.1.0
-    helm.sh/chart: nats-0.1.0
+    app.kubernetes.io/version: VERSION
+    helm.sh/chart: nats-VERSION
   name: nats-mem
 spec:
   podManagementPolicy: Parallel
@@ -365,7 +365,7 @@ spec:
             secretKeyRef:
               key: password
               name: nats-system
-        image: localhost/rubus:0.1.0
+        image: localhost/rubus:VERSION
         lifecycle:
           preStop:
             exec:
@@ -475,8 +475,8 @@ metadata:
     app.kubernetes.io/instance: nats
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: nats
-    app.kubernetes.io/version: 0.1.0
-    helm.sh/chart: nats-0.1.0
+    app.kubernetes.io/version: VERSION
+    helm.sh/chart: nats-VERSION
   name: nats-password-0ec655
 spec:
   backoffLimit: 1000

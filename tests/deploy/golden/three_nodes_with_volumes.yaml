@@ -8,8 +8,8 @@ metadata:
     app.kubernetes.io/instance: nats
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: nats
-    app.kubernetes.io/version: 0.1.0
-    helm.sh/chart: nats-0.1.0
+    app.kubernetes.io/version: VERSION
+    helm.sh/chart: nats-VERSION
   name: nats
 spec:
   maxUnavailable: 1
@@ -28,8 +28,8 @@ metadata:
     app.kubernetes.io/instance: nats
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: nats
-    app.kubernetes.io/version: 0.1.0
-    helm.sh/chart: nats-0.1.0
+    app.kubernetes.io/version: VERSION
+    helm.sh/chart: nats-VERSION
   name: nats-password
 ---
 # Source: nats/templates/box.yaml
@@ -41,8 +41,8 @@ metadata:
     app.kubernetes.io/instance: nats
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: nats
-    app.kubernetes.io/version: 0.1.0
-    helm.sh/chart: nats-0.1.0
+    app.kubernetes.io/version: VERSION
+    helm.sh/chart: nats-VERSION
   name: nats-box-contexts
 stringData:
   default.json: '{"url":"nats://nats:4222"}'
@@ -58,8 +58,8 @@ metadata:
     app.kubernetes.io/instance: nats
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: nats
-    app.kubernetes.io/version: 0.1.0
-    helm.sh/chart: nats-0.1.0
+    app.kubernetes.io/version: VERSION
+    helm.sh/chart: nats-VERSION
   name: nats-live
 stringData:
   live.conf: |
@@ -93,8 +93,8 @@ metadata:
     app.kubernetes.io/instance: nats
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: nats
-    app.kubernetes.io/version: 0.1.0
-    helm.sh/chart: nats-0.1.0
+    app.kubernetes.io/version: VERSION
+    helm.sh/chart: nats-VERSION
   name: nats-system
 type: Opaque
 ---
@@ -110,9 +110,9 @@ metadata:
     app.kubernetes.io/instance: nats
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: nats
-    app.kubernetes.io/version: 0.1.0
+    app.kubernetes.io/version: VERSION
     grafana_dashboard: "1"
-    helm.sh/chart: nats-0.1.0
+    helm.sh/chart: nats-VERSION
   name: nats-dashboard
 ---
 # Source: nats/templates/volumes.yaml
@@ -129,8 +129,8 @@ metadata:
     app.kubernetes.io/instance: nats
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: nats
-    app.kubernetes.io/version: 0.1.0
-    helm.sh/chart: nats-0.1.0
+    app.kubernetes.io/version: VERSION
+    helm.sh/chart: nats-VERSION
   name: data-nats-disk-0
 spec:
   accessModes:
@@ -154,8 +154,8 @@ metadata:
     app.kubernetes.io/instance: nats
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: nats
-    app.kubernetes.io/version: 0.1.0
-    helm.sh/chart: nats-0.1.0
+    app.kubernetes.io/version: VERSION
+    helm.sh/chart: nats-VERSION
   name: data-nats-disk-1
 spec:
   accessModes:
@@ -179,8 +179,8 @@ metadata:
     app.kubernetes.io/instance: nats
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: nats
-    app.kubernetes.io/version: 0.1.0
-    helm.sh/chart: nats-0.1.0
+    app.kubernetes.io/version: VERSION
+    helm.sh/chart: nats-VERSION
   name: data-nats-disk-2
 spec:
   accessModes:
@@ -199,8 +199,8 @@ metadata:
     app.kubernetes.io/instance: nats
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: nats
-    app.kubernetes.io/version: 0.1.0
-    helm.sh/chart: nats-0.1.0
+    app.kubernetes.io/version: VERSION
+    helm.sh/chart: nats-VERSION
   name: nats-password
 rules:
 - apiGroups:
@@ -222,8 +222,8 @@ metadata:
     app.kubernetes.io/instance: nats
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: nats
-    app.kubernetes.io/version: 0.1.0
-    helm.sh/chart: nats-0.1.0
+    app.kubernetes.io/version: VERSION
+    helm.sh/chart: nats-VERSION
   name: nats-password
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -242,8 +242,8 @@ metadata:
     app.kubernetes.io/instance: nats
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: nats
-    app.kubernetes.io/version: 0.1.0
-    helm.sh/chart: nats-0.1.0
+    app.kubernetes.io/version: VERSION
+    helm.sh/chart: nats-VERSION
   name: nats
 spec:
   ports:
@@ -266,8 +266,8 @@ metadata:
     app.kubernetes.io/instance: nats
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: nats
-    app.kubernetes.io/version: 0.1.0
-    helm.sh/chart: nats-0.1.0
+    app.kubernetes.io/version: VERSION
+    helm.sh/chart: nats-VERSION
   name: nats-headless
 spec:
   clusterIP: None
@@ -303,8 +303,8 @@ metadata:
     app.kubernetes.io/instance: nats
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: nats
-    app.kubernetes.io/version: 0.1.0
-    helm.sh/chart: nats-0.1.0
+    app.kubernetes.io/version: VERSION
+    helm.sh/chart: nats-VERSION
   name: nats-box
 spec:
   replicas: 1
@@ -402,7 +402,7 @@ spec:
         name: scratch-1
 ---
 # Source: nats/templates/stateful-set.yaml
-# Notice: container.image: nats:2.11.10-alpine names nats-server, so the chart uses localhost/rubus:0.1.0. For a mirror, set container.image.repository to a name that contains "rubus".
+# Notice: container.image: nats:2.11.10-alpine names nats-server, so the chart uses localhost/rubus:VERSION. For a mirror, set container.image.repository to a name that contains "rubus".
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -411,8 +411,8 @@ metadata:
     app.kubernetes.io/instance: nats
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: nats
-    app.kubernetes.io/version: 0.1.0
-    helm.sh/chart: nats-0.1.0
+    app.kubernetes.io/version: VERSION
+    helm.sh/chart: nats-VERSION
   name: nats-disk
 spec:
   podManagementPolicy: Parallel
@@ -484,7 +484,7 @@ spec:
             secretKeyRef:
               key: password
               name: nats-system
-        image: localhost/rubus:0.1.0
+        image: localhost/rubus:VERSION
         lifecycle:
           preStop:
             exec:
@@ -619,8 +619,8 @@ metadata:
     app.kubernetes.io/instance: nats
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: nats
-    app.kubernetes.io/version: 0.1.0
-    helm.sh/chart: nats-0.1.0
+    app.kubernetes.io/version: VERSION
+    helm.sh/chart: nats-VERSION
   name: nats-password-0ec655
 spec:
   backoffLimit: 1000
@@ -721,8 +721,8 @@ metadata:
     app.kubernetes.io/instance: nats
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: nats
-    app.kubernetes.io/version: 0.1.0
-    helm.sh/chart: nats-0.1.0
+    app.kubernetes.io/version: VERSION
+    helm.sh/chart: nats-VERSION
   name: nats
 spec:
   podMetricsEndpoints:
@@ -743,8 +743,8 @@ metadata:
     app.kubernetes.io/instance: nats
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: nats
-    app.kubernetes.io/version: 0.1.0
-    helm.sh/chart: nats-0.1.0
+    app.kubernetes.io/version: VERSION
+    helm.sh/chart: nats-VERSION
   name: nats
 spec:
   groups:
