@@ -4,7 +4,7 @@ import json
 import os
 import shutil
 
-from upgrade_case import FIXTURES, UpgradeCase, main
+from upgrade_case import FIXTURES, UpgradeCase, main, sp
 
 
 class OldStores(UpgradeCase):
