@@ -9,6 +9,8 @@ import glob
 import os
 import re
 
+import protocol_seeds
+
 HERE = os.path.dirname(os.path.abspath(__file__))
 TRANSCRIPTS = os.path.join(HERE, "..", "tests", "transcripts")
 CAPTURES = os.path.join(HERE, "..", "tests", "engine", "peer", "captures")
@@ -429,6 +431,10 @@ def main():
     config_seeds()
     shard_inputs_seeds()
     jetstream_seeds()
+    for name, content in protocol_seeds.jetstream_seeds():
+        write("jetstream", name, content)
+    for name, content in protocol_seeds.mqtt_seeds():
+        write("mqtt", name, content)
 
 
 if __name__ == "__main__":
