@@ -11,40 +11,18 @@ then publishes 128-byte messages one at a time. The stream JOURNAL_PACE is delet
 import argparse
 import json
 import os
-import socket
 import statistics
-import sys
 import tempfile
 import time
 import urllib.parse
 from concurrent.futures import ThreadPoolExecutor
 
+from kit import BusClient, request
+
 STREAM = "JOURNAL_PACE"
 SYNCS_PER_FILE = 64
 MESSAGE_BYTES = 128
 FLUSH_BYTES = 240  # a message with the journal's headers
-
-
-class Client:
-    """Sends one request at a time and exits on an error."""
-
-    def __init__(self, url: str) -> None:
-        address = urllib.parse.urlparse(url)
-        self.socket = socket.create_connection((address.hostname, address.port or 4222), 60)
-        self.lines = self.socket.makefile("rb")
-        self.socket.sendall(b'CONNECT {"verbose":false}\r\nSUB _INBOX.pace 1\r\n')
-
-    def request(self, subject: str, body: bytes = b"") -> None:
-        self.socket.sendall(b"PUB %s _INBOX.pace %d\r\n%s\r\n"
-                            % (subject.encode(), len(body), body))
-        while not (line := self.lines.readline()).startswith(b"MSG"):
-            if line.startswith(b"PING"):
-                self.socket.sendall(b"PONG\r\n")
-            elif not line.startswith(b"INFO"):
-                sys.exit(f"{subject}: the server sent {line!r}")
-        answer = json.loads(self.lines.read(int(line.split()[-1]) + 2))
-        if "error" in answer:
-            sys.exit(f"{subject}: {answer['error']}")
 
 
 def plain_rate(directory: str, files: int) -> float:
@@ -59,10 +37,10 @@ def plain_rate(directory: str, files: int) -> float:
         return files * SYNCS_PER_FILE / (time.monotonic() - began)
 
 
-def publish_rate(client: Client, messages: int) -> float:
+def publish_rate(client: BusClient, messages: int) -> float:
     began = time.monotonic()
     for _ in range(messages):
-        client.request(STREAM, os.urandom(MESSAGE_BYTES))
+        request(client, STREAM, os.urandom(MESSAGE_BYTES))
     return messages / (time.monotonic() - began)
 
 
@@ -76,9 +54,10 @@ def main() -> None:
     parser.add_argument("directories", nargs="+")
     options = parser.parse_args()
     replicas = len(options.directories)
-    client = Client(options.url)
-    client.request(f"$JS.API.STREAM.CREATE.{STREAM}",
-                   json.dumps({"name": STREAM, "num_replicas": replicas}).encode())
+    address = urllib.parse.urlparse(options.url)
+    client = BusClient(address.port or 4222, host=address.hostname).sub("reply")
+    request(client, f"$JS.API.STREAM.CREATE.{STREAM}",
+            json.dumps({"name": STREAM, "num_replicas": replicas}).encode())
     ratios = []
     for number in range(1, options.rounds + 1):
         with ThreadPoolExecutor(replicas) as pool:
@@ -88,7 +67,7 @@ def main() -> None:
         ratios.append(published / plain)
         print(f"up to message {number * options.messages}: {published:.0f} publishes/s, "
               f"{plain:.0f} plain appends/s, ratio {ratios[-1]:.2f}", flush=True)
-    client.request(f"$JS.API.STREAM.DELETE.{STREAM}")
+    request(client, f"$JS.API.STREAM.DELETE.{STREAM}")
     print(f"median ratio {statistics.median(ratios):.2f}")
 
 

@@ -1,24 +1,23 @@
-#!/usr/bin/env python3
 """Measures how long a burst of JWT logins delays an established client.
 
 All clients connect and sign their nonce, then send CONNECT at once. Meanwhile another process
-sends a message to itself every millisecond. "idle" is its worst round trip without logins.
+sends a message to itself every millisecond.
 """
 
 import argparse
 import contextlib
 import json
 import multiprocessing
-import resource
-import statistics
-import sys
 import time
-from collections.abc import Callable
-from pathlib import Path
+from collections.abc import Callable, Iterator
 
-sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "tests/operator"))
+from kit import Figures, Table, alternate, cpu_seconds, memory_mib, running, sp, use_suite
+
+use_suite("operator")
 from claims import Key, account_jwt, b64, operator_jwt, user_jwt
-from operator_case import TOOLS, Connection, sp
+from operator_case import Connection
+
+QUICK = ["--logins=10"]
 
 
 def worst_round_trip_ms(client: Connection, during: Callable[[], None]) -> float:
@@ -42,14 +41,9 @@ def worst_round_trip_ms(client: Connection, during: Callable[[], None]) -> float
     return float(worst.value) * 1000
 
 
-def cpu_ms(pid: int) -> float:
-    return sum(int(each.read_text().split()[0])
-               for each in Path(f"/proc/{pid}/task").glob("*/schedstat")) / 1e6
-
-
-def measure(binary: str, config: str, users: list[tuple[str, Key]]) -> list[float]:
+def measure(binary: str, config: str, users: list[tuple[str, Key]]) -> Figures:
     with contextlib.ExitStack() as stack:
-        server = stack.enter_context(sp.Server(binary, ["-c", config])).wait_ready()
+        server = stack.enter_context(running(binary, config))
         port = server.port
         established = stack.enter_context(Connection(port, *users[0]))
         established.run("SUB probe 1")
@@ -66,39 +60,27 @@ def measure(binary: str, config: str, users: list[tuple[str, Key]]) -> list[floa
                 assert client.line_but_ping() == "PONG", server.log()[-500:]
 
         idle = worst_round_trip_ms(established, lambda: time.sleep(0.3))
-        cpu, begin = cpu_ms(server.pid), time.monotonic()
+        cpu, begin = cpu_seconds(server), time.monotonic()
         delay = worst_round_trip_ms(established, burst)
-        pages = int(Path(f"/proc/{server.pid}/statm").read_text().split()[1])
-        return [idle, delay, (time.monotonic() - begin) * 1000, cpu_ms(server.pid) - cpu,
-                pages * resource.getpagesize() / 2**20]
+        return {"All logins, ms": (time.monotonic() - begin) * 1000,
+                "Server CPU, ms": (cpu_seconds(server) - cpu) * 1000,
+                "Longest delay of an established client meanwhile, ms": delay,
+                "Its longest delay without logins, ms": idle,
+                "Memory, MiB": memory_mib(server)}
 
 
-def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("servers", nargs="*",
-                        default=["build/release/rubus", str(TOOLS / "nats-server")])
+def add_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--logins", type=int, default=1000)
     parser.add_argument("--accounts", type=int, default=10)
-    parser.add_argument("--runs", type=int, default=5)
-    arguments = parser.parse_args()
-    most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
-    resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
-    operator, accounts = Key("O"), [Key("A") for _ in range(arguments.accounts)]
+
+
+def tables(options: argparse.Namespace) -> Iterator[Table]:
+    operator, accounts = Key("O"), [Key("A") for _ in range(options.accounts)]
     users = [(user_jwt(accounts[at % len(accounts)], key), key)
-             for at, key in enumerate(Key("U") for _ in range(arguments.logins))]
+             for at, key in enumerate(Key("U") for _ in range(options.logins))]
     preloads = {each.public: account_jwt(operator, each) for each in accounts}
-    with sp.Workspace() as workspace:
-        config = workspace.file("server.conf", (
-            f'listen: "127.0.0.1:-1"\noperator: "{operator_jwt(operator)}"\nresolver: MEMORY\n'
-            f"authorization {{timeout: 30}}\nresolver_preload: {json.dumps(preloads)}\n"))
-        runs = [[measure(binary, config, users) for binary in arguments.servers]
-                for _ in range(arguments.runs)]
-    print("Median (maximum) | idle, ms | delay, ms | all logins, ms | server CPU, ms | RSS, MiB")
-    for at, binary in enumerate(arguments.servers):
-        columns = zip(*(run[at] for run in runs), strict=True)
-        print(Path(binary).name, *(f"{statistics.median(each):.1f} ({max(each):.1f})"
-                                   for each in columns), sep=" | ")
-
-
-if __name__ == "__main__":
-    main()
+    config = (f'operator: "{operator_jwt(operator)}"\nresolver: MEMORY\n'
+              f"authorization {{timeout: 30}}\nresolver_preload: {json.dumps(preloads)}")
+    yield Table("JWT logins at once", alternate(
+        options.binaries, options.runs, lambda binary: measure(binary, config, users)),
+        lambda row: True)

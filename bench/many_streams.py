@@ -1,21 +1,18 @@
-"""Idle CPU and time to ready of three servers with many replicated streams and consumers.
-
-    many_streams.py SERVER [SERVER...] [--streams 10000] [--consumers 100000]
-
-A server is ready when /healthz answers 200. Idle CPU is the share of one core, per server.
+"""Idle CPU, memory and time to ready of three servers with many R3 streams and consumers.
+A server is ready when /healthz answers 200. Each figure is that of the busiest or largest server.
 """
 
 import argparse
 import json
-import os
-import sys
 import time
-from pathlib import Path
+from collections.abc import Iterator
 
-sys.path.insert(0, os.path.join(os.path.dirname(__file__), "..", "tests", "cluster"))
+from kit import Figures, Table, alternate, cpu_seconds, memory_mib, sp
+
 import cluster_case
 import streams_test
 
+QUICK = ["--streams=4", "--consumers=8", "--seconds=0.1"]
 WINDOW = 64  # requests in flight
 DEADLINE_S = 1800
 
@@ -46,33 +43,23 @@ def request_all(node: cluster_case.Node, requests: list[tuple[str, dict[str, obj
     client.close()
 
 
-def cpu_seconds(node: cluster_case.Node) -> float:
-    tasks = Path(f"/proc/{node.server.pid}/task").glob("*/schedstat")
-    return sum(int(task.read_text().split()[0]) for task in tasks) / 1e9
-
-
-def resident_mib(node: cluster_case.Node) -> float:
-    pages = int(Path(f"/proc/{node.server.pid}/statm").read_text().split()[1])
-    return pages * os.sysconf("SC_PAGE_SIZE") / 2**20
-
-
-def report_idle(title: str, nodes: list[cluster_case.Node], seconds: float) -> None:
+def idle(title: str, nodes: list[cluster_case.Node], seconds: float) -> Figures:
     time.sleep(2 * seconds)  # leaders spread after a restart
-    before = {node: cpu_seconds(node) for node in nodes}
+    before = {node: cpu_seconds(node.server) for node in nodes}
     time.sleep(seconds)
-    print(f"  idle {title}: " + ", ".join(
-        f"{100 * (cpu_seconds(node) - before[node]) / seconds:.2f} % {resident_mib(node):.0f} MiB"
-        for node in nodes), flush=True)
+    busiest = max(cpu_seconds(node.server) - before[node] for node in nodes)
+    return {f"Idle {title}, % of a core": 100 * busiest / seconds,
+            f"Idle {title}, MiB": max(memory_mib(node.server) for node in nodes)}
 
 
 def is_ready(node: cluster_case.Node) -> bool:
     try:
-        return bool(cluster_case.sp.http_get(node.monitor_port, "/healthz")[0] == 200)
+        return bool(sp.http_get(node.monitor_port, "/healthz")[0] == 200)
     except OSError:
         return False
 
 
-def report_restart(title: str, nodes: list[cluster_case.Node]) -> None:
+def restart(title: str, nodes: list[cluster_case.Node]) -> Figures:
     for node in nodes:
         node.server.signal(15)
     for node in nodes:
@@ -80,49 +67,41 @@ def report_restart(title: str, nodes: list[cluster_case.Node]) -> None:
     began = time.monotonic()
     for node in nodes:
         node.launch()
-    while not all(is_ready(node) for node in nodes):
-        if time.monotonic() - began > DEADLINE_S:
-            raise TimeoutError("the servers did not become ready")
-        time.sleep(0.1)
-    print(f"  ready after a restart of {title}: {time.monotonic() - began:.1f} s, "
-          f"{max(map(cpu_seconds, nodes)):.1f} CPU-seconds on the busiest", flush=True)
+    sp.wait_until(lambda: all(map(is_ready, nodes)), "ready servers", DEADLINE_S)
+    return {f"Ready after a restart of {title}, s": time.monotonic() - began}
 
 
-def measure(case: streams_test.StreamCase, options: argparse.Namespace) -> None:
-    nodes = case.stream_mesh()
-    cluster_case.sp.wait_until(lambda: all(node.rollout()[0] == 200 for node in nodes), "a cluster")
-    names = [f"S{number}" for number in range(options.streams)]
-    began = time.monotonic()
-    request_all(nodes[0], [(f"STREAM.CREATE.{name}", {"name": name, "num_replicas": 3})
-                           for name in names])
-    request_all(nodes[0], [
-        (f"CONSUMER.CREATE.{name}.C{number}",
-         {"stream_name": name, "config": {"durable_name": f"C{number}", "ack_policy": "explicit"}})
-        for name in names for number in range(options.consumers // options.streams)])
-    print(f"  created in {time.monotonic() - began:.1f} s", flush=True)
-    report_idle("after creation", nodes, options.seconds)
-    report_restart("one server", nodes[:1])
-    report_restart("all servers", nodes)
-    report_idle("after the restarts", nodes, options.seconds)
+def measure(binary: str, options: argparse.Namespace) -> Figures:
+    cluster_case.SERVERS = [binary]
+    case = streams_test.StreamCase()
+    case.setUp()
+    try:
+        nodes = case.stream_mesh()
+        sp.wait_until(lambda: all(node.rollout()[0] == 200 for node in nodes), "a cluster")
+        names = [f"S{number}" for number in range(options.streams)]
+        request_all(nodes[0], [(f"STREAM.CREATE.{name}", {"name": name, "num_replicas": 3})
+                               for name in names])
+        request_all(nodes[0], [
+            (f"CONSUMER.CREATE.{name}.C{number}",
+             {"stream_name": name,
+              "config": {"durable_name": f"C{number}", "ack_policy": "explicit"}})
+            for name in names for number in range(options.consumers // options.streams)])
+        return (idle("after creation", nodes, options.seconds) | restart("one server", nodes[:1])
+                | restart("all three", nodes) | idle("after the restarts", nodes, options.seconds))
+    finally:
+        case.doCleanups()
 
 
-def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("servers", nargs="+")
+def add_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--streams", type=int, default=10_000)
     parser.add_argument("--consumers", type=int, default=100_000, help="in all")
     parser.add_argument("--seconds", type=float, default=20, help="of each idle measurement")
-    options = parser.parse_args()
-    for server in options.servers:
-        print(f"{server}: {options.streams} streams, {options.consumers} consumers", flush=True)
-        cluster_case.SERVERS = [server]
-        case = streams_test.StreamCase()
-        case.setUp()
-        try:
-            measure(case, options)
-        finally:
-            case.doCleanups()
+    parser.add_argument("--with-peer", action="store_true", help="measure nats-server too")
+    parser.set_defaults(runs=1)
 
 
-if __name__ == "__main__":
-    main()
+def tables(options: argparse.Namespace) -> Iterator[Table]:
+    binaries = options.binaries if options.with_peer else {"Rubus": options.server}
+    yield Table("Many idle streams and consumers, per server",
+                alternate(binaries, options.runs, lambda binary: measure(binary, options)),
+                lambda row: True)

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Times the catch-up of a new mirror on Rubus and on nats-server, each standalone.
 nats-server runs with its defaults, so it does not fsync the copy.
 """
@@ -8,15 +7,19 @@ import contextlib
 import os
 import subprocess
 import time
+from collections.abc import Iterator
 
-from backup_rate import compare, cpu_seconds, filled_server, peak_mib, request
+from backup_rate import QUICK, add_options, filled_server, is_cost
+from kit import Figures, Table, alternate, cpu_seconds, peak_mib, request
+
+__all__ = ["QUICK", "add_options"]
 
 
-def measure(binary: str, options: argparse.Namespace) -> dict[str, float]:
-    with filled_server(binary, options) as (_, server, client):
+def measure(binary: str, options: argparse.Namespace) -> Figures:
+    with filled_server(binary, options) as (server, client):
         state = request(client, "$JS.API.STREAM.INFO.S")["state"]
         os.sync()
-        start, cpu, longest_wait = time.monotonic(), cpu_seconds(server.pid), 0.0
+        start, cpu, longest_wait = time.monotonic(), cpu_seconds(server), 0.0
         request(client, "$JS.API.STREAM.CREATE.M", b'{"name": "M", "mirror": {"name": "S"}}')
         while request(client, "$JS.API.STREAM.INFO.M")["state"] != state:
             asked = time.monotonic()
@@ -25,11 +28,12 @@ def measure(binary: str, options: argparse.Namespace) -> dict[str, float]:
             longest_wait = max(longest_wait, time.monotonic() - asked)
             with contextlib.suppress(subprocess.TimeoutExpired):
                 server.process.wait(0.05)
-        return {"catch-up, MiB/s": options.mib / (time.monotonic() - start),
-                "MiB per server CPU-second": options.mib / max(cpu_seconds(server.pid) - cpu, .01),
-                "longest wait of another client, ms": longest_wait * 1000,
-                "peak memory with publishing, MiB": peak_mib(server)}
+        return {"Catch-up, MiB/s": options.mib / (time.monotonic() - start),
+                "Catch-up, MiB per server CPU-second": options.mib / (cpu_seconds(server) - cpu),
+                "Longest wait of another client, ms": longest_wait * 1000,
+                "Peak memory with publishing, MiB": peak_mib(server)}
 
 
-if __name__ == "__main__":
-    compare("mirror", __doc__, measure)
+def tables(options: argparse.Namespace) -> Iterator[Table]:
+    yield Table("A new mirror", alternate(
+        options.binaries, options.runs, lambda binary: measure(binary, options)), is_cost)

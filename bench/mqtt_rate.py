@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Compares MQTT rates and session memory with Mosquitto and nats-server. Only Rubus fsyncs before
 a PUBACK. A lost, repeated or reordered message fails the run."""
 
@@ -6,16 +5,15 @@ import argparse
 import os
 import resource
 import socket
-import statistics
 import sys
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack
 from pathlib import Path
 
-from backup_rate import ROOT, TOOLS, peak_mib
+from kit import TOOLS, Table, alternate, cpu_seconds, peak_mib, use_suite
 
-sys.path += [str(ROOT / "tests/mqtt"), str(ROOT / "tests/soak")]
+use_suite("mqtt", "soak")
 import packets as p
 from brokers import Broker, Mosquitto, Node, Rubus
 from cgroups import Cgroup, find_parents
@@ -23,17 +21,12 @@ from harness import Unsupported
 from raw_client import RawClient, equal
 
 PAYLOAD_BYTES = 128
-ROUNDS = 5
+QUICK = ["--seconds=0.02", "--sessions=100", "--parts", "rates", "sessions"]
 PARTS = ("rates", "sessions", "pods")
 # Title: QoS, messages in flight, whether the subscriber's session is persistent.
 MODES = {"QoS 0, batches of 500": (0, 500, False),
          "QoS 1, 20 in flight, clean session": (1, 20, False),
          "QoS 1, 20 in flight, persistent session": (1, 20, True)}
-
-
-def cpu_seconds(broker: Broker) -> float:
-    # The clock id that clock_getcpuclockid() returns for a process.
-    return sum(time.clock_gettime(~node.server.pid << 3 | 2) for node in broker.nodes)
 
 
 def connect(cleanup: ExitStack, node: Node, names: list[str], clean: bool) -> list[RawClient]:
@@ -55,10 +48,10 @@ def receive(client: RawClient, size: int) -> bytes:
     return data
 
 
-def rate(broker: Broker, mode: str, seconds: float) -> tuple[float, float]:
-    """Deliveries per server CPU-second and per second. A batch arrives before the next leaves."""
+def rate(broker: Broker, mode: str, seconds: float) -> float:
+    """Deliveries per server CPU-second. A batch arrives before the next leaves."""
     qos, count, is_persistent = MODES[mode]
-    name = os.urandom(4).hex()
+    name, servers = os.urandom(4).hex(), [node.server for node in broker.nodes]
     with ExitStack() as cleanup:
         publisher, = connect(cleanup, broker.nodes[0], [f"pub{name}"], True)
         subscriber, = connect(cleanup, broker.nodes[-1], [name], not is_persistent)
@@ -71,7 +64,7 @@ def rate(broker: Broker, mode: str, seconds: float) -> tuple[float, float]:
         size = len(batch) // count
         starts = range(size - PAYLOAD_BYTES, len(batch), size)
         for duration in (seconds / 5, seconds):  # the first is a warm-up
-            start, cpu, delivered = time.monotonic(), cpu_seconds(broker), 0
+            start, cpu, delivered = time.monotonic(), cpu_seconds(*servers), 0
             while not delivered or time.monotonic() < start + duration:
                 publisher.send(batch)
                 data = receive(subscriber, len(batch))
@@ -82,24 +75,13 @@ def rate(broker: Broker, mode: str, seconds: float) -> tuple[float, float]:
                 else:
                     equal(data, batch)
                 delivered += count
-        return delivered / (cpu_seconds(broker) - cpu), delivered / (time.monotonic() - start)
+        return delivered / (cpu_seconds(*servers) - cpu)
 
 
-def print_table(title: str, columns: dict[str, dict[str, float]], digits: int) -> None:
-    print(f"| {title} | {' | '.join(columns)} |\n|---|{'--:|' * len(columns)}")
-    for row in next(iter(columns.values())):
-        cells = " | ".join(f"{column[row]:,.{digits}f}" for column in columns.values())
-        print(f"| {row} | {cells} |")
-    print(flush=True)
-
-
-def compare_rates(brokers: dict[str, Broker], seconds: float) -> None:
-    rounds = [{(name, mode): rate(broker, mode, seconds)
-               for mode in MODES for name, broker in brokers.items()} for _ in range(ROUNDS)]
-    for index, unit in enumerate(("server CPU-second", "second")):
-        print_table(f"Messages per {unit}", {
-            name: {mode: statistics.median(each[name, mode][index] for each in rounds)
-                   for mode in MODES} for name in brokers}, 0)
+def rate_table(brokers: dict[str, Broker], options: argparse.Namespace) -> Table:
+    medians = alternate({name: name for name in brokers}, options.runs, lambda name: {
+        mode: rate(brokers[name], mode, options.seconds) for mode in MODES})
+    return Table("MQTT messages per server CPU-second", medians)
 
 
 def sessions(broker: Broker, count: int) -> dict[str, float]:
@@ -143,25 +125,18 @@ def start_pods(cleanup: ExitStack, server: str) -> Broker:
     return Rubus(cleanup, server, 3, confine=confine)
 
 
-def parse_options() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(prog="./dev bench mqtt", description=__doc__)
-    parser.add_argument("--server", default=str(ROOT / "build/release/rubus"))
-    parser.add_argument("--peer", default=str(TOOLS / "bin/nats-server"))
+def add_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--mosquitto", default=str(TOOLS / "mqtt/mosquitto"))
     parser.add_argument("--seconds", type=float, default=0.3, help="per sample (%(default)s)")
     parser.add_argument("--sessions", type=int, default=10_000, help="(%(default)s)")
     parser.add_argument("--parts", nargs="+", choices=PARTS, default=PARTS,
                         help="pods: three servers with 200m CPU and 256 MiB each; needs root")
-    options = parser.parse_args()
-    files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
-    if not (options.seconds > 0 and 0 < options.sessions <= files - 100):
-        parser.error(f"--seconds must be positive, and --sessions between 1 and {files - 100}")
-    resource.setrlimit(resource.RLIMIT_NOFILE, (min(files, options.sessions + 1024), files))
-    return options
+    parser.set_defaults(runs=5)
 
 
-def main() -> None:
-    options = parse_options()
+def tables(options: argparse.Namespace) -> Iterator[Table]:
+    if options.sessions > (most := resource.getrlimit(resource.RLIMIT_NOFILE)[0] - 100):
+        sys.exit(f"the limit of open files allows at most {most} sessions")
     starters: dict[str, tuple[str, Callable[[ExitStack], Broker]]] = {
         "Rubus": ("rates sessions", lambda stack: Rubus(stack, options.server)),
         "Mosquitto": ("rates sessions", lambda stack: Mosquitto(stack, options.mosquitto, False)),
@@ -171,8 +146,8 @@ def main() -> None:
     }
     if "rates" in options.parts:
         with ExitStack() as cleanup:
-            compare_rates({name: start(cleanup) for name, (parts, start) in starters.items()
-                           if "rates" in parts}, options.seconds)
+            yield rate_table({name: start(cleanup) for name, (parts, start) in starters.items()
+                              if "rates" in parts}, options)
     columns = {}
     try:
         for name, (parts, start) in starters.items():
@@ -181,10 +156,5 @@ def main() -> None:
                     columns[name] = sessions(start(cleanup), options.sessions)
     except (PermissionError, Unsupported) as error:
         sys.exit(f"cannot create the pods' cgroups ({error}); run as root or choose --parts")
-    finally:
-        if columns:
-            print_table(f"{options.sessions:,} persistent sessions", columns, 1)
-
-
-if __name__ == "__main__":
-    main()
+    if columns:
+        yield Table("Persistent sessions", columns, lambda row: True)

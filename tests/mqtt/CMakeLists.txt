@@ -26,6 +26,6 @@ if(TARGET rubus)
   add_mqtt_test(mqtt_system mqtt ${server} run.py system)
   add_mqtt_test(mqtt_clients mqtt ${server} run.py clients)
   add_mqtt_test(mqtt_clients_cluster mqtt ${server} run.py clients --nodes 3)
-  add_mqtt_test(mqtt_bench_smoke mqtt ${server} ../../bench/mqtt_rate.py
+  add_mqtt_test(mqtt_bench_smoke mqtt ${server} ../../bench/run.py mqtt
                 --parts sessions --sessions 200)
 endif()
