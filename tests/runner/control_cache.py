@@ -10,6 +10,7 @@ from jobs import Test
 
 # C++ reaches a control test only as a program, which its command names.
 UNREAD_SUFFIXES = {".cc", ".md", ".mutant", ".pyc", ".scn"}
+RUBUS_PROGRAM = re.compile(r"/rubus[\w-]*($|[ ,])")
 
 
 @cache
@@ -29,15 +30,15 @@ def shared_inputs(root: Path) -> list[Path]:
 
 
 class ControlCache:
-    def __init__(self, root: Path, build: Path, tools: Path) -> None:
-        self.root, self.build, self.folder = root, build, tools / "control-results"
+    def __init__(self, root: Path, tools: Path) -> None:
+        self.root, self.folder = root, tools / "control-results"
         programs = [tools / "bin" / name for name in ("nats-server", "nats")]
         self.shared = [digest(path) for path in shared_inputs(root) + programs if path.exists()]
 
     def stamp(self, test: Test) -> Path | None:
         """None for a test that is never cached. Some control tests use Rubus as their client."""
         words = [*test.command, *test.environment]
-        if "control" not in test.labels or any(f"{self.build}/rubus" in word for word in words):
+        if "control" not in test.labels or any(map(RUBUS_PROGRAM.search, words)):
             return None
         files = [Path(test.folder, word.rpartition("=")[2]) for word in words]
         key = [[word.replace(str(self.root), ".") for word in words], self.shared,

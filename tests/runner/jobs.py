@@ -1,5 +1,6 @@
 """A test as CMake registers it, and one run of it."""
 
+import contextlib
 import json
 import math
 import os
@@ -93,7 +94,7 @@ class Run:
         self.test, self.started, self.is_late = test, time.monotonic(), False
         self.output = tempfile.TemporaryFile()
         # env(1) also turns a missing program into an ordinary failure.
-        prefix = ["env", *test.environment]
+        prefix = ["env", "--default-signal", *test.environment]
         self.limit_s = test.timeout_s
         if test.is_background:
             cpu_s = math.ceil(test.timeout_s)
@@ -101,15 +102,17 @@ class Run:
             self.limit_s += BACKGROUND_WAIT_S
         command = test.command or ["sh", "-c", "echo 'its program is not built'; exit 1"]
         # Not a new session: Linux would give each session an equal share, whatever its priority.
+        # A setup stays in the terminal's foreground group, where sudo can ask for a password.
         self.process = subprocess.Popen(
             [*prefix, *command], cwd=test.folder, stdin=subprocess.DEVNULL, stdout=self.output,
-            stderr=subprocess.STDOUT, process_group=0)
+            stderr=subprocess.STDOUT, process_group=None if test.is_setup else 0)
 
     def signal(self, number: int) -> None:
-        try:
-            os.killpg(self.process.pid, number)
-        except (ProcessLookupError, PermissionError):
-            pass
+        with contextlib.suppress(ProcessLookupError, PermissionError):
+            if not self.test.is_setup:
+                os.killpg(self.process.pid, number)
+            elif self.process.returncode is None:
+                os.kill(self.process.pid, number)
 
     def poll(self) -> Result | None:
         wall_s = time.monotonic() - self.started

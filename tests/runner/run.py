@@ -71,7 +71,7 @@ def main() -> int:
         parser.error(f"no test matches {' '.join(selection)}")
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     started, durations = time.monotonic(), read_durations()
-    cache = ControlCache(ROOT, options.build, TOOLS)
+    cache = ControlCache(ROOT, TOOLS)
     results = [Result(test, "cached") for test in tests
                if not options.no_cache and cache.has_passed(test)]
     cached = {result.test.name for result in results}
