@@ -76,8 +76,9 @@ foreach(target IN LISTS fuzz_targets)
     set(program fuzz_program)
     target_sources(${program} PRIVATE ${source})
     # Coverage of the checks themselves would cost time and guide the fuzzer nowhere.
+    set(coverage inline-8bit-counters,indirect-calls,trace-cmp,pc-table,stack-depth)
     set_source_files_properties(${source} PROPERTIES COMPILE_DEFINITIONS run_target=run_${target}
-                                COMPILE_OPTIONS -fno-sanitize=fuzzer-no-link)
+      COMPILE_OPTIONS "-fno-sanitize-coverage=${coverage};-Wno-unused-command-line-argument")
     file(CREATE_LINK ${program} ${CMAKE_BINARY_DIR}/${target} SYMBOLIC)
   else()
     set(program ${target}_replay)
