@@ -386,7 +386,7 @@ def server_words_seeds():
 
 def repair_seeds():
     """A count of damages, three bytes for each, a configuration, a workload: repair_fuzz.cc."""
-    workload = bytes((at * at // 7 + at * 37) % 256 for at in range(200))
+    workload = bytes((at * at // 7 + at * 37) % 256 for at in range(48))
     for config in range(6):
         write("repair", f"intact_{config}", bytes([0, config]) + workload)
         write("repair", f"damaged_{config}",

@@ -38,7 +38,7 @@ std::string pull_one(StreamsStage& stage) {
 
 std::uint64_t play_workload(const std::shared_ptr<SimDisk>& disk, ByteSource& choices) {
   constexpr std::array<std::string_view, 6> configs = {"",
-                                                       R"(,"max_msgs":20)",
+                                                       R"(,"max_msgs":6)",
                                                        R"(,"max_msgs_per_subject":2)",
                                                        R"(,"retention":"workqueue")",
                                                        R"(,"retention":"interest")",
@@ -47,18 +47,19 @@ std::uint64_t play_workload(const std::shared_ptr<SimDisk>& disk, ByteSource& ch
   stage.add_stream("S", choices.pick(configs));
   stage.add_consumer("S", "C");
   std::uint64_t last = 0;
-  for (int left = 120; left > 0 && !choices.is_empty(); --left) {
+  // Few, large messages: each request costs the same, and they still span several segments.
+  for (int left = 32; left > 0 && !choices.is_empty(); --left) {
     const std::size_t action = choices.below(16);
     const std::size_t value = choices.byte();
     if (action < 9) {
-      stage.ask("S." + std::to_string(action),
-                std::to_string(++last) + std::string(6 * value, 'x'));
+      stage.ask("S." + std::to_string(action % 3),
+                std::to_string(++last) + std::string(24 * value, 'x'));
     } else if (action < 14) {
       if (const std::string ack = pull_one(stage); !ack.empty() && value % 4 != 0) {
         stage.ask(ack, "+ACK");
       }
     } else if (action == 14) {
-      stage.ask("$JS.API.STREAM.MSG.DELETE.S", R"({"seq":)" + std::to_string(value % 64) + "}");
+      stage.ask("$JS.API.STREAM.MSG.DELETE.S", R"({"seq":)" + std::to_string(value % 20) + "}");
     } else {
       stage.shard.advance(milliseconds(200));
     }
