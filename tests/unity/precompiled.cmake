@@ -26,7 +26,7 @@ function(rubus_precompile_for_gcc targets)  # each target takes the set that fit
       set(set test)
       set(definitions GTEST_HAS_PTHREAD=1)
       # Optimising a unit test takes longer than running it, unless it drives a simulation.
-      if(target MATCHES "_test$" AND NOT linked MATCHES "_world|store_test_support|bench")
+      if(target MATCHES "_test$" AND NOT linked MATCHES "_world|_tasks|store_test_support|bench")
         set(set unit)
       endif()
     endif()
