@@ -49,7 +49,8 @@ void MemoryGuard::end_step() {
   const MemoryBudget& memory = step_.memory;
   step_.counters.memory_buffers = memory.buffers();
   step_.counters.memory_clients = memory.used(MemoryUse::clients) + memory.used(MemoryUse::replies);
-  step_.counters.memory_streams = memory.state() - step_.counters.memory_clients;
+  step_.counters.memory_streams =
+      memory.state() - step_.counters.memory_clients + memory.used(MemoryUse::index_cache);
 }
 
 bool MemoryGuard::close_largest() {

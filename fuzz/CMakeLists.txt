@@ -2,7 +2,7 @@
 # NAME_fuzz is a link to it. Otherwise each NAME_fuzz.cc becomes NAME_fuzz_replay, which runs the
 # committed corpus as a test with any compiler.
 set(fuzz_targets schedule_counter_fuzz
-  mqtt_state_fuzz
+  mqtt_state_fuzz index_fuzz
   incident_fuzz scenario_fuzz archive_fuzz nats_store_fuzz sourcing_fuzz
   client_parser_fuzz header_block_fuzz jetstream_fuzz json_fuzz leaf_protocol_fuzz mqtt_fuzz
   nkey_fuzz peer_inputs_fuzz peer_json_fuzz raft_frame_fuzz route_protocol_fuzz server_words_fuzz

@@ -4,29 +4,95 @@
 #include <string>
 #include <utility>
 
+#include "storage/journal/flipped_bit.h"
+#include "storage/journal/trouble.h"
+#include "storage/ledger/deferrable_parts.h"
+
 namespace rubus {
 
 namespace {
 
 constexpr std::uint32_t piece_bytes = std::uint32_t{1} << 20U;
+// Reading this much between two parts costs less than another request.
+constexpr std::uint32_t skipped_bytes_max = std::uint32_t{64} << 10U;
+
+bool has_state(const Log* log) {
+  return log != nullptr && !(log->shared != nullptr && log->shared->has_lost_state());
+}
 
 }  // namespace
 
-void CheckpointReader::read(const ReadCheckpoint& wish, const Log* log,
+void CheckpointReader::read(const ReadCheckpoint& request, const Log* log,
                             std::vector<StoreEvent>& events) {
-  Waiting waiting;
-  waiting.answer.ticket = wish.ticket;
-  waiting.answer.log = wish.log;
-  if (log != nullptr && !(log->shared != nullptr && log->shared->has_lost_state())) {
+  using Defer = ReadCheckpoint::Defer;
+  Waiting waiting{request, {request.ticket, request.log, 0, {}}, {}, {}};
+  if (has_state(log)) {
+    CheckpointRead& answer = waiting.answer;
+    answer.index = log->checkpoint;
+    waiting.commit = log->commit;
+    const bool defers_index = request.defer == Defer::large_index &&
+                              deferrable_bytes(*log) > journal_.settings().eager_index_bytes;
+    for (const auto& [key, part] : log->parts) {
+      if (request.defer == Defer::everything || (defers_index && is_deferrable_part(key))) {
+        answer.deferred.push_back({key, part.size});
+      } else {
+        waiting.wanted.push_back({answer.parts.size(), part});
+        answer.parts.push_back({key, {}});
+      }
+    }
+  }
+  begin(std::move(waiting), events);
+}
+
+void CheckpointReader::read(const ReadParts& request, const Log* log,
+                            std::vector<StoreEvent>& events) {
+  Waiting waiting{request, {request.ticket, request.log, 0, {}}, {}, {}};
+  if (has_state(log)) {
     waiting.answer.index = log->checkpoint;
     waiting.commit = log->commit;
-    for (const auto& [key, part] : log->parts) {
-      waiting.wanted.push_back({key, part});
-    }
-    std::sort(waiting.wanted.begin(), waiting.wanted.end(),
-              [](const Wanted& a, const Wanted& b) { return a.part.place < b.part.place; });
   }
+  std::vector<CheckpointPart>& parts = waiting.answer.parts;
+  std::uint64_t bytes = 0;
+  for (const std::uint64_t key : request.keys) {
+    if (has_state(log) && log->parts.contains(key)) {
+      const PartPlace part = log->parts.find(key)->second;
+      bytes += part.size;
+      if (bytes > request.bytes_max && !parts.empty()) {
+        break;
+      }
+      waiting.wanted.push_back({parts.size(), part});
+    }
+    parts.push_back({key, {}});
+  }
+  begin(std::move(waiting), events);
+}
+
+void CheckpointReader::begin(Waiting waiting, std::vector<StoreEvent>& events) {
+  std::sort(waiting.wanted.begin(), waiting.wanted.end(),
+            [](const Wanted& a, const Wanted& b) { return a.part.place < b.part.place; });
   go_on(std::move(waiting), events);
+}
+
+void CheckpointReader::finish(Waiting& waiting, std::vector<StoreEvent>& events) {
+  CheckpointRead& answer = waiting.answer;
+  answer.is_damaged = waiting.at < waiting.wanted.size();
+  if (answer.is_damaged) {
+    answer.parts.clear();
+    answer.deferred.clear();
+  }
+  const auto* const request = std::get_if<ReadParts>(&waiting.request);
+  if (request == nullptr) {
+    events.emplace_back(std::move(answer));
+  } else if (answer.is_damaged && request->is_vital) {
+    has_found_corruption_ = true;
+    const PartPlace& part = waiting.wanted[waiting.at].part;
+    events.emplace_back(
+        StoreFailed{trouble_at({DiskFileKind::segment, part.place.segment}, part.place.offset,
+                               head_bytes + part.size, "a page of a stream's index is corrupt")});
+  } else {
+    events.emplace_back(PartsRead{answer.ticket, answer.log, answer.index, std::move(answer.parts),
+                                  answer.is_damaged});
+  }
 }
 
 // As many neighbours with one read as fit into it.
@@ -46,7 +112,7 @@ void CheckpointReader::go_on(Waiting waiting, std::vector<StoreEvent>& events) {
       const PartPlace& next = waiting.wanted[waiting.asked_end].part;
       const std::uint32_t end = next.place.offset - part.place.offset + head_bytes + next.size;
       if (next.place.segment != part.place.segment || next.place >= journal_.tape().begin() ||
-          (bytes > 0 && end > piece_bytes)) {
+          (bytes > 0 && end > std::min(piece_bytes, bytes + skipped_bytes_max + next.size))) {
         break;
       }
       bytes = end;
@@ -56,11 +122,7 @@ void CheckpointReader::go_on(Waiting waiting, std::vector<StoreEvent>& events) {
     waiting_.insert({ticket.value, std::move(waiting)});
     return;
   }
-  if (waiting.at < waiting.wanted.size()) {
-    waiting.answer.parts.clear();
-    waiting.answer.is_damaged = true;
-  }
-  events.push_back(std::move(waiting.answer));
+  finish(waiting, events);
 }
 
 bool CheckpointReader::on(const DiskDone& done, Ledger& ledger, std::vector<StoreEvent>& events) {
@@ -76,7 +138,8 @@ bool CheckpointReader::on(const DiskDone& done, Ledger& ledger, std::vector<Stor
   while (is_there && waiting.at < waiting.asked_end) {
     const PartPlace& part = waiting.wanted[waiting.at].part;
     const std::size_t from = std::min<std::size_t>(part.place.offset - begin, bytes.size());
-    is_there = take(waiting, bytes.substr(from, head_bytes + part.size));
+    const std::string_view record = bytes.substr(from, head_bytes + part.size);
+    is_there = take(waiting, record) || take_repaired(waiting, record);
   }
   if (is_there) {
     go_on(std::move(waiting), events);
@@ -84,25 +147,34 @@ bool CheckpointReader::on(const DiskDone& done, Ledger& ledger, std::vector<Stor
   }
   const Log* const log = ledger.find(waiting.answer.log.value);
   if (log == nullptr || log->commit != waiting.commit) {
-    read({waiting.answer.ticket, waiting.answer.log}, log, events);
-    return true;
+    std::visit([&](const auto& request) { read(request, log, events); }, waiting.request);
+  } else {
+    finish(waiting, events);
   }
-  waiting.answer.parts.clear();
-  waiting.answer.is_damaged = true;
-  events.push_back(std::move(waiting.answer));
   return true;
+}
+
+bool CheckpointReader::take_repaired(Waiting& waiting, std::string_view record) const {
+  const std::vector<ByteRepair> repairs =
+      find_flipped_bits(record, waiting.wanted[waiting.at].part.place, journal_.identity());
+  std::string repaired(record);
+  for (const ByteRepair& each : repairs) {
+    repaired[each.at] = each.byte;
+  }
+  return !repairs.empty() && take(waiting, repaired);
 }
 
 // False: this is not the next part.
 bool CheckpointReader::take(Waiting& waiting, std::string_view record) const {
   const Wanted& wanted = waiting.wanted[waiting.at];
+  CheckpointPart& part = waiting.answer.parts[wanted.slot];
   RecordWalk walk(record, wanted.part.place, journal_.identity());
   if (!walk.next() || !walk.is_body_whole() || walk.record().kind != RecordKind::part ||
-      walk.record().log != waiting.answer.log.value || walk.record().index != wanted.key ||
+      walk.record().log != waiting.answer.log.value || walk.record().index != part.key ||
       walk.record().check != wanted.part.check) {
     return false;
   }
-  waiting.answer.parts.push_back({wanted.key, std::string(walk.body())});
+  part.bytes = walk.body();
   ++waiting.at;
   return true;
 }

@@ -40,6 +40,13 @@ DurableShard::DurableShard(const Options& options, std::uint64_t seed, WallTime 
     settings.segment_bytes = segment_bytes_of(options.jetstream.max_file_bytes);
     set_journal_mode(settings, options.jetstream.append_only);
     settings.keeps_reserve = true;
+    if (options.memory_budget != 0) {
+      settings.eager_index_bytes = std::min(options.memory_budget / 64, std::uint64_t{4} << 20U);
+      settings.backlog_bytes_max = std::min(options.memory_budget / 16, std::uint64_t{32} << 20U);
+    }
+    if (!options.jetstream.has_index_cache) {
+      settings.eager_index_bytes = 0;
+    }
     settings.max_file_bytes =
         static_cast<std::uint64_t>(std::max<std::int64_t>(options.jetstream.max_file_bytes, 0));
     store_ = std::make_unique<StoreSupervisor>(blocks_, settings, seed);

@@ -49,7 +49,9 @@ void ReplicatedMemoryLog::perform(const AdoptMessage& request, Events& /*events*
 void ReplicatedMemoryLog::perform(const SaveCheckpoint& request, Events& events) {
   ensure(request.index >= checkpoint_, "checkpoints go forward");
   if (request.is_whole) {
-    parts_.clear();
+    erase_if(parts_, [&request](const auto& part) {
+      return !std::ranges::binary_search(request.spared, part.first);
+    });
   }
   for (const CheckpointPart& part : request.parts) {
     if (part.bytes.empty()) {
@@ -71,7 +73,30 @@ void ReplicatedMemoryLog::perform(const SaveCheckpoint& request, Events& events)
 }
 
 void ReplicatedMemoryLog::perform(const ReadCheckpoint& request, Events& events) const {
-  events.emplace_back(CheckpointRead{request.ticket, id_, checkpoint_, copy_parts(), false});
+  CheckpointRead read{request.ticket, id_, checkpoint_, {}};
+  if (request.defer == ReadCheckpoint::Defer::everything) {
+    for (const auto& [key, bytes] : parts_) {
+      read.deferred.push_back({key, static_cast<std::uint32_t>(bytes.size())});
+    }
+  } else {
+    read.parts = copy_parts();
+  }
+  events.emplace_back(std::move(read));
+}
+
+void ReplicatedMemoryLog::perform(const ReadParts& request, Events& events) const {
+  PartsRead read{request.ticket, id_, checkpoint_, {}};
+  std::uint64_t bytes = 0;
+  for (const std::uint64_t key : request.keys) {
+    const auto found = parts_.find(key);
+    const std::string_view part = found == parts_.end() ? std::string_view() : found->second;
+    bytes += part.size();
+    if (bytes > request.bytes_max && !read.parts.empty()) {
+      break;
+    }
+    read.parts.push_back({key, std::string(part)});
+  }
+  events.emplace_back(std::move(read));
 }
 
 // If `after` is past the end, the whole checkpoint that follows moves the end there.

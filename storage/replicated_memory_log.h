@@ -27,6 +27,7 @@ class ReplicatedMemoryLog {
   void perform(const AdoptMessage& request, Events& events);
   void perform(const SaveCheckpoint& request, Events& events);
   void perform(const ReadCheckpoint& request, Events& events) const;
+  void perform(const ReadParts& request, Events& events) const;
   void perform(const DropSuffix& request, Events& events);
   void perform(const ReadEntries& request, Events& events) const;
   void note_vote(const SaveVote& vote) { vote_ = vote; }

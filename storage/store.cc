@@ -171,6 +171,8 @@ void Store::carry_out_in_memory(const Request& request, const StoreWishes& all, 
   } else if constexpr (std::is_same_v<Request, DropLog>) {
     replicated_memory_logs_.erase(request.log);
     carry_out(request, all, events);
+  } else if constexpr (std::is_same_v<Request, DropRanges>) {
+    request.for_each([&](const DropMessages& drop) { log.perform(drop, events); });
   } else if constexpr (!std::is_same_v<Request, OpenLog>) {
     log.perform(request, events);
   }
@@ -194,6 +196,7 @@ void Store::perform(const StoreWishes& wishes, Events& events) {
   }
   if (is_ready_) {
     space_.report(now_, events);
+    report_backlog(events);
   }
   const bool is_erase_due = erase_at_ <= now_;
   if (is_erase_due) {
@@ -202,6 +205,18 @@ void Store::perform(const StoreWishes& wishes, Events& events) {
   if (scribe_.take_turn() || is_erase_due) {
     cleaner_.look_again();
     events.push_back(CheckpointWanted{});
+  }
+}
+
+void Store::report_backlog(Events& events) {
+  const bool is_high =
+      !journal_.is_full() &&
+      journal_.unwritten_bytes() > settings_.backlog_bytes_max / (is_backlog_high_ ? 2 : 1);
+  if (is_high) {
+    journal_.hurry();
+  }
+  if (std::exchange(is_backlog_high_, is_high) != is_high) {
+    events.emplace_back(BacklogChanged{is_high});
   }
 }
 
@@ -323,6 +338,10 @@ void Store::carry_out(const DropMessages& wish, const StoreWishes& /*all*/, Even
   space_.note_drop(now_);
 }
 
+void Store::carry_out(const DropRanges& request, const StoreWishes& all, Events& events) {
+  request.for_each([&](const DropMessages& drop) { carry_out(drop, all, events); });
+}
+
 void Store::carry_out(const EraseMessage& wish, const StoreWishes& all, Events& events) {
   carry_out(DropMessages{wish.log, wish.sequence, wish.sequence}, all, events);
   if (!memory_logs_.contains(wish.log.value)) {
@@ -337,9 +356,15 @@ namespace {
 std::vector<std::uint64_t> parts_left_out(const SaveCheckpoint& wish, const Log& log) {
   std::vector<std::uint64_t> keys;
   if (wish.is_whole) {
+    std::vector<std::uint64_t> named;
+    named.reserve(wish.parts.size());
+    for (const CheckpointPart& part : wish.parts) {
+      named.push_back(part.key);
+    }
+    std::sort(named.begin(), named.end());
     for (const auto& [key, place] : log.parts) {
-      if (std::none_of(wish.parts.begin(), wish.parts.end(),
-                       [wanted = key](const CheckpointPart& part) { return part.key == wanted; })) {
+      if (!std::ranges::binary_search(named, key) &&
+          !std::ranges::binary_search(wish.spared, key)) {
         keys.push_back(key);
       }
     }
@@ -414,6 +439,10 @@ SortedMap<std::uint64_t, std::string> Store::changed_chunks(Log& log) {
     write_dropped_chunk(log.dropped, chunk, text);
   }
   return changed;
+}
+
+void Store::carry_out(const ReadParts& request, const StoreWishes& /*all*/, Events& events) {
+  checkpoint_reader_.read(request, ledger_.find(request.log.value), events);
 }
 
 void Store::carry_out(const DropLog& wish, const StoreWishes& /*all*/, Events& /*events*/) {

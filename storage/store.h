@@ -82,6 +82,7 @@ class Store {
   void perform_in_memory(const StoreWishes& wishes, std::vector<StoreEvent>& events);
 
   bool is_ready() const { return is_ready_; }
+  bool has_found_corrupt_part() const { return checkpoint_reader_.has_found_corruption(); }
   // Some entries wait for company on their way to the disk: not the moment to end the process.
   bool has_unwritten() const { return is_ready_ && journal_.has_unwritten(); }
   std::uint64_t file_bytes() const { return ledger_.segments().file_bytes(); }
@@ -103,9 +104,11 @@ class Store {
   void carry_out(const AppendEntry& wish, const StoreWishes& all, Events& events);
   void carry_out(const ReadMessages& wish, const StoreWishes& all, Events& events);
   void carry_out(const DropMessages& wish, const StoreWishes& all, Events& events);
+  void carry_out(const DropRanges& request, const StoreWishes& all, Events& events);
   void carry_out(const EraseMessage& wish, const StoreWishes& all, Events& events);
   void carry_out(const SaveCheckpoint& wish, const StoreWishes& all, Events& events);
   void carry_out(const DropLog& wish, const StoreWishes& all, Events& events);
+  void carry_out(const ReadParts& request, const StoreWishes& all, Events& events);
   // Of shared logs (store_shared.cc).
   void carry_out(const SaveVote& wish, const StoreWishes& all, Events& events);
   void carry_out(const DropSuffix& wish, const StoreWishes& all, Events& events);
@@ -121,6 +124,7 @@ class Store {
 
   void open();
   void note_journal_progress();
+  void report_backlog(Events& events);
   Log& log_of(LogId id);
   Log& shared_log_of(LogId id);
   void repair_if_damaged(Log& log, LogId id);
@@ -143,6 +147,7 @@ class Store {
   WriteThrottle throttle_;
   std::unique_ptr<Recovery> recovery_;  // null: done
   bool is_ready_ = false;
+  bool is_backlog_high_ = false;
   std::uint32_t known_segments_ = 0;     // in the ledger, the last
   std::uint32_t durable_segment_ = 0;    // that holds the newest durable frame
   Instant now_;                          // of the step

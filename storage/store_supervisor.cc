@@ -58,6 +58,9 @@ StoreSupervisor::StoreSupervisor(BlockPool& blocks, const StoreSettings& setting
 void StoreSupervisor::replace_store() {
   ensure(draining_ == nullptr, "a store starts only after its predecessor has drained");
   settings_.identity = identities_.next();
+  if (store_ != nullptr && store_->is_ready()) {
+    settings_.verifies_deferred_parts = store_->has_found_corrupt_part();
+  }
   draining_ = std::exchange(store_, std::make_unique<Store>(blocks_, settings_));
   if (draining_ != nullptr) {
     store_->take_memory_logs(*draining_);

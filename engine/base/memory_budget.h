@@ -19,6 +19,7 @@ enum class MemoryUse : std::uint8_t {
   message_ids,  // duplicate windows
   queues,       // requests and replies that wait, outside the block pool
   replies,      // reply subjects of service imports and allow_responses
+  index_cache,  // index pages that can be read again
 };
 
 class MemoryBudget {
@@ -48,7 +49,7 @@ class MemoryBudget {
     return used(MemoryUse::clients) + used(MemoryUse::streams) + used(MemoryUse::message_ids) +
            used(MemoryUse::replies);
   }
-  std::uint64_t used() const { return state() + buffers(); }
+  std::uint64_t used() const { return state() + buffers() + used(MemoryUse::index_cache); }
 
   // State never takes the whole budget, so that messages can still flow. Streams stop growing
   // first, so that an operator can still connect and purge them.
@@ -69,7 +70,7 @@ class MemoryBudget {
  private:
   const BlockPool& pool_;
   std::uint64_t limit_ = unlimited;
-  std::array<std::uint64_t, 5> used_{};
+  std::array<std::uint64_t, 6> used_{};
 };
 
 // What one owner has charged; released with it.

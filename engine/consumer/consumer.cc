@@ -46,15 +46,23 @@ std::uint64_t consumer_config_bytes(const ConsumerConfig& config) {
   return bytes;
 }
 
+bool Consumer::load_start(const ConsumerConfig& config, const Stream& stream) {
+  return config.deliver_policy != DeliverPolicy::by_start_time || !config.start_time.has_value() ||
+         stream.messages().first_since(*config.start_time).has_value();
+}
+
 Consumer::Consumer(std::uint32_t number, std::string name, ConsumerConfig config, WallTime created,
-                   const Stream& stream)
+                   const Stream& stream, Start start)
     : number_(number),
       name_(std::move(name)),
       config_(std::move(config)),
       created_(created),
       filter_(filter_for(config_, stream)) {
   ensure(!name_.empty(), "a consumer has a name");
-  begin(stream);
+  may_track_unmatched_ = start == Start::saved;
+  if (start == Start::by_policy) {
+    begin(stream);
+  }
 }
 
 // ---- where it begins ----------------------------------------------------------------------------
@@ -72,7 +80,8 @@ void Consumer::begin(const Stream& stream) {
       next_ = std::clamp(config_.start_sequence, messages.first(), messages.end());
       break;
     case DeliverPolicy::by_start_time:
-      next_ = config_.start_time.has_value() ? messages.first_since(*config_.start_time)
+      ensure(load_start(config_, stream), "a consumer is created once its start is known");
+      next_ = config_.start_time.has_value() ? messages.first_since(*config_.start_time).value_or(0)
                                              : messages.first();
       break;
     case DeliverPolicy::last:
@@ -84,7 +93,7 @@ void Consumer::begin(const Stream& stream) {
   const std::uint64_t first = first_round_.empty() ? next_ : first_round_.front();
   delivered_ = {0, first - 1, std::nullopt};
   ack_floor_ = delivered_;
-  left_ = first_round_.size() + count_from(stream, next_);
+  left_ = first_round_.size() + count_.begin(filter_, next_);
 }
 
 void Consumer::begin_with_last(const Stream& stream) {
@@ -108,17 +117,14 @@ void Consumer::begin_with_last(const Stream& stream) {
   first_round_ = InitialSequences(filter_.last_per_subject());
 }
 
-std::uint64_t Consumer::count_from(const Stream& stream, std::uint64_t sequence) const {
-  return sequence >= stream.messages().end() ? 0 : filter_.count_from(sequence);
-}
-
 bool Consumer::tracks_unmatched() const {
-  if (filter_.matches_all()) {
+  if (filter_.matches_all() || !may_track_unmatched_) {
     return false;
   }
   const MessageTable& messages = filter_.messages();
   const auto is_unmatched = [&](std::uint64_t sequence) {
-    return messages.has(sequence) && !filter_.matches(messages.at(sequence).subject);
+    return messages.is_loading() || !messages.is_loaded(sequence) ||
+           (messages.has(sequence) && !filter_.matches(messages.at(sequence).subject));
   };
   bool found = false;
   first_round_.for_each([&](std::uint64_t each) { found = found || is_unmatched(each); });
@@ -137,9 +143,10 @@ void Consumer::configure(ConsumerConfig config, const Stream& stream) {
   pending_.on_configured();
   if (has_new_filter) {
     filter_ = filter_for(config_, stream);
+    may_track_unmatched_ = true;
     gapless_from_ = next_;
     cursor_ = {};
-    left_ = count_from(stream, next_);
+    left_ = count_.begin(filter_, next_);
     first_round_.for_each(
         [&](std::uint64_t each) { left_ += stream.messages().has(each) ? 1 : 0; });
   }
@@ -149,7 +156,7 @@ std::uint64_t Consumer::first_unacknowledged() const {
   return pending_.empty() ? delivered_.stream + 1 : ack_floor_.stream + 1;
 }
 
-void Consumer::reset(std::uint64_t sequence, const Stream& stream) {
+void Consumer::reset(std::uint64_t sequence) {
   pending_.clear();
   dead_letters_.clear();
   first_round_ = {};
@@ -158,7 +165,7 @@ void Consumer::reset(std::uint64_t sequence, const Stream& stream) {
   gapless_from_ = next_;
   delivered_ = {0, next_ - 1, std::nullopt};
   ack_floor_ = delivered_;
-  left_ = count_from(stream, next_);
+  left_ = count_.begin(filter_, next_);
 }
 
 // ---- news of the stream -------------------------------------------------------------------------
@@ -167,15 +174,19 @@ bool Consumer::on_stored(std::uint64_t sequence, const StreamSubject& subject) {
   if (sequence < next_ || !filter_.matches(subject.number)) {
     return false;
   }
-  if (++left_ == 1) {
+  if (++left_ == 1 && !is_counting()) {
     cursor_.skip_to(sequence);
   }
   return true;
 }
 
 void Consumer::on_removed(const Stream::Removed& removed) {
-  const bool was_left = removed.sequence >= next_ ? filter_.matches(removed.subject)
-                                                  : first_round_.contains(removed.sequence);
+  if (count_.has_surplus(removed.sequence) && filter_.matches(removed.subject)) {
+    --left_;
+  }
+  const bool was_left = removed.sequence >= next_
+                            ? !count_.lacks(removed.sequence) && filter_.matches(removed.subject)
+                            : first_round_.contains(removed.sequence);
   if (was_left) {
     ensure(left_ > 0, "a message that leaves unread was counted");
     if (--left_ == 0 && !first_round_.empty()) {
@@ -205,6 +216,7 @@ void Consumer::on_emptied(std::uint64_t next) {
   dead_letters_.clear();
   first_round_ = {};
   left_ = 0;
+  count_ = {};
   next = std::max(next, next_);
   cursor_ = {};
   next_ = next;
@@ -256,12 +268,16 @@ std::optional<NextMessage> Consumer::next_new(const Stream& stream, std::uint64_
   return found && *found <= last ? std::optional(NextMessage{*found, 1}) : std::nullopt;
 }
 
-void Consumer::pass_over(const Stream& stream, std::uint64_t sequence) {
+bool Consumer::pass_over(const Stream& stream, std::uint64_t sequence) {
   const MessageTable& messages = stream.messages();
   for (std::uint64_t at = messages.next(next_); at < sequence; at = messages.next(at + 1)) {
+    if (!messages.load(at, Prefetch::later)) {
+      return false;
+    }
     left_ -= left_ > 0 && filter_.matches(messages.at(at).subject) ? 1 : 0;
     next_ = at + 1;
   }
+  return true;
 }
 
 std::uint64_t Consumer::deliver(const NextMessage& message, const EventTime& time) {
@@ -273,8 +289,11 @@ std::uint64_t Consumer::deliver(const NextMessage& message, const EventTime& tim
     pending_.put({message.sequence, before->consumer_sequence, message.deliveries}, time);
     return consumer_sequence;
   }
-  ensure(left_ > 0, "a message that is handed out was counted");
-  --left_;
+  if (!count_.lacks(message.sequence)) {
+    ensure(left_ > 0, "a message that is handed out was counted");
+    --left_;
+  }
+  count_.pass(message.sequence);
   while (!first_round_.empty() && first_round_.front() < message.sequence) {
     first_round_.pop_front();  // gone meanwhile
   }
@@ -335,7 +354,7 @@ void Consumer::acknowledge(std::uint64_t sequence, WallTime wall,
   }
 }
 
-void Consumer::apply(const ConsumerEvent& event, const Stream& stream, const EventTime& time) {
+void Consumer::apply(const ConsumerEvent& event, const EventTime& time) {
   std::optional<PendingMessage> message = pending_.find(event.sequence);
   switch (event.kind) {
     case ConsumerEvent::Kind::nak:
@@ -353,7 +372,7 @@ void Consumer::apply(const ConsumerEvent& event, const Stream& stream, const Eve
       }
       break;
     case ConsumerEvent::Kind::reset:
-      reset(event.sequence, stream);
+      reset(event.sequence);
       break;
     case ConsumerEvent::Kind::ack_floor:
       ack_floor_.consumer = std::min(static_cast<std::uint64_t>(event.value), delivered_.consumer);
@@ -372,7 +391,7 @@ std::optional<PendingMessage> Consumer::find_pending(std::uint64_t sequence) con
 
 std::uint64_t Consumer::memory_bytes() const {
   return pending_.memory_bytes() + dead_letters_.size() * 40 + first_round_.memory_bytes() +
-         cursor_.memory_bytes() + consumer_config_bytes(config_);
+         cursor_.memory_bytes() + count_.memory_bytes() + consumer_config_bytes(config_);
 }
 
 std::size_t Consumer::redelivered() const {
@@ -416,6 +435,9 @@ void Consumer::write(PackWriter& writer) const {
     write_pending(writer, {sequence, dead.consumer_sequence, dead.deliveries});
   }
   writer.number(gapless_from_);  // releases before feature level 3 ignore it
+  if (is_counting()) {
+    count_.write(writer);  // from feature level 4 on
+  }
 }
 
 ConsumerPosition Consumer::position() const {
@@ -432,7 +454,7 @@ ConsumerPosition Consumer::position() const {
 
 void Consumer::restore(const ConsumerPosition& position, const Stream& stream, Instant now,
                        WallTime wall) {
-  reset(std::min(position.delivered.stream, stream.last_sequence()) + 1, stream);
+  reset(std::min(position.delivered.stream, stream.last_sequence()) + 1);
   delivered_ = {position.delivered.consumer, next_ - 1, position.delivered.last_active};
   ack_floor_ = {std::min(position.ack_floor.consumer, delivered_.consumer),
                 std::min(position.ack_floor.stream, delivered_.stream),
@@ -465,7 +487,7 @@ void Consumer::reconcile(const Stream& stream) {
     }
   });
   first_round_ = InitialSequences(initial);
-  left_ = first_round_.size() + count_from(stream, next_);
+  left_ = first_round_.size() + count_.begin(filter_, next_);
   std::vector<std::uint64_t> gone;
   pending_.for_each([&](const PendingMessage& message) {
     if (is_gone(message.sequence)) {
@@ -519,6 +541,10 @@ bool Consumer::read(PackReader& reader, Instant now, WallTime wall) {
     read_timers(reader, messages);
   }
   gapless_from_ = reader.is_done() ? next_ : reader.number();
+  count_ = {};
+  if (!reader.is_done()) {
+    count_.read(reader);
+  }
   if (reader.failed()) {
     return false;
   }

@@ -23,6 +23,7 @@
 #include "engine/consumer/consumer_event.h"
 #include "engine/consumer/initial_sequences.h"
 #include "engine/consumer/pending_messages.h"
+#include "engine/stream/match_count.h"
 #include "engine/stream/stream.h"
 #include "engine/stream/subject_filter.h"
 
@@ -61,9 +62,14 @@ std::uint64_t consumer_config_bytes(const ConsumerConfig& config);
 
 class Consumer {
  public:
+  // `saved`: read() or restore() follows.
+  enum class Start : std::uint8_t { by_policy, saved };
+
+  // Returns false after requesting the index page that tells where such a consumer starts.
+  static bool load_start(const ConsumerConfig& config, const Stream& stream);
   // `number` tells the consumers of a stream apart and is never given again.
   Consumer(std::uint32_t number, std::string name, ConsumerConfig config, WallTime created,
-           const Stream& stream);
+           const Stream& stream, Start start = Start::by_policy);
   Consumer(const Consumer&) = delete;
   Consumer& operator=(const Consumer&) = delete;
 
@@ -74,6 +80,9 @@ class Consumer {
   const SequencePair& delivered() const { return delivered_; }
   const SequencePair& ack_floor() const { return ack_floor_; }
   std::uint64_t left() const { return left_; }  // to be handed out for the first time
+  // While it waits for index pages, left() is an estimate and the leader delivers nothing.
+  bool is_counting() const { return !count_.is_done(); }
+  bool continue_counting() { return count_.advance(filter_, left_); }
   bool has_next() const { return left_ > 0 || !pending_.queued().empty(); }
   const PendingMessages& pending() const { return pending_; }
   // No message below it will be delivered for the first time, except as last of its subject.
@@ -83,12 +92,14 @@ class Consumer {
   std::size_t unacknowledged() const { return pending_.size() - pending_.exhausted().size(); }
   std::size_t dead_letters() const { return dead_letters_.size(); }
   // False if it is done with every message of the stream.
-  bool needs_messages() const { return left_ > 0 || !pending_.empty() || !dead_letters_.empty(); }
+  bool needs_messages() const {
+    return left_ > 0 || is_counting() || !pending_.empty() || !dead_letters_.empty();
+  }
   std::size_t redelivered() const;
   std::uint64_t memory_bytes() const;  // an estimate
   bool wants(SubjectNumber subject) const { return filter_.matches(subject); }
   const MessageFilter& filter() const { return filter_; }
-  // True if it still tracks a message that only an earlier filter matched.
+  // False only if it tracks no message that only an earlier filter matched.
   bool tracks_unmatched() const;
 
   void configure(ConsumerConfig config, const Stream& stream);
@@ -122,16 +133,17 @@ class Consumer {
 
   // Of a log that is read again: a delivery of this message can have happened.
   bool may_have_delivered(std::uint64_t sequence) const {
-    return left_ > 0 || pending_.contains(sequence);
+    return left_ > 0 || is_counting() || pending_.contains(sequence);
   }
 
-  // During replay: undelivered messages below `sequence` no longer count as left.
-  void pass_over(const Stream& stream, std::uint64_t sequence);
+  // During replay: undelivered messages below `sequence` no longer count as left. Returns false
+  // after requesting an index page; the next call continues.
+  bool pass_over(const Stream& stream, std::uint64_t sequence);
 
   // Acknowledgements. Sequences of the stream that were settled by it are appended to `settled`.
   void acknowledge(std::uint64_t sequence, WallTime wall, std::vector<std::uint64_t>& settled);
   // An event for a message that is not pending does nothing.
-  void apply(const ConsumerEvent& event, const Stream& stream, const EventTime& time);
+  void apply(const ConsumerEvent& event, const EventTime& time);
   void set_last_ack_time(WallTime wall) { ack_floor_.last_active = wall; }
   // Finds dead letters too, which can still be acknowledged.
   std::optional<PendingMessage> find_pending(std::uint64_t sequence) const;
@@ -185,8 +197,7 @@ class Consumer {
 
   void begin(const Stream& stream);
   void begin_with_last(const Stream& stream);
-  std::uint64_t count_from(const Stream& stream, std::uint64_t sequence) const;
-  void reset(std::uint64_t sequence, const Stream& stream);
+  void reset(std::uint64_t sequence);
   void exhaust(const PendingMessage& message);
   void read_timers(PackReader& reader, std::vector<PendingMessage>& pending);
   std::optional<NextMessage> next_new(const Stream& stream, std::uint64_t last);
@@ -205,6 +216,8 @@ class Consumer {
   std::uint64_t next_ = 1;  // what is below it was handed out or was not wanted then
   MatchCursor cursor_;      // not replicated
   std::uint64_t left_ = 0;
+  MatchCount count_;  // of left_
+  bool may_track_unmatched_ = false;
   std::uint64_t gapless_from_ = 1;  // every match from here to next_ was delivered
   InitialSequences first_round_;    // of deliver policy last_per_subject
 

@@ -145,7 +145,7 @@ std::optional<ApiError> check_reset(const ConsumerConfig& config, const Stream& 
     }
   } else if (!config.start_time.has_value()) {
     return api_errors::invalid_reset.with("not allowed");
-  } else if (sequence < stream.messages().first_since(*config.start_time)) {
+  } else if (sequence < stream.messages().first_since(*config.start_time).value_or(0)) {
     return api_errors::invalid_reset.with("below start time");
   }
   return std::nullopt;

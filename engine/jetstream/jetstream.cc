@@ -183,6 +183,7 @@ void JetStream::on_timer(const Timer& timer) {
 }
 
 void JetStream::end_round() {
+  run_index();
   if (!is_running()) {
     return;
   }
@@ -225,6 +226,7 @@ void JetStream::end_round() {
 void JetStream::halt(const std::string& reason) {
   state_ = State::failed;
   trouble_ = reason;
+  index_.on_store_closed();
   transfers_.clear();
   context_.step.log(LogLevel::error, "JetStream stopped: " + reason);
   stop_listening();
@@ -264,9 +266,9 @@ bool JetStream::hand_over() {
 
 Instant JetStream::wake_at() const {
   if (state_ != State::serving) {
-    return context_.drops.wake_at();
+    return std::min(context_.drops.wake_at(), index_.wake_at());
   }
-  return std::min({scrub_->wake_at(), census_.wake_at(), transfers_.wake_at(),
+  return std::min({scrub_->wake_at(), census_.wake_at(), index_.wake_at(), transfers_.wake_at(),
                    context_.drops.wake_at(),
                    replication_ == nullptr ? Instant::never() : replication_->wake_at()});
 }
@@ -486,6 +488,18 @@ bool JetStream::on_next(AccountStreams& streams, std::string_view names,
   return true;
 }
 
+bool JetStream::wait_with(StreamHost& home, AccountStreams& streams, const PublishCommand& publish,
+                          bool (JetStream::*handle)(AccountStreams&, const PublishCommand&)) {
+  const KeptMessage message = KeptMessage::copy_of(context_.step.pool, publish);
+  home.wait_for_index(
+      [this, &streams, message, handle] {
+        (this->*handle)(streams, message.command());
+        return true;
+      },
+      message.size());
+  return true;
+}
+
 bool JetStream::on_acknowledgement(AccountStreams& streams, const PublishCommand& publish) {
   const std::optional<AckSubject> subject = read_ack_subject(publish.subject);
   StreamHost* const home = subject.has_value() ? streams.find(subject->stream) : nullptr;
@@ -498,6 +512,9 @@ bool JetStream::on_acknowledgement(AccountStreams& streams, const PublishCommand
   }
   // A message that the stream never had is not worth an answer.
   if (subject->sequence.has_value() && *subject->sequence <= home->stream().last_sequence()) {
+    if (!host->load_for_ack(*subject->sequence)) {
+      return wait_with(*home, streams, publish, &JetStream::on_acknowledgement);
+    }
     host->on_ack(*subject, read_ack(payload_of(publish)), publish.reply);
   }
   return true;
@@ -516,6 +533,9 @@ bool JetStream::on_flow_answer(AccountStreams& streams, const PublishCommand& pu
       home == nullptr ? nullptr : home->find_consumer(names.substr(0, names.find('.')));
   if (host == nullptr) {
     return false;
+  }
+  if (home->is_busy()) {
+    return wait_with(*home, streams, publish, &JetStream::on_flow_answer);
   }
   host->on_flow_answer(publish.subject, publish.body.substr(0, publish.header_size));
   return true;

@@ -21,6 +21,7 @@
 #include "engine/jetstream/context/jetstream_context.h"
 #include "engine/jetstream/context/kept_message.h"
 #include "engine/jetstream/host/stream_table.h"
+#include "engine/jetstream/index_driver.h"
 #include "engine/jetstream/memory_census.h"
 #include "engine/jetstream/scrub.h"
 #include "engine/jetstream/standalone_meta_group.h"
@@ -102,6 +103,13 @@ class JetStream {
   void on(VoteDurable& durable);
   void on(EntriesRead& read);
   void on(CheckpointRead& read);
+  void on(BacklogChanged& changed);
+  void on(PartsRead& read) { index_.on(read); }
+  void begin_serving(const StoreReady& ready);
+  void run_index();
+  void on_stream_lost(LogId log);
+  bool wait_with(StreamHost& home, AccountStreams& streams, const PublishCommand& publish,
+                 bool (JetStream::*handle)(AccountStreams&, const PublishCommand&));
 
   bool serve(const Service& service, const MessageSource& source, const PublishCommand& publish,
              std::string_view sender);
@@ -168,6 +176,10 @@ class JetStream {
   MemoryCharge queue_memory_{context_.step.memory, MemoryUse::queues};
   Transfers transfers_{context_, streams_};
   MemoryCensus census_{context_, streams_};
+  IndexDriver index_{context_, streams_, census_, [this](LogId log) { on_stream_lost(log); }};
+  // The store is ready, but streams still read their indexes. Its other events wait too.
+  std::optional<StoreReady> recovered_;
+  std::vector<StoreEvent> early_events_;
   bool wants_checkpoints_ = false;
 
   std::vector<std::unique_ptr<Service>> services_;

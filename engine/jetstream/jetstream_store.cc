@@ -29,6 +29,11 @@ void JetStream::pass_on(Event& event) {
 }
 
 void JetStream::on(LogFound& found) {
+  if (found.checkpoint == 0 &&
+      std::ranges::all_of(found.parts, is_deferrable_part, &CheckpointPart::key)) {
+    found.parts.clear();  // the rows of an interrupted first snapshot
+    found.deferred.clear();
+  }
   if (replication_ == nullptr && belongs_to_cluster(found)) {
     set_aside(found.log);
   }
@@ -38,7 +43,10 @@ void JetStream::on(EntriesFound& found) { pass_on(found); }
 void JetStream::on(EntriesDurable& durable) { pass_on(durable); }
 
 void JetStream::on_event(StoreEvent& event) {
-  if (state_ != State::failed) {
+  if (recovered_.has_value() &&
+      (std::holds_alternative<SpaceChanged>(event) || std::holds_alternative<VoteDurable>(event))) {
+    early_events_.push_back(std::move(event));
+  } else if (state_ != State::failed) {
     std::visit([this](auto& each) { on(each); }, event);
   }
 }
@@ -55,6 +63,34 @@ void JetStream::set_aside(LogId log) {
 }
 
 void JetStream::on(StoreReady& ready) {
+  index_.on_store_ready();
+  if (streams_.is_recovering()) {
+    recovered_ = std::move(ready);
+  } else {
+    begin_serving(ready);
+  }
+}
+
+void JetStream::run_index() {
+  index_.end_round(state_ == State::serving);
+  if (recovered_.has_value() && !streams_.is_recovering()) {
+    const StoreReady ready = *std::exchange(recovered_, std::nullopt);
+    begin_serving(ready);
+    for (StoreEvent& event : std::exchange(early_events_, {})) {
+      on_event(event);
+    }
+  }
+}
+
+void JetStream::on_stream_lost(LogId log) {
+  if (replication_ != nullptr) {
+    replication_->on_stream_lost(log);
+  } else if (state_ == State::serving) {
+    standalone_.rebuild();
+  }
+}
+
+void JetStream::begin_serving(const StoreReady& ready) {
   quarantine_guard_.reset();
   if (state_ == State::store_closed && replication_ != nullptr) {
     stop_listening();
@@ -129,6 +165,12 @@ void JetStream::on(MessagesRead& read) {
   reading.then(read);
 }
 
+void JetStream::on(BacklogChanged& changed) {
+  if (replication_ != nullptr) {
+    replication_->on(changed);
+  }
+}
+
 void JetStream::on(CheckpointWanted& /*wanted*/) { wants_checkpoints_ = true; }
 
 void JetStream::on(SpaceChanged& changed) {
@@ -186,6 +228,9 @@ void JetStream::log_store_fault(const StoreFailed& failed) {
 // State in memory may be ahead of the disk, so it is discarded as in a crash.
 void JetStream::unload_store() {
   quarantine_guard_.reset();
+  recovered_.reset();
+  early_events_.clear();
+  index_.on_store_closed();
   streams_.unload_stored();
   erase_if(context_.reads, [this](const auto& each) {
     const bool is_void = streams_.find(each.second.log) == nullptr;

@@ -71,7 +71,7 @@ void MemoryCensus::count() {
     } else {
       unlisted_bytes += bytes;
     }
-    visited += 4 * (1 + host->consumers().size()) + stream.messages().page_count() +
+    visited += 4 * (1 + host->consumers().size()) + stream.messages().page_count() / 16 +
                (stream.config().subjects.size() + stream.config().metadata.size()) / 64;
     if (bytes > largest_bytes) {
       largest_bytes = bytes;

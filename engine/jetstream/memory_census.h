@@ -18,9 +18,9 @@ class MemoryCensus {
   void end_round();
   Instant wake_at() const { return final_count_at_; }
 
- private:
   void count();
 
+ private:
   JetStreamContext& context_;
   const StreamTable& streams_;
   Instant next_count_at_;

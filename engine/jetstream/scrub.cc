@@ -45,6 +45,9 @@ void Scrub::go_on() {
     // A follower may have dropped the messages that an incoming snapshot no longer has.
     if (next_ <= last && (home->group() == nullptr || !home->group()->is_receiving_snapshot())) {
       next_at_ = Instant::never();  // until it is there
+      if (!home->is_busy()) {
+        home->stream().messages().load(next_);  // the store checks the index page as it reads it
+      }
       context_.read(home->log_id(), next_, last, piece_bytes,
                     [this, last](const MessagesRead& read) { on_read(read, last); });
       return;

@@ -111,6 +111,11 @@ bool check_state(const MonitorFacts& facts, Problems& problems) {
 }
 
 std::string advice_on(LogId log, const StreamTable::Lost& lost) {
+  if (lost.is_oversized) {
+    return "JetStream " + stream_label(log, lost.account, lost.name) + " " +
+           with_details(health_reasons::stream_unavailable, ": " + lost.why) +
+           "; its files are unchanged: raise the memory limit, or delete the stream";
+  }
   const bool may_go = !lost.name.empty() && !is_shared(log);
   return "JetStream " + stream_label(log, lost.account, lost.name) + " " +
          with_details(health_reasons::stream_unavailable, ": " + lost.why) +
@@ -197,6 +202,10 @@ std::string trouble_of(const MonitorFacts& facts, GroupId id, const CatalogueStr
   if (group == nullptr || group->log().last().index == 0 ||
       (is_replicated_memory_log(group->log_id()) && !group->is_whole() && group->lag() == 0)) {
     return std::string(health_reasons::replica_empty);
+  }
+  if (const StreamHost* const host = facts.jetstream.streams().find(group->log_id());
+      host != nullptr && host->stream().messages().is_loading()) {
+    return with_details(health_reasons::recovering, "; wait for it to finish");
   }
   const Instant well_at = facts.jetstream.replication()->groups().kept_up_at(id);
   if (group->role() == RaftRole::leader ||

@@ -234,6 +234,10 @@ void JetStreamMetrics::add_server(MetricsText& metrics, const MonitorFacts& fact
   metrics.add("rubus_jetstream_flush_seconds_total", MetricKind::counter,
               "Total time from append to completed flush.", labels,
               seconds_text(store.flushes_took));
+  metrics.add("rubus_jetstream_index_page_reads_total", MetricKind::counter,
+              "Pages of stream indexes read from the disk.", labels, store.index.pages_read);
+  metrics.add("rubus_jetstream_index_cache_bytes", MetricKind::gauge,
+              "Memory of the index pages in the cache.", labels, store.index.cache.bytes());
   metrics.add("rubus_jetstream_waiting_bytes", MetricKind::gauge, "Bytes waiting to be flushed.",
               labels, store.waiting_bytes);
   metrics.add("rubus_jetstream_disk_full", MetricKind::gauge,

@@ -80,6 +80,7 @@ class GroupTable {
     context_.without_space = std::move(members);
   }
   bool lacks_space(MemberId member) const { return context_.without_space.contains(member); }
+  void set_store_behind(bool is_behind) { context_.is_store_behind = is_behind; }
   void set_memory_short(bool is_short) { context_.is_memory_short = is_short; }
   // What groups have to say to the application since the last round.
   std::vector<RaftNews> end_round();

@@ -58,6 +58,7 @@ class RaftContext {
   Instant now;
   StoreWishes* store = nullptr;
   bool is_memory_short = false;
+  bool is_store_behind = false;  // a follower then asks for no further piece of a snapshot
   SpaceLeft space_left = SpaceLeft::for_replication;
   // Members that are full or unreachable, this one included. Empty while none is full.
   SortedSet<MemberId> without_space;

@@ -123,6 +123,8 @@ class RaftGroup {
   bool install_snapshot();
   // The remaining pieces bring messages, so they wait while the disk has no space for any.
   void expect_snapshot_messages() { incoming_.has_messages = true; }
+  // Call when the store is no longer behind.
+  void ask_for_next_piece();
   bool is_receiving_snapshot() const { return incoming_.snapshot.at.index > commit_; }
 
   // A Beat to everybody; otherwise pulses stand for it.

@@ -102,7 +102,13 @@ void RaftGroup::on(MemberId from, SnapshotPiece& piece) {
     context_.news.emplace_back(
         SnapshotArrived{id_, at, piece.offset, piece.is_last, std::move(piece.bytes)});
   }
-  send(from, SnapshotReply{at.index, incoming_.offset});
+  ask_for_next_piece();
+}
+
+void RaftGroup::ask_for_next_piece() {
+  if (is_receiving_snapshot() && !context_.is_store_behind) {
+    send(incoming_.from, SnapshotReply{incoming_.snapshot.at.index, incoming_.offset});
+  }
 }
 
 bool RaftGroup::install_snapshot() {

@@ -356,6 +356,7 @@ struct JetstreamOptions {
   bool has_scoped_acks = false;  // the feature flag js_ack_fc_v2
   bool writes_tar_backups = false;  // backup_format: tar
   std::string time_zones{};         // the names that the system knows, each between spaces
+  bool has_index_cache = true;      // tests turn it off, so that small streams page too
 };
 
 // What clients and monitoring are told about this server; decides nothing.

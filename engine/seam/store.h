@@ -23,6 +23,7 @@
 #include <vector>
 
 #include "engine/base/block.h"
+#include "engine/base/packed.h"
 
 namespace rubus {
 
@@ -74,6 +75,29 @@ struct DropMessages {
   std::uint64_t last = 0;
 };
 
+// The same for many ranges, in a few bytes each.
+struct DropRanges {
+  LogId log;
+  std::string packed = {};
+  std::uint64_t previous = 0;  // the last sequence of the range before
+
+  void add(std::uint64_t first, std::uint64_t last) {
+    PackWriter writer(packed);
+    writer.signed_number(static_cast<std::int64_t>(first - previous));
+    writer.number(last - first);
+    previous = last;
+  }
+  template <class Visit>
+  void for_each(const Visit& visit) const {
+    std::uint64_t last = 0;
+    for (PackReader reader(packed); !reader.is_done();) {
+      const std::uint64_t first = last + static_cast<std::uint64_t>(reader.signed_number());
+      last = first + reader.number();
+      visit(DropMessages{log, first, last});
+    }
+  }
+};
+
 // As a drop, but the bytes are overwritten wherever they lie.
 struct EraseMessage {
   LogId log;
@@ -85,6 +109,17 @@ struct CheckpointPart {
   std::string bytes;  // empty: this part is no more
 };
 
+// The store may leave such parts on the disk until ReadParts asks for them. They are the rows of a
+// stream's index, which grow with its messages.
+constexpr bool is_deferrable_part(std::uint64_t key) {
+  return key != 0 && key % 2 == 0 && key < std::uint64_t{2} << 56U;
+}
+
+struct DeferredPart {
+  std::uint64_t key = 0;
+  std::uint32_t size = 0;
+};
+
 // State of the log up to and with the entry `index`. Parts that are not named stay as they were.
 struct SaveCheckpoint {
   LogId log;
@@ -92,6 +127,7 @@ struct SaveCheckpoint {
   std::vector<CheckpointPart> parts;
   bool is_whole = false;       // true: parts that are not named are no more
   bool is_compressed = false;  // in time, messages of the log are to take less room on the disk
+  std::vector<std::uint64_t> spared = {};  // ascending keys of parts that stay despite `is_whole`
 };
 
 // What a node promised about a log: answered by VoteDurable, before which nobody hears of it.
@@ -124,8 +160,23 @@ struct ReadEntries {
 
 // Answered by CheckpointRead with the newest one that was saved, or with index 0 if there is none.
 struct ReadCheckpoint {
+  // `large_index`: the deferrable parts, if a start would defer them.
+  enum class Defer : std::uint8_t { nothing, large_index, everything };
+
   ReadTicket ticket;
   LogId log;
+  Defer defer = Defer::nothing;
+};
+
+// Answered by PartsRead: the first of these parts of the newest checkpoint, together at most
+// `bytes_max` but one at least. If a vital one is corrupt the store fails, and the start that
+// follows reports the log's state as lost.
+struct ReadParts {
+  ReadTicket ticket;
+  LogId log;
+  std::vector<std::uint64_t> keys;
+  std::uint32_t bytes_max = 0;
+  bool is_vital = true;
 };
 
 // A message that another node brought with a snapshot, instead of the entry that once held it here.
@@ -143,9 +194,9 @@ struct DropLog {
   LogId log;
 };
 
-using StoreWish =
-    std::variant<OpenLog, AppendEntry, ReadMessages, DropMessages, EraseMessage, SaveCheckpoint,
-                 DropLog, SaveVote, DropSuffix, ReadEntries, ReadCheckpoint, AdoptMessage>;
+using StoreWish = std::variant<OpenLog, AppendEntry, ReadMessages, DropMessages, EraseMessage,
+                               SaveCheckpoint, DropLog, SaveVote, DropSuffix, ReadEntries,
+                               ReadCheckpoint, AdoptMessage, ReadParts, DropRanges>;
 
 struct StoreWishes {
   std::string text;  // what entries say besides slices
@@ -175,6 +226,7 @@ struct LogFound {
   std::uint64_t checkpoint = 0;  // index; 0: there is none
   std::vector<CheckpointPart> parts;
   SaveVote vote = {};  // the newest; not whole also if the store itself misses what was durable
+  std::vector<DeferredPart> deferred = {};  // ascending; none, or all that are deferrable
 };
 struct EntriesFound {
   LogId log;
@@ -219,7 +271,16 @@ struct CheckpointRead {
   LogId log;
   std::uint64_t index = 0;  // 0: there is none
   std::vector<CheckpointPart> parts;
-  bool is_damaged = false;  // a part cannot be read: the others are of no use
+  bool is_damaged = false;                  // a part cannot be read: the others are of no use
+  std::vector<DeferredPart> deferred = {};  // ascending
+};
+
+struct PartsRead {
+  ReadTicket ticket;
+  LogId log;
+  std::uint64_t index = 0;            // of the checkpoint
+  std::vector<CheckpointPart> parts;  // in the order asked; empty bytes: there is no such part
+  bool is_damaged = false;
 };
 
 struct StoredMessage {
@@ -246,6 +307,12 @@ struct SpaceChanged {
   SpaceLeft left = SpaceLeft::none;  // if it is full
 };
 
+// The journal has more unwritten bytes than it should, or no longer has. A full disk does not
+// count.
+struct BacklogChanged {
+  bool is_high = false;
+};
+
 enum class StoreFault : std::uint8_t {
   damaged,       // the files do not hold what was written
   newer_format,  // a later release wrote them
@@ -260,8 +327,8 @@ struct StoreFailed {
   StoreFault fault = StoreFault::damaged;
 };
 
-using StoreEvent =
-    std::variant<LogFound, EntriesFound, StoreReady, EntriesDurable, MessagesRead, CheckpointWanted,
-                 SpaceChanged, StoreFailed, VoteDurable, EntriesRead, CheckpointRead>;
+using StoreEvent = std::variant<LogFound, EntriesFound, StoreReady, EntriesDurable, MessagesRead,
+                                CheckpointWanted, SpaceChanged, StoreFailed, VoteDurable,
+                                EntriesRead, CheckpointRead, PartsRead, BacklogChanged>;
 
 }  // namespace rubus

@@ -41,11 +41,12 @@ std::vector<std::uint64_t> FutureMessages::take_expired(Stream& stream, WallTime
     aged_end = max_age > Duration() && each.at + max_age <= now ? each.end : aged_end;
   }
   std::vector<std::uint64_t> sequences = stream.expired(wall, count_max, aged_end);
-  while (sequences.size() < count_max && !sightings_.empty() &&
-         sightings_.front().end <= aged_end) {
+  while (sequences.size() < count_max && stream.messages().pages().wanted().empty() &&
+         !sightings_.empty() && sightings_.front().end <= aged_end) {
     sightings_.pop_front();
   }
-  while (sequences.size() < count_max && !ttl_due_.empty() && ttl_due_.begin()->first <= now) {
+  while (sequences.size() < count_max && !ttl_due_.empty() && ttl_due_.begin()->first <= now &&
+         stream.messages().load(ttl_due_.begin()->second)) {
     if (stream.messages().has(ttl_due_.begin()->second)) {
       sequences.push_back(ttl_due_.begin()->second);
     }

@@ -9,77 +9,56 @@ namespace rubus {
 
 namespace {
 
-// Shorter gaps are scanned in about a microsecond. Recording one costs a page two bytes per row.
-constexpr std::uint64_t recorded_gap_min = 8192;
-
 // True if following the subject's messages from its first is cheaper than scanning one gap.
 bool is_sparse(const StreamSubject& subject) {
   constexpr std::uint64_t rows_per_hop = 256;
   return subject.messages * rows_per_hop < (subject.last - subject.not_before) / subject.messages;
 }
 
+std::uint32_t row_from(PageSet::Position page, std::uint64_t sequence) {
+  return sequence <= page->first ? 0 : page->second.row_from(sequence - page->first);
+}
+
+std::uint64_t sequence_at(PageSet::Position page, std::uint32_t row) {
+  return page->first + page->second.offset_of(row);
+}
+
+// The page that `sequence` lies in or after, or else the first.
+PageSet::Position start_of_search(const PageSet& pages, std::uint64_t sequence) {
+  const auto page = pages.find(sequence);
+  return page == pages.all().end() ? pages.all().begin() : page;
+}
+
 }  // namespace
 
-std::uint64_t MessageTable::memory_bytes() const {
-  std::uint64_t bytes = subjects_.memory_bytes();
-  for (const auto& [first, place] : pages_) {
-    bytes += place.page->memory_bytes();
-  }
-  return bytes;
-}
+// ---- without a page -----------------------------------------------------------------------------
 
 void MessageTable::begin_at(std::uint64_t sequence) {
   ensure(empty() && sequence >= end_, "only an empty stream moves, and only forward");
   first_ = end_ = sequence;
 }
 
-// The page that `sequence` lies in, or the one before the gap that it lies in.
-MessageTable::Pages::const_iterator MessageTable::find(std::uint64_t sequence) const {
-  auto at = pages_.upper_bound(sequence);
-  if (at == pages_.begin()) {
-    return pages_.end();
-  }
-  --at;
-  return at;
-}
-
-// The page that the next row may join; null: a new one begins with it.
-MessageTable::Place* MessageTable::open_place(WallTime time) {
-  if (pages_.empty()) {
-    return nullptr;
-  }
-  const auto last = std::prev(pages_.end());
-  const MessagePage& page = *last->second.page;
-  const bool is_next = last->first + page.rows() == end_ && page.time_at(page.rows() - 1) <= time;
-  return page.is_full() || !is_next ? nullptr : &last->second;
-}
-
-MessageTable::Place& MessageTable::place_for_next(WallTime time) {
-  if (Place* const place = open_place(time); place != nullptr) {
-    place->has_new_rows = true;
-    return *place;
-  }
-  Place place;
-  place.page = std::make_unique<MessagePage>();
-  return pages_.emplace_hint(pages_.end(), end_, std::move(place))->second;
-}
-
-const StreamSubject& MessageTable::push(std::string_view name, std::uint32_t size, WallTime time) {
+const StreamSubject& MessageTable::push(std::string_view name, std::uint32_t size, WallTime time,
+                                        bool replaces) {
   StreamSubject& subject = subjects_.make(name);
-  place_for_next(time).page->push({time, size, subject.number});
-  if (empty()) {
+  MessagePage* const open = pages_.open_page(end_, time);
+  (open != nullptr ? *open : pages_.begin_page(end_)).push({time, size, subject.number});
+  if (replaces && subject.messages > 0) {
+    subject.last = end_;  // no search will cross this gap, so it is not recorded
+  }
+  count(subject, end_);
+  unsaved_bytes_ += 8 + (subject.messages < SubjectTable::listed_messages_min ? name.size() : 0);
+  if (messages_++ == 0) {
     first_ = end_;
   }
-  count(subject.number, end_, end_, 1);
   ++end_;
   return subject;
 }
 
 void MessageTable::push_absent(WallTime time) {
-  // No page begins without a message: between two of them is room for a gap.
-  if (Place* const place = open_place(time); place != nullptr) {
-    place->page->push_absent(time);
-    place->has_new_rows = place->has_new_gone = true;
+  // No page begins without a message, so a gap may lie between two pages.
+  if (MessagePage* const page = pages_.open_page(end_, time)) {
+    page->push_absent(time);
   }
   ++end_;
   if (empty()) {
@@ -99,117 +78,223 @@ void MessageTable::skip_to(std::uint64_t next, WallTime time) {
   }
 }
 
-// So many new messages, the first and the last of them with these sequences.
-void MessageTable::count(SubjectNumber number, std::uint64_t first, std::uint64_t last,
-                         std::uint64_t messages) {
-  StreamSubject& subject = subjects_.at(number);
-  ensure(first >= subject.last, "messages come in order");
+void MessageTable::count(StreamSubject& subject, std::uint64_t sequence) {
+  ensure(sequence >= subject.last, "messages come in order");
   if (subject.messages == 0) {
-    subject.not_before = first;
-  } else if (first - subject.last >= recorded_gap_min) {
-    const auto previous = find(subject.last);
-    previous->second.page->set_gap_after(static_cast<std::uint32_t>(subject.last - previous->first),
-                                         first - subject.last);
+    subject.not_before = sequence;
+  } else if (sequence - subject.last >= SubjectGaps::length_min) {
+    pages_.set_gap_after(subject.last, sequence - subject.last);
+    gaps_.record(subjects_, subject.number, subject.last, sequence);
   }
-  subject.last = last;
-  subject.messages += messages;
-  messages_ += messages;
-}
-
-bool MessageTable::has(std::uint64_t sequence) const {
-  const auto found = find(sequence);
-  return found != pages_.end() && sequence - found->first < found->second.page->rows() &&
-         found->second.page->has(static_cast<std::uint32_t>(sequence - found->first));
-}
-
-MessageFacts MessageTable::at(std::uint64_t sequence) const {
-  const auto found = find(sequence);
-  ensure(found != pages_.end(), "a message that is asked for is there");
-  return found->second.page->at(static_cast<std::uint32_t>(sequence - found->first));
-}
-
-MessageFacts MessageTable::remove(std::uint64_t sequence) {
-  ensure(has(sequence), "a message that goes was there");
-  const auto found = pages_.find(find(sequence)->first);
-  Place& place = found->second;
-  const std::uint32_t row = static_cast<std::uint32_t>(sequence - found->first);
-  const MessageFacts facts = place.page->at(row);
-  const std::uint64_t gap = place.page->gap_after(row);
-  place.page->remove(row);
-  place.has_new_gone = true;
-  --messages_;
-  if (place.page->live() == 0) {
-    if (place.is_saved) {
-      gone_.push_back(found->first);
-    }
-    pages_.erase(found);
-  }
-  if (sequence == first_) {
-    subjects_.at(facts.subject).not_before = sequence;
-    first_ = next(sequence + 1);
-  }
-  uncount(facts.subject, sequence, gap);
-  return facts;
-}
-
-void MessageTable::uncount(SubjectNumber number, std::uint64_t sequence, std::uint64_t gap) {
-  StreamSubject& subject = subjects_.at(number);
-  ensure(subject.messages > 0, "a message that goes was counted");
-  if (--subject.messages == 0) {
-    subjects_.drop(subject);
-    return;
-  }
-  if (sequence == subject.last) {
-    subject.last = previous_of(subject, sequence);
-  }
-  if (subject.messages == 1) {
-    subject.not_before = subject.last;
-  } else if (sequence == subject.not_before) {
-    subject.not_before = sequence + gap;
-  }
+  subject.last = sequence;
+  ++subject.messages;
+  subjects_.note_change(subject);
 }
 
 void MessageTable::clear() {
-  for (const auto& [first, place] : pages_) {
-    if (place.is_saved) {
-      gone_.push_back(first);
-    }
-  }
   pages_.clear();
   subjects_.clear();
+  gaps_.clear();
   messages_ = 0;
   first_ = end_;
 }
 
-// The first row from `sequence` on that `next_in(page, row)` finds; end() if there is none.
-template <class NextIn>
-std::uint64_t MessageTable::walk(std::uint64_t sequence, const NextIn& next_in) const {
-  auto at = find(sequence);
-  if (at == pages_.end()) {
-    at = pages_.begin();
+std::optional<MessageTable::Row> MessageTable::locate(std::uint64_t sequence) const {
+  const auto page = pages_.find(sequence);
+  if (page == pages_.all().end()) {
+    return std::nullopt;
   }
-  for (; at != pages_.end(); ++at) {
-    const MessagePage& page = *at->second.page;
-    const std::uint64_t from = sequence > at->first ? sequence - at->first : 0;
-    if (from < page.rows()) {
-      const std::uint32_t row = next_in(page, static_cast<std::uint32_t>(from));
-      if (row < page.rows()) {
-        return at->first + row;
-      }
+  const std::uint32_t row = page->second.row_from(sequence - page->first);
+  if (row == page->second.row_count() || sequence_at(page, row) != sequence ||
+      !page->second.has(row)) {
+    return std::nullopt;
+  }
+  return Row{page, row};
+}
+
+bool MessageTable::has(std::uint64_t sequence) const { return locate(sequence).has_value(); }
+
+std::uint64_t MessageTable::next(std::uint64_t sequence) const {
+  for (auto page = start_of_search(pages_, sequence); page != pages_.all().end(); ++page) {
+    const std::uint32_t row = page->second.next_live(row_from(page, sequence));
+    if (row < page->second.row_count()) {
+      return sequence_at(page, row);
     }
   }
   return end_;
 }
 
-std::uint64_t MessageTable::next(std::uint64_t sequence) const {
-  return walk(sequence,
-              [](const MessagePage& page, std::uint32_t row) { return page.next_live(row); });
+std::uint64_t MessageTable::next_missing(std::uint64_t sequence) const {
+  for (std::optional<Row> found = locate(sequence); found.has_value(); found = locate(sequence)) {
+    const MessagePage& page = found->page->second;
+    const bool is_dense = !page.is_merged() && page.live() == page.row_count();
+    sequence = is_dense ? found->page->first + page.row_count() : sequence + 1;
+  }
+  return sequence;
 }
 
+std::uint64_t MessageTable::previous(std::uint64_t sequence) const {
+  for (auto page = pages_.all().lower_bound(sequence); page != pages_.all().begin();) {
+    --page;
+    const std::uint32_t row = page->second.previous_live(row_from(page, sequence));
+    if (row < page->second.row_count()) {
+      return sequence_at(page, row);
+    }
+  }
+  return 0;
+}
+
+std::uint64_t MessageTable::messages_from(std::uint64_t sequence) const {
+  if (sequence <= first_) {
+    return messages_;
+  }
+  std::uint64_t count = 0;
+  for (auto page = start_of_search(pages_, sequence); page != pages_.all().end(); ++page) {
+    count += page->first >= sequence ? page->second.live()
+                                     : page->second.live_from(row_from(page, sequence));
+  }
+  return count;
+}
+
+std::uint32_t MessageTable::size_bound(std::uint64_t sequence) const {
+  const std::optional<Row> found = locate(sequence);
+  if (!found.has_value()) {
+    return 0;
+  }
+  const MessagePage& page = found->page->second;
+  return page.is_loaded() ? page.rows().at(found->row).size : page.size_bound();
+}
+
+WallTime MessageTable::time_bound(std::uint64_t sequence) const {
+  const std::optional<Row> found = locate(sequence);
+  ensure(found.has_value(), "a message that is asked for is there");
+  const MessagePage& page = found->page->second;
+  return page.is_loaded() ? page.rows().time_at(found->row) : page.first_time();
+}
+
+std::vector<std::uint64_t> MessageTable::time_decreases(WallTime next) const {
+  std::vector<std::uint64_t> sequences;
+  for (auto page = pages_.all().end(); page != pages_.all().begin();) {
+    --page;
+    if (page->second.last_time() > next) {
+      sequences.push_back(sequence_at(page, page->second.row_count() - 1) + 1);
+    }
+    next = page->second.first_time();
+  }
+  std::reverse(sequences.begin(), sequences.end());
+  return sequences;
+}
+
+// ---- with the page of a message -----------------------------------------------------------------
+
+bool MessageTable::is_loaded(std::uint64_t sequence) const {
+  const std::optional<Row> found = pages_.is_all_loaded() ? std::nullopt : locate(sequence);
+  return !found.has_value() || found->page->second.is_loaded();
+}
+
+bool MessageTable::load(std::uint64_t sequence, Prefetch prefetch) const {
+  const std::optional<Row> found = pages_.is_all_loaded() ? std::nullopt : locate(sequence);
+  return !found.has_value() || pages_.request(found->page, prefetch);
+}
+
+MessageFacts MessageTable::at(std::uint64_t sequence) const {
+  const auto page = pages_.find(sequence);
+  ensure(page != pages_.all().end(), "a message that is asked for is there");
+  return page->second.rows().at(page->second.row_from(sequence - page->first));
+}
+
+bool MessageTable::load_predecessor(const StreamSubject& subject) const {
+  const std::uint64_t found = previous_of(subject, subject.last);
+  ensure(found != 0, "a subject has as many messages as it counts");
+  predecessor_ = {subject.last, found + 1};
+  return load_result(subject, found, Prefetch::earlier);
+}
+
+bool MessageTable::load_for_removal(std::uint64_t sequence) const {
+  if (pages_.is_all_loaded() || !has(sequence)) {
+    return true;
+  }
+  if (!load(sequence, sequence == first_ ? Prefetch::later : Prefetch::none)) {
+    return false;
+  }
+  const StreamSubject& subject = subject_of(sequence);
+  return sequence != subject.last || subject.messages == 1 || load_predecessor(subject);
+}
+
+std::optional<MessageFacts> MessageTable::remove(std::uint64_t sequence) {
+  const std::optional<Row> found = locate(sequence);
+  ensure(found.has_value(), "a message that goes was there");
+  const MessagePage& page = found->page->second;
+  if (!page.is_loaded() && !load_for_removal(sequence)) {
+    return std::nullopt;
+  }
+  const MessageFacts facts = page.rows().at(found->row);
+  const std::uint64_t gap = page.rows().gap_after(found->row);
+  StreamSubject& subject = subjects_.at(facts.subject);
+  ensure(subject.messages > 0, "a message that goes was counted");
+  if (sequence == subject.last && subject.messages > 1) {
+    if (!load_predecessor(subject)) {
+      return std::nullopt;
+    }
+    subject.last = predecessor_.below - 1;
+  }
+  pages_.remove(found->page, found->row);
+  --messages_;
+  if (sequence == first_) {
+    subject.not_before = sequence;
+    first_ = next(sequence + 1);
+  }
+  subjects_.note_change(subject);
+  if (--subject.messages == 0) {
+    subjects_.drop(subject);
+  } else if (subject.messages == 1) {
+    subject.not_before = subject.last;
+  } else if (sequence == subject.not_before) {
+    subject.not_before = sequence + gap;
+  }
+  return facts;
+}
+
+// ---- searches by subject ------------------------------------------------------------------------
+
+// The subject has a message from `sequence` on.
 std::uint64_t MessageTable::scan_for(const StreamSubject& subject, std::uint64_t sequence) const {
-  return walk(sequence, [&subject](const MessagePage& page, std::uint32_t row) {
-    return page.next_of(subject.number, row);
-  });
+  sequence = gaps_.around(subject.number, sequence).second;
+  for (auto page = start_of_search(pages_, sequence); page != pages_.all().end(); ++page) {
+    const MessagePage& each = page->second;
+    const std::uint32_t from = row_from(page, sequence);
+    const std::uint32_t row =
+        each.is_loaded() ? each.next_of(subject.number, from) : each.next_live(from);
+    if (row == each.row_count()) {
+      continue;
+    }
+    const std::uint64_t found = sequence_at(page, row);
+    const std::uint64_t gap_end =
+        each.is_loaded() ? found : gaps_.around(subject.number, found).second;
+    if (gap_end == found) {
+      return found;
+    }
+    return scan_for(subject, gap_end);
+  }
+  return end_;
+}
+
+std::uint64_t MessageTable::scan_back_for(const StreamSubject& subject,
+                                          std::uint64_t sequence) const {
+  sequence = gaps_.around(subject.number, sequence - 1).first + 1;
+  for (auto page = pages_.all().lower_bound(sequence);
+       page != pages_.all().begin() && sequence > subject.not_before;) {
+    const MessagePage& each = (--page)->second;
+    const std::uint32_t below = row_from(page, sequence);
+    const std::uint32_t row =
+        each.is_loaded() ? each.previous_of(subject.number, below) : each.previous_live(below);
+    if (row < each.row_count()) {
+      const std::uint64_t found = sequence_at(page, row);
+      return found >= subject.not_before ? found : 0;
+    }
+    sequence = page->first;
+  }
+  return 0;
 }
 
 std::uint64_t MessageTable::first_of(const StreamSubject& subject) const {
@@ -224,16 +309,18 @@ std::uint64_t MessageTable::successor_of(const StreamSubject& subject,
   if (sequence >= subject.last) {
     return end_;
   }
-  const auto found = find(sequence);
-  const std::uint32_t row = static_cast<std::uint32_t>(sequence - found->first);
-  return scan_for(subject, sequence + found->second.page->gap_after(row));
+  const auto page = pages_.find(sequence);
+  const MessagePage& each = page->second;
+  return scan_for(subject,
+                  sequence + (each.is_loaded() ? each.rows().gap_after(row_from(page, sequence))
+                                               : std::uint64_t{1}));
 }
 
 std::uint64_t MessageTable::next_of(const StreamSubject& subject, std::uint64_t sequence) const {
-  if (sequence > subject.last) {
-    return end_;
+  if (sequence >= subject.last) {
+    return sequence == subject.last ? sequence : end_;
   }
-  if (sequence > subject.not_before && !is_sparse(subject)) {
+  if (sequence > subject.not_before && !(is_sparse(subject) && pages_.is_all_loaded())) {
     return scan_for(subject, sequence);
   }
   std::uint64_t found = first_of(subject);
@@ -245,169 +332,91 @@ std::uint64_t MessageTable::next_of(const StreamSubject& subject, std::uint64_t 
 
 std::uint64_t MessageTable::previous_of(const StreamSubject& subject,
                                         std::uint64_t sequence) const {
-  std::uint64_t found = first_of(subject);
-  if (found >= sequence) {
+  if (sequence > subject.last) {
+    return subject.last;
+  }
+  if (sequence <= subject.not_before) {
     return 0;
   }
-  if (is_sparse(subject)) {
-    for (std::uint64_t left = subject.messages - 1; left > 0; --left) {
-      const std::uint64_t following = successor_of(subject, found);
-      if (following >= sequence) {
-        break;
-      }
-      found = following;
-    }
-    return found;
+  if (!is_sparse(subject) || !pages_.is_all_loaded()) {
+    const bool is_resumed = sequence == subject.last && sequence == predecessor_.of;
+    return scan_back_for(subject, is_resumed ? predecessor_.below : sequence);
   }
-  auto at = pages_.lower_bound(sequence);
-  while (at != pages_.begin()) {
-    --at;
-    const MessagePage& page = *at->second.page;
-    const std::uint64_t rows = std::min<std::uint64_t>(sequence - at->first, page.rows());
-    const std::uint32_t row = page.previous_of(subject.number, static_cast<std::uint32_t>(rows));
-    if (row < page.rows()) {
-      return at->first + row;
-    }
+  std::uint64_t found = 0;
+  for (std::uint64_t at = first_of(subject); at < sequence; at = successor_of(subject, at)) {
+    found = at;
   }
-  return 0;
+  return found;
 }
 
-std::uint64_t MessageTable::messages_from(std::uint64_t sequence) const {
-  if (sequence <= first_) {
-    return messages_;
+bool MessageTable::load_result(const StreamSubject& subject, std::uint64_t result,
+                               Prefetch prefetch) const {
+  if (is_exact(subject, result)) {
+    return true;
   }
-  std::uint64_t count = 0;
-  for (auto at = pages_.rbegin(); at != pages_.rend(); ++at) {
-    const MessagePage& page = *at->second.page;
-    if (at->first >= sequence) {
-      count += page.live();
+  // A search that begins inside a page, such as at a subject's oldest message, often ends there.
+  const auto page = pages_.find(result);
+  const MessagePage& each = page->second;
+  const std::uint32_t edge =
+      prefetch == Prefetch::later ? each.next_live(0) : each.previous_live(each.row_count());
+  return pages_.request(page, result == sequence_at(page, edge) ? prefetch : Prefetch::none);
+}
+
+// ---- searches by time ---------------------------------------------------------------------------
+
+std::optional<std::uint64_t> MessageTable::first_since(WallTime time) const {
+  for (auto page = pages_.all().begin(); page != pages_.all().end(); ++page) {
+    const MessagePage& each = page->second;
+    if (each.last_time() < time) {
       continue;
     }
-    const std::uint64_t from = std::min<std::uint64_t>(sequence - at->first, page.rows());
-    for (std::uint32_t row = page.next_live(static_cast<std::uint32_t>(from)); row < page.rows();
-         row = page.next_live(row + 1)) {
-      ++count;
-    }
-    break;
-  }
-  return count;
-}
-
-std::uint64_t MessageTable::first_since(WallTime time) const {
-  auto at = pages_.begin();
-  // Pages by halves would need an index by time; there are a thousand times fewer than messages.
-  for (; at != pages_.end(); ++at) {
-    const MessagePage& page = *at->second.page;
-    if (page.time_at(page.rows() - 1) >= time) {
-      for (std::uint32_t row = page.next_live(0); row < page.rows();
-           row = page.next_live(row + 1)) {
-        if (page.time_at(row) >= time) {
-          return at->first + row;
-        }
+    std::uint32_t row = each.next_live(0);
+    if (each.first_time() < time) {
+      if (!pages_.request(page, Prefetch::none)) {
+        return std::nullopt;
+      }
+      while (each.rows().time_at(row) < time) {
+        row = each.next_live(row + 1);
       }
     }
+    return sequence_at(page, row);
   }
   return end_;
 }
 
-std::uint64_t MessageTable::last_before(WallTime time) const {
-  for (auto at = pages_.rbegin(); at != pages_.rend(); ++at) {
-    const MessagePage& page = *at->second.page;
-    for (std::uint32_t rows = page.time_at(0) < time ? page.rows() : 0; rows > 0; --rows) {
-      if (page.has(rows - 1) && page.time_at(rows - 1) < time) {
-        return at->first + rows - 1;
+std::optional<std::uint64_t> MessageTable::last_before(WallTime time) const {
+  for (auto page = pages_.all().end(); page != pages_.all().begin();) {
+    const MessagePage& each = (--page)->second;
+    if (each.first_time() >= time) {
+      continue;
+    }
+    std::uint32_t row = each.previous_live(each.row_count());
+    if (each.last_time() >= time) {
+      if (!pages_.request(page, Prefetch::none)) {
+        return std::nullopt;
+      }
+      while (each.rows().time_at(row) >= time) {
+        row = each.previous_live(row);
       }
     }
+    return sequence_at(page, row);
   }
   return 0;
 }
 
-std::vector<std::uint64_t> MessageTable::time_decreases(WallTime next) const {
-  std::vector<std::uint64_t> sequences;
-  for (auto at = pages_.rbegin(); at != pages_.rend(); ++at) {
-    const MessagePage& page = *at->second.page;
-    if (page.time_at(page.rows() - 1) > next) {
-      sequences.push_back(at->first + page.rows());
-    }
-    next = page.time_at(0);
-  }
-  std::reverse(sequences.begin(), sequences.end());
-  return sequences;
-}
-
-std::vector<MessageTable::Change> MessageTable::changes() const {
-  std::vector<Change> changes;
-  for (const std::uint64_t first : gone_) {
-    changes.push_back({first, nullptr, false});
-  }
-  for (const auto& [first, place] : pages_) {
-    if (place.has_new_rows || place.has_new_gone) {
-      changes.push_back({first, place.page.get(), place.has_new_rows});
-    }
-  }
-  return changes;
-}
-
-void MessageTable::forget_changes() {
-  gone_.clear();
-  for (auto& [first, place] : pages_) {
-    place.has_new_rows = place.has_new_gone = false;
-    place.is_saved = true;
-  }
-}
-
-bool MessageTable::restore_subject(SubjectNumber number,
-                                   const std::vector<MessagePage::Name>& names) {
-  const auto found = std::lower_bound(
-      names.begin(), names.end(), number,
-      [](const MessagePage::Name& name, SubjectNumber wanted) { return name.number < wanted; });
-  return found != names.end() && found->number == number && subjects_.restore(number, found->name);
-}
-
-bool MessageTable::restore_page(std::uint64_t first, std::string_view rows, std::string_view gone) {
-  Place place;
-  place.page = std::make_unique<MessagePage>();
-  PackReader reader(rows);
-  std::vector<MessagePage::Name> names;
-  PackReader marks(gone);
-  // An empty table starts at first_seq, which an update may have raised since.
-  const bool is_ordered = empty() || first >= end_;
-  if (first == 0 || !is_ordered || !place.page->read_rows(reader, names) ||
-      (!gone.empty() && !place.page->read_gone(marks)) || place.page->live() == 0) {
-    return false;
-  }
-  const MessagePage& page = *place.page;
-  MessagePage::Run run;
-  for (std::uint32_t row = page.next_live(0); row < page.rows();
-       row = page.next_live(run.last + 1)) {
-    run = page.run_from(row);
-    // Looked up with the first message of a subject only: the name of a number that only messages
-    // refer to that have gone since may be that of another subject by now.
-    if (!subjects_.has(run.subject) && !restore_subject(run.subject, names)) {
-      return false;
-    }
-    if (empty()) {
-      first_ = first + row;
-    }
-    count(run.subject, first + row, first + run.last, run.messages);
-  }
-  end_ = first + page.rows();
-  place.has_new_rows = false;
-  place.is_saved = true;
-  pages_.emplace_hint(pages_.end(), first, std::move(place));
-  return true;
-}
+// ---- for IndexCheckpoint ------------------------------------------------------------------------
 
 bool MessageTable::restore_end(std::uint64_t end) {
-  if (end < (empty() ? 1 : end_)) {
-    return false;
+  messages_ = 0;
+  for (const auto& [first, page] : pages_.all()) {
+    messages_ += page.live();
+    if (first + page.offset_of(page.row_count() - 1) >= end) {
+      return false;
+    }
   }
-  subjects_.end_restore();
   end_ = end;
-  if (empty()) {
-    first_ = end;
-  }
-  return true;
+  first_ = next(0);
+  return end >= 1;
 }
 
 }  // namespace rubus

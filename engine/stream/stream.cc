@@ -5,7 +5,6 @@
 
 #include "engine/base/ensure.h"
 #include "engine/base/text_number.h"
-#include "engine/stream/subject_filter.h"
 #include "engine/text/go_text.h"
 
 namespace rubus {
@@ -13,6 +12,7 @@ namespace rubus {
 namespace {
 
 constexpr WallTime far{std::numeric_limits<std::int64_t>::max()};
+constexpr std::uint64_t beyond_all_sequences = std::numeric_limits<std::uint64_t>::max();
 
 // Ages and times to live may be as long as numbers go.
 WallTime later(WallTime time, Duration by) {
@@ -57,12 +57,15 @@ std::uint32_t Stream::size_of(const MessageView& message) const {
 
 std::uint64_t Stream::store(const MessageView& message, const PublishHeaders& headers) {
   ensure(message.time >= last_time_, "time does not run backwards in a stream");
+  ensure(!is_removing(), "earlier removals finish before a message is stored");
   const std::uint32_t size = size_of(message);
   const bool keeps_excess = config_.discard == Discard::new_messages && exceeds_limits();
   if (config_.allow_counters) {
     counters_.before_store(messages_, message);
   }
-  const StreamSubject& subject = messages_.push(message.subject, size, message.time);
+  const StreamSubject& subject =
+      messages_.push(message.subject, size, message.time,
+                     config_.max_messages_per_subject == 1 && !config_.is_restoring);
   const std::uint64_t sequence = subject.last;
   bytes_ += size;
   last_time_ = message.time;
@@ -81,17 +84,13 @@ std::uint64_t Stream::store(const MessageView& message, const PublishHeaders& he
     return sequence;  // the archive says what was removed
   }
   if (ended_schedule != nullptr && ended_schedule != &subject) {
-    purge_subject(*ended_schedule, {});
+    order({RemovalQueue::OfSubject{ended_schedule->number, {beyond_all_sequences, 0}}});
   }
   if (!headers.rollup.empty() && config_.allow_rollup) {
-    const std::size_t before = removed_.size();
     roll_up(subject, sequence, headers.rollup);
-    mark_purged(removed_.size() - before);
   }
-  const std::uint64_t on_subject =
-      static_cast<std::uint64_t>(std::max<std::int64_t>(0, config_.max_messages_per_subject));
-  while (on_subject > 0 && subject.messages > on_subject) {
-    take(messages_.first_of(subject));
+  if (config_.max_messages_per_subject > 0) {
+    keep_subject_limit(subject);
   }
   if (!keeps_excess) {
     keep_limits();
@@ -129,7 +128,7 @@ std::vector<std::pair<std::uint64_t, Duration>> Stream::times_to_live(std::uint6
   for (auto at = own_expiries_.lower_bound(first); at != own_expiries_.end() && at->first < end;
        ++at) {
     if (at->second != far && messages_.has(at->first)) {
-      found.emplace_back(at->first, at->second - messages_.at(at->first).time);
+      found.emplace_back(at->first, at->second - messages_.time_bound(at->first));
     }
   }
   return found;
@@ -145,26 +144,91 @@ void Stream::note_time_to_live(std::uint64_t sequence, WallTime time, std::strin
   }
 }
 
-void Stream::roll_up(const StreamSubject& subject, std::uint64_t kept, std::string_view value) {
-  if (value.size() == 3 && (value[0] | 0x20) == 's') {
-    while (subject.messages > 1) {
-      take(messages_.first_of(subject));
+bool Stream::load_oldest_of_subjects(const MessageView& message,
+                                     const PublishHeaders& headers) const {
+  const auto load_oldest = [this](std::string_view name) {
+    const StreamSubject* const subject = messages_.subjects().find(name);
+    if (subject == nullptr) {
+      return true;
     }
-    return;
-  }
-  while (messages_.first() < kept) {
-    take(messages_.first());
+    const std::uint64_t oldest = messages_.first_of(*subject);
+    return messages_.load_result(*subject, oldest) && messages_.load(oldest);
+  };
+  const bool compares_sizes = config_.discard == Discard::new_messages &&
+                              config_.max_messages_per_subject > 0 && config_.max_bytes > 0 &&
+                              std::cmp_greater_equal(bytes_ + size_of(message), config_.max_bytes);
+  return (!(compares_sizes || config_.allow_schedules) || load_oldest(message.subject)) &&
+         (!config_.allow_schedules || load_oldest(headers.scheduler));
+}
+
+void Stream::order(RemovalQueue::Job job) {
+  const bool was_idle = removals_.empty();
+  removals_.push(std::move(job));
+  if (was_idle) {
+    continue_removing();
   }
 }
 
-// The message goes, whoever decided that.
-void Stream::take(std::uint64_t sequence) {
+void Stream::continue_removing() {
+  using Kind = RemovalQueue::Next::Kind;
+  while (!removals_.empty()) {
+    RemovalQueue::Job& job = removals_.front();
+    const std::size_t before = removed_.size();
+    RemovalQueue::Next next = removals_.next(messages_, exceeds_limits());
+    while (next.kind == Kind::remove && !has_removed_enough() && take(next.sequence)) {
+      ++job.removed;
+      next = removals_.next(messages_, exceeds_limits());
+    }
+    const bool is_several = job.removed > 1 || next.kind != Kind::done;
+    for (std::size_t at = before; at < removed_.size(); ++at) {
+      removed_[at].is_purged = job.purge == RemovalQueue::Purge::always ||
+                               (job.purge == RemovalQueue::Purge::if_several && is_several);
+    }
+    if (next.kind != Kind::done) {
+      return;
+    }
+    removals_.pop();
+  }
+}
+
+void Stream::keep_subject_limit(const StreamSubject& subject) {
+  const auto limit = static_cast<std::uint64_t>(config_.max_messages_per_subject);
+  if (subject.messages == limit + 1 && !is_removing()) {
+    const std::uint64_t oldest = messages_.first_of(subject);
+    if (messages_.is_loaded(oldest) && take(oldest)) {
+      return;
+    }
+  }
+  if (subject.messages > limit) {
+    order({RemovalQueue::OfSubject{subject.number, {beyond_all_sequences, limit}}});
+  }
+}
+
+void Stream::roll_up(const StreamSubject& subject, std::uint64_t kept, std::string_view value) {
+  const RemovalQueue::Oldest earlier{kept, 0};
+  if (value.size() == 3 && (value[0] | 0x20) == 's') {
+    order({RemovalQueue::OfSubject{subject.number, earlier}, RemovalQueue::Purge::if_several});
+  } else {
+    order({earlier, RemovalQueue::Purge::if_several});
+  }
+}
+
+// The message goes, whoever decided that. Returns false after requesting an index page.
+bool Stream::take(std::uint64_t sequence) {
   if (config_.allow_counters) {
+    if (!messages_.load_for_removal(sequence)) {
+      return false;
+    }
     counters_.before_remove(messages_, sequence);
-  } else if (config_.allow_schedules) {
+  }
+  const std::optional<MessageFacts> removed = messages_.remove(sequence);
+  if (!removed.has_value()) {
+    return false;
+  }
+  if (config_.allow_schedules) {
     schedules_.erase(sequence);
   }
-  const MessageFacts facts = messages_.remove(sequence);
+  const MessageFacts facts = *removed;
   ensure(bytes_ >= facts.size, "what leaves a stream was counted");
   bytes_ -= facts.size;
   if (!own_expiries_.empty()) {
@@ -177,13 +241,7 @@ void Stream::take(std::uint64_t sequence) {
     markers_.erase(sequence);
   }
   removed_.push_back({sequence, facts.subject});
-}
-
-// Of the last `count` removals. As in nats-server, a purge of one message counts as a deletion.
-void Stream::mark_purged(std::size_t count) {
-  for (std::size_t at = removed_.size() - count; at < removed_.size(); ++at) {
-    removed_[at].is_purged = count > 1;
-  }
+  return true;
 }
 
 bool Stream::exceeds_limits() const {
@@ -195,8 +253,12 @@ bool Stream::exceeds_limits() const {
 }
 
 void Stream::keep_limits() {
-  while (exceeds_limits()) {
-    take(messages_.first());
+  constexpr int direct_removals_max = 4;  // the usual case needs no job
+  for (int count = 0; exceeds_limits(); ++count) {
+    if (is_removing() || count == direct_removals_max || !take(messages_.first())) {
+      order({RemovalQueue::Excess{}});
+      return;
+    }
   }
 }
 
@@ -206,22 +268,9 @@ void Stream::configure(StreamConfig config, std::optional<WallTime> time) {
     duplicates_.forget_before(*time - config_.duplicate_window);
   }
   config_ = std::move(config);
-  const std::uint64_t on_subject =
-      static_cast<std::uint64_t>(std::max<std::int64_t>(0, config_.max_messages_per_subject));
-  if (on_subject > 0) {
-    std::vector<std::string_view> full;
-    messages_.subjects().for_each_matching(">", [&](const StreamSubject& subject) {
-      if (subject.messages > on_subject) {
-        full.push_back(subject.name());
-      }
-      return true;
-    });
-    for (const std::string_view name : full) {
-      const StreamSubject& subject = *messages_.subjects().find(name);
-      while (subject.messages > on_subject) {
-        take(messages_.first_of(subject));
-      }
-    }
+  if (config_.max_messages_per_subject > 0) {
+    const auto limit = static_cast<std::uint64_t>(config_.max_messages_per_subject);
+    order({RemovalQueue::Matching{">", {beyond_all_sequences, limit}}});
   }
   if (!time.has_value() || config_.discard == Discard::old_messages) {
     keep_limits();
@@ -232,71 +281,29 @@ bool Stream::remove(std::uint64_t sequence) {
   if (!messages_.has(sequence)) {
     return false;
   }
-  take(sequence);
+  if (is_removing() || !take(sequence)) {
+    removals_.push_sequence(sequence);
+  }
   return true;
 }
 
-std::uint64_t Stream::purge_subject(const StreamSubject& subject, const PurgeCommand& command) {
-  std::uint64_t count = 0;
-  // The subject goes with its last message, so its numbers are looked at before.
-  for (std::uint64_t left = subject.messages; left > command.keep; --left) {
-    const std::uint64_t oldest = messages_.first_of(subject);
-    if (command.below != 0 && oldest >= command.below) {
-      break;
-    }
-    take(oldest);
-    ++count;
-  }
-  return count;
-}
-
-PurgeCommand Stream::resolve_keep(PurgeCommand request) const {
-  if (request.keep == 0 || !has_wildcard(request.filter)) {
-    return request;
-  }
-  const MessageFilter filter(messages_, {request.filter});
-  MatchCursor cursor;
-  std::uint64_t below = 1;
-  for (std::uint64_t left = filter.count_from(below); left > request.keep;) {
-    if (const std::optional<std::uint64_t> match = cursor.next(filter, below)) {
-      below = *match + 1;
-      --left;
-    }
-  }
-  return {below, 0, std::move(request.filter)};
-}
-
-std::uint64_t Stream::purge(const PurgeCommand& command) {
-  std::uint64_t count = 0;
+void Stream::purge(const PurgeCommand& command) {
+  using Purge = RemovalQueue::Purge;
+  const RemovalQueue::Oldest oldest{command.below == 0 ? beyond_all_sequences : command.below,
+                                    command.keep};
   if (!command.filter.empty() && command.filter != ">") {
-    std::vector<const StreamSubject*> chosen;
-    messages_.subjects().for_each_matching(command.filter, [&](const StreamSubject& subject) {
-      chosen.push_back(&subject);
-      return true;
-    });
-    for (const StreamSubject* const subject : chosen) {
-      count += purge_subject(*subject, command);
-    }
-    mark_purged(count);
-    return count;
+    order({RemovalQueue::Matching{command.filter, oldest}, Purge::if_several});
+    return;
   }
-  std::uint64_t left = messages_.messages();
-  if (command.keep == 0 && left > 0 && (command.below == 0 || command.below >= messages_.end())) {
-    count = left;
-    left = 0;
+  if (command.keep > 0 || oldest.below < messages_.end()) {
+    order({oldest, command.keep == 0 ? Purge::always : Purge::if_several});
+  } else if (!messages_.empty()) {
     empty_at_once();
-  }
-  while (left > command.keep && (command.below == 0 || messages_.first() < command.below)) {
-    take(messages_.first());
-    --left;
-    removed_.back().is_purged = command.keep == 0 || count > 0 || left > command.keep;
-    ++count;
   }
   // A stream can be moved beyond its end.
   if (command.below > messages_.end() && messages_.empty()) {
     messages_.begin_at(command.below);
   }
-  return count;
 }
 
 void Stream::empty_at_once() {
@@ -341,7 +348,8 @@ std::vector<std::uint64_t> Stream::expired(WallTime now, std::size_t count_max,
       const std::uint64_t end = run + 1 < runs_.size() ? runs_[run + 1].start : messages_.end();
       for (std::uint64_t at = runs_[run].aging; at < end && sequences.size() < count_max;
            at = messages_.next(at + 1)) {
-        if (at >= aged_end && messages_.at(at).time > limit) {
+        if ((at >= aged_end && messages_.time_bound(at) > limit) ||
+            !messages_.load(at, Prefetch::later)) {
           break;
         }
         if (!stays_for_ever(at)) {
@@ -351,7 +359,7 @@ std::vector<std::uint64_t> Stream::expired(WallTime now, std::size_t count_max,
     }
   }
   for (const Expiry& expiry : expiries_) {
-    if (expiry.at > now || sequences.size() >= count_max) {
+    if (expiry.at > now || sequences.size() >= count_max || !messages_.load(expiry.sequence)) {
       break;
     }
     sequences.push_back(expiry.sequence);
@@ -370,7 +378,7 @@ std::optional<WallTime> Stream::next_expiry() {
     advance_runs();
     for (const Run& run : runs_) {
       if (run.aging < messages_.end()) {
-        const WallTime due = later(messages_.at(run.aging).time, config_.max_age);
+        const WallTime due = later(messages_.time_bound(run.aging), config_.max_age);
         next = next.has_value() ? std::min(*next, due) : due;
       }
     }
@@ -401,6 +409,12 @@ void Stream::write(PackWriter& writer) const {
   }
 }
 
+void Stream::find_clock_corrections() {
+  for (const std::uint64_t start : messages_.time_decreases(last_time_)) {
+    runs_.push_back({start, start});
+  }
+}
+
 bool Stream::read(PackReader& reader) {
   created_ = {reader.signed_number()};
   const std::uint64_t end = reader.number();
@@ -409,9 +423,6 @@ bool Stream::read(PackReader& reader) {
   last_message_id_ = reader.text();
   if (!duplicates_.read(reader) || !messages_.restore_end(end)) {
     return false;
-  }
-  for (const std::uint64_t start : messages_.time_decreases(last_time_)) {
-    runs_.push_back({start, start});
   }
   const std::uint64_t count = reader.count();
   for (std::uint64_t i = 0; i < count && !reader.failed(); ++i) {

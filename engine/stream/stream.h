@@ -4,6 +4,8 @@
 // carry out what a log says and never refuse, so that every replica and every restart comes to the
 // same state. Nothing here knows who asks, or where the bytes are. What leaves the stream is listed
 // in removed(), for consumers and for the store; whoever reads the list clears it.
+// Removals that need index pages from the disk stay queued (is_removing()) until
+// continue_removing() has finished them. Until then only further removals may be ordered.
 // Invariants: after each operation the stream is within its limits, unless they were lowered under
 // `discard: new`; bytes() is the sum over its messages; timestamps decrease only across
 // set_clock_back(). Source: jetstream_api.md sections 3 and 10.
@@ -25,6 +27,7 @@
 #include "engine/stream/message_table.h"
 #include "engine/stream/message_view.h"
 #include "engine/stream/publish_headers.h"
+#include "engine/stream/removal_queue.h"
 #include "engine/stream/schedules.h"
 #include "engine/stream/stream_config.h"
 
@@ -82,6 +85,10 @@ class Stream {
   ScheduleTable& schedules() { return schedules_; }
   DuplicateWindow& message_ids() { return duplicates_; }
   const DuplicateWindow& message_ids() const { return duplicates_; }
+  // Returns false after requesting an index page that judge() or store() needs.
+  bool load_for(const MessageView& message, const PublishHeaders& headers) const {
+    return messages_.pages().is_all_loaded() || load_oldest_of_subjects(message, headers);
+  }
   PublishVerdict judge(const MessageView& message, const PublishHeaders& headers) const;
   // The first checks of judge(), which also apply to each message of a batch as it arrives.
   std::optional<ApiError> check_seal_and_size(const MessageView& message) const;
@@ -98,14 +105,20 @@ class Stream {
   void set_clock_back(WallTime time);
   // With a `time`, a stream that discards new messages keeps what exceeds its new limits.
   void configure(StreamConfig config, std::optional<WallTime> time = std::nullopt);
-  // purge() applies `keep` to each subject of a filter, as stored log entries require. A request
-  // counts over all matches; this returns the command that does so.
-  PurgeCommand resolve_keep(PurgeCommand request) const;
-  // How many messages went.
-  std::uint64_t purge(const PurgeCommand& command);
+  // It applies `keep` to each subject of a filter, as stored log entries require.
+  void purge(const PurgeCommand& command);
+  // Returns false if there is no such message.
   bool remove(std::uint64_t sequence);
+  bool is_removing() const { return !removals_.empty(); }
+  // True if further removals should wait until removed() has been cleared.
+  bool has_removed_enough() const {
+    constexpr std::size_t paged_removals_max = 16'384;  // also bounds the drops that they cause
+    return removed_.size() >= paged_removals_max && messages_.pages().is_paged();
+  }
+  // Removes a bounded number of messages, or all if the index is not paged.
+  void continue_removing();
   // Whose time is up: at most `count_max`, oldest first. Messages below `aged_end` have reached
-  // max_age whatever their timestamps say.
+  // max_age whatever their timestamps say. Stops at a page that is not loaded, and requests it.
   std::vector<std::uint64_t> expired(WallTime now, std::size_t count_max,
                                      std::uint64_t aged_end = 0);
   // When that changes; nothing: never, as things are.
@@ -115,6 +128,13 @@ class Stream {
   bool is_marker(std::uint64_t sequence) const { return markers_.find(sequence) != markers_.end(); }
 
   std::vector<Removed>& removed() { return removed_; }
+  void clear_removed() {
+    constexpr std::size_t kept_capacity_max = 256;
+    removed_.clear();
+    if (removed_.capacity() > kept_capacity_max) {
+      removed_.shrink_to_fit();
+    }
+  }
   // Everything went at once: the first sequence that did, once; 0: it did not. Such messages are
   // not in removed().
   std::uint64_t take_emptied() { return std::exchange(emptied_from_, 0); }
@@ -126,6 +146,8 @@ class Stream {
   // itself.
   void write(PackWriter& writer) const;
   bool read(PackReader& reader);
+  // After read(), once the table has all its pages.
+  void find_clock_corrections();
   MessageTable& saved_messages() { return messages_; }
 
   template <class V>
@@ -146,16 +168,17 @@ class Stream {
   std::optional<ApiError> judge_room(const MessageView& message,
                                      const PublishHeaders& headers) const;
   std::uint64_t last_sequence_on(std::string_view pattern) const;
-  void take(std::uint64_t sequence);
+  bool load_oldest_of_subjects(const MessageView& message, const PublishHeaders& headers) const;
+  bool take(std::uint64_t sequence);
+  void order(RemovalQueue::Job job);
+  void keep_subject_limit(const StreamSubject& subject);
   void roll_up(const StreamSubject& subject, std::uint64_t kept, std::string_view value);
-  void mark_purged(std::size_t count);
   bool exceeds_limits() const;
   void keep_limits();
   void empty_at_once();
   bool stays_for_ever(std::uint64_t sequence) const;
   void advance_runs();
   void note_time_to_live(std::uint64_t sequence, WallTime time, std::string_view value);
-  std::uint64_t purge_subject(const StreamSubject& subject, const PurgeCommand& command);
 
   // Consecutive sequences whose timestamps do not decrease.
   struct Run {
@@ -182,6 +205,7 @@ class Stream {
   ScheduleTable schedules_;
   std::uint64_t bytes_ = 0;
   WallTime last_time_;
+  RemovalQueue removals_;
   std::vector<Removed> removed_;
   std::uint64_t emptied_from_ = 0;
 };

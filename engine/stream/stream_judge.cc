@@ -240,7 +240,10 @@ std::optional<ApiError> Stream::judge_room(const MessageView& message,
         return api_errors::store_failed.with("maximum messages per subject exceeded");
       }
       // It takes the place of the oldest on its subject.
-      const bool grows = size_of(message) > messages_.at(messages_.first_of(*subject)).size;
+      if (!load_for(message, headers)) {
+        return api_errors::too_many_requests;  // for a caller that cannot wait for the page
+      }
+      const bool grows = size_of(message) > messages_.size_bound(messages_.first_of(*subject));
       return judge_total(config_, 0, grows ? bytes : 0);
     }
   }

@@ -1,5 +1,7 @@
 #include "engine/stream/subject_table.h"
 
+#include <algorithm>
+
 #include "engine/base/ensure.h"
 
 namespace rubus {
@@ -17,6 +19,9 @@ void SubjectTable::clear() {
   std::vector<StreamSubject*>().swap(by_number_);  // gives the memory back
   std::vector<SubjectNumber>().swap(free_);
   recent_ = nullptr;
+  for (Chunk& chunk : chunks_) {
+    chunk = {0, chunk.is_saved, chunk.is_saved};
+  }
 }
 
 StreamSubject& SubjectTable::make(std::string_view name) {
@@ -38,6 +43,7 @@ StreamSubject& SubjectTable::make(std::string_view name) {
   if (free_.empty()) {
     made->number = static_cast<SubjectNumber>(by_number_.size());
     by_number_.push_back(made);
+    chunks_.resize(std::max<std::size_t>(chunks_.size(), made->number / chunk_size + 1));
   } else {
     made->number = free_.back();
     free_.pop_back();
@@ -77,6 +83,7 @@ void SubjectTable::drop(StreamSubject& subject) {
   ensure(subject.messages == 0, "a subject goes with its last message");
   ensure(by_number_[subject.number] == &subject, "a subject is known by its number");
   dropped_.push_back(subject.number);
+  chunks_[subject.number / chunk_size].listed &= ~(1U << (subject.number % chunk_size));
   sorted_.erase(&subject);
   hints_.remove(subject.name(), subject.number);
   name_bytes_ -= subject.size;
@@ -101,6 +108,7 @@ bool SubjectTable::restore(SubjectNumber number, std::string_view name) {
   }
   if (number >= by_number_.size()) {
     by_number_.resize(number + 1);
+    chunks_.resize(number / chunk_size + 1);
   }
   StreamSubject* const made = make_with_text<StreamSubject>({name});
   made->size = static_cast<std::uint32_t>(name.size());
@@ -117,6 +125,31 @@ void SubjectTable::end_restore() {
       free_.push_back(number);
     }
   }
+}
+
+void SubjectTable::restore_listed(SubjectNumber number) {
+  Chunk& chunk = chunks_[number / chunk_size];
+  chunk.listed |= 1U << (number % chunk_size);
+  chunk.is_saved = true;
+}
+
+std::vector<std::uint32_t> SubjectTable::take_changed_chunks(bool may_list) {
+  std::vector<std::uint32_t> changed;
+  for (std::uint32_t index = 0; index < chunks_.size(); ++index) {
+    Chunk& chunk = chunks_[index];
+    if (!chunk.has_changed || (!may_list && !chunk.is_saved)) {
+      continue;
+    }
+    for (SubjectNumber bit = 0; may_list && bit < chunk_size; ++bit) {
+      const SubjectNumber number = index * chunk_size + bit;
+      chunk.listed |= has(number) && at(number).messages >= listed_messages_min ? 1U << bit : 0U;
+    }
+    if (chunk.is_saved || chunk.listed != 0) {
+      changed.push_back(index);
+    }
+    chunk = {chunk.listed, false, chunk.listed != 0};
+  }
+  return changed;
 }
 
 std::string_view SubjectTable::literal_prefix(std::string_view pattern) {

@@ -35,6 +35,10 @@ struct StreamSubject {
 
 class SubjectTable {
  public:
+  // A checkpoint lists a subject once it has this many messages, in chunks of consecutive numbers.
+  static constexpr std::uint64_t listed_messages_min = 64;
+  static constexpr SubjectNumber chunk_size = 32;
+
   SubjectTable() = default;
   ~SubjectTable();
   SubjectTable(const SubjectTable&) = delete;
@@ -51,6 +55,7 @@ class SubjectTable {
   void clear();
 
   std::size_t size() const { return sorted_.size(); }
+  std::uint64_t name_bytes() const { return name_bytes_; }
   std::uint64_t memory_bytes() const {
     return name_bytes_ + size() * 64 + by_number_.size() * 16 + hints_.memory_bytes();
   }
@@ -62,6 +67,23 @@ class SubjectTable {
     return number < by_number_.size() && by_number_[number] != nullptr;
   }
   void end_restore();
+  SubjectNumber number_end() const { return static_cast<SubjectNumber>(by_number_.size()); }
+
+  // A listed subject stays so until its last message goes.
+  bool is_listed(SubjectNumber number) const {
+    return number / chunk_size < chunks_.size() &&
+           (chunks_[number / chunk_size].listed >> (number % chunk_size) & 1U) != 0;
+  }
+  void restore_listed(SubjectNumber number);
+  // Call when the subject's counts change.
+  void note_change(const StreamSubject& subject) {
+    Chunk& chunk = chunks_[subject.number / chunk_size];
+    if (chunk.listed != 0 || subject.messages >= listed_messages_min) {
+      chunk.has_changed = true;
+    }
+  }
+  // The chunks to write again. With `may_list` it first lists the subjects that have grown.
+  std::vector<std::uint32_t> take_changed_chunks(bool may_list);
 
   // Calls visit(subject) for those that `pattern` matches, in order, until it returns false.
   // Returns the number of subjects examined, and stops at `examined_max`.
@@ -90,6 +112,11 @@ class SubjectTable {
   }
 
  private:
+  struct Chunk {
+    std::uint32_t listed = 0;  // a bit for each subject
+    bool has_changed = false;
+    bool is_saved = false;
+  };
   struct ByName {
     using is_transparent = void;
     static std::string_view name_of(std::string_view name) { return name; }
@@ -113,6 +140,7 @@ class SubjectTable {
   std::vector<StreamSubject*> by_number_;
   std::vector<SubjectNumber> free_;
   std::vector<SubjectNumber> dropped_;
+  std::vector<Chunk> chunks_;
   std::uint64_t name_bytes_ = 0;
   StreamSubject* recent_ = nullptr;  // the last one that was made or found by make()
 };

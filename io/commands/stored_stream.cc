@@ -33,6 +33,7 @@ void StoredStream::look_into(const std::string& folder, const std::string& name,
                              const std::string& account) {
   StoreSettings settings;
   settings.passes_over_damage = true;
+  settings.eager_index_bytes = 0;
   auto logs = std::make_unique<StoredLogs>(folder, settings);
   std::map<LogId, StreamIdentity> streams;
   SortedSet<LogId> ignored;

@@ -59,6 +59,7 @@ DiskStatus status_of(int error) {
 bool holds_only_cluster_logs(const fs::path& folder) {
   StoreSettings settings;
   settings.passes_over_damage = true;
+  settings.eager_index_bytes = 0;
   StoredLogs logs(folder.string(), settings);
   bool has_local_log = false;
   logs.open([&has_local_log](const StoreEvent& event) {

@@ -40,7 +40,10 @@ void append_line(std::string& text, const LogSurvey& log) {
 StoreSurvey survey_store(const std::string& folder) {
   StoreSurvey survey;
   survey.folder = folder;
-  StoredLogs logs(folder);
+  StoreSettings settings;
+  settings.eager_index_bytes = 0;
+  settings.verifies_deferred_parts = true;
+  StoredLogs logs(folder, settings);
   logs.open([&survey](const StoreEvent& event) { note(survey, event); });
   for (const DiskListing::File& each : logs.listing().files) {
     survey.files.emplace_back(name_of(each.file), each.size);

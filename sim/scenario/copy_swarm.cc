@@ -18,6 +18,7 @@ Scenario copy_scenario(std::uint64_t seed) {
   scenario.knobs.streams = scenario.knobs.copies = scenario.knobs.leaf = 1;
   scenario.knobs.disk_us = 100 + below(20'000);
   scenario.knobs.peer_latency_us = 100 + below(5'000);
+  scenario.knobs.index_cache = scenario.seed % 3 == 0 ? 0 : 1;
   scenario.knobs.store_mb = 8;  // small segments, so checkpoints and snapshots are frequent
   // A connection that returns before the heartbeats are missed leaves a gap in the deliveries.
   scenario.knobs.peer_ping_ms = seed % 4 == 0 ? 1000 : 300;

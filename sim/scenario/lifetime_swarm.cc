@@ -52,6 +52,7 @@ LifetimeDrawer::LifetimeDrawer(std::uint64_t seed, std::uint32_t nodes)
   scenario_.knobs.streams = scenario_.knobs.lifetimes = 1;
   scenario_.knobs.disk_us = static_cast<std::int64_t>(50 + random_.below(3000));
   scenario_.knobs.store_mb = 32;
+  scenario_.knobs.index_cache = scenario_.seed % 3 == 0 ? 0 : 1;
   scenario_.knobs.memory_mb = 40;
   scenario_.nodes.resize(nodes);
   for (std::uint32_t node = 0; node < nodes; ++node) {

@@ -60,6 +60,7 @@ struct Knobs {
   std::int64_t disk_us = 200;    // how long an operation of a disk takes, on average
   std::int64_t infer_peers = 0;  // 1: no jetstream_peers, so the routes decide the bootstrap
   std::int64_t append_only = 0;  // 1: a chunked disk like SeaweedFS, and the journal mode for it
+  std::int64_t index_cache = 1;  // 0: every saved index page is evicted at once
   std::int64_t store_mb = -1;    // room for streams; the less, the sooner the journal is cleaned
   std::int64_t lifetimes = 0;    // 1: LifetimeCheck replaces the exact stream model
   std::int64_t grows = 0;        // 1: node 0 is standalone until its first restart
@@ -115,6 +116,7 @@ inline constexpr auto knob_names = std::to_array<KnobName>({
     {"streams", &Knobs::streams},
     {"disk_us", &Knobs::disk_us},
     {"append_only", &Knobs::append_only},
+    {"index_cache", &Knobs::index_cache},
     {"infer_peers", &Knobs::infer_peers},
     {"store_mb", &Knobs::store_mb},
     {"lifetimes", &Knobs::lifetimes},

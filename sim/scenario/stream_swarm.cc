@@ -104,6 +104,7 @@ void Drawer::draw_world() {
       knob("disk", 0, 1) == 0 ? knob("fast disk", 10, 500) : knob("slow disk", 500, 20'000);
   knobs.store_mb = chance("small store", 60) ? knob("store room", 4, 50) : knobs.store_mb;
   knobs.append_only = chance("append only", 33) ? 1 : 0;
+  knobs.index_cache = chance("no index cache", 33) ? 0 : 1;
   knobs.turn_us = knob("turn", 0, 300);
   knobs.batch_inputs = knob("batch inputs", 1, 64);
   if (size_.nodes > 1) {

@@ -97,6 +97,7 @@ void set_limits(const Scenario& scenario, const ScenarioNode& node, Options& opt
   options.lame_duck_duration = milliseconds(knobs.lame_duck_ms);
   options.lame_duck_grace_period = milliseconds(knobs.lame_duck_ms / 3);
   options.jetstream.append_only = knobs.append_only != 0;
+  options.jetstream.has_index_cache = knobs.index_cache != 0;
   options.mqtt_listener.enabled = knobs.mqtt != 0;
   if (knobs.mqtt_queue > 0) {
     options.mqtt.max_queued_messages = knobs.mqtt_queue;

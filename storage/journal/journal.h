@@ -91,6 +91,13 @@ class Journal {
   bool has_unwritten() const {
     return (has_open_ || !sealed_.empty()) && !is_full() && !has_failed_;
   }
+  std::uint64_t unwritten_bytes() const {
+    std::uint64_t bytes = has_open_ ? end_.place.offset - open_.from.offset : 0;
+    for (const Frame& frame : sealed_) {
+      bytes += frame.end.offset - frame.from.offset;
+    }
+    return bytes;
+  }
   bool is_busy() const { return !sealed_.empty(); }  // a flush is under way, or waits for room
   // For all writes of the store: the first that fails is the last.
   void fail(DiskFile file, const char* what, const DiskDone& done, std::vector<StoreEvent>& events);

@@ -22,6 +22,10 @@ struct StoreSettings {
   std::uint32_t flush_alignment = 0;
   bool keeps_reserve = false;  // watches the free space, and keeps reserve files (decision 24)
   std::uint64_t max_file_bytes = 0;  // max_file_store at the start; 0: no limit
+  // A start reports so many bytes of deferrable parts, and only lists those of further logs.
+  std::uint64_t eager_index_bytes = ~std::uint64_t{0};
+  bool verifies_deferred_parts = false;  // a start reads them all the same, to find corruption
+  std::uint64_t backlog_bytes_max = ~std::uint64_t{0};  // see BacklogChanged
 };
 
 }  // namespace rubus

@@ -95,7 +95,7 @@ constexpr std::uint32_t held_by(const Record& record) {
 inline constexpr std::uint32_t head_bytes = 48;
 inline constexpr std::size_t kind_at =
     15;  // in a head: tells most places where none is at a glance
-inline constexpr std::uint64_t format_version = 5;
+inline constexpr std::uint64_t format_version = 6;
 inline constexpr std::uint64_t term_mask = (std::uint64_t{1} << 56U) - 1;
 
 void write_head(char* to, Record& record, Place place, std::uint64_t identity);

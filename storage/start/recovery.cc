@@ -7,6 +7,7 @@
 #include "storage/journal/dropped_chunk.h"
 #include "storage/journal/flipped_bit.h"
 #include "storage/journal/trouble.h"
+#include "storage/ledger/deferrable_parts.h"
 #include "storage/start/append_only_tail.h"
 
 namespace rubus {
@@ -14,7 +15,8 @@ namespace rubus {
 namespace {
 
 constexpr std::uint32_t load_bytes = std::uint32_t{256} << 10U;
-constexpr std::uint64_t superblock_bytes = std::uint64_t{1} << 20U;  // at most
+constexpr std::uint32_t skipped_bytes_max = std::uint32_t{64} << 10U;  // between two parts
+constexpr std::uint64_t superblock_bytes = std::uint64_t{1} << 20U;    // at most
 constexpr std::size_t told_at_once = 1024;  // more would be moved about while they grow
 
 constexpr DiskFile segment_file(std::uint32_t number) { return {DiskFileKind::segment, number}; }
@@ -193,13 +195,22 @@ std::string Recovery::damage() const {
 
 void Recovery::begin_load(std::vector<StoreEvent>& events) {
   state_ = State::loading;
+  std::uint64_t eager_bytes_left = settings_.eager_index_bytes;
   for (auto& [id, log] : ledger_.logs()) {
     log.pending.clear();
     if (log.shared != nullptr && log.shared->has_lost_state()) {
       continue;
     }
+    const std::uint64_t index_bytes = deferrable_bytes(log);
+    if (index_bytes > eager_bytes_left) {
+      deferring_.insert(id);
+    } else {
+      eager_bytes_left -= index_bytes;
+    }
     for (const auto& [key, part] : log.parts) {
-      wanted_.push_back({id, key, RecordKind::part, part});
+      if (settings_.verifies_deferred_parts || !is_deferred(id, key)) {
+        wanted_.push_back({id, key, RecordKind::part, part});
+      }
     }
     for (const auto& [key, part] : log.dropped_chunks) {
       wanted_.push_back({id, key, RecordKind::dropped, part});
@@ -220,7 +231,9 @@ Recovery::PartsRead Recovery::parts_from(std::size_t at) const {
   for (; read.end < wanted_.size(); ++read.end) {
     const PartPlace& next = wanted_[read.end].part;
     const std::uint32_t end = next.place.offset - read.place.offset + head_bytes + next.size;
-    if (next.place.segment != read.place.segment || (read.bytes > 0 && end > load_bytes)) {
+    if (next.place.segment != read.place.segment ||
+        (read.bytes > 0 &&
+         end > std::min(load_bytes, read.bytes + skipped_bytes_max + next.size))) {
       break;
     }
     read.bytes = end;
@@ -285,7 +298,9 @@ bool Recovery::take_part(const WantedPart& wanted, std::string_view record) {
     return false;
   }
   if (wanted.kind == RecordKind::part) {
-    parts_[wanted.log].push_back({wanted.key, std::string(walk.body())});
+    if (!is_deferred(wanted.log, wanted.key)) {
+      parts_[wanted.log].push_back({wanted.key, std::string(walk.body())});
+    }
     return true;
   }
   Log* const log = ledger_.find(wanted.log);
@@ -324,7 +339,7 @@ bool Recovery::is_any_shared() const {
 
 // What a log that several nodes share has lost must be known before anything is told of it.
 void Recovery::begin_proving(std::vector<StoreEvent>& events) {
-  wanted_.clear();
+  std::vector<WantedPart>().swap(wanted_);
   if (is_any_shared()) {
     read_entries(State::proving, events);
   } else {
@@ -405,6 +420,11 @@ void Recovery::begin_telling(std::vector<StoreEvent>& events) {
       continue;
     }
     LogFound found{{id}, log.checkpoint, std::move(parts_[id]), {}};
+    for (const auto& [key, part] : log.parts) {
+      if (is_deferred(id, key)) {
+        found.deferred.push_back({key, part.size});
+      }
+    }
     if (log.shared != nullptr) {
       SaveVote& vote = log.shared->vote;
       vote.is_whole = vote.is_whole && log.shared->loss == nullptr;
@@ -412,6 +432,7 @@ void Recovery::begin_telling(std::vector<StoreEvent>& events) {
       if (log.shared->has_lost_state()) {
         found.checkpoint = 0;
         found.parts.clear();
+        found.deferred.clear();
       }
     }
     events.push_back(std::move(found));

@@ -69,6 +69,9 @@ class Recovery {
     PartPlace part;
   };
 
+  bool is_deferred(std::uint64_t log, std::uint64_t key) const {
+    return is_deferrable_part(key) && deferring_.contains(log);
+  }
   void take(const DiskDone& done, std::vector<StoreEvent>& events);
   void on_listing(const DiskDone& done, std::vector<StoreEvent>& events);
   void on_superblock(const DiskDone& done, std::vector<StoreEvent>& events);
@@ -117,6 +120,7 @@ class Recovery {
   std::size_t at_ = 0;              // in wanted_
   std::size_t asked_end_ = 0;       // those from at_ to here are being read
   SortedMap<std::uint64_t, std::vector<CheckpointPart>> parts_;
+  SortedSet<std::uint64_t> deferring_;  // logs whose deferrable parts are only listed
   FrameScan scan_;
   std::uint64_t last_frame_ = 0;                    // its hash
   SortedMap<std::uint64_t, std::uint64_t> told_;    // up to this index, by log

@@ -51,8 +51,20 @@ struct Say {
   std::string operator()(const AdoptMessage& it) const {
     return line("adopt message of", it.log, it.sequence, it.bytes.size());
   }
+  std::string operator()(const ReadParts& it) const {
+    return line("read parts of", it.log, it.keys.size());
+  }
+  std::string operator()(const DropRanges& it) const {
+    return line("drop ranges of", it.log, it.previous);
+  }
 
   // Events.
+  std::string operator()(const PartsRead& it) const {
+    return line("read parts of", it.log, it.index, it.parts.size());
+  }
+  std::string operator()(const BacklogChanged& it) const {
+    return it.is_high ? "backlog" : "no backlog";
+  }
   std::string operator()(const LogFound& it) const {
     return line("found log", it.log, it.checkpoint, it.parts.size());
   }

@@ -175,7 +175,7 @@ void write_stream_state(JsonWriter& json, const StreamHost& home, const StreamIn
   json.number("bytes", stream.bytes());
   json.number("first_seq", was_used ? messages.first() : std::uint64_t{0});
   json.text("first_ts", messages.empty() ? std::string(no_time)
-                                         : time_text(messages.at(messages.first()).time));
+                                         : time_text(messages.time_bound(messages.first())));
   json.number("last_seq", stream.last_sequence());
   json.text("last_ts", time_text(stream.last_time()));
   json.number_if_set("num_subjects", std::uint64_t{messages.subjects().size()});

@@ -176,6 +176,12 @@ StreamHost* ApiCall::find_stream() {
       refuse(api_errors::stream_not_found);
       return nullptr;
     }
+    // An answer about consumers has their number of pending messages.
+    if (home->is_busy() ||
+        (home->state().consumers().is_counting() && endpoint->subject.starts_with("CONSUMER."))) {
+      retry_later(*home);
+      return nullptr;
+    }
     return home;
   }
   // Whoever leads the catalogue knows which streams there are.
@@ -187,6 +193,53 @@ StreamHost* ApiCall::find_stream() {
     refuse(api_errors::cluster_not_available);
   }
   return nullptr;
+}
+
+void ApiCall::retry_later(StreamHost& home) {
+  const auto retry = [&shared = context, &all = table, &of_account = streams, handler = endpoint,
+                      subject = subject_, kept_headers = std::string(headers),
+                      kept_body = std::string(body), kept_reply = std::string(reply),
+                      kept_sender = std::string(sender), from_client = is_from_client,
+                      kept_asker = asker, cluster = replication] {
+    ApiCall call(shared, all, of_account);
+    call.headers = kept_headers;
+    call.body = kept_body;
+    call.reply = kept_reply;
+    call.sender = kept_sender;
+    call.is_from_client = from_client;
+    call.asker = kept_asker;
+    call.replication = cluster;
+    if (call.is_for(*handler, std::string_view(subject).substr(sizeof("$JS.API.") - 1))) {
+      call.serve();
+    }
+    return true;
+  };
+  if (!home.wait_for_index(retry, sizeof(retry) + subject_.size() + headers.size() + body.size())) {
+    home_ = nullptr;
+    refuse(api_errors::too_many_requests);
+  }
+}
+
+void ApiCall::continue_with(StreamHost& home, Step step) {
+  if (!home.is_busy() && step(*this, home)) {
+    return;
+  }
+  const auto later = [&shared = context, &all = table, &of_account = streams, &home,
+                      handler = *endpoint, from = origin(), kept_reply = std::string(reply),
+                      kept_sender = std::string(sender), kept_headers = std::string(headers),
+                      next = std::move(step)] {
+    ApiCall call(shared, all, of_account);
+    call.resume(handler, kept_reply, from);
+    call.names[0] = home.stream().config().name;
+    call.headers = kept_headers;
+    call.sender = kept_sender;
+    call.be_about(home);
+    return next(call, home);
+  };
+  if (!home.wait_for_index(later, sizeof(later) + headers.size() + body.size())) {
+    home_ = nullptr;
+    refuse(api_errors::too_many_requests);
+  }
 }
 
 ConsumerHost* ApiCall::find_consumer(StreamHost& home) {

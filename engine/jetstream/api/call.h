@@ -8,6 +8,7 @@
 
 #include <array>
 #include <cstdint>
+#include <functional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -59,9 +60,16 @@ class ApiCall {
   bool is_level_served() const;
 
   std::string_view name(std::size_t place) const { return names[place]; }
-  // Null: refused already, or it is for another node to answer.
+  // Null: refused already, or it is for another node to answer, or the stream is busy and the
+  // request will be served again.
   StreamHost* find_stream();
   ConsumerHost* find_consumer(StreamHost& home);
+  // Serves the request again from its start once the stream's index has made progress.
+  void retry_later(StreamHost& home);
+  // Calls `step` now, or once the stream is not busy, and then after each index page until it
+  // returns true. It gets a call that can answer, but has no body.
+  using Step = std::function<bool(ApiCall&, StreamHost&)>;
+  void continue_with(StreamHost& home, Step step);
   // True: refused.
   template <class Request>
   bool refuses(const Request& error) {

@@ -110,10 +110,24 @@ std::optional<ApiError> check_identity(const ApiCall& call, const StreamHost& ho
   return expected == actual ? std::nullopt : std::optional(stream_identity_mismatch.with(actual));
 }
 
-void tell(ApiCall& call, StreamHost& home, ConsumerHost& host) {
-  call.answer(&home, [&](JsonWriter& json) {
-    write_consumer_info(json, call.context, home, host, InfoForm::change);
-    write_identity(json, call, home);
+// Answers once the consumer knows how many messages are pending.
+void answer_when_counted(ApiCall& call, StreamHost& home, const ConsumerHost& consumer,
+                         InfoForm form, std::uint64_t reset_sequence = 0) {
+  call.continue_with(home, [number = consumer.state().number(), form, reset_sequence](
+                               ApiCall& now, StreamHost& stream) {
+    ConsumerHost* const host = stream.find_consumer(number);
+    if (host == nullptr) {
+      now.refuse(api_errors::consumer_not_found);
+    } else if (host->state().is_counting()) {
+      return false;
+    } else {
+      now.answer(&stream, [&](JsonWriter& json) {
+        write_consumer_info(json, now.context, stream, *host, form);
+        json.number_if_set("reset_seq", reset_sequence);
+        write_identity(json, now, stream);
+      });
+    }
+    return true;
   });
 }
 
@@ -167,11 +181,21 @@ void change(ApiCall& call, StreamHost& home, ConsumerHost& host, ConsumerRequest
   if (now.is_sourcing) {
     host.reset(host.state().first_unacknowledged());
   }
-  if (!(now == wanted)) {
-    host.update(std::move(wanted));
-  }
-  tell(call, home, host);
-  host.pump();
+  // The reset may remove messages, and has to finish that under the old filter.
+  call.continue_with(home, [number = host.state().number(), config = std::move(wanted)](
+                               ApiCall& later, StreamHost& stream) {
+    ConsumerHost* const consumer = stream.find_consumer(number);
+    if (consumer == nullptr) {
+      later.refuse(api_errors::consumer_not_found);
+      return true;
+    }
+    if (!(consumer->state().config() == config)) {
+      consumer->update(config);
+    }
+    answer_when_counted(later, stream, *consumer, InfoForm::change);
+    consumer->pump();
+    return true;
+  });
 }
 
 void make(ApiCall& call, const ConsumerAddress& address) {
@@ -211,6 +235,10 @@ void make(ApiCall& call, const ConsumerAddress& address) {
     call.refuse(api_errors::consumer_does_not_exist);
     return;
   }
+  if (!Consumer::load_start(config, home->stream())) {
+    call.retry_later(*home);
+    return;
+  }
   if (call.refuses(judge_room(call, *home, config)) ||
       call.refuses(judge_filters(call, *home, config)) ||
       call.refuses(check_beside(config, home->stream().config(), others_of(*home, name)))) {
@@ -219,7 +247,7 @@ void make(ApiCall& call, const ConsumerAddress& address) {
   ConsumerHost& host = home->add_consumer(std::move(name), std::move(request.config));
   call.context.growth.charge_consumer(home->group(), host.memory_bytes());
   host.skip_to_start_sequence();
-  tell(call, *home, host);
+  answer_when_counted(call, *home, host, InfoForm::change);
   home->advisories().consumer_action(host.state(), "create");
   home->advisories().leader_elected(home->group(), &host.state());
   if (host.state().config().pause_until > call.context.step.wall) {
@@ -334,6 +362,10 @@ void reset(ApiCall& call) {
   ConsumerHost* const host = home == nullptr ? nullptr : call.find_consumer(*home);
   std::uint64_t sequence = 0;
   const GoField fields[] = {{"seq", &sequence}};
+  if (host != nullptr && !Consumer::load_start(host->state().config(), home->stream())) {
+    call.retry_later(*home);
+    return;
+  }
   if (host == nullptr ||
       (!call.body.empty() &&
        call.refuses_malformed(read_body(call.body, {"JSApiConsumerResetRequest", fields}))) ||
@@ -344,11 +376,7 @@ void reset(ApiCall& call) {
   sequence = sequence == 0 ? host->state().first_unacknowledged() : sequence;
   host->reset(sequence);
   call.context.work += host->state().left();
-  call.answer(home, [&](JsonWriter& json) {
-    write_consumer_info(json, call.context, *home, *host, InfoForm::info);
-    json.number("reset_seq", sequence);
-    write_identity(json, call, *home);
-  });
+  answer_when_counted(call, *home, *host, InfoForm::info, sequence);
   host->pump();
 }
 

@@ -32,40 +32,11 @@ class DirectGet {
         streams_(streams),
         stream_(stream),
         reply_(reply),
-        request_(std::move(request)) {}
+        search_(std::move(request)) {}
 
-  void begin(const SharedGet& self, const StreamHost& home) {
-    const Stream& stream = home.stream();
-    context_.work += search_work(stream, request_);
-    if (!request_.multi_last.empty()) {
-      begin_list(home);
-    } else if (request_.batch > 0) {
-      const std::uint64_t from = request_.start_time.has_value()
-                                     ? stream.messages().first_since(*request_.start_time)
-                                     : std::max<std::uint64_t>(1, request_.sequence);
-      is_batch_ = true;
-      left_ = static_cast<std::uint64_t>(request_.batch);
-      next_ = next_matching(stream, request_.next_by_subject, from);
-      total_ = count_matching(stream, request_.next_by_subject, from);
-    } else {
-      next_ = find_message(stream, request_);
-    }
-    if (is_too_large_) {
-      return;
-    }
-    if (stream.messages().has(next_)) {
-      // What is read lies in memory until it is sent: not much of it comes of one step.
-      constexpr std::uint32_t bytes_per_work = 128;
-      context_.work +=
-          1 + (is_batch_ ? piece_bytes : stream.messages().at(next_).size) / bytes_per_work;
-    } else {
-      next_ = 0;  // behind the last one: nobody waits for what may come
-    }
-    if (next_ == 0) {
-      say(is_list_ ? "404 No Results" : "404 Message Not Found");
-    } else {
-      read(self, home);
-    }
+  void begin(const SharedGet& self, StreamHost& home) {
+    context_.work += search_.work(home.stream().messages());
+    run_or_wait(home, [self, &home] { return self->try_begin(self, home); });
   }
 
  private:
@@ -74,31 +45,98 @@ class DirectGet {
                        std::string("NATS/1.0 ").append(status).append("\r\n\r\n"), {});
   }
 
-  void begin_list(const StreamHost& home) {
-    list_ = last_of_each(home.stream(), request_, results_max);
-    is_list_ = is_batch_ = true;
-    if (list_.size() > results_max) {
-      is_too_large_ = true;
-      say("413 Too Many Results");
+  template <class Step>
+  void run_or_wait(StreamHost& home, const Step& step) {
+    if ((home.is_busy() || !step()) &&
+        !home.wait_for_index(step, sizeof(DirectGet) + reply_.size() + request_bytes())) {
+      say("503");
     }
+  }
+
+  std::uint64_t request_bytes() const {
+    std::uint64_t bytes = request_.next_by_subject.size() + request_.last_by_subject.size();
+    for (const std::string& pattern : request_.multi_last) {
+      bytes += 128 + pattern.size();
+    }
+    return bytes;
+  }
+
+  // Each of these returns false while it waits for an index page.
+  bool try_begin(const SharedGet& self, const StreamHost& home) {
+    const MessageTable& messages = home.stream().messages();
+    if (!(!request_.multi_last.empty() ? begin_list(home)
+          : request_.batch > 0         ? begin_batch(messages)
+                                       : begin_single(messages))) {
+      return false;
+    }
+    if (list_.size() > results_max) {
+      say("413 Too Many Results");
+    } else if (!messages.has(next_)) {  // behind the last one: nobody waits for what may come
+      say(is_list_ ? "404 No Results" : "404 Message Not Found");
+    } else {
+      // What is read lies in memory until it is sent: not much of it comes of one step.
+      constexpr std::uint32_t bytes_per_work = 128;
+      context_.work += 1 + (is_batch_ ? piece_bytes : messages.size_bound(next_)) / bytes_per_work;
+      read(self, home);
+    }
+    return true;
+  }
+
+  bool begin_single(const MessageTable& messages) {
+    const std::optional<std::uint64_t> found = search_.find(messages);
+    next_ = found.value_or(0);
+    return found.has_value();
+  }
+
+  bool begin_batch(const MessageTable& messages) {
+    const std::optional<std::uint64_t> from = search_.start(messages);
+    const std::optional<std::uint64_t> total = from ? search_.count(messages, *from) : from;
+    const std::optional<std::uint64_t> first = total ? search_.next(messages, *from) : total;
+    is_batch_ = true;
+    left_ = static_cast<std::uint64_t>(request_.batch);
+    next_ = first.value_or(0);
+    total_ = total.value_or(0);
+    return first.has_value();
+  }
+
+  bool begin_list(const StreamHost& home) {
+    const MessageTable& messages = home.stream().messages();
+    std::optional<std::vector<std::uint64_t>> list = search_.last_of_each(messages, results_max);
+    up_to_ = request_.up_to_sequence > 0 ? request_.up_to_sequence : home.committed();
+    if (list.has_value() && request_.up_to_time.has_value()) {
+      const std::optional<std::uint64_t> later = messages.first_since(*request_.up_to_time);
+      if (!later.has_value()) {
+        return false;
+      }
+      up_to_ = std::min(home.committed(), *later - 1);
+    }
+    if (!list.has_value()) {
+      return false;
+    }
+    list_ = *std::move(list);
+    is_list_ = is_batch_ = true;
     const std::uint64_t wanted = static_cast<std::uint64_t>(request_.batch);
     left_ = wanted > 0 ? std::min<std::uint64_t>(wanted, list_.size()) : list_.size();
     total_ = list_.size();
-    up_to_ = request_.up_to_sequence > 0 ? request_.up_to_sequence : home.committed();
-    if (request_.up_to_time.has_value()) {
-      up_to_ = std::min(home.committed(),
-                        home.stream().messages().first_since(*request_.up_to_time) - 1);
-    }
     next_ = list_.empty() ? 0 : list_.front();
+    return true;
+  }
+
+  bool try_continue_batch(const SharedGet& self, const StreamHost& home) {
+    const std::optional<std::uint64_t> found = search_.next(home.stream().messages(), last_ + 1);
+    next_ = found.value_or(0);
+    if (found.has_value()) {
+      next_ > home.committed() ? end() : read_more(self, home);
+    }
+    return found.has_value();
   }
 
   void read(const SharedGet& self, const StreamHost& home) {
     const std::uint64_t last = is_batch_ ? std::max(next_, home.committed()) : next_;
-    const MessageTable& messages = home.stream().messages();
     context_.read(
         home.log_id(), next_, last, is_batch_ ? piece_bytes : 1,
         [self](MessagesRead& read) { self->on_read(self, read); },
-        messages.has(next_) ? messages.at(next_).size : 0);
+        home.stream().messages().size_bound(next_));
   }
 
   void on_read(const SharedGet& self, const MessagesRead& read) {
@@ -124,7 +162,7 @@ class DirectGet {
         break;
       }
       is_any = true;
-      if (!send(*message) || !advance(*home)) {
+      if (!send(*message) || !advance(self, *home)) {
         return;
       }
     }
@@ -178,13 +216,19 @@ class DirectGet {
     return context_.post.send(streams_.account, reply_, {}, block, message.payload());
   }
 
-  // False: that was the last one.
-  bool advance(const StreamHost& home) {
+  // False: that was the last one, or the search for the next waits for an index page.
+  bool advance(const SharedGet& self, StreamHost& home) {
     --left_;
     if (is_list_) {
       next_ = sent_ < list_.size() ? list_[sent_] : 0;
-    } else if (is_batch_) {
-      next_ = next_matching(home.stream(), request_.next_by_subject, next_ + 1);
+    } else if (is_batch_ && left_ > 0) {
+      const std::optional<std::uint64_t> found =
+          home.is_busy() ? std::nullopt : search_.next(home.stream().messages(), next_ + 1);
+      if (!found.has_value()) {
+        run_or_wait(home, [self, &home] { return self->try_continue_batch(self, home); });
+        return false;
+      }
+      next_ = *found;
     }
     if (left_ == 0 || next_ == 0 || next_ > home.committed()) {
       end();
@@ -212,10 +256,10 @@ class DirectGet {
   AccountStreams& streams_;
   const std::string stream_;
   const std::string reply_;
-  const MessageGetRequest request_;
+  MessageSearch search_;
+  const MessageGetRequest& request_ = search_.request();
   bool is_batch_ = false;  // ends with a status
   bool is_list_ = false;   // of the last messages of subjects
-  bool is_too_large_ = false;
   bool has_room_ = true;
   std::vector<std::uint64_t> list_;
   std::uint64_t next_ = 0;   // sequence; 0: none
@@ -233,7 +277,7 @@ bool begin_direct_get(JetStreamContext& context, AccountStreams& streams, std::s
                       std::string_view body, std::string_view reply) {
   const std::size_t dot = std::min(names.size(), names.find('.'));
   const std::string_view stream = names.substr(0, dot);
-  const StreamHost* const home = streams.find(stream);
+  StreamHost* const home = streams.find(stream);
   if (home == nullptr ||
       !(home->stream().config().allow_direct ||
         (home->stream().config().mirror_direct && home->stream().config().mirror.has_value())) ||

@@ -43,97 +43,161 @@ bool for_each_wanted(const SubjectTable& subjects, std::span<const std::string> 
 
 }  // namespace
 
-std::uint64_t search_work(const Stream& stream, const MessageGetRequest& request) {
-  const MessageTable& messages = stream.messages();
+std::uint64_t MessageSearch::work(const MessageTable& messages) const {
   const std::uint64_t subjects = messages.subjects().size();
-  std::uint64_t work = has_wildcard(request.last_by_subject) ? subjects : 0;
-  if (has_wildcard(request.next_by_subject) && !is_all(request.next_by_subject)) {
+  std::uint64_t work = has_wildcard(request_.last_by_subject) ? subjects : 0;
+  if (has_wildcard(request_.next_by_subject) && !is_all(request_.next_by_subject)) {
     work += subjects + messages.messages();
   }
-  const std::vector<std::string>& patterns = request.multi_last;
+  const std::vector<std::string>& patterns = request_.multi_last;
   work += patterns.size();
   work += std::any_of(patterns.begin(), patterns.end(), has_wildcard) ? subjects : 0;
   return work;
 }
 
-std::uint64_t next_matching(const Stream& stream, std::string_view pattern,
-                            std::uint64_t sequence) {
-  const MessageTable& messages = stream.messages();
+std::optional<std::uint64_t> MessageSearch::start(const MessageTable& messages) {
+  if (!start_.has_value()) {
+    start_ = request_.start_time.has_value() ? messages.first_since(*request_.start_time)
+                                             : std::max<std::uint64_t>(1, request_.sequence);
+  }
+  return start_;
+}
+
+std::optional<std::uint64_t> MessageSearch::next(const MessageTable& messages,
+                                                 std::uint64_t sequence) {
+  const std::string& pattern = request_.next_by_subject;
+  position_ = std::max(position_, sequence);
   if (is_all(pattern)) {
-    return messages.next(sequence);
+    return messages.next(position_);
   }
   if (!has_wildcard(pattern)) {
     const StreamSubject* const subject = messages.subjects().find(pattern);
-    return subject == nullptr ? messages.end() : messages.next_of(*subject, sequence);
+    if (subject == nullptr) {
+      return messages.end();
+    }
+    position_ = messages.next_of(*subject, position_);
+    return messages.load_result(*subject, position_) ? std::optional(position_) : std::nullopt;
   }
   constexpr std::uint64_t short_scan = 1024;
-  const MessageFilter filter(messages, {std::string(pattern)});
-  if (filter.scan(sequence, short_scan)) {
-    return sequence;
+  const MessageFilter filter(messages, {pattern});
+  if (filter.scan(position_, short_scan)) {
+    return position_;
   }
-  if (const auto found = filter.collect(sequence, 1)) {
-    return found->empty() ? messages.end() : found->front();
+  if (const auto found = filter.collect(position_, 1)) {
+    position_ = found->matches.empty() ? found->searched_until : found->matches.front();
+    const bool is_found = !found->matches.empty() || position_ >= messages.end();
+    return is_found ? std::optional(position_) : std::nullopt;
   }
-  filter.scan(sequence, messages.messages() + 1);
-  return sequence;
+  if (filter.scan(position_, messages.messages() + 1)) {
+    return position_;
+  }
+  messages.load(position_, Prefetch::later);
+  return std::nullopt;
 }
 
-std::uint64_t count_matching(const Stream& stream, std::string_view pattern,
-                             std::uint64_t sequence) {
-  return MessageFilter(stream.messages(), {std::string(pattern)}).count_from(sequence);
+std::optional<std::uint64_t> MessageSearch::count(const MessageTable& messages,
+                                                  std::uint64_t sequence) {
+  const MessageFilter filter(messages, {request_.next_by_subject});
+  if (!count_.has_value()) {
+    count_ = counting_.begin(filter, sequence);
+    if (counting_.is_done()) {
+      return count_;
+    }
+    messages_before_ = messages.messages() - messages.messages_from(sequence);
+  }
+  // Nothing tells a search about removals. If one hit what it has yet to subtract, it starts again.
+  if (counting_.is_subtracting() &&
+      messages_before_ != messages.messages() - messages.messages_from(sequence)) {
+    count_ = counting_.begin(filter, sequence, MatchCount::Side::after_start);
+  }
+  return counting_.advance(filter, *count_) ? count_ : std::nullopt;
 }
 
-std::uint64_t find_message(const Stream& stream, const MessageGetRequest& request) {
-  const MessageTable& messages = stream.messages();
-  if (!request.last_by_subject.empty() && !has_wildcard(request.last_by_subject)) {
-    const StreamSubject* const subject = messages.subjects().find(request.last_by_subject);
+std::optional<std::uint64_t> MessageSearch::find(const MessageTable& messages) {
+  if (!request_.last_by_subject.empty() && !has_wildcard(request_.last_by_subject)) {
+    const StreamSubject* const subject = messages.subjects().find(request_.last_by_subject);
     return subject == nullptr ? 0 : subject->last;
   }
-  if (!request.last_by_subject.empty()) {
+  if (!request_.last_by_subject.empty()) {
     std::uint64_t last = 0;
-    for_each_wanted(messages.subjects(), {&request.last_by_subject, 1},
+    for_each_wanted(messages.subjects(), {&request_.last_by_subject, 1},
                     [&last](const StreamSubject& subject) {
                       last = std::max(last, subject.last);
                       return true;
                     });
     return last;
   }
-  const bool is_exact = !request.start_time.has_value() && request.next_by_subject.empty();
+  const bool is_exact = !request_.start_time.has_value() && request_.next_by_subject.empty();
   if (is_exact) {
-    return messages.has(request.sequence) ? request.sequence : 0;
+    return messages.has(request_.sequence) ? request_.sequence : 0;
   }
-  const std::uint64_t from =
-      request.start_time.has_value() ? messages.first_since(*request.start_time) : request.sequence;
-  const std::uint64_t found = next_matching(stream, request.next_by_subject, from);
-  return found < messages.end() ? found : 0;
+  const std::optional<std::uint64_t> from = start(messages);
+  const std::optional<std::uint64_t> found = from.has_value() ? next(messages, *from) : from;
+  return found.has_value() && *found >= messages.end() ? 0 : found;
 }
 
-std::vector<std::uint64_t> last_of_each(const Stream& stream, const MessageGetRequest& request,
-                                        std::size_t count_max) {
-  const MessageTable& messages = stream.messages();
-  std::uint64_t up_to = request.up_to_sequence == 0 ? messages.end() - 1 : request.up_to_sequence;
-  if (request.up_to_time.has_value()) {
-    up_to = messages.last_before(*request.up_to_time);
+bool MessageSearch::find_last(const MessageTable& messages, const StreamSubject& subject,
+                              Last& last) const {
+  if (last.is_found && (last.sequence == 0 || messages.has(last.sequence))) {
+    return true;
+  }
+  last.is_found = false;
+  for (std::uint64_t below = last.sequence + 1;; below = last.sequence) {
+    last.sequence = messages.previous_of(subject, below);
+    if (last.sequence < std::max<std::uint64_t>(1, request_.sequence)) {
+      last = {0, true};
+      return true;
+    }
+    if (!messages.load_result(subject, last.sequence, Prefetch::none) ||
+        (request_.up_to_time.has_value() && !messages.load(last.sequence))) {
+      return false;
+    }
+    // After a clock correction an earlier message may have a later timestamp.
+    if (!request_.up_to_time.has_value() ||
+        messages.at(last.sequence).time < *request_.up_to_time) {
+      last.is_found = true;
+      return true;
+    }
+  }
+}
+
+std::optional<std::vector<std::uint64_t>> MessageSearch::last_of_each(const MessageTable& messages,
+                                                                      std::size_t count_max) {
+  constexpr std::size_t searched_subjects_max = 16'384;
+  if (!up_to_.has_value() && request_.up_to_time.has_value()) {
+    up_to_ = messages.last_before(*request_.up_to_time);
+    if (!up_to_.has_value()) {
+      return std::nullopt;
+    }
+  } else if (!up_to_.has_value()) {
+    up_to_ = request_.up_to_sequence == 0 ? messages.end() - 1 : request_.up_to_sequence;
   }
   std::vector<std::uint64_t> sequences;
+  std::size_t unfinished = 0;
   const auto take = [&](const StreamSubject& subject) {
-    if (subject.not_before <= up_to) {
-      std::uint64_t last =
-          subject.last <= up_to ? subject.last : messages.previous_of(subject, up_to + 1);
-      // After a clock correction an earlier message may have a later timestamp.
-      while (last != 0 && request.up_to_time.has_value() &&
-             messages.at(last).time >= *request.up_to_time) {
-        last = messages.previous_of(subject, last);
-      }
-      if (last != 0 && last >= request.sequence) {
-        sequences.push_back(last);
-      }
+    if (subject.not_before > *up_to_) {
+      return true;
     }
-    return sequences.size() <= count_max;
+    const auto known = lasts_.find(subject.number);
+    Last last = known == lasts_.end() ? Last{std::min(*up_to_, subject.last)} : known->second;
+    const bool is_done = find_last(messages, subject, last);
+    if (!is_done || known != lasts_.end() ||
+        (!messages.pages().is_all_loaded() && lasts_.size() < searched_subjects_max)) {
+      lasts_[subject.number] = last;
+    }
+    unfinished += is_done ? 0U : 1U;
+    if (is_done && last.sequence != 0) {
+      sequences.push_back(last.sequence);
+    }
+    return sequences.size() <= count_max && unfinished <= count_max;
   };
-  if (!for_each_wanted(messages.subjects(), request.multi_last, take)) {
+  const bool is_cheap = for_each_wanted(messages.subjects(), request_.multi_last, take);
+  if (!is_cheap || sequences.size() > count_max || lasts_.size() > 2 * searched_subjects_max) {
     sequences.resize(count_max + 1);
     return sequences;
+  }
+  if (unfinished > 0) {
+    return std::nullopt;
   }
   std::sort(sequences.begin(), sequences.end());
   sequences.erase(std::unique(sequences.begin(), sequences.end()), sequences.end());

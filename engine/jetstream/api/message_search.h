@@ -1,31 +1,61 @@
-// Which messages a request means: by sequence, time or subject. Only the table of the stream is
-// looked at; nothing is read.
+// MessageSearch: finds the messages that a get request asks for.
+//
+// Each search returns nullopt after requesting an index page. Called again with the same arguments,
+// it continues where it stopped.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
-#include <string_view>
+#include <optional>
+#include <utility>
 #include <vector>
 
+#include "engine/base/sorted.h"
 #include "engine/jetstream/api/requests.h"
+#include "engine/stream/match_count.h"
 #include "engine/stream/stream.h"
 
 namespace rubus {
 
-// How many messages and subjects the search may have to look at; wildcards make it long.
-std::uint64_t search_work(const Stream& stream, const MessageGetRequest& request);
+class MessageSearch {
+ public:
+  explicit MessageSearch(MessageGetRequest request) : request_(std::move(request)) {}
 
-// The one message of a request without a batch; 0: there is none.
-std::uint64_t find_message(const Stream& stream, const MessageGetRequest& request);
+  const MessageGetRequest& request() const { return request_; }
+  // An upper bound on the subjects and messages that it examines.
+  std::uint64_t work(const MessageTable& messages) const;
 
-// The first message from `sequence` on whose subject `pattern` (empty: all) matches; end() if there
-// is none.
-std::uint64_t next_matching(const Stream& stream, std::string_view pattern, std::uint64_t sequence);
-std::uint64_t count_matching(const Stream& stream, std::string_view pattern,
-                             std::uint64_t sequence);
+  // The single message of the request; 0 if there is none.
+  std::optional<std::uint64_t> find(const MessageTable& messages);
+  // Where a batch begins, by sequence or time.
+  std::optional<std::uint64_t> start(const MessageTable& messages);
+  // The first match of `next_by_subject` from `sequence` on, which never decreases; else end().
+  std::optional<std::uint64_t> next(const MessageTable& messages, std::uint64_t sequence);
+  // The number of those matches.
+  std::optional<std::uint64_t> count(const MessageTable& messages, std::uint64_t sequence);
+  // For `multi_last`, in ascending order. More than `count_max` if there are too many.
+  std::optional<std::vector<std::uint64_t>> last_of_each(const MessageTable& messages,
+                                                         std::size_t count_max);
 
-// The last message of each subject that one of the patterns matches, ascending; one more than
-// `count_max` at most.
-std::vector<std::uint64_t> last_of_each(const Stream& stream, const MessageGetRequest& request,
-                                        std::size_t count_max);
+ private:
+  // The search for one subject's last message up to some sequence or time.
+  struct Last {
+    std::uint64_t sequence = 0;  // no later message qualifies; 0: none does
+    bool is_found = false;
+  };
+
+  bool find_last(const MessageTable& messages, const StreamSubject& subject, Last& last) const;
+
+  MessageGetRequest request_;
+  std::optional<std::uint64_t> start_;
+  std::uint64_t position_ = 0;
+
+  MatchCount counting_;
+  std::optional<std::uint64_t> count_;
+  std::uint64_t messages_before_ = 0;  // of the counted sequence, when the count began
+
+  std::optional<std::uint64_t> up_to_;
+  SortedMap<SubjectNumber, Last> lasts_;  // of the subjects whose last message is too late
+};
 
 }  // namespace rubus

@@ -49,6 +49,51 @@ void info(ApiCall& call) {
 
 // ---- messages -----------------------------------------------------------------------------------
 
+// One purge request, which may have to wait for index pages before and after its entry.
+class Purge {
+ public:
+  explicit Purge(PurgeCommand command) : command_(std::move(command)) {}
+
+  bool operator()(ApiCall& call, StreamHost& home) {
+    const MessageTable& messages = home.stream().messages();
+    if (!messages_before_.has_value()) {
+      if (!resolve_keep(messages)) {
+        return false;
+      }
+      messages_before_ = messages.messages();
+      home.writer().submit(PurgedEntry{command_});
+    }
+    if (home.is_busy()) {
+      return false;
+    }
+    const std::uint64_t count = *messages_before_ - messages.messages();
+    call.log_removal("Stream purged", " messages=" + number_text(count));
+    call.answer(&home, [count](JsonWriter& json) {
+      json.truth("success", true);
+      json.number("purged", count);
+    });
+    return true;
+  }
+
+ private:
+  // An entry applies `keep` to each subject of a filter, but a request counts over all matches.
+  bool resolve_keep(const MessageTable& messages) {
+    if (command_.keep == 0 || !has_wildcard(command_.filter)) {
+      return true;
+    }
+    if (!MessageFilter(messages, {command_.filter}).skip_back(kept_from_, command_.keep)) {
+      return false;
+    }
+    command_.below = command_.keep == 0 ? kept_from_ : 1;
+    command_.keep = 0;
+    return true;
+  }
+
+  PurgeCommand command_;
+  std::uint64_t kept_from_ = ~std::uint64_t{0};
+  std::optional<std::uint64_t> messages_before_;
+};
+
 void purge(ApiCall& call) {
   PurgeRequest request;
   StreamHost* const home = call.read_for_stream(request);
@@ -64,12 +109,7 @@ void purge(ApiCall& call) {
     call.refuse(
         api_errors::purge_failed.with("no stream has sequence " + number_text(request.sequence)));
   } else {
-    const std::uint64_t count = home->purge({request.sequence, request.keep, request.filter});
-    call.log_removal("Stream purged", " messages=" + number_text(count));
-    call.answer(home, [count](JsonWriter& json) {
-      json.truth("success", true);
-      json.number("purged", count);
-    });
+    call.continue_with(*home, Purge({request.sequence, request.keep, request.filter}));
   }
 }
 
@@ -84,6 +124,8 @@ void delete_message(ApiCall& call) {
     call.refuse(api_errors::stream_sealed);
   } else if (config.deny_delete) {
     call.refuse(api_errors::message_delete_failed.with("message delete not permitted"));
+  } else if (!home->stream().messages().load_for_removal(request.sequence)) {
+    call.retry_later(*home);
   } else if (home->remove_message(request.sequence, !request.no_erase)) {
     call.answer(home, [](JsonWriter& json) { json.truth("success", true); });
   } else if (config.storage == StorageKind::memory ||
@@ -110,36 +152,25 @@ void write_message(JsonWriter& json, std::uint64_t sequence, const MessageView& 
   json.end_object();
 }
 
-void get_message(ApiCall& call) {
+void answer_with_message(ApiCall& call, StreamHost& home, std::uint64_t sequence,
+                         bool without_headers) {
   constexpr std::uint32_t bytes_per_work = 128;
-  MessageGetRequest request;
-  StreamHost* const home = call.read_for_stream(request);
-  if (home == nullptr) {
-    return;
-  }
-  call.context.work += search_work(home->stream(), request);
-  const std::uint64_t sequence = find_message(home->stream(), request);
-  if (sequence == 0) {
-    call.refuse(api_errors::no_message_found);
-    return;
-  }
+  const std::uint32_t size = home.stream().messages().size_bound(sequence);
   // What is read lies in memory until it is answered: not much of it comes of one step.
-  call.context.work += home->stream().messages().at(sequence).size / bytes_per_work;
+  call.context.work += size / bytes_per_work;
   // It may be on its way to the disk still, and be gone again when it is there: it is read now, and
   // the answer waits. The request is over by then: what the answer needs is kept.
   JetStreamContext& context = call.context;
-  const MessageTable& messages = home->stream().messages();
   context.read(
-      home->log_id(), sequence, sequence, 1,
-      [&context, &table = call.table, &streams = call.streams, endpoint = call.endpoint,
-       reply = std::string(call.reply), sequence,
-       without_headers = request.no_headers](MessagesRead& read) {
+      home.log_id(), sequence, sequence, 1,
+      [&context, &table = call.table, &streams = call.streams, endpoint = *call.endpoint,
+       reply = std::string(call.reply), sequence, without_headers](MessagesRead& read) {
         StreamHost* const now = table.find(read.log);
         if (now == nullptr || !now->leads()) {
           return;  // it is no more, or somebody else knows better
         }
         ApiCall later(context, table, streams);
-        later.endpoint = endpoint;
+        later.endpoint = &endpoint;
         later.reply = reply;
         later.be_about(*now);
         const std::optional<MessageView> message =
@@ -154,7 +185,26 @@ void get_message(ApiCall& call) {
           write_message(json, sequence, *message, without_headers);
         });
       },
-      messages.has(sequence) ? messages.at(sequence).size : 0);
+      size);
+}
+
+void get_message(ApiCall& call) {
+  MessageGetRequest request;
+  StreamHost* const home = call.read_for_stream(request);
+  if (home == nullptr) {
+    return;
+  }
+  MessageSearch search(std::move(request));
+  call.context.work += search.work(home->stream().messages());
+  call.continue_with(*home, [search = std::move(search)](ApiCall& now, StreamHost& host) mutable {
+    const std::optional<std::uint64_t> sequence = search.find(host.stream().messages());
+    if (sequence == 0) {
+      now.refuse(api_errors::no_message_found);
+    } else if (sequence.has_value()) {
+      answer_with_message(now, host, *sequence, search.request().no_headers);
+    }
+    return sequence.has_value();
+  });
 }
 
 constexpr std::string_view no_page = R"(,"total":0,"offset":0,"limit":0)";

@@ -27,12 +27,15 @@ void reply_to_assignment(JetStreamContext& context, StreamTable& table, StreamHo
   const RequestOrigin unaudited;
   ApiCall call(context, table, *account);
   call.resume(endpoint, reply.inbox, announces ? reply.origin : unaudited);
-  call.answer(is_own_account ? &host : nullptr, [&](JsonWriter& json) {
-    write_stream_info(json, context, host, {});
-    // A standalone nats-server also says so of a stream that existed.
-    json.truth_if_set("did_create",
-                      reply.answer == StreamAnswer::created ||
-                          (reply.answer == StreamAnswer::found && host.group() == nullptr));
+  call.continue_with(host, [is_own_account, answer = reply.answer](ApiCall& now, StreamHost& home) {
+    now.answer(is_own_account ? &home : nullptr, [&](JsonWriter& json) {
+      write_stream_info(json, now.context, home, {});
+      // A standalone nats-server also says so of a stream that existed.
+      json.truth_if_set("did_create",
+                        answer == StreamAnswer::created ||
+                            (answer == StreamAnswer::found && home.group() == nullptr));
+    });
+    return true;
   });
   if (announces && reply.answer != StreamAnswer::found) {
     host.advisories().stream_action(reply.answer == StreamAnswer::created ? "create" : "modify");

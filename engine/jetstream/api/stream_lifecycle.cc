@@ -207,6 +207,12 @@ StreamRules update_rules(const ApiCall& call, const StreamRequest& request) {
 }
 
 void update_stream(ApiCall& call) {
+  // A standalone server applies the update at once.
+  if (StreamHost* const host = call.streams.find(call.name(0));
+      host != nullptr && host->group() == nullptr && host->is_busy()) {
+    call.retry_later(*host);
+    return;
+  }
   const MetaGroup* const metadata = call.find_metadata();
   StreamRequest request;
   if (metadata == nullptr ||

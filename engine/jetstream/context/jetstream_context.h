@@ -15,6 +15,7 @@
 #include "engine/jetstream/context/account_streams.h"
 #include "engine/jetstream/context/dropped_messages.h"
 #include "engine/jetstream/context/growth_gate.h"
+#include "engine/jetstream/context/index_context.h"
 #include "engine/jetstream/context/post.h"
 #include "engine/jetstream/context/time_zone_cache.h"
 #include "engine/jetstream/context/unbound_consumers.h"
@@ -57,6 +58,7 @@ struct JetStreamContext {
   DroppedMessages drops{step};
   GrowthGate growth{step.memory};
   TimeZoneCache time_zones{step};
+  IndexContext index{step.memory};
 
   // Messages of a log, from `first` on. `then` is called when they are there, in this step or a
   // later one; it looks up by number what it wants to use, which may be gone.
@@ -75,6 +77,14 @@ struct JetStreamContext {
     const ReadTicket ticket{++reads_made};
     reads.emplace(ticket, Reading{std::move(then), first, last, log, expected});
     step.store->list.emplace_back(ReadMessages{ticket, log, first, last, bytes_max});
+  }
+
+  // Sets the request's ticket, and returns it.
+  ReadTicket read_parts(ReadParts request, std::function<void(PartsRead&)> then) {
+    request.ticket = {++reads_made};
+    index.reads.emplace(request.ticket, std::move(then));
+    step.store->list.emplace_back(std::move(request));
+    return {reads_made};
   }
 
   // Otherwise consumers and requests wait until some reads have completed.

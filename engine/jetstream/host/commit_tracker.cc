@@ -15,16 +15,27 @@ void CommitTracker::end_round() {
   for (const std::uint64_t erased : released.erased) {
     request_after_commit(EraseMessage{log_.id(), erased});
   }
-  for (const ReleasedPayloads::Range& range : released.dropped) {
+  if (released.dropped.size() == 1) {
+    const ReleasedPayloads::Range range = released.dropped.front();
     request_after_commit(DropMessages{log_.id(), range.first, range.last});
+  } else if (!released.dropped.empty()) {
+    DropRanges drops{log_.id()};
+    for (const ReleasedPayloads::Range& range : released.dropped) {
+      drops.add(range.first, range.last);
+    }
+    request_after_commit(std::move(drops));
   }
   released.erased.clear();
   released.dropped.clear();
+  if (constexpr std::size_t kept_capacity_max = 256;
+      released.dropped.capacity() > kept_capacity_max) {
+    released.dropped.shrink_to_fit();
+  }
 
   if (log_.is_settled() || (!rounds_.empty() && rounds_.back().index == log_.last())) {
     return;
   }
-  const std::uint64_t last = state_.stream().last_sequence();
+  const std::uint64_t last = state_.last_sequence();
   const bool has_messages = last > (rounds_.empty() ? sequence_ : rounds_.back().sequence);
   context_.waiting_bytes +=
       log_.written_bytes() - (rounds_.empty() ? bytes_ : rounds_.back().bytes);

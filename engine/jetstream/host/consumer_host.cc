@@ -56,6 +56,12 @@ void ConsumerHost::ask(std::string_view body, std::string_view reply) {
   pump();
 }
 
+bool ConsumerHost::load_for_ack(std::uint64_t sequence) const {
+  return !home_.is_busy() &&
+         (consumer_->filter().matches_all() || home_.stream().messages().pages().is_all_loaded() ||
+          consumer_->pending().contains(sequence) || home_.stream().messages().load(sequence));
+}
+
 void ConsumerHost::on_ack(const AckSubject& subject, const Ack& ack, std::string_view reply) {
   note_activity();
   const std::uint64_t sequence = *subject.sequence;
@@ -279,7 +285,7 @@ void ConsumerHost::on_timer() {
 
 void ConsumerHost::announce_given_up() {
   const SortedSet<std::uint64_t>& exhausted = consumer_->pending().exhausted();
-  while (!exhausted.empty() && home_.leads() && logs_events()) {
+  while (!exhausted.empty() && home_.leads() && !home_.is_busy() && logs_events()) {
     home_.record(*this, {ConsumerEvent::Kind::dead_letter, *exhausted.begin()});
   }
   for (const GivenUp& each : std::exchange(consumer_->given_up(), {})) {
@@ -451,9 +457,17 @@ bool ConsumerHost::find_next(Ready& ready) {
     return false;
   }
   for (;;) {
+    if (consumer_->is_counting() || home_.is_busy()) {
+      is_delayed_ = true;
+      return false;
+    }
     const std::optional<NextMessage> next =
         consumer_->next(home_.stream(), home_.committed(), now());
     if (!next.has_value()) {
+      if (consumer_->is_looking() && home_.state().wants_index_pages()) {
+        is_delayed_ = true;
+        return false;
+      }
       if (consumer_->is_looking()) {
         retry_after({});
       }
@@ -543,7 +557,7 @@ void ConsumerHost::fetch(std::uint64_t sequence) {
           host->pump();
         }
       },
-      messages.has(sequence) ? messages.at(sequence).size : 0);
+      messages.size_bound(sequence));
 }
 
 void ConsumerHost::add_pin_header(Ready& ready) const {

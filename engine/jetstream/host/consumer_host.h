@@ -38,6 +38,8 @@ class ConsumerHost {
   // ---- requests ---------------------------------------------------------------------------------
   // `body` is a pull request.
   void ask(std::string_view body, std::string_view reply);
+  // Returns false if on_ack() has to wait for the stream's index.
+  bool load_for_ack(std::uint64_t sequence) const;
   void on_ack(const AckSubject& subject, const Ack& ack, std::string_view reply);
   void on_flow_answer(std::string_view subject, std::string_view headers);
   // Logs a new configuration and applies it to what has been delivered.

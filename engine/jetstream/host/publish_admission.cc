@@ -58,11 +58,21 @@ PublishAdmission::PublishAdmission(JetStreamContext& context, StreamHost& host,
       fast_batches_(context, stream_.config()) {}
 
 void PublishAdmission::on_publish(const PublishCommand& publish) {
-  if (queue_.empty() && is_open()) {
+  if (queue_.empty() && is_open() && load_index_for(publish)) {
     process(publish);
   } else {
     enqueue(publish);
   }
+}
+
+// The subject and size are those of the publish. If the stream changes them and then lacks a page,
+// it refuses the message or applies it later.
+bool PublishAdmission::load_index_for(const PublishCommand& publish) {
+  if (stream_.messages().pages().is_all_loaded()) {
+    return true;
+  }
+  const MessageView message{{}, stored_subject(publish.subject), publish.body, publish.header_size};
+  return stream_.load_for(message, {});
 }
 
 bool PublishAdmission::is_open() const {
@@ -99,17 +109,18 @@ void PublishAdmission::enqueue(const PublishCommand& publish) {
     }
   } else if (!host_.serves()) {
     host_.wake_at(context_.step.now + queue_retry);
-  } else if (!is_congested()) {
+  } else if (!is_congested() && !host_.state().wants_index_pages()) {
     host_.go_on();
   }
 }
 
 void PublishAdmission::drain_queue() {
   window_.observe(context_.flushes, context_.flushes_took);
-  while (!queue_.empty() && is_open()) {
+  while (!queue_.empty() && is_open() && load_index_for(queue_.front().command())) {
     process(queue_.pop().command());
   }
-  if (!queue_.empty() && !is_congested() && stream_.counters().unloaded().empty()) {
+  if (!queue_.empty() && !is_congested() && stream_.counters().unloaded().empty() &&
+      !host_.state().wants_index_pages()) {
     host_.go_on();
   }
 }

@@ -61,6 +61,7 @@ class PublishAdmission {
   bool is_out_of_space() const;
   void enqueue(const PublishCommand& publish);
   void drop_queue();
+  bool load_index_for(const PublishCommand& publish);
   void process(const PublishCommand& publish);
   void publish_atomic(const MessageView& message, const PublishHeaders& headers,
                       std::string_view reply);

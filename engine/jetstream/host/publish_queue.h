@@ -23,6 +23,7 @@ class PublishQueue {
   std::size_t size() const { return messages_.size(); }
   // False: the stream has stopped making progress or memory is exhausted; refuse the message.
   [[nodiscard]] bool push(const PublishCommand& publish);
+  const KeptMessage& front() const { return messages_.front(); }
   KeptMessage pop();
   void clear();
 

@@ -75,8 +75,8 @@ StoredMessageJobs::Read StoredMessageJobs::read(std::uint64_t sequence, MessageV
         host.go_on();
       }
     };
-    reads_->bytes += messages.at(sequence).size;
-    context_.read(host_.log_id(), sequence, sequence, 1, on_read, messages.at(sequence).size);
+    reads_->bytes += messages.size_bound(sequence);
+    context_.read(host_.log_id(), sequence, sequence, 1, on_read, messages.size_bound(sequence));
   }
   return Read::waiting;
 }

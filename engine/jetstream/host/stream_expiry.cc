@@ -21,6 +21,9 @@ void StreamExpiry::expire() {
 
 Instant StreamExpiry::next_due() {
   future_messages_.observe(stream_, step_.wall, step_.now);
+  if (!stream_.messages().pages().wanted().empty()) {
+    return Instant::never();  // the stream looks again when the pages arrive
+  }
   Instant due = future_messages_.next_due(stream_);
   if (const std::optional<WallTime> expiry = stream_.next_expiry()) {
     // At most an hour from now, because the wall clock may be set.

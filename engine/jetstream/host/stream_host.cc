@@ -9,6 +9,7 @@
 #include "engine/jetstream/host/sourcing/stream_sources.h"
 #include "engine/jetstream/host/stream_expiry.h"
 #include "engine/mqtt_state/live_copy.h"
+#include "engine/mqtt_state/protocol.h"
 
 namespace rubus {
 
@@ -22,7 +23,15 @@ StreamHost::StreamHost(JetStreamContext& context, AccountStreams& streams, std::
       state_(context, streams, *this, std::move(config), created, log_),
       admission_(std::make_unique<PublishAdmission>(context, *this, state_.usage().id_quota())),
       expiry_(std::make_unique<StreamExpiry>(context.step, state_.mutable_stream(), writer_,
-                                             *admission_)) {}
+                                             *admission_)) {
+  // The MQTT coordinator decides many things in one step, and cannot wait for a page.
+  const StreamConfig& created_with = stream().config();
+  if (context.index.is_paged && created_with.storage == StorageKind::file &&
+      created_with.name != mqtt_state::state_stream_name) {
+    state_.mutable_stream().saved_messages().pages().enable_paging(
+        context.index.cache, [this] { request_index_work(); });
+  }
+}
 
 StreamHost::~StreamHost() = default;
 
@@ -42,6 +51,7 @@ void StreamHost::lead() {
   if (role_ != StreamRole::follower) {
     return;
   }
+  ensure(!is_busy(), "a replica has applied its log before it leads");
   role_ = StreamRole::leader;
   led_since_ = context_.step.wall;
   end_restore();
@@ -61,6 +71,8 @@ void StreamHost::follow() {
   stop_listening();
   admission_->on_leadership_lost();
   replies_.on_leadership_lost();
+  waiters_.clear();
+  writer_.cancel_sweep();
   state_.consumers().end_serving();
 }
 
@@ -83,6 +95,7 @@ void StreamHost::close() {
   state_.consumers().notify_deleted();
   stop_listening();
   admission_->on_leadership_lost();
+  waiters_.clear();
   role_ = StreamRole::closed;
 }
 
@@ -163,9 +176,18 @@ void StreamHost::on_timer() {
     }
     return;
   }
+  if (!waiters_.empty() && !state_.wants_index_pages()) {
+    request_index_work();  // they may have missed their page during a leadership transfer
+  }
   expiry_->expire();
-  jobs_.run();
+  if (!is_busy()) {
+    jobs_.run();
+  }
   for (ConsumerHost* const inactive : state_.consumers().on_timer()) {
+    if (is_busy()) {
+      state_.consumers().mark_active(inactive->state().number());
+      continue;
+    }
     advisories().consumer_action(inactive->state(), "delete");
     remove_consumer(*inactive);
   }
@@ -185,9 +207,72 @@ void StreamHost::write_round() {
   replies_.end_round();
   writer_.write_progress();
   commits_.end_round();
-  if (serves()) {
+  if (is_busy()) {
+    request_index_work();
+  } else if (serves()) {
     wake_at(std::min(expiry_->next_due(), jobs_.next_due()));
   }
+}
+
+bool StreamHost::wait_for_index(IndexWaiters::Step step, std::uint64_t bytes) {
+  if (!waiters_.add(std::move(step), bytes)) {
+    context_.drops.add(account().name(), stream().config().name,
+                       "too many requests wait for the stream's index");
+    return false;
+  }
+  return true;
+}
+
+void StreamHost::request_index_work() {
+  if (!std::exchange(is_index_work_requested_, true)) {
+    context_.index.runnable.push_back(number_);
+  }
+}
+
+bool StreamHost::on_index_rows(std::span<const CheckpointPart> parts) {
+  request_index_work();
+  return checkpoints_.on_rows(parts);
+}
+
+bool StreamHost::continue_index_work(bool is_serving) {
+  is_index_work_requested_ = false;
+  const bool is_live = is_serving && has_leader_role();
+  state_.consumers().set_replaying(!is_live);
+  state_.continue_entry();
+  const bool is_valid = replay_.continue_backlog();
+  state_.consumers().set_replaying(false);
+  if (!is_live && log_.is_settled()) {
+    commits_.catch_up();
+  }
+  schedule_drops();
+  if (state_.is_deleted()) {
+    role_ = StreamRole::closed;
+  }
+  if (is_valid && is_live && !is_busy() && has_leader_role()) {
+    serve_after_wait();
+  }
+  if ((is_busy() || state_.consumers().is_counting()) && !state_.wants_index_pages()) {
+    request_index_work();
+  }
+  return is_valid;
+}
+
+// In this order, because each can make the stream wait again.
+void StreamHost::serve_after_wait() {
+  if (owes_checkpoint_ || (role_ == StreamRole::draining && log_.is_settled())) {
+    save_checkpoint();
+  }
+  waiters_.run([this] { return leads() && !is_busy(); });
+  if (serves()) {
+    writer_.continue_sweep();
+  }
+  wake_readers();
+  if (serves()) {
+    expiry_->expire();
+  }
+  admission_->drain_queue();
+  run_sources();
+  go_on();  // timers were ignored while it waited
 }
 
 void StreamHost::flush_lazy_entries() {
@@ -236,12 +321,6 @@ void StreamHost::configure(StreamConfig config) {
   go_on();
 }
 
-std::uint64_t StreamHost::purge(const PurgeCommand& command) {
-  const std::uint64_t before = stream().messages().messages();
-  writer_.submit(PurgedEntry{stream().resolve_keep(command)});
-  return before - stream().messages().messages();
-}
-
 bool StreamHost::remove_message(std::uint64_t sequence, bool is_erased) {
   if (!stream().messages().has(sequence)) {
     return false;
@@ -275,8 +354,9 @@ void StreamHost::remove_consumer(ConsumerHost& consumer) {
   writer_.delete_consumer(consumer.state());
 }
 
-bool StreamHost::restore(std::uint64_t checkpoint, std::vector<CheckpointPart>& parts) {
-  const bool is_valid = checkpoints_.restore(checkpoint, parts);
+bool StreamHost::restore(std::uint64_t checkpoint, std::vector<CheckpointPart>& parts,
+                         std::span<const DeferredPart> deferred) {
+  const bool is_valid = checkpoints_.restore(checkpoint, parts, deferred);
   commits_.catch_up();
   return is_valid;
 }
@@ -288,6 +368,9 @@ bool StreamHost::apply(const StoredEntry& entry) {
   state_.consumers().set_replaying(false);
   commits_.catch_up();
   schedule_drops();
+  if (is_busy()) {
+    request_index_work();
+  }
   if (state_.is_deleted()) {
     role_ = StreamRole::closed;
   }
@@ -323,12 +406,21 @@ void StreamHost::skip_to(std::uint64_t index) {
   }
 }
 
+bool StreamHost::is_ready_for_checkpoint() const {
+  return !is_busy() &&
+         (!state_.consumers().is_counting() || feature_level(context_) >= feature::paged_index);
+}
+
 void StreamHost::save_checkpoint() {
   ensure(!replay_.is_in_batch(), "a checkpoint has whole batches");
+  owes_checkpoint_ = group() == nullptr && !is_ready_for_checkpoint();
+  if (owes_checkpoint_) {
+    return;
+  }
   if (group() != nullptr) {
     flush_lazy_entries();
     writer_.write_progress();
-    if (!log_.is_settled()) {
+    if (!log_.is_settled() || !is_ready_for_checkpoint()) {
       role_ = has_leader_role() ? StreamRole::draining : role_;
       return;
     }

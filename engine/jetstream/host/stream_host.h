@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -19,6 +20,7 @@
 #include "engine/jetstream/host/advisories.h"
 #include "engine/jetstream/host/commit_tracker.h"
 #include "engine/jetstream/host/damaged_messages.h"
+#include "engine/jetstream/host/index_waiters.h"
 #include "engine/jetstream/host/pending_replies.h"
 #include "engine/jetstream/host/state/log_replay.h"
 #include "engine/jetstream/host/state/replica_state.h"
@@ -92,7 +94,9 @@ class StreamHost {
   // True if this replica handles API requests.
   bool leads() const { return has_leader_role() && log_.may_append(); }
   // True if it can also append messages now.
-  bool is_writable() const { return role_ == StreamRole::leader && log_.may_append(); }
+  bool is_writable() const {
+    return role_ == StreamRole::leader && log_.may_append() && !is_busy();
+  }
   // True if it also accepts, expires and delivers them.
   bool serves() const { return is_writable() && !stream().config().is_restoring; }
   bool is_ended() const { return role_ == StreamRole::closed; }
@@ -130,6 +134,17 @@ class StreamHost {
   void go_on() { scheduler_.wake_next_step(); }
   void release_idle_ids() { state_.usage().id_quota().release_if_idle(); }
 
+  // ---- index ------------------------------------------------------------------------------------
+  // True while the state waits for index pages, or is in the middle of a large removal.
+  bool is_busy() const { return state_.is_busy(); }
+  // On the leader: calls `step` whenever pages have arrived and the state is not busy, until it
+  // returns true or leadership ends. Returns false if too many requests wait.
+  bool wait_for_index(IndexWaiters::Step step, std::uint64_t bytes);
+  // For IndexDriver. Both return false for invalid bytes.
+  void request_index_work();
+  bool on_index_rows(std::span<const CheckpointPart> parts);
+  bool continue_index_work(bool is_serving);
+
   // ---- requests to the leader -------------------------------------------------------------------
   // Sends the reply once everything that has happened so far is committed.
   void answer(std::string_view reply, std::string_view text);
@@ -140,8 +155,6 @@ class StreamHost {
   std::uint64_t request_read_index() { return replies_.request_read_index(); }
   std::uint64_t granted_read_index() const { return replies_.granted_read_index(); }
   void configure(StreamConfig config);
-  // Returns the number of messages removed.
-  std::uint64_t purge(const PurgeCommand& command);
   bool remove_message(std::uint64_t sequence, bool is_erased);
   // A reader needs a corrupt message. Returns false while another replica may still supply it.
   bool give_up(std::uint64_t sequence);
@@ -177,7 +190,8 @@ class StreamHost {
 
   // ---- recovery and checkpoints -----------------------------------------------------------------
   // Both return false for invalid bytes; the stream must not be served then.
-  bool restore(std::uint64_t checkpoint, std::vector<CheckpointPart>& parts);
+  bool restore(std::uint64_t checkpoint, std::vector<CheckpointPart>& parts,
+               std::span<const DeferredPart> deferred = {});
   bool apply(const StoredEntry& entry);
   // Call after the last replayed entry and before the first new one.
   void end_restore();
@@ -187,6 +201,8 @@ class StreamHost {
   bool has_news_for_checkpoint() const {
     return checkpoints_.is_outdated() && !replay_.is_in_batch();
   }
+  // False while the state cannot be saved yet, although the stream may serve.
+  bool is_ready_for_checkpoint() const;
   void save_checkpoint();
 
   template <class V>
@@ -211,6 +227,7 @@ class StreamHost {
     return group() == nullptr && stream().config().storage == StorageKind::file;
   }
   void write_round();
+  void serve_after_wait();
   void configure_sources();
   void run_sources();
   void schedule_drops();
@@ -230,6 +247,9 @@ class StreamHost {
   PendingReplies replies_{context_, account(), log_, scheduler_};
   StreamSubscriptions subscriptions_{account()};
   DamagedMessages damaged_{context_, account(), stream(), log_};
+  IndexWaiters waiters_{context_.step.memory};
+  bool is_index_work_requested_ = false;
+  bool owes_checkpoint_ = false;  // of a standalone stream
   // The producers of entries. They use the parts above.
   const std::unique_ptr<PublishAdmission> admission_;
   const std::unique_ptr<StreamExpiry> expiry_;

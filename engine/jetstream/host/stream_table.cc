@@ -99,15 +99,17 @@ std::unique_ptr<StreamHost> StreamTable::build(LogId log, std::string_view ident
 }
 
 std::unique_ptr<StreamHost> StreamTable::build(LogId log, std::uint64_t index,
-                                               std::vector<CheckpointPart>& parts) {
+                                               std::vector<CheckpointPart>& parts,
+                                               std::span<const DeferredPart> deferred) {
   const auto root = std::find_if(parts.begin(), parts.end(),
                                  [](const CheckpointPart& part) { return part.key == 0; });
   std::unique_ptr<StreamHost> home = root == parts.end() ? nullptr : build(log, root->bytes);
-  return home != nullptr && home->restore(index, parts) ? std::move(home) : nullptr;
+  return home != nullptr && home->restore(index, parts, deferred) ? std::move(home) : nullptr;
 }
 
-bool StreamTable::restore(LogId log, std::uint64_t index, std::vector<CheckpointPart>& parts) {
-  std::unique_ptr<StreamHost> home = build(log, index, parts);
+bool StreamTable::restore(LogId log, std::uint64_t index, std::vector<CheckpointPart>& parts,
+                          std::span<const DeferredPart> deferred) {
+  std::unique_ptr<StreamHost> home = build(log, index, parts, deferred);
   if (home == nullptr) {
     lose(log, "its checkpoint cannot be read", parts.empty() ? "" : parts.front().bytes);
     return false;
@@ -141,6 +143,14 @@ StreamHost& StreamTable::install(std::unique_ptr<StreamHost> home) {
   drop(log);
   StreamHost& made = *all_.emplace(home->number(), std::move(home)).first->second;
   by_log_.emplace(log, &made);
+  if (made.state().index().generation() == 0) {
+    second_generation_.erase(log);
+  } else {
+    second_generation_.insert(log);
+  }
+  if (made.is_busy() || made.state().consumers().is_counting()) {
+    made.request_index_work();
+  }
   if (made.group() != nullptr) {
     made.streams().by_name.insert_or_assign(made.stream().config().name, &made);
   }
@@ -203,6 +213,23 @@ void StreamTable::lose(LogId log, std::string_view why, std::string_view root) {
   drop(log);
 }
 
+void StreamTable::lose_oversized(LogId log) {
+  const StreamHost& host = *find(log);
+  Lost lost{"its subjects need more memory than the budget has left", host.account().name(),
+            host.stream().config().name, true};
+  context_.step.log(LogLevel::error, "JetStream " + stream_label(log, lost.account, lost.name) +
+                                         " is kept but not served: " + lost.why +
+                                         "; raise the memory limit, or delete the stream");
+  lost_.insert_or_assign(log, std::move(lost));
+  drop(log);
+}
+
+bool StreamTable::is_recovering() const {
+  return std::ranges::any_of(all_, [](const auto& each) {
+    return each.second->group() == nullptr && each.second->is_busy();
+  });
+}
+
 SortedMap<LogId, StreamTable::Lost>::const_iterator StreamTable::find_lost(
     const AccountStreams& streams, std::string_view name) const {
   return std::find_if(lost_.begin(), lost_.end(), [&](const auto& each) {
@@ -229,7 +256,7 @@ bool StreamTable::give_up_lost(const AccountStreams& streams, std::string_view n
 void StreamTable::on(LogFound& found) {
   newest_log_ = std::max(newest_log_, found.log.value);
   if (!found.parts.empty()) {
-    restore(found.log, found.checkpoint, found.parts);
+    restore(found.log, found.checkpoint, found.parts, found.deferred);
   }
 }
 

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -26,6 +27,7 @@ class StreamTable {
     std::string why;
     std::string account;  // empty, like the name: nobody can tell whose it is
     std::string name;
+    bool is_oversized = false;  // intact, but it does not fit the memory budget
   };
 
   explicit StreamTable(JetStreamContext& context);
@@ -58,12 +60,14 @@ class StreamTable {
   // With its first entry.
   StreamHost& begin(AccountStreams& streams, LogId log, StreamConfig config, WallTime created);
   // Out of a checkpoint. False: it cannot be read, and the stream is lost.
-  bool restore(LogId log, std::uint64_t index, std::vector<CheckpointPart>& parts);
+  bool restore(LogId log, std::uint64_t index, std::vector<CheckpointPart>& parts,
+               std::span<const DeferredPart> deferred);
   // An entry that was found on the disk, or that others committed. False: the stream is lost.
   bool apply(LogId log, const StoredEntry& entry);
   // Out of a checkpoint, not yet to be found by anybody. Null: it cannot be read.
   std::unique_ptr<StreamHost> build(LogId log, std::uint64_t index,
-                                    std::vector<CheckpointPart>& parts);
+                                    std::vector<CheckpointPart>& parts,
+                                    std::span<const DeferredPart> deferred);
   // In the place of the one that it had, if any.
   StreamHost& install(std::unique_ptr<StreamHost> home);
   void drop(LogId log);
@@ -75,6 +79,14 @@ class StreamTable {
   }
   // Kept as it is on the disk, but not served. `root`: what is known of it, if it has no home.
   void lose(LogId log, std::string_view why, std::string_view root = {});
+  void lose_oversized(LogId log);
+  // Of the index rows in the log's checkpoint; known also while the stream is not loaded.
+  std::uint64_t index_generation(LogId log) const {
+    return second_generation_.contains(log) ? index_keys::second_generation : 0;
+  }
+  void forget_index_generation(LogId log) { second_generation_.erase(log); }
+  // True while a stream that no Raft group paces has yet to apply its log.
+  bool is_recovering() const;
   // Of this node alone: whether one of this name was lost.
   bool has_lost(const AccountStreams& streams, std::string_view name) const {
     return find_lost(streams, name) != lost_.end();
@@ -122,6 +134,7 @@ class StreamTable {
   ByNumber all_;
   SortedMap<LogId, StreamHost*> by_log_;
   SortedMap<LogId, Lost> lost_;
+  SortedSet<LogId> second_generation_;
   std::vector<std::function<void()>> removal_actions_;
   std::uint32_t made_ = 0;
   Instant next_id_sweep_;

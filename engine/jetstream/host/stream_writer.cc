@@ -36,7 +36,8 @@ std::string with_raised_ttl(const StreamConfig& config, const MessageView& messa
 WallTime StreamWriter::stamp() {
   const Stream& stream = state_.stream();
   const WallTime wall = context_.step.wall;
-  if (stream.is_ahead_of(wall) && feature_level(context_) >= feature::clock_corrections) {
+  if (stream.is_ahead_of(wall) && !state_.is_busy() &&
+      feature_level(context_) >= feature::clock_corrections) {
     context_.step.log(LogLevel::warning,
                       "JetStream stream '" + account_.name() + " > " + stream.config().name +
                           "' has a timestamp " + go_duration_text(stream.last_time() - wall) +
@@ -56,13 +57,15 @@ std::uint64_t StreamWriter::store(const MessageView& message, const PublishHeade
     raised.body = body;
     return store(raised, read_publish_headers(raised.headers()), nullptr);
   }
-  const std::uint64_t sequence = stream.last_sequence() + 1;
+  const std::uint64_t sequence = state_.last_sequence() + 1;
   if (stream.config().retention == Retention::interest &&
       !state_.consumers().wants(message.subject) &&
       !(stream.config().allow_schedules && !headers.scheduler.empty())) {
-    const bool logs_id = !(headers.message_id.empty() && stream.last_message_id().empty()) &&
+    const bool logs_id = (!headers.message_id.empty() || !stream.last_message_id().empty() ||
+                          !state_.backlog().empty()) &&
                          feature_level(context_) >= feature::skipped_message_ids;
     submit(SkippedEntry{message.time, logs_id ? std::optional(headers.message_id) : std::nullopt});
+    state_.backlog().note_sequence(sequence);
     return sequence;
   }
   append_message(message, headers, source);
@@ -71,7 +74,7 @@ std::uint64_t StreamWriter::store(const MessageView& message, const PublishHeade
 
 void StreamWriter::store_at(std::uint64_t sequence, const MessageView& message,
                             const PublishHeaders& headers, const Slice* source) {
-  ensure(sequence > state_.stream().last_sequence(), "a sequence is used once");
+  ensure(sequence > state_.last_sequence(), "a sequence is used once");
   skip_to(sequence);
   if (message.time < state_.stream().last_time()) {
     submit(ClockSetBackEntry{message.time});
@@ -84,14 +87,15 @@ void StreamWriter::store_at(std::uint64_t sequence, const MessageView& message,
 }
 
 void StreamWriter::skip_to(std::uint64_t next) {
-  if (next > state_.stream().last_sequence() + 1) {
+  if (next > state_.last_sequence() + 1) {
     submit(SkipToEntry{next});
+    state_.backlog().note_sequence(next - 1);
   }
 }
 
 void StreamWriter::append_message(const MessageView& message, const PublishHeaders& headers,
                                   const Slice* source) {
-  const std::uint64_t sequence = state_.stream().last_sequence() + 1;
+  const std::uint64_t sequence = state_.last_sequence() + 1;
   begin_entry();
   if (const StreamConfig& config = state_.stream().config();
       config.republish.has_value() && !config.is_restoring) {
@@ -105,7 +109,14 @@ void StreamWriter::append_message(const MessageView& message, const PublishHeade
   log_.append(sequence, body, true, [&message](std::string& text) {
     write_message_start(text, message.time, message.subject, message.header_size);
   });
-  apply(MessageEntry{sequence, message, headers});
+  if (!state_.is_busy() && state_.stream().load_for(message, headers)) [[likely]] {
+    apply(MessageEntry{sequence, message, headers});
+    return;
+  }
+  std::string bytes;
+  write_message_start(bytes, message.time, message.subject, message.header_size);
+  defer(bytes.append(message.body), sequence);
+  state_.backlog().note_sequence(sequence);
 }
 
 std::uint64_t StreamWriter::store_batch(const std::deque<BatchMember>& members) {
@@ -123,25 +134,45 @@ std::uint64_t StreamWriter::store_batch(const std::deque<BatchMember>& members) 
 
 void StreamWriter::complete_rollup(std::uint64_t sequence, std::string_view subject,
                                    std::string_view rollup) {
+  // For a message in the backlog the purge may repeat what its own entry does.
   if (!rollup.empty() && (has_wildcard(subject) || !state_.stream().messages().has(sequence))) {
     const bool is_all = equals_ignoring_case(rollup, "all");
     submit(PurgedEntry{{sequence, 0, is_all ? std::string() : std::string(subject)}});
   }
 }
 
-template <class Predicate>
-void StreamWriter::remove_if(const Predicate& is_removed) {
-  constexpr std::size_t per_entry_max = 50'000;
+void StreamWriter::begin_sweep() {
+  const Stream& stream = state_.stream();
+  sweep_ = {stream.messages().first(), stream.messages().end(), stream.config().retention};
+  continue_sweep();
+}
+
+void StreamWriter::continue_sweep() {
+  constexpr std::size_t per_entry_max = 16'000;
   const MessageTable& messages = state_.stream().messages();
-  for (std::uint64_t at = messages.first(); at < messages.end();) {
+  const auto is_unneeded = [&](std::uint64_t sequence) {
+    return !state_.is_needed(sequence) &&
+           (sweep_.retention == Retention::interest ||
+            state_.consumers().has_acknowledged(sequence, messages.subject_of(sequence)));
+  };
+  bool has_page = true;
+  while (has_page && sweep_.next < sweep_.end && !state_.is_busy() &&
+         sweep_.retention == state_.stream().config().retention) {
     ExpiredEntry entry;
-    for (; at < messages.end() && entry.sequences.size() < per_entry_max;
+    std::uint64_t& at = sweep_.next;
+    for (at = messages.next(at); at < sweep_.end && entry.sequences.size() < per_entry_max;
          at = messages.next(at + 1)) {
-      if (is_removed(at)) {
+      has_page = messages.load(at, Prefetch::later);
+      if (!has_page) {
+        break;
+      }
+      if (is_unneeded(at)) {
         entry.sequences.push_back(at);
       }
     }
-    submit(entry);
+    if (!entry.sequences.empty()) {
+      submit(entry);
+    }
   }
 }
 
@@ -149,7 +180,7 @@ void StreamWriter::remove_unneeded() {
   if (state_.consumers().empty()) {
     submit(PurgedEntry{});
   } else {
-    remove_if([this](std::uint64_t sequence) { return !state_.is_needed(sequence); });
+    begin_sweep();
   }
 }
 
@@ -184,11 +215,7 @@ void StreamWriter::delete_consumer(const Consumer& consumer) {
   }
   apply(entry);
   if (held_acknowledged) {
-    const MessageTable& messages = state_.stream().messages();
-    remove_if([&](std::uint64_t sequence) {
-      const StreamSubject& subject = messages.subjects().at(messages.at(sequence).subject);
-      return state_.consumers().has_acknowledged(sequence, subject) && !state_.is_needed(sequence);
-    });
+    begin_sweep();
   }
 }
 

@@ -1,5 +1,7 @@
 // StreamWriter: how the leader changes a stream. It appends an entry to the log and applies it at
 // once, before it is committed. Callers validate first: nothing here can be refused.
+// While the state waits for its index, callers start nothing new. The further entries of an
+// operation that has begun go to the state's backlog.
 #pragma once
 
 #include <cstdint>
@@ -26,7 +28,14 @@ class StreamWriter {
   template <class Entry>
   void submit(const Entry& entry, Urgency urgency = Urgency::urgent) {
     append(entry, urgency);
-    apply(entry);
+    if (!state_.is_busy()) [[likely]] {
+      apply(entry);
+      return;
+    }
+    std::string bytes(1, static_cast<char>(Entry::kind));
+    PackWriter writer(bytes);
+    entry.write(writer);
+    defer(bytes, 0);
   }
   // For the framing of batches, which is no part of the state.
   template <class Entry>
@@ -54,6 +63,9 @@ class StreamWriter {
   void complete_rollup(std::uint64_t sequence, std::string_view subject, std::string_view rollup);
   // Applies interest retention to messages that were stored under another policy.
   void remove_unneeded();
+  // That, and the deletion of a consumer, can leave a search that needs index pages.
+  void continue_sweep();
+  void cancel_sweep() { sweep_ = {}; }
   // After store() of a message that advances a schedule, which interest retention cannot skip.
   void remove_if_unneeded(std::uint64_t sequence);
   Republisher& republisher() { return republisher_; }
@@ -87,8 +99,17 @@ class StreamWriter {
   void apply(const Entry& entry) {
     ensure(state_.apply(entry), "the leader writes only valid entries");
   }
-  template <class Predicate>
-  void remove_if(const Predicate& is_removed);
+  // Removes the messages in a range that no consumer needs.
+  struct Sweep {
+    std::uint64_t next = 0;
+    std::uint64_t end = 0;
+    Retention retention = Retention::interest;  // in a work queue only acknowledged ones
+  };
+
+  void defer(std::string_view bytes, std::uint64_t sequence) {
+    state_.backlog().push({0, 0, sequence, Slice::copy_of(context_.step.pool, bytes)});
+  }
+  void begin_sweep();
   void begin_entry() {
     scheduler_.request_end_round();
     write_progress();
@@ -103,6 +124,7 @@ class StreamWriter {
   ReplicaState& state_;
   StreamScheduler& scheduler_;
   ProgressLog progress_;
+  Sweep sweep_;
   Republisher republisher_;
 };
 

@@ -56,7 +56,7 @@ void StreamIntake::on_request(std::string_view account, const StoreRequest& requ
     batch->number = request.batch;
     Decoder messages(request.messages);
     // The gateway sends the rest again.
-    for (Publish publish; host->log().has_room() && messages.next(publish);) {
+    for (Publish publish; host->log().has_room() && !host->is_busy() && messages.next(publish);) {
       batch->errors.push_back(store(*host, publish));
     }
     host->flush_lazy_entries();

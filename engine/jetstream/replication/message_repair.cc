@@ -19,7 +19,8 @@ constexpr std::size_t patience_s_max = 60;
 bool is_meant(const MessageTable& messages, std::uint64_t sequence, std::string_view bytes) {
   const std::optional<MessageView> message = read_message(bytes);
   return message.has_value() && messages.has(sequence) &&
-         messages.subjects().at(messages.at(sequence).subject).name() == message->subject;
+         (!messages.is_loaded(sequence) ||
+          messages.subject_of(sequence).name() == message->subject);
 }
 
 }  // namespace

@@ -17,8 +17,6 @@ namespace {
 
 constexpr Duration look_interval = milliseconds(100);
 
-constexpr std::size_t catalogue_bytes_max = std::size_t{256} << 20U;
-
 // The bytes of an entry, in one piece.
 Slice whole(BlockPool& pool, const RaftEntry& entry) {
   if (entry.text.empty()) {
@@ -130,7 +128,7 @@ void Replication::on(LogFound& found) {
     if (group.id() == catalogue_group) {
       catalogue_.restore(found.parts.front().bytes);  // halts if it cannot be read
     } else {
-      is_right = streams_.restore(found.log, found.checkpoint, found.parts);
+      is_right = streams_.restore(found.log, found.checkpoint, found.parts, found.deferred);
     }
   }
   if (!is_right) {
@@ -230,6 +228,8 @@ bool Replication::on_frame(MemberId from, const Slice& frame) {
       return memory_.on_frame(from, NodeFrame::replica_status_request, text);
     case NodeFrame::replica_status:
       return memory_.on_frame(from, NodeFrame::replica_status, text);
+    case NodeFrame::snapshot_skip:
+      return snapshots_.on_skip(from, text);
     case NodeFrame::disk_full:
       space_.on_report(from, true);
       return true;
@@ -260,6 +260,22 @@ void Replication::end_round() {
   // After a halt, Raft counts entries as applied that the state does not contain.
   if (!checkpoints_due_.empty() && catalogue_.halt_reason().empty()) {
     erase_if(checkpoints_due_, [this](GroupId id) { return try_checkpoint(id); });
+    take_news();
+  }
+  resume_waiting();
+}
+
+void Replication::resume_waiting() {
+  const BusyReplicas::Resumed resumed = busy_.resume();
+  for (const GroupId id : resumed.elected) {
+    begin_leading(id);
+  }
+  for (const GroupId id : receiver_.take_unloaded()) {
+    if (groups_.find(id) != nullptr) {
+      make_again(id);
+    }
+  }
+  if (resumed.is_any) {
     take_news();
   }
 }
@@ -331,6 +347,13 @@ bool Replication::try_checkpoint(GroupId id) {
     if (!may_save(home->log_id())) {
       return false;
     }
+    if (home->is_busy() && !led_.contains(id)) {
+      busy_.pause(id);  // or a follower under load might never be idle
+      return false;
+    }
+    if (!home->is_busy() && !home->is_ready_for_checkpoint()) {
+      return false;
+    }
     home->skip_to(settled);
     if (home->has_news_for_checkpoint()) {
       home->save_checkpoint();
@@ -353,6 +376,8 @@ void Replication::on_news(LeaderChanged& news) {
   StreamHost* const home = home_of(news.group);
   if (!news.is_ours) {
     snapshots_.forget(news.group);
+    receiver_.forget(news.group);
+    busy_.on_leadership_lost(news.group);
     led_.erase(news.group);
     unsettled_.erase(news.group);
     if (home != nullptr && home->is_astray()) {
@@ -362,11 +387,20 @@ void Replication::on_news(LeaderChanged& news) {
     }
     return;
   }
-  const RaftGroup* const group = groups_.find(news.group);
-  if (group == nullptr || !group->is_leading()) {
+  begin_leading(news.group);
+}
+
+void Replication::begin_leading(GroupId id) {
+  const RaftGroup* const group = groups_.find(id);
+  StreamHost* const home = home_of(id);
+  if (group == nullptr || group->role() != RaftRole::leader) {
     return;
   }
-  if (const CatalogueStream* const stream = catalogue_.certain().find(news.group)) {
+  if (!group->is_leading() || (home != nullptr && home->is_busy())) {
+    busy_.delay_leadership(id);
+    return;
+  }
+  if (const CatalogueStream* const stream = catalogue_.certain().find(id)) {
     context_.step.log(LogLevel::info, "JetStream cluster new stream leader for '" +
                                           stream->account + " > " + stream->config.name + "'");
   }
@@ -377,9 +411,9 @@ void Replication::on_news(LeaderChanged& news) {
       home->advisories().leader_elected(home->group(), &consumer->state());
     }
   }
-  led_[news.group] = home == nullptr ? 0 : barrier_.next();
-  unsettled_.insert(news.group);
-  bring_in_line(news.group);
+  led_[id] = home == nullptr ? 0 : barrier_.next();
+  unsettled_.insert(id);
+  bring_in_line(id);
 }
 
 void Replication::on_news(EntriesCommitted& news) {
@@ -390,11 +424,16 @@ void Replication::on_news(EntriesCommitted& news) {
   for (const RaftEntry& entry : news.entries) {
     apply(news.group, entry);
   }
+  if (const StreamHost* const home = home_of(news.group);
+      home != nullptr &&
+      home->state().backlog().bytes() > context_.step.memory.share(128, std::uint64_t{4} << 20U)) {
+    busy_.pause(news.group);
+  }
 }
 
 void Replication::apply(GroupId group, const RaftEntry& entry) {
-  if (groups_.find(group) == nullptr) {
-    return;  // an entry before this one could not be read
+  if (groups_.find(group) == nullptr || receiver_.is_staging(group)) {
+    return;  // an entry before this one could not be read, or the state has made way for a snapshot
   }
   const StoredEntry stored{entry.at.index, entry.at.term, entry.sequence,
                            whole(context_.step.pool, entry)};
@@ -403,8 +442,16 @@ void Replication::apply(GroupId group, const RaftEntry& entry) {
   }
 }
 
+void Replication::on_stream_lost(LogId log) {
+  if (const RaftGroup* const group = groups_.find_by_log(log)) {
+    leave(group->id());
+  }
+}
+
 void Replication::leave(GroupId group) {
   snapshots_.forget(group);
+  receiver_.forget(group);
+  busy_.forget(group);
   transfers_.forget(group);
   led_.erase(group);
   streams_.drop(groups_.log_of(group));
@@ -420,6 +467,8 @@ void Replication::on_news(CommitAdvanced& news) {
     home->on_durable(news.index);
     if (home->keeps_payloads_in_memory()) {
       memory_.on_commit(*home);
+    } else if (home->checkpoints().is_getting_large()) {
+      checkpoints_due_.insert(news.group);
     }
   }
 }
@@ -439,8 +488,10 @@ void Replication::make_again(GroupId group) {
   streams_.drop(log);
   groups_.use(group)->pause_applying();
   const ReadTicket ticket{++context_.reads_made};
+  busy_.forget(group);
   undoing_.emplace(ticket, group);
-  context_.step.store->list.emplace_back(ReadCheckpoint{ticket, log});
+  context_.step.store->list.emplace_back(
+      ReadCheckpoint{ticket, log, ReadCheckpoint::Defer::large_index});
 }
 
 void Replication::on(CheckpointRead& read) {
@@ -452,14 +503,14 @@ void Replication::on(CheckpointRead& read) {
   const GroupId id = asked->second;
   undoing_.erase(asked);
   RaftGroup* const group = groups_.use(id);
-  if (group == nullptr) {
+  if (group == nullptr || receiver_.is_staging(id)) {
     return;
   }
   take_raft_state(read.parts);
   if (read.is_damaged) {
     read.parts.clear();
   }
-  if (read.index != 0 && !streams_.restore(read.log, read.index, read.parts)) {
+  if (read.index != 0 && !streams_.restore(read.log, read.index, read.parts, read.deferred)) {
     leave(id);
     return;
   }
@@ -485,16 +536,9 @@ void Replication::on_news(ReadAnswered& news) {
 void Replication::on_news(SnapshotWanted& news) {
   if (news.group != catalogue_group) {
     snapshots_.on(news);
-    return;
+  } else {
+    metadata_snapshots_.send(news);
   }
-  constexpr std::size_t piece_bytes = std::size_t{256} << 10U;
-  const std::string_view all = catalogue_.saved();
-  const LogPosition at = catalogue_.group().checkpoint().at;
-  const std::size_t offset = at == news.at ? std::min<std::size_t>(news.offset, all.size()) : 0;
-  const std::string_view piece = all.substr(offset, piece_bytes);
-  groups_.use(catalogue_group)
-      ->send_snapshot(news.to, at, offset, Slice::copy_of(context_.step.pool, piece),
-                      offset + piece.size() == all.size());
 }
 
 void Replication::on_news(CheckpointNeeded& news) {
@@ -508,50 +552,10 @@ void Replication::on_news(CheckpointNeeded& news) {
 
 void Replication::on_news(SnapshotArrived& news) {
   if (news.group != catalogue_group) {
-    snapshots_.on(news);
-    return;
-  }
-  if (news.offset == 0) {
-    arriving_.clear();
-  }
-  arriving_.append(news.bytes.view());
-  const bool is_too_long = arriving_.size() > catalogue_bytes_max;
-  if (is_too_long ||
-      (news.is_last && !catalogue_.install(std::exchange(arriving_, {}), news.at.index))) {
-    context_.step.log(LogLevel::error,
-                      "JetStream meta group: rejected an invalid snapshot from the leader; check "
-                      "that all servers run compatible versions");
-  }
-  if (is_too_long || news.is_last) {
-    std::string().swap(arriving_);
+    receiver_.on(news);
+  } else if (metadata_snapshots_.receive(news)) {
     has_settled_ = false;
   }
-}
-
-// ---- former members -----------------------------------------------------------------------------
-
-// Whoever was removed while it did not listen goes on asking for votes; nobody else would ever tell
-// it.
-void Replication::tell_former_members() {
-  for (const auto& [member, group] : groups_.take_strangers()) {
-    std::string text = begin_node_frame(NodeFrame::dismissal);
-    PackWriter(text).number(group.value);
-    send_node_frame(links_, context_.step.pool, member, text);
-  }
-}
-
-// The word of a peer is not enough: the catalogue has to say so, too.
-bool Replication::on_dismissal(std::string_view text) {
-  PackReader reader = open_node_frame(text);
-  const GroupId group{reader.number()};
-  const CatalogueStream* const stream = catalogue_.certain().find(group);
-  if (reader.is_done() && stream != nullptr && catalogue_.is_current() &&
-      groups_.find(group) != nullptr &&
-      std::find(stream->members.begin(), stream->members.end(), groups_.self()) ==
-          stream->members.end()) {
-    give_up(group);
-  }
-  return reader.is_done();
 }
 
 }  // namespace rubus

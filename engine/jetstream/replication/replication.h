@@ -22,6 +22,7 @@
 #include "engine/jetstream/api/stream_assignment.h"
 #include "engine/jetstream/catalogue/catalogue_keeper.h"
 #include "engine/jetstream/context/jetstream_context.h"
+#include "engine/jetstream/replication/busy_replicas.h"
 #include "engine/jetstream/replication/cluster_advisories.h"
 #include "engine/jetstream/replication/cluster_space.h"
 #include "engine/jetstream/replication/leader_balancer.h"
@@ -30,9 +31,11 @@
 #include "engine/jetstream/replication/memory_reporter.h"
 #include "engine/jetstream/replication/message_repair.h"
 #include "engine/jetstream/replication/metadata_barrier.h"
+#include "engine/jetstream/replication/metadata_snapshots.h"
 #include "engine/jetstream/replication/report_exchange.h"
 #include "engine/jetstream/replication/roll_call.h"
 #include "engine/jetstream/replication/snapshot_desk.h"
+#include "engine/jetstream/replication/snapshot_receiver.h"
 #include "engine/jetstream/replication/stream_adoption.h"
 #include "engine/member_links.h"
 #include "engine/raft/group_table.h"
@@ -76,6 +79,9 @@ class Replication {
   }
   void on(CheckpointRead& read);
   void on(SpaceChanged& changed);
+  void on(BacklogChanged& changed) { receiver_.on(changed); }
+  // The stream cannot follow its log, so this server leaves its group.
+  void on_stream_lost(LogId log);
   // What groups have to say is dealt with until they have said everything.
   void end_round();
   void end_step();
@@ -129,6 +135,8 @@ class Replication {
   void reconcile_led_streams();
   bool has_current_metadata() const;
   StreamHost* home_of(GroupId group) const;
+  void begin_leading(GroupId group);
+  void resume_waiting();
   void make_again(GroupId group);
   void leave(GroupId group);
   void tell_former_members();
@@ -150,6 +158,8 @@ class Replication {
   CatalogueKeeper catalogue_;
   MetaGroup meta_group_{context_, catalogue_};
   SnapshotDesk snapshots_;
+  SnapshotReceiver receiver_{context_, streams_, groups_, links_};
+  MetadataSnapshots metadata_snapshots_{context_.step, catalogue_, groups_};
   RollCall roll_call_;
   MessageRepair repair_;
   ClusterSpace space_;
@@ -163,13 +173,13 @@ class Replication {
   LeaderTransfers transfers_{context_, streams_, groups_};
   MemoryReplicas memory_{context_, streams_, links_, memory_callbacks()};
   SortedSet<GroupId> checkpoints_due_;
+  BusyReplicas busy_{streams_, groups_};
   SortedMap<GroupId, std::vector<AssignmentReply>> owed_;
   MetadataBarrier barrier_{context_};
   // Streams that serve here, each with the barrier that it passes before an update.
   SortedMap<GroupId, std::uint64_t> led_;
   SortedSet<GroupId> unsettled_;            // led here, not yet as the catalogue wants them
   SortedMap<ReadTicket, GroupId> undoing_;  // their checkpoints are being read
-  std::string arriving_;                    // of a snapshot of the catalogue
   bool is_begun_ = false;
   SortedSet<GroupId> reassigned_;  // their local replica may have to begin or end
   bool has_settled_ = false;       // since the catalogue was last found to be current

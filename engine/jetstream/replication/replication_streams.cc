@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "engine/base/ensure.h"
+#include "engine/jetstream/catalogue/node_frames.h"
 #include "engine/jetstream/host/stream_table.h"
 #include "engine/jetstream/replication/replication.h"
 #include "engine/raft/raft_frame.h"
@@ -66,6 +67,11 @@ void Replication::settle_streams() {
     for (const auto& [group, stream] : catalogue.streams()) {
       reassigned_.insert(group);
     }
+    for (const auto& [log, lost] : streams_.lost()) {
+      if (lost.is_oversized && is_shared(log)) {
+        reassigned_.insert(group_of(log));
+      }
+    }
   }
   for (const GroupId group : adoption_.attach_adopted()) {
     make_again(group);
@@ -102,6 +108,11 @@ void Replication::settle_stream(GroupId id) {
     return;
   }
   if (group == nullptr) {
+    if (stream == nullptr && id.value <= catalogue.applied()) {
+      streams_.delete_lost_if([id](LogId log, const StreamTable::Lost& lost) {
+        return lost.is_oversized && is_shared(log) && group_of(log) == id;
+      });
+    }
     return;
   }
   // The learner of a cancelled move never receives the entry that removes it.
@@ -139,6 +150,30 @@ void Replication::ask_for_dismissals() {
   }
 }
 
+// Whoever was removed while it did not listen goes on asking for votes; nobody else would ever tell
+// it.
+void Replication::tell_former_members() {
+  for (const auto& [member, group] : groups_.take_strangers()) {
+    std::string text = begin_node_frame(NodeFrame::dismissal);
+    PackWriter(text).number(group.value);
+    send_node_frame(links_, context_.step.pool, member, text);
+  }
+}
+
+// The word of a peer is not enough: the catalogue has to say so, too.
+bool Replication::on_dismissal(std::string_view text) {
+  PackReader reader = open_node_frame(text);
+  const GroupId group{reader.number()};
+  const CatalogueStream* const stream = catalogue_.certain().find(group);
+  if (reader.is_done() && stream != nullptr && catalogue_.is_current() &&
+      groups_.find(group) != nullptr &&
+      std::find(stream->members.begin(), stream->members.end(), groups_.self()) ==
+          stream->members.end()) {
+    give_up(group);
+  }
+  return reader.is_done();
+}
+
 void Replication::found(GroupId id, const CatalogueStream& stream) {
   const std::uint64_t returns = stream.departures_of(groups_.self());
   const LogId log = memory_.choose_log(stream, log_of(id, returns));
@@ -168,6 +203,7 @@ void Replication::give_up(GroupId group) {
     home->close();
   }
   leave(group);
+  streams_.forget_index_generation(log);
   context_.step.store->list.emplace_back(DropLog{log});
 }
 
@@ -185,9 +221,9 @@ void Replication::bring_in_line(GroupId id) {
   if (!known->is_leading() || !led_.contains(id)) {
     return;  // not ready yet, or in a leadership transfer that may still fail
   }
-  if (const StreamHost* const host = home_of(id); host != nullptr &&
-                                                  !(host->stream().config() == wanted->config) &&
-                                                  !barrier_.has_passed(led_[id])) {
+  if (const StreamHost* const host = home_of(id);
+      host != nullptr && !(host->stream().config() == wanted->config) &&
+      (host->is_busy() || !barrier_.has_passed(led_[id]))) {
     return;
   }
   std::vector<AssignmentReply> replies;
@@ -284,6 +320,7 @@ void Replication::look() {
   roll_call_.look();
   repair_.look();
   snapshots_.sweep();
+  receiver_.sweep();
   transfers_.resume_failed();
   reconcile_led_streams();
   for (auto at = owed_.begin(); at != owed_.end();) {

@@ -3,9 +3,7 @@
 #include <algorithm>
 #include <tuple>
 
-#include "engine/base/ensure.h"
-#include "engine/base/text_number.h"
-#include "engine/jetstream/host/stream_label.h"
+#include "engine/jetstream/catalogue/node_frames.h"
 #include "engine/jetstream/host/stream_table.h"
 
 namespace rubus {
@@ -13,62 +11,7 @@ namespace rubus {
 namespace {
 
 constexpr std::size_t piece_bytes = std::size_t{256} << 10U;
-constexpr std::size_t size_bytes = 8;
 constexpr Duration patience = seconds(5);  // with a node that asks for nothing more
-constexpr std::uint64_t head_bytes_max = std::uint64_t{512} << 20U;
-
-std::string head_of(const std::vector<CheckpointPart>& parts) {
-  std::string head(size_bytes, '\0');
-  PackWriter writer(head);
-  writer.number(parts.size());
-  for (const CheckpointPart& part : parts) {
-    writer.number(part.key);
-    writer.text(part.bytes);
-  }
-  for (std::size_t at = 0; at < size_bytes; ++at) {
-    head[at] = static_cast<char>(head.size() >> (8 * at) & 0xFFU);
-  }
-  return head;
-}
-
-std::uint64_t size_in(std::string_view head) {
-  std::uint64_t size = 0;
-  for (std::size_t at = 0; at < size_bytes; ++at) {
-    size |= std::uint64_t{static_cast<unsigned char>(head[at])} << (8 * at);
-  }
-  return size;
-}
-
-// Drops every message before `end` that is not in `kept`.
-void drop_all_but(const MessageTable& kept, std::uint64_t end, LogId log, StoreWishes& store) {
-  for (std::uint64_t at = 1; at < end;) {
-    const std::uint64_t next = std::min(kept.next(at), end);
-    if (next > at) {
-      store.list.emplace_back(DropMessages{log, at, next - 1});
-    }
-    for (at = next; at < end && kept.has(at); ++at) {
-    }
-  }
-}
-
-// What the snapshot lacks was deleted by committed entries. The follower frees that space first,
-// because its disk may not hold the old and the new messages together.
-void make_space(const StreamHost* before, const StreamHost& incoming, RaftGroup& group,
-                StoreWishes& store) {
-  const MessageTable& kept = incoming.stream().messages();
-  const std::uint64_t first_new = before == nullptr ? 1 : before->committed() + 1;
-  if (first_new < kept.end() && kept.next(first_new) < kept.end()) {
-    group.expect_snapshot_messages();
-  }
-  if (!group.is_whole() && group.can_store_messages()) {
-    return;  // a damaged log stays untouched as long as possible
-  }
-  drop_all_but(kept, kept.end(), group.log_id(), store);
-  // Drops take effect with a checkpoint. This one repeats the current state.
-  SaveCheckpoint unchanged{group.log_id(), group.checkpoint().at.index, {}};
-  unchanged.is_compressed = incoming.stream().config().compression != Compression::none;
-  store.list.emplace_back(std::move(unchanged));
-}
 
 }  // namespace
 
@@ -76,7 +19,6 @@ void SnapshotDesk::forget(GroupId group) {
   for (auto at = sending_.begin(); at != sending_.end();) {
     at = at->first.first == group ? sending_.erase(at) : std::next(at);
   }
-  receiving_.erase(group);
   catching_up_.erase(group);
 }
 
@@ -91,11 +33,6 @@ void SnapshotDesk::sweep() {
   for (auto at = catching_up_.begin(); at != catching_up_.end();) {
     at = at->second <= context_.step.now ? catching_up_.erase(at) : std::next(at);
   }
-  for (auto at = receiving_.begin(); at != receiving_.end();) {
-    const RaftGroup* const group = groups_.find(at->first);
-    const bool is_obsolete = group == nullptr || group->commit() >= at->second.at.index;
-    at = is_obsolete ? receiving_.erase(at) : std::next(at);
-  }
   start_waiting();
 }
 
@@ -103,15 +40,10 @@ void SnapshotDesk::sweep() {
 void SnapshotDesk::charge_memory() {
   std::uint64_t bytes = 0;
   for (const auto& [way, sending] : sending_) {
-    bytes += sending.head_bytes;
-  }
-  for (const auto& [group, receiving] : receiving_) {
-    bytes += receiving.head.size() + receiving.stream_bytes;
+    bytes += sending.head.memory_bytes();
   }
   memory_.set(bytes);
 }
-
-// ---- the node that leads ------------------------------------------------------------------------
 
 bool SnapshotDesk::is_wanted(const Way& way) const {
   const RaftGroup* const group = groups_.find(way.first);
@@ -128,9 +60,10 @@ bool SnapshotDesk::has_capacity(MemberId follower) const {
   std::uint64_t stalled = 0;
   for (const auto& [way, sending] : sending_) {
     if (way.second == follower && sending.made_at + patience > context_.step.now) {
-      active += sending.head_bytes + (sending.is_last ? sending.piece.size() : piece_bytes);
+      active +=
+          sending.head.memory_bytes() + (sending.is_last ? sending.piece.size() : piece_bytes);
     } else if (way.second == follower) {
-      stalled += sending.head_bytes + sending.piece.size();
+      stalled += sending.head.memory_bytes() + sending.piece.size();
     }
   }
   const MemoryBudget& memory = context_.step.memory;
@@ -188,15 +121,14 @@ bool SnapshotDesk::needs_checkpoint(GroupId group) const {
 
 void SnapshotDesk::begin(const Way& way) {
   const LogId log = groups_.log_of(way.first);
-  const StreamHost* const host = streams_.find(log);
   const ReadTicket ticket{++context_.reads_made};
   reading_[ticket] = way;
   Sending& sending = sending_[way] = {};
-  sending.head_bytes = host == nullptr ? 0 : host->stream().memory_bytes() / 2;
   sending.at = groups_.find(way.first)->checkpoint().at;
   sending.is_reading = true;
   sending.made_at = context_.step.now;
-  context_.step.store->list.emplace_back(ReadCheckpoint{ticket, log});
+  context_.step.store->list.emplace_back(
+      ReadCheckpoint{ticket, log, ReadCheckpoint::Defer::everything});
 }
 
 bool SnapshotDesk::on(CheckpointRead& read) {
@@ -207,7 +139,8 @@ bool SnapshotDesk::on(CheckpointRead& read) {
   const Way way = asked->second;
   reading_.erase(asked);
   const auto found = sending_.find(way);
-  if (found != sending_.end() && (!found->second.is_reading || found->second.offset != 0)) {
+  if (found != sending_.end() && (!found->second.is_reading || found->second.offset != 0 ||
+                                  found->second.parts_ticket != ReadTicket())) {
     return true;  // the transfer was restarted, and the other read has answered
   }
   const StreamHost* const home = streams_.find(read.log);
@@ -218,24 +151,56 @@ bool SnapshotDesk::on(CheckpointRead& read) {
   }
   Sending& sending = found->second;
   sending.is_reading = false;
-  std::erase_if(read.parts, [](const CheckpointPart& part) { return part.key == raft_state_key; });
-  sending.head = head_of(read.parts);
-  sending.head_bytes = sending.head.size();
+  sending.head = SnapshotHeadWriter(read.deferred, streams_.index_generation(read.log));
   sending.last = home->committed();
   make_piece(way, sending);
   return true;
 }
 
+bool SnapshotDesk::on_skip(MemberId from, std::string_view frame) {
+  const std::optional<StreamNote> note = read_stream_note(frame);
+  const auto found = note.has_value() ? sending_.find({note->group, from}) : sending_.end();
+  if (found != sending_.end() && found->second.head.is_done() &&
+      found->second.at.index == PackReader(note->text).number()) {
+    found->second.skipped = note->number;
+  }
+  return note.has_value();
+}
+
+void SnapshotDesk::read_head(const Way& way, Sending& sending, std::vector<std::uint64_t> keys) {
+  const LogId log = groups_.log_of(way.first);
+  const StreamHost* const host = streams_.find(log);
+  // A leader that has all rows in memory does not need the copies on its disk.
+  const bool is_vital = host != nullptr && !host->stream().messages().pages().is_all_loaded();
+  sending.is_reading = true;
+  sending.parts_ticket = context_.read_parts(
+      {{}, log, std::move(keys), piece_bytes, is_vital}, [this, way](const PartsRead& read) {
+        const auto found = sending_.find(way);
+        if (found == sending_.end() || found->second.parts_ticket != read.ticket) {
+          return;
+        }
+        found->second.is_reading = false;
+        if (read.index == found->second.at.index && found->second.head.add(read.parts)) {
+          make_piece(way, found->second);
+        } else {
+          sending_.erase(found);  // there is a newer checkpoint, and the follower will ask again
+        }
+        charge_memory();
+      });
+}
+
 void SnapshotDesk::make_piece(const Way& way, Sending& sending) {
   sending.made_at = context_.step.now;
-  if (sending.offset < sending.head.size()) {
-    sending.piece = Slice::copy_of(
-        context_.step.pool, std::string_view(sending.head).substr(sending.offset, piece_bytes));
+  if (!sending.head.is_done()) {
+    if (std::vector<std::uint64_t> keys = sending.head.wanted_keys(piece_bytes); !keys.empty()) {
+      read_head(way, sending, std::move(keys));
+      return;
+    }
+    sending.piece = sending.head.take_piece(context_.step.pool, piece_bytes);
     send(way, sending);
     return;
   }
-  std::string().swap(sending.head);
-  sending.head_bytes = 0;
+  sending.next = std::max(sending.next, std::min(sending.skipped, sending.last) + 1);
   sending.is_reading = true;
   const auto position = [](const Sending& of) {
     return std::tuple(of.at, of.offset, of.next, of.last);
@@ -277,96 +242,6 @@ void SnapshotDesk::send(const Way& way, const Sending& sending) {
   if (RaftGroup* const group = groups_.use(way.first)) {
     group->send_snapshot(way.second, sending.at, sending.offset, sending.piece, sending.is_last);
   }
-}
-
-// ---- the node that lags -------------------------------------------------------------------------
-
-void SnapshotDesk::on(SnapshotArrived& arrived) {
-  Receiving& receiving = receiving_[arrived.group];
-  if (arrived.offset == 0) {
-    receiving = {};
-    receiving.at = arrived.at;
-  }
-  bool is_right = receiving.at == arrived.at && receiving.offset == arrived.offset;
-  receiving.offset += arrived.bytes.size();
-  if (is_right && receiving.stream == nullptr) {
-    receiving.head.append(arrived.bytes.view());
-    is_right = take_head(arrived.group, receiving);
-  } else if (is_right) {
-    is_right = take_messages(arrived.group, receiving, arrived.bytes);
-  }
-  if (!is_right) {
-    context_.step.log(LogLevel::error,
-                      "JetStream " + stream_label(streams_, groups_.log_of(arrived.group)) +
-                          ": rejected an invalid snapshot from the leader; if this repeats, "
-                          "compare the versions and accounts of the servers");
-    receiving_.erase(arrived.group);
-  } else if (arrived.is_last) {
-    install(arrived.group, receiving);
-    receiving_.erase(arrived.group);
-  }
-  charge_memory();
-}
-
-// False: the bytes are wrong.
-bool SnapshotDesk::take_head(GroupId group, Receiving& receiving) {
-  if (receiving.head_size == 0 && receiving.head.size() >= size_bytes) {
-    receiving.head_size = size_in(receiving.head);
-  }
-  if (receiving.head.size() < size_bytes || receiving.head.size() < receiving.head_size) {
-    return receiving.head_size <= head_bytes_max;
-  }
-  PackReader reader(std::string_view(receiving.head).substr(size_bytes));
-  for (std::uint64_t left = reader.count(); left > 0; --left) {
-    const std::uint64_t key = reader.number();
-    receiving.parts.push_back({key, std::string(reader.text())});
-  }
-  if (!reader.is_done()) {
-    return false;
-  }
-  std::string().swap(receiving.head);
-  receiving.stream = streams_.build(groups_.log_of(group), receiving.at.index, receiving.parts);
-  if (receiving.stream == nullptr) {
-    return false;
-  }
-  receiving.stream_bytes = receiving.head_size + receiving.stream->stream().memory_bytes();
-  make_space(streams_.find(groups_.log_of(group)), *receiving.stream, *groups_.use(group),
-             *context_.step.store);
-  return true;
-}
-
-// What the stream has here already, and is certain, need not be written again.
-bool SnapshotDesk::take_messages(GroupId group, Receiving& receiving, const Slice& bytes) {
-  const StreamHost* const before = streams_.find(groups_.log_of(group));
-  const MessageTable& wanted = receiving.stream->stream().messages();
-  PackReader reader(bytes.view());
-  while (!reader.failed() && !reader.is_done()) {
-    const std::uint64_t sequence = reader.number();
-    const std::string_view text = reader.text();
-    const bool is_here = before != nullptr && sequence <= before->committed() &&
-                         before->stream().messages().has(sequence);
-    if (!reader.failed() && wanted.has(sequence) && !is_here) {
-      const auto at = static_cast<std::size_t>(text.data() - bytes.data());
-      context_.step.store->list.emplace_back(
-          AdoptMessage{groups_.log_of(group), sequence, bytes.part(at, text.size())});
-    }
-  }
-  return !reader.failed();
-}
-
-void SnapshotDesk::install(GroupId group, Receiving& receiving) {
-  if (receiving.stream == nullptr || !groups_.use(group)->install_snapshot()) {
-    return;
-  }
-  const LogId log = groups_.log_of(group);
-  SaveCheckpoint checkpoint{log, receiving.at.index, std::move(receiving.parts), true};
-  groups_.find(group)->write_state(
-      checkpoint.parts.emplace_back(CheckpointPart{raft_state_key, {}}).bytes, receiving.at.index);
-  // Before the checkpoint, which makes the drops permanent.
-  const MessageTable& kept = receiving.stream->stream().messages();
-  drop_all_but(kept, kept.end(), log, *context_.step.store);
-  context_.step.store->list.emplace_back(std::move(checkpoint));
-  streams_.install(std::move(receiving.stream));
 }
 
 }  // namespace rubus

@@ -1,13 +1,8 @@
-// SnapshotDesk: whole streams on their way to nodes that need more than their log still holds.
+// SnapshotDesk: sends whole streams to nodes that need more than their log still holds.
 //
-// What goes over is the newest checkpoint (its parts, as the store keeps them) and behind it every
-// message that is still wanted. It goes in pieces, each fetched from the disk when it is asked for,
-// so that neither end holds more than one piece and the table of messages in memory. The receiver
-// writes messages as they come; they count with the checkpoint that follows the last one. Until
-// then whatever it had before stays as it was.
-//
-//   first piece: size of the head (8 bytes) · count of parts · each key, text
-//   behind the head, in each piece whole messages: sequence, text
+// What goes over is the newest checkpoint (snapshot_head.h) and behind it every message that is
+// still wanted, in each piece whole messages: sequence, text. Each piece is fetched from the disk
+// when it is asked for. SnapshotReceiver is the other end.
 //
 // Transfers count against the memory budget, and wait for each other when it is short (ADR 60).
 //
@@ -15,14 +10,13 @@
 #pragma once
 
 #include <cstdint>
-#include <memory>
-#include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
 #include "engine/base/sorted.h"
 #include "engine/jetstream/context/jetstream_context.h"
-#include "engine/jetstream/host/stream_host.h"
+#include "engine/jetstream/replication/snapshot_head.h"
 #include "engine/raft/group_table.h"
 
 namespace rubus {
@@ -34,13 +28,11 @@ class SnapshotDesk {
   SnapshotDesk(JetStreamContext& context, StreamTable& streams, GroupTable& groups)
       : context_(context), streams_(streams), groups_(groups) {}
 
-  // ---- the node that leads ----------------------------------------------------------------------
   void on(const SnapshotWanted& wanted);
   // Whether it was read for a snapshot.
   bool on(CheckpointRead& read);
-
-  // ---- the node that lags -----------------------------------------------------------------------
-  void on(SnapshotArrived& arrived);
+  // A follower tells which messages it has. Returns false if the frame is malformed.
+  bool on_skip(MemberId from, std::string_view frame);
 
   // The checkpoint that is on its way should stay the newest: with a new one all would begin anew,
   // and a busy stream never arrive. Not for ever: somebody may have gone in the middle.
@@ -55,24 +47,16 @@ class SnapshotDesk {
   using Way = std::pair<GroupId, MemberId>;
   struct Sending {
     LogPosition at;
-    std::string head;              // empty: being read, or sent
-    std::uint64_t head_bytes = 0;  // its memory; an estimate while it is read
-    std::uint64_t last = 0;        // sequence up to which messages go over
-    std::uint64_t next = 1;        // of the piece behind `piece`
-    std::uint64_t offset = 0;      // of `piece`
-    Slice piece;                   // the last that was made, in case it has to be said again
-    Instant made_at;               // the same
+    SnapshotHeadWriter head;
+    ReadTicket parts_ticket;    // of the head's read that is under way
+    std::uint64_t skipped = 0;  // the follower has the messages up to here
+    std::uint64_t last = 0;     // sequence up to which messages go over
+    std::uint64_t next = 1;     // of the piece behind `piece`
+    std::uint64_t offset = 0;   // of `piece`
+    Slice piece;                // the last that was made, in case it has to be said again
+    Instant made_at;            // the same
     bool is_last = false;
     bool is_reading = false;
-  };
-  struct Receiving {
-    LogPosition at;
-    std::string head;
-    std::uint64_t head_size = 0;
-    std::uint64_t offset = 0;            // of the next piece
-    std::vector<CheckpointPart> parts;   // once the head is there
-    std::unique_ptr<StreamHost> stream;  // made of them
-    std::uint64_t stream_bytes = 0;
   };
 
   bool is_wanted(const Way& way) const;
@@ -81,19 +65,15 @@ class SnapshotDesk {
   void charge_memory();
   void begin(const Way& way);
   void make_piece(const Way& way, Sending& sending);
+  void read_head(const Way& way, Sending& sending, std::vector<std::uint64_t> keys);
   void on_messages(const Way& way, MessagesRead& read);
   void send(const Way& way, const Sending& sending);
-
-  bool take_head(GroupId group, Receiving& receiving);
-  bool take_messages(GroupId group, Receiving& receiving, const Slice& bytes);
-  void install(GroupId group, Receiving& receiving);
 
   JetStreamContext& context_;
   StreamTable& streams_;
   GroupTable& groups_;
   SortedMap<Way, Sending> sending_;
   SortedMap<ReadTicket, Way> reading_;  // checkpoints
-  SortedMap<GroupId, Receiving> receiving_;
   SortedSet<std::pair<MemberId, GroupId>> waiting_;
   // Until then the follower catches up on the entries after its snapshot.
   SortedMap<GroupId, Instant> catching_up_;

@@ -9,31 +9,22 @@
 
 #include "engine/base/random.h"
 #include "engine/stream/stream.h"
+#include "tests/engine/stream/saved_index.h"
 
 namespace rubus {
 namespace {
 
-// A stream restored from a checkpoint; `parts` holds the pages of the earlier checkpoints.
-std::unique_ptr<Stream> restored(
-    const Stream& stream, std::map<std::uint64_t, std::pair<std::string, std::string>>& parts) {
-  for (const MessageTable::Change& change : stream.messages().changes()) {
-    parts.erase(change.first);
-    if (change.page != nullptr) {
-      PackWriter rows(parts[change.first].first);
-      PackWriter gone(parts[change.first].second);
-      change.page->write_rows(rows, stream.messages().subjects());
-      change.page->write_gone(gone);
-    }
-  }
+std::unique_ptr<Stream> restored(Stream& stream, test::SavedIndex& parts) {
+  IndexCheckpoint index(stream.saved_messages());
+  parts.save(index);
   auto copy = std::make_unique<Stream>(stream.config(), stream.created(), 2);
-  for (const auto& [first, page] : parts) {
-    EXPECT_TRUE(copy->saved_messages().restore_page(first, page.first, page.second));
-  }
   std::string root;
   PackWriter writer(root);
   stream.write(writer);
   PackReader reader(root);
-  EXPECT_TRUE(copy->read(reader));
+  IndexCheckpoint loaded(copy->saved_messages());
+  EXPECT_TRUE(parts.restore(loaded, false, [&] { return copy->read(reader); }));
+  copy->find_clock_corrections();
   return copy;
 }
 
@@ -47,7 +38,7 @@ TEST(StreamTime, expiry_and_lookups_agree_with_a_scan) {
   config.max_age = seconds(60);
   WallTime now = WallTime() + seconds(1'000'000);
   auto stream = std::make_unique<Stream>(config, now, 1);
-  std::map<std::uint64_t, std::pair<std::string, std::string>> parts;
+  test::SavedIndex parts;
   std::map<std::uint64_t, WallTime> times;
   for (int step = 0; step < 3000; ++step) {
     now = random.below(25) == 0 ? now - some_seconds(60) : now + some_seconds(6);

@@ -1,11 +1,14 @@
-// Law: a MessageTable is a map from sequences to messages, also after it was saved and read again.
+// Law: a MessageTable is a map from sequences to messages, whichever of its pages are on disk, and
+// also after it was saved and read again.
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>
 
 #include <map>
+#include <memory>
 
 #include "engine/base/random.h"
-#include "engine/stream/message_table.h"
+#include "engine/stream/match_count.h"
+#include "tests/engine/stream/saved_index.h"
 
 namespace rubus::test {
 namespace {
@@ -21,97 +24,90 @@ std::uint64_t key_or(Model::const_iterator at, const Model& model, std::uint64_t
   return at == model.end() ? end : at->first;
 }
 
-void compare(const MessageTable& table, const Model& model, std::uint64_t end, RandomStream& draw) {
+void compare_subject(PagedTable& paged, const Model& model, Model::const_iterator known) {
+  const MessageTable& table = paged.table;
+  const StreamSubject& subject = table.subject_of(known->first);
+  RC_ASSERT(subject.name() == known->second.subject);
+  const auto is_same = [&](const auto& each) { return each.second.subject == subject.name(); };
+  RC_ASSERT(subject.last == std::find_if(model.rbegin(), model.rend(), is_same)->first);
+  RC_ASSERT(std::cmp_equal(subject.messages, std::count_if(model.begin(), model.end(), is_same)));
+  RC_ASSERT(paged.search(subject, [&](std::uint64_t) { return table.first_of(subject); }) ==
+            std::find_if(model.begin(), model.end(), is_same)->first);
+  RC_ASSERT(paged.search(subject, [&](std::uint64_t bound) {
+    return table.next_of(subject, std::max(bound, known->first + 1));
+  }) == key_or(std::find_if(std::next(known), model.end(), is_same), model, table.end()));
+  const auto before = std::find_if(std::make_reverse_iterator(known), model.rend(), is_same);
+  RC_ASSERT(paged.search(subject, [&](std::uint64_t bound) {
+    return table.previous_of(subject, bound == 0 ? known->first : bound + 1);
+  }) == (before == model.rend() ? 0 : before->first));
+
+  const MessageFilter filter(table, {known->second.subject});
+  MatchCount counting;
+  std::uint64_t count = counting.begin(filter, known->first);
+  RC_ASSERT(paged.finish([&] { return counting.advance(filter, count); }));
+  RC_ASSERT(std::cmp_equal(count, std::count_if(known, model.end(), is_same)));
+}
+
+void compare(PagedTable& paged, const Model& model, std::uint64_t end, RandomStream& draw) {
+  const MessageTable& table = paged.table;
   RC_ASSERT(table.end() == end);
   RC_ASSERT(table.messages() == model.size());
   RC_ASSERT(table.first() == key_or(model.begin(), model, end));
   const std::uint64_t at = 1 + draw.below(end + 2);
-  RC_ASSERT(table.next(at) == key_or(model.lower_bound(at), model, end));
-  RC_ASSERT(table.has(at) == (model.count(at) == 1));
-  RC_ASSERT(table.messages_from(at) ==
-            static_cast<std::uint64_t>(std::distance(model.lower_bound(at), model.end())));
-  if (const auto found = model.find(at); found != model.end()) {
-    const MessageFacts facts = table.at(at);
-    RC_ASSERT(facts.size == found->second.size);
-    RC_ASSERT(facts.time == found->second.time);
-    const StreamSubject& subject = table.subjects().at(facts.subject);
-    RC_ASSERT(subject.name() == found->second.subject);
-    const auto is_same = [&found](const auto& each) {
-      return each.second.subject == found->second.subject;
-    };
-    RC_ASSERT(table.first_of(subject) == std::find_if(model.begin(), model.end(), is_same)->first);
-    RC_ASSERT(subject.last == std::find_if(model.rbegin(), model.rend(), is_same)->first);
-    RC_ASSERT(subject.messages ==
-              static_cast<std::uint64_t>(std::count_if(model.begin(), model.end(), is_same)));
+  const auto known = model.lower_bound(at);
+  RC_ASSERT(table.next(at) == key_or(known, model, end));
+  RC_ASSERT(table.previous(at) == (known == model.begin() ? 0 : std::prev(known)->first));
+  RC_ASSERT(table.has(at) == model.contains(at));
+  RC_ASSERT(std::cmp_equal(table.messages_from(at), std::distance(known, model.end())));
+  if (known == model.end()) {
+    return;
   }
+  RC_ASSERT(table.size_bound(known->first) >= known->second.size);
+  RC_ASSERT(table.time_bound(known->first) <= known->second.time);
+  RC_ASSERT(paged.finish([&] { return table.first_since(known->second.time); }) == known->first);
+  RC_ASSERT(paged.finish([&] { return table.load(known->first); }));
+  RC_ASSERT(table.at(known->first).size == known->second.size);
+  RC_ASSERT(table.at(known->first).time == known->second.time);
+  compare_subject(paged, model, known);
 }
 
-// What a checkpoint keeps of a table, as the store would give it back.
-struct Saved {
-  std::map<std::uint64_t, std::pair<std::string, std::string>> pages;
-
-  void take(MessageTable& table) {
-    for (const MessageTable::Change& change : table.changes()) {
-      if (change.page == nullptr) {
-        pages.erase(change.first);
-        continue;
-      }
-      auto& [rows, gone] = pages[change.first];
-      if (change.has_new_rows) {
-        rows.clear();
-        PackWriter writer(rows);
-        change.page->write_rows(writer, table.subjects());
-      }
-      gone.clear();
-      PackWriter writer(gone);
-      change.page->write_gone(writer);
-    }
-    table.forget_changes();
-  }
-};
-
-RC_GTEST_PROP(MessageTable, is_a_map_also_after_it_was_saved, (std::uint16_t seed)) {
+RC_GTEST_PROP(MessageTable, is_a_map_whatever_is_on_disk, (std::uint16_t seed)) {
   RandomStream draw(seed, "message table");
-  MessageTable table;
+  SavedIndex saved;
+  auto paged = std::make_unique<PagedTable>(saved);
   Model model;
-  Saved saved;
   std::uint64_t end = 1;
   WallTime time{1'000};
-  const std::uint64_t subjects = 1 + draw.below(12);
-  const std::uint64_t steps = 200 + draw.below(2'200);
-  for (std::uint64_t step = 0; step < steps; ++step) {
+  const std::uint64_t subjects = 1 + draw.below(draw.below(2) == 0 ? 8 : 200);
+  const std::uint64_t pushes = 8 + draw.below(5);
+  for (std::uint64_t step = 200 + draw.below(1'500); step > 0; --step) {
     const std::uint64_t kind = draw.below(16);
-    time = time + nanoseconds(static_cast<std::int64_t>(draw.below(1'000'000)));
-    if (kind < 11) {
+    time = time + nanoseconds(1 + static_cast<std::int64_t>(draw.below(1'000'000)));
+    const auto removed = kind % 2 == 0 ? model.lower_bound(1 + draw.below(end)) : model.begin();
+    if (kind < pushes) {
       const Known known{"s." + std::to_string(draw.below(subjects)),
-                        static_cast<std::uint32_t>(draw.below(300)), time};
-      table.push(known.subject, known.size, known.time);
+                        1 + static_cast<std::uint32_t>(draw.below(300)), time};
+      paged->table.push(known.subject, known.size, known.time);
       model[end++] = known;
-    } else if (kind == 11) {
-      table.push_absent(time);
-      ++end;
-    } else if (!model.empty()) {
-      const auto at = kind == 12 ? model.lower_bound(1 + draw.below(end)) : model.begin();
-      if (at != model.end()) {
-        table.remove(at->first);
-        model.erase(at);
+    } else if (kind == 13) {
+      end += draw.below(8) == 0 ? draw.below(20'000) : 1;
+      paged->table.skip_to(end, time);
+    } else if (removed != model.end()) {
+      RC_ASSERT(paged->finish([&] { return paged->table.remove(removed->first); }).has_value());
+      model.erase(removed);
+    }
+    if (draw.below(60) == 0) {
+      saved.save(paged->index, draw.below(8) != 0);
+      paged->cache.trim(draw.below(2) * 4096);
+      if (draw.below(4) == 0) {
+        paged = std::make_unique<PagedTable>(saved);
+        RC_ASSERT(paged->restore(end));
+        paged->cache.trim(0);
       }
     }
-    if (draw.below(400) == 0) {
-      saved.take(table);
+    if (step % 32 == 0) {
+      compare(*paged, model, end, draw);
     }
-    if (step % 16 == 0) {
-      compare(table, model, end, draw);
-    }
-  }
-  saved.take(table);
-  MessageTable again;
-  for (const auto& [first, page] : saved.pages) {
-    RC_ASSERT(again.restore_page(first, page.first, page.second));
-  }
-  RC_ASSERT(again.restore_end(end));
-  for (int i = 0; i < 20; ++i) {
-    compare(again, model, end, draw);
   }
 }
 

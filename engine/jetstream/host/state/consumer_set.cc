@@ -75,12 +75,27 @@ void ConsumerSet::index(const Consumer& consumer) {
   by_filter_.add(consumer.number(),
                  consumer.tracks_unmatched() ? unfiltered : consumer.filter().patterns());
   mark_active(consumer.number());
+  watch_count(consumer);
+}
+
+void ConsumerSet::watch_count(const Consumer& consumer) {
+  if (consumer.is_counting()) {
+    counting_.insert(consumer.number());
+  }
+}
+
+void ConsumerSet::continue_counting() {
+  erase_if(counting_, [this](std::uint32_t number) {
+    mark_active(number);
+    return find(number)->state().continue_counting();
+  });
 }
 
 void ConsumerSet::unindex(const Consumer& consumer) {
   by_filter_.remove(consumer.number(), {});
   by_filter_.remove(consumer.number(), consumer.filter().patterns());
   agenda_.remove(consumer.number());
+  counting_.erase(consumer.number());
 }
 
 void ConsumerSet::add(std::unique_ptr<Consumer> state) {

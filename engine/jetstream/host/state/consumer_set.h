@@ -56,6 +56,10 @@ class ConsumerSet {
   void on_stored(std::uint64_t sequence, const StreamSubject& subject);
   void on_removed(const Stream::Removed& removed, std::string_view subject);
   void on_emptied(std::uint64_t next_sequence);
+  // Call when a consumer may have begun to count its messages.
+  void watch_count(const Consumer& consumer);
+  bool is_counting() const { return !counting_.empty(); }
+  void continue_counting();
   // While set, removals queue no advisories: the leader that wrote the entry has sent them.
   void set_replaying(bool is_replaying) { is_replaying_ = is_replaying; }
 
@@ -81,6 +85,7 @@ class ConsumerSet {
   SortedMap<std::uint32_t, ConsumerHost*> by_number_;
   ByName by_name_;
   FilterIndex by_filter_;
+  SortedSet<std::uint32_t> counting_;
   ConsumerAgenda agenda_;
   std::uint32_t last_number_ = 0;
   Counts counts_;

@@ -10,9 +10,18 @@
 namespace rubus {
 
 bool LogReplay::replay(const StoredEntry& entry) {
-  if (!is_in_batch() ||
-      EntryKind{PackReader(entry.bytes.view()).byte()} == EntryKind::batch_dropped) {
-    return dispatch(entry);
+  PackReader reader(entry.bytes.view());
+  const EntryKind kind{reader.byte()};
+  if (kind == EntryKind::batch_dropped) {
+    drop_batch();
+    return reader.is_done();
+  }
+  if (!is_in_batch() && kind == EntryKind::batch) {
+    batch_left_ = reader.number();
+    return reader.is_done();
+  }
+  if (!is_in_batch()) {
+    return submit(entry);
   }
   batch_.push_back(entry);
   if (--batch_left_ > 0) {
@@ -20,13 +29,33 @@ bool LogReplay::replay(const StoredEntry& entry) {
   }
   const std::vector<StoredEntry> entries = std::exchange(batch_, {});
   return std::all_of(entries.begin(), entries.end(),
-                     [this](const StoredEntry& each) { return dispatch(each); });
+                     [this](const StoredEntry& each) { return submit(each); });
+}
+
+bool LogReplay::submit(const StoredEntry& entry) {
+  if (!state_.is_busy()) {
+    if (const bool is_applied = dispatch(entry); !std::exchange(must_wait_, false)) {
+      return is_applied;
+    }
+  }
+  state_.backlog().push(entry);
+  return true;
+}
+
+bool LogReplay::continue_backlog() {
+  for (EntryBacklog& backlog = state_.backlog(); !backlog.empty() && !state_.is_executing();
+       backlog.pop()) {
+    if (!dispatch(backlog.front())) {
+      return std::exchange(must_wait_, false);
+    }
+  }
+  return true;
 }
 
 void LogReplay::drop_batch() {
   for (const StoredEntry& entry : std::exchange(batch_, {})) {
     if (entry.sequence != 0) {
-      ensure(state_.apply(DiscardedMessage{entry.sequence}), "a sequence can always be skipped");
+      ensure(submit({0, 0, entry.sequence, {}}), "a sequence can always be skipped");
     }
   }
   batch_left_ = 0;
@@ -41,6 +70,9 @@ bool LogReplay::decode_and_apply(PackReader& reader) {
 }
 
 bool LogReplay::dispatch(const StoredEntry& entry) {
+  if (entry.index == 0 && entry.bytes.empty()) {  // from drop_batch()
+    return state_.apply(DiscardedMessage{entry.sequence});
+  }
   PackReader reader(entry.bytes.view());
   switch (EntryKind{reader.byte()}) {
     case EntryKind::message:
@@ -58,13 +90,13 @@ bool LogReplay::dispatch(const StoredEntry& entry) {
     case EntryKind::purged:
       return decode_and_apply<PurgedEntry>(reader);
     case EntryKind::deleted:
-      return decode_and_apply<DeletedEntry>(reader);
+      return replay_deletion(reader);
     case EntryKind::expired:
       return decode_and_apply<ExpiredEntry>(reader);
     case EntryKind::stream_deleted:
       return decode_and_apply<StreamDeletedEntry>(reader);
     case EntryKind::consumer_config:
-      return decode_and_apply<ConsumerEntry>(reader);
+      return replay_consumer(reader);
     case EntryKind::consumer_restored:
       return supported_feature_level(context_) >= feature::backups &&
              decode_and_apply<RestoredConsumerEntry>(reader);
@@ -80,13 +112,29 @@ bool LogReplay::dispatch(const StoredEntry& entry) {
       end_unlogged_consumers();
       return decode_and_apply<MemoryConsumersLostEntry>(reader);
     case EntryKind::batch:
-      batch_left_ = reader.number();
-      return reader.is_done();
     case EntryKind::batch_dropped:
-      drop_batch();
-      return reader.is_done();
+      break;  // see replay()
   }
   return false;
+}
+
+// An erasure drops the payload at once, so the message must go at once too.
+bool LogReplay::replay_deletion(PackReader& reader) {
+  DeletedEntry entry;
+  if (!entry.read(reader) || !reader.is_done()) {
+    return false;
+  }
+  return state_.stream().messages().load_for_removal(entry.sequence) ? state_.apply(entry) : wait();
+}
+
+bool LogReplay::replay_consumer(PackReader& reader) {
+  ConsumerEntry entry;
+  if (!entry.read(reader) || !reader.is_done()) {
+    return false;
+  }
+  const bool is_new = state_.consumers().find(entry.number) == nullptr;
+  return is_new && !Consumer::load_start(entry.config, state_.stream()) ? wait()
+                                                                        : state_.apply(entry);
 }
 
 bool LogReplay::replay_message(const StoredEntry& entry) {
@@ -95,18 +143,27 @@ bool LogReplay::replay_message(const StoredEntry& entry) {
     return false;
   }
   if (state_.is_standalone_interest() && !state_.stream().config().is_restoring &&
-      !state_.stream().config().allow_schedules) {
-    evict_unneeded_for(*message);
+      !state_.stream().config().allow_schedules && !evict_unneeded_for(*message)) {
+    return wait();
   }
   const PublishHeaders headers =
       message->header_size == 0 ? PublishHeaders() : read_publish_headers(message->headers());
-  return state_.apply(MessageEntry{entry.sequence, *message, headers});
+  return state_.stream().load_for(*message, headers)
+             ? state_.apply(MessageEntry{entry.sequence, *message, headers})
+             : wait();
 }
 
 bool LogReplay::replay_progress(PackReader& reader) {
   const WallTime wall{reader.signed_number()};
   ProgressReader steps(reader.text());
-  while (steps.next()) {
+  for (std::uint64_t step = 0; steps.next(); ++step) {
+    if (step < steps_done_) {
+      continue;
+    }
+    steps_done_ = step;
+    if (state_.is_executing()) {
+      return wait();
+    }
     ConsumerHost* const consumer = state_.consumers().find(steps.consumer());
     if (consumer == nullptr) {
       return false;
@@ -124,6 +181,7 @@ bool LogReplay::replay_progress(PackReader& reader) {
       return false;
     }
   }
+  steps_done_ = 0;
   return !steps.failed() && reader.is_done();
 }
 
@@ -133,14 +191,20 @@ bool LogReplay::replay_delivery(Consumer& consumer, std::uint64_t sequence, Wall
     // In a log without its memory consumers (see evict_unneeded_for), replay may lack the message
     // or still hold earlier ones that were gone at the time.
     const MessageTable& messages = state_.stream().messages();
+    if (consumer.is_counting() || !messages.load(sequence, Prefetch::later)) {
+      return wait();
+    }
     if (!messages.has(sequence) || (consumer.wants(messages.at(sequence).subject) &&
                                     !state_.is_outstanding(consumer, sequence))) {
       return sequence < messages.end();
     }
     const std::uint64_t left = consumer.left();
-    consumer.pass_over(state_.stream(), sequence);
+    const bool has_passed = consumer.pass_over(state_.stream(), sequence);
     if (consumer.left() != left) {
       state_.consumers().suspect_all_messages();
+    }
+    if (!has_passed) {
+      return wait();
     }
   }
   const NextMessage message{sequence, before.has_value() ? before->deliveries + 1 : 1};
@@ -151,9 +215,10 @@ bool LogReplay::replay_delivery(Consumer& consumer, std::uint64_t sequence, Wall
 // Releases before feature level 1 did not log the memory consumers of a standalone interest stream,
 // nor the removals that their deletion caused. A logged message that no consumer wants reveals such
 // a log. Messages kept for those consumers must then not push needed ones over the stream's limits.
-void LogReplay::evict_unneeded_for(const MessageView& message) {
+// Returns false if it has to wait for the index.
+bool LogReplay::evict_unneeded_for(const MessageView& message) {
   if (unneeded_from_ == 0 && state_.consumers().wants(message.subject)) {
-    return;
+    return true;
   }
   const Stream& stream = state_.stream();
   const MessageTable& messages = stream.messages();
@@ -164,11 +229,15 @@ void LogReplay::evict_unneeded_for(const MessageView& message) {
   while (unneeded_from_ < messages.end() &&
          (exceeds(messages.messages() + 1, stream.config().max_messages) ||
           exceeds(stream.bytes() + stream.size_of(message), stream.config().max_bytes))) {
+    if (!messages.load_for_removal(unneeded_from_)) {
+      return false;
+    }
     if (!state_.is_needed(unneeded_from_)) {
       ensure(state_.apply(DeletedEntry{unneeded_from_, false}), "a message can be deleted");
     }
     unneeded_from_ = messages.next(unneeded_from_ + 1);
   }
+  return true;
 }
 
 }  // namespace rubus

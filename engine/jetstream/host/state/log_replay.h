@@ -1,5 +1,6 @@
 // LogReplay: decodes committed entries, from the disk or from the leader, and applies them.
-// The entries of a batch are held back until its last one has arrived.
+// The entries of a batch are held back until its last one has arrived. An entry that has to wait
+// for the index goes to the state's backlog.
 #pragma once
 
 #include <cstdint>
@@ -17,6 +18,8 @@ class LogReplay {
 
   // Returns false if the entry is malformed, is of a later version, or does not fit the state.
   bool replay(const StoredEntry& entry);
+  // Applies the backlog as far as the index allows. Returns false like replay().
+  bool continue_backlog();
   bool is_in_batch() const { return batch_left_ > 0; }
   // Discards the incomplete batch at the end of the log.
   void drop_batch();
@@ -26,16 +29,26 @@ class LogReplay {
  private:
   template <class Entry>
   bool decode_and_apply(PackReader& reader);
+  bool submit(const StoredEntry& entry);
+  // These return false with `must_wait_` set if they are to be called again.
   bool dispatch(const StoredEntry& entry);
+  bool wait() {
+    must_wait_ = true;
+    return false;
+  }
+  bool replay_deletion(PackReader& reader);
+  bool replay_consumer(PackReader& reader);
   bool replay_message(const StoredEntry& entry);
   bool replay_progress(PackReader& reader);
   bool replay_delivery(Consumer& consumer, std::uint64_t sequence, WallTime wall);
-  void evict_unneeded_for(const MessageView& message);
+  bool evict_unneeded_for(const MessageView& message);
 
   const JetStreamContext& context_;
   ReplicaState& state_;
   std::uint64_t batch_left_ = 0;
   std::vector<StoredEntry> batch_;
+  bool must_wait_ = false;
+  std::uint64_t steps_done_ = 0;     // of the progress entry that waits
   std::uint64_t unneeded_from_ = 0;  // where evict_unneeded_for() resumes; 0: it is not active
 };
 

@@ -13,6 +13,7 @@ ReplicaState::ReplicaState(JetStreamContext& context, AccountStreams& account, S
       is_replicated_(log.group() != nullptr),
       stream_(std::move(config), created, context.step.table_seed),
       consumers_(context, host),
+      backlog_(context.step.memory),
       usage_(context, account, stream_,
              is_replicated_ ? is_replicated_memory_log(log.id())
                             : stream_.config().storage == StorageKind::memory) {}
@@ -28,7 +29,9 @@ mqtt_state::SessionTable& ReplicaState::mqtt_sessions() {
 
 bool ReplicaState::is_outstanding(const Consumer& consumer, std::uint64_t sequence) const {
   const MessageTable& messages = stream_.messages();
-  return messages.has(sequence) && !consumer.is_done_with(sequence, messages.at(sequence).subject);
+  return messages.has(sequence) &&
+         !consumer.is_done_with(
+             sequence, consumer.filter().matches_all() ? 0 : messages.at(sequence).subject);
 }
 
 bool ReplicaState::execute(const MessageEntry& entry) {
@@ -46,7 +49,7 @@ bool ReplicaState::execute(const MessageEntry& entry) {
   }
   const MessageTable& messages = stream_.messages();
   if (messages.has(sequence)) {
-    consumers_.on_stored(sequence, messages.subjects().at(messages.at(sequence).subject));
+    consumers_.on_stored(sequence, messages.subject_of(sequence));
   } else {
     // The message alone exceeds the stream's limits, so consumers never count it.
     std::erase_if(stream_.removed(), [sequence](const Stream::Removed& removed) {
@@ -147,7 +150,8 @@ bool ReplicaState::execute(const RestoredConsumerEntry& entry) {
   if (consumers_.find(number) != nullptr || consumers_.find(name) != nullptr) {
     return false;
   }
-  auto consumer = std::make_unique<Consumer>(number, name, config, created, stream_);
+  auto consumer =
+      std::make_unique<Consumer>(number, name, config, created, stream_, Consumer::Start::saved);
   consumer->restore(entry.position, stream_, step_.now, step_.wall);
   consumers_.add(std::move(consumer));
   return true;
@@ -201,8 +205,9 @@ bool ReplicaState::execute(const AckStep& step) {
 }
 
 bool ReplicaState::execute(const EventStep& step) {
-  step.consumer.apply(step.event, stream_, EventTime::recorded(step.wall, step_.now, step_.wall));
+  step.consumer.apply(step.event, EventTime::recorded(step.wall, step_.now, step_.wall));
   consumers_.mark_active(step.consumer.number());
+  consumers_.watch_count(step.consumer);
   if (step.event.may_release_messages()) {
     consumers_.suspect_all_messages();
     remove_without_interest();
@@ -218,21 +223,48 @@ void ReplicaState::apply_retention(std::uint64_t sequence) {
   }
   // In a work queue only the consumers of mirrors and sources overlap with others.
   const bool is_exclusive = retention == Retention::workqueue && !consumers_.feeds_streams();
-  const bool is_done = is_exclusive || !is_needed(sequence);
-  if (is_done) {
+  if (is_exclusive) {
+    stream_.remove(sequence);
+  } else if (!unchecked_.empty() || !stream_.messages().load(sequence, Prefetch::later)) {
+    unchecked_.push_back({sequence, sequence + 1});
+  } else if (!is_needed(sequence)) {
     stream_.remove(sequence);
   }
 }
 
 void ReplicaState::remove_without_interest() {
-  if (stream_.config().retention != Retention::interest) {
+  if (stream_.config().retention == Retention::interest) {
+    unchecked_.push_back(consumers_.take_unneeded_range(stream_.messages()));
+    check_interest();
+  }
+}
+
+void ReplicaState::check_interest() {
+  const MessageTable& messages = stream_.messages();
+  for (; !unchecked_.empty(); unchecked_.pop_front()) {
+    auto& [at, end] = unchecked_.front();
+    for (at = messages.next(at); at < std::min(end, messages.end()); at = messages.next(at + 1)) {
+      if (stream_.is_removing() || stream_.has_removed_enough() ||
+          !messages.load(at, Prefetch::later)) {
+        return;
+      }
+      if (!is_needed(at)) {
+        stream_.remove(at);
+      }
+    }
+  }
+}
+
+void ReplicaState::continue_entry() {
+  if (stream_.messages().is_loading()) {
     return;
   }
-  const MessageTable& messages = stream_.messages();
-  const auto [first, end] = consumers_.take_unneeded_range(messages);
-  for (std::uint64_t at = messages.next(first); at < end; at = messages.next(at + 1)) {
-    apply_retention(at);
+  if (is_executing()) {
+    stream_.continue_removing();
+    check_interest();
+    propagate_removals();
   }
+  consumers_.continue_counting();
 }
 
 void ReplicaState::propagate_removals() {
@@ -244,7 +276,7 @@ void ReplicaState::propagate_removals() {
     consumers_.on_removed(removed, stream_.messages().subjects().at(removed.subject).name());
     release(removed.sequence, removed.sequence);
   }
-  stream_.removed().clear();
+  stream_.clear_removed();
   stream_.saved_messages().release_dropped_subjects();
   usage_.update();
 }

@@ -3,18 +3,24 @@
 // apply() is the only way in which an entry changes it: on the leader (StreamWriter), on a follower
 // and after a restart (LogReplay). It emits nothing: no message, log entry, timer or storage
 // request. Payloads that are no longer needed are listed in released() for CommitTracker.
+//
+// An entry whose removals need index pages from the disk is finished by continue_entry(). Later
+// entries wait in the backlog meanwhile, so the state never depends on which pages were in memory.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <vector>
 
 #include "engine/jetstream/host/state/consumer_set.h"
+#include "engine/jetstream/host/state/entry_backlog.h"
 #include "engine/jetstream/host/state/payload_pin.h"
 #include "engine/jetstream/host/state/source_positions.h"
 #include "engine/jetstream/host/state/stream_entries.h"
 #include "engine/jetstream/host/state/usage_charge.h"
 #include "engine/jetstream/host/stream_log.h"
+#include "engine/stream/index/index_checkpoint.h"
 
 namespace rubus {
 
@@ -46,6 +52,25 @@ class ReplicaState {
     return is_valid;
   }
 
+  // True while the index is loading or an entry is unfinished.
+  bool is_executing() const {
+    return stream_.is_removing() || !unchecked_.empty() || stream_.messages().is_loading();
+  }
+  bool is_busy() const { return is_executing() || !backlog_.empty(); }
+  bool wants_index_pages() const {
+    return stream_.messages().is_loading() || !stream_.messages().pages().wanted().empty();
+  }
+  // Does a bounded amount of work.
+  void continue_entry();
+  EntryBacklog& backlog() { return backlog_; }
+  const EntryBacklog& backlog() const { return backlog_; }
+  IndexCheckpoint& index() { return index_; }
+  const IndexCheckpoint& index() const { return index_; }
+  // Includes the leader's own entries in the backlog.
+  std::uint64_t last_sequence() const {
+    return std::max(stream_.last_sequence(), backlog_.last_sequence());
+  }
+
   const Stream& stream() const { return stream_; }
   // For checkpoints and for queries that advance a cache.
   Stream& mutable_stream() { return stream_; }
@@ -73,12 +98,12 @@ class ReplicaState {
   bool is_logged(const ConsumerConfig& config) const {
     return !config.in_memory || is_replicated_ || is_standalone_interest();
   }
-  // True if any consumer needs this stored message.
+  // True if any consumer needs this stored message, whose page is loaded.
   bool is_needed(std::uint64_t sequence) const {
-    const MessageTable& messages = stream_.messages();
-    return consumers_.needs(sequence, messages.subjects().at(messages.at(sequence).subject));
+    return consumers_.needs(sequence, stream_.messages().subject_of(sequence));
   }
-  // True if the message exists and the consumer has yet to receive or acknowledge it.
+  // True if the message exists and the consumer has yet to receive or acknowledge it. With a
+  // filter that needs the message's page.
   bool is_outstanding(const Consumer& consumer, std::uint64_t sequence) const;
 
  private:
@@ -104,6 +129,7 @@ class ReplicaState {
 
   void apply_retention(std::uint64_t sequence);
   void remove_without_interest();
+  void check_interest();
   void propagate_removals();
   void release(std::uint64_t first, std::uint64_t last);
   void drop(std::uint64_t first, std::uint64_t last);
@@ -112,7 +138,11 @@ class ReplicaState {
   const bool is_replicated_;
   bool is_deleted_ = false;
   Stream stream_;
+  IndexCheckpoint index_{stream_.saved_messages()};
   ConsumerSet consumers_;
+  EntryBacklog backlog_;
+  // Messages of an interest stream that go if no consumer needs them.
+  SlimDeque<ConsumerSet::Sequences> unchecked_;
   UsageCharge usage_;
   ReleasedPayloads released_;
   SourcePositions source_positions_;

@@ -18,10 +18,8 @@ constexpr std::uint64_t replayed_entries_max = 16'384;
 // Large checkpoints are written less often, or they would cost more than a restart saves.
 constexpr std::uint64_t checkpoint_bytes_per_entry = 16;
 
-// Keys of a checkpoint's parts: the root, and two for each page of messages.
+// Keys of a checkpoint's parts, besides index_keys.
 constexpr std::uint64_t root_key = 0;
-constexpr std::uint64_t rows_key(std::uint64_t first) { return first << 1U; }
-constexpr std::uint64_t gone_key(std::uint64_t first) { return first << 1U | 1U; }
 // Parts of the duplicate window count up from here, above the key of any page.
 constexpr std::uint64_t first_ids_key = std::uint64_t{0xFF} << 56U;
 // The removed messages whose payloads a backup still pinned. A restart frees them.
@@ -39,25 +37,12 @@ std::string encode_withheld(const SequenceSet& withheld) {
   return bytes;
 }
 
-std::string page_rows(const MessagePage& page, const SubjectTable& subjects) {
-  std::string bytes;
-  PackWriter writer(bytes);
-  page.write_rows(writer, subjects);
-  return bytes;
-}
-
-std::string page_gone(const MessagePage& page) {
-  std::string bytes;
-  PackWriter writer(bytes);
-  page.write_gone(writer);
-  return bytes;
-}
-
 }  // namespace
 
 bool StreamCheckpoints::is_due() const {
-  return log_.last() - index_ >=
-         std::max(replayed_entries_max, bytes_ / checkpoint_bytes_per_entry);
+  return is_getting_large() ||
+         log_.last() - index_ >=
+             std::max(replayed_entries_max, bytes_ / checkpoint_bytes_per_entry);
 }
 
 std::uint64_t StreamCheckpoints::log_bytes() const {
@@ -95,18 +80,8 @@ std::string StreamCheckpoints::encode_root() const {
 void StreamCheckpoints::save() {
   Stream& stream = state_.mutable_stream();
   SaveCheckpoint checkpoint{log_.id(), log_.last(), {}};
-  const SubjectTable& subjects = stream.messages().subjects();
-  for (const MessageTable::Change& change : stream.messages().changes()) {
-    if (change.page == nullptr) {
-      checkpoint.parts.push_back({rows_key(change.first), {}});
-      checkpoint.parts.push_back({gone_key(change.first), {}});
-      continue;
-    }
-    if (change.has_new_rows) {
-      checkpoint.parts.push_back({rows_key(change.first), page_rows(*change.page, subjects)});
-    }
-    checkpoint.parts.push_back({gone_key(change.first), page_gone(*change.page)});
-  }
+  state_.index().save(checkpoint.parts, feature_level(context_) >= feature::paged_index,
+                      index_bytes_max());
   const bool allows_id_parts = feature_level(context_) >= feature::message_id_parts;
   for (DuplicateWindow::Part& part : stream.message_ids().take_changed_parts(allows_id_parts)) {
     checkpoint.parts.push_back({first_ids_key + part.number, std::move(part.bytes)});
@@ -127,7 +102,6 @@ void StreamCheckpoints::save() {
     bytes_ += part.bytes.size();
   }
   checkpoint.is_compressed = stream.config().compression != Compression::none;
-  stream.saved_messages().forget_changes();
   previous_log_bytes_ = log_bytes();
   written_bytes_ = log_.written_bytes();
   replayed_bytes_ = 0;
@@ -142,47 +116,18 @@ void StreamCheckpoints::save() {
   }
 }
 
-bool StreamCheckpoints::restore(std::uint64_t index, std::vector<CheckpointPart>& parts) {
-  Stream& stream = state_.mutable_stream();
+bool StreamCheckpoints::restore(std::uint64_t index, std::vector<CheckpointPart>& parts,
+                                std::span<const DeferredPart> deferred) {
   std::sort(parts.begin(), parts.end(),
             [](const CheckpointPart& a, const CheckpointPart& b) { return a.key < b.key; });
   ensure(!parts.empty() && parts.front().key == root_key,
          "a checkpoint was recognised by its root");
-  for (std::size_t at = 1; at < parts.size(); ++at) {
-    if (parts[at].key == source_positions_key) {
-      if (!state_.source_positions().decode(parts[at].bytes)) {
-        return false;
-      }
-      continue;
-    }
-    if (parts[at].key == mqtt_sessions_key) {
-      if (!state_.mqtt_sessions().replay(parts[at].bytes)) {
-        return false;
-      }
-      continue;
-    }
-    if (parts[at].key == withheld_key) {
-      if (!release_withheld(parts[at].bytes)) {
-        return false;
-      }
-      continue;
-    }
-    if (parts[at].key >= first_ids_key) {
-      if (!stream.message_ids().restore_part(parts[at].key - first_ids_key, parts[at].bytes)) {
-        return false;
-      }
-      continue;
-    }
-    const std::uint64_t first = parts[at].key >> 1U;
-    const bool has_gone = at + 1 < parts.size() && parts[at + 1].key == gone_key(first);
-    const std::string_view gone = has_gone ? std::string_view(parts[at + 1].bytes) : "";
-    if (parts[at].key != rows_key(first) ||
-        !stream.saved_messages().restore_page(first, parts[at].bytes, gone)) {
-      return false;
-    }
-    at += has_gone ? 1 : 0;
-  }
-  if (!restore_root(parts.front().bytes)) {
+  const bool is_valid =
+      state_.index().restore(parts, deferred) &&
+      std::ranges::all_of(parts,
+                          [this](const CheckpointPart& part) { return restore_other(part); }) &&
+      restore_root(parts);
+  if (!is_valid) {
     return false;
   }
   log_.restore(index);
@@ -191,7 +136,41 @@ bool StreamCheckpoints::restore(std::uint64_t index, std::vector<CheckpointPart>
   return true;
 }
 
-// The pages have been restored.
+bool StreamCheckpoints::restore_other(const CheckpointPart& part) {
+  if (part.key == source_positions_key) {
+    return state_.source_positions().decode(part.bytes);
+  }
+  if (part.key == mqtt_sessions_key) {
+    return state_.mqtt_sessions().replay(part.bytes);
+  }
+  if (part.key == withheld_key) {
+    return release_withheld(part.bytes);
+  }
+  if (part.key >= first_ids_key) {
+    return state_.mutable_stream().message_ids().restore_part(part.key - first_ids_key, part.bytes);
+  }
+  return part.key < index_keys::end;
+}
+
+bool StreamCheckpoints::on_rows(std::span<const CheckpointPart> parts) {
+  Stream& stream = state_.mutable_stream();
+  const bool was_loading = stream.messages().is_loading();
+  const std::uint64_t subject_bytes = stream.messages().subjects().memory_bytes();
+  if (!std::ranges::all_of(parts, [this](const CheckpointPart& part) {
+        return state_.index().on_rows(part.key, part.bytes);
+      })) {
+    return false;
+  }
+  if (was_loading) {
+    context_.growth.charge_locally(stream.messages().subjects().memory_bytes() - subject_bytes);
+  }
+  if (was_loading && !stream.messages().is_loading()) {
+    stream.find_clock_corrections();
+  }
+  return true;
+}
+
+// The summaries of the pages have been restored.
 bool StreamCheckpoints::release_withheld(std::string_view bytes) {
   has_withheld_part_ = true;
   const MessageTable& messages = state_.stream().messages();
@@ -199,7 +178,7 @@ bool StreamCheckpoints::release_withheld(std::string_view bytes) {
     const ReleasedPayloads::Range range{reader.number(), reader.number()};
     const std::uint64_t live = messages.next(range.first);
     if (reader.failed() || range.first > range.last || range.last >= withheld_key ||
-        (live <= range.last && live < messages.end())) {
+        (live <= range.last && messages.has(live))) {
       return false;
     }
     state_.released().dropped.push_back(range);
@@ -207,15 +186,19 @@ bool StreamCheckpoints::release_withheld(std::string_view bytes) {
   return true;
 }
 
-bool StreamCheckpoints::restore_root(std::string_view bytes) {
-  PackReader reader(bytes);
+bool StreamCheckpoints::restore_root(std::span<const CheckpointPart> parts) {
+  Stream& stream = state_.mutable_stream();
+  PackReader reader(parts.front().bytes);
   // Skips the identity, from which the state was constructed.
   reader.byte();
   reader.text();
   reader.signed_number();
   reader.text();
-  if (!state_.mutable_stream().read(reader)) {
+  if (!stream.read(reader) || !state_.index().begin_loading(parts)) {
     return false;
+  }
+  if (!stream.messages().is_loading()) {
+    stream.find_clock_corrections();
   }
   state_.consumers().restore_last_number(static_cast<std::uint32_t>(reader.number()));
   for (std::uint64_t left = reader.count(); left > 0; --left) {
@@ -233,8 +216,9 @@ bool StreamCheckpoints::restore_consumer(PackReader& reader) {
       consumers.find(entry.name) != nullptr) {
     return false;
   }
-  auto consumer = std::make_unique<Consumer>(
-      entry.number, std::move(entry.name), std::move(entry.config), entry.created, state_.stream());
+  auto consumer =
+      std::make_unique<Consumer>(entry.number, std::move(entry.name), std::move(entry.config),
+                                 entry.created, state_.stream(), Consumer::Start::saved);
   PackReader progress(reader.text());
   if (!consumer->read(progress, context_.step.now, context_.step.wall)) {
     return false;

@@ -1,8 +1,9 @@
-// StreamCheckpoints: saves and restores a ReplicaState. A checkpoint has a root part, two parts for
-// each page of messages, and the parts of the duplicate window. Only changed parts are written.
+// StreamCheckpoints: saves and restores a ReplicaState. A checkpoint has a root part, the parts of
+// the index (IndexCheckpoint) and those of the duplicate window. Only changed parts are written.
 #pragma once
 
 #include <cstdint>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -20,6 +21,10 @@ class StreamCheckpoints {
   bool is_outdated() const { return log_.last() != index_; }
   // True if so many entries follow the checkpoint that they would slow down a restart.
   bool is_due() const;
+  // True if the next checkpoint's part of the index is as large as one should be.
+  bool is_getting_large() const {
+    return state_.stream().messages().unsaved_bytes() >= index_bytes_max();
+  }
   std::uint64_t size() const { return bytes_; }
   // The memory that a log in memory needs for the entries after the checkpoint, and for all that
   // it retains.
@@ -29,11 +34,18 @@ class StreamCheckpoints {
   // The state must match the end of the log, and a replicated log must be committed.
   void save();
   // Returns false if the parts are malformed.
-  bool restore(std::uint64_t index, std::vector<CheckpointPart>& parts);
+  bool restore(std::uint64_t index, std::vector<CheckpointPart>& parts,
+               std::span<const DeferredPart> deferred);
+  // Rows of the index that were read again. Returns false if they are malformed.
+  bool on_rows(std::span<const CheckpointPart> parts);
 
  private:
+  std::uint64_t index_bytes_max() const {
+    return context_.step.memory.share(32, std::uint64_t{16} << 20U);
+  }
   std::string encode_root() const;
-  bool restore_root(std::string_view bytes);
+  bool restore_other(const CheckpointPart& part);
+  bool restore_root(std::span<const CheckpointPart> parts);
   bool restore_consumer(PackReader& reader);
   bool release_withheld(std::string_view bytes);
 

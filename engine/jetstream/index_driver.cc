@@ -1,0 +1,116 @@
+#include "engine/jetstream/index_driver.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+namespace rubus {
+
+namespace {
+
+constexpr std::uint32_t index_read_bytes = std::uint32_t{256} << 10U;
+
+std::uint64_t cache_capacity(const StepContext& step) {
+  const std::uint64_t share = step.memory.share(
+      12, step.options->jetstream.has_index_cache ? std::uint64_t{256} << 20U : 0);
+  return step.memory.is_loaded() ? share / 2 : share;
+}
+
+}  // namespace
+
+IndexDriver::IndexDriver(JetStreamContext& context, StreamTable& streams, MemoryCensus& census,
+                         std::function<void(LogId)> on_lost)
+    : context_(context), streams_(streams), census_(census), on_lost_(std::move(on_lost)) {
+  context_.index.is_paged = true;
+}
+
+void IndexDriver::on_store_closed() {
+  is_store_ready_ = false;
+  context_.index.reads.clear();
+  queue_.clear();
+  served_.clear();
+}
+
+void IndexDriver::on(PartsRead& read) {
+  if (const auto then = context_.index.reads.extract(read.ticket)) {
+    then.mapped()(read);
+  }
+}
+
+void IndexDriver::end_round(bool is_serving) {
+  if (!is_store_ready_) {
+    return;
+  }
+  for (const std::uint32_t number : std::exchange(context_.index.runnable, {})) {
+    StreamHost* const host = streams_.find(number);
+    if (host == nullptr) {
+      continue;
+    }
+    if (!host->continue_index_work(is_serving)) {
+      lose(host->log_id(),
+           "an entry cannot be read (if a newer release wrote it, upgrade this "
+           "server)");
+    } else if (host->state().wants_index_pages() && served_.insert(number).second) {
+      queue_.push_back(number);
+    }
+  }
+  send_reads();
+  // An operation may need a few pages at once, and asks for one after the other.
+  constexpr std::uint64_t working_set_bytes = std::uint64_t{64} << 10U;
+  context_.index.cache.trim(
+      std::max(cache_capacity(context_.step), served_.empty() ? 0 : working_set_bytes));
+}
+
+Instant IndexDriver::wake_at() const {
+  return is_store_ready_ && !context_.index.runnable.empty() ? context_.step.now + nanoseconds(1)
+                                                             : Instant::never();
+}
+
+void IndexDriver::send_reads() {
+  const std::uint64_t reads_max = 1 + context_.index.cache.capacity() / (2 * index_read_bytes);
+  for (; !queue_.empty() && served_.size() - queue_.size() < reads_max; queue_.pop_front()) {
+    const std::uint32_t number = queue_.front();
+    const StreamHost* const host = streams_.find(number);
+    if (host == nullptr) {
+      served_.erase(number);
+      continue;
+    }
+    context_.read_parts({{}, host->log_id(), host->state().index().wanted_keys(), index_read_bytes},
+                        [this, number](const PartsRead& read) { on_rows(number, read); });
+  }
+}
+
+void IndexDriver::on_rows(std::uint32_t number, const PartsRead& read) {
+  served_.erase(number);
+  StreamHost* const host = streams_.find(number);
+  if (host == nullptr) {
+    return;
+  }
+  context_.index.pages_read += read.parts.size();
+  const bool was_loading = host->stream().messages().is_loading();
+  if (!host->on_index_rows(read.parts)) {
+    lose(read.log, "its index cannot be read");
+  } else if (was_loading && !fits_budget(*host)) {
+    streams_.lose_oversized(read.log);
+    on_lost_(read.log);
+  }
+}
+
+// What a server accepts takes at most three quarters of its budget. More than all of it is the
+// result of a lowered limit, or of an older release.
+bool IndexDriver::fits_budget(const StreamHost& host) {
+  const MemoryBudget& memory = context_.step.memory;
+  if (memory.state() <= memory.limit() ||
+      host.stream().messages().subjects().memory_bytes() < memory.limit() / 16) {
+    return true;
+  }
+  census_.count();
+  return memory.state() <= memory.limit();
+}
+
+void IndexDriver::lose(LogId log, std::string_view why) {
+  streams_.lose(log, why);
+  on_lost_(log);
+}
+
+}  // namespace rubus

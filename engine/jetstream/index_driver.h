@@ -1,0 +1,47 @@
+// IndexDriver: reads the index pages that streams want, lets the streams continue, and keeps the
+// cache within its share of the budget. See ADR 62.
+//
+// A stream has one read at a time, so a stream that scans its index delays no other.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string_view>
+
+#include "engine/base/slim_deque.h"
+#include "engine/base/sorted.h"
+#include "engine/jetstream/context/jetstream_context.h"
+#include "engine/jetstream/host/stream_table.h"
+#include "engine/jetstream/memory_census.h"
+
+namespace rubus {
+
+class IndexDriver {
+ public:
+  // `on_lost` follows StreamTable::lose() for a stream that cannot continue.
+  IndexDriver(JetStreamContext& context, StreamTable& streams, MemoryCensus& census,
+              std::function<void(LogId)> on_lost);
+
+  void on_store_ready() { is_store_ready_ = true; }
+  void on_store_closed();
+  void on(PartsRead& read);
+  // `is_serving` is false while the server still recovers its streams.
+  void end_round(bool is_serving);
+  Instant wake_at() const;
+
+ private:
+  void send_reads();
+  void on_rows(std::uint32_t number, const PartsRead& read);
+  bool fits_budget(const StreamHost& host);
+  void lose(LogId log, std::string_view why);
+
+  JetStreamContext& context_;
+  StreamTable& streams_;
+  MemoryCensus& census_;
+  const std::function<void(LogId)> on_lost_;
+  bool is_store_ready_ = false;
+  SlimDeque<std::uint32_t> queue_;   // streams that wait for their turn to read
+  SortedSet<std::uint32_t> served_;  // those, and the streams that are reading
+};
+
+}  // namespace rubus

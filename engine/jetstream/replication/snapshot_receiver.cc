@@ -1,0 +1,284 @@
+#include "engine/jetstream/replication/snapshot_receiver.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "engine/jetstream/catalogue/catalogue_keeper.h"
+#include "engine/jetstream/catalogue/node_frames.h"
+#include "engine/jetstream/host/stream_label.h"
+#include "engine/jetstream/host/stream_table.h"
+#include "engine/seam/memory_log_id.h"
+
+namespace rubus {
+
+namespace {
+
+constexpr std::uint64_t resident_part_bytes_max = std::uint64_t{512} << 20U;
+
+// Drops every message below the table's end that it does not have.
+void drop_all_but(const MessageTable& kept, LogId log, StoreWishes& store) {
+  DropRanges drops{log};
+  for (std::uint64_t at = 1; at < kept.end();) {
+    const std::uint64_t next = kept.next(at);
+    if (next > at) {
+      drops.add(at, next - 1);
+    }
+    at = kept.next_missing(next);
+  }
+  store.list.emplace_back(std::move(drops));
+}
+
+// What the snapshot lacks was deleted by committed entries. The follower frees that space first,
+// because its disk may not hold the old and the new messages together.
+void make_space(std::uint64_t known_until, const StreamHost& incoming, RaftGroup& group,
+                StoreWishes& store) {
+  const MessageTable& kept = incoming.stream().messages();
+  if (kept.next(known_until + 1) < kept.end()) {
+    group.expect_snapshot_messages();
+  }
+  if (!group.is_whole() && group.can_store_messages()) {
+    return;  // a damaged log stays untouched as long as possible
+  }
+  drop_all_but(kept, group.log_id(), store);
+  // Drops take effect with a checkpoint. This one repeats the current state.
+  SaveCheckpoint unchanged{group.log_id(), group.checkpoint().at.index, {}};
+  unchanged.is_compressed = incoming.stream().config().compression != Compression::none;
+  store.list.emplace_back(std::move(unchanged));
+}
+
+// The last sequence up to which `held` has every message of `wanted`.
+std::uint64_t last_shared(const MessageTable& held, const MessageTable& wanted) {
+  std::uint64_t at = wanted.first();
+  while (at < wanted.end() && held.has(at)) {
+    at = wanted.next(held.next_missing(at));
+  }
+  return at - 1;
+}
+
+// The follower has to know which sequences the snapshot has before it has read the staged rows.
+void complete_old_summaries(const SortedMap<std::uint64_t, std::uint16_t>& row_counts,
+                            std::vector<CheckpointPart>& parts) {
+  std::ranges::sort(parts, {}, &CheckpointPart::key);
+  std::vector<CheckpointPart> added;
+  for (const auto& [first, row_count] : row_counts) {
+    const std::uint64_t key = index_keys::summary(first);
+    const auto found = std::ranges::lower_bound(parts, key, {}, &CheckpointPart::key);
+    CheckpointPart& summary = found != parts.end() && found->key == key
+                                  ? *found
+                                  : added.emplace_back(CheckpointPart{key, {}});
+    if (!MessagePage::is_complete_summary(summary.bytes)) {
+      MessagePage::complete_summary(summary.bytes, row_count);
+    }
+  }
+  parts.insert(parts.end(), added.begin(), added.end());
+}
+
+}  // namespace
+
+void SnapshotReceiver::on(const BacklogChanged& changed) {
+  groups_.set_store_behind(changed.is_high);
+  for (const auto& [id, transfer] : transfers_) {
+    if (RaftGroup* const group = groups_.use(id)) {
+      group->ask_for_next_piece();
+    }
+  }
+}
+
+void SnapshotReceiver::forget(GroupId group) {
+  transfers_.erase(group);
+  charge_memory();
+}
+
+void SnapshotReceiver::sweep() {
+  erase_if(transfers_, [this](const auto& each) {
+    const RaftGroup* const group = groups_.find(each.first);
+    return group == nullptr || group->commit() >= each.second.at.index;
+  });
+  charge_memory();
+}
+
+bool SnapshotReceiver::is_staging(GroupId group) const { return unloaded_.contains(group); }
+
+std::vector<GroupId> SnapshotReceiver::take_unloaded() {
+  std::vector<GroupId> groups;
+  erase_if(unloaded_, [&](const auto& each) {
+    if (!transfers_.contains(each.first)) {
+      groups.push_back(each.first);
+    }
+    return !transfers_.contains(each.first);
+  });
+  return groups;
+}
+
+// The block pool counts the pieces.
+void SnapshotReceiver::charge_memory() {
+  std::uint64_t bytes = 0;
+  for (const auto& [group, transfer] : transfers_) {
+    bytes += transfer.head.memory_bytes() + transfer.part_bytes + transfer.stream_bytes +
+             transfer.staged.size() * 2 * sizeof(DeferredPart);
+  }
+  memory_.set(bytes);
+}
+
+std::uint64_t SnapshotReceiver::known_until(GroupId group) const {
+  const StreamHost* const host = streams_.find(groups_.log_of(group));
+  const auto unloaded = unloaded_.find(group);
+  return host != nullptr ? host->committed() : unloaded != unloaded_.end() ? unloaded->second : 0;
+}
+
+void SnapshotReceiver::on(SnapshotArrived& arrived) {
+  Transfer& transfer = transfers_[arrived.group];
+  if (arrived.offset == 0) {
+    transfer = {};
+    transfer.at = arrived.at;
+  }
+  bool is_valid = transfer.at == arrived.at && transfer.offset == arrived.offset;
+  transfer.offset += arrived.bytes.size();
+  if (is_valid) {
+    is_valid = transfer.stream == nullptr ? take_head(arrived.group, transfer, arrived.bytes)
+                                          : take_messages(arrived.group, transfer, arrived.bytes);
+  }
+  if (!is_valid) {
+    context_.step.log(LogLevel::error,
+                      "JetStream " + stream_label(streams_, groups_.log_of(arrived.group)) +
+                          ": rejected an invalid snapshot from the leader; if this repeats, "
+                          "compare the versions and accounts of the servers");
+  } else if (arrived.is_last) {
+    install(arrived.group, transfer);
+  }
+  if (!is_valid || arrived.is_last) {
+    transfers_.erase(arrived.group);
+  }
+  charge_memory();
+}
+
+bool SnapshotReceiver::take_head(GroupId group, Transfer& transfer, const Slice& bytes) {
+  std::vector<CheckpointPart> parts;
+  if (!transfer.head.add(bytes.view(), parts) ||
+      std::ranges::any_of(parts, [](const CheckpointPart& part) {
+        return part.key == index_keys::generation ||
+               (is_deferrable_part(part.key) && part.key >= index_keys::second_generation);
+      })) {
+    return false;
+  }
+  const LogId log = groups_.log_of(group);
+  if (!transfer.generation.has_value() && !is_replicated_memory_log(log) &&
+      transfer.head.size() > context_.step.memory.share(64, std::uint64_t{4} << 20U)) {
+    transfer.generation = streams_.index_generation(log) ^ index_keys::second_generation;
+    unload(group);
+  }
+  if (transfer.generation.has_value()) {
+    stage_rows(group, transfer, parts);
+  }
+  for (CheckpointPart& part : parts) {
+    transfer.part_bytes += 2 * sizeof(CheckpointPart) + part.bytes.size();
+    transfer.parts.push_back(std::move(part));
+  }
+  return transfer.head.is_done()
+             ? build(group, transfer)
+             : transfer.part_bytes + transfer.head.memory_bytes() <= resident_part_bytes_max;
+}
+
+void SnapshotReceiver::unload(GroupId group) {
+  const std::uint64_t committed = known_until(group);
+  unloaded_[group] = committed;
+  streams_.drop(groups_.log_of(group));
+  groups_.use(group)->pause_applying();
+}
+
+// Moves the rows out of `parts`, into the current checkpoint.
+void SnapshotReceiver::stage_rows(GroupId group, Transfer& transfer,
+                                  std::vector<CheckpointPart>& parts) {
+  SaveCheckpoint staging{groups_.log_of(group), groups_.find(group)->checkpoint().at.index, {}};
+  std::vector<CheckpointPart> others;
+  for (CheckpointPart& part : parts) {
+    if (!is_deferrable_part(part.key)) {
+      others.push_back(std::move(part));
+      continue;
+    }
+    const std::uint64_t row_count = PackReader(part.bytes).number();
+    transfer.row_counts[part.key >> 1U] =
+        static_cast<std::uint16_t>(std::min<std::uint64_t>(row_count, MessagePage::rows_max));
+    part.key |= *transfer.generation;
+    transfer.staged.push_back({part.key, static_cast<std::uint32_t>(part.bytes.size())});
+    staging.parts.push_back(std::move(part));
+  }
+  parts = std::move(others);
+  if (!staging.parts.empty()) {
+    context_.step.store->list.emplace_back(std::move(staging));
+  }
+}
+
+bool SnapshotReceiver::build(GroupId group, Transfer& transfer) {
+  if (transfer.generation.has_value()) {
+    complete_old_summaries(std::exchange(transfer.row_counts, {}), transfer.parts);
+    std::ranges::sort(transfer.staged, {}, &DeferredPart::key);
+    if (transfer.generation != 0) {
+      transfer.parts.push_back({index_keys::generation, "2"});
+    }
+  }
+  transfer.stream =
+      streams_.build(groups_.log_of(group), transfer.at.index, transfer.parts, transfer.staged);
+  if (transfer.stream == nullptr) {
+    return false;
+  }
+  transfer.stream_bytes = transfer.stream->stream().memory_bytes();
+  transfer.known_until = known_until(group);
+  if (const StreamHost* const host = streams_.find(groups_.log_of(group))) {
+    transfer.known_until =
+        std::min(transfer.known_until,
+                 last_shared(host->stream().messages(), transfer.stream->stream().messages()));
+  }
+  make_space(transfer.known_until, *transfer.stream, *groups_.use(group), *context_.step.store);
+  tell_known_messages(group, transfer);
+  return true;
+}
+
+void SnapshotReceiver::tell_known_messages(GroupId group, const Transfer& transfer) {
+  const MemberId leader = groups_.find(group)->leader();
+  if (transfer.known_until > 0 &&
+      context_.catalogue->peer_level(leader) >= feature::snapshot_skips) {
+    std::string index;
+    PackWriter(index).number(transfer.at.index);
+    send_node_frame(links_, context_.step.pool, leader,
+                    stream_note(NodeFrame::snapshot_skip, {transfer.known_until, group, index}));
+  }
+}
+
+// A committed message that the snapshot still has was never removed here, so it is not written
+// again.
+bool SnapshotReceiver::take_messages(GroupId group, const Transfer& transfer, const Slice& bytes) {
+  const MessageTable& wanted = transfer.stream->stream().messages();
+  PackReader reader(bytes.view());
+  while (!reader.failed() && !reader.is_done()) {
+    const std::uint64_t sequence = reader.number();
+    const std::string_view text = reader.text();
+    if (!reader.failed() && sequence > transfer.known_until && wanted.has(sequence)) {
+      const auto at = static_cast<std::size_t>(text.data() - bytes.data());
+      context_.step.store->list.emplace_back(
+          AdoptMessage{groups_.log_of(group), sequence, bytes.part(at, text.size())});
+    }
+  }
+  return !reader.failed();
+}
+
+void SnapshotReceiver::install(GroupId group, Transfer& transfer) {
+  if (transfer.stream == nullptr || !groups_.use(group)->install_snapshot()) {
+    return;
+  }
+  const LogId log = groups_.log_of(group);
+  SaveCheckpoint checkpoint{log, transfer.at.index, std::move(transfer.parts), true};
+  groups_.find(group)->write_state(
+      checkpoint.parts.emplace_back(CheckpointPart{raft_state_key, {}}).bytes, transfer.at.index);
+  checkpoint.spared.reserve(transfer.staged.size());
+  for (const DeferredPart& part : transfer.staged) {
+    checkpoint.spared.push_back(part.key);
+  }
+  // Before the checkpoint, which makes the drops permanent.
+  drop_all_but(transfer.stream->stream().messages(), log, *context_.step.store);
+  context_.step.store->list.emplace_back(std::move(checkpoint));
+  streams_.install(std::move(transfer.stream));
+  unloaded_.erase(group);
+}
+
+}  // namespace rubus

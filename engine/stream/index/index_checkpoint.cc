@@ -1,0 +1,323 @@
+#include "engine/stream/index/index_checkpoint.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "engine/base/ensure.h"
+
+namespace rubus {
+
+namespace {
+
+std::string_view find_part(std::span<const CheckpointPart> parts, std::uint64_t key) {
+  const auto found = std::ranges::lower_bound(parts, key, {}, &CheckpointPart::key);
+  return found == parts.end() || found->key != key ? std::string_view() : found->bytes;
+}
+
+std::uint64_t page_of_rows(std::uint64_t key) {
+  return (key & ~index_keys::second_generation) >> 1U;
+}
+
+}  // namespace
+
+// ---- saving -------------------------------------------------------------------------------------
+
+void IndexCheckpoint::save(std::vector<CheckpointPart>& parts, bool is_extended,
+                           std::uint64_t merged_bytes_max) {
+  ensure(!table_.is_loading(), "a checkpoint is saved from a complete index");
+  PageSet& pages = table_.pages();
+  save_subjects(parts, is_extended);
+  if (is_extended) {
+    // A merged page keeps four bytes per message in memory. That pays at once if few messages are
+    // left, or if the subjects cost more anyway.
+    const bool has_many_subjects =
+        table_.messages() < table_.subjects().size() * SubjectTable::listed_messages_min;
+    const std::uint64_t row_bytes =
+        12 + table_.subjects().name_bytes() / std::max<std::size_t>(1, table_.subjects().size());
+    pages.merge_thin_pages(has_many_subjects ? MessagePage::rows_max * 3 / 8 : 32,
+                           merged_bytes_max / row_bytes);
+  }
+  if (is_extended && table_.gaps().take_change()) {
+    parts.push_back({index_keys::gaps, table_.gaps().encode()});
+  }
+  for (const std::uint64_t key : std::exchange(stale_keys_, {})) {
+    parts.push_back({key, {}});
+  }
+  for (const auto& [first, has_offsets] : pages.erased()) {
+    parts.push_back({index_keys::rows(first) | generation_, {}});
+    parts.push_back({index_keys::summary(first), {}});
+    if (has_offsets) {
+      parts.push_back({index_keys::first_offsets + first, {}});
+    }
+  }
+  for (const std::uint64_t first : pages.changed()) {
+    if (pages.at(first).flags().has_new_rows) {
+      save_page(first, parts);
+    }
+  }
+  // After all rows, so that a start gets them with one read.
+  for (const std::uint64_t first : pages.changed()) {
+    const MessagePage& page = pages.at(first);
+    parts.push_back({index_keys::summary(first), page.encode_summary()});
+    if (page.flags().has_new_rows && page.is_merged()) {
+      parts.push_back({index_keys::first_offsets + first, page.encode_offsets()});
+    }
+  }
+  table_.on_saved();
+}
+
+void IndexCheckpoint::save_subjects(std::vector<CheckpointPart>& parts, bool may_list) {
+  SubjectTable& subjects = table_.mutable_subjects();
+  for (const std::uint32_t chunk : subjects.take_changed_chunks(may_list)) {
+    std::string bytes;
+    PackWriter writer(bytes);
+    for (SubjectNumber at = 0; at < SubjectTable::chunk_size; ++at) {
+      if (const SubjectNumber number = chunk * SubjectTable::chunk_size + at;
+          subjects.is_listed(number)) {
+        const StreamSubject& subject = subjects.at(number);
+        writer.number(at);
+        writer.text(subject.name());
+        writer.number(subject.messages);
+        writer.number(subject.last);
+        writer.number(subject.last - subject.not_before);
+      }
+    }
+    parts.push_back({index_keys::first_subjects + chunk, std::move(bytes)});
+  }
+}
+
+void IndexCheckpoint::save_page(std::uint64_t first, std::vector<CheckpointPart>& parts) {
+  MessagePage& page = table_.pages().at(first);
+  const PageRows& rows = page.rows();
+  const SubjectTable& subjects = table_.subjects();
+  std::vector<SubjectNumber> named;
+  for (std::uint32_t row = 0; row < page.row_count(); ++row) {
+    if (page.has(row) && !subjects.is_listed(rows.subject_at(row))) {
+      named.push_back(rows.subject_at(row));
+    }
+  }
+  std::sort(named.begin(), named.end());
+  named.erase(std::unique(named.begin(), named.end()), named.end());
+  std::string bytes;
+  PackWriter writer(bytes);
+  rows.write(writer);
+  writer.number(named.size());
+  for (const SubjectNumber number : named) {
+    writer.number(number);
+    writer.text(subjects.at(number).name());
+  }
+  page.flags().names_subjects = !named.empty();
+  parts.push_back({index_keys::rows(first) | generation_, std::move(bytes)});
+}
+
+// ---- restoring ----------------------------------------------------------------------------------
+
+bool IndexCheckpoint::restore(std::span<const CheckpointPart> parts,
+                              std::span<const DeferredPart> deferred) {
+  table_.set_loading(true);
+  generation_ =
+      find_part(parts, index_keys::generation).empty() ? 0 : index_keys::second_generation;
+  if (!table_.gaps().decode(find_part(parts, index_keys::gaps))) {
+    return false;
+  }
+  std::size_t summaries = 0;
+  for (const CheckpointPart& part : parts) {
+    summaries += part.key < index_keys::second_generation && part.key % 2 == 1 ? 1U : 0U;
+  }
+  const auto take_rows = [&](std::uint64_t key, bool has_rows) {
+    if (!is_deferrable_part(key)) {
+      return true;
+    }
+    if ((key & index_keys::second_generation) != generation_) {
+      stale_keys_.push_back(key);
+      return true;
+    }
+    summaries -= find_part(parts, index_keys::summary(page_of_rows(key))).empty() ? 0U : 1U;
+    return restore_page(key, parts, has_rows);
+  };
+  // The store defers all rows of a checkpoint, or none.
+  return std::ranges::all_of(parts, [&](const auto& each) { return take_rows(each.key, true); }) &&
+         std::ranges::all_of(deferred,
+                             [&](const auto& each) { return take_rows(each.key, false); }) &&
+         summaries == 0;
+}
+
+// Each number was once that of a message's subject, which bounds the table that it indexes.
+bool IndexCheckpoint::restore_subject(SubjectNumber number, std::string_view name) {
+  return number < table_.end() && table_.mutable_subjects().restore(number, name);
+}
+
+bool IndexCheckpoint::restore_subjects(std::uint64_t chunk, std::string_view bytes) {
+  SubjectTable& subjects = table_.mutable_subjects();
+  for (PackReader reader(bytes); !reader.is_done();) {
+    const std::uint64_t at = reader.number();
+    const std::string_view name = reader.text();
+    const std::uint64_t messages = reader.number();
+    const std::uint64_t last = reader.number();
+    const std::uint64_t span = reader.number();
+    const auto number = static_cast<SubjectNumber>(chunk * SubjectTable::chunk_size + at);
+    if (reader.failed() || at >= SubjectTable::chunk_size ||
+        number / SubjectTable::chunk_size != chunk || messages == 0 || span >= last ||
+        !restore_subject(number, name)) {
+      return false;
+    }
+    StreamSubject& subject = subjects.at(number);
+    subject.messages = messages;
+    subject.last = last;
+    subject.not_before = last - span;
+    subjects.restore_listed(number);
+  }
+  return true;
+}
+
+bool IndexCheckpoint::restore_page(std::uint64_t key, std::span<const CheckpointPart> parts,
+                                   bool has_rows) {
+  const std::uint64_t first = page_of_rows(key);
+  const std::string_view summary = find_part(parts, index_keys::summary(first));
+  if (first == 0 || (!unread_.empty() && unread_.back() >= first)) {
+    return false;
+  }
+  if (!MessagePage::is_complete_summary(summary)) {
+    old_summaries_.emplace(first, summary);
+    unread_.push_back(first);
+    return true;
+  }
+  MessagePage page;
+  const std::string_view offsets = find_part(parts, index_keys::first_offsets + first);
+  if (!page.decode_summary(summary) || (!offsets.empty() && !page.decode_offsets(offsets))) {
+    return false;
+  }
+  if (page.flags().names_subjects || has_rows || !table_.pages().is_paged()) {
+    unread_.push_back(first);
+  }
+  return table_.pages().restore(first, std::move(page));
+}
+
+bool IndexCheckpoint::begin_loading(std::span<const CheckpointPart> parts) {
+  for (const CheckpointPart& part : parts) {
+    const bool is_subjects = part.key >= index_keys::first_subjects && part.key < index_keys::gaps;
+    if (is_subjects && !restore_subjects(part.key - index_keys::first_subjects, part.bytes)) {
+      return false;
+    }
+  }
+  while (!unread_.empty()) {
+    const std::uint64_t key = index_keys::rows(unread_.front()) | generation_;
+    const std::string_view rows = find_part(parts, key);
+    if (rows.empty()) {
+      return true;  // deferred
+    }
+    if (!on_rows(key, rows)) {
+      return false;
+    }
+  }
+  return !table_.is_loading() || finish_loading();
+}
+
+bool IndexCheckpoint::finish_loading() {
+  table_.set_loading(false);
+  SubjectTable& subjects = table_.mutable_subjects();
+  subjects.end_restore();
+  std::uint64_t counted = 0;
+  bool has_lasts = true;
+  for (SubjectNumber number = 0; number < subjects.number_end(); ++number) {
+    counted += subjects.has(number) ? subjects.at(number).messages : 0;
+    has_lasts = has_lasts && (!subjects.is_listed(number) || table_.has(subjects.at(number).last));
+  }
+  return has_lasts && table_.restore_end(table_.end()) && counted == table_.messages();
+}
+
+// ---- loading rows -------------------------------------------------------------------------------
+
+std::vector<std::uint64_t> IndexCheckpoint::wanted_keys() const {
+  constexpr std::size_t unread_at_once = 64;
+  std::vector<std::uint64_t> keys = table_.pages().wanted();
+  if (table_.is_loading()) {
+    keys.assign(unread_.begin(), unread_.begin() + static_cast<std::ptrdiff_t>(
+                                                       std::min(unread_.size(), unread_at_once)));
+  }
+  for (std::uint64_t& key : keys) {
+    key = index_keys::rows(key) | generation_;
+  }
+  return keys;
+}
+
+bool IndexCheckpoint::on_rows(std::uint64_t key, std::string_view bytes) {
+  const std::uint64_t first = page_of_rows(key);
+  PackReader reader(bytes);
+  if (table_.is_loading()) {
+    ensure(unread_.front() == first, "the pages of a start are read in order");
+    unread_.pop_front();
+    return load_unread(first, reader) && (!unread_.empty() || finish_loading());
+  }
+  MessagePage* const page = table_.pages().take_wanted(first);
+  if (page == nullptr) {
+    return true;  // purged meanwhile
+  }
+  if (!page->load(reader)) {
+    return false;
+  }
+  table_.pages().on_loaded(first, *page);
+  return has_known_subjects(*page);
+}
+
+bool IndexCheckpoint::load_unread(std::uint64_t first, PackReader& rows) {
+  PageSet& pages = table_.pages();
+  if (const auto old = old_summaries_.extract(first)) {
+    MessagePage page;
+    if (!page.load(rows) || !page.decode_old_summary(old.mapped()) ||
+        !pages.restore(first, std::move(page))) {
+      return false;
+    }
+    pages.note_new_summary(first, pages.at(first));
+  } else if (MessagePage& page = pages.at(first); page.load(rows)) {
+    pages.on_loaded(first, page);
+  } else {
+    return false;
+  }
+  return count_subjects(first, pages.at(first), rows);
+}
+
+bool IndexCheckpoint::count_subjects(std::uint64_t first, MessagePage& page, PackReader& names) {
+  using Name = std::pair<std::uint64_t, std::string_view>;
+  std::vector<Name> named(names.count());
+  for (Name& name : named) {
+    name.first = names.number();
+    name.second = names.text();
+  }
+  SubjectTable& subjects = table_.mutable_subjects();
+  const PageRows& rows = page.rows();
+  bool names_subjects = false;
+  for (std::uint32_t row = page.next_live(0); row < page.row_count();
+       row = page.next_live(row + 1)) {
+    const SubjectNumber number = rows.subject_at(row);
+    if (subjects.is_listed(number)) {
+      continue;
+    }
+    // Only for a live row: the number in a removed one may belong to another subject by now.
+    if (!subjects.has(number)) {
+      const auto name = std::ranges::lower_bound(named, number, {}, &Name::first);
+      if (name == named.end() || name->first != number || !restore_subject(number, name->second)) {
+        return false;
+      }
+    }
+    table_.count(subjects.at(number), first + page.offset_of(row));
+    names_subjects = true;
+  }
+  if (page.flags().names_subjects != names_subjects) {
+    page.flags().names_subjects = names_subjects;
+    table_.pages().note_new_summary(first, page);
+  }
+  return !names.failed();
+}
+
+bool IndexCheckpoint::has_known_subjects(const MessagePage& page) const {
+  const PageRows& rows = page.rows();
+  for (std::uint32_t row = 0; row < page.row_count(); ++row) {
+    if (page.has(row) && !table_.subjects().has(rows.subject_at(row))) {
+      return false;
+    }
+  }
+  return true;
+}
+
+}  // namespace rubus

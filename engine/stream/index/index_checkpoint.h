@@ -1,0 +1,75 @@
+// IndexCheckpoint: stores a MessageTable as checkpoint parts, and reads it back. See ADR 62, and
+// storage/format.md for the parts.
+//
+// A subject with many messages is listed with its counts. Any other is named in the pages of its
+// messages, and a start reads those pages to count it. Until then the table is loading, and only
+// tells which sequences have a message.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "engine/base/slim_deque.h"
+#include "engine/base/sorted.h"
+#include "engine/seam/store.h"
+#include "engine/stream/message_table.h"
+
+namespace rubus {
+
+// A snapshot writes its rows under the other generation of keys while the old checkpoint holds.
+namespace index_keys {
+inline constexpr std::uint64_t second_generation = std::uint64_t{1} << 56U;
+inline constexpr std::uint64_t first_offsets = std::uint64_t{2} << 56U;
+inline constexpr std::uint64_t first_subjects = std::uint64_t{3} << 56U;
+inline constexpr std::uint64_t gaps = std::uint64_t{4} << 56U;
+inline constexpr std::uint64_t generation = gaps + 1;  // present if it is the second
+inline constexpr std::uint64_t end = generation + 1;
+
+constexpr std::uint64_t rows(std::uint64_t first) { return first << 1U; }
+constexpr std::uint64_t summary(std::uint64_t first) { return first << 1U | 1U; }
+constexpr bool is_index(std::uint64_t key) { return key != 0 && key < end; }
+}  // namespace index_keys
+
+class IndexCheckpoint {
+ public:
+  explicit IndexCheckpoint(MessageTable& table) : table_(table) {}
+
+  // 0, or index_keys::second_generation.
+  std::uint64_t generation() const { return generation_; }
+  // Appends the changed parts. Without `is_extended` it adds none that older releases cannot read.
+  // It rewrites about `merged_bytes_max` of older pages.
+  void save(std::vector<CheckpointPart>& parts, bool is_extended, std::uint64_t merged_bytes_max);
+
+  // Takes the index parts that are not rows. `parts` and `deferred` are sorted by key. Then the
+  // caller sets the table's end, and calls begin_loading(). Each returns false for malformed bytes.
+  bool restore(std::span<const CheckpointPart> parts, std::span<const DeferredPart> deferred);
+  bool begin_loading(std::span<const CheckpointPart> parts);
+
+  // The keys of the rows that the table waits for.
+  std::vector<std::uint64_t> wanted_keys() const;
+  // `key` is the first of wanted_keys() while the table is loading. An empty part is gone.
+  bool on_rows(std::uint64_t key, std::string_view bytes);
+
+ private:
+  void save_subjects(std::vector<CheckpointPart>& parts, bool may_list);
+  void save_page(std::uint64_t first, std::vector<CheckpointPart>& parts);
+  bool restore_subject(SubjectNumber number, std::string_view name);
+  bool restore_subjects(std::uint64_t chunk, std::string_view bytes);
+  bool restore_page(std::uint64_t key, std::span<const CheckpointPart> parts, bool has_rows);
+  bool load_unread(std::uint64_t first, PackReader& rows);
+  bool count_subjects(std::uint64_t first, MessagePage& page, PackReader& names);
+  bool has_known_subjects(const MessagePage& page) const;
+  bool finish_loading();
+
+  MessageTable& table_;
+  std::uint64_t generation_ = 0;
+  std::vector<std::uint64_t> stale_keys_;  // of an interrupted snapshot
+  SlimDeque<std::uint64_t> unread_;        // pages, ascending
+  // Summaries of an older release, which cannot be decoded before their rows.
+  SortedMap<std::uint64_t, std::string> old_summaries_;
+};
+
+}  // namespace rubus

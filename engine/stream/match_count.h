@@ -1,0 +1,56 @@
+// MatchCount: counts the matches of a filter from some sequence on, while index pages arrive and
+// the stream changes.
+//
+// The caller keeps the number. It starts from an estimate that is wrong by the matches in one range
+// of sequences: they are missing from it, or they are included although they precede the start.
+// The range is the shorter side of the start, and advance() shrinks it.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "engine/base/packed.h"
+#include "engine/stream/subject_filter.h"
+
+namespace rubus {
+
+class MatchCount {
+ public:
+  enum class Side : std::uint8_t { shorter, after_start };
+
+  // Returns the estimate, which is exact if is_done().
+  std::uint64_t begin(const MessageFilter& filter, std::uint64_t sequence,
+                      Side side = Side::shorter);
+  bool is_done() const { return first_ >= end_; }
+  bool is_subtracting() const { return is_surplus_; }
+  // Corrects `count` for the loaded pages and requests the next. Returns is_done().
+  bool advance(const MessageFilter& filter, std::uint64_t& count);
+
+  // Whether the number has yet to include this match, or includes it wrongly.
+  bool lacks(std::uint64_t sequence) const { return !is_surplus_ && covers(sequence); }
+  bool has_surplus(std::uint64_t sequence) const { return is_surplus_ && covers(sequence); }
+  // The start has moved past the match `sequence`.
+  void pass(std::uint64_t sequence) {
+    if (!is_surplus_ && !is_done() && sequence >= first_) {
+      first_ = sequence + 1;
+    }
+  }
+  std::uint64_t memory_bytes() const { return matching_.size() / 8; }
+
+  void write(PackWriter& writer) const;
+  void read(PackReader& reader);
+
+ private:
+  bool covers(std::uint64_t sequence) const { return sequence >= first_ && sequence < end_; }
+  void find_subjects(const MessageFilter& filter);
+  void skip_gaps(const MessageTable& messages);
+
+  std::uint64_t first_ = 0;
+  std::uint64_t end_ = 0;
+  bool is_surplus_ = false;
+  // The subjects of the range stay while their messages do, so their numbers stay valid.
+  std::vector<bool> matching_;
+  std::vector<SubjectNumber> few_;  // all matching subjects, if they are few
+};
+
+}  // namespace rubus
