@@ -13,6 +13,6 @@ unsupported:
 - (gateway|ocsp|proxies|proxy_protocol|prof_port)
 - mqtt\.(js_domain|reject_qos2_publish|downgrade_qos2_subscribe)
 - .*\.proxy_required
-- jetstream\.(key|ek|encryption_key|prev_key|cipher|tpm|extension_hint|limits\.max_ha_assets)
+- jetstream\.(key|ek|encryption_key|prev_key|cipher|tpm|extension_hint)
 - leaf(nodes)?\.remotes\.(proxy|request_isolation|isolate_leafnode_interest)
 - (.*\.)?tls\.(connection_rate_limit|ocsp_peer|verify_cert_and_check_known_urls|cert_store|cert_match)
