@@ -59,6 +59,8 @@ class Engine {
   std::uint64_t digest() const;
   void describe(std::string& text) const;
   const MemoryBudget& memory() const { return context_.memory; }
+  // Charges tables of the store as state.
+  void set_store_memory(std::uint64_t bytes) { store_memory_.set(bytes); }
   const ReachedMarks& reached() const { return context_.reached; }
 
  private:
@@ -123,6 +125,7 @@ class Engine {
   Departure departure_{context_,      connections_, peer_table_, leaf_table_,
                        member_links_, jetstream_,   system_};
   std::unique_ptr<Observer> observer_;
+  MemoryCharge store_memory_{context_.memory, MemoryUse::streams};
   bool has_begun_ = false;
   std::size_t accounts_known_ = 0;  // to the routes
   std::uint64_t clients_made_ = 0;

@@ -10,7 +10,7 @@ add_library(rubus_store STATIC
   journal/dropped_chunk.cc journal/flipped_bit.cc journal/frame_scan.cc journal/journal.cc
   journal/read_patches.cc journal/tape.cc journal/trouble.cc journal/turned_bit.cc
   ledger/contents.cc ledger/entry_index.cc ledger/ledger.cc ledger/ledger_shared.cc
-  ledger/message_index.cc ledger/record.cc ledger/segment_table.cc
+  ledger/message_index.cc ledger/part_index.cc ledger/record.cc ledger/segment_table.cc
   space/compaction_policy.cc space/reserve_files.cc space/space_manager.cc
   start/append_only_tail.cc start/recovery.cc start/superblock.cc start/survey.cc)
 target_link_libraries(rubus_store PUBLIC rubus_base PRIVATE rubus_compression)

@@ -55,7 +55,8 @@ void CheckpointReader::read(const ReadParts& request, const Log* log,
   std::uint64_t bytes = 0;
   for (const std::uint64_t key : request.keys) {
     if (has_state(log) && log->parts.contains(key)) {
-      const PartPlace part = log->parts.find(key)->second;
+      const auto found = log->parts.find(key);
+      const PartPlace part = found->second;
       bytes += part.size;
       if (bytes > request.bytes_max && !parts.empty()) {
         break;

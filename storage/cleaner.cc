@@ -108,8 +108,8 @@ bool Cleaner::is_live(const Log& log, const RecordWalk& walk, std::uint64_t sequ
   if (sequence == 0 || log.is_given_up(sequence)) {
     return false;
   }
-  const auto* const run = log.messages.holder(sequence);
-  return run != nullptr && run->second.place.segment == segment_ &&
+  const auto run = log.messages.holder(sequence);
+  return run.has_value() && run->second.place.segment == segment_ &&
          run->second.place <= walk.place();
 }
 
@@ -197,11 +197,12 @@ void Cleaner::keep_part(Log& log, const RecordWalk& walk) {
   }
 }
 
-void Cleaner::save_again(const Log& log, Record part, std::string_view body) {
+Place Cleaner::save_again(const Log& log, Record part, std::string_view body) {
   copied_bytes_ += head_bytes + body.size();
   part.sequence = scribe_.begin_save(head_bytes + body.size());
-  scribe_.append(part, body);
+  const Place place = scribe_.append(part, body);
   scribe_.commit(part.log, log.checkpoint, part.sequence);
+  return place;
 }
 
 // With what it speaks of, which is not what comes before it now.
@@ -216,18 +217,27 @@ void Cleaner::keep_tombstone(const RecordWalk& walk) {
   if (!ledger_.tombstones().contains(walk.place())) {
     return;
   }
-  const Log* const log = ledger_.find(record.log);
+  Log* const log = ledger_.find(record.log);
   if (record.kind == RecordKind::cut || record.kind == RecordKind::freed) {
     if (log != nullptr) {
       say_again(record);
     }
   } else if (record.kind == RecordKind::drop_log) {
     scribe_.append(record, {});
-  } else if (log != nullptr && !(record.kind == RecordKind::part ? log->parts : log->dropped_chunks)
-                                    .contains(record.index)) {
-    save_again(*log, record, {});
+  } else if (log != nullptr && ledger_.hides_older_records(walk.place())) {
+    keep_part_tombstone(*log, walk);
   }
   ledger_.forget_tombstone(walk.place());
+}
+
+void Cleaner::keep_part_tombstone(Log& log, const RecordWalk& walk) {
+  const Record& record = walk.record();
+  const bool is_part = record.kind == RecordKind::part;
+  if (!(is_part ? log.parts : log.dropped_chunks).contains(record.index)) {
+    ledger_.pass_scope(walk.place(), save_again(log, record, {}));
+  } else if (is_part) {
+    ledger_.pass_scope(walk.place(), log, record.index);
+  }
 }
 
 }  // namespace rubus

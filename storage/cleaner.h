@@ -58,9 +58,10 @@ class Cleaner {
   void keep_message(const Log& log, const RecordWalk& walk, std::uint64_t sequence,
                     std::string_view body);
   void keep_part(Log& log, const RecordWalk& walk);
-  void save_again(const Log& log, Record part, std::string_view body);
+  Place save_again(const Log& log, Record part, std::string_view body);
   void say_again(Record word);
   void keep_tombstone(const RecordWalk& walk);
+  void keep_part_tombstone(Log& log, const RecordWalk& walk);
 
   BlockPool& pool_;
   const Journal& journal_;

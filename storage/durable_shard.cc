@@ -32,6 +32,12 @@ void set_journal_mode(StoreSettings& settings, bool append_only) {
   }
 }
 
+// The memory outside the budget covers the tables of an ordinary store. See ADR 71.
+std::uint64_t charged_store_bytes(const Store& store, const MemoryBudget& budget) {
+  const std::uint64_t bytes = store.memory_bytes();
+  return bytes - std::min(bytes, budget.limit() / 16);
+}
+
 }  // namespace
 
 DurableShard::DurableShard(const Options& options, std::uint64_t seed, WallTime started) {
@@ -75,6 +81,7 @@ void DurableShard::step(const InputBatch& batch, Output& output) {
       store_->on(*done, events_);
     }
   }
+  engine_->set_store_memory(charged_store_bytes(store_->store(), engine_->memory()));
   take_events();
   engine_->take_inputs(batch.inputs);
   for (int round = 0; round < rounds_max; ++round) {

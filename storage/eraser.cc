@@ -160,8 +160,8 @@ void Eraser::keep_others(const RecordWalk& walk, const Log& log) {
   const Slice text = expand(walk.body(), pool_);
   std::uint64_t next = record.index;
   for (PackWalk pack(text.view(), record.index, record.sequence); pack.next();) {
-    const auto* const run = log.messages.holder(pack.sequence());
-    if (run != nullptr && is_in(walk, run->second) && !log.is_given_up(pack.sequence())) {
+    const auto run = log.messages.holder(pack.sequence());
+    if (run.has_value() && is_in(walk, run->second) && !log.is_given_up(pack.sequence())) {
       scribe_.move(record.log, std::max(next, run->first), pack.sequence(), pack.body());
       next = pack.sequence() + 1;
     }

@@ -91,7 +91,7 @@ void MessageReader::go_on(Waiting& waiting, const Log& log, std::vector<StoreEve
 }
 
 // True: the request is answered, or waits for the disk. A request gets one probe.
-bool MessageReader::probe(Waiting& waiting, MessageIndex::Runs::const_iterator run,
+bool MessageReader::probe(Waiting& waiting, const MessageIndex::Runs::const_iterator& run,
                           std::vector<StoreEvent>& events) {
   const ReadMessages& request = waiting.wish;
   const std::optional<MessageProbe> plan =

@@ -45,7 +45,7 @@ class MessageReader {
   };
 
   void go_on(Waiting& waiting, const Log& log, std::vector<StoreEvent>& events);
-  bool probe(Waiting& waiting, MessageIndex::Runs::const_iterator run,
+  bool probe(Waiting& waiting, const MessageIndex::Runs::const_iterator& run,
              std::vector<StoreEvent>& events);
   void fetch(Waiting& waiting, const Log& log, MessageIndex::Runs::const_iterator run);
   bool take(const Slice& bytes, const Run& run, const ReadMessages& wish, const Log& log,

@@ -10,8 +10,8 @@ namespace rubus {
 namespace {
 
 bool is_in(const Log& log, std::uint32_t segment, std::uint64_t sequence) {
-  const auto* const run = log.messages.holder(sequence);
-  return run != nullptr && run->second.place.segment == segment && !log.is_given_up(sequence);
+  const auto run = log.messages.holder(sequence);
+  return run.has_value() && run->second.place.segment == segment && !log.is_given_up(sequence);
 }
 
 }  // namespace
@@ -33,7 +33,8 @@ void Packer::close(std::uint32_t segment) {
     ensure(is_in(log, segment, sequence), "what is packed is wanted, and from the segment");
     const bool is_first = drafts_.empty() || drafts_.back().log != id;
     const std::uint64_t next = is_first ? 1 : drafts_.back().pack.last() + 1;
-    const std::uint64_t first = std::max(log.messages.find(sequence)->first, next);
+    const auto run = log.messages.find(sequence);
+    const std::uint64_t first = std::max(run->first, next);
     if (is_first || !drafts_.back().pack.has_room_for(body) ||
         log.given_up().count(next, first - 1) != first - next) {
       drafts_.push_back({id, PackDraft(first)});
@@ -97,10 +98,14 @@ void Packer::write(const Draft& draft, std::string_view compressed) {
 
 void Packer::move_each(const Draft& draft) {
   const Log& log = *ledger_.find(draft.log);
-  for (PackWalk walk(draft.pack.text(), draft.pack.first(), draft.pack.last()); walk.next();) {
+  std::uint64_t next = draft.pack.first();
+  for (PackWalk walk(draft.pack.text(), next, draft.pack.last()); walk.next();) {
     if (is_in(log, segment_, walk.sequence())) {
-      const std::uint64_t first = log.messages.holder(walk.sequence())->first;
-      scribe_.move(draft.log, first, walk.sequence(), walk.body());
+      const auto run = log.messages.find(walk.sequence());
+      const bool closes_gap =
+          next < run->first && log.given_up().count(next, run->first - 1) == run->first - next;
+      scribe_.move(draft.log, closes_gap ? next : run->first, walk.sequence(), walk.body());
+      next = walk.sequence() + 1;
     }
   }
 }

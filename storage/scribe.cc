@@ -183,8 +183,8 @@ void Scribe::commit(std::uint64_t id, std::uint64_t index, std::uint64_t save) {
 // Before their places are forgotten.
 void Scribe::say_erasures(Log& log, std::uint64_t id) {
   for (const std::uint64_t sequence : std::exchange(log.to_erase, {})) {
-    const auto* const run = log.messages.holder(sequence);
-    if (!log.dropped.has(sequence) || run == nullptr) {
+    const auto run = log.messages.holder(sequence);
+    if (!log.dropped.has(sequence) || !run.has_value()) {
       continue;  // its number may be in use again
     }
     Record word;
@@ -210,14 +210,14 @@ void Scribe::begin_repair(Log& log, std::uint64_t id) {
     part.log = id;
     part.sequence = next_save();
     log.parts_sum = 0;  // the commit's sum may include parts that are missing
-    for (const auto& [key, place] : Log::Parts(log.parts)) {
+    for (const auto& [key, place] : log.parts) {
       log.parts_sum += Ledger::sum_of(key, place);
       part.index = key;
       append(part, {});
     }
     // A corrupt chunk that stayed would make every later checkpoint corrupt.
     part.kind = RecordKind::dropped;
-    for (const auto& [key, place] : Log::Parts(log.dropped_chunks)) {
+    for (const auto& [key, place] : log.dropped_chunks) {
       part.index = key;
       append(part, {});
     }

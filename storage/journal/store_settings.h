@@ -15,6 +15,8 @@ struct StoreSettings {
   // For who only reads: what cannot be proven is passed over instead of refusing everything.
   bool passes_over_damage = false;
   std::size_t cache_bytes = std::size_t{4} << 20U;  // of records that are on the disk already
+  // Above this size of the ledger, compaction joins short runs of messages (decision 71).
+  std::uint64_t ledger_bytes = std::uint64_t{8} << 20U;
   // For network file systems: no byte of a file is ever overwritten (decision 22).
   bool append_only = false;
   std::uint32_t flushes_per_segment = 64;  // at most, if append_only

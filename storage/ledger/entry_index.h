@@ -45,6 +45,10 @@ class EntryIndex {
   // The run with this entry; runs().end(): it is not known.
   Runs::const_iterator find(std::uint64_t index) const;
   const Runs& runs() const { return runs_; }
+  std::uint64_t memory_bytes() const {
+    return runs_.size() * sizeof(EntryRun) + brought_.size() * sizeof(Brought) +
+           taken_.memory_bytes();
+  }
 
  private:
   struct Brought {  // by neighbours one message each, or by a single entry that skipped numbers

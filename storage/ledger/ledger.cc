@@ -83,9 +83,9 @@ void Ledger::note_run(std::uint64_t id, Log& log, const Stretch& run, Place wind
   if (log.messages.last() >= run.first) {
     // A compacted message whose original still exists: the compaction was interrupted. It must
     // finish, or the original would outlive an erasure of the copy.
-    const auto* const original =
-        is_starting_ && run.held != 0 ? log.messages.holder(run.last) : nullptr;
-    if (original != nullptr && original->second.place.segment != run.place.segment) {
+    const auto original =
+        is_starting_ && run.held != 0 ? log.messages.holder(run.last) : std::nullopt;
+    if (original.has_value() && original->second.place.segment != run.place.segment) {
       segments_.at(original->second.place.segment).must_compact = true;
     }
     const Place end =
@@ -104,6 +104,7 @@ void Ledger::note_run(std::uint64_t id, Log& log, const Stretch& run, Place wind
   if (is_new) {
     place->noted = static_cast<std::uint32_t>(contents_.messages.size());
     contents_.messages.push_back({id, run});
+    count_memory(log);
     return;
   }
   Stretch& noted = contents_.messages[place->noted].run;
@@ -162,8 +163,10 @@ bool Ledger::note(const Record& record, Place place, Place window) {
   switch (record.kind) {
     case RecordKind::part:
     case RecordKind::dropped:
-      logs_[record.log].pending.push_back(
-          {record.kind, record.index, record.sequence, {place, record.size, record.check}});
+      logs_[record.log].pending.push_back({record.kind,
+                                           record.index,
+                                           record.sequence,
+                                           {place, record.size, place.segment, record.check}});
       return true;
     case RecordKind::commit:
       return note_commit(record, place);
@@ -224,22 +227,28 @@ bool Ledger::note_commit(const Record& record, Place place) {
     segments_.let_go(log.spans.front().segment);
     log.spans.erase(log.spans.begin());
   }
+  count_memory(log);
   return true;
 }
 
 void Ledger::take_part(Log& log, const Log::PendingPart& part) {
-  Log::Parts& parts = part.kind == RecordKind::part ? log.parts : log.dropped_chunks;
-  const auto before = parts.find(part.key);
-  if (before != parts.end()) {
+  const bool is_chunk = part.kind == RecordKind::dropped;
+  Log::Parts& parts = is_chunk ? log.dropped_chunks : log.parts;
+  PartPlace taken = part.part;
+  TombstoneScope versions{taken.place.segment, 0};  // none
+  if (const auto before = parts.find(part.key); before != parts.end()) {
     segments_.release(before->second.place.segment, 1, head_bytes + before->second.size);
-    parts.erase(before);
+    versions = {before->second.first_segment, before->second.place.segment};
+    parts.erase(part.key);
   }
-  if (part.part.size == 0) {
-    bury(part.part.place);
+  if (taken.size == 0) {
+    // forget_chunks() leaves versions of a chunk behind that the ledger no longer knows.
+    bury(taken.place, is_chunk ? TombstoneScope() : versions);
     return;
   }
-  segments_.use(part.part.place.segment, 1, head_bytes + part.part.size);
-  parts.insert({part.key, part.part});
+  segments_.use(taken.place.segment, 1, head_bytes + taken.size);
+  taken.first_segment = versions.first;
+  parts.put(part.key, taken);
 }
 
 std::uint64_t Ledger::sum_of(std::uint64_t key, const PartPlace& part) {
@@ -247,7 +256,7 @@ std::uint64_t Ledger::sum_of(std::uint64_t key, const PartPlace& part) {
 }
 
 std::uint64_t Ledger::next_sum(const Log& log) {
-  Log::Parts changed;
+  SortedMap<std::uint64_t, PartPlace> changed;
   for (const Log::PendingPart& each : log.pending) {
     if (each.kind == RecordKind::part) {
       changed[each.key] = each.part;
@@ -280,6 +289,7 @@ void Ledger::drop_log(std::uint64_t id, Place place) {
     if (log.shared != nullptr && log.shared->vote_place.segment != 0) {
       segments_.release(log.shared->vote_place.segment, 1, head_bytes);
     }
+    log_bytes_ -= log.counted_bytes;
     logs_.erase(found);
   }
   bury(place);
@@ -290,9 +300,25 @@ void Ledger::forget_tombstone(Place place) {
   tombstones_.erase(place);
 }
 
-void Ledger::bury(Place place) {
+void Ledger::bury(Place place, TombstoneScope scope) {
   segments_.use(place.segment, 1, head_bytes);
-  tombstones_.insert(place);
+  tombstones_.emplace(place, scope);
+}
+
+bool Ledger::hides_older_records(Place tombstone) const {
+  const TombstoneScope scope = tombstones_.at(tombstone);
+  const auto oldest = segments_.all().lower_bound(scope.first);
+  return oldest != segments_.all().end() && oldest->first <= scope.last &&
+         oldest->first < tombstone.segment;
+}
+
+void Ledger::pass_scope(Place tombstone, Place copy) {
+  tombstones_.at(copy) = tombstones_.at(tombstone);
+}
+
+void Ledger::pass_scope(Place tombstone, Log& log, std::uint64_t key) {
+  PartPlace& part = *log.parts.edit_up_to(key);
+  part.first_segment = std::min(part.first_segment, tombstones_.at(tombstone).first);
 }
 
 // The segment of the message stays until the bytes are overwritten, that of the word as well. One
@@ -381,6 +407,7 @@ void Ledger::end_start() {
       fill_gaps(log);
     }
     log.messages.end_start(log.given_up(), segments_);
+    count_memory(log);
   }
   is_starting_ = false;
   forget_tombstones();
@@ -391,13 +418,15 @@ void Ledger::settle_drops(Log& log) {
     log.messages.release(first, last, segments_);
   }
   log.unsaved.clear();
+  count_memory(log);
 }
 
 void Ledger::forget_chunks(Log& log, std::uint64_t first, std::uint64_t end) {
   auto chunk = log.dropped_chunks.lower_bound(first);
   while (chunk != log.dropped_chunks.end() && chunk->first < end) {
     segments_.release(chunk->second.place.segment, 1, head_bytes + chunk->second.size);
-    chunk = log.dropped_chunks.erase(chunk);
+    log.dropped_chunks.erase(chunk->first);
+    chunk = log.dropped_chunks.lower_bound(first);
   }
 }
 
@@ -417,10 +446,31 @@ void Ledger::remove_segment(std::uint32_t segment) {
 
 // Nothing is older than what the oldest segment says.
 void Ledger::forget_tombstones() {
-  while (!tombstones_.empty() && tombstones_.begin()->segment == segments_.all().begin()->first) {
-    segments_.release(tombstones_.begin()->segment, 1, head_bytes);
-    tombstones_.erase(tombstones_.begin());
+  while (!tombstones_.empty() &&
+         tombstones_.begin()->first.segment == segments_.all().begin()->first) {
+    forget_tombstone(tombstones_.begin()->first);
   }
+}
+
+// ---- memory -------------------------------------------------------------------------------------
+
+// Without the fixed size of a log, which the engine charges with its stream.
+void Ledger::count_memory(Log& log) {
+  constexpr std::uint64_t bytes_per_span = 32;
+  const std::uint64_t bytes = log.spans.size() * bytes_per_span + log.parts.memory_bytes() +
+                              log.dropped_chunks.memory_bytes() +
+                              log.messages.runs().memory_bytes() + log.dropped.memory_bytes() +
+                              log.unsaved.memory_bytes() +
+                              (log.shared == nullptr ? 0 : log.shared->entries.memory_bytes());
+  log_bytes_ += bytes - std::exchange(log.counted_bytes, bytes);
+}
+
+std::uint64_t Ledger::memory_bytes() const {
+  constexpr std::uint64_t bytes_per_segment = 128;
+  constexpr std::uint64_t bytes_per_tombstone = 24;
+  constexpr std::uint64_t bytes_per_erasure = 80;
+  return log_bytes_ + segments_.all().size() * bytes_per_segment +
+         tombstones_.size() * bytes_per_tombstone + erasures_.size() * bytes_per_erasure;
 }
 
 }  // namespace rubus

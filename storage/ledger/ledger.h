@@ -18,16 +18,17 @@
 #include "engine/base/sorted.h"
 #include "storage/ledger/contents.h"
 #include "storage/ledger/message_index.h"
+#include "storage/ledger/part_index.h"
 #include "storage/ledger/record.h"
 #include "storage/ledger/segment_table.h"
 #include "storage/ledger/shared_log.h"
 
 namespace rubus {
 
-struct PartPlace {
-  Place place;
-  std::uint32_t size = 0;   // of the body
-  std::uint64_t check = 0;  // its hash
+// The segments that may hold the records which a tombstone hides.
+struct TombstoneScope {
+  std::uint32_t first = 0;
+  std::uint32_t last = UINT32_MAX;
 };
 
 // A message whose bytes are to be overwritten; see Eraser.
@@ -54,7 +55,7 @@ struct Log {
     // follow.
     std::uint64_t last_entry;
   };
-  using Parts = SortedMap<std::uint64_t, PartPlace>;
+  using Parts = PartIndex;
 
   std::uint64_t last_index = 0;
   std::uint64_t last_sequence = 0;
@@ -76,6 +77,7 @@ struct Log {
   std::uint32_t last_segment = 0;  // with an entry
   Place turned_back;               // where entries or messages were not above those before; else 0
   std::unique_ptr<SharedLog> shared;  // null: a log of one node
+  std::uint64_t counted_bytes = 0;    // its share of Ledger::memory_bytes()
 
   // Whether a checkpoint that was saved says that nobody asks for it again.
   bool is_given_up(std::uint64_t sequence) const {
@@ -93,8 +95,13 @@ class Ledger {
   SegmentTable& segments() { return segments_; }
   const SegmentTable& segments() const { return segments_; }
   // Words that older segments would contradict.
-  const SortedSet<Place>& tombstones() const { return tombstones_; }
+  const SortedMap<Place, TombstoneScope>& tombstones() const { return tombstones_; }
   void forget_tombstone(Place place);  // it was said again
+  // Whether a segment before the tombstone's own may still hold what it hides.
+  bool hides_older_records(Place tombstone) const;
+  // Before the tombstone of a part is forgotten, its copy or a newer part takes over its scope.
+  void pass_scope(Place tombstone, Place copy);
+  void pass_scope(Place tombstone, Log& log, std::uint64_t key);
   // By the place of the word that asks for it.
   SortedMap<Place, Erasure>& erasures() { return erasures_; }
   void forget_erasure(Place word);  // it is done, or was said again
@@ -132,6 +139,9 @@ class Ledger {
   void forget_chunks(Log& log, std::uint64_t first, std::uint64_t end);
   void remove_segment(std::uint32_t segment);
 
+  // An estimate from element counts. A log is counted again with each new run and checkpoint.
+  std::uint64_t memory_bytes() const;
+
   // So that a part that is missing, or older than the commit, is noticed: modulo 2^56.
   static std::uint64_t sum_of(std::uint64_t key, const PartPlace& part);
   static std::uint64_t next_sum(const Log& log);  // with the pending parts
@@ -143,7 +153,8 @@ class Ledger {
   bool note_commit(const Record& record, Place place);
   void take_part(Log& log, const Log::PendingPart& part);
   void drop_log(std::uint64_t id, Place place);
-  void bury(Place place);
+  void bury(Place place, TombstoneScope scope = {});
+  void count_memory(Log& log);
   void forget_tombstones();
   bool note_erase(const Record& record, Place place);
 
@@ -159,10 +170,11 @@ class Ledger {
 
   Logs logs_;
   SegmentTable segments_;
-  SortedSet<Place> tombstones_;
+  SortedMap<Place, TombstoneScope> tombstones_;
   SortedMap<Place, Erasure> erasures_;
   Contents contents_;
   std::uint64_t newest_log_ = 0;
+  std::uint64_t log_bytes_ = 0;  // the sum of Log::counted_bytes
   bool is_starting_ = true;
   bool erases_by_compaction_ = false;
 };

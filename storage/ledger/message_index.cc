@@ -1,7 +1,6 @@
 #include "storage/ledger/message_index.h"
 
 #include <algorithm>
-#include <iterator>
 
 #include "engine/base/ensure.h"
 
@@ -16,19 +15,50 @@ void note_loss(const Run& run, std::uint64_t count, SegmentTable& segments) {
   use.estimated_bytes += count > 0 ? run.own : 0;
 }
 
+// The numbers of a run that have no live message.
+std::uint64_t dead_numbers(const RunCodec::Entry& entry) {
+  return entry.second.last - entry.first + 1 - entry.second.live;
+}
+
 }  // namespace
+
+// A run is expected to follow the one before it, and to look like it.
+void RunCodec::write(PackWriter& writer, const Entry& before, const Entry& entry) {
+  const Run& old = before.second;
+  const Run& run = entry.second;
+  write_deltas<8>(
+      writer,
+      {entry.first - old.last - 1, (run.last - entry.first) - (old.last - before.first),
+       packed(run.place) - packed(old.place) - old.bytes, std::uint64_t{run.bytes} - old.bytes,
+       std::uint64_t{run.own} - old.own, dead_numbers(entry) - dead_numbers(before),
+       std::uint64_t{run.noted} - old.noted - 1, std::uint64_t{run.held} - old.held});
+}
+
+RunCodec::Entry RunCodec::read(PackReader& reader, const Entry& before) {
+  const auto [gap, count, place, bytes, own, dead, noted, held] = read_deltas<8>(reader);
+  const Run& old = before.second;
+  const std::uint64_t first = old.last + 1 + gap;
+  Run run;
+  run.last = first + (old.last - before.first) + count;
+  run.place = unpacked(packed(old.place) + old.bytes + place);
+  run.bytes = static_cast<std::uint32_t>(old.bytes + bytes);
+  run.own = static_cast<std::uint32_t>(old.own + own);
+  run.live = run.last - first + 1 - dead_numbers(before) - dead;
+  run.noted = static_cast<std::uint32_t>(old.noted + noted + 1);
+  run.held = static_cast<std::uint32_t>(old.held + held);
+  return {first, run};
+}
 
 std::pair<Run*, bool> MessageIndex::add(const Stretch& added, std::uint64_t live, Place window,
                                         SegmentTable& segments) {
   ensure(added.first <= added.last && live > 0, "a run holds a message");
-  const auto next = last() < added.first ? runs_.end() : runs_.upper_bound(added.first);
   segments.use(added.place.segment, live, added.own);
   segments.at(added.place.segment).unpacked_messages += added.held == 0 ? live : 0;
   if (is_loose(added.held)) {
     segments.at(added.place.segment).loose_bytes += added.own;
   }
-  if (next != runs_.begin()) {
-    Run& run = std::prev(next)->second;
+  if (Run* const before = runs_.edit_up_to(added.first)) {
+    Run& run = *before;
     if (run.last + 1 == added.first && run.place >= window && run.place < added.place &&
         run.place.segment == added.place.segment && (run.held == 0) == (added.held == 0)) {
       run.last = added.last;
@@ -39,9 +69,9 @@ std::pair<Run*, bool> MessageIndex::add(const Stretch& added, std::uint64_t live
       return {&run, false};
     }
   }
-  const auto run = runs_.emplace_hint(
-      next, added.first, Run{added.last, added.place, added.bytes, added.own, live, 0, added.held});
-  return {&run->second, true};
+  segments.at(added.place.segment).unpacked_runs += added.held == 0 ? 1 : 0;
+  runs_.put(added.first, {added.last, added.place, added.bytes, added.own, live, 0, added.held});
+  return {runs_.edit_up_to(added.first), true};
 }
 
 void MessageIndex::give_up(Run& run, std::uint64_t count, SegmentTable& segments) const {
@@ -63,8 +93,7 @@ void MessageIndex::give_up(Run& run, std::uint64_t count, SegmentTable& segments
 Place MessageIndex::remove(std::uint64_t first, std::uint64_t last, Place until,
                            const SettledDrops& given_up, SegmentTable& segments) {
   Place end;
-  const auto found = find(first);
-  auto run = found == runs_.end() ? runs_.end() : runs_.lower_bound(found->first);
+  auto run = find(first);
   while (run != runs_.end() && run->first <= last) {
     if (run->second.place >= until) {
       ++run;
@@ -72,7 +101,7 @@ Place MessageIndex::remove(std::uint64_t first, std::uint64_t last, Place until,
     }
     const std::uint64_t begin = run->first;
     Run rest = run->second;
-    run = runs_.erase(run);
+    runs_.erase(begin);
     end = std::max(end, rest.place + rest.bytes);
     const std::uint64_t from = std::max(begin, first);
     const std::uint64_t to = std::min(rest.last, last);
@@ -84,47 +113,59 @@ Place MessageIndex::remove(std::uint64_t first, std::uint64_t last, Place until,
       rest.live -= front.live;
       front.own = rest.live > 0 ? rest.own / 2 : rest.own;
       rest.own -= front.own;
-      run = std::next(runs_.emplace_hint(run, begin, front));
+      runs_.put(begin, front);
     }
     ensure(rest.live == 0 || to < rest.last, "what is left of a run is before or behind");
     if (rest.live > 0) {
-      run = std::next(runs_.emplace_hint(run, to + 1, rest));
+      runs_.put(to + 1, rest);
     }
+    run = find(rest.last + 1);
   }
   return end;
 }
 
 void MessageIndex::release(std::uint64_t first, std::uint64_t last, SegmentTable& segments) {
-  const auto found = find(first);
-  auto run = found == runs_.end() ? runs_.end() : runs_.lower_bound(found->first);
-  while (run != runs_.end() && run->first <= last) {
-    const std::uint64_t from = std::max(first, run->first);
-    const std::uint64_t to = std::min(last, run->second.last);
-    give_up(run->second, to - from + 1, segments);
-    run = run->second.live == 0 ? runs_.erase(run) : std::next(run);
+  for (auto found = find(first); found != runs_.end() && found->first <= last;) {
+    auto [begin, run] = *found;
+    give_up(run, std::min(last, run.last) - std::max(first, begin) + 1, segments);
+    update(begin, run);
+    found = run.last < last ? find(run.last + 1) : runs_.end();
   }
 }
 
 void MessageIndex::release_all(SegmentTable& segments) {
-  for (auto& [first, run] : runs_) {
+  for (auto [first, run] : runs_) {
     give_up(run, run.live, segments);
   }
-  runs_.clear();
+  runs_ = {};
+}
+
+void MessageIndex::update(std::uint64_t first, const Run& run) {
+  if (run.live == 0) {
+    runs_.erase(first);
+  } else {
+    runs_.put(first, run);
+  }
 }
 
 void MessageIndex::end_start(const SettledDrops& given_up, SegmentTable& segments) {
   for (auto run = runs_.begin(); run != runs_.end();) {
-    Run& each = run->second;
-    const std::uint64_t numbers = each.last - run->first + 1;
-    const std::uint64_t wanted = numbers - given_up.count(run->first, each.last);
+    auto [first, each] = *run;
+    const std::uint64_t numbers = each.last - first + 1;
+    const std::uint64_t wanted = numbers - given_up.count(first, each.last);
     ensure(wanted <= each.live, "nothing was given up before");
+    if (wanted == numbers && each.held <= numbers) {
+      ++run;
+      continue;
+    }
     const std::uint64_t held = each.held == 0 ? numbers : each.held;
     const auto own = static_cast<std::uint32_t>(each.own * std::min(wanted, held) / held);
     segments.release(each.place.segment, each.live - wanted, each.own - own);
     each.own = own;
     note_loss(each, each.held == 0 ? each.live - wanted : held - std::min(wanted, held), segments);
     each.live = wanted;
-    run = wanted == 0 ? runs_.erase(run) : std::next(run);
+    update(first, each);
+    run = find(each.last + 1);
   }
 }
 
@@ -149,14 +190,6 @@ std::uint64_t MessageIndex::bytes_between(std::uint64_t first, std::uint64_t las
     bytes += count >= run.live ? run.own : run.own * count / run.live;
   }
   return bytes;
-}
-
-MessageIndex::Runs::const_iterator MessageIndex::find(std::uint64_t sequence) const {
-  const auto next = runs_.upper_bound(sequence);
-  if (next != runs_.begin() && std::prev(next)->second.last >= sequence) {
-    return std::prev(next);
-  }
-  return next;
 }
 
 }  // namespace rubus

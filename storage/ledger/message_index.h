@@ -2,16 +2,16 @@
 //
 // It knows runs, not messages: a run is a short stretch of one segment that holds, among records of
 // other logs, all messages from `first` to `last` that are still wanted. One read fetches a run.
-// Ten million messages of 230 bytes cost 2 MB if one log writes alone, 19 MB if ten take turns.
+// A log has a run for every 64 KiB of journal that it appears in. A run costs about 10 bytes.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
-#include <iterator>
+#include <optional>
 #include <utility>
 
 #include "engine/base/sequence_set.h"
-#include "engine/base/sorted.h"
+#include "storage/ledger/packed_map.h"
 #include "storage/ledger/record.h"
 #include "storage/ledger/segment_table.h"
 
@@ -27,6 +27,14 @@ struct Run {
   // Messages, wanted or not, if they are compressed or get no smaller. 0: one for each number, and
   // they may be.
   std::uint32_t held = 0;
+};
+
+struct RunCodec {
+  using Entry = std::pair<std::uint64_t, Run>;
+
+  static std::uint64_t last_key(const Entry& entry) { return entry.second.last; }
+  static void write(PackWriter& writer, const Entry& before, const Entry& entry);
+  static Entry read(PackReader& reader, const Entry& before);
 };
 
 struct Stretch {
@@ -50,7 +58,7 @@ struct SettledDrops {
 
 class MessageIndex {
  public:
-  using Runs = SortedMap<std::uint64_t, Run>;  // by the first sequence
+  using Runs = PackedMap<Run, RunCodec>;  // by the first sequence
 
   // From now on these messages lie there, and nowhere else. They join the run before them if that
   // begins in `window` or behind. `live`: how many of them are wanted. Returns the run and whether
@@ -70,19 +78,19 @@ class MessageIndex {
   void compress(bool is_wanted, SegmentTable& segments);
 
   // The run with `sequence`, or else the next; end() of runs(): none.
-  Runs::const_iterator find(std::uint64_t sequence) const;
-  // Null: no run has it.
-  const Runs::value_type* holder(std::uint64_t sequence) const {
-    const auto run = find(sequence);
-    return run == runs_.end() || run->first > sequence ? nullptr : &*run;
+  Runs::const_iterator find(std::uint64_t sequence) const { return runs_.lower_bound(sequence); }
+  std::optional<Runs::Entry> holder(std::uint64_t sequence) const {
+    const auto run = runs_.find(sequence);
+    return run == runs_.end() ? std::nullopt : std::optional(*run);
   }
   // An estimate of the bytes that the live messages in this range take.
   std::uint64_t bytes_between(std::uint64_t first, std::uint64_t last) const;
   const Runs& runs() const { return runs_; }
-  std::uint64_t last() const { return runs_.empty() ? 0 : std::prev(runs_.end())->second.last; }
+  std::uint64_t last() const { return runs_.empty() ? 0 : runs_.back().second.last; }
 
  private:
   void give_up(Run& run, std::uint64_t count, SegmentTable& segments) const;
+  void update(std::uint64_t first, const Run& run);
   bool is_loose(std::uint32_t held) const { return is_compressed_ && held == 0; }
 
   Runs runs_;

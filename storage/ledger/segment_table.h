@@ -26,6 +26,7 @@ struct SegmentUse {
   // It holds an erased message or a flipped bit that an append-only journal cannot overwrite.
   bool must_compact = false;
   std::uint64_t unpacked_messages = 0;  // live ones that a pack would store without their header
+  std::uint64_t unpacked_runs = 0;      // that it ever had, other than the output of compaction
   std::uint64_t estimated_bytes = 0;  // about: live bytes in runs that lost some of their messages
 };
 

@@ -17,6 +17,9 @@ constexpr std::size_t files_per_merge = 32;
 // The newest files hold the Raft entries that spare a lagging follower a snapshot.
 constexpr std::uint32_t unmerged_files = 64;
 
+// Gaps in the sequences, or more than 16 logs that take turns, make runs shorter than this.
+constexpr std::uint64_t short_run_bytes = 4096;
+
 bool can_compact(const SegmentUse& use) { return use.uses > 0 && use.held == 0 && !use.is_stuck; }
 
 // The part of the file that compaction is expected to free, of share_scale.
@@ -38,7 +41,7 @@ std::uint32_t CompactionPolicy::choose(std::uint32_t end, const SpacePressure& p
   }
   std::uint64_t best_share = share_scale / pressure.divisor;
   std::uint32_t best = 0;
-  std::uint32_t uncompressed = 0;
+  std::uint32_t to_pack = 0;
   for (const auto& [segment, use] : segments_.all()) {
     if (segment >= end) {
       break;
@@ -54,15 +57,17 @@ std::uint32_t CompactionPolicy::choose(std::uint32_t end, const SpacePressure& p
       best_share = share;
       best = segment;
     }
-    if (uncompressed == 0 && use.loose_bytes > use.file_bytes / 8) {
-      uncompressed = segment;
+    const bool is_fragmented =
+        pressure.is_ledger_large && use.unpacked_runs > use.file_bytes / short_run_bytes;
+    if (to_pack == 0 && (use.loose_bytes > use.file_bytes / 8 || is_fragmented)) {
+      to_pack = segment;
     }
   }
   if (best != 0 || pressure.is_full) {
     return best;
   }
   const std::uint32_t small = next_to_merge(end);
-  return small != 0 ? small : uncompressed;
+  return small != 0 ? small : to_pack;
 }
 
 bool CompactionPolicy::is_removal_pending(std::uint32_t end) const {

@@ -1,8 +1,9 @@
 // CompactionPolicy: chooses the segment that the Cleaner compacts next.
 //
 // In order: segments that must be rewritten, the segment that frees the largest share of its size,
-// small files to merge, and segments with messages to compress. The share that is worth the copying
-// falls from a half to a sixteenth as the disk fills.
+// small files to merge, and segments with messages to compress or, while the ledger is large, with
+// many short runs. The share that is worth the copying falls from a half to a sixteenth as the disk
+// fills.
 #pragma once
 
 #include <cstdint>
@@ -20,6 +21,7 @@ struct SpacePressure {
   std::uint64_t divisor = relaxed;      // compaction has to free a segment's size divided by this
   std::uint64_t writable = UINT64_MAX;  // bytes that the disk still takes, with the reserve
   bool is_full = false;
+  bool is_ledger_large = false;
 
   friend bool operator==(const SpacePressure&, const SpacePressure&) = default;
 };

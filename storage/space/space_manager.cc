@@ -167,9 +167,12 @@ bool SpaceManager::is_checkpoint_worthwhile() const {
   for (const auto& [id, log] : ledger_.logs()) {
     for (const auto& [first, last] : log.unsaved.ranges()) {
       dropped += log.messages.bytes_between(first, last);
+      if (dropped >= settings_.segment_bytes) {
+        return true;
+      }
     }
   }
-  return dropped >= settings_.segment_bytes;
+  return false;
 }
 
 SpaceChanged SpaceManager::next_state() const {
@@ -229,6 +232,7 @@ SpacePressure SpaceManager::pressure() const {
     pressure.divisor = margins < 4 ? 8 : 4;
   }
   pressure.is_full = is_full();
+  pressure.is_ledger_large = ledger_.memory_bytes() > settings_.ledger_bytes;
   if (is_full()) {
     const bool has_next_segment = !settings_.append_only && !journal_.is_full();
     pressure.writable =

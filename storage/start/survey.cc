@@ -13,7 +13,8 @@ namespace rubus {
 namespace {
 
 constexpr std::uint32_t zero_bytes = std::uint32_t{64} << 10U;
-constexpr std::uint32_t contents_bytes = std::uint32_t{64} << 10U;  // mostly enough
+constexpr std::uint32_t footer_guess_min = 4096;
+constexpr std::uint32_t footer_guess_max = std::uint32_t{1} << 20U;
 constexpr std::uint64_t salvage_bytes_max = std::uint64_t{64} << 20U;
 constexpr std::size_t damages_named_max = 8;
 // So many answers may lie here before they are looked at.
@@ -32,6 +33,7 @@ void Survey::start(std::vector<DiskListing::File> segments, const Superblock& kn
   append_only_ = settings.append_only;
   has_superblock_ = known.generation != 0;
   segments_ = std::move(segments);
+  footer_reads_.resize(segments_.size());
   identity_ = known.identity;
   known_number_ = known.number;
   known_ranges_ = known.segments;
@@ -58,10 +60,8 @@ void Survey::begin_reading() {
 
 // 0: there is no such segment.
 std::uint64_t Survey::size_of(std::uint32_t segment) const {
-  const auto found = std::find_if(
-      segments_.begin(), segments_.end(),
-      [segment](const DiskListing::File& each) { return each.file.number == segment; });
-  return found == segments_.end() ? 0 : found->size;
+  const auto found = ledger_.segments().all().find(segment);
+  return found == ledger_.segments().all().end() ? 0 : found->second.file_bytes;
 }
 
 void Survey::read(Place place, std::uint64_t bytes) {
@@ -149,11 +149,12 @@ void Survey::on_name(std::string_view bytes) {
 // ---- full segments ------------------------------------------------------------------------------
 
 // 0: there cannot be any.
-std::uint32_t Survey::bytes_for_contents(std::size_t at) const {
+std::uint32_t Survey::bytes_for_contents(std::size_t at) {
   const std::uint64_t size = segments_[at].size;
-  return size < 2 * head_bytes || size > UINT32_MAX
-             ? 0
-             : static_cast<std::uint32_t>(std::min<std::uint64_t>(size, contents_bytes));
+  if (footer_reads_[at] == 0 && size >= 2 * head_bytes && size <= UINT32_MAX) {
+    footer_reads_[at] = std::min(static_cast<std::uint32_t>(size), footer_guess_);
+  }
+  return footer_reads_[at];
 }
 
 void Survey::begin_segment() {
@@ -189,6 +190,9 @@ void Survey::on_contents(std::string_view bytes) {
   }
   if (is_there &&
       take_contents(head, bytes.substr(bytes.size() - head_bytes - head.size, head.size))) {
+    const std::uint32_t seen = std::min(head.size, footer_guess_max);
+    footer_guess_ = std::clamp(std::max(seen + seen / 2, footer_guess_ / 8 * 7), footer_guess_min,
+                               footer_guess_max);
     end_.place = {segment() + 1, 0};
     end_.number = head.log;
     end_.chain = head.index;

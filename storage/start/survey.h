@@ -89,7 +89,7 @@ class Survey {
   void begin_reading();
   void on_name(std::string_view bytes);
   void begin_segment();
-  std::uint32_t bytes_for_contents(std::size_t at) const;
+  std::uint32_t bytes_for_contents(std::size_t at);
   void on_contents(std::string_view bytes);
   bool take_contents(const Record& head, std::string_view body);
   void scan();
@@ -121,7 +121,11 @@ class Survey {
   const std::uint32_t piece_bytes_;
   State state_ = State::naming;
   std::vector<DiskListing::File> segments_;
-  std::size_t at_ = 0;    // in segments_
+  // How much of a segment's end is read for its footer. The guess follows the sizes of recent
+  // footers, but is fixed for a segment once it was read early.
+  std::uint32_t footer_guess_ = std::uint32_t{64} << 10U;
+  std::vector<std::uint32_t> footer_reads_;  // parallel to segments_; 0: not fixed yet
+  std::size_t at_ = 0;                       // in segments_
   bool is_blank_ = true;  // no segment that was looked at for a name has anything in it
   std::uint64_t identity_ = 0;
   std::uint64_t known_number_ = 0;

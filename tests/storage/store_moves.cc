@@ -15,6 +15,7 @@ StoreSettings tiny_store(std::uint64_t seed, JournalModes modes) {
   settings.segment_bytes = 16384;
   settings.frame_bytes = 4096;
   settings.cache_bytes = RandomStream(seed, "cache").below(3) * 65536;
+  settings.ledger_bytes = seed % 5 == 0 ? 0 : settings.ledger_bytes;
   RandomStream random(seed, "journal");
   settings.append_only = modes == JournalModes::append_only;
   settings.flushes_per_segment = 4U << random.below(3);
