@@ -3,7 +3,9 @@
 // rejected or give a value that survives being written and read again.
 #include <optional>
 #include <string>
+#include <string_view>
 
+#include "engine/archive/consumer_json.h"
 #include "engine/archive/little_endian.h"
 #include "engine/archive/message_block.h"
 #include "engine/archive/stream_index.h"
@@ -50,11 +52,21 @@ void check_index(std::string file) {
   }
 }
 
+std::optional<archive::SavedConsumer> read_json_in_pieces(std::string_view json) {
+  archive::ConsumerJsonReader reader("C", SIZE_MAX, SIZE_MAX);
+  const std::size_t half = json.size() / 2;
+  const bool is_valid = reader.feed(json.substr(0, half)) && reader.feed(json.substr(half));
+  return is_valid ? reader.finish() : std::nullopt;
+}
+
 void check_consumer(const archive::ConsumerState& state) {
   law(archive::read_consumer_file(archive::consumer_file(state), SIZE_MAX) == state,
       "consumer state survives as a file");
   const archive::SavedConsumer consumer{{"C", {}, "{}"}, state};
-  const auto again = archive::read_consumer_json("C", archive::consumer_json(consumer), SIZE_MAX);
+  std::string json;
+  for (archive::ConsumerJsonWriter writer; writer.write(consumer, json);) {
+  }
+  const std::optional<archive::SavedConsumer> again = read_json_in_pieces(json);
   law(again.has_value() && again->state == state, "consumer state survives as JSON");
   io::Inventory inventory(1);
   inventory[0].consumers.emplace_back().saved = consumer;
@@ -70,6 +82,12 @@ void run_target(std::string_view input) {
   check_index(std::string(input));
   if (const auto state = archive::read_consumer_file(input, input.size())) {
     check_consumer(*state);
+  }
+  if (const std::optional<archive::SavedConsumer> consumer = read_json_in_pieces(input)) {
+    archive::SavedConsumer whole;
+    law(!archive::read_consumer_json(input, SIZE_MAX, whole) ||
+            whole.state.pending.size() == consumer->state.pending.size(),
+        "a consumer has the same pending messages whole and in pieces");
   }
   if (const std::optional<archive::Asset> asset = archive::read_asset(input)) {
     const auto again = archive::read_asset(archive::stream_metadata(*asset));

@@ -70,8 +70,17 @@ void ArchiveReader::finish() {
   }
 }
 
+SavedConsumer ArchiveReader::take_consumer() {
+  SavedConsumer consumer = std::move(contents_.consumers.front());
+  contents_.consumers.pop_front();
+  contents_.consumer_bytes -= consumer.memory_bytes();
+  return consumer;
+}
+
 std::uint64_t ArchiveReader::memory_bytes() const {
   return input_.size() + plain_.size() + contents_.consumer_bytes +
+         (tar_.has_value() ? tar_->memory_bytes() : 0) +
+         (natsarc_.has_value() ? natsarc_->memory_bytes() : 0) +
          (contents_.index.has_value() ? contents_.index->memory_bytes() : 0);
 }
 

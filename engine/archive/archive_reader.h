@@ -15,7 +15,7 @@ namespace rubus::archive {
 
 class ArchiveReader {
  public:
-  // `size_max` limits a message, a metadata file, and the memory of all consumers.
+  // See ContentParser for `size_max`.
   explicit ArchiveReader(std::size_t size_max) : size_max_(size_max) {}
   ArchiveReader(const ArchiveReader&) = delete;
   ArchiveReader& operator=(const ArchiveReader&) = delete;
@@ -29,6 +29,8 @@ class ArchiveReader {
 
   const std::string& error() const { return contents_.error; }
   const Contents& contents() const { return contents_; }
+  // After the end of the archive: removes the first consumer from contents().
+  SavedConsumer take_consumer();
   std::size_t unread_input() const { return input_.size() - input_at_; }
   std::uint64_t memory_bytes() const;
 

@@ -29,18 +29,30 @@ ArchiveWriter::ArchiveWriter(Format format, const Asset& stream, const StreamSta
 }
 
 void ArchiveWriter::add(const SavedConsumer& consumer) {
+  while (add_piece(consumer)) {
+  }
+}
+
+bool ArchiveWriter::add_piece(const SavedConsumer& consumer) {
   ensure(last_added_ == 0, "consumers precede messages in an archive");
   const std::string& name = consumer.asset.name;
-  if (format_ == Format::natsarc) {
-    add_entry({0, {}, std::string(natsarc_consumer_prefix) + name, consumer_json(consumer)});
-    return;
+  if (format_ == Format::tar) {
+    const std::string folder = "obs/" + name + "/";
+    add_metadata(folder, stream_ + "/" + name, consumer_metadata(consumer.asset));
+    append_tar_file(plain_, folder + "o.dat", consumer_file(consumer.state));
+    compress_batch();
+    return false;
   }
-  const std::string folder = "obs/" + name + "/";
-  add_metadata(folder, stream_ + "/" + name, consumer_metadata(consumer.asset));
-  append_tar_file(plain_, folder + "o.dat", consumer_file(consumer.state));
-  if (plain_.size() >= compression_batch_bytes) {
-    compress(plain_);
+  if (!consumer_.has_value()) {
+    begin_entry({0, {}, std::string(natsarc_consumer_prefix) + name},
+                ConsumerJsonWriter::size_of(consumer));
+    consumer_ = ConsumerJsonWriter();
   }
+  if (!consumer_->write(consumer, plain_)) {
+    consumer_.reset();
+  }
+  compress_batch();
+  return consumer_.has_value();
 }
 
 void ArchiveWriter::add(const Message& message) {
@@ -73,13 +85,22 @@ void ArchiveWriter::finish() {
 }
 
 void ArchiveWriter::add_entry(const Message& entry) {
+  begin_entry(entry, entry.data.size());
+  plain_.append(entry.data);
+  compress_batch();
+}
+
+void ArchiveWriter::begin_entry(const Message& entry, std::uint64_t data_size) {
   PackWriter writer(plain_);
   writer.number(entry.subject.size());
   writer.signed_number(entry.time.nanoseconds);
   writer.number(entry.sequence);
   writer.number(entry.header_size);
-  writer.number(entry.data.size() - entry.header_size);
-  plain_.append(entry.subject).append(entry.data);
+  writer.number(data_size - entry.header_size);
+  plain_.append(entry.subject);
+}
+
+void ArchiveWriter::compress_batch() {
   if (plain_.size() >= compression_batch_bytes) {
     compress(plain_);
   }

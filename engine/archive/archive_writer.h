@@ -2,10 +2,12 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
 
+#include "engine/archive/consumer_json.h"
 #include "engine/archive/message_block.h"
 #include "engine/archive/metadata.h"
 
@@ -23,6 +25,8 @@ class ArchiveWriter {
   ArchiveWriter(Format format, const Asset& stream, const StreamState& state);
 
   void add(const SavedConsumer& consumer);
+  // Adds a piece of the consumer. Call it with the same consumer until it returns false.
+  bool add_piece(const SavedConsumer& consumer);
   void add(const Message& message);
   void finish();
 
@@ -33,6 +37,8 @@ class ArchiveWriter {
 
  private:
   void add_entry(const Message& entry);
+  void begin_entry(const Message& entry, std::uint64_t data_size);
+  void compress_batch();
   void add_metadata(const std::string& folder, std::string_view owner, std::string_view json);
   void add_record(const Record& record);
   void end_block();
@@ -42,6 +48,7 @@ class ArchiveWriter {
   const std::string stream_;
   const StreamState state_;
   std::uint64_t last_added_ = 0;
+  std::optional<ConsumerJsonWriter> consumer_;  // that is partly written
 
   std::string block_;  // a tar header needs its size, so the block is buffered
   std::uint64_t block_number_ = 0;

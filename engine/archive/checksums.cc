@@ -262,6 +262,26 @@ std::uint64_t highway_hash(const HashKey& key, std::initializer_list<std::string
   return state.finish();
 }
 
+HighwayHasher::HighwayHasher(const HashKey& key)
+    : state_(std::bit_cast<decltype(state_)>(HighwayState(key))) {}
+
+void HighwayHasher::add(std::string_view bytes) {
+  rest_.append(bytes);
+  const std::size_t whole = rest_.size() - rest_.size() % HighwayState::packet_size;
+  auto state = std::bit_cast<HighwayState>(state_);
+  state.add_packets(rest_.data(), whole);
+  state_ = std::bit_cast<decltype(state_)>(state);
+  rest_.erase(0, whole);
+}
+
+std::uint64_t HighwayHasher::finish() const {
+  auto state = std::bit_cast<HighwayState>(state_);
+  if (!rest_.empty()) {
+    state.add_remainder(rest_.data(), rest_.size());
+  }
+  return state.finish();
+}
+
 std::string metadata_checksum(std::string_view owner, std::string_view metadata) {
   constexpr std::string_view digits = "0123456789abcdef";
   std::string text;

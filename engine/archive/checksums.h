@@ -17,6 +17,18 @@ HashKey sha256(std::string_view bytes);
 // Hashes the concatenation of `parts`.
 std::uint64_t highway_hash(const HashKey& key, std::initializer_list<std::string_view> parts);
 
+// highway_hash() of bytes that arrive in pieces.
+class HighwayHasher {
+ public:
+  explicit HighwayHasher(const HashKey& key);
+  void add(std::string_view bytes);
+  std::uint64_t finish() const;
+
+ private:
+  std::array<std::uint64_t, 16> state_;
+  std::string rest_;  // less than a packet
+};
+
 // The content of a meta.sum file. `owner` is "STREAM" or "STREAM/CONSUMER".
 std::string metadata_checksum(std::string_view owner, std::string_view metadata);
 

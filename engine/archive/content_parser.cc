@@ -15,12 +15,12 @@ std::size_t ContentParser::corrupt(std::string_view cause, std::string_view plac
   return 0;
 }
 
-bool ContentParser::fits(std::uint64_t size, std::string_view what) {
-  if (size > size_max_) {
+bool ContentParser::fits(std::uint64_t size, std::uint64_t limit, std::string_view what) {
+  if (size > limit) {
     contents_.error = std::string(what) + " of " + number_text(size) +
-                      " bytes exceeds this server's limit of " + number_text(size_max_);
+                      " bytes exceeds this server's limit of " + number_text(limit);
   }
-  return size <= size_max_;
+  return size <= limit;
 }
 
 void ContentParser::add_consumer(SavedConsumer consumer) {
@@ -28,7 +28,7 @@ void ContentParser::add_consumer(SavedConsumer consumer) {
   contents_.consumer_bytes += consumer.memory_bytes();
   if (!is_valid_asset_name(name) || name.size() > asset_name_size_max) {
     corrupt("invalid consumer name", name);
-  } else if (fits(contents_.consumer_bytes, "consumer state")) {
+  } else if (fits(contents_.consumer_bytes, 2 * size_max_, "consumer state")) {
     contents_.consumers.push_back(std::move(consumer));
   }
 }

@@ -55,39 +55,13 @@ bool read_sequences(std::string_view json, ConsumerState::Sequences& sequences) 
   });
 }
 
-bool read_pending(std::string_view json, ConsumerState::Pending& pending) {
-  return read_members(json, [&pending](std::string_view key, std::string_view value) {
+bool read_pending(std::string_view json, DeliveryList::Row& row) {
+  return read_members(json, [&row](std::string_view key, std::string_view value) {
     if (key == "Timestamp") {
-      pending.since = valid_or_zero({parse_signed(value).value_or(0)});
+      row.since = valid_or_zero({parse_signed(value).value_or(0)});
     }
-    return key != "Sequence" || read_sequence(value, pending.consumer_sequence);
+    return key != "Sequence" || read_sequence(value, row.number);
   });
-}
-
-template <class Map, class Read>
-bool read_by_sequence(std::string_view json, std::size_t entries_max, Map& map, const Read& read) {
-  return read_members(json, [&](std::string_view key, std::string_view value) {
-    std::uint64_t sequence = 0;
-    return map.size() < entries_max && read_sequence(key, sequence) && read(value, map[sequence]);
-  });
-}
-
-bool read_state_json(std::string_view json, std::size_t entries_max, ConsumerState& state) {
-  return read_members(json, [&](std::string_view key, std::string_view value) {
-    if (key == "delivered" || key == "ack_floor") {
-      return read_sequences(value, key == "delivered" ? state.delivered : state.ack_floor);
-    }
-    if (key == "pending") {
-      return read_by_sequence(value, entries_max, state.pending, read_pending);
-    }
-    return key != "redelivered" ||
-           read_by_sequence(value, entries_max, state.redeliveries, read_sequence);
-  });
-}
-
-std::string sequences_json(const ConsumerState::Sequences& sequences) {
-  return R"({"consumer_seq":)" + number_text(sequences.consumer) + R"(,"stream_seq":)" +
-         number_text(sequences.stream) + "}";
 }
 
 }  // namespace
@@ -166,7 +140,7 @@ std::string stream_state_json(const StreamState& state) {
 
 // ---- consumer state -----------------------------------------------------------------------------
 
-// Sequences in the maps are relative to the ack floor, modulo 2^64. Times count back from a base.
+// Sequences in the lists are relative to the ack floor, modulo 2^64. Times count back from a base.
 std::optional<ConsumerState> read_consumer_file(std::string_view file, std::size_t entries_max) {
   ConsumerState state;
   if (file.empty()) {
@@ -188,15 +162,15 @@ std::optional<ConsumerState> read_consumer_file(std::string_view file, std::size
   std::uint64_t left = at_most(entries_max);
   const auto base_time = static_cast<std::uint64_t>(left > 0 ? reader.signed_number() : 0);
   for (; left > 0 && !reader.failed(); --left) {
-    ConsumerState::Pending& pending = state.pending[at_most(sequence_max, state.ack_floor.stream)];
-    pending.consumer_sequence = at_most(sequence_max, state.ack_floor.consumer);
+    DeliveryList::Row row{at_most(sequence_max, state.ack_floor.stream),
+                          at_most(sequence_max, state.ack_floor.consumer)};
     const std::uint64_t time = base_time - static_cast<std::uint64_t>(reader.signed_number());
-    pending.since = valid_or_zero(
+    row.since = valid_or_zero(
         {time >> 33U == 0 ? static_cast<std::int64_t>(time) * nanoseconds_per_second : 0});
+    state.pending.add(row);
   }
   for (left = at_most(entries_max); left > 0 && !reader.failed(); --left) {
-    const std::uint64_t sequence = at_most(sequence_max, state.ack_floor.stream);
-    state.redeliveries[sequence] = at_most(sequence_max);
+    state.redeliveries.add({at_most(sequence_max, state.ack_floor.stream), at_most(sequence_max)});
   }
   return reader.failed() ? std::nullopt : std::optional(std::move(state));
 }
@@ -209,69 +183,59 @@ std::string consumer_file(const ConsumerState& state) {
     writer.number(sequences.stream);
   }
   writer.number(state.pending.size());
-  if (!state.pending.empty()) {
-    const std::int64_t base_time =
-        state.pending.begin()->second.since.nanoseconds / nanoseconds_per_second;
+  if (DeliveryList::Cursor first; state.pending.next(first)) {
+    const std::int64_t base_time = first.row.since.nanoseconds / nanoseconds_per_second;
     writer.signed_number(base_time);
-    for (const auto& [sequence, pending] : state.pending) {
-      writer.number(sequence - state.ack_floor.stream);
-      writer.number(pending.consumer_sequence - state.ack_floor.consumer);
-      writer.signed_number(base_time - pending.since.nanoseconds / nanoseconds_per_second);
+    for (DeliveryList::Cursor at; state.pending.next(at);) {
+      writer.number(at.row.sequence - state.ack_floor.stream);
+      writer.number(at.row.number - state.ack_floor.consumer);
+      writer.signed_number(base_time - at.row.since.nanoseconds / nanoseconds_per_second);
     }
   }
   writer.number(state.redeliveries.size());
-  for (const auto& [sequence, count] : state.redeliveries) {
-    writer.number(sequence - state.ack_floor.stream);
-    writer.number(count);
+  for (DeliveryList::Cursor at; state.redeliveries.next(at);) {
+    writer.number(at.row.sequence - state.ack_floor.stream);
+    writer.number(at.row.number);
   }
   return file;
 }
 
-std::optional<SavedConsumer> read_consumer_json(std::string_view name, std::string_view json,
-                                                std::size_t entries_max) {
-  SavedConsumer consumer;
-  consumer.asset.name = name;
+bool read_consumer_state_member(std::string_view key, std::string_view json,
+                                std::size_t entries_max, ConsumerState& state) {
+  if (key == "delivered" || key == "ack_floor") {
+    return read_sequences(json, key == "delivered" ? state.delivered : state.ack_floor);
+  }
+  const bool is_pending = key == "pending";
+  if (!is_pending && key != "redelivered") {
+    return true;
+  }
+  DeliveryList& list = is_pending ? state.pending : state.redeliveries;
+  return read_members(json, [&](std::string_view sequence, std::string_view value) {
+    DeliveryList::Row row;
+    const bool is_valid =
+        read_sequence(sequence, row.sequence) &&
+        (is_pending ? read_pending(value, row) : read_sequence(value, row.number));
+    list.add(row);
+    return is_valid && list.size() <= entries_max;
+  });
+}
+
+bool read_consumer_json(std::string_view json, std::size_t entries_max, SavedConsumer& consumer) {
   bool has_state = false;
+  const auto read_state = [&](std::string_view key, std::string_view value) {
+    return read_consumer_state_member(key, value, entries_max, consumer.state);
+  };
   const bool is_valid = read_members(json, [&](std::string_view key, std::string_view value) {
     if (key == "state") {
       has_state = value.starts_with('{');
-      return read_state_json(value, entries_max, consumer.state);
+      return read_members(value, read_state);
     }
     if (key == "config") {
       consumer.asset.config = value;
     }
     return key != "created" || read_time(value, consumer.asset.created);
   });
-  if (!is_valid || !has_state || !consumer.asset.config.starts_with('{')) {
-    return std::nullopt;
-  }
-  return consumer;
-}
-
-// Written directly, because the pending messages can exceed JsonWriter's size limit.
-std::string consumer_json(const SavedConsumer& consumer) {
-  const ConsumerState& state = consumer.state;
-  std::string json = R"({"config":)" + consumer.asset.config + R"(,"created":")" +
-                     go_time_text(consumer.asset.created) + R"(","state":{"delivered":)" +
-                     sequences_json(state.delivered) + R"(,"ack_floor":)" +
-                     sequences_json(state.ack_floor);
-  const auto key = [&json](std::uint64_t sequence) -> std::string& {
-    return json.append(json.back() == '{' ? "\"" : ",\"")
-        .append(number_text(sequence))
-        .append("\":");
-  };
-  json.append(R"(,"pending":{)");
-  for (const auto& [sequence, pending] : state.pending) {
-    append_number(key(sequence).append(R"({"Sequence":)"), pending.consumer_sequence);
-    append_number(json.append(R"(,"Timestamp":)"), pending.since.nanoseconds);
-    json.push_back('}');
-  }
-  json.append(R"(},"redelivered":{)");
-  for (const auto& [sequence, count] : state.redeliveries) {
-    append_number(key(sequence), count);
-  }
-  json.append("}}}");
-  return json;
+  return is_valid && has_state && consumer.asset.config.starts_with('{');
 }
 
 }  // namespace rubus::archive

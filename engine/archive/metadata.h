@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "engine/base/sorted.h"
+#include "engine/archive/delivery_list.h"
 #include "engine/base/time.h"
 
 namespace rubus::archive {
@@ -44,22 +44,17 @@ struct ConsumerState {
     std::uint64_t stream = 0;
     friend bool operator==(const Sequences&, const Sequences&) = default;
   };
-  struct Pending {
-    std::uint64_t consumer_sequence = 0;
-    WallTime since;
-    friend bool operator==(const Pending&, const Pending&) = default;
-  };
 
   Sequences delivered;
   Sequences ack_floor;
-  // Both by stream sequence. A message with redeliveries that is not pending reached max_deliver.
-  SortedMap<std::uint64_t, Pending> pending;
-  SortedMap<std::uint64_t, std::uint64_t> redeliveries;
+  // A message with redeliveries that is not pending reached max_deliver.
+  DeliveryList pending;
+  DeliveryList redeliveries;
 
   friend bool operator==(const ConsumerState&, const ConsumerState&) = default;
 };
 
-// The file o.dat, which keeps times in whole seconds. `entries_max` limits each of the two maps.
+// The file o.dat, which keeps times in whole seconds. `entries_max` limits each of the two lists.
 std::optional<ConsumerState> read_consumer_file(std::string_view file, std::size_t entries_max);
 std::string consumer_file(const ConsumerState& state);
 
@@ -67,16 +62,15 @@ struct SavedConsumer {
   Asset asset;
   ConsumerState state;
 
-  static constexpr std::size_t entry_bytes = 48;
   std::uint64_t memory_bytes() const {
-    return 512 + asset.config.size() +
-           (state.pending.size() + state.redeliveries.size()) * entry_bytes;
+    return 512 + asset.config.size() + state.pending.memory_bytes() +
+           state.redeliveries.memory_bytes();
   }
 };
 
-// A consumer in a NATSARC1 archive. Rubus adds "created", which nats-server ignores.
-std::optional<SavedConsumer> read_consumer_json(std::string_view name, std::string_view json,
-                                                std::size_t entries_max);
-std::string consumer_json(const SavedConsumer& consumer);
+// For ConsumerJsonReader. Both add rows to the lists, and return false for invalid text.
+bool read_consumer_json(std::string_view json, std::size_t entries_max, SavedConsumer& consumer);
+bool read_consumer_state_member(std::string_view key, std::string_view json,
+                                std::size_t entries_max, ConsumerState& state);
 
 }  // namespace rubus::archive

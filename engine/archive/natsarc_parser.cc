@@ -11,6 +11,9 @@ namespace rubus::archive {
 
 std::size_t NatsarcParser::parse(std::string_view input, std::optional<Record>& record) {
   constexpr std::size_t header_size_max = 50;  // five varints
+  if (consumer_.has_value()) {
+    return read_consumer(*consumer_, input);
+  }
   PackReader reader(input);
   Message entry;
   const std::uint64_t name_size = reader.number();
@@ -21,20 +24,22 @@ std::size_t NatsarcParser::parse(std::string_view input, std::optional<Record>& 
   if (reader.failed()) {
     return input.size() < header_size_max ? 0 : corrupt("invalid entry header", position());
   }
-  if (!fits(std::max({name_size, header_size, payload_size}), "an entry") ||
-      !fits(name_size + header_size + payload_size, "an entry")) {
+  const bool is_consumer = has_state_ && contents().consumers.size() < contents().state.consumers;
+  const std::uint64_t buffered_size = is_consumer ? 0 : payload_size;
+  if (!fits(std::max({name_size, header_size, buffered_size}), "an entry") ||
+      !fits(name_size + header_size + buffered_size, "an entry")) {
     return 0;
   }
   entry.subject = reader.take(name_size);
-  entry.data = reader.take(header_size + payload_size);
+  entry.data = reader.take(header_size + buffered_size);
   entry.header_size = static_cast<std::uint32_t>(header_size);
   if (reader.failed()) {
     return 0;
   }
   if (!has_state_) {
     read_state(entry);
-  } else if (contents().consumers.size() < contents().state.consumers) {
-    read_consumer(entry);
+  } else if (is_consumer) {
+    begin_consumer(entry.subject, payload_size);
   } else {
     read_message(entry, record);
   }
@@ -55,18 +60,32 @@ void NatsarcParser::read_state(const Message& entry) {
   has_state_ = true;
 }
 
-void NatsarcParser::read_consumer(const Message& entry) {
-  if (!entry.subject.starts_with(natsarc_consumer_prefix)) {
-    corrupt("a consumer is missing", entry.subject);
+void NatsarcParser::begin_consumer(std::string_view entry_name, std::uint64_t size) {
+  if (!entry_name.starts_with(natsarc_consumer_prefix) || size == 0) {
+    corrupt("a consumer is missing", entry_name);
     return;
   }
-  std::optional<SavedConsumer> consumer = read_consumer_json(
-      entry.subject.substr(natsarc_consumer_prefix.size()), entry.data, consumer_entries_max());
-  if (consumer.has_value()) {
-    add_consumer(std::move(*consumer));
-  } else {
-    corrupt("invalid or oversized consumer state", entry.subject);
+  consumer_entry_ = entry_name;
+  consumer_left_ = size;
+  consumer_.emplace(entry_name.substr(natsarc_consumer_prefix.size()), size_max(),
+                    consumer_entries_max());
+}
+
+std::size_t NatsarcParser::read_consumer(ConsumerJsonReader& reader, std::string_view input) {
+  constexpr std::uint64_t piece_bytes = std::uint64_t{64} << 10U;
+  const std::string_view piece = input.substr(0, std::min(consumer_left_, piece_bytes));
+  consumer_left_ -= piece.size();
+  const bool is_valid = reader.feed(piece);
+  if (is_valid && consumer_left_ > 0) {
+    return piece.size();
   }
+  std::optional<SavedConsumer> consumer = is_valid ? reader.finish() : std::nullopt;
+  consumer_.reset();
+  if (!consumer.has_value()) {
+    return corrupt("invalid or oversized consumer state", consumer_entry_);
+  }
+  add_consumer(std::move(*consumer));
+  return piece.size();
 }
 
 void NatsarcParser::read_message(const Message& entry, std::optional<Record>& record) {

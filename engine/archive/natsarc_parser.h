@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include "engine/archive/consumer_json.h"
 #include "engine/archive/content_parser.h"
 
 namespace rubus::archive {
@@ -16,14 +17,21 @@ class NatsarcParser : public ContentParser {
   using ContentParser::ContentParser;
 
   std::size_t parse(std::string_view input, std::optional<Record>& record);
+  std::uint64_t memory_bytes() const {
+    return consumer_.has_value() ? consumer_->memory_bytes() : 0;
+  }
 
  private:
   std::string position() const;
   void read_state(const Message& entry);
-  void read_consumer(const Message& entry);
+  void begin_consumer(std::string_view entry_name, std::uint64_t size);
+  std::size_t read_consumer(ConsumerJsonReader& reader, std::string_view input);
   void read_message(const Message& entry, std::optional<Record>& record);
 
   bool has_state_ = false;
+  std::optional<ConsumerJsonReader> consumer_;
+  std::string consumer_entry_;       // its name
+  std::uint64_t consumer_left_ = 0;  // bytes of its entry
   std::uint64_t last_message_ = 0;
 };
 

@@ -29,7 +29,22 @@ std::size_t TarParser::parse_record(std::string_view input, std::optional<Record
   return parsed.size;
 }
 
-// Consumes the header of a message block, or any other file as a whole.
+std::size_t TarParser::parse_index(StreamIndexReader& reader, std::string_view input) {
+  const std::size_t size = reader.read(input);
+  if (reader.has_failed()) {
+    return corrupt("invalid stream index", path_);
+  }
+  if (!fits(reader.memory_bytes(), "the index of deleted messages")) {
+    return 0;
+  }
+  if (reader.is_done()) {
+    contents().index = std::move(reader.index());
+    index_.reset();
+  }
+  return size;
+}
+
+// Consumes the header of a message block or of the index, or any other file as a whole.
 std::size_t TarParser::parse_file(std::string_view input) {
   using Kind = TarHeader::Kind;
   const std::size_t content_at = padding_ + tar_block_size;
@@ -41,8 +56,9 @@ std::size_t TarParser::parse_file(std::string_view input) {
     return corrupt("invalid tar header", path_.empty() ? "at the start" : "after " + path_);
   }
   path_ = pax_path_.empty() ? header->path : pax_path_;
-  const bool is_block = header->kind == Kind::file && begin_block(header->size);
-  const std::uint64_t size = is_block ? 0 : header->size;
+  const bool is_streamed =
+      header->kind == Kind::file && (begin_block(header->size) || begin_index(header->size));
+  const std::uint64_t size = is_streamed ? 0 : header->size;
   if (!fits(size, "a metadata file") || input.size() < content_at + size) {
     return 0;
   }
@@ -59,7 +75,7 @@ std::size_t TarParser::parse_file(std::string_view input) {
     end();
   } else if (header->kind != Kind::file) {
     return corrupt("not a regular file", path_);
-  } else if (!is_block) {
+  } else if (!is_streamed) {
     read_file(content);
   }
   return content_at + size;
@@ -81,6 +97,13 @@ bool TarParser::begin_block(std::uint64_t size) {
   return true;
 }
 
+bool TarParser::begin_index(std::uint64_t size) {
+  if (path_ == "msgs/index.db" && !contents().index.has_value()) {
+    index_.emplace(stream_, size);
+  }
+  return index_.has_value();
+}
+
 std::optional<Asset> TarParser::read_metadata(std::string_view content) {
   std::optional<Asset> asset = read_asset(content);
   if (!asset.has_value()) {
@@ -100,11 +123,6 @@ void TarParser::read_file(std::string_view content) {
   } else if (path == "meta.sum" || (consumer_.has_value() && path.ends_with("/meta.sum"))) {
     if (checksum_.empty() || content != std::exchange(checksum_, {})) {
       corrupt("metadata checksum mismatch", path);
-    }
-  } else if (path == "msgs/index.db" && !contents().index.has_value()) {
-    contents().index = StreamIndex::read(stream_, content);
-    if (!contents().index.has_value()) {
-      corrupt("invalid stream index", path);
     }
   } else if (const std::size_t slash = path.rfind('/');
              path.starts_with(consumers) && slash > consumers.size()) {

@@ -442,6 +442,8 @@ void Consumer::write(PackWriter& writer) const {
 
 ConsumerPosition Consumer::position() const {
   ConsumerPosition result{delivered_, ack_floor_, {}, {}};
+  result.pending.reserve(pending_.size());
+  result.dead_letters.reserve(dead_letters_.size() + pending_.exhausted().size());
   pending_.for_each([&](const PendingMessage& message) {
     const bool is_dead = pending_.exhausted().contains(message.sequence);
     (is_dead ? result.dead_letters : result.pending).push_back(message);

@@ -28,6 +28,29 @@ std::string read_source_file(const fs::path& file) {
   return content;
 }
 
+void read_source_pieces(const fs::path& file,
+                        const std::function<std::size_t(std::string_view)>& consume) {
+  constexpr std::uintmax_t piece_bytes = std::uintmax_t{1} << 20U;
+  std::uintmax_t left = fs::file_size(file);
+  errno = EIO;
+  std::ifstream input(file, std::ios::binary);
+  // A consumer that leaves a whole piece has stopped.
+  for (std::string buffer; left > 0 && buffer.size() < piece_bytes;) {
+    const std::uintmax_t size = std::min(left, piece_bytes);
+    left -= size;
+    buffer.resize(buffer.size() + size);
+    if (!input.read(buffer.data() + buffer.size() - size, static_cast<std::streamsize>(size))) {
+      throw fs::filesystem_error("cannot read", file,
+                                 std::error_code(errno, std::generic_category()));
+    }
+    std::string_view rest = buffer;
+    while (const std::size_t used = consume(rest)) {
+      rest.remove_prefix(used);
+    }
+    buffer.erase(0, buffer.size() - rest.size());
+  }
+}
+
 WallTime modification_time(const fs::path& file) {
   const auto time = std::chrono::file_clock::to_sys(fs::last_write_time(file));
   return {std::chrono::nanoseconds(time.time_since_epoch()).count()};

@@ -3,7 +3,9 @@
 
 #include <cstddef>
 #include <filesystem>
+#include <functional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "engine/base/time.h"
@@ -14,6 +16,10 @@ namespace rubus::io {
 inline constexpr std::size_t source_file_size_max = std::size_t{512} << 20U;
 
 std::string read_source_file(const std::filesystem::path& file);
+// Calls `consume` with the bytes that it has not consumed yet. It returns how many of them it has
+// used; after 0 it gets more, if the file has any.
+void read_source_pieces(const std::filesystem::path& file,
+                        const std::function<std::size_t(std::string_view)>& consume);
 WallTime modification_time(const std::filesystem::path& file);
 // Sorted. Without hidden ones, which nats-server is deleting. Empty if `parent` does not exist.
 std::vector<std::filesystem::path> subdirectories(const std::filesystem::path& parent);

@@ -128,11 +128,13 @@ std::optional<archive::StreamIndex> SourceStream::read_index() {
   if (!fs::exists(file)) {
     return std::nullopt;
   }
-  auto index = archive::StreamIndex::read(replica_.asset.name, read_source_file(file));
-  if (!index.has_value()) {
+  archive::StreamIndexReader reader(replica_.asset.name, fs::file_size(file));
+  read_source_pieces(file, [&reader](std::string_view bytes) { return reader.read(bytes); });
+  if (!reader.is_done()) {
     warnings_.push_back(file.string() + " is corrupt; deleted messages may reappear");
+    return std::nullopt;
   }
-  return index;
+  return std::move(reader.index());
 }
 
 void SourceStream::scan_block(std::uint64_t number,

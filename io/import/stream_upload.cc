@@ -57,7 +57,9 @@ void upload_stream(ImportClient& client, const StreamReplica& plan, const Source
     }
   };
   for (const ConsumerReplica& consumer : plan.consumers) {
-    writer.add(consumer.saved);
+    while (writer.add_piece(consumer.saved)) {
+      send_output();
+    }
     send_output();
   }
   std::uint64_t sent = 0;

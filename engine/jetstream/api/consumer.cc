@@ -71,7 +71,10 @@ std::optional<ApiError> check_feature_level(const ApiCall& call, const ApiErrorK
 
 std::optional<ApiError> check_consumer_memory(const ApiCall& call, const StreamHost& home,
                                               std::uint64_t bytes) {
-  if (call.context.growth.admits(home.group(), Growth::consumers, bytes)) {
+  // A restore adds consumers after the messages, although they may have been admitted before them.
+  if (call.context.growth.admits(home.group(), Growth::consumers, bytes) ||
+      (home.stream().config().is_restoring &&
+       call.context.growth.admits(home.group(), Growth::clients, bytes))) {
     return std::nullopt;
   }
   ++call.context.step.counters.memory_refusals;

@@ -20,13 +20,21 @@ constexpr std::uint64_t clock_steps_max = 10'000;
 // A stored message can exceed max_payload by the headers that a server has added.
 constexpr std::size_t added_headers_max = 4096;
 
+// Large enough for any message that this server accepts and can back up.
+std::uint64_t restored_item_limit(const JetStreamContext& context) {
+  constexpr std::uint64_t subject_and_headers = std::uint64_t{128} << 10U;
+  return std::max(
+      context.step.memory.share(6, std::uint64_t{1} << 30U),
+      std::min(payload_limit(context) + subject_and_headers, Transfer::record_size_max));
+}
+
 }  // namespace
 
 ArchiveLoader::ArchiveLoader(const ApiCall& request, std::uint64_t first_sequence)
     : context_(request.context),
       table_(request.table),
       first_sequence_(first_sequence),
-      reader_(context_.step.memory.share(6, std::uint64_t{1} << 30U)) {}
+      reader_(restored_item_limit(context_)) {}
 
 void ArchiveLoader::feed(std::string_view chunk) {
   reader_.feed(chunk);
@@ -152,12 +160,12 @@ void ArchiveLoader::flush_deletions(StreamHost& host) {
 }
 
 void ArchiveLoader::load_consumer(StreamHost& host) {
-  if (next_consumer_ == reader_.contents().consumers.size()) {
+  if (reader_.contents().consumers.empty()) {
     host.flush_lazy_entries();
     stage_ = Stage::complete;
     return;
   }
-  const archive::SavedConsumer& consumer = reader_.contents().consumers[next_consumer_++];
+  const archive::SavedConsumer consumer = reader_.take_consumer();
   ApiCall call(context_, table_, host.streams());
   context_.work += consumer.memory_bytes() + host.stream().messages().messages() / 16;
   if (const std::optional<ApiError> error = add_saved_consumer(call, host, consumer)) {

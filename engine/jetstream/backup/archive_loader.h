@@ -56,7 +56,6 @@ class ArchiveLoader {
   ExpiredEntry deletions_;
   std::uint64_t clock_steps_ = 0;
   std::uint64_t next_sequence_ = 0;  // to compare with the index
-  std::size_t next_consumer_ = 0;
 };
 
 }  // namespace rubus

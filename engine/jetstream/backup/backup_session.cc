@@ -56,6 +56,9 @@ void BackupSession::on_message(std::string_view ack_subject, std::string_view /*
 }
 
 Instant BackupSession::advance(StreamHost* host) {
+  if (has_ended_) {
+    return release(host);
+  }
   if (const std::string failure = check(host); !failure.empty()) {
     return end(host, failure);
   }
@@ -139,9 +142,6 @@ std::string BackupSession::send_chunks() {
 }
 
 Instant BackupSession::end(StreamHost* host, const std::string& failure) {
-  if (host != nullptr && !host->is_ended()) {
-    reader_.unpin(*host);
-  }
   const std::string status = failure.empty() ? "204" : failure;
   const std::string cause = failure.empty() ? "" : failure.substr(4);
   context().post.send(account(), target_, {}, "NATS/1.0 " + status + "\r\n\r\n", {});
@@ -154,7 +154,16 @@ Instant BackupSession::end(StreamHost* host, const std::string& failure) {
     write_start_and_end(json);
     json.text_if_set("error", cause);
   });
-  return Instant::never();
+  has_ended_ = true;
+  return release(host);
+}
+
+Instant BackupSession::release(StreamHost* host) {
+  if (host == nullptr || host->is_ended() || !reader_.unpin_some(*host)) {
+    return Instant::never();
+  }
+  charge_memory(reader_.memory_bytes(*host));
+  return next_step();
 }
 
 }  // namespace rubus

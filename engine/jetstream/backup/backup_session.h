@@ -26,6 +26,7 @@ class BackupSession : public Transfer {
   std::string check(const StreamHost* host);
   std::string send_chunks();
   Instant end(StreamHost* host, const std::string& failure);
+  Instant release(StreamHost* host);
 
   const std::string target_;  // a restricted reply address: no stream stores the chunks
   const std::size_t chunk_size_;
@@ -34,6 +35,7 @@ class BackupSession : public Transfer {
   SnapshotReader reader_;
   Route route_;
   bool has_started_ = false;
+  bool has_ended_ = false;  // the client knows the outcome, but messages are still pinned
   bool has_lost_chunk_ = false;
   Instant progress_at_;
   Instant read_at_;

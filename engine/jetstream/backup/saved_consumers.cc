@@ -1,8 +1,11 @@
 #include "engine/jetstream/backup/saved_consumers.h"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
+#include <vector>
 
+#include "engine/archive/message_block.h"
 #include "engine/consumer/consumer_config_json.h"
 #include "engine/jetstream/api/consumer.h"
 #include "engine/text/json_writer.h"
@@ -11,26 +14,62 @@ namespace rubus {
 
 namespace {
 
-ConsumerPosition position_of(const archive::ConsumerState& state) {
-  const auto deliveries = [&state](std::uint64_t sequence) {
-    const auto found = state.redeliveries.find(sequence);
-    const std::uint64_t repeats = found == state.redeliveries.end() ? 0 : found->second;
-    return static_cast<std::uint32_t>(std::min<std::uint64_t>(repeats + 1, UINT32_MAX));
+std::uint32_t clamped_deliveries(std::uint64_t count) {
+  return static_cast<std::uint32_t>(std::min<std::uint64_t>(count, UINT32_MAX));
+}
+
+// nats-server lists them in any order. A sequence that is repeated counts once.
+void sort_by_sequence(std::vector<PendingMessage>& messages) {
+  std::sort(messages.begin(), messages.end(), [](const PendingMessage& a, const PendingMessage& b) {
+    return std::tuple(a.sequence, a.consumer_sequence, a.deliveries, a.since) <
+           std::tuple(b.sequence, b.consumer_sequence, b.deliveries, b.since);
+  });
+  const auto is_same = [](const PendingMessage& a, const PendingMessage& b) {
+    return a.sequence == b.sequence;
   };
+  messages.erase(std::unique(messages.begin(), messages.end(), is_same), messages.end());
+}
+
+std::size_t fewest_dead_letters(const archive::ConsumerState& state) {
+  return state.redeliveries.size() - std::min(state.redeliveries.size(), state.pending.size());
+}
+
+ConsumerPosition position_of(const archive::ConsumerState& state) {
   ConsumerPosition position{{state.delivered.consumer, state.delivered.stream, {}},
                             {state.ack_floor.consumer, state.ack_floor.stream, {}},
                             {},
                             {}};
-  for (const auto& [sequence, pending] : state.pending) {
-    position.pending.push_back(
-        {sequence, pending.consumer_sequence, deliveries(sequence), pending.since});
+  std::vector<PendingMessage>& pending = position.pending;
+  pending.reserve(state.pending.size());
+  for (archive::DeliveryList::Cursor at; state.pending.next(at);) {
+    pending.push_back({at.row.sequence, at.row.number, 1, at.row.since});
   }
-  for (const auto& [sequence, repeats] : state.redeliveries) {
-    if (!state.pending.contains(sequence)) {
-      position.dead_letters.push_back({sequence, 0, deliveries(sequence) - 1});
+  sort_by_sequence(pending);
+  position.dead_letters.reserve(fewest_dead_letters(state));
+  for (archive::DeliveryList::Cursor at; state.redeliveries.next(at);) {
+    const auto found = std::partition_point(
+        pending.begin(), pending.end(),
+        [&at](const PendingMessage& each) { return each.sequence < at.row.sequence; });
+    const std::uint32_t deliveries = clamped_deliveries(at.row.number + 1);
+    if (found != pending.end() && found->sequence == at.row.sequence) {
+      found->deliveries = deliveries;
+    } else {
+      position.dead_letters.push_back({at.row.sequence, 0, deliveries - 1});
     }
   }
+  sort_by_sequence(position.dead_letters);
   return position;
+}
+
+// Checked before the position is expanded, which takes as much memory again for a moment.
+bool has_memory_for_position(const JetStreamContext& context, const StreamHost& host,
+                             const archive::ConsumerState& state) {
+  constexpr std::uint64_t pending_bytes = 72;
+  constexpr std::uint64_t dead_letter_bytes = 40;
+  const std::uint64_t bytes =
+      state.pending.size() * pending_bytes + fewest_dead_letters(state) * dead_letter_bytes;
+  return context.growth.admits(host.group(), Growth::consumers, bytes) ||
+         context.growth.admits(host.group(), Growth::clients, bytes);
 }
 
 }  // namespace
@@ -46,14 +85,15 @@ archive::SavedConsumer save_consumer(const Consumer& consumer) {
   state.delivered = {position.delivered.consumer, position.delivered.stream};
   state.ack_floor = {position.ack_floor.consumer, position.ack_floor.stream};
   for (const PendingMessage& message : position.pending) {
-    state.pending[message.sequence] = {message.consumer_sequence, message.since};
+    const WallTime since = archive::is_valid_time(message.since) ? message.since : WallTime();
+    state.pending.add({message.sequence, message.consumer_sequence, since});
     if (message.deliveries > 1) {
-      state.redeliveries[message.sequence] = message.deliveries - 1;
+      state.redeliveries.add({message.sequence, message.deliveries - 1});
     }
   }
   // nats-server also counts the attempt that exceeded max_deliver.
   for (const PendingMessage& message : position.dead_letters) {
-    state.redeliveries[message.sequence] = message.deliveries;
+    state.redeliveries.add({message.sequence, message.deliveries});
   }
   return saved;
 }
@@ -73,6 +113,9 @@ std::optional<ApiError> add_saved_consumer(ApiCall& call, StreamHost& host,
   }
   if (auto error = check_restored_consumer(call, host, saved.asset.name, config)) {
     return error;
+  }
+  if (!has_memory_for_position(context, host, saved.state)) {
+    return api_errors::insufficient_resources;
   }
   const std::uint32_t number = host.state().consumers().last_number() + 1;
   const WallTime created =

@@ -82,10 +82,7 @@ bool SnapshotReader::write_next(StreamHost& host) {
     return false;
   }
   if (!consumers_.empty()) {
-    writer_.add(consumers_.front());
-    context_.work += consumers_.front().memory_bytes();
-    consumer_bytes_ -= consumers_.front().memory_bytes();
-    consumers_.pop_front();
+    write_consumer();
   } else if (!reads_->done.empty()) {
     write_messages(host, reads_->done.front());
     reads_->done.pop_front();
@@ -97,8 +94,31 @@ bool SnapshotReader::write_next(StreamHost& host) {
   return true;
 }
 
+void SnapshotReader::write_consumer() {
+  constexpr std::uint64_t work_per_piece = 8192;
+  const std::uint64_t bytes = consumers_.front().memory_bytes();
+  context_.work += std::min(bytes, work_per_piece);
+  if (!writer_.add_piece(consumers_.front())) {
+    consumer_bytes_ -= bytes;
+    consumers_.pop_front();
+  }
+}
+
+bool SnapshotReader::unpin_some(StreamHost& host) const {
+  constexpr std::size_t ranges_per_step = 4096;
+  std::size_t count = 0;
+  std::uint64_t next = state_.last_sequence + 1;
+  for (const auto& [first, last] : host.state().pin().withheld().ranges()) {
+    if (++count > ranges_per_step) {
+      next = first;
+      break;
+    }
+  }
+  host.unpin_below(next);
+  return count > ranges_per_step;
+}
+
 void SnapshotReader::write_messages(StreamHost& host, const MessagesRead& read) {
-  constexpr std::size_t record_size_max = std::size_t{32} << 20U;  // that nats-server accepts
   for (const StoredMessage& stored : read.messages) {
     const std::optional<MessageView> view = read_message(stored.bytes.view());
     context_.work += 8 + stored.bytes.size() / Transfer::bytes_per_work;
@@ -107,7 +127,8 @@ void SnapshotReader::write_messages(StreamHost& host, const MessagesRead& read) 
     }
     const archive::Message message{stored.sequence, view->time, view->subject,
                                    view->body.substr(0, view->body.size() - 2), view->header_size};
-    const bool is_too_large = stored.bytes.size() + archive::record_overhead > record_size_max;
+    const bool is_too_large =
+        stored.bytes.size() + archive::record_overhead > Transfer::record_size_max;
     const std::string_view error = is_too_large ? "larger than 32 MiB" : message_error(message);
     if (!error.empty()) {
       error_ =
@@ -150,7 +171,9 @@ std::uint64_t SnapshotReader::memory_bytes(const StreamHost& host) const {
       host.keeps_payloads_in_memory() && state_.messages > 0
           ? std::min(withheld.count(), state_.messages) * (state_.bytes / state_.messages)
           : 0;
-  return writer_.memory_bytes() + consumer_bytes_ + withheld.ranges().size() * 32 + payloads;
+  // Each checkpoint of the stream lists the ranges.
+  const std::uint64_t ranges = withheld.memory_bytes() + withheld.ranges().size() * 16;
+  return writer_.memory_bytes() + consumer_bytes_ + ranges + payloads;
 }
 
 }  // namespace rubus

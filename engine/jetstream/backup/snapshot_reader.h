@@ -20,8 +20,8 @@ class SnapshotReader {
   bool read_ahead(StreamHost& host);
   // Adds one batch of consumers or messages to the archive. False if none is ready.
   bool write_next(StreamHost& host);
-  // Must be called at the end, unless the replica is gone.
-  void unpin(StreamHost& host) const { host.unpin_below(state_.last_sequence + 1); }
+  // Must be called at the end, once a step until it returns false, unless the replica is gone.
+  bool unpin_some(StreamHost& host) const;
 
   archive::ArchiveWriter& writer() { return writer_; }
   bool is_complete() const { return is_complete_; }
@@ -36,6 +36,7 @@ class SnapshotReader {
     std::uint64_t next = 0;  // the sequence after the last one that was read
   };
 
+  void write_consumer();
   void write_messages(StreamHost& host, const MessagesRead& read);
   void on_corrupt(StreamHost& host, std::uint64_t sequence);
   void finish(const StreamHost& host);

@@ -22,6 +22,8 @@ class Transfer {
  public:
   // Limits a step to about 1.6 MB of archive.
   static constexpr std::uint64_t bytes_per_work = 8;
+  // The largest message that nats-server accepts in an archive.
+  static constexpr std::uint64_t record_size_max = std::uint64_t{32} << 20U;
 
   // Listens on "$JS.SNAPSHOT.<kind>.<stream>.<token><suffix>". `client` is JSON.
   Transfer(JetStreamContext& context, const StreamHost& host, std::string_view kind,

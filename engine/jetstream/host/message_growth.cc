@@ -36,7 +36,8 @@ MessageGrowth growth_by(const MessageView& message, const Stream& stream, bool i
                                      messages.subjects().memory_bytes() +
                                      (is_in_memory ? stream.bytes() : 0);
   constexpr std::uint64_t subject_overhead = 80;
-  return {stream_bytes < budget / 64 ? Growth::modest : Growth::streams,
+  // So does a restore: its stream may have taken all that the same budget allowed.
+  return {stream_bytes < budget / 64 || config.is_restoring ? Growth::modest : Growth::streams,
           subject == nullptr ? subject_overhead + message.subject.size() : 0};
 }
 

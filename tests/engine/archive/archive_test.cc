@@ -1,6 +1,7 @@
 // The archive formats, against published test vectors and backups that nats-server wrote.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <fstream>
 #include <iterator>
 #include <numeric>
@@ -9,6 +10,7 @@
 
 #include "engine/archive/archive_reader.h"
 #include "engine/archive/archive_writer.h"
+#include "engine/archive/little_endian.h"
 #include "engine/archive/tar.h"
 #include "engine/base/random.h"
 #include "tests/engine/has.h"
@@ -33,6 +35,7 @@ struct ReadBack {
       } else if (record.has_value()) {
         sequences.erase(record->message.sequence);
       }
+      peak_bytes = std::max(peak_bytes, reader.memory_bytes() - bytes.size());
     }
     reader.finish();
     if (const auto& index = reader.contents().index) {
@@ -43,6 +46,7 @@ struct ReadBack {
   ArchiveReader reader{1U << 20U};
   std::set<std::uint64_t> sequences;
   std::string data;
+  std::uint64_t peak_bytes = 0;  // of the reader, without its input
 };
 
 std::string error_of_content(std::string_view content) {
@@ -94,7 +98,9 @@ TEST(Archive, ReadsTheBackupsOfEachNatsServerVersion) {
     EXPECT_EQ(consumer.asset.name, "reader");
     EXPECT_EQ(consumer.state.delivered, (ConsumerState::Sequences{5, 7}));
     EXPECT_EQ(consumer.state.ack_floor, (ConsumerState::Sequences{2, 4}));
-    EXPECT_TRUE(consumer.state.pending.size() == 2 && consumer.state.pending.contains(5));
+    DeliveryList::Cursor first;
+    EXPECT_TRUE(consumer.state.pending.size() == 2 && consumer.state.pending.next(first));
+    EXPECT_TRUE(first.row.sequence == 5 || first.row.sequence == 7) << first.row.sequence;
   }
 }
 
@@ -114,7 +120,7 @@ TEST(Archive, NoTruncationOrFlippedBitGoesUnnoticed) {
 
 TEST(Archive, BothFormatsKeepMessagesGapsAndConsumers) {
   SavedConsumer consumer{{std::string(200, 'c'), {5}, R"({"ack_policy":"explicit"})"}, {}};
-  consumer.state = {{9, 8}, {3, 4}, {{5, {4, WallTime() + seconds(1000)}}}, {{2, 3}, {5, 1}}};
+  consumer.state = {{9, 8}, {3, 4}, {{5, 4, WallTime() + seconds(1000)}}, {{2, 3}, {5, 1}}};
   for (const Format format : {Format::tar, Format::natsarc}) {
     RandomStream random(1, "payloads");
     ArchiveWriter writer(format, {"S", {}, R"({"name":"S"})"}, {0, 0, 1, 1ULL << 40U, {7}, 1});
@@ -134,6 +140,85 @@ TEST(Archive, BothFormatsKeepMessagesGapsAndConsumers) {
     EXPECT_EQ(read.reader.contents().state.last_sequence, 1ULL << 40U);
     EXPECT_EQ(read.reader.contents().consumers.at(0).asset.name, consumer.asset.name);
     EXPECT_EQ(read.reader.contents().consumers.at(0).state, consumer.state);
+  }
+}
+
+TEST(Archive, AConsumerLargerThanTheLimitIsWrittenAndReadInPieces) {
+  SavedConsumer consumer{{"C", {}, R"({"description":"\"state\":{\"pending\":{"})"}, {}};
+  for (std::int64_t at = 1; at <= 30'000; ++at) {
+    const auto sequence = static_cast<std::uint64_t>(at);
+    consumer.state.pending.add({3 * sequence, sequence, {(std::int64_t{1} << 60U) + at * 999}});
+    consumer.state.redeliveries.add({3 * sequence, sequence % 5});
+  }
+  ASSERT_GT(ConsumerJsonWriter::size_of(consumer), 2'000'000U);
+  ArchiveWriter writer(Format::natsarc, {}, {0, 0, 0, 0, {}, 1});
+  while (writer.add_piece(consumer)) {
+    ASSERT_LT(writer.memory_bytes() - writer.output().size(), 300'000U);
+  }
+  writer.finish();
+  const ReadBack read(writer.output());
+  ASSERT_EQ(read.reader.error(), "");
+  EXPECT_EQ(read.reader.contents().consumers.at(0).asset.config, consumer.asset.config);
+  EXPECT_TRUE(read.reader.contents().consumers.at(0).state == consumer.state);
+  EXPECT_LT(read.peak_bytes, 600'000U);
+}
+
+TEST(Archive, RefusesConsumerTextThatIsInvalidOrOverALimit) {
+  const auto accepts = [](const std::string& state) {
+    ConsumerJsonReader reader("C", 100, 2);
+    return reader.feed(R"({"config":{},"state":)" + state + "}") && reader.finish().has_value();
+  };
+  EXPECT_TRUE(accepts(R"({ "redelivered" : {"1":1, "2":1}, "pending":null})"));
+  EXPECT_FALSE(accepts(R"({"redelivered":{"1":1,"2":1,"3":1}})"));
+  EXPECT_FALSE(accepts(R"({"redelivered":{"1":1]})"));
+  EXPECT_FALSE(accepts(R"({"pending":{"x":{}}})"));
+  EXPECT_FALSE(accepts(R"({"pending":{"1":{})"));
+  EXPECT_FALSE(accepts(R"({}}})"));
+  EXPECT_FALSE(accepts(R"({"other":")" + std::string(100, 'x') + R"("})"));
+}
+
+// An index of version 4 with one block of the sequences 1 to 9, of which 2 is deleted.
+std::string index_with_subjects(std::uint64_t subjects) {
+  std::string file = "\x0b\x04";
+  PackWriter writer(file);
+  const auto numbers = [&writer](std::initializer_list<std::uint64_t> values) {
+    for (const std::uint64_t value : values) {
+      writer.number(value);
+    }
+  };
+  numbers({8, 800, 1, 0, 9, 0, subjects});
+  for (std::uint64_t at = 0; at < subjects; ++at) {
+    writer.text("$KV.bucket.key-" + std::string(40, 'k') + std::to_string(at));
+    numbers({1, 1, 1});
+  }
+  numbers({1, 1, 800, 1, 0, 9, 0, 1, 0, 0});
+  file.append("\x16\x02\x01").append(15, '\0').append("\x04").append(257, '\0');
+  append(file, highway_hash(sha256("S"), {file}));
+  return file;
+}
+
+TEST(Archive, AnIndexLargerThanTheLimitIsReadInPieces) {
+  const auto archive_with = [](const std::string& index) {
+    std::string tar;
+    append_tar_file(tar, "meta.inf", R"({"name":"S"})");
+    append_tar_file(tar, "msgs/index.db", index);
+    std::string bytes(s2_stream_header);
+    append_s2_frames(bytes, tar.append(2 * tar_block_size, '\0'));
+    return bytes;
+  };
+  const std::string index = index_with_subjects(20'000);
+  ASSERT_GT(index.size(), 1U << 20U);
+  const ReadBack read(archive_with(index));
+  ASSERT_EQ(read.reader.error(), "");
+  const std::optional<StreamIndex>& found = read.reader.contents().index;
+  EXPECT_TRUE(found.has_value() && found->is_deleted(2) && !found->is_deleted(3));
+  EXPECT_LT(read.peak_bytes, 200'000U);
+  const std::string small = index_with_subjects(2);
+  for (std::size_t at = 0; at < small.size(); at += 7) {
+    std::string bad = small;
+    bad[at] = static_cast<char>(bad[at] ^ 0x10);
+    ASSERT_TRUE(has(ReadBack(archive_with(bad)).reader.error(), "invalid stream index")) << at;
+    ASSERT_FALSE(StreamIndex::read("S", small.substr(0, at)).has_value()) << at;
   }
 }
 

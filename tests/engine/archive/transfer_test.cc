@@ -33,7 +33,7 @@ std::string sample_archive(
     const std::string& consumer_config = R"({"durable_name":"C","ack_policy":"explicit"})") {
   archive::ArchiveWriter writer(archive::Format::natsarc, {}, {messages, 0, 3, 5000, {}, 1});
   writer.add(archive::SavedConsumer{{"C", {}, consumer_config},
-                                    {{2, 6}, {1, 3}, {{6, {2, {1}}}}, {{6, 1}}}});
+                                    {{2, 6}, {1, 3}, {{6, 2, {1}}}, {{6, 1}}}});
   for (std::uint64_t number = 1; number <= messages; ++number) {
     const WallTime time{number == 3 ? 5 : static_cast<std::int64_t>(1000 + number)};
     writer.add(archive::Message{3 * number, time, "S.a", std::string(size, 'x')});
@@ -192,6 +192,92 @@ TEST_P(StandaloneTransferTest, ARestartFreesThePayloadsThatABackupPinned) {
   EXPECT_LT(first_stored(*disk), 40U);
   start(disk);
   EXPECT_EQ(first_stored(*save_checkpoint("limits")), 40U);
+}
+
+TEST_P(StandaloneTransferTest, ABucketThatFillsTheBudgetRestoresWithItsConsumers) {
+  options.memory_budget = 8U << 20U;
+  start();
+  stage->add_stream("S", R"(,"max_msgs_per_subject":1)");
+  for (int count = 0; count < 10; ++count) {  // more than the reserve for consumers
+    api("CONSUMER.CREATE.S", R"({"stream_name":"S","config":{"durable_name":"C)" +
+                                 std::to_string(count) + R"(","metadata":{"m":")" +
+                                 std::string(40'000, 'm') + R"("}}})");
+  }
+  const std::string prefix = "S." + std::string(3500, 'k');
+  for (int key = 0; !has(ask(prefix + std::to_string(key), "v"), "insufficient"); ++key) {
+    ASSERT_LT(key, 3000);
+  }
+  const std::string before = state_of("S");
+  ASSERT_TRUE(has(before, R"("consumer_count":10)")) << before;
+  const std::string bytes = receive_backup(begin_backup());
+  start();
+  for (int count = 0; count < 30; ++count) {
+    stage->shard.connect();  // the new server has some other state
+  }
+  EXPECT_EQ(between(restore("S", bytes, R"(,"max_msgs_per_subject":1)"), R"("state":)", "}"),
+            before);
+}
+
+// As many messages, `distance` apart, and a consumer with `pending` of them in descending order.
+std::string archive_with_pending(std::uint64_t messages, std::uint64_t distance,
+                                 std::uint64_t pending) {
+  archive::SavedConsumer consumer{{"C", {}, R"({"durable_name":"C","ack_policy":"explicit"})"},
+                                  {{pending, pending * distance}, {}, {}, {}}};
+  for (std::uint64_t number = pending; number > 0; --number) {
+    consumer.state.pending.add({number * distance, number, {1}});
+    if (number % 4 == 0) {
+      consumer.state.redeliveries.add({number * distance, 1});
+    }
+  }
+  archive::ArchiveWriter writer(archive::Format::natsarc, {}, {messages, 0, 0, 0, {}, 1});
+  writer.add(consumer);
+  for (std::uint64_t number = 1; number <= messages; ++number) {
+    writer.add(archive::Message{number * distance, {1000}, number % 2 == 0 ? "S.a" : "S.b", "x"});
+  }
+  writer.finish();
+  return std::string(writer.output());
+}
+
+TEST_P(StandaloneTransferTest, ManyPendingMessagesSurviveARestoreAndABackup) {
+  restore("S", archive_with_pending(2000, 3, 2000));
+  restore("COPY", receive_backup(begin_backup()));
+  EXPECT_TRUE(has(api("CONSUMER.INFO.COPY.C"), R"("num_ack_pending":2000,"num_redelivered":500)"));
+}
+
+TEST_P(StandaloneTransferTest, AConsumerThatCannotFitIsRefusedBeforeItIsExpanded) {
+  options.memory_budget = 2U << 20U;
+  start();
+  EXPECT_TRUE(has(restore("S", archive_with_pending(1, 1, 25'000)), "insufficient resources"));
+  expect_nothing_left();
+}
+
+TEST_P(StandaloneTransferTest, TheTablesOfTheStoreCountAsStateAboveTheirAllowance) {
+  const auto state_with_budget = [this](std::uint64_t budget) {
+    options.memory_budget = budget;
+    start();
+    EXPECT_TRUE(has(restore("S", archive_with_pending(3000, 70'000, 0)), R"("messages":3000)"));
+    stage->shard.advance(seconds(2));
+    const std::string varz = stage->document("/varz", "");
+    return std::stoull(between(varz.substr(varz.find("memory_budget")), R"("streams":)", ","));
+  };
+  EXPECT_GT(state_with_budget(4U << 20U), state_with_budget(64U << 20U) + 100'000);
+}
+
+TEST_P(StandaloneTransferTest, AFailedBackupReleasesManyPinnedRanges) {
+  fill_keys();  // the backup stalls among these
+  std::string batch;
+  for (int count = 0; count < 4500; ++count) {
+    batch.append("PUB S.a." + std::to_string(count) + " 0\r\n\r\n");
+    batch.append("PUB S.b." + std::to_string(count) + " 0\r\n\r\n");
+  }
+  stage->send(batch);
+  stage->shard.advance(milliseconds(100));
+  const int silent = begin_backup();
+  EXPECT_TRUE(has(api("STREAM.PURGE.S", R"({"filter":"S.a.*"})"), R"("purged":4500)"));
+  stage->shard.advance(seconds(11));
+  EXPECT_TRUE(has(stage->shard.take(silent), "408 No Flow Response"));
+  stage->shard.take(stage->client);
+  begin_backup();  // asserts that nothing is pinned
 }
 
 TEST_P(TransferTest, AnErasureDoesNotWaitForABackup) {
