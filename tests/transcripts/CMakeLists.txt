@@ -13,9 +13,10 @@ target_link_libraries(transcript_process_test PRIVATE transcript_player OpenSSL:
 
 # The stage of the simulator; the configuration language and the jobs are those of the shell.
 if(TARGET rubus_io)
-  add_executable(transcript_simulator_test shard_stage.cc transcript_simulator_test.cc)
+  add_executable(transcript_simulator_test shard_stage.cc transcript_simulator_test.cc
+                 ../engine/shard_harness.cc)
   target_link_libraries(transcript_simulator_test PRIVATE
-    rubus_ensure_abort transcript_player rubus_io)
+    rubus_ensure_abort transcript_player rubus_io rubus_sim_disk)
 endif()
 
 find_package(GTest REQUIRED)

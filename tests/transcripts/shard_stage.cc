@@ -11,11 +11,6 @@ namespace {
 using std::chrono::milliseconds;
 
 constexpr std::uint64_t seed = 20'240'229;
-// 2026-01-01T00:00:00Z
-constexpr WallTime started{1'767'225'600'000'000'000};
-// What a socket pair holds when its owner does not read; the size is of no consequence.
-constexpr std::size_t socket_buffer_bytes = std::size_t{256} << 10U;
-constexpr std::size_t views_at_first = 64;
 // Why: a block holds at least 512 bytes, so a million single bytes would be half a gigabyte.
 constexpr std::size_t pieces_at_once_max = 4096;
 // A shard that cannot come to rest within this many steps of one moment is broken.
@@ -32,10 +27,7 @@ milliseconds rounded_up(Duration time) {
 }  // namespace
 
 ShardStage::ShardStage(const Options& options, ReadConfiguration read, std::size_t piece_bytes)
-    : shard_(options, seed, started),
-      read_(std::move(read)),
-      piece_bytes_(piece_bytes),
-      wall_(started + seconds(1)) {}
+    : harness_(options, seed), read_(std::move(read)), piece_bytes_(piece_bytes) {}
 
 Stage ShardStage::stage() {
   Stage stage;
@@ -53,148 +45,71 @@ Stage ShardStage::stage() {
   return stage;
 }
 
-ShardStage::Connection* ShardStage::find(ConnectionId id) {
-  for (auto& [number, connection] : connections_) {
-    if (connection.id == id && !connection.gone)
-      return &connection;
-  }
-  return nullptr;
-}
-
 // ---- what the world does --------------------------------------------------------------------
 
 Problem ShardStage::open(int number) {
-  if (!listening_)
+  if (!harness_.is_listening())
     return "the shard does not listen";
-  const auto slot = static_cast<std::uint32_t>(number - 1);
-  Connection& connection = connections_[number];
-  connection.id = ConnectionId{slot, 1};
-  ConnectionOpened opened;
-  opened.connection = connection.id;
-  opened.remote.bytes = {127, 0, 0, 1};
-  opened.remote.port = static_cast<std::uint16_t>(40'000 + number);
-  opened.nonce.fill(static_cast<std::uint8_t>(number));
-  inputs_.emplace_back(opened);
+  connections_[number].client = harness_.open();
   settle();
   return std::nullopt;
 }
 
 Problem ShardStage::send(int number, std::string_view bytes) {
-  Connection& connection = connections_.at(number);
-  if (connection.gone)
-    return std::nullopt;  // into a socket whose other end is shut
-  connection.unread_said += bytes;
-  deliver_said(connection);
+  connections_.at(number).unread_said += bytes;
   settle();
   return std::nullopt;
 }
 
-void ShardStage::deliver_said(Connection& connection) {
-  if (connection.paused || connection.closing || connection.gone)
-    return;
-  std::string_view left = connection.unread_said;
+bool ShardStage::deliver_said(Connection& connection) {
+  const int client = connection.client;
+  if (connection.unread_said.empty() || harness_.is_paused(client) || harness_.is_closed(client))
+    return false;
+  const std::string said = std::exchange(connection.unread_said, std::string());
   const std::size_t piece =
-      piece_bytes_ == 0 ? left.size() : std::max(piece_bytes_, left.size() / pieces_at_once_max);
-  while (!left.empty()) {
-    const std::size_t size = std::min(piece, left.size());
-    inputs_.emplace_back(
-        BytesReceived{connection.id, Slice::copy_of(shard_.blocks(), left.substr(0, size))});
-    left.remove_prefix(size);
+      piece_bytes_ == 0 ? said.size() : std::max(piece_bytes_, said.size() / pieces_at_once_max);
+  std::vector<Input> inputs;
+  for (std::size_t at = 0; at < said.size(); at += piece) {
+    inputs.emplace_back(BytesReceived{
+        test::ShardHarness::id_of(client),
+        Slice::copy_of(harness_.shard().blocks(), std::string_view(said).substr(at, piece))});
   }
-  connection.unread_said.clear();
+  harness_.step(std::move(inputs));
+  return true;
 }
 
 bool ShardStage::wait(milliseconds& patience) {
-  const Instant limit = now_ + duration_of(patience);
-  while (!arrived_ && now_ < limit) {
-    const Instant next = std::min(limit, std::max(now_, output_.wake_at));
-    wall_ = wall_ + (next - now_);
-    now_ = next;
-    if (output_.wake_at <= now_)
-      settle();
+  Duration left = duration_of(patience);
+  while (!arrived_ && left > Duration()) {
+    const Duration length = std::clamp(harness_.until_wake(), Duration(), left);
+    harness_.advance(length);
+    left.nanoseconds -= length.nanoseconds;
+    settle();
   }
-  patience = rounded_up(limit - now_);
+  patience = rounded_up(left);
   return std::exchange(arrived_, false);
 }
 
-// ---- what the shard wants -------------------------------------------------------------------
-
 void ShardStage::settle() {
   for (int steps = 0; steps < steps_at_rest_max; ++steps) {
-    const std::vector<Input> batch = std::exchange(inputs_, {});
-    for (auto& [number, connection] : connections_)
-      connection.unreported = 0;
-    shard_.step(InputBatch{now_, wall_, batch}, output_);
-    perform();
-    if (inputs_.empty() && output_.wake_at > now_)
+    bool has_stepped =
+        !harness_.jobs().empty() && harness_.finish_job(io::run_job(harness_.jobs().front()));
+    for (auto& [number, connection] : connections_) {
+      has_stepped = deliver_said(connection) || has_stepped;
+      const std::string fresh = harness_.take(connection.client);
+      const bool is_gone = harness_.is_closed(connection.client);
+      arrived_ = arrived_ || !fresh.empty() || is_gone != connection.gone;
+      connection.received += fresh;
+      if (!connection.reading && !fresh.empty())  // its socket buffer is full now
+        harness_.stop_reading(connection.client);
+      connection.gone = is_gone;
+    }
+    if (harness_.until_wake() <= Duration())
+      harness_.step({});
+    else if (!has_stepped)
       return;
   }
   throw std::runtime_error("the shard does not come to rest");
-}
-
-void ShardStage::perform() {
-  for (const ReadAppetite& wish : output_.appetite) {
-    if (Connection* connection = find(wish.connection)) {
-      connection->paused = wish.paused;
-      deliver_said(*connection);
-    }
-  }
-  for (const ConnectionId id : output_.sendable) {
-    if (Connection* connection = find(id))
-      flush(*connection);
-  }
-  for (const CloseConnection& wish : output_.closes) {
-    Connection* connection = find(wish.connection);
-    if (connection == nullptr)
-      continue;
-    connection->closing = true;
-    if (wish.after_flush)
-      flush(*connection);
-    close(*connection);
-  }
-  for (const Job& job : output_.jobs) {
-    inputs_.emplace_back(JobDone{job.ticket, io::run_job(job)});
-  }
-  std::move(output_.replies.begin(), output_.replies.end(), std::back_inserter(replies_));
-  listening_ = listening_ && !output_.stop_listening;
-  finished_ = finished_ || output_.finished;
-}
-
-void ShardStage::flush(Connection& connection) {
-  std::vector<ByteView> views(views_at_first);
-  std::size_t count = shard_.gather(connection.id, views);
-  while (count == views.size()) {
-    views.resize(2 * views.size());
-    count = shard_.gather(connection.id, views);
-  }
-  std::uint64_t sent = 0;
-  std::uint64_t skip = connection.unreported;
-  for (std::size_t i = 0; i < count; ++i) {
-    const std::size_t skipped = std::min<std::size_t>(skip, views[i].size);
-    skip -= skipped;
-    std::size_t size = views[i].size - skipped;
-    const char* const bytes = views[i].data + skipped;
-    if (connection.reading) {
-      connection.received.append(bytes, size);
-    } else {
-      size = std::min(size, socket_buffer_bytes - connection.buffered.size());
-      connection.buffered.append(bytes, size);
-    }
-    sent += size;
-    if (skipped + size < views[i].size)
-      break;
-  }
-  if (sent == 0)
-    return;
-  arrived_ = true;
-  connection.unreported += sent;
-  inputs_.emplace_back(BytesSent{connection.id, sent});
-}
-
-void ShardStage::close(Connection& connection) {
-  connection.gone = true;
-  arrived_ = true;
-  inputs_.emplace_back(ConnectionClosed{connection.id, CloseCause::peer_closed});
 }
 
 // ---- what the conversation does to the server -----------------------------------------------
@@ -202,7 +117,7 @@ void ShardStage::close(Connection& connection) {
 Problem ShardStage::act(const Action& action) {
   switch (action.kind) {
     case ActionKind::reload:
-      inputs_.emplace_back(OptionsChanged{std::make_shared<const Options>(read_(action.argument))});
+      harness_.reload(read_(action.argument));
       settle();
       return std::nullopt;
     case ActionKind::signal:
@@ -210,7 +125,7 @@ Problem ShardStage::act(const Action& action) {
     case ActionKind::exits:
       return must_exit(action.argument);
     case ActionKind::refused:
-      if (!listening_)
+      if (!harness_.is_listening())
         return std::nullopt;
       return "the shard still listens";
     case ActionKind::stop_reading:
@@ -219,10 +134,9 @@ Problem ShardStage::act(const Action& action) {
     case ActionKind::read_to_end: {
       Connection& connection = connections_.at(action.connection);
       connection.reading = true;
-      connection.received += std::exchange(connection.buffered, std::string());
+      harness_.resume_reading(connection.client);
+      harness_.step({});
       arrived_ = true;
-      if (!connection.gone)
-        flush(connection);
       settle();
       return std::nullopt;
     }
@@ -242,9 +156,9 @@ Problem ShardStage::act(const Action& action) {
 
 Problem ShardStage::send_signal(const std::string& name) {
   if (name == "USR2") {
-    inputs_.emplace_back(LameDuckRequested{});
+    harness_.step({LameDuckRequested{}});
   } else if (name == "TERM" || name == "INT") {
-    inputs_.emplace_back(ShutdownRequested{});
+    harness_.step({ShutdownRequested{}});
   } else {
     return "the shard knows no signal " + name;
   }
@@ -254,9 +168,9 @@ Problem ShardStage::send_signal(const std::string& name) {
 
 Problem ShardStage::must_exit(const std::string& code) {
   milliseconds left(60'000);
-  while (!finished_ && left > milliseconds(0))
+  while (!harness_.is_finished() && left > milliseconds(0))
     static_cast<void>(wait(left));
-  if (!finished_)
+  if (!harness_.is_finished())
     return "the shard does not say that it is finished";
   if (code != "0")
     return "a shard that is finished means exit code 0";
@@ -270,20 +184,12 @@ Problem ShardStage::ask_monitor(const std::string& argument) {
   const std::string target = argument.substr(0, blank);
   const std::string wanted = argument.substr(blank + 1);
   const std::size_t mark = std::min(target.find('?'), target.size());
-  auto question = std::make_shared<MonitorQuestion>();
-  question->path = target.substr(0, mark);
-  question->query = target.substr(std::min(mark + 1, target.size()));
-  const MonitorTicket ticket{++monitor_tickets_};
-  inputs_.emplace_back(MonitorAsked{ticket, question});
+  const MonitorReply reply = harness_.ask_monitor(target.substr(0, mark),
+                                                  target.substr(std::min(mark + 1, target.size())));
   settle();
-  for (const MonitorReply& reply : replies_) {
-    if (reply.ticket != ticket)
-      continue;
-    if (reply.body.find(wanted) != std::string::npos)
-      return std::nullopt;
-    return "the monitor's answer lacks " + wanted + ":\n" + reply.body;
-  }
-  return "the monitor does not answer";
+  if (reply.body.find(wanted) != std::string::npos)
+    return std::nullopt;
+  return "the monitor's answer lacks " + wanted + ":\n" + reply.body;
 }
 
 }  // namespace rubus::transcript

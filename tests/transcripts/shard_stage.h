@@ -1,10 +1,8 @@
 // The stage of the simulator: the engine object itself, in virtual time, without a socket.
 //
-// It plays an obedient shell: every output is done at once, in the order of its fields, and time
-// jumps to the next deadline of the shard when nothing is left to do. So an hour of silence costs
-// nothing and every run is the same run.
-// A client that has stopped reading is a socket buffer of fixed size: what does not fit stays with
-// the shard. TLS belongs to the production shell; conversations about it are not played here.
+// A ShardHarness obeys the outputs, and time jumps to the next deadline of the shard when nothing
+// is left to do. So an hour of silence costs nothing and every run is the same run. TLS belongs to
+// the production shell; conversations about it are not played here.
 #ifndef RUBUS_TESTS_TRANSCRIPTS_SHARD_STAGE_H_
 #define RUBUS_TESTS_TRANSCRIPTS_SHARD_STAGE_H_
 
@@ -17,7 +15,7 @@
 #include <string_view>
 #include <vector>
 
-#include "storage/durable_shard.h"
+#include "tests/engine/shard_harness.h"
 #include "tests/transcripts/transcript_player.h"
 
 namespace rubus::transcript {
@@ -35,14 +33,10 @@ class ShardStage {
 
  private:
   struct Connection {
-    ConnectionId id;
-    std::string received;          // not yet taken
-    std::string buffered;          // in the socket of a client that does not read
-    std::string unread_said;       // what the client said and the shard does not want yet
-    std::uint64_t unreported = 0;  // bytes that left, of which the next step tells the shard
+    int client = 0;           // in the harness
+    std::string received;     // not yet taken
+    std::string unread_said;  // what the client said and the shard does not want yet
     bool reading = true;
-    bool paused = false;
-    bool closing = false;  // the shard wants it closed as soon as its bytes have left
     bool gone = false;
   };
 
@@ -56,25 +50,13 @@ class ShardStage {
 
   // Steps until nothing is left to do at this moment.
   void settle();
-  void perform();
-  void deliver_said(Connection& connection);
-  void flush(Connection& connection);
-  void close(Connection& connection);
-  [[nodiscard]] Connection* find(ConnectionId id);
+  bool deliver_said(Connection& connection);
 
-  DurableShard shard_;
+  test::ShardHarness harness_;
   ReadConfiguration read_;
   std::size_t piece_bytes_;
-  Instant now_ = Instant{} + seconds(1);
-  WallTime wall_;
-  Output output_;
-  std::vector<Input> inputs_;
   std::map<int, Connection> connections_;
-  std::vector<MonitorReply> replies_;
-  std::uint64_t monitor_tickets_ = 0;
   bool arrived_ = false;
-  bool listening_ = true;
-  bool finished_ = false;
 };
 
 }  // namespace rubus::transcript
