@@ -34,7 +34,7 @@ void note_part(SalvagedLog& log, const Record& record, Place place) {
   if (std::exchange(log.uncommitted_save, record.sequence) != record.sequence) {
     log.uncommitted.clear();
   }
-  const PartPlace part{place, record.size, record.check};
+  const PartPlace part{.place = place, .size = record.size, .check = record.check};
   log.uncommitted[record.index] = part;
   // If its commit is lost, this may be the only record of the stream's configuration.
   if (record.index == 0 && log.parts.emplace(0, part).second) {
