@@ -85,7 +85,7 @@ def testing(page: str, options: argparse.Namespace) -> tuple[str, str]:
             continue
         if options.quick:
             words = [re.sub(r"^(\d+)\.\.\d+$", r"\1..\1", word) for word in words]
-            words += ["--seconds", "10", "--rate", "5"] * (words[0] == "jepsen")
+            words += ["--seconds", "20", "--rate", "2"] * (words[0] == "jepsen")
         output = output_of(options.build / program, *words)
         totals = re.findall(r"^\d+ scenarios: .*", output, re.M)[-1]
         results += f"| `{command}` | No failure in {totals} |\n"
