@@ -12,10 +12,12 @@ WINDOW = 20
 INSUFFICIENT_RESOURCES = 10023
 
 
-class ReplicaMemory(StreamCase):
+class MemoryCase(StreamCase):
+    budget = BUDGET
+
     def setUp(self):
         super().setUp()
-        self.stream_mesh(top=f"memory_budget: {BUDGET}\nserver_tags: [tNUMBER]")
+        self.stream_mesh(top=f"memory_budget: {self.budget}\nserver_tags: [tNUMBER]")
         self.client = self.nodes[0].connect()
 
     def answer(self, subject, body="", headers=None):
@@ -26,7 +28,7 @@ class ReplicaMemory(StreamCase):
     def fill(self, subject_of, body="v", headers_of=lambda _: None, count=None):
         """Publishes `count` messages, or until the stream refuses. Returns how many it stored."""
         self.client.sub("acks", "acks")
-        for first in range(0, count or BUDGET // len(PADDING), WINDOW):
+        for first in range(0, count or self.budget // len(PADDING), WINDOW):
             for number in range(first, first + WINDOW):
                 self.client.pub(subject_of(number), body, reply="acks", headers=headers_of(number))
             stored = first + sum("error" not in json.loads(self.client.message().payload)
@@ -42,6 +44,8 @@ class ReplicaMemory(StreamCase):
     def state_of(self, node):
         return node.server.get_json("/varz")["memory_budget"]["streams"]
 
+
+class ReplicaMemory(MemoryCase):
     def fill_last_server(self, **config):
         """Stream A fills n3, which then follows in stream B."""
         full = self.nodes[2]
