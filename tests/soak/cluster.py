@@ -39,10 +39,10 @@ class Cluster:
             pod.start()
         self.wait_healthy()
 
-    def wait_healthy(self):
+    def wait_healthy(self, deadline_s=DEADLINE_S):
         try:
             poll(lambda: all(pod.is_ready and pod.get("/healthz")[0] == 200 for pod in self.pods),
-                 "all pods to be healthy")
+                 "all pods to be healthy", deadline_s)
         except AssertionError as error:
             states = [f"{pod.name}: {pod.get('/healthz')[1][:200]}" for pod in self.pods]
             raise AssertionError("; ".join([str(error), *states])) from None
@@ -104,13 +104,13 @@ class Cluster:
             "liveness kills": sum(pod.liveness_kills for pod in self.pods),
             "leader changes": len(elections) - len(set(elections)) - self.restores})
 
-    def nats(self, pod, arguments):
+    def nats(self, pod, arguments, deadline_s=CLI_DEADLINE_S):
         """Runs the CLI and returns its output. Without timing checks it gets a long timeout."""
         timeout = [] if self.options.timing else [f"--timeout={DEADLINE_S}s"]
         done = subprocess.run(
             [TOOLS / "bin/nats", "--no-context", f"--server={LOOPBACK}:{pod.port}", *timeout,
              *arguments.split(), "--no-progress"], cwd=self.folder, stdin=subprocess.DEVNULL,
-            capture_output=True, text=True, timeout=CLI_DEADLINE_S)
+            capture_output=True, text=True, timeout=deadline_s)
         output = done.stdout + done.stderr
         errors = [line for line in output.splitlines() if re.search("(?i)error|fatal", line)]
         assert done.returncode == 0 and not errors, (

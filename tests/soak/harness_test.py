@@ -11,6 +11,7 @@ from unittest import mock
 from cgroups import Cgroup, find_parents
 from client import AckLog, Client
 from harness import LOOPBACK, Unsupported, sp
+from readings import Readings
 from runner import Phase, Runner
 
 
@@ -47,14 +48,29 @@ class Limits(unittest.TestCase):
 
 
 class Verification(unittest.TestCase):
-    def test_lost_replaced_and_twice_acknowledged_messages_are_found(self):
+    CONFIG = '{"name": "S", "subjects": ["S.>"], "allow_direct": true}'
+
+    def setUp(self):
         folder = self.enterContext(sp.Workspace()).path
         server = self.enterContext(sp.Server(SERVER, ["-a", LOOPBACK, "-p", -1, "-js", "-sd",
                                                       folder])).wait_ready()
-        client, acks = self.enterContext(Client(lambda: server, 60)), AckLog("S", 16)
-        config = '{"name": "S", "subjects": ["S.>"], "allow_direct": true}'
-        sp.wait_until(lambda: client.request_all("$JS.API.STREAM.CREATE.S", [config])[0].payload,
-                      "JetStream")
+        self.client = self.enterContext(Client(lambda: server, 60))
+        sp.wait_until(lambda: self.client.request_all("$JS.API.STREAM.CREATE.S",
+                                                      [self.CONFIG])[0].payload, "JetStream")
+
+    def test_lost_and_replaced_readings_are_found(self):
+        readings = Readings("S", lambda number: b"S.%d" % (number % 3))
+        readings.publish_all(self.client, range(20))
+        readings.verify(self.client, deadline_s=0)
+        for sequence, first in ((20, 8), (7, 1)):
+            self.client.request_all("$JS.API.STREAM.MSG.DELETE.S", [f'{{"seq": {sequence}}}'])
+            self.assertRaisesRegex(AssertionError, f"message {sequence} is lost", readings.verify,
+                                   self.client, first, 0)
+        readings.runs[0][1] += 3
+        self.assertRaisesRegex(AssertionError, "1 differs", readings.verify, self.client, 1, 0)
+
+    def test_lost_replaced_and_twice_acknowledged_messages_are_found(self):
+        client, acks, config = self.client, AckLog("S", 16), self.CONFIG
         self.assertFalse(acks.publish_window(client))
         acks.verify(client, 0)
         client.request_all("$JS.API.STREAM.MSG.DELETE.S", ['{"seq": 7}'])

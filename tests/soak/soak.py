@@ -7,6 +7,7 @@ import itertools
 import shutil
 import time
 
+import aged_phases
 import fault_phases
 import load_phases
 import settings
@@ -15,7 +16,8 @@ from harness import MIB, log
 from runner import Runner
 from sandbox import Sandbox, run_isolated
 
-PHASES = sorted(load_phases.PHASES + fault_phases.PHASES, key=lambda phase: phase.is_large)
+PHASES = sorted(load_phases.PHASES + fault_phases.PHASES + aged_phases.PHASES,
+                key=lambda phase: phase.is_large)
 SHORT = ("benchmarks", "flood", "stalled", "object", "kill-leader", "volume-outage", "full-store")
 
 
@@ -47,6 +49,10 @@ def main():
     parser = settings.parser_for("./dev soak", __doc__, PHASES)
     parser.add_argument("--minutes", type=settings.at_least(0),
                         help="repeat phases for this long (60; 0 with --short or --phases)")
+    parser.add_argument("--aged-subjects", type=settings.at_least(1), default=1000, metavar="N",
+                        help="subjects of the aged stream, which fills --volume (%(default)s)")
+    parser.add_argument("--aged-peak", type=settings.at_least(1), default=128, metavar="MIB",
+                        help="resident memory that the aged phase must stay under (%(default)s)")
     options = settings.parse(parser)
     if options.minutes is None:
         options.minutes = 0 if options.short or options.phases else 60
