@@ -7,6 +7,8 @@ from pathlib import Path
 
 from upgrade_case import UpgradeCase, cluster_case, main, sp
 
+MEMORY_LOGS_LEVEL = 2
+
 
 class MemoryStreams(UpgradeCase):
     def restart(self, *nodes):
@@ -42,7 +44,7 @@ class MemoryStreams(UpgradeCase):
             self.assertEqual(self.publish(client, subject, "new", "new")[0]["seq"], 1)
 
     @unittest.skipUnless(os.environ.get("RUBUS_OLD"), "needs an earlier release")
-    def test_an_upgrade_loads_them_from_disk(self):
+    def test_an_upgrade_keeps_them(self):
         new = cluster_case.SERVERS[0]
         cluster_case.SERVERS[0] = os.environ["RUBUS_OLD"]
         self.addCleanup(cluster_case.SERVERS.__setitem__, 0, new)
@@ -55,11 +57,15 @@ class MemoryStreams(UpgradeCase):
                 self.publish(client, name.lower() + ".a", f"{number:2000}")
             self.fetch(client, name, "C", ack=True)
             before[name] = self.summary(client, name)
+        were_on_disk = self.feature_level(nodes[0]) < MEMORY_LOGS_LEVEL
+        if not were_on_disk:
+            del before["ONE"]  # its only replica restarts
         for node in nodes:
+            self.wait_whole(client)
             node.binary = new
             client = self.restart(node)
-        sp.wait_until(lambda: sum(node.server.log().count("from disk to memory")
-                                  for node in nodes) == 4, "all replicas to be loaded", 30)
+        sp.wait_until(lambda: sum(node.server.log().count("from disk to memory") for node in nodes)
+                      == (4 if were_on_disk else 0), "all replicas to be loaded", 30)
         for name, summary in before.items():
             self.assertEqual(self.summary(client, name), summary)
             self.assertEqual(self.publish(client, name.lower() + ".a", "volatile")[0]["seq"], 51)

@@ -78,18 +78,20 @@ class RollingUpgrade(UpgradeCase):
         for _ in range(60):  # enough for checkpoints, so that an empty server needs snapshots
             self.publish(client, name, "x" * 100_000)
 
-    def restart(self, node, binary, *, wipe=False):
+    def restart(self, node, binary, *, wipe=False, was_refused=False):
         print(f"{node.name}: starting {binary}{' on an empty store' if wipe else ''}", flush=True)
         node.server.stop()
         self.assertEqual(node.server.process.returncode, 0, node.server.log())
-        self.assertNotRegex(node.server.log(), "cannot (be )?read|not served|JetStream stopped")
+        self.assertNotRegex(node.server.log(), "cannot (be )?read|not served")
+        if not was_refused:
+            self.assertNotIn("JetStream stopped", node.server.log())
         if wipe:
             shutil.rmtree(node.store)
         node.binary = binary
         node.start()
 
-    def replace(self, node, binary, *, wipe=False):
-        self.restart(node, binary, wipe=wipe)
+    def replace(self, node, binary, **how):
+        self.restart(node, binary, **how)
         sp.wait_until(lambda: node.rollout()[0] == 200 and node.server.get("/healthz")[0] == 200,
                       f"{node.name} to catch up", 90)
         self.exercise()
@@ -113,18 +115,20 @@ class RollingUpgrade(UpgradeCase):
         self.addCleanup(publisher.stop)
         self.addCleanup(consumer.stop)
         self.exercise()
+        old_level = self.feature_level(first)
         self.replace(first, self.new)
         self.replace(first, self.new, wipe=True)
         self.replace(second, self.new)
         self.replace(third, self.old, wipe=True)
-        self.assertEqual([self.feature_level(node) for node in nodes], [0, 0, 0])
+        self.assertEqual([self.feature_level(node) for node in nodes], [old_level] * 3)
         self.replace(third, self.new)
-        self.wait_feature_level(nodes)
+        self.wait_feature_level(nodes, above=old_level)
 
         self.restart(third, self.old, wipe=True)
-        self.wait_log([first, second], f'refuses server "{third.name}"')
+        # A release that knows feature levels may notice first, and stop before it is refused.
+        self.wait_log(nodes, f'refuses server "{third.name}"|and this server supports level')
         self.assertEqual(third.server.get("/healthz")[0], 503)
-        self.replace(third, self.new)
+        self.replace(third, self.new, was_refused=True)
 
         publisher.stop()
         sp.wait_until(lambda: self.consumed >= {text for _, text in self.acknowledged},
@@ -137,7 +141,7 @@ class RollingUpgrade(UpgradeCase):
 
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--old", required=True, help="a rubus binary without feature levels")
+    parser.add_argument("--old", required=True, help="a release with a lower feature level")
     parser.add_argument("--new", required=True, help="the rubus binary to upgrade to")
     arguments = parser.parse_args()
     RollingUpgrade.old = os.path.abspath(arguments.old)
