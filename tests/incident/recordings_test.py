@@ -79,7 +79,7 @@ class Recordings(IncidentCase):
     def test_older_recordings_are_printed_and_name_their_build(self):
         """Each is shard 0 of two: a client published to `greeting`, and /connz was read."""
         fixtures = {path.stem: path for path in HERE.glob("fixtures/*.rec")}
-        self.assertLessEqual({"182c3c7", "7ccc37e"}, set(fixtures))
+        self.assertLessEqual({"182c3c7", "7ccc37e", "268c6f2"}, set(fixtures))
         for build, fixture in fixtures.items():
             with self.subTest(build):
                 story = self.sim("replay", "--story", fixture)
