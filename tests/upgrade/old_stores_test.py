@@ -61,6 +61,19 @@ class OldStores(UpgradeCase):
             self.publish(client, "limited.a", "more")
         self.assert_survives_a_kill(client, expected)
 
+    def test_reserved_destinations_of_268c6f26_load_and_get_nothing(self):
+        expected = self.open_fixture("268c6f26-reserved-destinations", 1)
+        server, client = self.nodes[0].server, self.nodes[0].connect()
+        self.assert_holds(client, expected)
+        self.publish(client, "bait.a", "")
+        server.wait_for('Consumer delivers nothing .* stream="BAIT" consumer="push"')
+        server.wait_for('Stream does not republish .* stream="BAIT"')
+        self.assertEqual(self.summary(client, "BAIT")["consumers"], {"push": [0, 0, 0, 1]})
+        self.assertEqual(self.summary(client, "VAULT"), expected["VAULT"])
+        self.assertEqual(server.get("/healthz")[0], 200)
+        config = self.must(client, "STREAM.INFO.BAIT")["config"]
+        self.must(client, "STREAM.UPDATE.BAIT", config | {"max_msgs": 5})
+
 
 if __name__ == "__main__":
     main()

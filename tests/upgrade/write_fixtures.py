@@ -88,6 +88,18 @@ class WriteFixtures(UpgradeCase):
         self.publish(client, "shared.a", "a1")
         self.archive("memory-consumers", client, ["LIMITED", "SHARED"])
 
+    def test_reserved_destinations(self):
+        """A consumer and a republish that ask to delete a stream; up to release 268c6f26."""
+        client = self.start_servers(1)[0].connect()
+        self.create(client, "VAULT", 1)
+        self.publish(client, "vault.a", "secret")
+        delete = "$JS.API.STREAM.DELETE.VAULT"
+        self.create(client, "BAIT", 1, republish={"src": "bait.a", "dest": delete,
+                                                  "headers_only": True})
+        self.publish(client, "bait.b", "neither delivered nor republished")
+        self.add_consumer(client, "BAIT", "push", deliver_subject=delete, filter_subject="bait.a")
+        self.archive("reserved-destinations", client, ["VAULT", "BAIT"])
+
 
 if __name__ == "__main__":
     main()
