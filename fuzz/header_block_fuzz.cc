@@ -5,9 +5,11 @@
 // - the first gets HMSG with the publisher's sizes and bytes, or MSG if the header size is 0;
 // - the second gets MSG with exactly the bytes behind the header block;
 // - neither the cuts of the input nor the size of the payload (copied or referenced) matter.
+// The exception is Nats-Request-Info, which must not arrive in any spelling.
 //
 // Input: share of header bytes, cut size, flags, then the bytes of header block and payload.
 #include <algorithm>
+#include <cctype>
 #include <string>
 #include <string_view>
 
@@ -51,6 +53,22 @@ void send_in_cuts(test::ShardHarness& shard, int client, std::string_view bytes,
   }
 }
 
+std::string in_lower_case(std::string text) {
+  for (char& letter : text) {
+    letter = static_cast<char>(std::tolower(static_cast<unsigned char>(letter)));
+  }
+  return text;
+}
+
+// `seen` is a whole HMSG or MSG, whose payload may contain anything.
+void check_request_info_is_gone(const std::string& seen, const std::string& payload) {
+  law(seen.ends_with(payload + "\r\n"), "the payload passes through unchanged", seen, payload);
+  const std::string head = in_lower_case(seen.substr(0, seen.size() - payload.size() - 2));
+  for (const char* line : {"\nnats-request-info:", "\rnats-request-info:"}) {
+    law(head.find(line) == std::string::npos, "a client cannot send Nats-Request-Info", seen, line);
+  }
+}
+
 }  // namespace
 
 void run_target(std::string_view input) {
@@ -84,6 +102,11 @@ void run_target(std::string_view input) {
   const std::string seen_whole = shard.take(whole);
   const std::string seen_stripped = shard.take(stripped);
   const std::string seen_publisher = shard.take(publisher);
+  if (in_lower_case(message.body.substr(0, message.header_size)).find("nats-request-info") !=
+      std::string::npos) {
+    check_request_info_is_gone(seen_whole, payload);
+    return;
+  }
   law(seen_whole == wanted_whole, "headers pass through unchanged", seen_whole, wanted_whole);
   law(seen_stripped == wanted_stripped, "a receiver without headers gets the payload alone",
       seen_stripped, wanted_stripped);

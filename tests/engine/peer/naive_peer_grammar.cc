@@ -52,7 +52,8 @@ class Reading {
   bool is_route() const { return setting_.flavour == PeerFlavour::route; }
 
   bool command() {
-    Words verbs = {"CONNECT", "INFO", "PING", "PONG", "+OK", "-ERR", "LS+", "LS-", "LMSG", "HMSG"};
+    Words verbs = {"CONNECT", "INFO", "PING", "PONG", "+OK",   "-ERR",
+                   "LS+",     "LS-",  "LMSG", "HMSG", "ORIGIN"};
     if (is_route()) {
       verbs.insert(verbs.end(), {"RS+", "RS-", "RMSG", "MEMBER"});
     }
@@ -121,6 +122,13 @@ class Reading {
     }
     if (argument.find('\r') != std::string::npos) {
       return end("argument error");
+    }
+    if (verb == "ORIGIN") {
+      const Words words = words_of(argument);
+      const bool is_valid = words.size() >= 2 && (words[1] == "open" || words[1] == "restricted") &&
+                            (words[0] == "reply" || words[0] == "output" || words[0] == "event" ||
+                             words[0] == "request");
+      return is_valid || end("argument error");
     }
     if (verb.ends_with("MSG")) {
       return message(verb, words_of(argument));
