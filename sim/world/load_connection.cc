@@ -20,11 +20,13 @@ Wire& connect_workload(Stage& stage, Node& node, ConnectionKind kind) {
   return wire;
 }
 
-LoadConnection::LoadConnection(Stage& stage, Node& node, std::string name, std::string_view subject)
+LoadConnection::LoadConnection(Stage& stage, Node& node, std::string name, std::string_view subject,
+                               const std::string& user)
     : stage_(stage),
       wire_(connect_workload(stage, node, ConnectionKind::client)),
       name_(std::move(name)) {
-  unsent_ = R"(CONNECT {"verbose":false,"headers":true,"no_responders":true})";
+  unsent_ = R"(CONNECT {"verbose":false,"headers":true,"no_responders":true)";
+  unsent_.append(user.empty() ? "}" : R"(,"user":")" + user + R"(","pass":")" + user + R"("})");
   unsent_.append("\r\nSUB ").append(subject).append(" 1\r\n");
   flush();
 }

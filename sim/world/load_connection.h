@@ -17,7 +17,9 @@ Wire& connect_workload(Stage& stage, Node& node, ConnectionKind kind);
 class LoadConnection {
  public:
   // Connects and subscribes to `subject`. `name` identifies the connection in violations.
-  LoadConnection(Stage& stage, Node& node, std::string name, std::string_view subject);
+  // A `user` logs in with its name as the password.
+  LoadConnection(Stage& stage, Node& node, std::string name, std::string_view subject,
+                 const std::string& user = {});
 
   // Buffers a message until the next flush(). `reply` may be empty.
   void publish(std::string_view subject, std::string_view reply, std::string_view payload);

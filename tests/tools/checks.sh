@@ -47,6 +47,7 @@ replicated-lifetimes 20 rubus-sim run --lifetimes --nodes 3
 copies 10 rubus-sim run --copies
 mqtt 20 rubus-sim run --mqtt
 load 4 rubus-sim run --load
+access 2 rubus-sim run --tasks access/
 features 2 rubus-sim run --tasks features/
 operations 1 rubus-sim run --tasks operations/
 space 1 rubus-sim run --quick --tasks space/
