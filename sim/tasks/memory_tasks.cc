@@ -52,22 +52,32 @@ std::uint64_t fill_until_refused(TaskWorld& world, const std::string& stream) {
   return keys;
 }
 
-// What a node has charged to its budget for the uses whose name contains `use`.
-std::uint64_t charged_bytes(TaskWorld& world, Node& node, std::string_view use = {}) {
-  const std::string metrics = world.monitor(node, "/metrics");
-  std::uint64_t bytes = 0;
-  for (std::size_t at = 0; (at = metrics.find("\nrubus_memory_used_bytes", at)) != metrics.npos;) {
+// The sum of the series of a metric whose labels contain `label`.
+std::uint64_t metric_sum(std::string_view metrics, const std::string& name,
+                         std::string_view label = {}) {
+  std::uint64_t sum = 0;
+  for (std::size_t at = 0; (at = metrics.find("\n" + name, at)) != std::string_view::npos;) {
     const std::size_t end = metrics.find('\n', ++at);
-    const std::string_view line = std::string_view(metrics).substr(at, end - at);
-    bytes += mentions(line, use) ? parse_unsigned(line.substr(line.rfind(' ') + 1)).value_or(0) : 0;
+    const std::string_view line = metrics.substr(at, end - at);
+    sum += mentions(line, label) ? parse_unsigned(line.substr(line.rfind(' ') + 1)).value_or(0) : 0;
   }
-  require(bytes > 0, "the metrics do not show the use of the memory budget");
-  return bytes;
+  return sum;
+}
+
+// What the first node has charged for streams and consumers, without the cache of index pages.
+std::uint64_t stream_state_bytes(TaskWorld& world) {
+  const std::string metrics = world.monitor(world.nodes()[0], "/metrics");
+  const std::uint64_t charged = metric_sum(metrics, "rubus_memory_used_bytes", "streams");
+  const std::uint64_t cached = metric_sum(metrics, "rubus_jetstream_index_cache_bytes");
+  require(charged > cached, "the metrics do not show the memory of streams");
+  return charged - cached;
 }
 
 void require_within_budget(TaskWorld& world) {
   for (Node& node : world.nodes()) {
-    const std::uint64_t charged = charged_bytes(world, node);
+    const std::uint64_t charged =
+        metric_sum(world.monitor(node, "/metrics"), "rubus_memory_used_bytes");
+    require(charged > 0, "the metrics do not show the use of the memory budget");
     require(charged <= node.options(0).memory_budget,
             "node " + number_text(node.number()) + " has charged " + number_text(charged >> 10U) +
                 " KiB, which is more than its budget");
@@ -225,9 +235,12 @@ void require_cheap_leftovers(TaskWorld& world, const std::function<void()>& chur
       churn();
       store_messages(world, prefix + number_text(round), 1);
     }
-    world.restart_all();  // empties the caches
+    // Enough new names for a checkpoint. What a stream holds until then is no cost per message.
+    publish_many(world, long_subjects("A.filler"), 4000);
+    world.api("STREAM.PURGE.A", R"({"filter":"A.filler.>"})");
+    world.restart_all();
     world.end_faults();
-    return charged_bytes(world, world.nodes()[0], "streams");
+    return stream_state_bytes(world);
   };
   const std::uint64_t before = charged_after_rounds("A.lasting.first");
   const std::uint64_t after = charged_after_rounds("A.lasting.second");
@@ -270,7 +283,7 @@ void finish_watchers(TaskWorld& world) {
       consume(world, number_text(number), keys, false);
     }
     world.wait(seconds(3));
-    return charged_bytes(world, world.nodes()[0], "streams");
+    return stream_state_bytes(world);
   };
   const std::uint64_t before = charged_after_watchers(0, 1);
   const std::uint64_t after = charged_after_watchers(1, watchers);

@@ -19,6 +19,7 @@ Scenario task_scenario(const Task& task, std::uint64_t seed) {
     }
   };
   scenario.knobs.streams = 1;
+  scenario.knobs.index_cache = seed % 3 == 0 ? 0 : 1;
   scenario.knobs.memory_mb = task.memory_mib;
   scenario.knobs.store_mb = task.store_mib;
   // Eight consecutive seeds combine both journal modes with each of up to four cluster sizes.

@@ -45,6 +45,9 @@ rubus_task_test(access_tasks access/ 1..6)
 rubus_task_test(feature_tasks features/ 1..8)
 rubus_task_test(operator_tasks operations/ 1..9)
 rubus_task_test(space_tasks space/ 1..2)
+foreach(task sensors full_follower old_keys dead_letters watchers waiting_copies unacknowledged)
+  rubus_task_test(memory_${task} memory/${task} 1..2)
+endforeach()
 
 # A fixed range of seeds, so that a failure here is a failure everywhere.
 add_test(NAME sim_seeds COMMAND rubus_sim run --seeds 1..3000)

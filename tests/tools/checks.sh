@@ -51,6 +51,7 @@ access 2 rubus-sim run --tasks access/
 features 2 rubus-sim run --tasks features/
 operations 1 rubus-sim run --tasks operations/
 space 1 rubus-sim run --quick --tasks space/
+memory 1 rubus-sim run --quick --survey --tasks memory/
 raft 400 component_simulation raft
 store 400 component_simulation store
 recover 2 component_simulation recover
