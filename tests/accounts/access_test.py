@@ -267,8 +267,10 @@ leafnodes {{ listen: "127.0.0.1:{node.ports['leaf']}" }}
 
     def test_no_stream_stores_a_backup(self):
         before = self.vaults()
+        reader = self.vault_node.dial("a").sub("vault.x").sync()
+        self.addCleanup(reader.close)
         self.guest("nats").publish("$JS.API.STREAM.SNAPSHOT.JOBS", b'{"deliver_subject":"vault.x"}')
-        self.wait_log(self.nodes, "Backup (failed|completed)")
+        self.assertTrue(reader.message().reply.startswith("$JS.SNAPSHOT.ACK.JOBS."))
         self.attempt("nats", "API reply", ["seen.backup"])
         self.wait_stored("seen.backup", "backup")
         self.assertEqual(self.vaults(), before)
