@@ -201,6 +201,9 @@ TEST(Archive, AnIndexLargerThanTheLimitIsReadInPieces) {
   const auto archive_with = [](const std::string& index) {
     std::string tar;
     append_tar_file(tar, "meta.inf", R"({"name":"S"})");
+    std::string block;
+    append_record(block, block_key("S", 1), {Record::Kind::message, {9, {1}, "a", "x"}});
+    append_tar_file(tar, "msgs/1.blk", block);
     append_tar_file(tar, "msgs/index.db", index);
     std::string bytes(s2_stream_header);
     append_s2_frames(bytes, tar.append(2 * tar_block_size, '\0'));

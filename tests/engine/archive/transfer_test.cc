@@ -199,13 +199,15 @@ TEST_P(StandaloneTransferTest, ABucketThatFillsTheBudgetRestoresWithItsConsumers
   start();
   stage->add_stream("S", R"(,"max_msgs_per_subject":1)");
   for (int count = 0; count < 10; ++count) {  // more than the reserve for consumers
-    api("CONSUMER.CREATE.S", R"({"stream_name":"S","config":{"durable_name":"C)" +
-                                 std::to_string(count) + R"(","metadata":{"m":")" +
-                                 std::string(40'000, 'm') + R"("}}})");
+    const std::string name = "C" + std::to_string(count);
+    api("CONSUMER.CREATE.S." + name, R"({"stream_name":"S","config":{"durable_name":")" + name +
+                                         R"(","metadata":{"m":")" + std::string(40'000, 'm') +
+                                         R"("}}})");
   }
   const std::string prefix = "S." + std::string(3500, 'k');
   for (int key = 0; !has(ask(prefix + std::to_string(key), "v"), "insufficient"); ++key) {
     ASSERT_LT(key, 3000);
+    stage->shard.advance(milliseconds(10));
   }
   const std::string before = state_of("S");
   ASSERT_TRUE(has(before, R"("consumer_count":10)")) << before;
