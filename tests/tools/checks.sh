@@ -107,32 +107,41 @@ command_upheaval() {
     --servers "$root/build/release/rubus"
 }
 
-previous_release=7ccc37e6ff98b30dbbed0b7db6f05e2e24276b13
+earlier_releases=(7ccc37e6ff98b30dbbed0b7db6f05e2e24276b13 268c6f26949e57b11670c82ae4a1a478024fb080)
 
-build_previous_release() {  # path of the binary to make
+build_release() {  # commit, path of the binary to make
   local tree=$root/build/previous-release
-  git cat-file -e "$previous_release" 2>/dev/null ||
-    git fetch -q --depth 1 origin "$previous_release" ||
-    refuse "upgrade: this clone lacks commit $previous_release; pass its server as --old BINARY"
+  git cat-file -e "$1" 2>/dev/null ||
+    git fetch -q --depth 1 origin "$1" ||
+    refuse "upgrade: this clone lacks commit $1; pass its server as --old BINARY"
+  rm -rf "$tree"
   mkdir -p "$tree"
-  git archive "$previous_release" | tar -x -C "$tree"
+  git archive "$1" | tar -x -C "$tree"
   "$tree/dev" build release rubus
-  install -D "$tree/build/release/rubus" "$1"
+  install -D "$tree/build/release/rubus" "$2"
   rm -rf "$tree"
 }
 
 command_upgrade() {
-  local old=$tools/releases/$previous_release/rubus
+  local binaries=() release old new=$root/build/release/rubus
   setup_build
   if [ "${1:-}" = --old ]; then
     [ -x "${2:-}" ] || refuse "upgrade: --old needs a server binary"
-    old=$(readlink -f "$2")
+    binaries=("$(readlink -f "$2")")
     shift 2
+  else
+    for release in "${earlier_releases[@]}"; do
+      old=$tools/releases/$release/rubus
+      [ -x "$old" ] || build_release "$release" "$old"
+      binaries+=("$old")
+    done
   fi
-  [ -x "$old" ] || build_previous_release "$old"
   build release rubus
-  RUBUS_OLD=$old python3 tests/upgrade/memory_streams_test.py --servers "$root/build/release/rubus"
-  exec python3 tests/upgrade/rolling_upgrade.py --old "$old" --new "$root/build/release/rubus" "$@"
+  for old in "${binaries[@]}"; do
+    say "upgrade from $old"
+    RUBUS_OLD=$old python3 tests/upgrade/memory_streams_test.py --servers "$new"
+    python3 tests/upgrade/rolling_upgrade.py --old "$old" --new "$new" "$@"
+  done
 }
 
 command_backups() {
