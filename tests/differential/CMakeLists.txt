@@ -6,6 +6,8 @@ set(here ${CMAKE_CURRENT_SOURCE_DIR})
 
 add_test(NAME differential_compare COMMAND python3 ${here}/compare_test.py)
 set_tests_properties(differential_compare PROPERTIES LABELS unit)
+add_test(NAME differential_damage COMMAND python3 ${here}/damage_test.py)
+set_tests_properties(differential_damage PROPERTIES LABELS unit)
 if(TARGET rubus)
   add_test(NAME differential
            COMMAND python3 ${here}/differential.py --server $<TARGET_FILE:rubus>

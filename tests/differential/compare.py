@@ -1,32 +1,24 @@
-"""Turns the messages of a step into comparable fields, and finds a trace's first difference."""
+"""Finds the first difference of a trace from nats-server's that no rule predicts."""
 
-import base64
-import collections
 import dataclasses
-import json
 import re
 
-from deliberate import DIFFERENCES, NO_REFERENCE, Case, History
+from deliberate import DIFFERENCES, NO_REFERENCE
+from fields import ABSENT, fields_of
+from model.client import UNKNOWN
+from rule import Case, History, Scope
 
-ABSENT = "(absent)"
-TIME = re.compile(rb"2\d\d\d-\d\d-\d\dT[\d:.]+Z|(?<=\.)\d{19}(?=\.)")
-# The consumers of mirrors and sources, whose names are random or depend on the account.
-GENERATED_NAME = re.compile(r"(JS_MIRROR|JS_SRC)_[\w-]+")
-UPLOAD_SUBJECT = re.compile(r"(\$JS\.SNAPSHOT\.RESTORE\.\w+\.)[\w.-]+")
-# Values that differ between any two runs: only their presence is compared.
-VARIABLE = {"id", "server", "leader", "raft_group", "peer", "active", "pause_remaining",
-            "ack_time", "_nats.ver", "account", "Nats-Pin-Id", "pinned_client_id", "pinned_id"}
-# These depend on placement and timing even in their presence. An audit's response repeats a reply.
-SKIPPED = {"replicas", "leader_since", "client", "response", "inflight"}
 CLUSTER_ONLY = re.compile(r"\.cluster\.|LEADER_ELECTED|num_replicas")
+API_COUNTS = re.compile(r"api\.(total|errors)")
 
 
 @dataclasses.dataclass
 class Difference:
     sequence: object  # cut after the step that differs
-    fields: dict  # path: (Rubus, nats-server)
+    fields: dict  # path: (Rubus, expected)
     trace: list  # of Rubus
-    listed: object = None  # the deliberate difference that explains it
+    listed: object = None  # the rule that explains it; the rest of the sequence was right too
+    reference: str = "nats-server"  # or the model
 
     @property
     def signature(self):
@@ -42,103 +34,97 @@ def subject_of(step):
     return ".".join(subject.split(".")[2:4]) if subject.startswith("$JS.API") else step.name
 
 
-def flatten(value, path, fields):
-    if value and isinstance(value, dict):
-        for key, each in value.items():
-            if key in VARIABLE:
-                fields[f"{path}.{key}"] = "*"
-            elif key == "hdrs":
-                flatten(headers_of(base64.b64decode(each)), f"{path}.{key}", fields)
-            elif key not in SKIPPED:
-                flatten(each, f"{path}.{key}", fields)
-    elif value and isinstance(value, list) and isinstance(value[0], dict):
-        if path.endswith("alternates"):  # ordered by distance, which is equal here
-            value = sorted(value, key=str)
-        for index, each in enumerate(value):
-            flatten(each, f"{path}.{index}", fields)
-    else:
-        fields[path] = value
+def counts_probes(case):
+    """The player polls a cluster for leaders, a different number of times in each run."""
+    return (API_COUNTS.search(case.path) and case.is_cluster() and
+            case.after("'(step_down|restart)'"))
 
 
-def headers_of(block):
-    status, *lines = TIME.sub(b"TIME", block).decode().strip().split("\r\n")
-    headers = {"status": status[9:]} if status[9:] else {}
-    for line in lines:
-        name, _, value = line.partition(":")
-        if name == "Nats-Stream-Source":
-            value = " ".join(value.split()[:5])  # then comes a hash of the origin's creation time
-        headers[name] = f"{headers.get(name, '')} {value.strip()}".strip()
-    return headers
-
-
-def fields_of(step, messages):
-    """Order counts within a subscription, except for events."""
-    channels = collections.defaultdict(list)
-    for message in messages or ():
-        if step.event and message.subject == "$JS.EVENT.ADVISORY.API":
-            continue  # caused by the player's own probes
-        payload = TIME.sub(b"TIME", message.payload).decode(errors="replace")
-        payload = UPLOAD_SUBJECT.sub(r"\1*", GENERATED_NAME.sub(r"\1", payload))
-        content = json.loads(payload) if payload.startswith('{"') else {"data": payload}
-        if ".RESTORE_COMPLETE." in message.subject and content.get("bytes"):
-            content["bytes"] = "*"  # each server restores its own archive
-        if message.headers:
-            content = headers_of(message.headers) | content
-        if message.reply:
-            content["ack"] = re.sub(r"\.\d{19}\.", ".", message.reply)
-        channel = GENERATED_NAME.sub(r"\1", message.subject.removeprefix("$JS."))
-        if message.sid != "reply" and not message.sid.startswith("$JS.EVENT"):
-            channel, content["subject"] = message.sid, message.subject
-        channels[channel].append(content)
-    fields = {}
-    for channel, contents in sorted(channels.items(), reverse=True):
-        if channel.startswith("EVENT"):
-            contents.sort(key=lambda each: each.get("stream_seq", 0))
-        for index, content in enumerate(contents):
-            flatten(content, f"{channel}#{index}", fields)
-    return fields
+def unexplained(history, ours, theirs):
+    """The differing fields that no rule predicts, apart from the rules that diverge."""
+    cases = [Case(path, history, ours, theirs) for path in ours | theirs
+             if ours.get(path, ABSENT) != theirs.get(path, ABSENT)]
+    rules = {case.path: [each for each in DIFFERENCES if not each.diverges and each.covers(case)]
+             for case in cases}
+    decided = {case.message for case in cases if any(r.decides_message for r in rules[case.path])}
+    return [case for case in cases if not rules[case.path] and not counts_probes(case) and (
+        case.message not in decided or case.path in history.prediction.contradicted_by(ours))]
 
 
 def compare_step(history, ours, others):
-    """The fields whose value no reference has, and the listed difference that explains them."""
-    cases = None
+    """The unexplained fields: those whose value no reference has, and all that the first lacks."""
+    first = cases = None
     for theirs, is_undisturbed in others:
-        def differs(path, theirs=theirs):
-            return ours.get(path, ABSENT) != theirs.get(path, ABSENT) and not any(
-                each.covers(Case(path, history, ours, theirs))
-                for each in DIFFERENCES if not each.diverges)
-        if cases is None:
-            cases = [Case(path, history, ours, theirs) for path in ours | theirs
-                     if differs(path) and not (is_undisturbed and CLUSTER_ONLY.search(path))]
-        else:
-            cases = [case for case in cases
-                     if is_undisturbed and CLUSTER_ONLY.search(case.path) or differs(case.path)]
+        def applies(case, is_undisturbed=is_undisturbed):
+            return not (is_undisturbed and CLUSTER_ONLY.search(case.path))
+        found = unexplained(history, ours, theirs)
+        if first is None:
+            first = cases = list(filter(applies, found))
+        paths = {case.path for case in found}
+        cases = [case for case in cases if case.path in paths or not applies(case)]
         if not cases:
-            return {}, None
-    if any(case.path.endswith("cluster.leader") and case.theirs is None for case in cases):
-        return {"leader": ("elected", ABSENT)}, NO_REFERENCE
-    cases.sort(key=lambda case: not case.path.endswith(("err_code", "status")))
-    listed = next((each for each in DIFFERENCES if any(map(each.covers, cases))), None)
-    return {case.path: (ours.get(case.path, ABSENT), case.their_fields.get(case.path, ABSENT))
-            for case in cases}, listed
+            return [], []
+    return sorted(cases, key=lambda case: not case.path.endswith(("err_code", "status"))), first
+
+
+def diverging_rule(cases, scope):
+    """The rule of the smallest wider scope that predicts one of these fields."""
+    if any(case.path.endswith("cluster.leader") and case.theirs is None and
+           case.path.replace("leader", "name") in case.their_fields for case in cases):
+        return NO_REFERENCE
+    return min((each for each in DIFFERENCES if each.diverges > scope and
+                any(map(each.covers, cases))), key=lambda each: each.diverges, default=None)
+
+
+def explain(history, cases, evidence):
+    """Widens the scope as far as the rules allow. Returns the first rule, and what remains."""
+    first = None
+    while True:
+        if rule := diverging_rule(evidence, history.scope):
+            history.diverged, first = rule.diverges, first or rule
+        if history.scope == Scope.EVERYTHING:
+            return first, []
+        if history.scope == Scope.CONSUMERS:
+            cases = [case for case in cases if history.prediction.value(case.path) == UNKNOWN]
+        if not rule:
+            return first, cases
+
+
+def against_the_model(history, ours):
+    """Deliveries are always checked, since nats-server may lose the same one."""
+    return {path: (ours.get(path, ABSENT), history.prediction.value(path))
+            for path in history.prediction.contradicted_by(ours)
+            if history.diverged or path.endswith(".ack")}
 
 
 def first_difference(sequence, trace, references, undisturbed=(), imports=False):
-    """Compares with runs of nats-server in the same topology and on one undisturbed server."""
+    """Compares with runs of nats-server in the same topology and on one undisturbed server.
+
+    Returns the first unlisted difference, or else the first listed one that diverges, or None.
+    """
     runs = [(each, False) for each in references] + [(each, True) for each in undisturbed]
+    history, listed = History(sequence, trace, imports), None
     for index, step in enumerate(sequence.steps):
         played = dataclasses.replace(sequence, steps=sequence.steps[:index + 1])
         if trace[index] is None:
             return Difference(played, {"leader": (ABSENT, "elected")}, trace)
+        history.advance()
         if step.event == "restart" and '"storage":"memory"' in str(played.steps[0]):
             runs = [run for run in runs if not run[1]]  # this restart has to be visible
         runs = [run for run in runs if run[0][index] is not None]
         if not runs:
-            return Difference(played, {}, trace, NO_REFERENCE)
-        if trace[index] != runs[0][0][index]:
-            fields, listed = compare_step(
-                History(played, trace, imports), fields_of(step, trace[index]),
-                ((fields_of(step, run[index]), is_undisturbed) for run, is_undisturbed in runs))
-            if fields:
-                return Difference(played, fields, trace, listed)
-    return None
+            history.diverged = Scope.EVERYTHING
+            listed = listed or Difference(played, {}, trace, NO_REFERENCE)
+        ours = fields_of(step, trace[index])
+        if history.scope < Scope.EVERYTHING and trace[index] != runs[0][0][index]:
+            rule, cases = explain(history, *compare_step(
+                history, ours,
+                ((fields_of(step, run[index]), is_undisturbed) for run, is_undisturbed in runs)))
+            if cases:
+                return Difference(played, {
+                    case.path: (case.our_fields.get(case.path, ABSENT),
+                                case.their_fields.get(case.path, ABSENT)) for case in cases}, trace)
+            listed = listed or rule and Difference(played, {}, trace, rule)
+        if wrong := against_the_model(history, ours):
+            return Difference(played, wrong, trace, reference="the model")
+    return listed

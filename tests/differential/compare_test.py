@@ -40,6 +40,26 @@ class Comparison(unittest.TestCase):
                       for name in "ab"]
         self.assertIsNotNone(first_difference(PUBLISH, [[]], references))
 
+    def test_a_purge_excuses_no_lost_or_altered_delivery(self):
+        def delivery(number, payload):
+            return Message("s.a", "pull1", f"$JS.ACK.S.C.1.{number}.{number}.TIME.0", b"", payload)
+
+        pull = sequence.Step([sequence.api("CONSUMER.MSG.NEXT.S.C", "1")])
+        purge = sequence.Step([sequence.api("STREAM.PURGE.S", {"filter": "s.other"})])
+        steps = sequence.Sequence(1, [{}, {}], [pull, purge, pull])
+        before = [[delivery(1, b"one")], []]
+        right = [*before, [delivery(2, b"two")]]
+        for last in ([], [delivery(2, b"wrong")]):
+            difference = first_difference(steps, [*before, last], [right])
+            self.assertTrue(difference.fields and not difference.listed)
+
+    def test_a_rule_allows_only_the_value_that_it_predicts(self):
+        def level(value):
+            return trace(f'{{"api":{{"level":{value}}}}}')
+
+        self.assertIsNone(first_difference(PUBLISH, level(4), [level(5)]))
+        self.assertFalse(first_difference(PUBLISH, level(3), [level(5)]).listed)
+
     def test_a_seed_determines_its_sequence(self):
         sequence.load_operations()
         self.assertEqual(sequence.generate(7), sequence.generate(7))

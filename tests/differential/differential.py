@@ -30,7 +30,7 @@ def parse_options():
     add("--replay", type=Path, help="play the sequences of this file instead")
     add("--shrink", type=int, default=3, help="differences to shrink per topology (%(default)s)")
     add("--no-confirm", action="store_true", help="report differences without reproducing them")
-    add("--verbose", action="store_true", help="say why each other sequence ended early")
+    add("--verbose", action="store_true", help="count the listed differences that diverged")
     add("--jobs", type=int, default=3, help="topologies that run at once (%(default)s)")
     add("--output", type=Path, default=Path("build/differential"), help="folder for findings")
     options = parser.parse_args()
@@ -64,7 +64,7 @@ def run_topology(options, topology, seeds):
         transcript.save(path, [search.found[each].sequence for each in signatures])
         report += f"Replay with --topology {topology.name} --replay {path}\n"
     if options.verbose:
-        report += "".join(f"{count:5} ended by: {reason}\n"
+        report += "".join(f"{count:5} finished by the model: {reason}\n"
                           for reason, count in search.endings.most_common())
         report += "".join(f"not reproduced: seed {each.sequence.seed}, {each.signature}: "
                           f"{next(iter(each.fields.values()))}\n" for each in search.unconfirmed)

@@ -70,11 +70,12 @@ class Search:
         suspects = collections.defaultdict(list)
         for batch in chunks(sequences, self.topology.batch_size):
             for sequence, difference in zip(batch, self.compare(batch), strict=True):
-                self.counts["steps"] += len((difference.sequence if difference else sequence).steps)
+                self.counts["steps"] += len(
+                    (difference.sequence if difference and difference.fields else sequence).steps)
                 if difference and not difference.listed:
                     suspects[difference.signature].append(difference)
                 else:
-                    self.counts["ended by a listed difference" if difference else "equal"] += 1
+                    self.counts["finished by the model" if difference else "equal"] += 1
                     self.endings.update([difference.listed.reason] if difference else [])
         for group in suspects.values():
             group.sort(key=lambda each: len(each.sequence.steps))

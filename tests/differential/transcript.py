@@ -3,7 +3,7 @@
 import dataclasses
 import json
 
-from compare import fields_of
+from fields import fields_of
 from sequence import Sequence, Step
 
 FIELDS_SHOWN = 6
@@ -30,7 +30,7 @@ def describe(difference):
         result = result_text(step, messages)
         lines.append("; ".join(filter(None, parts)) + (f"  -> {result}" if result else ""))
     for path, (ours, theirs) in list(difference.fields.items())[:FIELDS_SHOWN]:
-        lines.append(f"! {path}: Rubus {ours}, nats-server {theirs}")
+        lines.append(f"! {path}: Rubus {ours}, {difference.reference} {theirs}")
     return "".join(f"  {line}\n" for line in lines)
 
 
@@ -38,6 +38,9 @@ def save(path, sequences):
     path.write_text("".join(json.dumps(dataclasses.asdict(each)) + "\n" for each in sequences))
 
 
+def sequence_of(fields):
+    return Sequence(fields["seed"], fields["limits"], [Step(**step) for step in fields["steps"]])
+
+
 def load(path):
-    return [Sequence(each["seed"], each["limits"], [Step(**step) for step in each["steps"]])
-            for each in map(json.loads, path.read_text().splitlines())]
+    return [sequence_of(json.loads(line)) for line in path.read_text().splitlines()]
