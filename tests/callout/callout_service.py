@@ -1,9 +1,9 @@
 """An auth callout service that a test drives step by step, and clients that wait for it."""
 
 import base64
+import contextlib
 import ctypes
 import ctypes.util
-import json
 import os
 import ssl
 import sys
@@ -86,13 +86,13 @@ class Applicant(Connection):
 
     def __init__(self, port: int, connect: dict, signer: claims.Key | None = None,
                  tls: ssl.SSLContext | None = None) -> None:
-        sp.Client.__init__(self, port, handshake=False)
-        self.info = json.loads(self.line().removeprefix("INFO "))
-        if tls:
-            self.socket = tls.wrap_socket(self.socket, server_hostname="localhost")
-        if signer:
-            connect = {"sig": claims.b64(signer.sign(self.info["nonce"].encode())), **connect}
-        self.send(f"CONNECT {json.dumps({'verbose': False, **connect})}\r\nPING\r\n")
+        def options(info: dict) -> dict:
+            signed = {"sig": claims.b64(signer.sign(info["nonce"].encode()))} if signer else {}
+            return signed | connect
+
+        sp.Client.__init__(self, port, options, tls=tls)
+        with contextlib.suppress(OSError):  # already refused
+            self.send("PING\r\n")
 
     def identity(self) -> tuple[str, str]:
         data = self.ask("$SYS.REQ.USER.INFO")["data"]

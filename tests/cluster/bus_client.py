@@ -16,7 +16,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "..", "process"))
 import server_process as sp  # noqa: E402
 
-Message = collections.namedtuple("Message", "subject sid reply headers payload")
+Message = sp.Message
 FENCE = "_FENCE"
 _numbers = itertools.count(1)
 
@@ -56,29 +56,6 @@ class BusClient(sp.Client):
         self.send(f"UNSUB {sid}{'' if count is None else f' {count}'}\r\n")
         return self
 
-    def pub(self, subject, payload=b"", *, reply="", headers=None):
-        payload = payload.encode() if isinstance(payload, str) else payload
-        reply = reply + " " if reply else ""
-        if headers is None:
-            line = f"PUB {subject} {reply}{len(payload)}\r\n".encode()
-        else:
-            payload = headers + payload
-            line = f"HPUB {subject} {reply}{len(headers)} {len(payload)}\r\n".encode()
-        self.send(line + payload + b"\r\n")
-        return self
-
-    def _body(self, size):
-        while len(self.buffer) < size + 2:
-            chunk = self.socket.recv(1 << 20)
-            if not chunk:
-                raise ConnectionEnded(self.errors)
-            self.buffer += chunk
-        body, end = self.buffer[:size], self.buffer[size:size + 2]
-        if end != b"\r\n":
-            raise AssertionError(f"a payload of {size} bytes is followed by {end!r}")
-        self.buffer = self.buffer[size + 2:]
-        return body
-
     def read_one(self):
         """Reads one protocol line (and its payload) and files it."""
         try:
@@ -88,13 +65,10 @@ class BusClient(sp.Client):
         if line == "":
             raise ConnectionEnded(self.errors)
         verb, _, rest = line.partition(" ")
-        words = rest.split()
         if verb in ("MSG", "HMSG"):
-            sizes = 1 if verb == "MSG" else 2
-            body = self._body(int(words[-1]))
-            head = int(words[-2]) if sizes == 2 else 0
-            reply = words[2] if len(words) == 3 + sizes else ""
-            self.inbox.append(Message(words[0], words[1], reply, body[:head], body[head:]))
+            if not (message := self.read_message(line)):
+                raise ConnectionEnded(self.errors)
+            self.inbox.append(message)
         elif verb == "PING":
             self.send("PONG\r\n")
         elif verb == "PONG":

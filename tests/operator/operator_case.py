@@ -30,12 +30,13 @@ class Connection(sp.Client):
     """Sends CONNECT with `token`, and with `signer`'s signature of the nonce."""
 
     def __init__(self, port: int, token: str, signer: Key | None, **connect: object) -> None:
-        super().__init__(port, handshake=False)
-        self.info = json.loads(self.line().removeprefix("INFO "))
-        self.signature = b64(signer.sign(self.info["nonce"].encode())) if signer else ""
-        options = {"verbose": False, "headers": True, "no_responders": True, "jwt": token,
-                   "sig": self.signature, **connect}
-        self.send(f"CONNECT {json.dumps(options)}\r\nPING\r\n")
+        def options(info: dict) -> dict:
+            self.signature = b64(signer.sign(info["nonce"].encode())) if signer else ""
+            return {"jwt": token, "sig": self.signature, **connect}
+
+        super().__init__(port, options)
+        with contextlib.suppress(ConnectionError):  # already refused
+            self.send("PING\r\n")
         self.verdict = self.next()
 
     def next(self) -> str:
@@ -59,23 +60,8 @@ class Connection(sp.Client):
 
     def gather(self, subject: str, payload: str, count: int) -> list[str]:
         """The payloads of `count` replies; ["503"] if there is no responder."""
-        inbox = "_INBOX." + os.urandom(8).hex()
-        self.send(f"SUB {inbox} {inbox}\r\nUNSUB {inbox} {count}\r\n"
-                  f"PUB {subject} {inbox} {len(payload)}\r\n{payload}\r\n")
-        replies = []
-        while len(replies) < count:
-            head = self.next()
-            assert inbox in head, head
-            size = int(head.split()[-1])
-            while len(self.buffer) < size + 2:
-                more = self.socket.recv(1 << 16)
-                assert more, "connection closed"
-                self.buffer += more
-            body, self.buffer = self.buffer[:size].decode(), self.buffer[size + 2:]
-            if body.startswith("NATS/1.0 503"):
-                return ["503"]
-            replies.append(body)
-        return replies
+        return ["503" if each.headers.startswith(b"NATS/1.0 503") else each.payload.decode()
+                for each in self.replies(subject, payload, count)]
 
     def ask(self, subject: str, payload: str | dict = "") -> dict:
         text = payload if isinstance(payload, str) else json.dumps(payload)

@@ -320,8 +320,10 @@ class Numbers(Monitored):
         made = certificates.make(self.workspace.path)
         self.start_monitored(f'tls {{ cert_file: "{made.server_cert}", key_file: '
                              f'"{made.server_key}", ca_file: "{made.ca}", verify: true }}\n')
-        client = TlsClient(self.server.port, made)
-        self.addCleanup(client.close)
+        context = ssl.create_default_context(cafile=made.ca)
+        context.load_cert_chain(made.client_cert, made.client_key)
+        client = self.connect(self.server, {"name": "tls"}, tls=context)
+        self.assertEqual((client.info["tls_verify"], client.flush()), (True, []))
         (entry,) = self.connz("?auth=1")["connections"]
         self.assertEqual(entry["tls_version"], "1.3")
         self.assertRegex(entry["tls_cipher_suite"], r"^TLS_(AES|CHACHA20)_")
@@ -361,22 +363,6 @@ class Numbers(Monitored):
         self.start_monitored()
         self.assertEqual(self.server.get("/healthz"),
                          (200, "application/json", '{"status":"ok"}'))
-
-
-class TlsClient:
-    """CONNECT inside TLS with a client certificate."""
-
-    def __init__(self, port, made):
-        context = ssl.create_default_context(cafile=made.ca)
-        context.load_cert_chain(made.client_cert, made.client_key)
-        plain = sp.Client(port, handshake=False)
-        assert json.loads(plain.line()[5:])["tls_verify"] is True
-        self.socket = context.wrap_socket(plain.socket, server_hostname="localhost")
-        self.socket.sendall(b'CONNECT {"verbose":false,"name":"tls"}\r\nPING\r\n')
-        assert self.socket.recv(6) == b"PONG\r\n"
-
-    def close(self):
-        self.socket.close()
 
 
 def answer(server, path):

@@ -144,10 +144,7 @@ class RandomStreams(ProcessCase):
 
     def ask(self, server, subject, payload=""):
         with sp.Client(server.port) as client:
-            client.send(f"SUB answer 1\r\nPUB {subject} answer {len(payload)}\r\n{payload}\r\n")
-            line = client.line_but_ping()
-            self.assertTrue(line.startswith("MSG answer 1 "), f"{subject}: {line}")
-            return json.loads(client.line())
+            return json.loads(client.replies(subject, payload)[0].payload)
 
     def facts(self, server):
         """What must be true of the next server: nothing that time changes, or that is in memory.

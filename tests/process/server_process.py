@@ -7,6 +7,7 @@ connection of a client can occupy the port of a server that is about to be resta
 """
 
 import fcntl
+import collections
 import json
 import os
 import random
@@ -241,19 +242,29 @@ def write_volume(folder, files):
     os.rename(os.path.join(folder, "..data_tmp"), os.path.join(folder, "..data"))
 
 
-class Client:
-    """The smallest possible NATS client on a raw socket; it only knows bytes and lines."""
+Message = collections.namedtuple("Message", "subject sid reply headers payload")
 
-    def __init__(self, port, connect=None, *, host="127.0.0.1", handshake=True, timeout_s=None):
-        self.socket = socket.create_connection((host, port), timeout=timeout_s or DEADLINE_S)
+
+class Client:
+    """The tests' NATS client on a raw socket. BusClient adds an inbox and fences to it.
+
+    `transport` replaces the socket, for example with a WebSocket. With an SSL context in `tls`, the
+    client starts TLS after the INFO. `connect` may be a function of the INFO, to sign its nonce.
+    """
+
+    def __init__(self, port, connect=None, *, host="127.0.0.1", handshake=True, timeout_s=None,
+                 transport=None, tls=None):
+        self.socket = transport or socket.create_connection((host, port), timeout_s or DEADLINE_S)
         self.buffer = b""
         self.has_ended = False
         self.info = None
         if handshake:
             self.info = json.loads(self.line().removeprefix("INFO "))
+            if tls:
+                self.socket = tls.wrap_socket(self.socket, server_hostname="localhost")
             options = {"verbose": False, "pedantic": False, "lang": "test", "version": "0",
                        "protocol": 0, "headers": True, "no_responders": True}
-            options.update(connect or {})
+            options.update(connect(self.info) if callable(connect) else connect or {})
             self.send(f"CONNECT {json.dumps(options)}\r\n")
 
     def send(self, data):
@@ -280,6 +291,53 @@ class Client:
                 self.send("PONG\r\n")
             except OSError:
                 pass  # closed by now; what it said before that is still to be read
+
+    def pub(self, subject, payload=b"", *, reply="", headers=None):
+        payload = payload.encode() if isinstance(payload, str) else payload
+        reply = reply + " " if reply else ""
+        if headers is None:
+            line = f"PUB {subject} {reply}{len(payload)}\r\n".encode()
+        else:
+            payload = headers + payload
+            line = f"HPUB {subject} {reply}{len(headers)} {len(payload)}\r\n".encode()
+        self.send(line + payload + b"\r\n")
+        return self
+
+    def read_message(self, line):
+        """The message that this MSG or HMSG line begins; None if the stream ends within it."""
+        verb, *words = line.split()
+        sizes = {"MSG": 1, "HMSG": 2}[verb]
+        size, head = int(words[-1]), int(words[-2]) if sizes == 2 else 0
+        while len(self.buffer) < size + 2:
+            chunk = self.socket.recv(1 << 20)
+            if not chunk:
+                self.has_ended = True
+                return None
+            self.buffer += chunk
+        body, end = self.buffer[:size], self.buffer[size:size + 2]
+        if end != b"\r\n":
+            raise AssertionError(f"a payload of {size} bytes is followed by {end!r}")
+        self.buffer = self.buffer[size + 2:]
+        reply = words[2] if len(words) == 3 + sizes else ""
+        return Message(words[0], words[1], reply, body[:head], body[head:])
+
+    def replies(self, subject, payload=b"", count=1):
+        """Sends a request and returns `count` replies, or the one that says "no responders".
+
+        Nothing but PING and INFO may arrive meanwhile.
+        """
+        sid = os.urandom(8).hex()
+        inbox = f"_INBOX.{sid}"
+        self.send(f"SUB {inbox} {sid}\r\nUNSUB {sid} {count}\r\n")
+        self.pub(subject, payload, reply=inbox)
+        found = []
+        while len(found) < count and not (found and found[0].headers.startswith(b"NATS/1.0 503")):
+            line = self.line_but_ping()
+            if not line.startswith("INFO "):
+                message = f" {sid} " in line and self.read_message(line)
+                assert message, f"{subject}: {line or 'the connection closed'}"
+                found.append(message)
+        return found
 
     def flush(self):
         """PING, and all lines that came before the PONG."""

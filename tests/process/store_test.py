@@ -33,10 +33,7 @@ class StoreCase(ProcessCase):
         return server.wait_exit(), server.log()
 
     def ask(self, server, subject, payload=""):
-        client = self.connect(server)
-        client.send(f"SUB answer 1\r\nPUB {subject} answer {len(payload)}\r\n{payload}\r\n")
-        self.assertTrue(client.line_but_ping().startswith("MSG answer 1 "))
-        return json.loads(client.line())
+        return json.loads(self.connect(server).replies(subject, payload)[0].payload)
 
     def fill(self, count=50, end=signal.SIGTERM):
         """A store with one stream of `count` acknowledged messages; its server has ended."""

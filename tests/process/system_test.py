@@ -48,7 +48,6 @@ class System(ProcessCase):
     def setUp(self):
         super().setUp()
         self.server, self.configuration = self.start_with(CONFIGURATION, "-m", sp.free_port())
-        self.inboxes = 0
 
     def login(self, user):
         client = self.connect(self.server, {"user": user, "pass": user, "name": user})
@@ -57,16 +56,9 @@ class System(ProcessCase):
 
     def ask(self, client, subject, payload=""):
         """The payload of the answer, parsed; of "no responders" the status line."""
-        self.inboxes += 1
-        inbox = f"inbox.{self.inboxes}"
-        client.send(f"SUB {inbox} {self.inboxes}\r\nPUB {subject} {inbox} {len(payload)}\r\n"
-                    f"{payload}\r\n")
-        head = client.line_but_ping()
-        self.assertIn(inbox, head, subject)
-        if head.startswith("MSG"):
-            return json.loads(client.line())
-        status, _subject, _end_of_headers, _end = (client.line() for _ in range(4))
-        return status
+        (reply,) = client.replies(subject, payload)
+        status = reply.headers.decode().partition("\r\n")[0]
+        return status or json.loads(reply.payload)
 
     def check(self, situation, document):
         lines = [line for line in shape_lines(document)

@@ -1,7 +1,6 @@
 """A WebSocket client for tests and benchmarks. It can also send what no library would."""
 
 import http.client
-import json
 import pathlib
 import socket
 import ssl
@@ -106,7 +105,4 @@ class Client(sp.Client):
 
     def __init__(self, websocket: WebSocket, login: dict[str, Any] | None = None) -> None:
         assert websocket.status == 101, websocket.status
-        self.socket: Any = websocket
-        self.buffer, self.has_ended = b"", False
-        self.info = json.loads(self.line().removeprefix("INFO "))
-        self.send(f"CONNECT {json.dumps({'verbose': False} | (login or {}))}\r\n")
+        super().__init__(0, login, transport=websocket)

@@ -9,33 +9,12 @@ its error, or -. A fourth column says what Rubus answers instead; with --rubus i
 import argparse
 import os
 import re
-import socket
-import subprocess
 import sys
-import tempfile
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "process"))
+import server_process as sp  # noqa: E402
 
 RUN = re.compile(r"\{(.)\*(\d+)\}")
-
-
-class Client:
-    """Just enough of a client to ask one request after the other."""
-
-    def __init__(self, port):
-        self.socket = socket.create_connection(("127.0.0.1", port), timeout=20)
-        self.lines = self.socket.makefile("rb")
-        self.socket.sendall(b'CONNECT {"verbose":false,"headers":true,"no_responders":true}\r\n'
-                            b"SUB answer 1\r\n")
-
-    def ask(self, subject, body):
-        self.socket.sendall(b"PUB %s answer %d\r\n%s\r\n" % (subject.encode(), len(body), body))
-        while True:
-            words = self.lines.readline().split()
-            if not words:
-                raise EOFError("the server closed the connection")
-            if words[0] == b"PING":
-                self.socket.sendall(b"PONG\r\n")
-            elif words[0] in (b"MSG", b"HMSG"):
-                return self.lines.read(int(words[-1]) + 2)[:-2].decode()
 
 
 def member(answer, name):
@@ -67,27 +46,14 @@ def shown(answer):
 
 
 def answers(server, rows):
-    with tempfile.TemporaryDirectory() as folder:
-        ports = os.path.join(folder, "ports")
-        os.mkdir(ports)
-        process = subprocess.Popen(
-            [server, "-a", "127.0.0.1", "-p", "-1", "--ports_file_dir", ports, "-js",
-             "-sd", os.path.join(folder, "store")], stderr=subprocess.PIPE, text=True)
-        try:
-            port = None
-            for line in process.stderr:
-                found = re.search(r"client connections on 127\.0\.0\.1:(\d+)", line)
-                port = int(found.group(1)) if found else port
-                if "Server is ready" in line:
-                    break
-            client = Client(port)
+    with sp.Workspace() as folder, sp.Server(
+            server, ["-a", "127.0.0.1", "-p", "-1", "-js", "-sd", folder.path]) as running:
+        with sp.Client(running.wait_ready().port) as client:
             for row in rows:
                 endpoint, body = (RUN.sub(lambda run: run.group(1) * int(run.group(2)), text)
                                   for text in row[:2])
-                yield shown(client.ask("$JS.API." + endpoint, body.encode()))
-        finally:
-            process.kill()
-            process.communicate()
+                (reply,) = client.replies("$JS.API." + endpoint, body)
+                yield shown((reply.headers + reply.payload).decode())
 
 
 def main():
