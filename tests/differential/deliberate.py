@@ -15,7 +15,7 @@ PROGRESS = (r"^(pull|out\.P)|\.(delivered|ack_floor)\.|\.num_(\w*pending|redeliv
             r"NAKED|TERMINATED|MAX_DELIVERIES|METRIC")
 TOTAL_LIMIT = r'"max_(msgs|bytes)":\d'
 STATE = r"\.state\.|\.purged|\.storage$"
-INFO = r"^reply.*\.(state\.messages|num_pending)$"  # one field of a stream's or consumer's info
+INFO = r"^reply.*\.(state\.messages|num_ack_pending)$"  # a field of a stream's or consumer's info
 ERROR = r"^reply.*\.error\.err_code$"
 CLUSTER = {"name": "CL", "leader": "*", "raft_group": "*", "system_account": True,
            "traffic_account": "$SYS"}
@@ -128,12 +128,19 @@ PASSING = [
                r"^reply.*\.(delivered\.|ack_floor\.|num_(\w*pending|redel|waiting)|push_bound)",
                modelled, lambda c: c.sent(r"API\.CONSUMER\.CREATE") and
                not c.sent(r"CONSUMER\.CREATED") and c.after("RESTORE_COMPLETE")),
+    Deliberate("Creating a restored consumer again reports its current state",
+               r"^reply.*ack_floor\.last_active", "TIME",
+               lambda c: c.sent(r"API\.CONSUMER\.CREATE") and
+               c.after("RESTORE_COMPLETE", "TERMINATED")),
+    Deliberate("A cumulative ack moves the floor to the acknowledged delivery",
+               r"ack_floor\.consumer_seq", modelled,
+               lambda c: c.after('"ack_policy":"all"', r"ACK\.S\.\w\.[2-9]", "acknowledge")),
     Deliberate("A restore's last reply names the stream's cluster", r"^reply[^#]*#0\.cluster\.",
                cluster_field, lambda c: c.theirs is None and c.sent("RESTORE_COMPLETE")),
     Deliberate("A restored stream is announced only when it is complete", r"\.LEADER_ELECTED",
                ABSENT, lambda c: c.sent("RESTORE_COMPLETE")),
     Deliberate("A delayed NAK is not a delivery", r"delivered\.last_active", ABSENT,
-               lambda c: c.after("RESTORE_COMPLETE", "-NAK {")),
+               lambda c: c.after("RESTORE_COMPLETE", r"-NAK {|\+WPI")),
     Deliberate("A trace-only message gets no reply", "^reply", ABSENT,
                lambda c: c.sent("Trace-Only") and not c.our_fields),
     Deliberate("A publish is validated alike on one server and three", ERROR, ttl_error,
@@ -187,6 +194,8 @@ PASSING = [
                lambda c: c.theirs in (10027, 10058) and c.sent(r"STREAM\.CREATE\."),
                decides_message=True),
     Deliberate("An invalid request is refused before state is consulted", ERROR, 10169,
+               lambda c: "duplicate" in str(c.their_fields), decides_message=True),
+    Deliberate("An invalid request is refused before state is consulted", ERROR, 10193,
                lambda c: "duplicate" in str(c.their_fields), decides_message=True),
     Deliberate("A new stream's size limit is checked before its consumer limit", ERROR, 10122,
                lambda c: c.theirs == 10026 and c.sent(r"STREAM\.CREATE\.") and not c.is_cluster(),
