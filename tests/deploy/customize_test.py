@@ -1,6 +1,8 @@
 #!/usr/bin/env python3
 """merge, patch and $tplYaml have the upstream chart's effect, and rendering is repeatable."""
 
+import pathlib
+import re
 import unittest
 
 import chart
@@ -13,6 +15,15 @@ def patched(document, patch):
     """The document after a JSON Patch, by way of an object's merge and patch."""
     objects = render({"service": {"merge": {"d": document}, "patch": yaml.safe_load(patch)}})
     return objects["Service", "nats"]["d"]
+
+
+class Manual(unittest.TestCase):
+    def test_the_examples_render(self):
+        page = pathlib.Path(chart.ROOT, "docs/helm.md").read_text(encoding="utf-8")
+        examples = re.findall(r"```yaml\n(.*?)```", page, re.S)
+        self.assertTrue(examples)
+        for values in examples:
+            self.assertNotEqual(render(values), render(), values)
 
 
 class Patches(unittest.TestCase):

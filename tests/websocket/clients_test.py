@@ -14,6 +14,7 @@ from browser import Browser
 from websocket_case import ANY_PORT, WebSocketCase, main
 
 TOOLS = pathlib.Path(interop_test.tools_directory())
+MANUAL = pathlib.Path(__file__).resolve().parents[2] / "docs/websocket.md"
 NGINX = """
 daemon off; master_process off; pid nginx.pid; error_log stderr notice; events {{}}
 http {{
@@ -25,14 +26,7 @@ http {{
     ssl_certificate {keys.server_cert}; ssl_certificate_key {keys.server_key};
     root www;
     location = /index.html {{ add_header Set-Cookie "token=$arg_token; HttpOnly"; }}
-    location /nats {{
-      proxy_pass http://127.0.0.1:{port};
-      proxy_http_version 1.1;
-      proxy_set_header Upgrade $http_upgrade;
-      proxy_set_header Connection upgrade;
-      proxy_set_header Host $http_host;
-      proxy_set_header X-Forwarded-For $remote_addr;
-    }}
+    {location}
   }}
 }}
 """
@@ -53,8 +47,10 @@ class Clients(WebSocketCase):
             self.assertEqual(session.tally.failed, 0)
 
     def start_nginx(self, http, https):
-        file = self.workspace.file(
-            "nginx.conf", NGINX.format(http=http, https=https, port=self.port, keys=self.keys))
+        location = MANUAL.read_text().partition("```nginx\n")[2].partition("```")[0]
+        file = self.workspace.file("nginx.conf", NGINX.format(
+            http=http, https=https, keys=self.keys,
+            location=location.replace(":8080;", f":{self.port};")))
         self.launch("-e", "stderr", "-p", self.workspace.path, "-c", file,
                     binary=str(TOOLS / "bin" / "nginx")).wait_for("RLIMIT_NOFILE")
 
