@@ -35,7 +35,7 @@ CLIENTS = (
     ("greenhouse-2", "sensors", "c", (), 260, 64, "sensors.two.temperature", True),
     ("telemetry", "sensors", "rust", ("to.telemetry",), 0, 0, "", False),
 )
-# account, stream, subjects, the consumer that pushes to the client of the same name
+# account, stream, subjects, the consumer that the client of the same name pulls from
 STREAMS = (("orders", "ORDERS", "orders.>", "billing"),
            ("sensors", "READINGS", "sensors.>", "telemetry"))
 
@@ -75,8 +75,7 @@ def create_streams(server, replicas):
                     (f"STREAM.CREATE.{stream}",
                      {"name": stream, "subjects": [subjects], "num_replicas": replicas}),
                     (f"CONSUMER.CREATE.{stream}.{consumer}", {"stream_name": stream, "config": {
-                        "durable_name": consumer, "deliver_subject": f"to.{consumer}",
-                        "ack_policy": "explicit"}})):
+                        "durable_name": consumer, "ack_policy": "explicit"}})):
                 sp.wait_until(lambda: succeeds(client, *request), request[0])
 
 
@@ -90,6 +89,10 @@ def talk(port, settings, over):
     while not over.wait(0.05):
         wave = 1 + 0.45 * math.sin((time.monotonic() - began) / 11 + len(name))
         client.send(message * round(rate * wave / 20))
+        for _, stream, _, consumer in STREAMS:
+            if consumer == name:
+                client.pub(f"$JS.API.CONSUMER.MSG.NEXT.{stream}.{name}",
+                           '{"batch": 500, "expires": 100000000}', reply=f"to.{name}")
         client.send("".join(f"PUB {each.reply} 0\r\n\r\n" for each in client.sync().take()
                             if each.reply.startswith("$JS.ACK.")))
     client.close()
