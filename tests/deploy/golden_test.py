@@ -25,7 +25,7 @@ def rendered(values):
     """Without the version, and without the dashboard, a file of its own."""
     text = chart.template(values, extra=["--skip-tests"])
     version = re.search(r"helm.sh/chart: nats-(\S+)", text)[1]
-    text = re.sub(rf"(?<![\d.]){re.escape(version)}(?![\d.])", "VERSION", text)
+    text = re.sub(rf"(?<![\d.]){re.escape(version)}(?!\.?\d)", "VERSION", text)
     text = re.sub(r"\n+(?=\n---\n|\n\Z)", "", text)  # Helm versions differ in blank lines
     return re.sub(r"(?m)^(  rubus-.*\.json: \|\n)(    .*\n)+", r"\1    DASHBOARD\n", text)
 
