@@ -119,6 +119,9 @@ class Stream:
                 each.wants(message.subject) for each in self.consumers.values()):
             self.messages[self.last] = message
         if rollup := message.headers.get("Nats-Rollup"):
+            if "*" in message.subject:  # as in nats-server, the limits apply first then
+                self.remove(self.on_subject(message.subject)[:-1])
+                self.apply_limits(not keeps_excess)
             replaced = [each for each in self.matching(">" if rollup == "all" else message.subject)
                         if each < self.last]
             self.remove(replaced, is_silent=len(replaced) > 1)
