@@ -68,7 +68,7 @@ FileReading read_text_file(const std::string& path, std::size_t size_max) {
 
 ConfigSource world_config_source() {
   // A configuration larger than this is a mistake (a device, a core dump), not a configuration.
-  const auto read_file = [](const std::string& path) { return read_text_file(path, 64U << 20U); };
+  const auto read_file = [](const std::string& path) { return read_text_file(path, 256U << 20U); };
   return {read_file, [](const std::string& name) -> std::optional<std::string> {
             const char* const value = std::getenv(name.c_str());
             return value == nullptr ? std::nullopt : std::optional<std::string>(value);
