@@ -71,22 +71,32 @@ void append_token(std::string& subject, std::string_view level) {
   }
 }
 
-void append_level(std::string& topic, std::string_view token) {
+// False if append_token() would not have written the token in this way.
+bool append_level(std::string& topic, std::string_view token) {
+  if (token == "/") {
+    return true;
+  }
+  if (token.empty() || token == "*" || token == ">") {
+    return false;
+  }
   const bool is_nats_wildcard = token == "/%2A" || token == "/%3E";
   while (!token.empty()) {
     const char byte = token.front();
     token.remove_prefix(1);
-    if (byte != '/') {
+    if (byte != '/' && !needs_escape(byte)) {
       topic.push_back(byte);
-    } else if (token.starts_with('/')) {
+    } else if (byte == '/' && token.starts_with('/')) {
       topic.push_back('.');
       token.remove_prefix(1);
     } else if (const std::optional<char> escaped = read_percent_escape(token);
-               escaped.has_value() && (is_nats_wildcard || needs_escape(*escaped))) {
+               byte == '/' && escaped.has_value() && (is_nats_wildcard || needs_escape(*escaped))) {
       topic.push_back(*escaped);
       token.remove_prefix(3);
+    } else {
+      return false;
     }
   }
+  return true;
 }
 
 // False if a wildcard is misplaced.
@@ -135,13 +145,14 @@ bool subject_to_topic(std::string_view subject, std::string& topic) {
   topic.clear();
   TokenCursor cursor(subject);
   for (std::string_view token; cursor.next(token);) {
-    append_level(topic, token);
+    if (!append_level(topic, token)) {
+      return false;
+    }
     if (!cursor.is_last()) {
       topic.push_back('/');
     }
   }
-  std::string canonical;
-  return topic_to_subject(topic, canonical) && canonical == subject;
+  return is_valid_topic(topic);
 }
 
 std::optional<ParsedFilter> parse_filter(std::string_view filter) {
