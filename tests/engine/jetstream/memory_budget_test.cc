@@ -160,6 +160,7 @@ TEST_F(Budget, a_bucket_with_too_many_keys_refuses_new_keys_and_updates_old_ones
   }
   EXPECT_TRUE(has(answer, "insufficient resources")) << answer;
   EXPECT_FALSE(has(stage.answer(prefix + "0", "y"), "error"));
+  shard.advance(seconds(1));  // the next census logs the warning
   EXPECT_TRUE(has_logged("the largest is '$G > K'"));
 }
 
