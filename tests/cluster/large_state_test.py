@@ -23,7 +23,7 @@ class LargeStateCase(MemoryCase):
 
     def wait_healthy(self, nodes):
         for node in nodes:
-            sp.wait_until(lambda node=node: self.health(node)[0] == 200, f"{node.name}'s health", 30)
+            sp.wait_until(lambda node=node: self.health(node)[0] == 200, f"healthy {node.name}", 30)
 
 
 class LoweredLimit(LargeStateCase):
