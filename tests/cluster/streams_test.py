@@ -139,6 +139,22 @@ class StreamCase(ClusterCase):
 
 
 class Streams(StreamCase):
+    def test_followers_stay_healthy_while_a_push_consumer_has_a_backlog(self):
+        nodes = self.stream_mesh()
+        client = nodes[0].connect()
+        self.create(client)
+        for _ in range(4):
+            self.publish(client, "s.x", "x" * 500_000)
+        nodes[0].connect().sub("out").sync()
+        self.assertNotIn("error", self.ask(client, "CONSUMER.CREATE.S.C", json.dumps({
+            "stream_name": "S",
+            "config": {"durable_name": "C", "deliver_subject": "out", "rate_limit_bps": 8000}})))
+        self.wait_whole(client)
+        for _ in range(12):  # a consumer counts as stalled after 10 s
+            time.sleep(1)
+            for node in nodes:
+                self.assertNotIn("delivered nothing", sp.http_get(node.monitor_port, "/healthz")[2])
+
     def test_a_stream_is_kept_three_times_and_served_through_any_node(self):
         nodes = self.stream_mesh()
         clients = self.clients(nodes)

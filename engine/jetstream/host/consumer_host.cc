@@ -335,8 +335,8 @@ Duration ConsumerHost::overdue() {
                                     !context_.delivery.is_filling(push_.subscribers())
                               : pulls_.readiness() == PullQueue::Readiness::ready;
   };
-  const bool is_due = consumer_->has_next() && consumer_->room() > 0 && !is_paused() &&
-                      now() >= pacer_.holds_until() && is_client_ready() &&
+  const bool is_due = home_.leads() && consumer_->has_next() && consumer_->room() > 0 &&
+                      !is_paused() && now() >= pacer_.holds_until() && is_client_ready() &&
                       has_memory_for_delivery();
   overdue_since_ = is_due ? std::min(overdue_since_, now()) : Instant::never();
   return is_due ? now() - overdue_since_ : Duration();
