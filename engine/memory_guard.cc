@@ -47,6 +47,9 @@ void MemoryGuard::end_step() {
     caches_.set(bytes);
   }
   const MemoryBudget& memory = step_.memory;
+  if (memory.used() + step_.pool.kept_bytes() > memory.limit()) {
+    step_.pool.forget_idle();  // unused blocks are not charged, so they get only what is left
+  }
   step_.counters.memory_buffers = memory.buffers();
   step_.counters.memory_clients = memory.used(MemoryUse::clients) + memory.used(MemoryUse::replies);
   step_.counters.memory_streams =

@@ -233,7 +233,10 @@ Document answer_metrics(const MonitorFacts& facts, Query& query) {
   const std::string& server_id = options.monitor.metrics_server_id.empty()
                                      ? options.identity.server_name
                                      : options.monitor.metrics_server_id;
-  const auto text = std::make_shared<MetricsText>();
+  const auto text = std::make_shared<MetricsText>(
+      options.memory_budget == 0
+          ? MetricsText::bytes_max
+          : std::min<std::size_t>(MetricsText::bytes_max, options.memory_budget / 20));
   MetricsText& metrics = *text;
   add_documents(metrics, prefix, facts, server_id);
   const std::vector<ConnectionRecord> open = open_connections(facts);

@@ -134,14 +134,16 @@ void MetricsText::add(const std::string& family, MetricKind kind, std::string_vi
 }
 
 std::string MetricsText::text() const {
+  constexpr std::size_t comment_bytes = 256;
   std::string text;
+  text.reserve(bytes_ + (families_.size() + 1) * comment_bytes);
   for (const auto& [name, family] : families_) {
     text.append("# HELP ").append(name).append(" ").append(family.help).append("\n");
     text.append("# TYPE ").append(name).append(" ").append(kind_text(family.kind)).append("\n");
     text.append(family.samples);
   }
   if (is_full()) {
-    text.append("# Cut: there are more than 8 MiB of samples.\n");
+    text.append("# Cut: there are more than " + number_text(limit_ >> 10U) + " KiB of samples.\n");
   }
   return text;
 }

@@ -27,6 +27,8 @@ class MetricsText {
   // many bytes is left out, and a comment at the end says so.
   static constexpr std::size_t bytes_max = std::size_t{8} << 20U;
 
+  explicit MetricsText(std::size_t limit = bytes_max) : limit_(limit) {}
+
   // Labels in the order of their names, as Prometheus shows them.
   void add(const std::string& family, MetricKind kind, std::string_view help,
            std::span<const MetricLabel> labels, std::string_view value);
@@ -34,7 +36,7 @@ class MetricsText {
            std::span<const MetricLabel> labels, std::uint64_t value);
   std::string text() const;
   std::size_t bytes() const { return bytes_; }  // of samples
-  bool is_full() const { return bytes_ > bytes_max; }
+  bool is_full() const { return bytes_ > limit_; }
 
  private:
   struct Family {
@@ -44,6 +46,7 @@ class MetricsText {
   };
 
   SortedMap<std::string, Family> families_;
+  std::size_t limit_;
   std::size_t bytes_ = 0;
 };
 

@@ -45,7 +45,8 @@ rubus_task_test(access_tasks access/ 1..6)
 rubus_task_test(feature_tasks features/ 1..8)
 rubus_task_test(operator_tasks operations/ 1..9)
 rubus_task_test(space_tasks space/ 1..2)
-foreach(task sensors full_follower old_keys dead_letters watchers waiting_copies unacknowledged)
+foreach(task sensors full_bucket full_follower old_keys dead_letters watchers waiting_copies
+             unacknowledged many_consumers)
   rubus_task_test(memory_${task} memory/${task} 1..2)
 endforeach()
 
