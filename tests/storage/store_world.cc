@@ -253,6 +253,14 @@ void StoreWorld::read_entries(std::uint64_t id, std::uint64_t first, std::uint64
 void StoreWorld::read_checkpoint(std::uint64_t id) {
   checkpoint_reads_[++next_ticket_] = logs_.at(id).checkpoints.size();
   send(ReadCheckpoint{{next_ticket_}, {id}});
+  if (const auto& checkpoints = logs_.at(id).checkpoints; !checkpoints.empty()) {
+    std::vector<std::uint64_t> keys = {0};
+    for (const auto& [key, bytes] : checkpoints.back().second) {
+      keys.push_back(key + 1);
+    }
+    checkpoint_reads_[++next_ticket_] = checkpoints.size();
+    send(ReadParts{{next_ticket_}, {id}, std::move(keys), 1000, false});
+  }
   perform();
 }
 

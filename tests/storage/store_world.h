@@ -151,6 +151,8 @@ class StoreWorld {
   void on(const MessagesRead& event);
   void on(const EntriesRead& event);
   void on(const CheckpointRead& event);
+  void on(const PartsRead& event);
+  void on(const BacklogChanged& /*event*/) {}
   void on(const CheckpointWanted& event);
   void on(const SpaceChanged& event);
   void on(const StoreFailed& event);

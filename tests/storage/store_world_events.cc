@@ -179,6 +179,27 @@ void StoreWorld::on(const CheckpointRead& event) {
   }
 }
 
+void StoreWorld::on(const PartsRead& event) {
+  const auto request = checkpoint_reads_.extract(event.ticket.value);
+  if (request.empty() || (event.is_damaged && !is_flawed_)) {
+    complain("parts were not requested, or are corrupt without a fault");
+    return;
+  }
+  const History& log = logs_.at(event.log.value);
+  if (event.is_damaged || !log.now.exists) {
+    return;
+  }
+  const auto from = log.checkpoints.begin() + static_cast<std::ptrdiff_t>(request.mapped() - 1);
+  for (const CheckpointPart& part : event.parts) {
+    if (std::none_of(from, log.checkpoints.end(), [&part](const auto& checkpoint) {
+          const auto saved = checkpoint.second.find(part.key);
+          return part.bytes == (saved == checkpoint.second.end() ? "" : saved->second);
+        })) {
+      complain("a part differs from every checkpoint since the request");
+    }
+  }
+}
+
 void StoreWorld::on(const CheckpointWanted& /*event*/) { is_wanted_ = true; }
 void StoreWorld::on(const SpaceChanged& event) { is_full_ = event.is_full; }
 void StoreWorld::on(const StoreFailed& event) {
