@@ -101,6 +101,11 @@ void IndexCheckpoint::save_page(std::uint64_t first, std::vector<CheckpointPart>
   std::string bytes;
   PackWriter writer(bytes);
   rows.write(writer);
+  std::size_t size = bytes.size() + 2;
+  for (const SubjectNumber number : named) {
+    size += subjects.at(number).name().size() + 6;
+  }
+  bytes.reserve(size);
   writer.number(named.size());
   for (const SubjectNumber number : named) {
     writer.number(number);

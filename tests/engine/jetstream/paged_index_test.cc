@@ -211,5 +211,38 @@ INSTANTIATE_TEST_SUITE_P(
                     R"(,"retention":"workqueue")", R"(,"retention":"interest")",
                     R"(,"allow_msg_schedules":true)"));
 
+TEST(ConsumerCheckpoint, LargeDefinitionsFollowUpdatesAndDeletionsAcrossRestarts) {
+  RestartableStage stage;
+  stage->add_stream("S");
+  const auto put = [&](const std::string& name, const std::string& description) {
+    EXPECT_FALSE(has(stage->answer("$JS.API.CONSUMER.CREATE.S." + name,
+                                   R"({"stream_name":"S","config":{"durable_name":")" + name +
+                                       R"(","description":")" + description + "\"}}"),
+                     "err_code"));
+  };
+  const auto info = [&](const std::string& name) {
+    return stage->answer("$JS.API.CONSUMER.INFO.S." + name, "");
+  };
+  const std::string large(2000, 'a');
+  const std::string other(2000, 'b');
+  for (const char* const name : {"kept", "changed", "shrunk", "deleted"}) {
+    put(name, large);
+  }
+  put("grown", "small");
+  stage.checkpoint();
+  stage.restart();
+  put("changed", other);
+  put("shrunk", "small");
+  put("grown", other);
+  stage->answer("$JS.API.CONSUMER.DELETE.S.deleted", "");
+  stage.checkpoint();
+  stage.restart();
+  EXPECT_TRUE(has(info("kept"), large));
+  EXPECT_TRUE(has(info("changed"), other));
+  EXPECT_TRUE(has(info("shrunk"), R"("description":"small")"));
+  EXPECT_TRUE(has(info("grown"), other));
+  EXPECT_TRUE(has(info("deleted"), "consumer not found"));
+}
+
 }  // namespace
 }  // namespace rubus::test

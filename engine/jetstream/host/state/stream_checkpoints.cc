@@ -1,7 +1,6 @@
 #include "engine/jetstream/host/state/stream_checkpoints.h"
 
 #include <algorithm>
-#include <memory>
 #include <utility>
 
 #include "engine/base/ensure.h"
@@ -51,30 +50,17 @@ std::uint64_t StreamCheckpoints::log_bytes() const {
          (log_.last() - index_) * entry_overhead;
 }
 
-std::string StreamCheckpoints::encode_root() const {
+void StreamCheckpoints::save_root(std::vector<CheckpointPart>& parts) {
   const Stream& stream = state_.stream();
   std::string bytes;
+  bytes.reserve(root_bytes_ + root_bytes_ / 8);  // growth by doubling would need three times that
   PackWriter writer(bytes);
   writer.byte(static_cast<std::uint8_t>(StreamIdentity::kind));
   StreamIdentity{account_.name(), stream.created(), stream.config()}.write(writer);
   stream.write(writer);
-  writer.number(state_.consumers().last_number());
-  std::vector<const Consumer*> logged;
-  for (const auto& [name, consumer] : state_.consumers().by_name()) {
-    if (state_.is_logged(consumer->state().config())) {
-      logged.push_back(&consumer->state());
-    }
-  }
-  writer.number(logged.size());
-  for (const Consumer* const consumer : logged) {
-    ConsumerEntry{consumer->number(), consumer->name(), consumer->created(), consumer->config()}
-        .write(writer);
-    std::string progress;
-    PackWriter progress_writer(progress);
-    consumer->write(progress_writer);
-    writer.text(progress);
-  }
-  return bytes;
+  consumers_.save(writer, parts);
+  root_bytes_ = bytes.size();
+  parts.push_back({root_key, std::move(bytes)});
 }
 
 void StreamCheckpoints::save() {
@@ -96,7 +82,7 @@ void StreamCheckpoints::save() {
   if (const mqtt_state::SessionTable* const sessions = state_.find_mqtt_sessions()) {
     checkpoint.parts.push_back({mqtt_sessions_key, sessions->snapshot()});
   }
-  checkpoint.parts.push_back({root_key, encode_root()});
+  save_root(checkpoint.parts);
   bytes_ = 0;
   for (const CheckpointPart& part : checkpoint.parts) {
     bytes_ += part.bytes.size();
@@ -149,7 +135,7 @@ bool StreamCheckpoints::restore_other(const CheckpointPart& part) {
   if (part.key >= first_ids_key) {
     return state_.mutable_stream().message_ids().restore_part(part.key - first_ids_key, part.bytes);
   }
-  return part.key < index_keys::end;
+  return part.key < index_keys::end || part.key >> 32U == ConsumerCheckpoint::first_key >> 32U;
 }
 
 bool StreamCheckpoints::on_rows(std::span<const CheckpointPart> parts) {
@@ -200,31 +186,8 @@ bool StreamCheckpoints::restore_root(std::span<const CheckpointPart> parts) {
   if (!stream.messages().is_loading()) {
     stream.find_clock_corrections();
   }
-  state_.consumers().restore_last_number(static_cast<std::uint32_t>(reader.number()));
-  for (std::uint64_t left = reader.count(); left > 0; --left) {
-    if (!restore_consumer(reader)) {
-      return false;
-    }
-  }
-  return reader.is_done();
-}
-
-bool StreamCheckpoints::restore_consumer(PackReader& reader) {
-  ConsumerSet& consumers = state_.consumers();
-  ConsumerEntry entry;
-  if (!entry.read(reader) || reader.failed() || entry.number > consumers.last_number() ||
-      consumers.find(entry.name) != nullptr) {
-    return false;
-  }
-  auto consumer =
-      std::make_unique<Consumer>(entry.number, std::move(entry.name), std::move(entry.config),
-                                 entry.created, state_.stream(), Consumer::Start::saved);
-  PackReader progress(reader.text());
-  if (!consumer->read(progress, context_.step.now, context_.step.wall)) {
-    return false;
-  }
-  consumers.add(std::move(consumer));
-  return true;
+  root_bytes_ = parts.front().bytes.size();
+  return consumers_.restore(reader, parts);
 }
 
 }  // namespace rubus

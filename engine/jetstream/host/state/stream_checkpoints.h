@@ -1,5 +1,6 @@
 // StreamCheckpoints: saves and restores a ReplicaState. A checkpoint has a root part, the parts of
-// the index (IndexCheckpoint) and those of the duplicate window. Only changed parts are written.
+// the index (IndexCheckpoint), of large consumers (ConsumerCheckpoint) and of the duplicate window.
+// Only changed parts are written.
 #pragma once
 
 #include <cstdint>
@@ -7,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "engine/jetstream/host/state/consumer_checkpoint.h"
 #include "engine/jetstream/host/state/replica_state.h"
 #include "engine/jetstream/host/stream_log.h"
 
@@ -16,7 +18,7 @@ class StreamCheckpoints {
  public:
   StreamCheckpoints(JetStreamContext& context, const Account& account, StreamLog& log,
                     ReplicaState& state)
-      : context_(context), account_(account), log_(log), state_(state) {}
+      : context_(context), account_(account), log_(log), state_(state), consumers_(context, state) {}
 
   bool is_outdated() const { return log_.last() != index_; }
   // True if so many entries follow the checkpoint that they would slow down a restart.
@@ -43,16 +45,17 @@ class StreamCheckpoints {
   std::uint64_t index_bytes_max() const {
     return context_.step.memory.share(32, std::uint64_t{16} << 20U);
   }
-  std::string encode_root() const;
+  void save_root(std::vector<CheckpointPart>& parts);
   bool restore_other(const CheckpointPart& part);
   bool restore_root(std::span<const CheckpointPart> parts);
-  bool restore_consumer(PackReader& reader);
   bool release_withheld(std::string_view bytes);
 
   JetStreamContext& context_;
   const Account& account_;
   StreamLog& log_;
   ReplicaState& state_;
+  ConsumerCheckpoint consumers_;
+  std::size_t root_bytes_ = 0;
   std::uint64_t written_bytes_ = 0;   // of the log, at the last checkpoint
   std::uint64_t replayed_bytes_ = 0;  // since then
   std::uint64_t previous_log_bytes_ = 0;
