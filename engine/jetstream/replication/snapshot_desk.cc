@@ -106,6 +106,9 @@ void SnapshotDesk::on(const SnapshotWanted& wanted) {
     sending.offset = wanted.offset;
     make_piece(way, sending);
   } else if (wanted.offset == sending.offset) {
+    if (sending.offset == 0) {
+      sending.skipped = 0;  // the follower may have restarted without those messages
+    }
     send(way, sending);
   } else {
     sending_.erase(found);  // nobody knows any more what stood there: it begins anew
@@ -180,7 +183,11 @@ void SnapshotDesk::read_head(const Way& way, Sending& sending, std::vector<std::
           return;
         }
         found->second.is_reading = false;
-        if (read.index == found->second.at.index && found->second.head.add(read.parts)) {
+        if (read.is_damaged) {
+          // The follower's next request repeats the read. Until then a checkpoint need not wait.
+          found->second.piece = {};
+          found->second.made_at = context_.step.now - patience;
+        } else if (read.index == found->second.at.index && found->second.head.add(read.parts)) {
           make_piece(way, found->second);
         } else {
           sending_.erase(found);  // there is a newer checkpoint, and the follower will ask again
