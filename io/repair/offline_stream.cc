@@ -21,7 +21,9 @@ bool OfflineStream::restore(std::vector<CheckpointPart> parts) {
   for (const CheckpointPart& part : parts) {
     parts_[part.key] = part.bytes;
   }
-  return host_.restore(1, parts);
+  // All pages are in memory, so a count that the checkpoint left unfinished ends at once.
+  return host_.restore(1, parts) &&
+         (!host_.state().consumers().is_counting() || host_.continue_index_work(false));
 }
 
 bool OfflineStream::apply(const Slice& bytes, std::uint64_t sequence) {

@@ -46,6 +46,9 @@ bool contains_all(const MessageTable& all, const MessageTable& some) {
 }  // namespace
 
 void StreamTail::add(const LogFound& found) {
+  if (found.checkpoint == 0) {
+    return;  // any parts are those of an interrupted first snapshot
+  }
   std::ranges::copy_if(found.parts, std::back_inserter(parts_),
                        [](const CheckpointPart& part) { return part.key != raft_state_key; });
 }
