@@ -70,7 +70,8 @@ class Start(unittest.TestCase):
                  for each in objects["Service", backend["name"]]["spec"]["ports"]}
 
         def connect():
-            with ws.Client(ws.WebSocket(ports[backend["port"]["name"]])) as browser, \
+            websocket = ws.WebSocket(ports[backend["port"]["name"]])
+            with ws.Client(websocket, {"headers": False}) as browser, \
                     socket.create_connection(("127.0.0.1", ports["mqtt"]), 20) as sensor:
                 browser.send("SUB a.b 1\r\n")
                 browser.flush()
