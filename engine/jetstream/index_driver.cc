@@ -11,9 +11,13 @@ namespace {
 constexpr std::uint32_t index_read_bytes = std::uint32_t{256} << 10U;
 
 std::uint64_t cache_capacity(const StepContext& step) {
-  const std::uint64_t share = step.memory.share(
-      12, step.options->jetstream.has_index_cache ? std::uint64_t{256} << 20U : 0);
-  return step.memory.is_loaded() ? share / 2 : share;
+  const MemoryBudget& memory = step.memory;
+  const std::uint64_t share =
+      memory.share(12, step.options->jetstream.has_index_cache ? std::uint64_t{256} << 20U : 0);
+  // The cache is never the reason why publishers are slowed.
+  const std::uint64_t others = memory.state() + memory.buffers();
+  return std::min(memory.is_loaded() ? share / 2 : share,
+                  memory.tight_limit() - std::min(others, memory.tight_limit()));
 }
 
 }  // namespace
