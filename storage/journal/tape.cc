@@ -54,6 +54,12 @@ void Tape::trim(Place until, std::size_t kept_bytes) {
     held_bytes_ -= pieces_.front().block.size();
     pieces_.pop_front();
   }
+  // The last piece stays for the next record, unless a large record made it large.
+  if (pieces_.size() == 1 && held_bytes_ > std::max<std::size_t>(kept_bytes, piece_bytes) &&
+      pieces_.front().begin + pieces_.front().used <= until) {
+    held_bytes_ = 0;
+    pieces_.clear();
+  }
 }
 
 }  // namespace rubus
