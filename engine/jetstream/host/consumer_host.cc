@@ -580,9 +580,10 @@ void ConsumerHost::deliver(const Ready& ready, const MatchResult& subscribers,
   context_.post.hand_out(home_.account(), subscribers,
                          {target, ack_subject_, ready.message, ready.bytes, config().headers_only});
   home_.note_delivered(*this, ready.next);
-  // In batches, to keep the accounting off the path of a message.
+  // In batches, to keep the accounting off the path of a message. Within one batch of a
+  // threshold, each census lets only one more message through.
   if (consumer_->pending().size() > charged_pending_) {
-    const std::size_t batch = 1 + charged_pending_ / 16;
+    const std::size_t batch = 1 + std::min<std::size_t>(charged_pending_ / 16, 32);
     charged_pending_ += batch;
     context_.growth.charge_consumer(home_.group(), batch * PendingMessages::bytes_each);
   }
