@@ -223,11 +223,10 @@ void ReplicaState::apply_retention(std::uint64_t sequence) {
   }
   // In a work queue only the consumers of mirrors and sources overlap with others.
   const bool is_exclusive = retention == Retention::workqueue && !consumers_.feeds_streams();
-  if (is_exclusive) {
-    stream_.remove(sequence);
-  } else if (!unchecked_.empty() || !stream_.messages().load(sequence, Prefetch::later)) {
+  if (!is_exclusive &&
+      (!unchecked_.empty() || !stream_.messages().load(sequence, Prefetch::later))) {
     unchecked_.push_back({sequence, sequence + 1});
-  } else if (!is_needed(sequence)) {
+  } else if (is_exclusive || !is_needed(sequence)) {
     stream_.remove(sequence);
   }
 }
