@@ -150,10 +150,13 @@ class Streams(StreamCase):
             "stream_name": "S",
             "config": {"durable_name": "C", "deliver_subject": "out", "rate_limit_bps": 8000}})))
         self.wait_whole(client)
-        for _ in range(12):  # a consumer counts as stalled after 10 s
-            time.sleep(1)
+        end = time.monotonic() + 12  # a consumer counts as stalled after 10 s
+
+        def has_stayed_healthy():
             for node in nodes:
                 self.assertNotIn("delivered nothing", sp.http_get(node.monitor_port, "/healthz")[2])
+            return time.monotonic() > end
+        sp.wait_until(has_stayed_healthy, "12 s of health checks", 30)
 
     def test_a_stream_is_kept_three_times_and_served_through_any_node(self):
         nodes = self.stream_mesh()

@@ -18,7 +18,11 @@ class StreamCheckpoints {
  public:
   StreamCheckpoints(JetStreamContext& context, const Account& account, StreamLog& log,
                     ReplicaState& state)
-      : context_(context), account_(account), log_(log), state_(state), consumers_(context, state) {}
+      : context_(context),
+        account_(account),
+        log_(log),
+        state_(state),
+        consumers_(context, state) {}
 
   bool is_outdated() const { return log_.last() != index_; }
   // True if so many entries follow the checkpoint that they would slow down a restart.
