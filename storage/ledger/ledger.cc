@@ -19,6 +19,13 @@ bool is_countable(const Record& record) {
   return (!has_index || record.index < term_mask) && (!has_message || record.sequence < term_mask);
 }
 
+template <class Tombstones>
+auto& scope_of(Tombstones& tombstones, Place place) {
+  const auto found = tombstones.find(place);
+  ensure(found != tombstones.end(), "the tombstone is known");
+  return found->second;
+}
+
 }  // namespace
 
 Log* Ledger::find(std::uint64_t log) {
@@ -306,19 +313,19 @@ void Ledger::bury(Place place, TombstoneScope scope) {
 }
 
 bool Ledger::hides_older_records(Place tombstone) const {
-  const TombstoneScope scope = tombstones_.at(tombstone);
+  const TombstoneScope scope = scope_of(tombstones_, tombstone);
   const auto oldest = segments_.all().lower_bound(scope.first);
   return oldest != segments_.all().end() && oldest->first <= scope.last &&
          oldest->first < tombstone.segment;
 }
 
 void Ledger::pass_scope(Place tombstone, Place copy) {
-  tombstones_.at(copy) = tombstones_.at(tombstone);
+  scope_of(tombstones_, copy) = scope_of(tombstones_, tombstone);
 }
 
 void Ledger::pass_scope(Place tombstone, Log& log, std::uint64_t key) {
   PartPlace& part = *log.parts.edit_up_to(key);
-  part.first_segment = std::min(part.first_segment, tombstones_.at(tombstone).first);
+  part.first_segment = std::min(part.first_segment, scope_of(tombstones_, tombstone).first);
 }
 
 // The segment of the message stays until the bytes are overwritten, that of the word as well. One

@@ -424,7 +424,7 @@ void CatalogueKeeper::save_checkpoint() {
 }
 
 void CatalogueKeeper::store_saved() {
-  saved_.shrink_to_fit();
+  std::string(saved_).swap(saved_);  // frees the spare capacity
   saved_at_ = certain_.applied();
   SaveCheckpoint checkpoint{log_of(catalogue_group), saved_at_, {}};
   checkpoint.parts.push_back({0, saved_});

@@ -42,7 +42,7 @@ void ConsumerCheckpoint::save(PackWriter& root, std::vector<CheckpointPart>& par
     if (!state_.is_logged(consumer.config())) {
       continue;
     }
-    std::string definition = allows_parts ? encode_definition(consumer) : std::string();
+    const std::string definition = allows_parts ? encode_definition(consumer) : std::string();
     if (definition.size() <= inline_definition_bytes_max) {
       inline_consumers.push_back(&consumer);
       continue;
@@ -51,8 +51,7 @@ void ConsumerCheckpoint::save(PackWriter& root, std::vector<CheckpointPart>& par
     const std::uint64_t hash = hashes[consumer.number()] = hash_of(definition);
     const auto saved = saved_hashes_.find(consumer.number());
     if (saved == saved_hashes_.end() || saved->second != hash) {
-      definition.shrink_to_fit();
-      parts.push_back({first_key + consumer.number(), std::move(definition)});
+      parts.push_back({first_key + consumer.number(), definition});  // without spare capacity
     }
   }
   for (const auto& [number, hash] : saved_hashes_) {
