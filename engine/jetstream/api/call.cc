@@ -177,7 +177,7 @@ StreamHost* ApiCall::find_stream() {
       return nullptr;
     }
     // An answer about consumers has their number of pending messages.
-    if (home->is_busy() ||
+    if (home->must_requests_wait() ||
         (home->state().consumers().is_counting() && endpoint->subject.starts_with("CONSUMER."))) {
       retry_later(*home);
       return nullptr;

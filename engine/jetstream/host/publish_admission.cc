@@ -114,9 +114,30 @@ void PublishAdmission::enqueue(const PublishCommand& publish) {
   }
 }
 
+bool PublishAdmission::waits_for_index() const {
+  return !queue_.empty() && !stream_.messages().pages().is_all_loaded() && is_open();
+}
+
+std::uint64_t PublishAdmission::mark_queue() {
+  const std::uint64_t mark = queue_.taken() + queue_.size();
+  if (!queue_.empty()) {
+    marks_.push_back(mark);
+  }
+  return mark;
+}
+
 void PublishAdmission::drain_queue() {
   window_.observe(context_.flushes, context_.flushes_took);
-  while (!queue_.empty() && is_open() && load_index_for(queue_.front().command())) {
+  for (;;) {
+    if (!marks_.empty() && has_reached(marks_.front())) [[unlikely]] {
+      while (!marks_.empty() && has_reached(marks_.front())) {
+        marks_.pop_front();
+      }
+      host_.run_waiters();
+    }
+    if (queue_.empty() || !is_open() || !load_index_for(queue_.front().command())) {
+      break;
+    }
     process(queue_.pop().command());
   }
   if (!queue_.empty() && !is_congested() && stream_.counters().unloaded().empty() &&

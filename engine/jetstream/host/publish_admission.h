@@ -47,6 +47,12 @@ class PublishAdmission {
   // The same, but also for a stream that is being restored.
   bool has_capacity() const;
 
+  // True if only a page of the index holds up the queued messages.
+  bool waits_for_index() const;
+  // Notes a request that follows the queued messages. drain_queue() runs the stream's waiting
+  // requests at that position, from which on has_reached() is true for it.
+  std::uint64_t mark_queue();
+  bool has_reached(std::uint64_t mark) const { return queue_.taken() >= mark; }
   void drain_queue();
   void on_timer();
   void on_leadership_lost();
@@ -81,6 +87,7 @@ class PublishAdmission {
   const Stream& stream_;
   MessageIdQuota& id_quota_;
   PublishQueue queue_;
+  SlimDeque<std::uint64_t> marks_;
   CommitWindow window_;
   AtomicBatches atomic_batches_;
   FastBatches fast_batches_;

@@ -27,6 +27,7 @@ bool PublishQueue::push(const PublishCommand& publish) {
     return false;
   }
   messages_.push_back(KeptMessage::copy_of(step.pool, publish));
+  ++pushed_;
   bytes_ += messages_.back().size();
   context_.queued_bytes += messages_.back().size();
   step.memory.charge(MemoryUse::queues, messages_.back().size_outside_pool());

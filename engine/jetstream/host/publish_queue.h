@@ -21,6 +21,8 @@ class PublishQueue {
 
   bool empty() const { return messages_.empty(); }
   std::size_t size() const { return messages_.size(); }
+  // How many messages have left the queue.
+  std::uint64_t taken() const { return pushed_ - messages_.size(); }
   // False: the stream has stopped making progress or memory is exhausted; refuse the message.
   [[nodiscard]] bool push(const PublishCommand& publish);
   const KeptMessage& front() const { return messages_.front(); }
@@ -31,6 +33,7 @@ class PublishQueue {
   JetStreamContext& context_;
   const std::uint32_t gate_;
   SlimDeque<KeptMessage> messages_;
+  std::uint64_t pushed_ = 0;
   std::uint64_t bytes_ = 0;
   Instant progress_at_;
 };

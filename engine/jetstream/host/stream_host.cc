@@ -215,12 +215,27 @@ void StreamHost::write_round() {
 }
 
 bool StreamHost::wait_for_index(IndexWaiters::Step step, std::uint64_t bytes) {
+  if (!is_running_waiters_) {
+    step = [this, mark = admission_->mark_queue(), next = std::move(step)] {
+      return admission_->has_reached(mark) && next();
+    };
+  }
   if (!waiters_.add(std::move(step), bytes)) {
     context_.drops.add(account().name(), stream().config().name,
                        "too many requests wait for the stream's index");
     return false;
   }
   return true;
+}
+
+bool StreamHost::must_requests_wait() const {
+  return is_busy() || (!is_running_waiters_ && admission_->waits_for_index());
+}
+
+void StreamHost::run_waiters() {
+  is_running_waiters_ = true;
+  waiters_.run([this] { return leads() && !is_busy(); });
+  is_running_waiters_ = false;
 }
 
 void StreamHost::request_index_work() {
@@ -262,7 +277,7 @@ void StreamHost::serve_after_wait() {
   if (owes_checkpoint_ || (role_ == StreamRole::draining && log_.is_settled())) {
     save_checkpoint();
   }
-  waiters_.run([this] { return leads() && !is_busy(); });
+  run_waiters();
   if (serves()) {
     writer_.continue_sweep();
   }

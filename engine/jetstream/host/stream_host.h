@@ -137,6 +137,9 @@ class StreamHost {
   // ---- index ------------------------------------------------------------------------------------
   // True while the state waits for index pages, or is in the middle of a large removal.
   bool is_busy() const { return state_.is_busy(); }
+  // Also while earlier publishes wait for a page, so that a request does not overtake them.
+  bool must_requests_wait() const;
+  void run_waiters();
   // On the leader: calls `step` whenever pages have arrived and the state is not busy, until it
   // returns true or leadership ends. Returns false if too many requests wait.
   bool wait_for_index(IndexWaiters::Step step, std::uint64_t bytes);
@@ -248,6 +251,7 @@ class StreamHost {
   StreamSubscriptions subscriptions_{account()};
   DamagedMessages damaged_{context_, account(), stream(), log_};
   IndexWaiters waiters_{context_.step.memory};
+  bool is_running_waiters_ = false;
   bool is_index_work_requested_ = false;
   bool owes_checkpoint_ = false;  // of a standalone stream
   // The producers of entries. They use the parts above.
