@@ -71,7 +71,7 @@ class Start(unittest.TestCase):
 
         def connect():
             websocket = ws.WebSocket(ports[backend["port"]["name"]])
-            with ws.Client(websocket, {"headers": False}) as browser, \
+            with ws.Client(websocket, {"headers": False, "no_responders": False}) as browser, \
                     socket.create_connection(("127.0.0.1", ports["mqtt"]), 20) as sensor:
                 browser.send("SUB a.b 1\r\n")
                 browser.flush()
