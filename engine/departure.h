@@ -7,9 +7,9 @@
 #pragma once
 
 #include <algorithm>
-#include "engine/connections.h"
+#include "engine/connections/connections.h"
 #include "engine/jetstream/jetstream.h"
-#include "engine/member_links.h"
+#include "engine/links/member_links.h"
 #include "engine/peer/leaf_table.h"
 #include "engine/peer/peer_table.h"
 #include "engine/step_context.h"

@@ -2,12 +2,12 @@
 
 #include <algorithm>
 
-#include "engine/account_updates.h"
 #include "engine/accounts/service_latency.h"
 #include "engine/base/digest.h"
 #include "engine/base/ensure.h"
 #include "engine/base/visit.h"
-#include "engine/connection_limits.h"
+#include "engine/connections/account_updates.h"
+#include "engine/connections/connection_limits.h"
 #include "engine/jetstream/host/publish_trace.h"
 #include "engine/jetstream/replication/replication.h"
 #include "engine/observer/observer.h"

@@ -3,7 +3,7 @@
 #include "engine/accounts/account_imports.h"
 #include "engine/accounts/service_responses.h"
 #include "engine/base/ensure.h"
-#include "engine/peer_links.h"
+#include "engine/links/peer_links.h"
 #include "engine/routing/service.h"
 #include "engine/routing/subject.h"
 

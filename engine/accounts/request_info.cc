@@ -3,10 +3,10 @@
 #include <algorithm>
 
 #include "engine/base/json_reader.h"
-#include "engine/stream/publish_headers.h"
 #include "engine/text/go_text.h"
 #include "engine/text/json_members.h"
 #include "engine/text/json_writer.h"
+#include "engine/wire/header_read.h"
 
 namespace rubus {
 

@@ -1,7 +1,7 @@
 #include "engine/accounts/route.h"
 
 #include "engine/accounts/service_responses.h"
-#include "engine/peer_links.h"
+#include "engine/links/peer_links.h"
 
 namespace rubus {
 

@@ -10,7 +10,7 @@
 #include <string>
 #include <string_view>
 
-#include "engine/accounts/subject_transform.h"
+#include "engine/routing/subject_transform.h"
 #include "engine/seam/options.h"
 
 namespace rubus {

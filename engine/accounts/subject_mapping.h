@@ -15,8 +15,8 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/accounts/subject_transform.h"
 #include "engine/base/random.h"
+#include "engine/routing/subject_transform.h"
 #include "engine/seam/options.h"
 
 namespace rubus {

@@ -3,9 +3,9 @@
 #include "engine/accounts/account.h"
 #include "engine/accounts/service_step.h"
 #include "engine/base/text_number.h"
-#include "engine/client_connection.h"
 #include "engine/delivery.h"
 #include "engine/peer/peer_link.h"
+#include "engine/session/client_connection.h"
 #include "engine/text/address_text.h"
 #include "engine/text/quoted.h"
 

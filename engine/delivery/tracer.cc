@@ -1,8 +1,8 @@
 #include "engine/tracer.h"
 
-#include "engine/client_connection.h"
 #include "engine/delivery/traced_delivery.h"
 #include "engine/peer/peer_link.h"
+#include "engine/session/client_connection.h"
 #include "engine/text/quoted.h"
 
 namespace rubus {

@@ -10,7 +10,7 @@
 #include "engine/jetstream/passed_over.h"
 #include "engine/jetstream/quarantine.h"
 #include "engine/jetstream/replication/replication.h"
-#include "engine/member_links.h"
+#include "engine/links/member_links.h"
 #include "engine/meta/shared_log.h"
 
 namespace rubus {

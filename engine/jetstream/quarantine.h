@@ -7,7 +7,7 @@
 
 #include "engine/base/sorted.h"
 #include "engine/jetstream/context/jetstream_context.h"
-#include "engine/member_links.h"
+#include "engine/links/member_links.h"
 
 namespace rubus {
 

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/client_connection.h"
+#include "engine/session/client_connection.h"
 
 namespace rubus {
 

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "engine/accounts/accounts.h"
-#include "engine/connections.h"
+#include "engine/connections/connections.h"
 #include "engine/jetstream/jetstream.h"
 #include "engine/monitor/closed_clients.h"
 #include "engine/monitor/subscription_detail.h"

@@ -13,7 +13,7 @@
 #include "engine/base/slim_deque.h"
 #include "engine/mqtt/filter_set.h"
 #include "engine/mqtt_state/session_link.h"
-#include "engine/session_context.h"
+#include "engine/session/session_context.h"
 
 namespace rubus::mqtt {
 

@@ -10,7 +10,7 @@
 #include "engine/base/sorted.h"
 #include "engine/mqtt/packet_decoder.h"
 #include "engine/mqtt_state/session_link.h"
-#include "engine/session_context.h"
+#include "engine/session/session_context.h"
 
 namespace rubus::mqtt {
 

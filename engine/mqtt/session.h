@@ -14,13 +14,13 @@
 #include <vector>
 
 #include "engine/auth/permissions.h"
-#include "engine/client_connection.h"
 #include "engine/login/login.h"
 #include "engine/mqtt/filter_requests.h"
 #include "engine/mqtt/handshake.h"
 #include "engine/mqtt/live_delivery.h"
 #include "engine/mqtt/outbox.h"
 #include "engine/mqtt/publisher.h"
+#include "engine/session/client_connection.h"
 
 namespace rubus::mqtt {
 

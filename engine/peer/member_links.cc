@@ -1,4 +1,4 @@
-#include "engine/member_links.h"
+#include "engine/links/member_links.h"
 
 #include "engine/base/ensure.h"
 #include "engine/peer/member_session.h"

@@ -10,9 +10,9 @@
 
 #include <string_view>
 
-#include "engine/member_links.h"
+#include "engine/links/member_links.h"
 #include "engine/raft/raft_frame.h"
-#include "engine/session_context.h"
+#include "engine/session/session_context.h"
 
 namespace rubus {
 

@@ -13,7 +13,7 @@
 #include <string_view>
 
 #include "engine/base/sorted.h"
-#include "engine/member_links.h"
+#include "engine/links/member_links.h"
 #include "engine/peer/peer_table.h"
 #include "engine/seam/input.h"
 #include "engine/step_context.h"

@@ -23,7 +23,7 @@
 #include "engine/routing/message_source.h"
 #include "engine/seam/input.h"
 #include "engine/seam/shard_snapshot.h"
-#include "engine/session_context.h"
+#include "engine/session/session_context.h"
 #include "engine/wire/intake.h"
 #include "engine/wire/wire.h"
 

@@ -1,4 +1,4 @@
-#include "engine/peer_links.h"
+#include "engine/links/peer_links.h"
 
 #include <algorithm>
 

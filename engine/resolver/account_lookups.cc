@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "engine/peer_links.h"
+#include "engine/links/peer_links.h"
 
 namespace rubus {
 

@@ -7,6 +7,8 @@
 #include <string>
 #include <string_view>
 
+#include "engine/wire/header_read.h"
+
 namespace rubus {
 
 struct PublishHeaders {
@@ -31,37 +33,9 @@ struct PublishHeaders {
   std::string_view stream_source;
 };
 
-// Calls visit(name, value) for each line behind the first, until it returns false.
-template <class Visit>
-void for_each_header(std::string_view block, const Visit& visit) {
-  std::size_t end = block.find("\r\n");
-  while (end != std::string_view::npos) {
-    block.remove_prefix(end + 2);
-    end = block.find("\r\n");
-    const std::string_view line = block.substr(0, end);
-    const std::size_t colon = line.find(':');
-    if (colon == std::string_view::npos) {
-      continue;
-    }
-    std::string_view value = line.substr(colon + 1);
-    while (!value.empty() && (value.front() == ' ' || value.front() == '\t')) {
-      value.remove_prefix(1);
-    }
-    while (!value.empty() && (value.back() == ' ' || value.back() == '\t')) {
-      value.remove_suffix(1);
-    }
-    if (!visit(line.substr(0, colon), value)) {
-      return;
-    }
-  }
-}
-
 PublishHeaders read_publish_headers(std::string_view block);
 
 // The block with this value for a header that it had; it stands last.
 std::string replace_header(std::string_view block, std::string_view name, std::string_view value);
-
-// The value of one header, as the message bears it; empty: none.
-std::string_view header_value(std::string_view block, std::string_view name);
 
 }  // namespace rubus

@@ -4,8 +4,8 @@
 #include <initializer_list>
 #include <utility>
 
-#include "engine/accounts/subject_transform.h"
 #include "engine/routing/subject.h"
+#include "engine/routing/subject_transform.h"
 
 namespace rubus {
 

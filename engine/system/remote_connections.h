@@ -7,7 +7,7 @@
 #include <string>
 #include <utility>
 
-#include "engine/peer_links.h"
+#include "engine/links/peer_links.h"
 #include "engine/resolver/account_directory.h"
 #include "engine/resolver/resolver_channel.h"
 

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "engine/base/text_number.h"
-#include "engine/connections.h"
+#include "engine/connections/connections.h"
 #include "engine/delivery.h"
 #include "engine/monitor/snapshot.h"
 #include "engine/routing/reply_address.h"

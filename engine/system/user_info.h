@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <string>
 
-#include "engine/client_connection.h"
+#include "engine/session/client_connection.h"
 #include "engine/wire/publish_command.h"
 
 namespace rubus {

@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "engine/routing/subject.h"
-#include "engine/stream/publish_headers.h"
 #include "engine/text/json_members.h"
 #include "engine/wire/header_edit.h"
+#include "engine/wire/header_read.h"
 
 namespace rubus {
 

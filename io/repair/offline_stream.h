@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "engine/jetstream/host/stream_host.h"
-#include "engine/peer_links.h"
+#include "engine/links/peer_links.h"
 
 namespace rubus::io {
 

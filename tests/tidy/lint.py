@@ -25,6 +25,13 @@ def exempt_files() -> set[str]:
     return {path for _, path in read_list(HERE / "lint_exempt.txt")}
 
 
+def moved_exempt_files() -> set[str]:
+    """The current paths of exempt files that have moved to another module."""
+    moves = (line.split() for _, line in read_list(HERE / "lint_moved.txt"))
+    exempt = exempt_files()
+    return {new for old, new in moves if old in exempt and not (HERE.parents[1] / old).exists()}
+
+
 def language_of(tree: Tree, path: str) -> str | None:
     if suffix := Path(path).suffix:
         return LANGUAGES.get(suffix)
@@ -75,7 +82,7 @@ def main() -> int:
         if not (found := [path for path in tree.paths if Path(path).is_relative_to(relative)]):
             parser.error(f"no such file in the tree: {name}")
         chosen.update(path for path in found if language_of(tree, path))
-    paths, failed = sorted(chosen - exempt_files()), False
+    paths, failed = sorted(chosen - exempt_files() - moved_exempt_files()), False
     try:
         for report in filter(None, reports(tree, paths, Path(tree.root, options.build))):
             print(report, flush=True)

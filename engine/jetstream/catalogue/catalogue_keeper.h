@@ -20,7 +20,7 @@
 #include "engine/jetstream/catalogue/greeting.h"
 #include "engine/jetstream/catalogue/meta_group.h"
 #include "engine/jetstream/context/jetstream_context.h"
-#include "engine/member_links.h"
+#include "engine/links/member_links.h"
 #include "engine/meta/catalogue.h"
 #include "engine/meta/shared_log.h"
 #include "engine/raft/group_table.h"

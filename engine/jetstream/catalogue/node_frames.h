@@ -9,7 +9,7 @@
 
 #include "engine/base/block.h"
 #include "engine/base/packed.h"
-#include "engine/member_links.h"
+#include "engine/links/member_links.h"
 #include "engine/raft/raft_types.h"
 
 namespace rubus {

@@ -5,8 +5,8 @@
 #include <string>
 #include <string_view>
 
-#include "engine/accounts/subject_transform.h"
 #include "engine/routing/subject.h"
+#include "engine/routing/subject_transform.h"
 #include "engine/stream/stream_config.h"
 
 namespace rubus {

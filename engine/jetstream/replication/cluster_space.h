@@ -10,7 +10,7 @@
 
 #include "engine/base/sorted.h"
 #include "engine/jetstream/context/jetstream_context.h"
-#include "engine/member_links.h"
+#include "engine/links/member_links.h"
 #include "engine/raft/raft_types.h"
 
 namespace rubus {

@@ -8,7 +8,7 @@
 #include <string_view>
 
 #include "engine/jetstream/context/jetstream_context.h"
-#include "engine/member_links.h"
+#include "engine/links/member_links.h"
 
 namespace rubus {
 

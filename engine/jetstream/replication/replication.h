@@ -37,7 +37,7 @@
 #include "engine/jetstream/replication/snapshot_desk.h"
 #include "engine/jetstream/replication/snapshot_receiver.h"
 #include "engine/jetstream/replication/stream_adoption.h"
-#include "engine/member_links.h"
+#include "engine/links/member_links.h"
 #include "engine/raft/group_table.h"
 
 namespace rubus {

@@ -12,7 +12,7 @@
 
 #include "engine/jetstream/catalogue/node_report.h"
 #include "engine/jetstream/context/jetstream_context.h"
-#include "engine/member_links.h"
+#include "engine/links/member_links.h"
 
 namespace rubus {
 

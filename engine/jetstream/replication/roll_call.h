@@ -14,7 +14,7 @@
 #include "engine/base/sorted.h"
 #include "engine/jetstream/catalogue/node_frames.h"
 #include "engine/jetstream/context/jetstream_context.h"
-#include "engine/member_links.h"
+#include "engine/links/member_links.h"
 #include "engine/meta/catalogue.h"
 
 namespace rubus {

@@ -15,7 +15,7 @@
 #include "engine/jetstream/context/jetstream_context.h"
 #include "engine/jetstream/host/stream_host.h"
 #include "engine/jetstream/replication/snapshot_head.h"
-#include "engine/member_links.h"
+#include "engine/links/member_links.h"
 #include "engine/raft/group_table.h"
 
 namespace rubus {

@@ -9,8 +9,8 @@
 #include <tuple>
 
 #include "engine/accounts/import_check.h"
-#include "engine/accounts/subject_transform.h"
 #include "engine/routing/subject.h"
+#include "engine/routing/subject_transform.h"
 #include "io/config/directives/config_reading.h"
 #include "io/config/language/config_text.h"
 

@@ -1,5 +1,5 @@
 // Transforms of subjects, against a table of what nats-server makes of each.
-#include "engine/accounts/subject_transform.h"
+#include "engine/routing/subject_transform.h"
 
 #include <gtest/gtest.h>
 

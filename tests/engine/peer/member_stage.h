@@ -17,11 +17,11 @@
 
 #include "engine/accounts/accounts.h"
 #include "engine/delivery.h"
+#include "engine/links/peer_links.h"
 #include "engine/peer/member_table.h"
 #include "engine/peer/peer_table.h"
 #include "engine/peer/route_session.h"
-#include "engine/peer_links.h"
-#include "engine/session_context.h"
+#include "engine/session/session_context.h"
 
 namespace rubus::test {
 

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "engine/accounts/accounts.h"
-#include "engine/connections.h"
+#include "engine/connections/connections.h"
 #include "engine/step_context.h"
 
 namespace rubus {

@@ -14,11 +14,11 @@
 #include <vector>
 
 #include "engine/base/ids.h"
-#include "engine/client_connection.h"
 #include "engine/peer/leaf_session.h"
 #include "engine/peer/peer_records.h"
 #include "engine/peer/route_session.h"
 #include "engine/peer/sibling_session.h"
+#include "engine/session/client_connection.h"
 
 namespace rubus {
 

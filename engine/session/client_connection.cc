@@ -1,4 +1,4 @@
-#include "engine/client_connection.h"
+#include "engine/session/client_connection.h"
 
 #include <algorithm>
 #include <bit>

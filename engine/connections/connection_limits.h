@@ -4,7 +4,7 @@
 #pragma once
 
 #include "engine/accounts/accounts.h"
-#include "engine/connections.h"
+#include "engine/connections/connections.h"
 
 namespace rubus {
 

@@ -1,4 +1,4 @@
-#include "engine/accounts/subject_transform.h"
+#include "engine/routing/subject_transform.h"
 
 #include "engine/base/ensure.h"
 #include "engine/base/text_number.h"

@@ -2,7 +2,8 @@
 //
 // Subscriptions, fan-out, monitoring and limits use only this class. Each protocol's session
 // derives from it and defines the functions listed under "Protocol", which
-// engine/client_dispatch.cc selects by protocol(). There is no indirect call. See ADR 56.
+// engine/connections/client_dispatch.cc selects by protocol(). There is no indirect call. See
+// ADR 56.
 #pragma once
 
 #include <cstdint>
@@ -14,7 +15,7 @@
 #include "engine/routing/subscription.h"
 #include "engine/seam/close_reason.h"
 #include "engine/seam/input.h"
-#include "engine/session_context.h"
+#include "engine/session/session_context.h"
 #include "engine/wire/intake.h"
 #include "engine/wire/wire.h"
 

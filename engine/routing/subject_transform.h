@@ -14,8 +14,8 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/accounts/transform_function.h"
 #include "engine/base/random.h"
+#include "engine/routing/transform_function.h"
 
 namespace rubus {
 

@@ -1,7 +1,7 @@
 // Applies changed account options to the connections that use those accounts.
 #pragma once
 
-#include "engine/connections.h"
+#include "engine/connections/connections.h"
 #include "engine/login/logins.h"
 
 namespace rubus {

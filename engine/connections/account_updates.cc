@@ -1,9 +1,9 @@
-#include "engine/account_updates.h"
+#include "engine/connections/account_updates.h"
 
 #include <algorithm>
 
 #include "engine/accounts/account_imports.h"
-#include "engine/connection_limits.h"
+#include "engine/connections/connection_limits.h"
 
 namespace rubus {
 

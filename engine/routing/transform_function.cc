@@ -1,4 +1,4 @@
-#include "engine/accounts/transform_function.h"
+#include "engine/routing/transform_function.h"
 
 #include <array>
 #include <limits>

@@ -1,8 +1,8 @@
 // Forwards the protocol functions of ClientConnection to the session that derives from it. A
 // session must define every one of them.
 #include "engine/client/client_session.h"
-#include "engine/client_connection.h"
 #include "engine/mqtt/session.h"
+#include "engine/session/client_connection.h"
 
 namespace rubus {
 

@@ -1,4 +1,4 @@
-#include "engine/connection_limits.h"
+#include "engine/connections/connection_limits.h"
 
 #include <algorithm>
 

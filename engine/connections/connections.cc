@@ -1,4 +1,4 @@
-#include "engine/connections.h"
+#include "engine/connections/connections.h"
 
 #include <algorithm>
 

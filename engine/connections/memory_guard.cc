@@ -1,4 +1,4 @@
-#include "engine/memory_guard.h"
+#include "engine/connections/memory_guard.h"
 
 #include <algorithm>
 #include <cstdint>

@@ -10,8 +10,8 @@
 #include "engine/accounts/accounts.h"
 #include "engine/base/ids.h"
 #include "engine/delivery.h"
-#include "engine/member_links.h"
-#include "engine/peer_links.h"
+#include "engine/links/member_links.h"
+#include "engine/links/peer_links.h"
 #include "engine/seam/shard_snapshot.h"
 #include "engine/step_context.h"
 
