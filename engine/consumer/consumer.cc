@@ -373,6 +373,13 @@ void Consumer::apply(const ConsumerEvent& event, const EventTime& time) {
       break;
     case ConsumerEvent::Kind::reset:
       reset(event.sequence);
+      if (event.value == ConsumerEvent::selects_last_per_subject) {
+        std::vector<std::uint64_t> last = filter_.last_per_subject();
+        last.erase(last.begin(), std::ranges::lower_bound(last, next_));
+        first_round_ = InitialSequences(last);
+        next_ = gapless_from_ = std::max(next_, filter_.messages().end());
+        left_ = first_round_.size() + count_.begin(filter_, next_);
+      }
       break;
     case ConsumerEvent::Kind::ack_floor:
       ack_floor_.consumer = std::min(static_cast<std::uint64_t>(event.value), delivered_.consumer);

@@ -16,6 +16,8 @@ struct ConsumerEvent {
     ack_floor = 5,       // a cumulative ack named the redelivery with consumer sequence `value`
   };
   static constexpr Kind last_kind = Kind::ack_floor;
+  // The `value` of a reset that skips all but the last stored message of each subject.
+  static constexpr std::int64_t selects_last_per_subject = 1;
 
   Kind kind = Kind::nak;
   std::uint64_t sequence = 0;

@@ -175,7 +175,10 @@ void ConsumerHost::update(ConsumerConfig changed) {
 
 void ConsumerHost::reset(std::uint64_t sequence) {
   ensure(logs_events(), "every replica can apply a reset");
-  home_.record(*this, {ConsumerEvent::Kind::reset, sequence});
+  const bool selects = config().deliver_policy == DeliverPolicy::last_per_subject &&
+                       feature_level(context_) >= feature::selecting_resets;
+  home_.record(*this, {ConsumerEvent::Kind::reset, sequence,
+                       selects ? ConsumerEvent::selects_last_per_subject : 0});
   home_.flush_lazy_entries();
   begins_at_ = home_.last_index();
   push_.reset_flow();

@@ -190,9 +190,11 @@ class Account:
             consumer.is_pinned = False
         elif verb == "RESET":
             position = consumer.floor if consumer.pending else consumer.delivered
-            consumer.reset(request.get("seq") or position[1] + 1)
+            sequence = request.get("seq") or position[1] + 1
+            consumer.reset(sequence)
+            consumer.select_last_per_subject()
             stream.drop_unneeded()
-            return consumer.info() | {"reset_seq": consumer.next}
+            return consumer.info() | {"reset_seq": sequence}
         return consumer.info() if "delivered" in reply else None
 
     def _not_found(self, kind, verb, stream, consumer, request):

@@ -51,6 +51,13 @@ class Consumer:
         self.has_delivered = self.has_acked = False
         self.has_lost_pending = False  # its time is not replicated, so it may or may not show
 
+    def select_last_per_subject(self):
+        """After a reset by a client."""
+        if self.config["deliver_policy"] == "last_per_subject":
+            stored = self.stream.matching(*self.filters, start=self.next)
+            self.initial = self.stream.last_per_subject(stored)
+            self.next = max(self.next, self.stream.last + 1)
+
     @property
     def filters(self):
         return self.config.get("filter_subjects") or [self.config.get("filter_subject") or ">"]

@@ -109,6 +109,20 @@ TEST_P(Restarts, keep_a_start_beyond_the_end_and_a_reset) {
   EXPECT_TRUE(has(pull(), "$JS.ACK.S.C.1.6.1."));
 }
 
+TEST_P(Restarts, keep_the_last_of_each_subject_that_a_reset_selected) {
+  set_up(3, R"("deliver_policy":"last_per_subject","filter_subject":"S.>")");
+  stage->ask("S.b", "x");
+  stage->ask("S.b", "x");
+  EXPECT_TRUE(has(stage->ask("$JS.API.CONSUMER.RESET.S.C", ""), R"("num_pending":2,)"));
+  restart();
+  fill(1);
+  const std::string delivered = pull();
+  EXPECT_EQ(messages_in(delivered), 3U);
+  for (const char* each : {"$JS.ACK.S.C.1.3.1.", "$JS.ACK.S.C.1.5.2.", "$JS.ACK.S.C.1.6.3."}) {
+    EXPECT_TRUE(has(delivered, each)) << each;
+  }
+}
+
 TEST_F(Deliveries, a_shutdown_ends_waiting_pulls) {
   set_up(1, R"("max_deliver":5)");
   pull("5");
