@@ -275,6 +275,9 @@ STREAMS_DIVERGE = [Deliberate(*each, diverges=EVERYTHING) for each in [
      lambda c: not c.their_fields and c.is_cluster() and c.was_refused(10070)),
     ("A restart keeps what exceeds a lowered limit", INFO, modelled,
      lambda c: c.theirs is None and c.after("'reload'", "'restart'") and was_dropped_for_limit(c)),
+    ("A restart keeps what exceeds a lowered limit", ERROR, 10148,
+     lambda c: c.theirs is None and c.sent(r"CONSUMER\.CREATE") and
+     c.after("'reload'", "'restart'") and "max_ack_pending" in c.history.sequence.limits[1]),
     ("A restart keeps messages below an updated `first_seq`", r"^reply.*\.status$", modelled,
      lambda c: c.theirs == "404 No Results" and
      c.after(r'STREAM\.UPDATE.*"first_seq":[1-9]', "'restart'")),
@@ -309,6 +312,7 @@ STREAMS_DIVERGE = [Deliberate(*each, diverges=EVERYTHING) for each in [
      c.after('"ack_policy":"all"', "MAX_DELIVERIES", "acknowledge")),
     ("An interest stream drops unneeded messages at once", STATE + "|num_pending|success", modelled,
      lambda c: c.sent(r'STREAM\.UPDATE.*"interest"') and c.after(r"CONSUMER\.CREATED") or
+     c.after('"interest"', "MAX_DELIVERIES", r"CONSUMER\.DELETED") or
      c.after('"interest"', "RESET") or c.after('"interest"') and c.after('"ack_policy":"none"')),
 ]]
 
