@@ -116,6 +116,8 @@ void Engine::begin_step(const InputBatch& batch, Output& output, StoreWishes& wi
   output.clear();
   ++context_.counters.steps;
   context_.counters.inputs += batch.inputs.size();
+  // A recording has the pool's size before each step, but not within one.
+  context_.counters.memory_buffers = context_.memory.buffers();
   context_.now = batch.now;
   context_.wall = batch.wall;
   context_.output = &output;

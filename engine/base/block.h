@@ -8,6 +8,7 @@
 // Ownership: the pool outlives every Slice made from it (checked when it is destroyed).
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
@@ -49,11 +50,18 @@ class BlockPool {
   // Returns their bytes.
   std::size_t forget_idle();
   std::size_t blocks_in_use() const { return blocks_in_use_; }
-  std::size_t bytes_in_use() const { return bytes_in_use_; }
+  std::size_t bytes_in_use() const {
+    return static_cast<std::size_t>(std::max<std::int64_t>(own_bytes() + correction_, 0));
+  }
+  // For a replay, whose inputs lie in blocks of other sizes than they did in the recorded shell.
+  void assume_bytes_in_use(std::size_t bytes) {
+    correction_ = static_cast<std::int64_t>(bytes) - own_bytes();
+  }
   std::size_t kept_bytes() const { return kept_bytes_; }
 
  private:
   bool make_room_for(std::size_t capacity);
+  std::int64_t own_bytes() const { return static_cast<std::int64_t>(bytes_in_use_); }
 
   static constexpr std::size_t classes = 12;  // 512 B … 1 MiB
   static_assert(class_bytes_min << (classes - 1) == class_bytes_max);
@@ -63,6 +71,7 @@ class BlockPool {
   std::size_t kept_bytes_ = 0;
   std::size_t blocks_in_use_ = 0;
   std::size_t bytes_in_use_ = 0;
+  std::int64_t correction_ = 0;
 };
 
 inline void add_reference(Block* block) { ++block->references; }

@@ -50,7 +50,6 @@ void MemoryGuard::end_step() {
   if (memory.used() + step_.pool.kept_bytes() > memory.limit()) {
     step_.pool.forget_idle();  // unused blocks are not charged, so they get only what is left
   }
-  step_.counters.memory_buffers = memory.buffers();
   step_.counters.memory_clients = memory.used(MemoryUse::clients) + memory.used(MemoryUse::replies);
   step_.counters.memory_streams =
       memory.state() - step_.counters.memory_clients + memory.used(MemoryUse::index_cache);

@@ -1,5 +1,7 @@
 #include "engine/seam/recording.h"
 
+#include <utility>
+
 #include "engine/base/checksum.h"
 #include "engine/base/ensure.h"
 #include "engine/base/text_number.h"
@@ -11,6 +13,7 @@ namespace {
 constexpr std::string_view magic = "RUBUSREC";
 constexpr std::size_t frame_bytes = 8;  // length and checksum
 constexpr char kind_batch = 'B';
+constexpr char kind_pool = 'P';
 constexpr char kind_digest = 'D';
 constexpr char kind_end = 'E';
 
@@ -80,6 +83,14 @@ void RecordingWriter::append_batch(const InputBatch& batch, std::string& out) {
   ++steps_;
 }
 
+void RecordingWriter::append_pool_bytes(std::uint64_t bytes, std::string& out) {
+  if (std::exchange(pool_bytes_, bytes) != bytes || steps_ == 0) {
+    body_.assign(1, kind_pool);
+    put_fixed(body_, bytes, 6);
+    put_framed(out, body_);
+  }
+}
+
 void RecordingWriter::append_digest(std::uint64_t digest, std::string& out) {
   body_.assign(1, kind_digest);
   put_fixed(body_, steps_, 8);
@@ -140,16 +151,21 @@ RecordingReader::Kind RecordingReader::fail(std::string_view why) {
 }
 
 RecordingReader::Kind RecordingReader::next(BlockPool& pool) {
-  std::string_view body;
-  switch (take_framed(file_, offset_, body)) {
-    case Framing::cut:
-      return Kind::torn;
-    case Framing::wrong:
-      return fail("wrong checksum of the record");
-    case Framing::whole:
-      break;
+  while (true) {
+    std::string_view body;
+    switch (take_framed(file_, offset_, body)) {
+      case Framing::cut:
+        return Kind::torn;
+      case Framing::wrong:
+        return fail("wrong checksum of the record");
+      case Framing::whole:
+        break;
+    }
+    if (body.size() != 7 || body.front() != kind_pool) {
+      return read_body(body, pool);
+    }
+    pool_bytes_ = load_fixed(body.substr(1));
   }
-  return read_body(body, pool);
 }
 
 RecordingReader::Kind RecordingReader::read_body(std::string_view body, BlockPool& pool) {
@@ -161,6 +177,9 @@ RecordingReader::Kind RecordingReader::read_body(std::string_view body, BlockPoo
   if (kind == kind_batch) {
     if (!decode_batch(body, pool, batch_, version_)) {
       return fail("a batch of another build ends");
+    }
+    if (pool_bytes_.has_value()) {
+      pool.assume_bytes_in_use(static_cast<std::size_t>(*pool_bytes_));
     }
     ++steps_;
     return Kind::batch;

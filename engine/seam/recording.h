@@ -11,6 +11,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -39,6 +40,8 @@ class RecordingWriter {
 
   // Before the step that gets this batch.
   void append_batch(const InputBatch& batch, std::string& out);
+  // Before a batch: the bytes that the shard's block pool has in use.
+  void append_pool_bytes(std::uint64_t bytes, std::string& out);
   // After a step: true when a digest belongs behind it.
   bool wants_digest() const { return steps_ != 0 && steps_ % recording_digest_interval == 0; }
   void append_digest(std::uint64_t digest, std::string& out);
@@ -49,6 +52,7 @@ class RecordingWriter {
  private:
   BatchEncoder encoder_;
   std::uint64_t steps_ = 0;
+  std::uint64_t pool_bytes_ = 0;
   std::string body_;  // reused
 };
 
@@ -90,6 +94,7 @@ class RecordingReader {
   unsigned version_ = recording_version;
   std::size_t offset_ = 0;
   std::uint64_t steps_ = 0;
+  std::optional<std::uint64_t> pool_bytes_;
   OwnedBatch batch_;
   RecordedDigest digest_;
   std::string why_;

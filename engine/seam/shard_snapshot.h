@@ -84,7 +84,7 @@ struct Counters {
   std::uint64_t stalled_clients = 0;
   std::uint64_t steps = 0;
   std::uint64_t inputs = 0;
-  std::uint64_t memory_buffers = 0;  // bytes charged to the budget at the end of the last step
+  std::uint64_t memory_buffers = 0;  // bytes charged to the budget between steps
   std::uint64_t memory_clients = 0;
   std::uint64_t memory_streams = 0;
   std::uint64_t memory_disconnects = 0;  // connections closed to stay within the budget

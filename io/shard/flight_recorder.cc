@@ -38,10 +38,11 @@ std::optional<std::string> FlightRecorder::open(const std::string& path,
   return std::nullopt;
 }
 
-void FlightRecorder::append_batch(const InputBatch& batch) {
+void FlightRecorder::append_batch(const InputBatch& batch, std::size_t pool_bytes) {
   if (file_ < 0) {
     return;
   }
+  writer_.append_pool_bytes(pool_bytes, buffer_);
   writer_.append_batch(batch, buffer_);
   if (buffer_.size() >= buffer_bytes_max || batch.now - flushed_at_ >= flush_interval) {
     flush();

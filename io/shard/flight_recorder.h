@@ -26,7 +26,7 @@ class FlightRecorder {
                                                 const RecordingHeader& header,
                                                 std::uint64_t bytes_max);
 
-  void append_batch(const InputBatch& batch);
+  void append_batch(const InputBatch& batch, std::size_t pool_bytes);
   void after_step(const DurableShard& shard);
   // The orderly end.
   void finish(const DurableShard& shard);

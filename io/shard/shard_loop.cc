@@ -478,7 +478,7 @@ void ShardLoop::turn() {
   report_sent();
   const InputBatch batch{now_monotonic(), now_wall(), inputs_};
   if (recorder_ != nullptr) {
-    recorder_->append_batch(batch);
+    recorder_->append_batch(batch, shard_.blocks().bytes_in_use());
   }
   output_.clear();
   shard_.step(batch, output_);

@@ -52,6 +52,17 @@ class Recordings(IncidentCase):
         self.assertIn("n1 ended without a shutdown", story)
         self.assertIn("n2 was shut down", story)
 
+    def test_a_reply_with_the_size_of_the_buffers_replays(self):
+        node = self.node().configure(cluster=None, top="""shards: 1, system_account: SYS
+            accounts { SYS { users: [{user: admin, password: admin}] } }""")
+        admin = self.record(node).connect("admin")
+        for size in (10, 3_000, 200_000):
+            admin.pub("filler", b"x" * size)
+            varz = json.loads(self.request(admin, "$SYS.REQ.SERVER.PING.VARZ").payload)
+            self.assertGreater(varz["data"]["memory_budget"]["buffers"], 0)
+        node.server.stop()
+        self.assertIn("equal; final digest", self.sim("replay", "n1.rec"))
+
     def test_earlier_runs_and_the_size_are_bounded(self):
         node = self.node().configure(cluster=None, top="shards: 1")
         runs = []
