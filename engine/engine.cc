@@ -516,9 +516,6 @@ void Engine::visit_context(V& v) const {
   tracer_->visit(v);
   latency_->visit(v);
   jetstream_.visit(v);
-  if (const Replication* const shared = jetstream_.replication()) {
-    shared->visit(v);
-  }
   context_.timers.visit(v);
 }
 

@@ -54,17 +54,6 @@ JetStream::JetStream(StepContext& step, Accounts& accounts, Delivery& delivery,
 
 JetStream::~JetStream() = default;
 
-void JetStream::start() {
-  if (context_.step.options->jetstream.enabled && context_.step.options->shard.index == 0) {
-    state_ = State::starting;
-    context_.metadata = &standalone_.group();
-    if (context_.step.options->cluster.enabled) {
-      replication_ = std::make_unique<Replication>(context_, streams_, members_);
-    }
-    set_up_accounts();
-  }
-}
-
 void JetStream::stop() {
   transfers_.clear();
   stop_listening();
@@ -133,20 +122,12 @@ void JetStream::listen(AccountStreams& streams) {
     subscriptions_.push_back(Subscription::create_for_service(services_.back().get(), subject));
     streams.account.insert(subscriptions_.back());
   };
-  if (replication_ == nullptr) {
-    hear(Ear::api, "$JS.API.>");
-    hear(Ear::acknowledgement, "$JS.ACK.>");
-    hear(Ear::flow, "$JS.FC.>");
-  } else {
-    // What concerns every message goes to the leader of the stream alone.
-    for (const std::string_view subject :
-         {"*", "STREAM.>", "SERVER.>", "META.>", "ACCOUNT.>", "CONSUMER.CREATE.>",
-          "CONSUMER.DURABLE.>", "CONSUMER.NAMES.>", "CONSUMER.LIST.>", "CONSUMER.INFO.>",
-          "CONSUMER.DELETE.>", "CONSUMER.PAUSE.>", "CONSUMER.RESET.>", "CONSUMER.UNPIN.>",
-          "CONSUMER.LEADER.>", "CONSUMER.PEER.>"}) {
-      hear(Ear::api, std::string(api_prefix).append(subject));
+  with_logs([&hear](const auto& logs) {
+    for (const std::string_view subject : logs.api_subjects) {
+      const Ear other = subject.starts_with("$JS.ACK.") ? Ear::acknowledgement : Ear::flow;
+      hear(subject.starts_with(api_prefix) ? Ear::api : other, subject);
     }
-  }
+  });
   if (const std::string& domain = context_.step.options->jetstream.domain; !domain.empty()) {
     hear(Ear::domain_api, "$JS." + domain + ".API.>");
   }
@@ -171,14 +152,9 @@ void JetStream::on_timer(const Timer& timer) {
     take_up();
     return;
   }
-  StreamHost* const home = streams_.find(timer.connection.generation);
-  if (home == nullptr) {
-    return;
-  }
-  if (state_ == State::serving || (is_running() && StreamTable::is_in_memory(*home))) {
+  if (StreamHost* const home = streams_.find(timer.connection.generation);
+      home != nullptr && state_ != State::failed) {
     home->on_timer();
-  } else if (is_running()) {  // the stream is still being recovered
-    context_.step.timers.arm({context_.step.now + milliseconds(10), timer.connection, timer.kind});
   }
 }
 
@@ -192,76 +168,47 @@ void JetStream::end_round() {
     hear_own();
   }
   if (state_ == State::store_closed) {
-    streams_.write_touched_in_memory();
+    with_logs([](auto& logs) { logs.end_round(); });
     return;
   }
   if (scrub_->wake_at() <= context_.step.now) {
     scrub_->go_on();
   }
   transfers_.end_round();
-  streams_.write_touched();
-  if (wants_checkpoints_) {
-    wants_checkpoints_ = false;
-    for (const auto& [number, home] : streams_.all()) {
-      if (home->has_news_for_checkpoint() && !home->is_ended() && home->group() == nullptr) {
-        home->save_checkpoint();
-      }
-    }
-    if (replication_ != nullptr) {
-      replication_->request_checkpoints();
-    }
+  streams_.release_idle_ids();
+  if (std::exchange(wants_checkpoints_, false)) {
+    with_logs([](auto& logs) { logs.request_checkpoints(); });
   }
-  if (replication_ != nullptr) {
-    replication_->end_round();
-    if (const std::string& reason = replication_->catalogue().halt_reason(); !reason.empty()) {
-      halt(reason);
-    }
-    discard_quarantine_if_redundant();
-  }
+  with_logs([](auto& logs) { logs.end_round(); });
+  watch_cluster();
   census_.end_round();
-}
-
-// Final, and the store stays untouched. Streams stop too: a leader that acted on outdated metadata
-// would revert configurations and memberships.
-void JetStream::halt(const std::string& reason) {
-  state_ = State::failed;
-  trouble_ = reason;
-  index_.on_store_closed();
-  transfers_.clear();
-  context_.step.log(LogLevel::error, "JetStream stopped: " + reason);
-  stop_listening();
-  for (const auto& [number, home] : streams_.all()) {
-    home->stop_listening();
-  }
-  replication_->groups().on(StoreFailed{reason});
-  members_.introduce({});
 }
 
 void JetStream::begin_step() {
   context_.handed_out = context_.work = 0;
-  if (replication_ != nullptr && state_ == State::serving) {
-    replication_->begin_step();
+  if (state_ == State::serving) {
+    with_logs([](auto& logs) { logs.begin_step(); });
   }
 }
 
 void JetStream::end_step() {
   context_.drops.flush_if_due();
   queue_memory_.set(put_off_bytes_ + context_.kept_bytes);
-  if (replication_ != nullptr && state_ == State::serving) {
-    replication_->end_step();
+  if (state_ == State::serving) {
+    with_logs([](auto& logs) { logs.end_step(); });
   }
 }
 
 void JetStream::shut_down() {
   if (state_ == State::serving) {
     for (const auto& [number, home] : streams_.all()) {
-      home->shut_down();
+      home->consumers().shut_down();
     }
   }
 }
 
 bool JetStream::hand_over() {
-  return replication_ != nullptr && state_ == State::serving && replication_->hand_over_all();
+  return state_ == State::serving && with_logs([](auto& logs) { return logs.hand_over_all(); });
 }
 
 Instant JetStream::wake_at() const {
@@ -270,7 +217,7 @@ Instant JetStream::wake_at() const {
   }
   return std::min({scrub_->wake_at(), census_.wake_at(), index_.wake_at(), transfers_.wake_at(),
                    context_.drops.wake_at(),
-                   replication_ == nullptr ? Instant::never() : replication_->wake_at()});
+                   with_logs([](const auto& logs) { return logs.wake_at(); })});
 }
 
 // ---- messages -----------------------------------------------------------------------------------
@@ -364,8 +311,8 @@ bool JetStream::on_api(AccountStreams& streams, std::string_view subject,
                        const MessageSource& source, const PublishCommand& publish,
                        std::string_view sender) {
   constexpr std::string_view next = "CONSUMER.MSG.NEXT.";
-  if (state_ == State::store_closed && replication_ != nullptr) {
-    return false;  // other servers answer
+  if (!is_answering_) {
+    return false;
   }
   ApiCall call(context_, streams_, streams);
   call.body = payload_of(publish);
@@ -543,9 +490,11 @@ bool JetStream::on_flow_answer(AccountStreams& streams, const PublishCommand& pu
 
 void JetStream::on_request(ApiCall& call, std::string_view subject) {
   call.replication = replication_.get();
+  call.transfers = &transfers_;
   for (const std::span<const ApiEndpoint> part :
-       {lifecycle_endpoints(), cluster_endpoints(), placement_endpoints(), stream_endpoints(),
-        consumer_endpoints(), transfer_endpoints()}) {
+       {lifecycle_endpoints(), with_logs([](const auto& logs) { return logs.summary_endpoints(); }),
+        cluster_endpoints(), placement_endpoints(), stream_endpoints(), consumer_endpoints(),
+        transfer_endpoints()}) {
     for (const ApiEndpoint& endpoint : part) {
       if (call.is_for(endpoint, subject)) {
         context_.work += 100;

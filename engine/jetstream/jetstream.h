@@ -24,7 +24,7 @@
 #include "engine/jetstream/index_driver.h"
 #include "engine/jetstream/memory_census.h"
 #include "engine/jetstream/scrub.h"
-#include "engine/jetstream/standalone_meta_group.h"
+#include "engine/jetstream/standalone.h"
 #include "engine/routing/message_source.h"
 #include "engine/routing/service.h"
 #include "engine/seam/store.h"
@@ -55,7 +55,7 @@ class JetStream {
   JetStreamContext& context() { return context_; }
   // That came when the step had done enough.
   std::size_t waiting_requests() const { return put_off_.size(); }
-  // Null: this node keeps its streams alone.
+  // For the pages that report on the cluster. Null without one.
   const Replication* replication() const { return replication_.get(); }
 
   // In the first step; before the accounts end.
@@ -89,21 +89,30 @@ class JetStream {
       v("stream", number);
       home->visit(v);
     }
+    with_logs([&v](const auto& logs) { logs.visit(v); });
   }
 
  private:
+  // Calls `use` with whichever of Standalone and Replication runs the logs. See ADR 76.
+  template <class Use>
+  auto with_logs(const Use& use) const {
+    return replication_ == nullptr ? use(*standalone_) : use(*replication_);
+  }
+  template <class Event>
+  void pass_on(Event& event) {
+    with_logs([&event](auto& logs) { logs.on(event); });
+  }
+  template <class Event>
+  void on(Event& event) {
+    pass_on(event);
+  }
   void on(LogFound& found);
-  void on(EntriesFound& found);
   void on(StoreReady& ready);
-  void on(EntriesDurable& durable);
   void on(MessagesRead& read);
-  void on(CheckpointWanted& wanted);
+  void on(CheckpointWanted& /*wanted*/) { wants_checkpoints_ = true; }
   void on(SpaceChanged& changed);
   void on(StoreFailed& failed);
-  void on(VoteDurable& durable);
   void on(EntriesRead& read);
-  void on(CheckpointRead& read);
-  void on(BacklogChanged& changed);
   void on(PartsRead& read) { index_.on(read); }
   void begin_serving(const StoreReady& ready);
   void run_index();
@@ -124,12 +133,9 @@ class JetStream {
   bool on_next(AccountStreams& streams, std::string_view names, const PublishCommand& publish);
   bool on_acknowledgement(AccountStreams& streams, const PublishCommand& publish);
   bool on_flow_answer(AccountStreams& streams, const PublishCommand& publish);
-  template <class Event>
-  void pass_on(Event& event);
-  void set_aside(LogId log);
   void unload_store();
   void log_store_fault(const StoreFailed& failed);
-  void discard_quarantine_if_redundant();
+  void watch_cluster();
   bool is_running() const { return state_ == State::serving || state_ == State::store_closed; }
   void listen(AccountStreams& streams);
   void stop_listening();
@@ -142,8 +148,8 @@ class JetStream {
   State state_ = State::off;
   std::string trouble_;
   StreamTable streams_;
-  StandaloneMetaGroup standalone_{context_, streams_};
-  SortedSet<LogId> set_aside_;  // logs of a cluster, on a standalone server
+  const std::unique_ptr<Standalone> standalone_ = std::make_unique<Standalone>(context_, streams_);
+  bool is_answering_ = true;  // false while other servers answer because the store is closed
   // Requests that came when the step had done enough, in order.
   struct PutOff {
     std::string account;

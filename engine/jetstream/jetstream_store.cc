@@ -1,30 +1,55 @@
-// What the store tells.
+// Startup, shutdown, and what the store tells.
 #include "engine/jetstream/jetstream.h"
 
 #include <algorithm>
 
 #include "engine/base/ensure.h"
 #include "engine/base/text_number.h"
-#include "engine/jetstream/catalogue/stored_group.h"
 #include "engine/jetstream/host/stream_label.h"
 #include "engine/jetstream/passed_over.h"
 #include "engine/jetstream/quarantine.h"
 #include "engine/jetstream/replication/replication.h"
 #include "engine/links/member_links.h"
-#include "engine/meta/shared_log.h"
 
 namespace rubus {
 
-// Of one log: it goes to whoever keeps that.
-template <class Event>
-void JetStream::pass_on(Event& event) {
-  if (set_aside_.contains(event.log)) {
+void JetStream::start() {
+  if (context_.step.options->jetstream.enabled && context_.step.options->shard.index == 0) {
+    state_ = State::starting;
+    context_.metadata = &standalone_->metadata();
+    if (context_.step.options->cluster.enabled) {
+      replication_ = std::make_unique<Replication>(context_, streams_, members_);
+    }
+    set_up_accounts();
+  }
+}
+
+// Final, and the store stays untouched. Streams stop too: a leader that acted on outdated metadata
+// would revert configurations and memberships.
+void JetStream::halt(const std::string& reason) {
+  state_ = State::failed;
+  trouble_ = reason;
+  index_.on_store_closed();
+  transfers_.clear();
+  context_.step.log(LogLevel::error, "JetStream stopped: " + reason);
+  stop_listening();
+  for (const auto& [number, home] : streams_.all()) {
+    home->stop_listening();
+  }
+  replication_->groups().on(StoreFailed{reason});
+  members_.introduce({});
+}
+
+void JetStream::watch_cluster() {
+  if (replication_ == nullptr) {
     return;
   }
-  if (replication_ != nullptr) {
-    replication_->on(event);
-  } else {
-    streams_.on(event);
+  if (const std::string& reason = replication_->catalogue().halt_reason(); !reason.empty()) {
+    halt(reason);
+  }
+  if (context_.is_disk_full && context_.step.now >= discard_at_) {
+    discard_at_ = context_.step.now + seconds(2);
+    context_.step.store->discard_quarantine = is_quarantine_redundant(context_);
   }
 }
 
@@ -34,13 +59,8 @@ void JetStream::on(LogFound& found) {
     found.parts.clear();  // the rows of an interrupted first snapshot
     found.deferred.clear();
   }
-  if (replication_ == nullptr && belongs_to_cluster(found)) {
-    set_aside(found.log);
-  }
   pass_on(found);
 }
-void JetStream::on(EntriesFound& found) { pass_on(found); }
-void JetStream::on(EntriesDurable& durable) { pass_on(durable); }
 
 void JetStream::on_event(StoreEvent& event) {
   if (recovered_.has_value() &&
@@ -48,17 +68,6 @@ void JetStream::on_event(StoreEvent& event) {
     early_events_.push_back(std::move(event));
   } else if (state_ != State::failed) {
     std::visit([this](auto& each) { on(each); }, event);
-  }
-}
-
-void JetStream::set_aside(LogId log) {
-  if (set_aside_.insert(log).second) {
-    context_.step.log(
-        LogLevel::warning,
-        "JetStream log " + number_text(log.value) +
-            " is kept but not served: it was written in a cluster, but this server is "
-            "standalone; restore the previous cluster configuration, or use 'rubus "
-            "stream copy NAME --from-store DIR'");
   }
 }
 
@@ -83,16 +92,12 @@ void JetStream::run_index() {
 }
 
 void JetStream::on_stream_lost(LogId log) {
-  if (replication_ != nullptr) {
-    replication_->on_stream_lost(log);
-  } else if (state_ == State::serving) {
-    standalone_.rebuild();
-  }
+  with_logs([log](auto& logs) { logs.on_stream_lost(log); });
 }
 
 void JetStream::begin_serving(const StoreReady& ready) {
   quarantine_guard_.reset();
-  if (state_ == State::store_closed && replication_ != nullptr) {
+  if (!std::exchange(is_answering_, true)) {
     stop_listening();
     for (const auto& [name, account] : streams_.accounts()) {
       listen(*account);
@@ -105,45 +110,18 @@ void JetStream::begin_serving(const StoreReady& ready) {
     context_.step.log(LogLevel::error,
                       "JetStream found corrupt data in its store: " + ready.damage);
   }
-  for (const LostLog& each : ready.lost) {
-    if (replication_ == nullptr && is_shared(each.log)) {
-      set_aside(each.log);
-    } else {
-      streams_.lose(each.log, each.why, each.root);
-    }
-  }
-  if (replication_ != nullptr) {
-    replication_->begin(ready);
-  } else {
-    streams_.begin(ready);
-    standalone_.rebuild();
-  }
-  context_.step.log(LogLevel::info,
-                    replication_ != nullptr
-                        ? "JetStream recovered its store"
-                        : "JetStream is ready, streams: " + number_text(streams_.all().size()));
+  with_logs([&ready](auto& logs) { logs.begin(ready); });
   take_up();
 }
 
-void JetStream::on(VoteDurable& durable) {
-  ensure(replication_ != nullptr, "only shared logs have votes");
-  replication_->on(durable);
-}
-
 void JetStream::on(EntriesRead& read) {
-  ensure(replication_ != nullptr, "only groups read entries");
   if (read.damaged != 0) {
     context_.step.log(LogLevel::error,
                       "JetStream " + stream_label(streams_, read.log) + ": Raft entry " +
                           number_text(read.damaged) +
                           " is corrupt on disk; the follower will receive a snapshot instead");
   }
-  replication_->on(read);
-}
-
-void JetStream::on(CheckpointRead& read) {
-  ensure(replication_ != nullptr, "only streams of a cluster read their checkpoints again");
-  replication_->on(read);
+  pass_on(read);
 }
 
 void JetStream::on(MessagesRead& read) {
@@ -165,19 +143,9 @@ void JetStream::on(MessagesRead& read) {
   reading.then(read);
 }
 
-void JetStream::on(BacklogChanged& changed) {
-  if (replication_ != nullptr) {
-    replication_->on(changed);
-  }
-}
-
-void JetStream::on(CheckpointWanted& /*wanted*/) { wants_checkpoints_ = true; }
-
 void JetStream::on(SpaceChanged& changed) {
   const bool was_full = std::exchange(context_.is_disk_full, changed.is_full);
-  if (replication_ != nullptr) {
-    replication_->on(changed);
-  }
+  pass_on(changed);
   if (was_full == changed.is_full) {
     return;
   }
@@ -231,7 +199,8 @@ void JetStream::unload_store() {
   recovered_.reset();
   early_events_.clear();
   index_.on_store_closed();
-  streams_.unload_stored();
+  standalone_->on_store_closed();
+  streams_.unload(replication_ == nullptr);
   erase_if(context_.reads, [this](const auto& each) {
     const bool is_void = streams_.find(each.second.log) == nullptr;
     context_.reading_bytes -= is_void ? each.second.expected_bytes : 0;
@@ -239,19 +208,13 @@ void JetStream::unload_store() {
   });
   context_.is_disk_full = false;
   if (replication_ != nullptr) {
+    is_answering_ = false;
     stop_listening();
     put_off_.clear();
     put_off_bytes_ = 0;
     members_.introduce({});
     replication_.reset();
     replication_ = std::make_unique<Replication>(context_, streams_, members_, ++unloads_);
-  }
-}
-
-void JetStream::discard_quarantine_if_redundant() {
-  if (context_.is_disk_full && context_.step.now >= discard_at_) {
-    discard_at_ = context_.step.now + seconds(2);
-    context_.step.store->discard_quarantine = is_quarantine_redundant(context_);
   }
 }
 

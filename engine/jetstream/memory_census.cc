@@ -17,9 +17,9 @@ std::uint64_t replica_bytes_without_consumers(const StreamHost& host) {
   const Stream& stream = host.stream();
   std::uint64_t bytes = GrowthGate::replica_overhead + replica_config_bytes(stream.config()) +
                         stream.memory_bytes() + host.held_reply_bytes();
-  if (host.keeps_payloads_in_memory()) {
+  if (host.log().is_in_memory()) {
     bytes += stream.bytes() + stream.messages().messages() * StreamHost::memory_message_overhead;
-    bytes += host.group() == nullptr ? 0 : host.checkpoints().retained_log_bytes();
+    bytes += host.log().may_fail_over() ? host.checkpoints().retained_log_bytes() : 0;
   }
   bytes += host.sources() == nullptr ? 0 : host.sources()->memory_bytes();
   if (const mqtt_state::SessionTable* const sessions = host.state().find_mqtt_sessions()) {
@@ -65,9 +65,10 @@ void MemoryCensus::count() {
     total += bytes;
     bytes += stream.message_ids().bytes();  // charged by MessageIdQuota
     ++replicas.count;
-    if (host->group() != nullptr && replicas.listed.size() < ReplicaSizes::listed_divisor &&
+    const GroupId group = host->log().group_id();
+    if (group != GroupId() && replicas.listed.size() < ReplicaSizes::listed_divisor &&
         bytes >= step.memory.limit() / ReplicaSizes::listed_divisor) {
-      replicas.listed[host->group()->id()] = bytes;
+      replicas.listed[group] = bytes;
     } else {
       unlisted_bytes += bytes;
     }

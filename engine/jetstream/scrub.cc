@@ -43,7 +43,7 @@ void Scrub::go_on() {
     const std::uint64_t last = home->committed();
     next_ = home->stream().messages().next(next_);
     // A follower may have dropped the messages that an incoming snapshot no longer has.
-    if (next_ <= last && (home->group() == nullptr || !home->group()->is_receiving_snapshot())) {
+    if (next_ <= last && !home->log().is_receiving_snapshot()) {
       next_at_ = Instant::never();  // until it is there
       if (!home->is_busy()) {
         home->stream().messages().load(next_);  // the store checks the index page as it reads it
@@ -62,7 +62,7 @@ void Scrub::on_read(const MessagesRead& read, std::uint64_t last) {
   if (read.damaged != 0) {
     next_ = read.damaged + 1;
     if (StreamHost* const home = streams_.find(read.log)) {
-      home->damaged().note(read.damaged);
+      home->replica().damaged().note(read.damaged);
     }
   } else {
     next_ = read.messages.empty() ? last + 1 : read.messages.back().sequence + 1;

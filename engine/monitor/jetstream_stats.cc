@@ -1,18 +1,8 @@
 #include "engine/monitor/jetstream_stats.h"
 
-#include "engine/jetstream/catalogue/catalogue_keeper.h"
 #include "engine/monitor/stream_walk.h"
 
 namespace rubus {
-
-std::string_view stream_leader(const JetStreamContext& context, const StreamHost& home) {
-  return home.group() == nullptr ? std::string_view(context.step.options->identity.server_name)
-                                 : context.catalogue->leader_of(*home.group());
-}
-
-bool is_led_here(const StreamHost& home) {
-  return home.group() == nullptr || home.group()->role() == RaftRole::leader;
-}
 
 StreamUsage all_streams(const JetStream& jetstream) {
   StreamUsage sum;
@@ -32,8 +22,8 @@ StreamUsage all_streams(const JetStream& jetstream) {
       }
       sum.consumers += home->consumers().size();
       sum.messages += home->stream().messages().messages();
-      sum.streams_led += is_led_here(*home) ? 1U : 0U;
-      sum.consumers_led += is_led_here(*home) ? home->consumers().size() : 0;
+      sum.streams_led += home->log().is_leader() ? 1U : 0U;
+      sum.consumers_led += home->log().is_leader() ? home->consumers().size() : 0;
     }
   }
   return sum;

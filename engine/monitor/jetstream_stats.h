@@ -31,10 +31,6 @@ struct StreamUsage {
   std::uint64_t consumers_led = 0;
 };
 
-// Who leads it, by the name of its server; empty: nobody. Its consumers are led by the same.
-std::string_view stream_leader(const JetStreamContext& context, const StreamHost& home);
-bool is_led_here(const StreamHost& home);
-
 StreamUsage all_streams(const JetStream& jetstream);
 // The account may have streams.
 bool has_jetstream(const JetStream& jetstream, std::string_view account);

@@ -111,7 +111,7 @@ class AccountsWriter {
         return true;
       case StreamWalk::Found::stream:
         end_stream();
-        if (!is_of_leaders_ || is_led_here(walk_.stream())) {
+        if (!is_of_leaders_ || walk_.stream().log().is_leader()) {
           begin_stream();
         }
         return true;
@@ -168,14 +168,8 @@ class AccountsWriter {
     json_.begin_object({});
     json_.text("name", stream.config().name);
     json_.text("created", go_time_text(stream.created()));
-    if (walk_.stream().group() != nullptr) {
-      write_cluster(json_, context_, walk_.stream(), 'S');
-      groups_.stream = raft_group_name('S', walk_.stream());
-    } else {
-      json_.begin_object("cluster");
-      json_.text("leader", context_.step.options->identity.server_name);
-      json_.end_object();
-    }
+    write_cluster(json_, context_, walk_.stream(), 'S');
+    groups_.stream = raft_group_name('S', walk_.stream());
     if (with_config_) {
       write_stream_config(json_, "config", stream.config(), nullptr);
     }
@@ -223,7 +217,7 @@ class AccountsWriter {
     write_consumer_info(json_, context_, walk_.stream(), walk_.consumer(),
                         with_config_ ? InfoForm::list : InfoForm::state);
     json_.end_object();
-    if (with_groups_ && walk_.stream().group() != nullptr) {
+    if (with_groups_ && !groups_.stream.empty()) {
       const std::string& name = walk_.consumer().state().name();
       groups_.members.emplace_back(name, raft_group_name('C', walk_.stream(), name));
     }

@@ -2,6 +2,7 @@
 
 #include "engine/jetstream/catalogue/replicas.h"
 #include "engine/jetstream/replication/replication.h"
+#include "engine/meta/lost_quorum.h"
 #include "engine/meta/shared_log.h"
 #include "engine/text/go_text.h"
 
@@ -39,6 +40,23 @@ void write_reported_state(JsonWriter& json, const Replication& cluster, GroupId 
 std::string_view meta_leader(const JetStream& jetstream) {
   const RaftGroup* const group = find_meta_group(jetstream);
   return group == nullptr ? std::string_view() : jetstream.context().catalogue->leader_of(*group);
+}
+
+std::string_view meta_cluster_name(const JetStream& jetstream) {
+  return jetstream.replication() == nullptr ? std::string_view()
+                                            : jetstream.context().step.cluster_name;
+}
+
+std::uint64_t streams_without_majority(const JetStreamContext& context) {
+  if (context.catalogue == nullptr) {
+    return 0;
+  }
+  const Catalogue& metadata = context.catalogue->certain();
+  std::uint64_t count = 0;
+  for (const auto& [group, stream] : metadata.streams()) {
+    count += has_lost_quorum(metadata, group, stream) ? 1U : 0U;
+  }
+  return count;
 }
 
 bool is_meta_leader(const JetStream& jetstream) {

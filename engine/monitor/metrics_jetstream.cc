@@ -5,10 +5,7 @@
 
 #include "engine/base/text_number.h"
 #include "engine/jetstream/api/asset_info.h"
-#include "engine/jetstream/catalogue/catalogue_keeper.h"
-#include "engine/jetstream/catalogue/replicas.h"
 #include "engine/jetstream/mqtt/coordinator/state_log.h"
-#include "engine/meta/lost_quorum.h"
 #include "engine/monitor/jetstream_stats.h"
 #include "engine/monitor/raftz.h"
 
@@ -23,10 +20,8 @@ class Samples {
   Samples(MetricsText& metrics, std::string prefix, const JetStream& jetstream,
           std::string_view server_id)
       : metrics_(metrics), prefix_(std::move(prefix)) {
-    const StepContext& context = jetstream.context().step;
-    const Options& options = *context.options;
-    label("cluster",
-          jetstream.replication() == nullptr ? std::string_view() : context.cluster_name);
+    const Options& options = *jetstream.context().step.options;
+    label("cluster", meta_cluster_name(jetstream));
     label("domain", options.jetstream.domain);
     label("is_meta_leader", truth_text(is_meta_leader(jetstream)));
     label("meta_leader", meta_leader(jetstream));
@@ -46,19 +41,18 @@ class Samples {
   }
   void label_stream(const StreamHost& home, const JetStreamContext& context) {
     label_account(home.account().name());
-    label("is_stream_leader", truth_text(is_led_here(home)));
+    label("is_stream_leader", truth_text(home.log().is_leader()));
     label("stream_leader", stream_leader(context, home));
     label("stream_name", home.stream().config().name);
-    group_ = home.group() == nullptr ? std::string() : raft_group_name('S', home);
+    group_ = raft_group_name('S', home);
     label("stream_raft_group", group_);
   }
   void label_consumer(const StreamHost& home, const JetStreamContext& context,
                       const Consumer& consumer) {
     label("consumer_desc", consumer.config().description);
-    label("consumer_leader",
-          home.group() == nullptr ? std::string_view() : stream_leader(context, home));
+    label("consumer_leader", group_.empty() ? std::string_view() : stream_leader(context, home));
     label("consumer_name", consumer.name());
-    label("is_consumer_leader", truth_text(is_led_here(home)));
+    label("is_consumer_leader", truth_text(home.log().is_leader()));
   }
   void gauge(std::string_view name, std::string_view help, std::string_view value) {
     metrics_.add(prefix_ + std::string(name), MetricKind::gauge, help, labels_, value);
@@ -127,23 +121,6 @@ void add_stream(Samples& samples, const StreamHost& home) {
                 stream.config().max_messages);
 }
 
-// Who leads knows how far the others are.
-void add_replicas(MetricsText& metrics, const JetStreamContext& context, const StreamHost& home,
-                  std::string_view server_id) {
-  for (const Replica& each : replicas_of(context, *home.group())) {
-    const std::array<MetricLabel, 4> labels = {{{"account", home.account().name()},
-                                                {"replica", each.name},
-                                                {"server_id", server_id},
-                                                {"stream_name", home.stream().config().name}}};
-    metrics.add("rubus_jetstream_replica_current", MetricKind::gauge,
-                "1 if this stream replica is reachable and has all committed entries.", labels,
-                std::uint64_t{each.is_current ? 1U : 0U});
-    metrics.add("rubus_jetstream_replica_lag", MetricKind::gauge,
-                "Entries that this replica of a stream has not confirmed to its leader.", labels,
-                each.lag);
-  }
-}
-
 void add_consumer(Samples& samples, ConsumerHost& host, WallTime now) {
   const Consumer& consumer = host.state();
   samples.gauge("consumer_delivered_consumer_seq", "Latest sequence number of a stream consumer",
@@ -170,18 +147,6 @@ void add_consumer(Samples& samples, ConsumerHost& host, WallTime now) {
     samples.gauge("consumer_last_ack_seconds", "Seconds since last ack from consumer",
                   seconds_text(now - *at));
   }
-}
-
-std::uint64_t streams_without_majority(const JetStreamContext& context) {
-  if (context.catalogue == nullptr) {
-    return 0;
-  }
-  const Catalogue& metadata = context.catalogue->certain();
-  std::uint64_t count = 0;
-  for (const auto& [group, stream] : metadata.streams()) {
-    count += has_lost_quorum(metadata, group, stream) ? 1U : 0U;
-  }
-  return count;
 }
 
 void add_mqtt_state(MetricsText& metrics, const StreamHost& host, std::string_view server_id) {
@@ -262,12 +227,7 @@ bool JetStreamMetrics::add_next(MetricsText& metrics) {
       samples.label_stream(walk_.stream(), context);
       add_stream(samples, walk_.stream());
       add_mqtt_state(metrics, walk_.stream(), server_id_);
-      if (const RaftGroup* const group = walk_.stream().group()) {
-        add_raft_group_metrics(metrics, jetstream_, *group, server_id_);
-      }
-      if (walk_.stream().group() != nullptr && is_led_here(walk_.stream())) {
-        add_replicas(metrics, context, walk_.stream(), server_id_);
-      }
+      add_stream_raft_metrics(metrics, jetstream_, walk_.stream(), server_id_);
       return true;
     case StreamWalk::Found::consumer:
       samples.label_stream(walk_.stream(), context);

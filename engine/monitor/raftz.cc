@@ -197,4 +197,27 @@ void add_raft_group_metrics(MetricsText& metrics, const JetStream& jetstream,
               raft_lag(group));
 }
 
+void add_stream_raft_metrics(MetricsText& metrics, const JetStream& jetstream,
+                             const StreamHost& home, std::string_view server_id) {
+  if (!shows_raft_groups(jetstream)) {
+    return;
+  }
+  add_raft_group_metrics(metrics, jetstream, home.log().group(), server_id);
+  if (!home.log().is_leader()) {
+    return;  // only the leader knows how far the others are
+  }
+  for (const Replica& each : replicas_of(jetstream.context(), home.log().group())) {
+    const std::array<MetricLabel, 4> labels = {{{"account", home.account().name()},
+                                                {"replica", each.name},
+                                                {"server_id", server_id},
+                                                {"stream_name", home.stream().config().name}}};
+    metrics.add("rubus_jetstream_replica_current", MetricKind::gauge,
+                "1 if this stream replica is reachable and has all committed entries.", labels,
+                std::uint64_t{each.is_current ? 1U : 0U});
+    metrics.add("rubus_jetstream_replica_lag", MetricKind::gauge,
+                "Entries that this replica of a stream has not confirmed to its leader.", labels,
+                each.lag);
+  }
+}
+
 }  // namespace rubus

@@ -17,5 +17,8 @@ void add_raft_server_metrics(MetricsText& metrics, const JetStream& jetstream,
                              std::string_view server_id);
 void add_raft_group_metrics(MetricsText& metrics, const JetStream& jetstream,
                             const RaftGroup& group, std::string_view server_id);
+// The same for a stream's group, with the progress of its followers.
+void add_stream_raft_metrics(MetricsText& metrics, const JetStream& jetstream,
+                             const StreamHost& home, std::string_view server_id);
 
 }  // namespace rubus

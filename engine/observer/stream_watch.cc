@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "engine/jetstream/jetstream.h"
-#include "engine/raft/raft_group.h"
 
 namespace rubus {
 
@@ -21,12 +20,9 @@ void identify_stream(const StreamHost& host, HistoryEvent& event) {
   event.account = host.account().name();
   event.stream = host.stream().config().name;
   event.index = static_cast<std::int64_t>(host.committed());
-  event.replicas = 1;
-  if (const RaftGroup* const group = host.group()) {
-    event.group = static_cast<std::int64_t>(group->id().value);
-    event.term = static_cast<std::int64_t>(group->term());
-    event.replicas = static_cast<std::int64_t>(group->membership().voters.size());
-  }
+  event.group = static_cast<std::int64_t>(host.log().group_id().value);
+  event.term = static_cast<std::int64_t>(host.log().term());
+  event.replicas = static_cast<std::int64_t>(host.log().voters());
 }
 
 std::int64_t mean_microseconds(Duration total, Duration before, std::uint64_t count) {
@@ -72,7 +68,7 @@ void StreamWatch::poll(bool had_traffic, std::vector<HistoryEvent>& events) {
 
 void StreamWatch::update(const StreamHost& host, Progress& progress,
                          std::vector<HistoryEvent>& events) {
-  const bool leads = host.group() == nullptr || host.group()->is_leading();
+  const bool leads = host.log().may_append();
   const std::uint64_t committed = host.committed();
   if (committed > progress.committed) {
     for (std::size_t which = 0; which < periods_.size(); ++which) {

@@ -34,9 +34,9 @@ bool OfflineStream::apply(const Slice& bytes, std::uint64_t sequence) {
       writer.signed_number(time.nanoseconds);
     });
   }
-  host_.write_progress();
+  host_.writer().write_progress();
   discard_requests();
-  return host_.apply({host_.last_index() + 1, 1, sequence, bytes});
+  return host_.apply({host_.log().last() + 1, 1, sequence, bytes});
 }
 
 void OfflineStream::skip() {
@@ -60,7 +60,7 @@ void OfflineStream::deliver_unrecorded(ConsumerHost& consumer, std::uint64_t las
   for (std::uint64_t at = messages.next(state.delivered().stream + 1);
        at <= last && at < messages.end(); at = messages.next(at + 1)) {
     if (state.left() > 0 && !state.is_done_with(at, messages.at(at).subject)) {
-      host_.note_delivered(consumer, {at, 1});
+      host_.writer().record_delivery(consumer.state(), {at, 1});
     }
   }
 }
@@ -68,7 +68,7 @@ void OfflineStream::deliver_unrecorded(ConsumerHost& consumer, std::uint64_t las
 void OfflineStream::deliver(ConsumerHost& consumer, std::uint64_t sequence, WallTime wall) {
   step_.wall = wall;
   if (const std::optional<PendingMessage> pending = consumer.state().find_pending(sequence)) {
-    host_.note_delivered(consumer, {sequence, pending->deliveries + 1});
+    host_.writer().record_delivery(consumer.state(), {sequence, pending->deliveries + 1});
   } else {
     deliver_unrecorded(consumer, sequence);
   }
@@ -77,12 +77,12 @@ void OfflineStream::deliver(ConsumerHost& consumer, std::uint64_t sequence, Wall
 void OfflineStream::acknowledge(ConsumerHost& consumer, std::uint64_t sequence, WallTime wall) {
   step_.wall = wall;
   deliver_unrecorded(consumer, sequence);
-  host_.acknowledge(consumer, sequence);
+  host_.writer().record_ack(consumer.state(), sequence);
 }
 
 void OfflineStream::record(ConsumerHost& consumer, const ConsumerEvent& event, WallTime wall) {
   step_.wall = wall;
-  host_.record(consumer, event);
+  host_.writer().record_event(consumer.state(), event);
 }
 
 void OfflineStream::discard_requests() {

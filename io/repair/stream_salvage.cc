@@ -218,7 +218,7 @@ SaveCheckpoint StreamSalvage::finish(const std::function<void(const StoredEntry&
   }
   report_.messages = table.messages();
   report_.last_sequence = stream_->stream().last_sequence();
-  report_.consumers = stream_->host().consumer_counts().listed;
+  report_.consumers = stream_->host().state().consumers().counts().listed;
   report_.lost_consumers = lost_consumers_.size();
   return stream_->checkpoint();
 }

@@ -13,6 +13,7 @@ import archive_fences
 import headers_alone
 import include_fence
 import marks
+import mode
 import rooms
 import sizes
 import source_rules
@@ -21,7 +22,7 @@ from tree import Tree
 HERE = os.path.dirname(os.path.abspath(__file__))
 ARCHIVE_RULES = ("symbols", "instructions", "data", "cover")
 TEXT_RULES = ("includes", "sizes", "columns", "format", "banned", "headers", "unbuilt", "marks",
-              "top-level", "rooms", "crowds", "headers-alone")
+              "mode", "top-level", "rooms", "crowds", "headers-alone")
 RULES = TEXT_RULES + ARCHIVE_RULES
 
 
@@ -42,6 +43,7 @@ def runners(tree, options, notes):
         "headers": lambda: source_rules.check_headers(tree),
         "unbuilt": lambda: source_rules.check_tests_are_built(tree),
         "marks": lambda: marks.check(tree),
+        "mode": lambda: mode.check(tree),
         "top-level": lambda: source_rules.check_top_level(tree),
         "symbols": lambda: archive_fences.check_symbols(
             archives, list_file("allowed_symbols.txt"), prefix),

@@ -17,8 +17,7 @@ bool is_in_tier(const StreamConfig& config, std::int64_t replicas) {
 std::uint64_t count_led_consumers(const AccountStreams& streams, std::int64_t replicas) {
   std::uint64_t count = 0;
   for (const auto& [name, host] : streams.by_name) {
-    if (is_in_tier(host->stream().config(), replicas) &&
-        (host->group() == nullptr || host->group()->role() == RaftRole::leader)) {
+    if (is_in_tier(host->stream().config(), replicas) && host->log().is_leader()) {
       count += host->consumers().size();
     }
   }

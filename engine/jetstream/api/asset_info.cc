@@ -123,7 +123,10 @@ std::string raft_group_name(char of, const StreamHost& home, std::string_view co
   constexpr std::string_view digits =
       "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
   constexpr int digits_shown = 8;
-  const RaftGroup& group = *home.group();
+  if (!home.log().may_fail_over()) {
+    return {};
+  }
+  const RaftGroup& group = home.log().group();
   std::string name{of};
   name.append("-R").append(number_text(std::uint64_t{group.membership().voters.size()}));
   name.append(home.stream().config().storage == StorageKind::file ? "F-" : "M-");
@@ -140,10 +143,20 @@ std::string raft_group_name(char of, const StreamHost& home, std::string_view co
   return name;
 }
 
+std::string_view stream_leader(const JetStreamContext& context, const StreamHost& home) {
+  return context.catalogue == nullptr ? std::string_view(context.step.options->identity.server_name)
+                                      : context.catalogue->leader_of(home.log().group());
+}
+
 void write_cluster(JsonWriter& json, const JetStreamContext& context, const StreamHost& home,
                    char of, bool is_single, std::string_view consumer) {
-  const RaftGroup& group = *home.group();
   json.begin_object("cluster");
+  if (context.catalogue == nullptr) {
+    json.text("leader", stream_leader(context, home));
+    json.end_object();
+    return;
+  }
+  const RaftGroup& group = home.log().group();
   json.text("name", context.step.cluster_name);
   if (of == 'S') {
     write_move(json, context, group.id());
@@ -189,7 +202,7 @@ void write_stream_state(JsonWriter& json, const StreamHost& home, const StreamIn
       write_deleted(json, messages);
     }
   }
-  json.number("consumer_count", home.consumer_counts().listed);
+  json.number("consumer_count", home.state().consumers().counts().listed);
   json.end_object();
 }
 
@@ -203,12 +216,8 @@ bool write_stream_info(JsonWriter& json, const JetStreamContext& context, const 
   if (wishes.form == InfoForm::info) {
     json.text_if_set("domain", context.step.options->jetstream.domain);
   }
-  if (context.catalogue != nullptr) {
+  if (context.catalogue != nullptr || wishes.form == InfoForm::info) {
     write_cluster(json, context, home, 'S');
-  } else if (wishes.form == InfoForm::info) {
-    json.begin_object("cluster");
-    json.text("leader", context.step.options->identity.server_name);
-    json.end_object();
   }
   if (home.sources() != nullptr) {
     home.sources()->write_info(json);

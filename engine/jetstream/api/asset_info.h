@@ -38,12 +38,14 @@ void write_stream_state(JsonWriter& json, const StreamHost& home, const StreamIn
 void write_consumer_info(JsonWriter& json, const JetStreamContext& context, const StreamHost& home,
                          ConsumerHost& host, InfoForm form);
 
-// "cluster":{…} of a stream that several nodes keep (S), or of its consumers (C): who keeps it, who
+// The name of the server that leads the stream and its consumers; empty if none does.
+std::string_view stream_leader(const JetStreamContext& context, const StreamHost& home);
+// "cluster":{…} of a stream (S), or of its consumers (C): who keeps it, who
 // leads it, and how far the others are. `is_single`: they asked for one replica.
 void write_cluster(JsonWriter& json, const JetStreamContext& context, const StreamHost& home,
                    char of, bool is_single = false, std::string_view consumer = {});
 // "S-R3F-AbCdEfGh": of a stream (S) or its consumers (C), three replicas, in files.
-// Tools tell consumers apart by their group, so each has a name of its own.
+// Tools tell consumers apart by their group, so each has a name of its own. Empty without Raft.
 std::string raft_group_name(char of, const StreamHost& home, std::string_view consumer = {});
 
 }  // namespace rubus

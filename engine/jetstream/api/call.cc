@@ -101,7 +101,7 @@ void ApiCall::serve() {
     if (answers_for_cluster()) {
       refuse(is_allowed ? api_errors::api_level_required : api_errors::not_enabled_for_account);
     }
-  } else if (endpoint->needs_cluster && replication == nullptr) {
+  } else if (endpoint->needs_cluster && !context.metadata->allows_peers()) {
     refuse(api_errors::cluster_required);
   } else {
     endpoint->handle(*this);
@@ -139,7 +139,7 @@ void ApiCall::say(StreamHost* home, std::string_view text) {
   if (home == nullptr) {
     context.post.send(streams.account, reply, text);
   } else {
-    home->answer(reply, text);
+    home->replica().answer(reply, text);
   }
   tell_audit(text);
 }
@@ -161,7 +161,7 @@ void ApiCall::refuse(const ApiError& error) {
   text.append(endpoint->on_error);
   json.end_object();
   if (home_ != nullptr) {
-    home_->answer(reply, text);
+    home_->replica().answer(reply, text);
   } else {
     context.post.send(streams.account, reply, text);
   }
@@ -189,7 +189,7 @@ StreamHost* ApiCall::find_stream() {
   if (metadata.leads() && metadata.latest().find(streams.account.name(), name(0)) == GroupId()) {
     refuse(metadata.expects_streams() ? api_errors::cluster_not_available
                                       : api_errors::stream_not_found);
-  } else if (is_from_client && home != nullptr && home->group()->leader().value == 0) {
+  } else if (is_from_client && home != nullptr && !home->log().has_leader()) {
     refuse(api_errors::cluster_not_available);
   }
   return nullptr;
@@ -200,7 +200,7 @@ void ApiCall::retry_later(StreamHost& home) {
                       subject = subject_, kept_headers = std::string(headers),
                       kept_body = std::string(body), kept_reply = std::string(reply),
                       kept_sender = std::string(sender), from_client = is_from_client,
-                      kept_asker = asker, cluster = replication] {
+                      kept_asker = asker, cluster = replication, backups = transfers] {
     ApiCall call(shared, all, of_account);
     call.headers = kept_headers;
     call.body = kept_body;
@@ -209,6 +209,7 @@ void ApiCall::retry_later(StreamHost& home) {
     call.is_from_client = from_client;
     call.asker = kept_asker;
     call.replication = cluster;
+    call.transfers = backups;
     if (call.is_for(*handler, std::string_view(subject).substr(sizeof("$JS.API.") - 1))) {
       call.serve();
     }

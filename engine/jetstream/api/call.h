@@ -28,6 +28,7 @@ class ConsumerHost;
 class Replication;
 class StreamHost;
 class StreamTable;
+class Transfers;
 class ApiCall;
 
 struct ApiEndpoint {
@@ -123,6 +124,7 @@ class ApiCall {
   bool is_from_client = false;         // of this server, not of another one
   RequestInfo asker;                   // of the audit; without a server: nobody watches
   Replication* replication = nullptr;  // for what a cluster decides (cluster_requests.cc)
+  Transfers* transfers = nullptr;
 
  private:
   std::string type_text() const;

@@ -11,6 +11,7 @@
 #include "engine/jetstream/api/page.h"
 #include "engine/jetstream/api/requests.h"
 #include "engine/jetstream/catalogue/feature_gate.h"
+#include "engine/jetstream/catalogue/meta_group.h"
 #include "engine/jetstream/host/sourcing/origin_protocol.h"
 #include "engine/jetstream/host/stream_host.h"
 #include "engine/routing/origin_rules.h"
@@ -26,7 +27,7 @@ constexpr std::size_t made_up_name_size = 8;
 ConsumerRules rules_for(const ApiCall& call, const StreamConfig& stream, bool is_pedantic) {
   const JetstreamLimits& server = call.context.step.options->jetstream.limits;
   ConsumerRules rules;
-  rules.is_clustered = call.context.catalogue != nullptr;
+  rules.is_clustered = call.context.metadata->allows_peers();
   rules.is_pedantic = is_pedantic;
   rules.max_ack_pending = server.max_ack_pending;
   if (const std::int64_t own = call.streams.limits_for(stream.replicas).max_ack_pending; own > 0) {
@@ -72,9 +73,8 @@ std::optional<ApiError> check_feature_level(const ApiCall& call, const ApiErrorK
 std::optional<ApiError> check_consumer_memory(const ApiCall& call, const StreamHost& home,
                                               std::uint64_t bytes) {
   // A restore adds consumers after the messages, although they may have been admitted before them.
-  if (call.context.growth.admits(home.group(), Growth::consumers, bytes) ||
-      (home.stream().config().is_restoring &&
-       call.context.growth.admits(home.group(), Growth::clients, bytes))) {
+  if (home.log().admits(Growth::consumers, bytes) ||
+      (home.stream().config().is_restoring && home.log().admits(Growth::clients, bytes))) {
     return std::nullopt;
   }
   ++call.context.step.counters.memory_refusals;
@@ -84,13 +84,13 @@ std::optional<ApiError> check_consumer_memory(const ApiCall& call, const StreamH
 std::optional<ApiError> judge_room(const ApiCall& call, const StreamHost& home,
                                    const ConsumerConfig& config) {
   const std::int64_t most = config.feeds_stream() ? 0 : consumer_limit(call, home);
-  if (most > 0 && home.consumer_counts().limited >= static_cast<std::uint64_t>(most)) {
+  if (most > 0 && home.state().consumers().counts().limited >= static_cast<std::uint64_t>(most)) {
     return api_errors::too_many_consumers;
   }
   // The log must know every consumer that keeps a message in a work queue.
   const ConsumerSet& others = home.state().consumers();
-  if (home.stream().config().retention == Retention::workqueue && home.group() == nullptr &&
-      (config.feeds_stream() || others.feeds_streams()) &&
+  if (home.stream().config().retention == Retention::workqueue &&
+      !home.state().logs_memory_consumers() && (config.feeds_stream() || others.feeds_streams()) &&
       (config.in_memory || !others.in_memory().empty())) {
     return api_errors::consumer_create_failed.with(
         "mem_storage consumers cannot share a standalone work queue with a mirror or source");
@@ -180,7 +180,7 @@ void change(ApiCall& call, StreamHost& home, ConsumerHost& host, ConsumerRequest
   if (added > 0 && call.refuses(check_consumer_memory(call, home, added))) {
     return;
   }
-  call.context.growth.charge_consumer(home.group(), added);
+  home.log().charge_consumer(added);
   if (now.is_sourcing) {
     host.reset(host.state().first_unacknowledged());
   }
@@ -247,12 +247,12 @@ void make(ApiCall& call, const ConsumerAddress& address) {
       call.refuses(check_beside(config, home->stream().config(), others_of(*home, name)))) {
     return;
   }
-  ConsumerHost& host = home->add_consumer(std::move(name), std::move(request.config));
-  call.context.growth.charge_consumer(home->group(), host.memory_bytes());
+  ConsumerHost& host = home->consumers().add(std::move(name), std::move(request.config));
+  home->log().charge_consumer(host.memory_bytes());
   host.skip_to_start_sequence();
   answer_when_counted(call, *home, host, InfoForm::change);
   home->advisories().consumer_action(host.state(), "create");
-  home->advisories().leader_elected(home->group(), &host.state());
+  home->advisories().leader_elected(home->log(), &host.state());
   if (host.state().config().pause_until > call.context.step.wall) {
     home->advisories().consumer_pause(host.state());
   }
@@ -275,7 +275,8 @@ void answer_page(ApiCall& call, std::uint64_t limit, const WriteEach& write_each
   }
   call.context.work += home->consumers().size();
   call.answer(home, [&](JsonWriter& json) {
-    const PageOf page = write_page(json, home->consumer_counts().listed, request.offset, limit);
+    const PageOf page =
+        write_page(json, home->state().consumers().counts().listed, request.offset, limit);
     json.begin_array("consumers");
     std::uint64_t place = 0;
     for (const auto& [name, host] : home->consumers()) {
@@ -328,7 +329,7 @@ void remove(ApiCall& call) {
   ConsumerHost* const host = home == nullptr ? nullptr : call.find_consumer(*home);
   if (host != nullptr) {
     home->advisories().consumer_action(host->state(), "delete");
-    home->remove_consumer(*host);
+    home->consumers().remove(*host);
     call.answer(home, [](JsonWriter& json) { json.truth("success", true); });
   }
 }

@@ -147,7 +147,8 @@ class DirectGet {
     // The newest of a subject that is written again and again: there is always one on its way to
     // the disk, and those before it may be gone.
     if (next_ > home->committed()) {
-      if (!home->when_committed(next_, [self, read] { self->on_read(self, read); })) {
+      if (!home->replica().replies().add_action(next_,
+                                                [self, read] { self->on_read(self, read); })) {
         say("503");
       }
       return;
@@ -168,7 +169,7 @@ class DirectGet {
     }
     if (is_any) {
       read_more(self, *home);
-    } else if (read.damaged == next_ && !home->give_up(next_)) {
+    } else if (read.damaged == next_ && !home->replica().give_up(next_)) {
       say("503");  // another server may have it
     } else if (sent_ == 0) {
       say("404 Message Not Found");
@@ -284,7 +285,7 @@ bool begin_direct_get(JetStreamContext& context, AccountStreams& streams, std::s
       home->stream().config().is_restoring) {
     return false;
   }
-  if (home->group() != nullptr && home->group()->role() != RaftRole::leader) {
+  if (!home->log().is_leader()) {
     return true;  // every server hears a request under the domain prefix
   }
   MessageGetRequest request;

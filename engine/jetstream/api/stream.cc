@@ -7,6 +7,7 @@
 #include "engine/jetstream/api/message_search.h"
 #include "engine/jetstream/api/requests.h"
 #include "engine/jetstream/catalogue/feature_gate.h"
+#include "engine/jetstream/catalogue/meta_group.h"
 #include "engine/jetstream/host/stream_table.h"
 #include "engine/stream/stream_config_rules.h"
 #include "engine/text/base64_text.h"
@@ -126,7 +127,7 @@ void delete_message(ApiCall& call) {
     call.refuse(api_errors::message_delete_failed.with("message delete not permitted"));
   } else if (!home->stream().messages().load_for_removal(request.sequence)) {
     call.retry_later(*home);
-  } else if (home->remove_message(request.sequence, !request.no_erase)) {
+  } else if (home->writer().remove_message(request.sequence, !request.no_erase)) {
     call.answer(home, [](JsonWriter& json) { json.truth("success", true); });
   } else if (config.storage == StorageKind::memory ||
              (request.sequence >= home->stream().messages().first() &&
@@ -176,7 +177,7 @@ void answer_with_message(ApiCall& call, StreamHost& home, std::uint64_t sequence
         const std::optional<MessageView> message =
             read.messages.empty() ? std::nullopt : read_message(read.messages.front().bytes.view());
         if (!message.has_value() || read.messages.front().sequence != sequence) {
-          const bool is_gone = read.damaged != sequence || now->give_up(sequence);
+          const bool is_gone = read.damaged != sequence || now->replica().give_up(sequence);
           later.refuse(is_gone ? ApiError(api_errors::no_message_found)
                                : ApiError(api_errors::cluster_not_available));
           return;
@@ -221,7 +222,7 @@ constexpr std::array<ApiEndpoint, 4> endpoints = {{
 StreamRules stream_rules(const ApiCall& call, const StreamConfig& config, bool is_pedantic) {
   const AccountJetstream& limits = call.streams.limits_for(config.replicas);
   StreamRules rules;
-  rules.is_clustered = call.context.catalogue != nullptr;
+  rules.is_clustered = call.context.metadata->allows_peers();
   rules.is_pedantic = is_pedantic;
   rules.duplicate_window_max = call.context.step.options->jetstream.limits.max_duplicate_window;
   rules.is_max_bytes_required = limits.max_bytes_required;

@@ -2,6 +2,7 @@
 
 #include "engine/jetstream/api/asset_info.h"
 #include "engine/jetstream/api/call.h"
+#include "engine/jetstream/catalogue/meta_group.h"
 #include "engine/jetstream/context/advisory.h"
 
 namespace rubus {
@@ -30,10 +31,7 @@ void reply_to_assignment(JetStreamContext& context, StreamTable& table, StreamHo
   call.continue_with(host, [is_own_account, answer = reply.answer](ApiCall& now, StreamHost& home) {
     now.answer(is_own_account ? &home : nullptr, [&](JsonWriter& json) {
       write_stream_info(json, now.context, home, {});
-      // A standalone nats-server also says so of a stream that existed.
-      json.truth_if_set("did_create",
-                        answer == StreamAnswer::created ||
-                            (answer == StreamAnswer::found && home.group() == nullptr));
+      json.truth_if_set("did_create", now.context.metadata->did_create(answer));
     });
     return true;
   });
@@ -59,16 +57,14 @@ bool apply_assignment(JetStreamContext& context, StreamTable& table, LogId log,
     // A memory stream that starts empty again reuses sequences, so its sources must see a new one.
     host = &table.begin(*account, log, assigned.config,
                         is_restarted ? context.step.wall : assigned.created);
-    if (host->group() != nullptr) {
-      host->lead();
-      host->advisories().leader_elected(host->group());
-    }
+    host->lead();
+    host->advisories().leader_elected(host->log());
   } else if (is_changed && !assigned.config.is_restoring) {
     host->configure(assigned.config);
   }
   if (assigned.config.is_restoring) {
     if (is_new && !replies.empty()) {
-      context.begin_restore(*host, replies.front());
+      context.led_restores[host->number()] = {replies.front().inbox, replies.front().origin};
     }
     return true;
   }
@@ -90,7 +86,7 @@ void answer_account_purge(JetStreamContext& context, StreamTable& table, std::st
       call.answer(nullptr, [](JsonWriter& json) { json.truth("initiated", true); });
     }
   };
-  context.catalogue == nullptr ? table.after_removals(answer) : answer();
+  table.after_removals(answer);
 }
 
 void announce_deletion(JetStreamContext& context, StreamTable& table, const StreamUnwanted& command,

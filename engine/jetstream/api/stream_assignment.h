@@ -25,7 +25,7 @@ struct AssignmentReply {
 bool apply_assignment(JetStreamContext& context, StreamTable& table, LogId log,
                       const CatalogueStream& assigned, std::span<const AssignmentReply> replies);
 
-// Replies in `origin.account`. A standalone server first waits until its deletions are durable.
+// Replies in `origin.account`. It first waits until the deletions are durable.
 void answer_account_purge(JetStreamContext& context, StreamTable& table, std::string_view inbox,
                           const RequestOrigin& origin);
 

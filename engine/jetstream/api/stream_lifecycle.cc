@@ -110,15 +110,12 @@ std::optional<ApiError> check_reservation(const ApiCall& call, const StreamWante
 
 // An older release that finds a reply address in the metadata log would take it for a subject.
 std::string reply_for_command(const ApiCall& call) {
-  const bool is_understood =
-      call.replication == nullptr || feature_level(call.context) >= feature::reply_addresses;
+  const bool is_understood = call.context.metadata->understands(feature::reply_addresses);
   return std::string(is_understood ? call.reply : read_reply_address(call.reply).subject);
 }
 
-// A standalone server's metadata lacks the streams that it could not recover.
 bool is_unrecovered(const ApiCall& call, std::string_view name) {
-  return call.replication == nullptr && call.streams.find(name) == nullptr &&
-         call.table.has_lost(call.streams, name);
+  return call.streams.find(name) == nullptr && call.table.has_lost(call.streams, name);
 }
 
 // A stream that an older release gave such a destination can still be changed in other ways.
@@ -207,9 +204,8 @@ StreamRules update_rules(const ApiCall& call, const StreamRequest& request) {
 }
 
 void update_stream(ApiCall& call) {
-  // A standalone server applies the update at once.
   if (StreamHost* const host = call.streams.find(call.name(0));
-      host != nullptr && host->group() == nullptr && host->is_busy()) {
+      host != nullptr && call.context.metadata->commits_at_once() && host->is_busy()) {
     call.retry_later(*host);
     return;
   }
@@ -308,9 +304,8 @@ void purge_account(ApiCall& call) {
   RequestOrigin origin = call.origin();
   origin.account = call.streams.account.name();
   const bool has_origins = feature_level(call.context) >= feature::request_origins;
-  // In a cluster, the leader that commits the last deletion replies.
-  const bool replies_at_commit =
-      call.replication != nullptr && has_origins && !groups.empty() && !call.reply.empty();
+  // The leader that commits the last deletion replies.
+  const bool replies_at_commit = has_origins && !groups.empty() && !call.reply.empty();
   for (const GroupId group : groups) {
     StreamUnwanted command{group, account, {}};
     if (replies_at_commit && group == groups.back()) {
@@ -321,11 +316,9 @@ void purge_account(ApiCall& call) {
     }
     metadata->propose(command);
   }
-  if (call.replication == nullptr) {
-    call.table.delete_lost_if([&account](LogId /*log*/, const StreamTable::Lost& lost) {
-      return lost.account == account;
-    });
-  }
+  call.table.delete_lost_if([&account](LogId /*log*/, const StreamTable::Lost& lost) {
+    return lost.holds_name && lost.account == account;
+  });
   if (!replies_at_commit) {
     answer_account_purge(call.context, call.table, call.reply, origin);
   }

@@ -161,7 +161,7 @@ void ArchiveLoader::flush_deletions(StreamHost& host) {
 
 void ArchiveLoader::load_consumer(StreamHost& host) {
   if (reader_.contents().consumers.empty()) {
-    host.flush_lazy_entries();
+    host.replica().flush_lazy_entries();
     stage_ = Stage::complete;
     return;
   }

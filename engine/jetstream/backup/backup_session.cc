@@ -35,7 +35,7 @@ BackupSession::BackupSession(JetStreamContext& shared, StreamHost& host,
                               std::min<std::uint64_t>(payload_limit(shared), 1U << 20U))),
       window_(std::max<std::uint64_t>(
           1, backup_window_bytes(shared, request.window_size) / chunk_size_)),
-      index_(host.last_index()),
+      index_(host.log().last()),
       reader_(shared, host, !request.omits_consumers),
       progress_at_(now()) {
   log(LogLevel::info, "Backup started",
@@ -85,7 +85,7 @@ Instant BackupSession::advance(StreamHost* host) {
 
 // The nats CLI subscribes after the reply. Until then its wildcard inbox would swallow the chunks.
 bool BackupSession::may_start(const StreamHost& host) {
-  if (host.durable_index() < index_) {
+  if (host.log().durable() < index_) {
     return false;
   }
   committed_at_ = std::min(committed_at_, now());

@@ -29,8 +29,7 @@ std::string restore_result(const Write& write_members) {
 
 // Also true during a leadership transfer, which can still fail.
 bool is_led_here(const StreamHost* host) {
-  return host != nullptr && !host->is_ended() &&
-         (host->group() == nullptr || host->group()->role() == RaftRole::leader);
+  return host != nullptr && !host->is_ended() && host->log().is_leader();
 }
 
 }  // namespace
@@ -108,8 +107,8 @@ Instant RestoreSession::load(StreamHost* host) {
   }
   if (loader_->error().has_value()) {
     fail(*loader_->error());
-  } else if (loader_->is_complete() && host->is_durable()) {
-    loaded_index_ = host->last_index();
+  } else if (loader_->is_complete() && host->log().is_settled()) {
+    loaded_index_ = host->log().last();
     leave_loading(Stage::activating);
   } else if (context().step.memory.is_exceeded() && loader_->memory_bytes() > backlog_max) {
     fail(api_errors::insufficient_resources);
@@ -139,8 +138,8 @@ Instant RestoreSession::activate(StreamHost* host) {
   if (is_hidden) {
     return submit_outcome(*host);
   }
-  if (host->group() == nullptr && host->durable_index() <= loaded_index_) {
-    return next_poll();  // a standalone server keeps its metadata in the stream's log
+  if (context().metadata->commits_at_once() && host->log().durable() <= loaded_index_) {
+    return next_poll();
   }
   context().post.send(account(), reply_, restore_result([&](JsonWriter& json) {
                         write_stream_info(json, context(), *host, {});
@@ -193,9 +192,7 @@ Instant RestoreSession::submit_outcome(const StreamHost& host) {
   submit_at_ = now() + milliseconds(500);
   MetaGroup& metadata = *context().metadata;
   const GroupId group =
-      host.group() != nullptr
-          ? host.group()->id()
-          : metadata.certain().find(account().name(), host.stream().config().name);
+      metadata.assignment_of(host.log().group_id(), account().name(), host.stream().config().name);
   metadata.submit(RestoreEnded{group, stage_ == Stage::activating});
   return next_step();
 }

@@ -62,14 +62,12 @@ ConsumerPosition position_of(const archive::ConsumerState& state) {
 }
 
 // Checked before the position is expanded, which takes as much memory again for a moment.
-bool has_memory_for_position(const JetStreamContext& context, const StreamHost& host,
-                             const archive::ConsumerState& state) {
+bool has_memory_for_position(const StreamHost& host, const archive::ConsumerState& state) {
   constexpr std::uint64_t pending_bytes = 72;
   constexpr std::uint64_t dead_letter_bytes = 40;
   const std::uint64_t bytes =
       state.pending.size() * pending_bytes + fewest_dead_letters(state) * dead_letter_bytes;
-  return context.growth.admits(host.group(), Growth::consumers, bytes) ||
-         context.growth.admits(host.group(), Growth::clients, bytes);
+  return host.log().admits(Growth::consumers, bytes) || host.log().admits(Growth::clients, bytes);
 }
 
 }  // namespace
@@ -114,7 +112,7 @@ std::optional<ApiError> add_saved_consumer(ApiCall& call, StreamHost& host,
   if (auto error = check_restored_consumer(call, host, saved.asset.name, config)) {
     return error;
   }
-  if (!has_memory_for_position(context, host, saved.state)) {
+  if (!has_memory_for_position(host, saved.state)) {
     return api_errors::insufficient_resources;
   }
   const std::uint32_t number = host.state().consumers().last_number() + 1;
@@ -122,7 +120,8 @@ std::optional<ApiError> add_saved_consumer(ApiCall& call, StreamHost& host,
       saved.asset.created == WallTime() ? context.step.wall : saved.asset.created;
   host.writer().restore_consumer(
       {{number, saved.asset.name, created, std::move(config)}, position_of(saved.state)});
-  context.growth.charge_consumer(host.group(), host.find_consumer(number)->memory_bytes());
+  host.consumers().sync();
+  host.log().charge_consumer(host.find_consumer(number)->memory_bytes());
   return std::nullopt;
 }
 

@@ -148,7 +148,7 @@ void SnapshotReader::write_messages(StreamHost& host, const MessagesRead& read) 
 
 // Another replica may supply the message.
 void SnapshotReader::on_corrupt(StreamHost& host, std::uint64_t sequence) {
-  if (!host.stream().messages().has(sequence) || host.give_up(sequence)) {
+  if (!host.stream().messages().has(sequence) || host.replica().give_up(sequence)) {
     error_ = "message " + number_text(sequence) + " is corrupt; delete it to back up the rest";
   }
   reads_->next = sequence;
@@ -168,7 +168,7 @@ void SnapshotReader::finish(const StreamHost& host) {
 std::uint64_t SnapshotReader::memory_bytes(const StreamHost& host) const {
   const SequenceSet& withheld = host.state().pin().withheld();
   const std::uint64_t payloads =
-      host.keeps_payloads_in_memory() && state_.messages > 0
+      host.log().is_in_memory() && state_.messages > 0
           ? std::min(withheld.count(), state_.messages) * (state_.bytes / state_.messages)
           : 0;
   // Each checkpoint of the stream lists the ranges.

@@ -5,13 +5,13 @@
 #include <variant>
 
 #include "engine/jetstream/api/asset_info.h"
-#include "engine/jetstream/api/stream_assignment.h"
 #include "engine/jetstream/api/stream_lifecycle.h"
 #include "engine/jetstream/backup/backup_errors.h"
 #include "engine/jetstream/backup/backup_session.h"
 #include "engine/jetstream/backup/restore_session.h"
 #include "engine/jetstream/catalogue/feature_gate.h"
 #include "engine/jetstream/context/account_room.h"
+#include "engine/jetstream/host/stream_table.h"
 #include "engine/mqtt_state/protocol.h"
 #include "engine/routing/origin_rules.h"
 #include "engine/routing/subject.h"
@@ -31,7 +31,7 @@ bool refuses_level(ApiCall& call, const ApiErrorKind& kind) {
   return is_too_low;
 }
 
-void request_backup(ApiCall& call) { call.context.transfers->begin_backup(call); }
+void request_backup(ApiCall& call) { call.transfers->begin_backup(call); }
 
 // An edited backup must not make the MQTT state stream drop messages: no update could undo that.
 std::optional<ApiError> check_restored_mqtt_state(const StreamConfig& config) {
@@ -115,12 +115,7 @@ Kind& Transfers::add(std::uint32_t stream, Arguments&&... arguments) {
 }
 
 Transfers::Transfers(JetStreamContext& context, StreamTable& table)
-    : context_(context), table_(table) {
-  context.transfers = this;
-  context.begin_restore = [this](StreamHost& host, const AssignmentReply& reply) {
-    begin_restore(host, reply);
-  };
-}
+    : context_(context), table_(table) {}
 
 Transfers::~Transfers() = default;
 
@@ -152,7 +147,7 @@ void Transfers::begin_backup(ApiCall& call) {
   } else if (!has_capacity()) {
     call.refuse(api_errors::backup_failed.with(too_many_transfers));
   } else {
-    host->flush_lazy_entries();
+    host->replica().flush_lazy_entries();
     call.answer(host, [host](JsonWriter& json) {
       write_stream_config(json, "config", host->stream().config(), nullptr);
       write_stream_state(json, *host, {});
@@ -161,9 +156,9 @@ void Transfers::begin_backup(ApiCall& call) {
   }
 }
 
-void Transfers::begin_restore(StreamHost& host, const AssignmentReply& reply) {
+void Transfers::begin_restore(StreamHost& host, const JetStreamContext::RestoreClient& client) {
   ApiCall call(context_, table_, host.streams());
-  call.resume(restore_endpoint, reply.inbox, reply.origin);
+  call.resume(restore_endpoint, client.inbox, client.origin);
   RestoreRequest request;
   read_request(call.body, false, request);  // the meta leader has validated it
   const std::optional<ApiError> error =
@@ -192,9 +187,14 @@ bool Transfers::on_message(const Account& account, std::string_view subject,
 }
 
 void Transfers::advance() {
-  for (const std::uint32_t number : std::exchange(context_.led_restores, {})) {
-    const StreamHost* const host = table_.find(number);
-    if (host != nullptr && host->stream().config().is_restoring && !by_stream_.contains(number)) {
+  for (const auto& [number, client] : std::exchange(context_.led_restores, {})) {
+    StreamHost* const host = table_.find(number);
+    if (host == nullptr || !host->stream().config().is_restoring || by_stream_.contains(number)) {
+      continue;
+    }
+    if (client.has_value() && host->leads()) {
+      begin_restore(*host, *client);
+    } else {
       add<RestoreSession>(number, context_, *host, "interrupted by a restart or a leader change");
     }
   }

@@ -9,8 +9,6 @@
 
 namespace rubus {
 
-struct AssignmentReply;
-
 std::span<const ApiEndpoint> transfer_endpoints();
 
 class Transfers {
@@ -42,7 +40,7 @@ class Transfers {
 
   template <class Kind, class... Arguments>
   Kind& add(std::uint32_t stream, Arguments&&... arguments);
-  void begin_restore(StreamHost& host, const AssignmentReply& reply);
+  void begin_restore(StreamHost& host, const JetStreamContext::RestoreClient& client);
   bool has_capacity() const;
   void advance();
 

@@ -104,8 +104,7 @@ std::optional<ApiError> place_replicas(const JetStreamContext& context, StreamWa
   request.avoided = metadata.avoided();
   request.unique_tag = context.step.options->jetstream.unique_tag;
   std::vector<MemberId> present = metadata.present();
-  if (context.catalogue ==
-      nullptr) {  // like nats-server, a standalone server only stores `placement`
+  if (!metadata.allows_peers()) {  // like nats-server, it only stores `placement`
     wanted.members = present;
     return request.full.empty() ? std::nullopt
                                 : std::optional<ApiError>(no_room_for(wanted.config));

@@ -1,5 +1,5 @@
 // MetaGroup: the meta group as request handlers see it, with one member or with several.
-// Source: engine/decisions/0029-a-cluster-of-one.md.
+// Source: engine/decisions/0076-one-log-interface.md.
 #pragma once
 
 #include <functional>
@@ -34,6 +34,27 @@ class MetaGroup {
   // True while a server is about to add its standalone streams, so that no name is known to be
   // free.
   bool expects_streams() const;
+
+  // False if streams cannot have replicas, nor requests name other servers.
+  bool allows_peers() const { return cluster_ != nullptr; }
+  // True if propose() carries a command out before it returns. The change is then durable only once
+  // the stream's log is.
+  bool commits_at_once() const { return cluster_ == nullptr; }
+  // True if every server that may read a command has this level.
+  bool understands(FeatureLevel level) const {
+    return cluster_ == nullptr || certain_.feature_level() >= level;
+  }
+  // True until a new cluster has committed its first feature level.
+  bool is_founding() const { return !understands(1); }
+  // The "did_create" of a reply. A standalone nats-server also says so of a stream that existed.
+  bool did_create(StreamAnswer answer) const {
+    return answer == StreamAnswer::created ||
+           (answer == StreamAnswer::found && cluster_ == nullptr);
+  }
+  // The assignment of a local replica. `group` is that of its log.
+  GroupId assignment_of(GroupId group, std::string_view account, std::string_view name) const {
+    return cluster_ == nullptr ? certain_.find(account, name) : group;
+  }
 
   std::vector<MemberId> present() const;           // connected servers and this one
   SortedMap<MemberId, StorageRoom> rooms() const;  // their capacities

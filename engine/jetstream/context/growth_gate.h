@@ -43,7 +43,7 @@ class GrowthGate {
 
   // True if no server is near a limit, so that a message needs no closer look.
   bool is_ample() const { return budget_.state() <= budget_.limit() / 2 && are_peers_ample_; }
-  // `group` is that of a stream which this server leads, or null on a standalone server.
+  // For StreamLog. `group` is led by this server, or null if the log has none.
   bool admits(const RaftGroup* group, Growth growth, std::uint64_t bytes = 0) const;
   // For the cluster metadata, which every server holds.
   bool all_servers_admit(Growth growth, std::uint64_t bytes) const;

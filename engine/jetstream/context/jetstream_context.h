@@ -1,9 +1,11 @@
-// JetStreamContext: what the parts of JetStream share during a step.
+// JetStreamContext: what the parts of JetStream share during a step. A part that needs work from a
+// higher layer lists it here, and that layer takes the list at the end of the round.
 #pragma once
 
 #include <algorithm>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -19,6 +21,7 @@
 #include "engine/jetstream/context/post.h"
 #include "engine/jetstream/context/time_zone_cache.h"
 #include "engine/jetstream/context/unbound_consumers.h"
+#include "engine/meta/request_origin.h"
 #include "engine/raft/raft_types.h"
 #include "engine/seam/store.h"
 #include "engine/step_context.h"
@@ -27,10 +30,7 @@
 namespace rubus {
 
 class CatalogueKeeper;
-class ConsumerHost;
 class GroupTable;
-class Transfers;
-struct AssignmentReply;
 class MetaGroup;
 
 // What the subscriptions of JetStream in an account are for; of messages for streams see
@@ -61,7 +61,7 @@ struct JetStreamContext {
   IndexContext index{step.memory};
 
   // Messages of a log, from `first` on. `then` is called when they are there, in this step or a
-  // later one; it looks up by number what it wants to use, which may be gone.
+  // later one; it looks up by number what it wants to use, unless its owner cancels the read.
   using Reader = std::function<void(MessagesRead&)>;
   struct Reading {
     Reader then;
@@ -70,13 +70,19 @@ struct JetStreamContext {
     LogId log;
     std::uint64_t expected_bytes;
   };
-  void read(LogId log, std::uint64_t first, std::uint64_t last, std::uint32_t bytes_max,
-            Reader then, std::uint64_t message_bytes = 0) {
+  ReadTicket read(LogId log, std::uint64_t first, std::uint64_t last, std::uint32_t bytes_max,
+                  Reader then, std::uint64_t message_bytes = 0) {
     const std::uint64_t expected = std::max<std::uint64_t>({bytes_max, message_bytes, 8192});
     reading_bytes += expected;
     const ReadTicket ticket{++reads_made};
     reads.emplace(ticket, Reading{std::move(then), first, last, log, expected});
     step.store->list.emplace_back(ReadMessages{ticket, log, first, last, bytes_max});
+    return ticket;
+  }
+  void cancel_read(ReadTicket ticket) {
+    if (const auto found = reads.find(ticket); found != reads.end()) {
+      found->second.then = [](MessagesRead& /*read*/) {};
+    }
   }
 
   // Sets the request's ticket, and returns it.
@@ -108,21 +114,23 @@ struct JetStreamContext {
   UnboundConsumers unheard;            // that push, and nobody listens
   std::uint64_t batches = 0;           // that wait to be committed, in all streams
   bool is_disk_full = false;
-  Transfers* transfers = nullptr;
-  // Streams with `is_restoring` that this server has begun to lead.
-  std::vector<std::uint32_t> led_restores;
-  std::function<void(StreamHost&, const AssignmentReply&)> begin_restore;
-  Instant serving_since;          // the logs were read
+  Instant serving_since;  // the logs were read
+
+  // For Transfers: streams with `is_restoring` that this server has begun to lead. Without a client
+  // the restore was interrupted.
+  struct RestoreClient {
+    std::string inbox;
+    RequestOrigin origin;
+  };
+  SortedMap<std::uint32_t, std::optional<RestoreClient>> led_restores;
+  // For Replication; see StreamLog.
+  SortedSet<std::pair<GroupId, std::uint64_t>> wanted_repairs;
+  SortedSet<GroupId> wanted_leader_transfers;
+
   MetaGroup* metadata = nullptr;  // set while JetStream is enabled
-  // Of logs that this node keeps with others; null: it keeps its streams alone.
+  // For code that runs only in a cluster. All other code asks `metadata` or its StreamLog.
   const CatalogueKeeper* catalogue = nullptr;
   GroupTable* groups = nullptr;
-  // Others are asked for a message until it is here.
-  std::function<void(GroupId, std::uint64_t)> want_message;
-  // Another one shall lead in a moment. False: there is nobody.
-  std::function<bool(GroupId)> hand_over;
-  // Of a stream and a consumer by their numbers; null: gone meanwhile.
-  std::function<ConsumerHost*(std::uint32_t, std::uint32_t)> find_consumer;
 };
 
 }  // namespace rubus

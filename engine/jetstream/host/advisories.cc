@@ -3,7 +3,7 @@
 #include <string>
 
 #include "engine/jetstream/catalogue/replicas.h"
-#include "engine/jetstream/context/jetstream_context.h"
+#include "engine/jetstream/host/stream_log.h"
 #include "engine/text/go_text.h"
 #include "engine/text/json_writer.h"
 
@@ -64,13 +64,13 @@ void StreamAdvisories::consumer_action(const Consumer& consumer, std::string_vie
          [action](JsonWriter& json) { json.text("action", action); });
 }
 
-void StreamAdvisories::leader_elected(const RaftGroup* group, const Consumer* consumer) const {
-  if (group == nullptr || stream_.config().replicas == 1) {
+void StreamAdvisories::leader_elected(const StreamLog& log, const Consumer* consumer) const {
+  if (log.term() == 0 || stream_.config().replicas == 1) {
     return;
   }
   const auto write = [&](JsonWriter& json) {
     json.text("leader", context_.step.options->identity.server_name);
-    write_replicas(json, context_, *group, true);
+    write_replicas(json, context_, log.group(), true);
   };
   if (consumer == nullptr) {
     advise("STREAM.LEADER_ELECTED", {}, "stream_leader_elected", write);

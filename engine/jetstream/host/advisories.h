@@ -9,7 +9,7 @@
 namespace rubus {
 
 class Account;
-class RaftGroup;
+class StreamLog;
 struct JetStreamContext;
 
 inline constexpr std::string_view api_audit_subject = "$JS.EVENT.ADVISORY.API";
@@ -24,7 +24,7 @@ class StreamAdvisories {
   void stream_action(std::string_view action) const;
   void consumer_action(const Consumer& consumer, std::string_view action) const;
   // This node leads it from now on. Without replicas there is no election to announce.
-  void leader_elected(const RaftGroup* group, const Consumer* consumer = nullptr) const;
+  void leader_elected(const StreamLog& log, const Consumer* consumer = nullptr) const;
   void batch_abandoned(std::string_view batch, std::string_view reason) const;
   void consumer_pause(const Consumer& consumer) const;
   void max_deliver(const Consumer& consumer, const PendingMessage& message) const;

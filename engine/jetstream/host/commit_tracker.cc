@@ -43,9 +43,9 @@ void CommitTracker::end_round() {
                      has_messages || log_.is_hurried()});
 }
 
-// A standalone log is never truncated, and the store keeps its requests in order.
+// The store keeps its requests in order.
 void CommitTracker::request_after_commit(StoreWish request) {
-  if (log_.group() == nullptr || log_.is_settled()) {
+  if (log_.is_final()) {
     context_.step.store->list.push_back(std::move(request));
   } else {
     deferred_.push_back({log_.last(), std::move(request)});

@@ -5,7 +5,7 @@
 #include "engine/base/ensure.h"
 #include "engine/base/text_number.h"
 #include "engine/jetstream/catalogue/feature_gate.h"
-#include "engine/jetstream/host/stream_host.h"
+#include "engine/jetstream/host/stream_replica.h"
 #include "engine/stream/publish_headers.h"
 #include "engine/text/go_text.h"
 #include "engine/wire/header_edit.h"
@@ -21,19 +21,26 @@ constexpr std::uint64_t consumer_fixed_bytes = 2816;
 
 }  // namespace
 
-ConsumerHost::ConsumerHost(JetStreamContext& context, StreamHost& home, ConsumerAgenda& agenda,
-                           std::unique_ptr<Consumer> consumer)
+ConsumerHost::ConsumerHost(JetStreamContext& context, StreamReplica& home, ConsumerAgenda& agenda,
+                           std::shared_ptr<Consumer> consumer)
     : context_(context),
       home_(home),
       agenda_(agenda),
       consumer_(std::move(consumer)),
-      begins_at_(home.last_index()),
+      begins_at_(home.log().last()),
       pulls_(context, home.account(), *consumer_),
       push_(context, home.streams(), home.stream(), *consumer_) {
   on_configured();
 }
 
-ConsumerHost::~ConsumerHost() { set_unheard(false); }
+ConsumerHost::~ConsumerHost() {
+  set_unheard(false);
+  context_.cancel_read(read_ticket_);
+}
+
+void ConsumerHost::record(const ConsumerEvent& event) {
+  home_.writer().record_event(*consumer_, event);
+}
 
 bool ConsumerHost::logs_events() const {
   return feature_level(context_) >= feature::consumer_events;
@@ -87,13 +94,13 @@ void ConsumerHost::on_ack(const AckSubject& subject, const Ack& ack, std::string
       break;
     case AckKind::refused:
       if (is_active()) {
-        home_.record(*this, {ConsumerEvent::Kind::nak, sequence, ack.delay.nanoseconds});
+        record({ConsumerEvent::Kind::nak, sequence, ack.delay.nanoseconds});
         home_.advisories().nak(*consumer_, *message);
       }
       break;
     case AckKind::in_progress:
       if (is_active() && !pending.queued().contains(sequence)) {
-        home_.record(*this, {ConsumerEvent::Kind::in_progress, sequence});
+        record({ConsumerEvent::Kind::in_progress, sequence});
       }
       break;
     case AckKind::terminated:
@@ -115,12 +122,12 @@ void ConsumerHost::on_ack(const AckSubject& subject, const Ack& ack, std::string
 
 void ConsumerHost::acknowledge(const AckSubject& subject) {
   const std::uint64_t floor_before = consumer_->ack_floor().stream;
-  home_.acknowledge(*this, *subject.sequence);
+  home_.writer().record_ack(*consumer_, *subject.sequence);
   const SequencePair& floor = consumer_->ack_floor();
   if (config().has_cumulative_acks() && floor.stream != floor_before &&
       subject.consumer_sequence > floor.consumer && logs_events()) {
-    home_.record(*this, {ConsumerEvent::Kind::ack_floor, *subject.sequence,
-                         static_cast<std::int64_t>(subject.consumer_sequence)});
+    record({ConsumerEvent::Kind::ack_floor, *subject.sequence,
+            static_cast<std::int64_t>(subject.consumer_sequence)});
   }
 }
 
@@ -146,7 +153,7 @@ void ConsumerHost::on_flow_answer(std::string_view subject, std::string_view hea
   if (config().ack_policy == AckPolicy::flow_control && !headers.empty()) {
     const std::uint64_t stored =
         parse_unsigned(header_value(headers, "Nats-Last-Stream")).value_or(0);
-    home_.acknowledge(*this, std::min(stored, consumer_->delivered().stream));
+    home_.writer().record_ack(*consumer_, std::min(stored, consumer_->delivered().stream));
   }
   pump();
 }
@@ -158,18 +165,20 @@ void ConsumerHost::update(ConsumerConfig changed) {
     push_.reset_flow();
     for (const PendingMessage& message : consumer_->position().pending) {
       if (!message.nak_delay.has_value() && changed.ack_policy != AckPolicy::flow_control) {
-        home_.record(*this,
-                     {ConsumerEvent::Kind::nak, message.sequence});  // its subscriber is gone
+        record({ConsumerEvent::Kind::nak, message.sequence});  // its subscriber is gone
       }
     }
   }
   const bool has_new_pause = changed.pause_until != config().pause_until;
-  home_.configure_consumer(*this, std::move(changed));
+  home_.writer().put_consumer(
+      {consumer_->number(), consumer_->name(), consumer_->created(), std::move(changed)});
+  on_configured();
+  pump();
   if (has_new_pause) {
     home_.advisories().consumer_pause(*consumer_);
   }
   if (has_new_filter && logs_events()) {
-    home_.record(*this, {ConsumerEvent::Kind::filter_changed});
+    record({ConsumerEvent::Kind::filter_changed});
   }
 }
 
@@ -177,10 +186,10 @@ void ConsumerHost::reset(std::uint64_t sequence) {
   ensure(logs_events(), "every replica can apply a reset");
   const bool selects = config().deliver_policy == DeliverPolicy::last_per_subject &&
                        feature_level(context_) >= feature::selecting_resets;
-  home_.record(*this, {ConsumerEvent::Kind::reset, sequence,
-                       selects ? ConsumerEvent::selects_last_per_subject : 0});
+  record({ConsumerEvent::Kind::reset, sequence,
+          selects ? ConsumerEvent::selects_last_per_subject : 0});
   home_.flush_lazy_entries();
-  begins_at_ = home_.last_index();
+  begins_at_ = home_.log().last();
   push_.reset_flow();
   pacer_ = Pacer();
   on_configured();
@@ -289,7 +298,7 @@ void ConsumerHost::on_timer() {
 void ConsumerHost::announce_given_up() {
   const SortedSet<std::uint64_t>& exhausted = consumer_->pending().exhausted();
   while (!exhausted.empty() && home_.leads() && !home_.is_busy() && logs_events()) {
-    home_.record(*this, {ConsumerEvent::Kind::dead_letter, *exhausted.begin()});
+    record({ConsumerEvent::Kind::dead_letter, *exhausted.begin()});
   }
   for (const GivenUp& each : std::exchange(consumer_->given_up(), {})) {
     if (each.reason == GivenUp::Reason::deliveries) {
@@ -350,7 +359,7 @@ Duration ConsumerHost::overdue() {
 bool ConsumerHost::is_idle() const {
   const bool lacks_client = config().is_push() ? is_unheard_ : pulls_.empty();
   return (lacks_client || !consumer_->has_next()) && !is_delayed_ && home_.serves() &&
-         home_.durable_index() >= begins_at_;
+         home_.log().durable() >= begins_at_;
 }
 
 void ConsumerHost::pump() {
@@ -359,7 +368,7 @@ void ConsumerHost::pump() {
     return;
   }
   skip_to_start_sequence();  // in case the previous leader logged only the creation
-  if (home_.durable_index() >= begins_at_) {
+  if (home_.log().durable() >= begins_at_) {
     is_delayed_ = false;
     if (!is_paused()) {
       config().is_push() ? pump_push() : pump_pulls();
@@ -448,9 +457,8 @@ bool ConsumerHost::has_memory_for_delivery() const {
   }
   const std::size_t unacknowledged = consumer_->unacknowledged();
   return (unacknowledged == 0 && consumer_->dead_letters() < short_pending_list) ||
-         context_.growth.admits(home_.group(), unacknowledged < short_pending_list
-                                                   ? Growth::deliveries
-                                                   : Growth::consumers);
+         home_.log().admits(unacknowledged < short_pending_list ? Growth::deliveries
+                                                                : Growth::consumers);
 }
 
 // False if there is no message, or if it is delayed and something will call pump() again.
@@ -504,8 +512,8 @@ bool ConsumerHost::find_next(Ready& ready) {
       return false;
     }
     // A message that is corrupt on every replica is skipped.
-    home_.note_delivered(*this, *next);
-    home_.acknowledge(*this, next->sequence);
+    home_.writer().record_delivery(*consumer_, *next);
+    home_.writer().record_ack(*consumer_, next->sequence);
   }
 }
 
@@ -550,15 +558,12 @@ void ConsumerHost::fetch(std::uint64_t sequence) {
   const MessageTable& messages = home_.stream().messages();
   const std::uint64_t demand = config().is_push() ? ~std::uint64_t{0} : pulls_.demand();
   read_ahead_.begin_read();
-  context_.read(
-      home_.log_id(), sequence, home_.committed(),
+  read_ticket_ = context_.read(
+      home_.log().id(), sequence, home_.committed(),
       ReadAhead::read_size(home_.stream(), *consumer_, demand, context_.step.memory.is_loaded()),
-      [&context = context_, home = home_.number(),
-       number = consumer_->number()](MessagesRead& read) {
-        if (ConsumerHost* const host = context.find_consumer(home, number)) {
-          host->read_ahead_.end_read(read);
-          host->pump();
-        }
+      [this](MessagesRead& read) {
+        read_ahead_.end_read(read);
+        pump();
       },
       messages.size_bound(sequence));
 }
@@ -582,13 +587,13 @@ void ConsumerHost::deliver(const Ready& ready, const MatchResult& subscribers,
   pacer_.on_sent();
   context_.post.hand_out(home_.account(), subscribers,
                          {target, ack_subject_, ready.message, ready.bytes, config().headers_only});
-  home_.note_delivered(*this, ready.next);
+  home_.writer().record_delivery(*consumer_, ready.next);
   // In batches, to keep the accounting off the path of a message. Within one batch of a
   // threshold, each census lets only one more message through.
   if (consumer_->pending().size() > charged_pending_) {
     const std::size_t batch = 1 + std::min<std::size_t>(charged_pending_ / 16, 32);
     charged_pending_ += batch;
-    context_.growth.charge_consumer(home_.group(), batch * PendingMessages::bytes_each);
+    home_.log().charge_consumer(batch * PendingMessages::bytes_each);
   }
 }
 

@@ -22,12 +22,12 @@
 
 namespace rubus {
 
-class StreamHost;
+class StreamReplica;
 
 class ConsumerHost {
  public:
-  ConsumerHost(JetStreamContext& context, StreamHost& home, ConsumerAgenda& agenda,
-               std::unique_ptr<Consumer> consumer);
+  ConsumerHost(JetStreamContext& context, StreamReplica& home, ConsumerAgenda& agenda,
+               std::shared_ptr<Consumer> consumer);
   ~ConsumerHost();
   ConsumerHost(const ConsumerHost&) = delete;
   ConsumerHost& operator=(const ConsumerHost&) = delete;
@@ -57,7 +57,6 @@ class ConsumerHost {
   bool is_idle() const;
   void on_timer();
   Instant next_due() const;
-  void on_configured();
   // This server has become the leader, or is no longer.
   void begin_serving();
   void end_serving();
@@ -95,6 +94,8 @@ class ConsumerHost {
   bool logs_events() const;
   bool is_paused() const;
   bool has_client() { return config().is_push() ? is_bound() : !pulls_.empty(); }
+  void on_configured();
+  void record(const ConsumerEvent& event);
   void note_activity();
   void set_unheard(bool is_unheard);
   void acknowledge(const AckSubject& subject);
@@ -113,14 +114,15 @@ class ConsumerHost {
   void deliver(const Ready& ready, const MatchResult& subscribers, std::string_view target);
 
   JetStreamContext& context_;
-  StreamHost& home_;
+  StreamReplica& home_;
   ConsumerAgenda& agenda_;
-  std::unique_ptr<Consumer> consumer_;
+  std::shared_ptr<Consumer> consumer_;
   std::uint64_t begins_at_;  // log index of its creation or last reset
 
   PullQueue pulls_;
   PushTarget push_;
   ReadAhead read_ahead_;
+  ReadTicket read_ticket_;  // of the last read
   Pacer pacer_;
   InactivityTimer inactivity_;
 

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "engine/base/text_number.h"
-#include "engine/jetstream/context/jetstream_context.h"
 #include "engine/jetstream/host/stream_log.h"
 #include "engine/stream/stream.h"
 
@@ -17,15 +16,12 @@ constexpr Duration leaders_apart = seconds(5);  // at least
 
 }  // namespace
 
-bool DamagedMessages::is_kept_elsewhere() const {
-  const RaftGroup* const group = log_.group();
-  return group != nullptr && group->membership().voters.size() > 1;
-}
+bool DamagedMessages::is_kept_elsewhere() const { return log_.voters() > 1; }
 
 void DamagedMessages::tell(std::uint64_t sequence, std::string_view what, bool is_good) const {
-  context_.step.log(is_good ? LogLevel::info : LogLevel::error,
-                    "JetStream stream '" + account_.name() + " > " + stream_.config().name +
-                        "': message " + number_text(sequence) + " " + std::string(what));
+  step_.log(is_good ? LogLevel::info : LogLevel::error,
+            "JetStream stream '" + account_.name() + " > " + stream_.config().name + "': message " +
+                number_text(sequence) + " " + std::string(what));
 }
 
 DamagedMessages::Damaged& DamagedMessages::find(std::uint64_t sequence) {
@@ -33,11 +29,11 @@ DamagedMessages::Damaged& DamagedMessages::find(std::uint64_t sequence) {
     known_.clear();
   }
   if (is_kept_elsewhere()) {
-    context_.want_message(log_.group()->id(), sequence);
+    log_.request_repair(sequence);
   }
   const auto [known, is_new] = known_.try_emplace(sequence);
   if (is_new) {
-    known->second.again_at = context_.step.now + patience;
+    known->second.again_at = step_.now + patience;
     tell(sequence,
          is_kept_elsewhere() ? "is corrupt on disk; requesting it from another replica"
                              : "is corrupt on disk and will not be delivered; check the disk",
@@ -66,10 +62,10 @@ std::optional<Instant> DamagedMessages::wait_for(std::uint64_t sequence, bool le
     return std::nullopt;
   }
   // Who cannot be asked may have it: leadership goes there, but not round and round.
-  if (context_.step.now >= one.again_at && leads) {
-    const bool is_leaving = context_.hand_over(log_.group()->id());
+  if (step_.now >= one.again_at && leads) {
+    const bool is_leaving = log_.request_transfer();
     one.wait = is_leaving ? std::max(leaders_apart, one.wait * 2) : patience;
-    one.again_at = context_.step.now + one.wait;
+    one.again_at = step_.now + one.wait;
   }
   return one.again_at;
 }

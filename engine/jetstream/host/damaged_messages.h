@@ -18,13 +18,13 @@ namespace rubus {
 class Account;
 class Stream;
 class StreamLog;
-struct JetStreamContext;
+struct StepContext;
 
 class DamagedMessages {
  public:
-  DamagedMessages(JetStreamContext& context, const Account& account, const Stream& stream,
+  DamagedMessages(StepContext& step, const Account& account, const Stream& stream,
                   const StreamLog& log)
-      : context_(context), account_(account), stream_(stream), log_(log) {}
+      : step_(step), account_(account), stream_(stream), log_(log) {}
 
   void note(std::uint64_t sequence) { find(sequence); }
   // Another server has brought it.
@@ -46,7 +46,7 @@ class DamagedMessages {
   bool is_kept_elsewhere() const;
   void tell(std::uint64_t sequence, std::string_view what, bool is_good) const;
 
-  JetStreamContext& context_;
+  StepContext& step_;
   const Account& account_;
   const Stream& stream_;
   const StreamLog& log_;

@@ -16,11 +16,11 @@ constexpr std::uint64_t stream_id_bytes_min = std::uint64_t{96} << 10U;
 
 std::uint64_t MessageIdQuota::shared_limit() const { return step_.memory.limit() / 5; }
 
-bool MessageIdQuota::admits(const RaftGroup* group, std::size_t bytes, WallTime time) {
+bool MessageIdQuota::admits(const StreamLog& log, std::size_t bytes, WallTime time) {
   const DuplicateWindow& ids = stream_.message_ids();
   const std::uint64_t own = ids.bytes() + bytes;
   const Growth growth = own <= stream_id_bytes_min ? Growth::modest : Growth::message_ids;
-  const bool fits = own <= stream_id_bytes_max && growth_.admits(group, growth, bytes);
+  const bool fits = own <= stream_id_bytes_max && log.admits(growth, bytes);
   if (fits || ids.would_free(time - stream_.config().duplicate_window, bytes)) {
     return true;
   }

@@ -8,22 +8,21 @@
 #include <cstdint>
 
 #include "engine/base/memory_budget.h"
-#include "engine/jetstream/context/jetstream_context.h"
+#include "engine/jetstream/host/stream_log.h"
 #include "engine/stream/stream.h"
 
 namespace rubus {
 
 class MessageIdQuota {
  public:
-  MessageIdQuota(JetStreamContext& context, const Account& account, Stream& stream)
-      : step_(context.step),
-        growth_(context.growth),
+  MessageIdQuota(StepContext& step, const Account& account, Stream& stream)
+      : step_(step),
         account_(account),
         stream_(stream),
-        charge_(context.step.memory, MemoryUse::message_ids) {}
+        charge_(step.memory, MemoryUse::message_ids) {}
 
   // Whether messages stamped `time` may add ids that cost `bytes`. Logs refusals.
-  bool admits(const RaftGroup* group, std::size_t bytes, WallTime time);
+  bool admits(const StreamLog& log, std::size_t bytes, WallTime time);
   // After the stream has changed.
   void update() {
     if (stream_.message_ids().last_sequence() != last_sequence_) {
@@ -39,7 +38,6 @@ class MessageIdQuota {
   std::uint64_t shared_limit() const;
 
   StepContext& step_;
-  const GrowthGate& growth_;
   const Account& account_;
   Stream& stream_;
   MemoryCharge charge_;

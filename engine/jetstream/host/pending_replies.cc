@@ -18,12 +18,12 @@ void PendingReplies::add(std::string_view reply, std::string_view text) {
 }
 
 std::uint64_t PendingReplies::request_read_index() {
-  if (log_.group() == nullptr || log_.group()->followers().empty()) {
+  if (!log_.has_followers()) {
     return 0;
   }
   if (!std::exchange(has_ticket_, true)) {
     scheduler_.request_end_round();
-    log_.use_group().read({++last_ticket_});
+    log_.confirm_leadership({++last_ticket_});
   }
   return last_ticket_;
 }

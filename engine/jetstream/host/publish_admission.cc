@@ -9,7 +9,7 @@
 #include "engine/base/text_number.h"
 #include "engine/jetstream/context/account_room.h"
 #include "engine/jetstream/host/message_growth.h"
-#include "engine/jetstream/host/stream_host.h"
+#include "engine/jetstream/host/stream_replica.h"
 #include "engine/text/json_writer.h"
 #include "engine/wire/header_edit.h"
 
@@ -47,7 +47,7 @@ std::string refusal_text(std::uint64_t sequence, const ApiError& error) {
 
 }  // namespace
 
-PublishAdmission::PublishAdmission(JetStreamContext& context, StreamHost& host,
+PublishAdmission::PublishAdmission(JetStreamContext& context, StreamReplica& host,
                                    MessageIdQuota& id_quota)
     : context_(context),
       host_(host),
@@ -89,7 +89,7 @@ bool PublishAdmission::is_congested() const {
   if (log.is_settled()) {
     return false;
   }
-  if (log.group() != nullptr && is_out_of_space()) {
+  if (log.may_stall_for_space()) {
     return false;  // messages are refused, so they need not wait
   }
   const std::uint64_t window =
@@ -102,10 +102,8 @@ bool PublishAdmission::is_congested() const {
 void PublishAdmission::enqueue(const PublishCommand& publish) {
   if (!queue_.push(publish)) {
     refuse(publish.reply, api_errors::too_many_requests);
-    const RaftGroup* const group = host_.group();
-    if (group != nullptr && group->commit() > group->log().durable() &&
-        !context_.step.memory.is_exceeded()) {
-      context_.hand_over(group->id());  // this server's disk is what holds the stream up
+    if (host_.log().trails_quorum() && !context_.step.memory.is_exceeded()) {
+      host_.log().request_transfer();  // this server's disk is what holds the stream up
     }
   } else if (!host_.serves()) {
     host_.wake_at(context_.step.now + queue_retry);
@@ -305,10 +303,10 @@ PublishAdmission::Result PublishAdmission::validate_and_store(const MessageView&
 std::optional<ApiError> PublishAdmission::check_resources(const MessageView& first,
                                                           std::uint64_t bytes,
                                                           std::size_t id_bytes) {
-  if (id_bytes > 0 && !id_quota_.admits(host_.group(), id_bytes, first.time)) {
+  if (id_bytes > 0 && !id_quota_.admits(host_.log(), id_bytes, first.time)) {
     return api_errors::too_many_requests;
   }
-  if ((!context_.growth.is_ample() && !reserve_memory(first)) || is_out_of_space()) {
+  if ((!context_.growth.is_ample() && !reserve_memory(first)) || host_.log().is_out_of_space()) {
     return api_errors::insufficient_resources;
   }
   if (!host_.log().has_room()) {
@@ -319,23 +317,18 @@ std::optional<ApiError> PublishAdmission::check_resources(const MessageView& fir
 }
 
 bool PublishAdmission::has_storage_for(std::uint64_t bytes) const {
-  return !is_out_of_space() &&
+  return !host_.log().is_out_of_space() &&
          !judge_room(context_, host_.streams(), stream_.config(), bytes).has_value();
-}
-
-bool PublishAdmission::is_out_of_space() const {
-  return !host_.keeps_payloads_in_memory() &&
-         (host_.group() != nullptr ? !host_.group()->has_space() : context_.is_disk_full);
 }
 
 bool PublishAdmission::reserve_memory(const MessageView& message) {
   const MessageGrowth growth =
-      growth_by(message, stream_, host_.keeps_payloads_in_memory(), context_.step.memory.limit());
-  if (!context_.growth.admits(host_.group(), growth.kind, growth.subject_bytes)) {
+      growth_by(message, stream_, host_.log().is_in_memory(), context_.step.memory.limit());
+  if (!host_.log().admits(growth.kind, growth.subject_bytes)) {
     ++context_.step.counters.memory_refusals;
     return false;
   }
-  context_.growth.charge(host_.group(), growth.subject_bytes);
+  host_.log().charge(growth.subject_bytes);
   return true;
 }
 
@@ -492,8 +485,7 @@ void PublishAdmission::answer_fast(const FastBatches::Request& request, FastBatc
 
 void PublishAdmission::answer(std::string_view reply, std::string_view text) {
   // While the stream moves it has followers, and another leader may truncate its log.
-  if (stream_.config().is_async &&
-      (host_.group() == nullptr || host_.group()->followers().empty())) {
+  if (stream_.config().is_async && !host_.log().has_followers()) {
     context_.post.send(host_.account(), reply, text);
   } else {
     host_.answer(reply, text);
@@ -546,7 +538,8 @@ void PublishAdmission::refuse(std::string_view reply, const ApiError& error) {
     context_.post.send(host_.account(), reply, {}, "NATS/1.0 429 Too Many Requests\r\n\r\n", text);
     return;
   }
-  if (error.error_code == api_errors::insufficient_resources.error_code && is_out_of_space()) {
+  if (error.error_code == api_errors::insufficient_resources.error_code &&
+      host_.log().is_out_of_space()) {
     // Earlier entries may not commit for a long time, and this answer does not depend on them.
     context_.post.send(host_.account(), reply, text);
     return;

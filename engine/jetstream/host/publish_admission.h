@@ -16,7 +16,7 @@
 namespace rubus {
 
 class MessageIdQuota;
-class StreamHost;
+class StreamReplica;
 
 class PublishAdmission {
  public:
@@ -27,7 +27,7 @@ class PublishAdmission {
     std::string counter_value = {};
   };
 
-  PublishAdmission(JetStreamContext& context, StreamHost& host, MessageIdQuota& id_quota);
+  PublishAdmission(JetStreamContext& context, StreamReplica& host, MessageIdQuota& id_quota);
   ~PublishAdmission() { drop_queue(); }
   PublishAdmission(const PublishAdmission&) = delete;
   PublishAdmission& operator=(const PublishAdmission&) = delete;
@@ -64,7 +64,6 @@ class PublishAdmission {
   std::optional<ApiError> add_to_counters(std::deque<BatchMember>& members) const;
   void answer(std::string_view reply, std::string_view text);
   bool reserve_memory(const MessageView& message);
-  bool is_out_of_space() const;
   void enqueue(const PublishCommand& publish);
   void drop_queue();
   bool load_index_for(const PublishCommand& publish);
@@ -83,7 +82,7 @@ class PublishAdmission {
   void refuse(std::string_view reply, const ApiError& error);
 
   JetStreamContext& context_;
-  StreamHost& host_;
+  StreamReplica& host_;
   const Stream& stream_;
   MessageIdQuota& id_quota_;
   PublishQueue queue_;

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "engine/jetstream/host/publish_admission.h"
-#include "engine/jetstream/host/stream_host.h"
+#include "engine/jetstream/host/stream_replica.h"
 #include "engine/text/quoted.h"
 
 namespace rubus {
@@ -56,7 +56,7 @@ StoredMessageJobs::Read StoredMessageJobs::read(std::uint64_t sequence, MessageV
       message = *view;
       return Read::ready;
     }
-    if (!messages.has(sequence) || host_.give_up(sequence)) {
+    if (!messages.has(sequence) || replica_.give_up(sequence)) {
       return Read::lost;
     }
     reads_->done.erase(found);  // another replica may supply it
@@ -65,18 +65,19 @@ StoredMessageJobs::Read StoredMessageJobs::read(std::uint64_t sequence, MessageV
   if (!messages.has(sequence)) {
     return Read::lost;
   }
-  if (sequence <= host_.committed() && context_.may_read() &&
+  if (sequence <= replica_.committed() && context_.may_read() &&
       reads_->in_flight.insert(sequence).second) {
-    const auto on_read = [weak = std::weak_ptr(reads_), &host = host_,
+    const auto on_read = [weak = std::weak_ptr(reads_), &replica = replica_,
                           sequence](MessagesRead& result) {
       if (const std::shared_ptr<Reads> reads = weak.lock()) {
         reads->in_flight.erase(sequence);
         reads->done[sequence] = result.messages.empty() ? Slice() : result.messages.front().bytes;
-        host.go_on();
+        replica.go_on();
       }
     };
     reads_->bytes += messages.size_bound(sequence);
-    context_.read(host_.log_id(), sequence, sequence, 1, on_read, messages.size_bound(sequence));
+    context_.read(replica_.log().id(), sequence, sequence, 1, on_read,
+                  messages.size_bound(sequence));
   }
   return Read::waiting;
 }
@@ -93,7 +94,7 @@ bool StoredMessageJobs::load_counters() {
     return false;
   }
   stream_.counters().load(sequence, result == Read::ready ? Counter::of(message) : Counter{{}, {}});
-  host_.go_on();
+  replica_.go_on();
   return true;
 }
 
@@ -137,8 +138,7 @@ bool StoredMessageJobs::run_schedules() {
     MessageView content;
     const Read result = read_schedule(sequence, schedule, content);
     const TimeZoneCache::Lookup found = context_.time_zones.find(schedule_zone(schedule));
-    is_waiting =
-        is_waiting || result == Read::waiting || found.is_loading || !host_.admission().is_open();
+    is_waiting = is_waiting || result == Read::waiting || found.is_loading || !admission_.is_open();
     if (result == Read::lost) {
       stream_.schedules().erase(sequence);
     } else if (!is_waiting && stream_.schedules().due(sequence).has_value()) {
@@ -158,7 +158,7 @@ bool StoredMessageJobs::postpone(std::uint64_t sequence, const MessageView& sche
   const std::string_view name = schedule_zone(schedule);
   if (zone == nullptr) {
     stream_.schedules().set(sequence, wall + refusal_retry);
-    context_.drops.add(host_.account().name(), stream_.config().name,
+    context_.drops.add(replica_.account().name(), stream_.config().name,
                        "a scheduled message is postponed: cannot load the time zone " +
                            in_quotes(name.substr(0, 64)));
     return true;
@@ -179,14 +179,14 @@ void StoredMessageJobs::produce(std::uint64_t sequence, const MessageView& sched
   std::string body =
       scheduled_headers(schedule, content, *stream_.schedules().due(sequence), wall, zone);
   MessageView message;
-  message.time = host_.writer().stamp();
+  message.time = replica_.writer().stamp();
   message.subject =
-      host_.admission().stored_subject(header_value(schedule.headers(), "Nats-Schedule-Target"));
+      admission_.stored_subject(header_value(schedule.headers(), "Nats-Schedule-Target"));
   message.header_size = static_cast<std::uint32_t>(body.size());
   message.body = body.append(content.payload()).append("\r\n");
   if (message.subject == schedule.subject) {  // by subject_transform; it could never end
     stream_.schedules().erase(sequence);
-    context_.drops.add(host_.account().name(), stream_.config().name,
+    context_.drops.add(replica_.account().name(), stream_.config().name,
                        "the target of a schedule maps to its own subject");
     return;
   }
@@ -194,13 +194,13 @@ void StoredMessageJobs::produce(std::uint64_t sequence, const MessageView& sched
   stream_.schedules().set(sequence, wall + refusal_retry);
   const std::optional<ApiError> error =
       is_valid_literal(message.subject)  // a restored schedule was never validated
-          ? host_.admission().check_resources(message, stream_.size_of(message), 0)
+          ? admission_.check_resources(message, stream_.size_of(message), 0)
           : ApiError(api_errors::bad_request);
   if (error.has_value()) {
-    context_.drops.add(host_.account().name(), stream_.config().name,
+    context_.drops.add(replica_.account().name(), stream_.config().name,
                        "a scheduled message is postponed: " + error->description);
   } else {
-    StreamWriter& writer = host_.writer();
+    StreamWriter& writer = replica_.writer();
     writer.remove_if_unneeded(
         writer.store(message, read_publish_headers(message.headers()), nullptr));
   }

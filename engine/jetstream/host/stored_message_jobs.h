@@ -11,12 +11,14 @@
 
 namespace rubus {
 
-class StreamHost;
+class PublishAdmission;
+class StreamReplica;
 
 class StoredMessageJobs {
  public:
-  StoredMessageJobs(JetStreamContext& context, StreamHost& host, Stream& stream)
-      : context_(context), host_(host), stream_(stream) {}
+  StoredMessageJobs(JetStreamContext& context, StreamReplica& replica, PublishAdmission& admission,
+                    Stream& stream)
+      : context_(context), replica_(replica), admission_(admission), stream_(stream) {}
 
   // Does a bounded amount of work. Only while the host serves.
   void run();
@@ -41,7 +43,8 @@ class StoredMessageJobs {
                const TimeZone& zone);
 
   JetStreamContext& context_;
-  StreamHost& host_;
+  StreamReplica& replica_;
+  PublishAdmission& admission_;
   Stream& stream_;
   std::shared_ptr<Reads> reads_;  // a read that completes after it is gone does nothing
   Instant retry_at_;

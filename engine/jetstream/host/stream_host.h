@@ -1,4 +1,5 @@
-// StreamHost: the replica of one stream on this server. It holds the role and connects the parts:
+// StreamHost: one stream on this server. It owns the StreamReplica and the parts that serve its
+// clients, changes the role, and passes events on:
 //
 //   leader:             PublishAdmission, StreamExpiry, API ─▶ StreamWriter ─┬▶ StreamLog
 //                                                                            ▼
@@ -16,20 +17,12 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/consumer/ack.h"
-#include "engine/jetstream/host/advisories.h"
-#include "engine/jetstream/host/commit_tracker.h"
-#include "engine/jetstream/host/damaged_messages.h"
-#include "engine/jetstream/host/index_waiters.h"
-#include "engine/jetstream/host/pending_replies.h"
+#include "engine/jetstream/host/consumer_hosts.h"
 #include "engine/jetstream/host/state/log_replay.h"
-#include "engine/jetstream/host/state/replica_state.h"
 #include "engine/jetstream/host/state/stream_checkpoints.h"
 #include "engine/jetstream/host/stored_message_jobs.h"
-#include "engine/jetstream/host/stream_log.h"
-#include "engine/jetstream/host/stream_scheduler.h"
+#include "engine/jetstream/host/stream_replica.h"
 #include "engine/jetstream/host/stream_subscriptions.h"
-#include "engine/jetstream/host/stream_writer.h"
 
 namespace rubus {
 
@@ -37,16 +30,8 @@ class PublishAdmission;
 class StreamExpiry;
 class StreamSources;
 
-enum class StreamRole : std::uint8_t {
-  follower,
-  leader,    // a standalone stream starts here
-  draining,  // a leader that holds back messages until its log is committed, for a checkpoint
-  closed,    // deleted, or moved to other servers
-};
-
 class StreamHost {
  public:
-  using Consumers = ConsumerSet::ByName;
   static constexpr std::uint64_t memory_message_overhead = UsageCharge::memory_message_overhead;
 
   // `number` identifies its subscriptions and timers, and is unique within the process.
@@ -56,90 +41,69 @@ class StreamHost {
   StreamHost(const StreamHost&) = delete;
   StreamHost& operator=(const StreamHost&) = delete;
 
-  AccountStreams& streams() const { return streams_; }
-  Account& account() const { return streams_.account; }
-  std::uint32_t number() const { return number_; }
-  const ReplicaState& state() const { return state_; }
-  const Stream& stream() const { return state_.stream(); }
-  const StreamCheckpoints& checkpoints() const { return checkpoints_; }
-  StreamWriter& writer() { return writer_; }
+  // ---- parts ------------------------------------------------------------------------------------
+  StreamReplica& replica() { return replica_; }
   PublishAdmission& admission() { return *admission_; }
-  mqtt_state::SessionTable& mqtt_sessions() { return state_.mqtt_sessions(); }
+  ConsumerHosts& consumers() { return consumers_; }
+  const ConsumerHosts& consumers() const { return consumers_; }
   // Null unless this replica leads a mirror or a stream with sources.
   const StreamSources* sources() const { return sources_.get(); }
-  DamagedMessages& damaged() { return damaged_; }
-  StreamAdvisories advisories() const { return {context_, account(), stream()}; }
-  bool keeps_payloads_in_memory() const { return state_.usage().is_in_memory(); }
+  const StreamCheckpoints& checkpoints() const { return checkpoints_; }
+  mqtt_state::SessionTable& mqtt_sessions() { return replica_.state_.mqtt_sessions(); }
 
-  // ---- log --------------------------------------------------------------------------------------
-  const StreamLog& log() const { return log_; }
-  LogId log_id() const { return log_.id(); }
-  const RaftGroup* group() const { return log_.group(); }  // null on a standalone server
-  std::uint64_t last_index() const { return log_.last(); }
-  std::uint64_t durable_index() const { return log_.durable(); }
-  bool is_durable() const { return log_.is_settled(); }
-  // The sequence of the last committed message.
-  std::uint64_t committed() const { return commits_.sequence(); }
-  std::uint64_t uncommitted_bytes() const {
-    return commits_.uncommitted_bytes() + replies_.bytes_awaiting_commit() +
-           writer_.republisher().bytes();
-  }
-  std::uint64_t held_reply_bytes() const {
-    return replies_.bytes() + writer_.republisher().bytes();
-  }
-  void write_progress() { writer_.write_progress(); }
-  void flush_lazy_entries();
+  // ---- shorthands for StreamReplica -------------------------------------------------------------
+  AccountStreams& streams() const { return replica_.streams(); }
+  Account& account() const { return replica_.account(); }
+  std::uint32_t number() const { return replica_.number(); }
+  const StreamLog& log() const { return replica_.log(); }
+  LogId log_id() const { return log().id(); }
+  const ReplicaState& state() const { return replica_.state(); }
+  const Stream& stream() const { return replica_.stream(); }
+  StreamWriter& writer() { return replica_.writer(); }
+  StreamAdvisories advisories() const { return replica_.advisories(); }
+  std::uint64_t committed() const { return replica_.committed(); }
+  bool leads() const { return replica_.leads(); }
+  bool serves() const { return replica_.serves(); }
+  bool is_busy() const { return replica_.is_busy(); }
 
   // ---- role -------------------------------------------------------------------------------------
-  // True if this replica handles API requests.
-  bool leads() const { return has_leader_role() && log_.may_append(); }
-  // True if it can also append messages now.
-  bool is_writable() const {
-    return role_ == StreamRole::leader && log_.may_append() && !is_busy();
-  }
-  // True if it also accepts, expires and delivers them.
-  bool serves() const { return is_writable() && !stream().config().is_restoring; }
-  bool is_ended() const { return role_ == StreamRole::closed; }
+  bool is_ended() const { return replica_.role_ == StreamRole::closed; }
   // True if consumer progress was applied but can no longer be proposed, because leadership ended.
-  bool is_astray() const { return !log_.may_append() && writer_.has_unwritten_progress(); }
-  WallTime led_since() const { return led_since_; }  // 0 unless it leads a Raft group
+  bool is_astray() const {
+    return !log().may_append() && replica_.writer_.has_unwritten_progress();
+  }
+  WallTime led_since() const { return led_since_; }  // 0 unless it leads
   // Writes the first entry of a new stream.
   void begin();
   void lead();
   void follow();
-  // Writes the last entry of a deleted standalone stream, and closes it.
+  // Writes the last entry of a deleted stream whose log is local, and closes it.
   void end();
   void announce_consumer_deletions();
   void close();
 
-  void listen();
   void stop_listening();
   // Around a leadership transfer; see StreamSubscriptions::set_advertised().
   void conceal() { subscriptions_.set_advertised(false); }
   void reveal() {
     subscriptions_.set_advertised(true);
-    go_on();  // commits and reads during the transfer delivered nothing
+    replica_.go_on();  // commits and reads during the transfer delivered nothing
   }
   void count_interest(const Account& of) const;
 
   // ---- events -----------------------------------------------------------------------------------
   void on_publish(const PublishCommand& publish);
   void on_durable(std::uint64_t index);
-  void on_confirmed(ReadTicket ticket, bool is_granted) {
-    replies_.on_read_index(ticket, is_granted);
-  }
   void on_timer();
   void end_round();
-  void wake_at(Instant at) { scheduler_.wake_at(at); }
-  void go_on() { scheduler_.wake_next_step(); }
-  void release_idle_ids() { state_.usage().id_quota().release_if_idle(); }
+  void release_idle_ids() { replica_.state_.usage().id_quota().release_if_idle(); }
+  std::uint64_t held_reply_bytes() const {
+    return replica_.replies_.bytes() + replica_.writer_.republisher().bytes();
+  }
 
   // ---- index ------------------------------------------------------------------------------------
-  // True while the state waits for index pages, or is in the middle of a large removal.
-  bool is_busy() const { return state_.is_busy(); }
-  // Also while earlier publishes wait for a page, so that a request does not overtake them.
+  // While it is busy or earlier publishes wait for a page, so that no request overtakes them.
   bool must_requests_wait() const;
-  void run_waiters();
   // On the leader: calls `step` whenever pages have arrived and the state is not busy, until it
   // returns true or leadership ends. Returns false if too many requests wait.
   bool wait_for_index(IndexWaiters::Step step, std::uint64_t bytes);
@@ -149,55 +113,22 @@ class StreamHost {
   bool continue_index_work(bool is_serving);
 
   // ---- requests to the leader -------------------------------------------------------------------
-  // Sends the reply once everything that has happened so far is committed.
-  void answer(std::string_view reply, std::string_view text);
-  // The action is dropped if leadership ends first. Returns false if too many wait.
-  bool when_committed(std::uint64_t sequence, std::function<void()> action) {
-    return replies_.add_action(sequence, std::move(action));
-  }
-  std::uint64_t request_read_index() { return replies_.request_read_index(); }
-  std::uint64_t granted_read_index() const { return replies_.granted_read_index(); }
   void configure(StreamConfig config);
-  bool remove_message(std::uint64_t sequence, bool is_erased);
-  // A reader needs a corrupt message. Returns false while another replica may still supply it.
-  bool give_up(std::uint64_t sequence);
   // For a backup; see PayloadPin.
-  void pin_messages() { state_.pin_messages(); }
+  void pin_messages() { replica_.state_.pin_messages(); }
   void unpin_below(std::uint64_t sequence);
-
-  // ---- consumers --------------------------------------------------------------------------------
-  const Consumers& consumers() const { return state_.consumers().by_name(); }
-  ConsumerHost* find_consumer(std::string_view name) const { return state_.consumers().find(name); }
-  ConsumerHost* find_consumer(std::uint32_t number) const {
-    return state_.consumers().find(number);
+  template <class NameOrNumber>
+  ConsumerHost* find_consumer(const NameOrNumber& key) const {
+    return consumers_.find(key);
   }
-  const ConsumerSet::Counts& consumer_counts() const { return state_.consumers().counts(); }
-  ConsumerHost& add_consumer(std::string name, ConsumerConfig config);
-  void configure_consumer(ConsumerHost& consumer, ConsumerConfig config);
-  void remove_consumer(ConsumerHost& consumer);
-  void note_delivered(ConsumerHost& consumer, const NextMessage& next) {
-    writer_.record_delivery(consumer.state(), next);
-  }
-  void acknowledge(ConsumerHost& consumer, std::uint64_t sequence) {
-    writer_.record_ack(consumer.state(), sequence);
-  }
-  void record(ConsumerHost& consumer, const ConsumerEvent& event) {
-    writer_.record_event(consumer.state(), event);
-  }
-  // The server stops: waiting clients are told, and nothing more is delivered.
-  void shut_down() {
-    state_.consumers().shut_down();
-    flush_lazy_entries();
-  }
-  void wake_readers() { state_.consumers().pump(); }
 
   // ---- recovery and checkpoints -----------------------------------------------------------------
   // Both return false for invalid bytes; the stream must not be served then.
   bool restore(std::uint64_t checkpoint, std::vector<CheckpointPart>& parts,
                std::span<const DeferredPart> deferred = {});
   bool apply(const StoredEntry& entry);
-  // Call after the last replayed entry and before the first new one.
-  void end_restore();
+  // Call after a local log has been read: its memory consumers do not survive the restart.
+  void end_recovery();
   // Entries up to `index` are committed and applied; the next checkpoint covers Raft's own, too.
   void skip_to(std::uint64_t index);
   // False inside a batch, whose start would be neither in the checkpoint nor after it.
@@ -210,11 +141,11 @@ class StreamHost {
 
   template <class V>
   void visit(V& v) const {
-    v("log", log_.id().value);
-    v("last", log_.last());
-    v("durable", log_.durable());
+    v("log", log_id().value);
+    v("last", log().last());
+    v("durable", log().durable());
     v("committed", committed());
-    v("held", replies_.awaiting_commit());
+    v("held", replica_.replies_.awaiting_commit());
     stream().visit(v);
     for (const auto& [name, consumer] : consumers()) {
       v("consumer", std::string_view(name));
@@ -223,42 +154,26 @@ class StreamHost {
   }
 
  private:
-  bool has_leader_role() const {
-    return role_ == StreamRole::leader || role_ == StreamRole::draining;
-  }
-  bool is_standalone_file() const {
-    return group() == nullptr && stream().config().storage == StorageKind::file;
-  }
-  void write_round();
+  void listen();
+  void end_replay();
   void serve_after_wait();
   void configure_sources();
   void run_sources();
   void schedule_drops();
 
   JetStreamContext& context_;
-  AccountStreams& streams_;
-  const std::uint32_t number_;
-  StreamLog log_;
-  StreamRole role_;
+  StreamReplica replica_;
   WallTime led_since_;
-  StreamScheduler scheduler_{context_, number_};
-  ReplicaState state_;
-  LogReplay replay_{context_, state_};
-  StreamCheckpoints checkpoints_{context_, account(), log_, state_};
-  StreamWriter writer_{context_, account(), log_, state_, scheduler_};
-  CommitTracker commits_{context_, log_, state_};
-  PendingReplies replies_{context_, account(), log_, scheduler_};
-  StreamSubscriptions subscriptions_{account()};
-  DamagedMessages damaged_{context_, account(), stream(), log_};
-  IndexWaiters waiters_{context_.step.memory};
-  bool is_running_waiters_ = false;
   bool is_index_work_requested_ = false;
-  bool owes_checkpoint_ = false;  // of a standalone stream
-  // The producers of entries. They use the parts above.
+  LogReplay replay_{context_, replica_.state_};
+  StreamCheckpoints checkpoints_{context_, account(), replica_.log_, replica_.state_};
+  StreamSubscriptions subscriptions_{account()};
+  // The producers of entries.
+  ConsumerHosts consumers_{context_, replica_, replica_.state_.consumers()};
   const std::unique_ptr<PublishAdmission> admission_;
   const std::unique_ptr<StreamExpiry> expiry_;
   std::unique_ptr<StreamSources> sources_;
-  StoredMessageJobs jobs_{context_, *this, state_.mutable_stream()};
+  StoredMessageJobs jobs_{context_, replica_, *admission_, replica_.state_.mutable_stream()};
 };
 
 }  // namespace rubus

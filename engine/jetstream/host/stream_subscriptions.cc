@@ -10,13 +10,13 @@
 namespace rubus {
 
 void StreamSubscriptions::subscribe(const StreamConfig& config, std::uint32_t stream_number,
-                                    bool is_replicated, const std::string& ack_scope) {
+                                    bool may_fail_over, const std::string& ack_scope) {
   for (const std::string& subject : config.subjects) {
     if (config.name != mqtt_state::state_stream_name) {
       add(ServiceKind::stream, stream_number, subject);
     }
   }
-  if (!is_replicated) {
+  if (!may_fail_over) {
     return;
   }
   // In a cluster, per-message requests go to the leader only.

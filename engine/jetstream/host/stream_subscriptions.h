@@ -19,7 +19,7 @@ class StreamSubscriptions {
   StreamSubscriptions(const StreamSubscriptions&) = delete;
   StreamSubscriptions& operator=(const StreamSubscriptions&) = delete;
 
-  void subscribe(const StreamConfig& config, std::uint32_t stream_number, bool is_replicated,
+  void subscribe(const StreamConfig& config, std::uint32_t stream_number, bool may_fail_over,
                  const std::string& ack_scope);
   void add(ServiceKind kind, std::uint32_t number, std::string_view subject);
   // `service` must outlive the subscription.

@@ -9,16 +9,8 @@
 #include "engine/base/text_number.h"
 #include "engine/jetstream/context/ack_scope.h"
 #include "engine/jetstream/host/stream_label.h"
-#include "engine/meta/shared_log.h"
 
 namespace rubus {
-
-StreamTable::StreamTable(JetStreamContext& context) : context_(context) {
-  context_.find_consumer = [this](std::uint32_t stream, std::uint32_t consumer) {
-    const StreamHost* const home = find(stream);
-    return home == nullptr ? nullptr : home->find_consumer(consumer);
-  };
-}
 
 AccountStreams* StreamTable::find_account(std::string_view name) const {
   const auto found = accounts_.find(name);
@@ -53,17 +45,10 @@ StreamHost* StreamTable::find(LogId log) const {
 
 StreamHost& StreamTable::begin(AccountStreams& streams, LogId log, StreamConfig config,
                                WallTime created) {
-  const std::string name = config.name;
   StreamHost& made = install(
       std::make_unique<StreamHost>(context_, streams, ++made_, log, std::move(config), created));
-  streams.by_name.insert_or_assign(name, &made);
   made.begin();
   return made;
-}
-
-void StreamTable::remove(StreamHost& home) {
-  home.end();
-  home.streams().by_name.erase(std::string(home.stream().config().name));
 }
 
 void StreamTable::after_removals(std::function<void()> action) {
@@ -127,7 +112,7 @@ bool StreamTable::apply(LogId log, const StoredEntry& entry) {
     }
     home = &install(std::move(made));
   }
-  if (!home->is_durable()) {
+  if (!home->log().is_settled()) {
     home->on_durable(entry.index - 1);  // written here while this node led
   }
   if (!home->apply(entry)) {
@@ -151,7 +136,7 @@ StreamHost& StreamTable::install(std::unique_ptr<StreamHost> home) {
   if (made.is_busy() || made.state().consumers().is_counting()) {
     made.request_index_work();
   }
-  if (made.group() != nullptr) {
+  if (!recovering_.contains(log)) {
     made.streams().by_name.insert_or_assign(made.stream().config().name, &made);
   }
   return made;
@@ -174,21 +159,19 @@ void StreamTable::drop(LogId log) {
   all_.erase(number);
 }
 
-void StreamTable::unload_stored() {
+void StreamTable::unload(bool keeps_memory_logs) {
   std::vector<LogId> stored;
   for (const auto& [number, home] : all_) {
-    if (is_in_memory(*home)) {
-      continue;
-    }
-    stored.push_back(home->log_id());
-    for (const auto& [name, consumer] : home->consumers()) {
-      consumer->end_serving();  // waiting clients pull again
+    if (!keeps_memory_logs || !home->log().is_in_memory()) {
+      stored.push_back(home->log_id());
+      home->consumers().end_serving();  // waiting clients pull again
     }
   }
   for (const LogId log : stored) {
     drop(log);
   }
   lost_.clear();
+  recovering_.clear();
   removal_actions_.clear();
 }
 
@@ -224,16 +207,16 @@ void StreamTable::lose_oversized(LogId log) {
   drop(log);
 }
 
-bool StreamTable::is_recovering() const {
-  return std::ranges::any_of(all_, [](const auto& each) {
-    return each.second->group() == nullptr && each.second->is_busy();
-  });
+void StreamTable::reserve_lost_names() {
+  for (auto& [log, lost] : lost_) {
+    lost.holds_name = true;
+  }
 }
 
 SortedMap<LogId, StreamTable::Lost>::const_iterator StreamTable::find_lost(
     const AccountStreams& streams, std::string_view name) const {
   return std::find_if(lost_.begin(), lost_.end(), [&](const auto& each) {
-    return !is_shared(each.first) && each.second.name == name &&
+    return each.second.holds_name && each.second.name == name &&
            each.second.account == streams.account.name();
   });
 }
@@ -251,16 +234,17 @@ bool StreamTable::give_up_lost(const AccountStreams& streams, std::string_view n
   return true;
 }
 
-// ---- what the store tells -----------------------------------------------------------------------
+// ---- recovery of local logs ---------------------------------------------------------------------
 
-void StreamTable::on(LogFound& found) {
-  newest_log_ = std::max(newest_log_, found.log.value);
+void StreamTable::recover(LogFound& found) {
+  recovering_.insert(found.log);
   if (!found.parts.empty()) {
     restore(found.log, found.checkpoint, found.parts, found.deferred);
   }
 }
 
-void StreamTable::on(const EntriesFound& found) {
+void StreamTable::recover(const EntriesFound& found) {
+  recovering_.insert(found.log);
   for (const StoredEntry& entry : found.entries) {
     if (lost_.contains(found.log) || !apply(found.log, entry)) {
       return;
@@ -268,58 +252,14 @@ void StreamTable::on(const EntriesFound& found) {
   }
 }
 
-void StreamTable::begin(const StoreReady& ready) {
-  newest_log_ = std::max(newest_log_, is_shared(ready.newest) ? later_logs : ready.newest.value);
-  std::vector<StreamHost*> ended;
-  std::vector<LogId> doubles;
-  // The newest first: an older one was set aside when somebody took its name, and has come back.
-  for (auto each = all_.rbegin(); each != all_.rend(); ++each) {
-    const std::unique_ptr<StreamHost>& home = each->second;
-    if (is_in_memory(*home)) {
-      continue;  // it was served while the store was closed
-    }
-    // Only now: a name may have been that of a deleted stream before.
-    const std::string& name = home->stream().config().name;
-    if (home->is_ended()) {
-      ended.push_back(home.get());
-    } else if (!home->streams().by_name.emplace(name, home.get()).second) {
-      doubles.push_back(home->log_id());
-    } else {
-      home->end_restore();
-      home->listen();
-      home->go_on();  // ages and readers that went are looked after though nobody comes
-    }
-  }
-  for (StreamHost* const home : ended) {
-    finish(*home);
-  }
-  for (const LogId log : doubles) {
-    lose(log, "another stream has the same name");
-  }
-}
-
-void StreamTable::on(const EntriesDurable& durable) {
-  StreamHost* const home = find(durable.log);
-  if (home == nullptr) {
-    return;
-  }
-  home->on_durable(durable.index);
-  if (home->is_ended() && home->is_durable()) {
-    finish(*home);
-    run_removal_actions();
-  }
-}
-
-// The last entry of a deleted stream is durable: now its bytes may go.
-void StreamTable::finish(StreamHost& home) {
-  const LogId log = home.log_id();
-  drop(log);
-  context_.step.store->list.emplace_back(DropLog{log});
+bool StreamTable::is_recovering() const {
+  return std::ranges::any_of(
+      recovering_, [this](LogId log) { return find(log) != nullptr && find(log)->is_busy(); });
 }
 
 // ---- a step -------------------------------------------------------------------------------------
 
-void StreamTable::write_touched() {
+void StreamTable::release_idle_ids() {
   if (context_.step.now >= next_id_sweep_ &&
       context_.step.memory.used(MemoryUse::message_ids) > 0) {
     next_id_sweep_ = context_.step.now + seconds(1);
@@ -327,20 +267,12 @@ void StreamTable::write_touched() {
       home->release_idle_ids();
     }
   }
+}
+
+void StreamTable::write_touched() {
   for (const std::uint32_t number : std::exchange(context_.touched, {})) {
     if (StreamHost* const home = find(number)) {
       home->end_round();
-    }
-  }
-}
-
-void StreamTable::write_touched_in_memory() {
-  for (const std::uint32_t number : std::exchange(context_.touched, {})) {
-    StreamHost* const home = find(number);
-    if (home != nullptr && is_in_memory(*home)) {
-      home->end_round();
-    } else if (home != nullptr) {
-      context_.touched.push_back(number);
     }
   }
 }
@@ -348,7 +280,7 @@ void StreamTable::write_touched_in_memory() {
 void StreamTable::write_progress() {
   for (const std::uint32_t number : context_.touched) {
     if (StreamHost* const home = find(number)) {
-      home->write_progress();
+      home->writer().write_progress();
     }
   }
 }

@@ -10,6 +10,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "engine/jetstream/context/account_streams.h"
@@ -28,9 +29,10 @@ class StreamTable {
     std::string account;  // empty, like the name: nobody can tell whose it is
     std::string name;
     bool is_oversized = false;  // intact, but it does not fit the memory budget
+    bool holds_name = false;    // see reserve_lost_names()
   };
 
-  explicit StreamTable(JetStreamContext& context);
+  explicit StreamTable(JetStreamContext& context) : context_(context) {}
   StreamTable(const StreamTable&) = delete;
   StreamTable& operator=(const StreamTable&) = delete;
 
@@ -49,13 +51,10 @@ class StreamTable {
     return found == all_.end() ? nullptr : found->second.get();
   }
 
-  // For a new stream of a standalone server.
-  LogId next_log() { return {++newest_log_}; }
-  // It is gone for everybody at once; its log goes when that is durable.
-  void remove(StreamHost& home);
-  // Runs `action` once every removal is durable, or never if the store closes first. Standalone
-  // only.
+  // Runs `action` once no deleted stream waits for its last entry to be durable, or never if the
+  // store closes first.
   void after_removals(std::function<void()> action);
+  void run_removal_actions();
 
   // With its first entry.
   StreamHost& begin(AccountStreams& streams, LogId log, StreamConfig config, WallTime created);
@@ -72,11 +71,8 @@ class StreamTable {
   StreamHost& install(std::unique_ptr<StreamHost> home);
   void drop(LogId log);
   void clear() { all_.clear(); }
-  // The store has closed. Only the memory streams of a standalone server remain.
-  void unload_stored();
-  static bool is_in_memory(const StreamHost& home) {
-    return home.group() == nullptr && home.stream().config().storage == StorageKind::memory;
-  }
+  // The store has closed. Only streams whose log is in memory may remain.
+  void unload(bool keeps_memory_logs);
   // Kept as it is on the disk, but not served. `root`: what is known of it, if it has no home.
   void lose(LogId log, std::string_view why, std::string_view root = {});
   void lose_oversized(LogId log);
@@ -85,9 +81,9 @@ class StreamTable {
     return second_generation_.contains(log) ? index_keys::second_generation : 0;
   }
   void forget_index_generation(LogId log) { second_generation_.erase(log); }
-  // True while a stream that no Raft group paces has yet to apply its log.
-  bool is_recovering() const;
-  // Of this node alone: whether one of this name was lost.
+  // For metadata that does not list the lost streams: no new stream may take their names.
+  void reserve_lost_names();
+  // Whether a lost stream holds this name.
   bool has_lost(const AccountStreams& streams, std::string_view name) const {
     return find_lost(streams, name) != lost_.end();
   }
@@ -107,38 +103,36 @@ class StreamTable {
   // The log stays on the disk but no longer counts as an unrecovered stream.
   void forget_lost(LogId log) { lost_.erase(log); }
 
-  // ---- what the store tells, on a server that keeps its streams alone ---------------------------
-  void on(LogFound& found);
-  void on(const EntriesFound& found);
-  // Everything has been told.
-  void begin(const StoreReady& ready);
-  void on(const EntriesDurable& durable);
+  // ---- recovery of local logs -------------------------------------------------------------------
+  // Their streams are not found by name: a later entry may delete them.
+  void recover(LogFound& found);
+  void recover(const EntriesFound& found);
+  // True while one of them has yet to apply its log.
+  bool is_recovering() const;
+  SortedSet<LogId> take_recovered() { return std::exchange(recovering_, {}); }
 
   // ---- a step -----------------------------------------------------------------------------------
   // At the end of a round, and before somebody else may come to lead.
   void write_touched();
   void write_progress();
-  // Streams that are being recovered stay touched until the store is ready.
-  void write_touched_in_memory();
+  void release_idle_ids();
 
  private:
   SortedMap<LogId, Lost>::const_iterator find_lost(const AccountStreams& streams,
                                                    std::string_view name) const;
   // Null: the bytes say nothing that can be served, and the stream is lost.
   std::unique_ptr<StreamHost> build(LogId log, std::string_view identity);
-  void finish(StreamHost& home);
-  void run_removal_actions();
 
   JetStreamContext& context_;
   ByAccount accounts_;
   ByNumber all_;
   SortedMap<LogId, StreamHost*> by_log_;
   SortedMap<LogId, Lost> lost_;
+  SortedSet<LogId> recovering_;
   SortedSet<LogId> second_generation_;
   std::vector<std::function<void()>> removal_actions_;
   std::uint32_t made_ = 0;
   Instant next_id_sweep_;
-  std::uint64_t newest_log_ = 0;
 };
 
 }  // namespace rubus

@@ -141,6 +141,14 @@ void StreamWriter::complete_rollup(std::uint64_t sequence, std::string_view subj
   }
 }
 
+bool StreamWriter::remove_message(std::uint64_t sequence, bool is_erased) {
+  if (!state_.stream().messages().has(sequence)) {
+    return false;
+  }
+  submit(DeletedEntry{sequence, is_erased});
+  return true;
+}
+
 void StreamWriter::begin_sweep() {
   const Stream& stream = state_.stream();
   sweep_ = {stream.messages().first(), stream.messages().end(), stream.config().retention};

@@ -61,6 +61,8 @@ class StreamWriter {
   // After store(): purges what the message's own entry does not, namely the matches of a wildcard
   // subject, or anything at all if the message was skipped.
   void complete_rollup(std::uint64_t sequence, std::string_view subject, std::string_view rollup);
+  // Returns false if the stream has no such message.
+  bool remove_message(std::uint64_t sequence, bool is_erased);
   // Applies interest retention to messages that were stored under another policy.
   void remove_unneeded();
   // That, and the deletion of a consumer, can leave a search that needs index pages.

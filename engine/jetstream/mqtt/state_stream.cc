@@ -48,11 +48,10 @@ std::optional<std::string> create_state_stream(JetStreamContext& context,
     return std::nullopt;
   }
   if (feature_level(context) < feature::mqtt_sessions) {
-    const bool is_new_cluster = context.catalogue != nullptr && feature_level(context) == 0;
-    return is_new_cluster ? std::nullopt
-                          : std::optional<std::string>("MQTT requires feature level 3");
+    return metadata.is_founding() ? std::nullopt
+                                  : std::optional<std::string>("MQTT requires feature level 3");
   }
-  if (context.catalogue == nullptr && streams.has_lost(account, state_stream_name)) {
+  if (streams.has_lost(account, state_stream_name)) {
     return "the stream $MQTT_state could not be recovered: restore its files, or delete it";
   }
   StreamWanted wanted{{}, name, context.step.wall, {}, {}, {}};
@@ -72,7 +71,7 @@ std::optional<std::string> create_state_stream(JetStreamContext& context,
     return "cannot create the stream $MQTT_state: maximum number of streams reached";
   }
   StreamRules rules;
-  rules.is_clustered = context.catalogue != nullptr;
+  rules.is_clustered = metadata.allows_peers();
   ensure(!complete(config, rules).has_value(), "the state stream has a valid configuration");
   if (const std::optional<ApiError> error = place_replicas(context, wanted)) {
     // A new cluster may not have registered all of its servers yet.

@@ -59,8 +59,8 @@ void StreamIntake::on_request(std::string_view account, const StoreRequest& requ
     for (Publish publish; host->log().has_room() && !host->is_busy() && messages.next(publish);) {
       batch->errors.push_back(store(*host, publish));
     }
-    host->flush_lazy_entries();
-    batch->index = host->last_index();
+    host->replica().flush_lazy_entries();
+    batch->index = host->log().last();
   }
   batch->seen_at = context_.step.now;
   unanswered_.insert(key);
@@ -84,7 +84,7 @@ void StreamIntake::answer_if_deleted(std::string_view account, const StoreReques
 // A replica whose uncommitted entries are overwritten gets a new StreamHost.
 bool StreamIntake::is_settled(const Key& key) const {
   const StreamHost* const host = streams_.find(key.first);
-  return host == nullptr || host->durable_index() >= batches_.find(key)->second->index;
+  return host == nullptr || host->log().durable() >= batches_.find(key)->second->index;
 }
 
 bool StreamIntake::has_work() const {

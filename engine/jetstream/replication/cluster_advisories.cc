@@ -80,7 +80,7 @@ void QuorumWatch::advise_quorum_lost(GroupId id) {
     publish_advisory(context_, host->account(), event, type, [&](JsonWriter& json) {
       json.text("stream", stream);
       json.text_if_set("consumer", consumer);
-      write_replicas(json, context_, *host->group());
+      write_replicas(json, context_, host->log().group());
     });
   };
   advise("STREAM.QUORUM_LOST." + stream, "stream_quorum_lost", {});

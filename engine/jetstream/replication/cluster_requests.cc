@@ -16,12 +16,13 @@ namespace rubus {
 
 namespace {
 
-void list(ApiCall& call) {
+// With the entries that this server knows. Nothing if it is not to answer.
+std::optional<RollPage> select_page(ApiCall& call) {
   const MetaGroup* const metadata = call.find_metadata();
   StreamListRequest request;
   const auto groups = metadata == nullptr ? std::nullopt : select_streams(call, request);
   if (!groups.has_value()) {
-    return;
+    return std::nullopt;
   }
   const std::uint64_t total = groups->size();
   const std::uint64_t first =
@@ -32,20 +33,24 @@ void list(ApiCall& call) {
     page.entries.push_back(
         {(*groups)[at], name, list_entry(call.context, call.streams.find(name))});
   }
-  if (call.replication == nullptr) {
-    answer_list(call, page);
-  } else {
-    call.replication->roll_call().begin(call, std::move(page), metadata->certain());
+  return page;
+}
+
+void list_locally(ApiCall& call) {
+  if (const std::optional<RollPage> page = select_page(call)) {
+    answer_list(call, *page);
+  }
+}
+
+void list(ApiCall& call) {
+  if (std::optional<RollPage> page = select_page(call)) {
+    call.replication->roll_call().begin(call, *std::move(page), call.context.metadata->certain());
   }
 }
 
 void info(ApiCall& call) {
   constexpr std::size_t audited_bytes_max = 1024;  // of a body that means nothing
   if (call.find_metadata() == nullptr) {
-    return;
-  }
-  if (call.replication == nullptr) {
-    answer_account_info(call);
     return;
   }
   call.body = call.body.substr(0, audited_bytes_max);
@@ -115,7 +120,7 @@ void hand_over(ApiCall& call, GroupId id) {
 
 void step_down(ApiCall& call) {
   if (const StreamHost* const home = call.find_stream()) {
-    hand_over(call, home->group()->id());
+    hand_over(call, home->log().group_id());
   }
 }
 
@@ -123,7 +128,7 @@ void step_down(ApiCall& call) {
 void step_down_consumer(ApiCall& call) {
   StreamHost* const home = call.find_stream();
   if (home != nullptr && call.find_consumer(*home) != nullptr) {
-    hand_over(call, home->group()->id());
+    hand_over(call, home->log().group_id());
   }
 }
 
@@ -133,9 +138,13 @@ void step_down_catalogue(ApiCall& call) {
   }
 }
 
+template <auto on_info, auto on_list>
+constexpr auto summary_table = std::to_array<ApiEndpoint>({
+    {"INFO", "account_info", "", on_info},
+    {"STREAM.LIST", "stream_list", R"(,"total":0,"offset":0,"limit":0,"streams":[])", on_list},
+});
+
 constexpr auto endpoints = std::to_array<ApiEndpoint>({
-    {"INFO", "account_info", "", info},
-    {"STREAM.LIST", "stream_list", R"(,"total":0,"offset":0,"limit":0,"streams":[])", list},
     {"STREAM.LEADER.STEPDOWN.*", "stream_leader_stepdown", "", step_down, false, true},
     {"CONSUMER.LEADER.STEPDOWN.*.*", "consumer_leader_stepdown", "", step_down_consumer, false,
      true},
@@ -144,6 +153,10 @@ constexpr auto endpoints = std::to_array<ApiEndpoint>({
 
 }  // namespace
 
+std::span<const ApiEndpoint> Replication::summary_endpoints() { return summary_table<info, list>; }
+std::span<const ApiEndpoint> local_summary_endpoints() {
+  return summary_table<answer_account_info, list_locally>;
+}
 std::span<const ApiEndpoint> cluster_endpoints() { return endpoints; }
 
 }  // namespace rubus

@@ -58,7 +58,7 @@ void LeaderTransfers::transfer_due() {
     at = scheduled_.erase(at);
     streams_.write_progress();
     if (StreamHost* const host = host_of(id)) {
-      host->flush_lazy_entries();  // the transferee must have the whole log on its disk
+      host->replica().flush_lazy_entries();  // the transferee must have the whole log on its disk
     }
     if (RaftGroup* const group = groups_.use(id)) {
       group->hand_over(transfer.to);

@@ -122,8 +122,8 @@ bool MessageRepair::on_answer(MemberId from, const Slice& frame) {
     const auto at = static_cast<std::size_t>(bytes.data() - frame.data());
     context_.step.store->list.emplace_back(
         AdoptMessage{home->log_id(), sequence, frame.part(at, bytes.size())});
-    home->damaged().on_mended(sequence);
-    home->wake_readers();
+    home->replica().damaged().on_mended(sequence);
+    home->consumers().pump();
     look();
   }
   return true;
@@ -143,8 +143,8 @@ void MessageRepair::note_damaged_there(MemberId from, GroupId group, std::uint64
   }
   if (std::all_of(others.begin(), others.end(),
                   [&without](MemberId each) { return without.contains(each); })) {
-    home.damaged().on_lost(sequence);
-    home.wake_readers();
+    home.replica().damaged().on_lost(sequence);
+    home.consumers().pump();
   }
 }
 

@@ -73,10 +73,6 @@ Replication::Replication(JetStreamContext& context, StreamTable& streams, Member
   context_.catalogue = &catalogue_;
   context_.metadata = &meta_group_;
   context_.groups = &groups_;
-  context_.want_message = [this](GroupId group, std::uint64_t sequence) {
-    repair_.want(group, sequence);
-  };
-  context_.hand_over = [this](GroupId group) { return hand_over(group, {}); };
   links_.on_joined = [this](const MemberNode& node) {
     catalogue_.on_joined(node);
     balancer_.on_peer_joined();
@@ -153,7 +149,7 @@ void Replication::on(EntriesFound& found) {
 }
 
 MemoryReplicas::Callbacks Replication::memory_callbacks() {
-  return {[this](GroupId group) { checkpoints_due_.insert(group); },
+  return {[this](GroupId group) { wait(group).wants_checkpoint = true; },
           [this](GroupId group) { leave(group); },
           [this](LogFound& log, EntriesFound& entries) {
             on(log);
@@ -169,6 +165,7 @@ void Replication::begin(const StoreReady& ready) {
   ensure(!is_begun_, "a node begins once");
   is_begun_ = true;
   for (const LostLog& each : ready.lost) {  // it never had a vote: this node promised nothing
+    streams_.lose(each.log, each.why, each.root);
     if (is_shared(each.log) && groups_.find(group_of(each.log)) != nullptr) {
       groups_.remove(group_of(each.log));
     }
@@ -180,6 +177,7 @@ void Replication::begin(const StoreReady& ready) {
   adoption_.begin(ready);
   note_offers();
   links_.introduce(groups_.self());
+  context_.step.log(LogLevel::info, "JetStream recovered its store");
 }
 
 // ---- a step -------------------------------------------------------------------------------------
@@ -245,9 +243,10 @@ bool Replication::on_frame(MemberId from, const Slice& frame) {
 }
 
 void Replication::end_round() {
-  if (!catalogue_.halt_reason().empty()) {
+  if (!is_begun_ || !catalogue_.halt_reason().empty()) {
     return;
   }
+  streams_.write_touched();
   if (context_.step.now >= look_at_) {
     look_at_ = context_.step.now + look_interval;
     look();
@@ -258,24 +257,52 @@ void Replication::end_round() {
   memory_reporter_.end_round();
   take_news();
   // After a halt, Raft counts entries as applied that the state does not contain.
-  if (!checkpoints_due_.empty() && catalogue_.halt_reason().empty()) {
-    erase_if(checkpoints_due_, [this](GroupId id) { return try_checkpoint(id); });
+  if (!waiting_.empty() && catalogue_.halt_reason().empty()) {
+    for (const GroupId id : std::vector<GroupId>(waiting_.begin(), waiting_.end())) {
+      if (record(id).wants_checkpoint && try_checkpoint(id)) {
+        record(id).wants_checkpoint = false;
+      }
+    }
     take_news();
   }
   resume_waiting();
+  for (const auto& [group, sequence] : context_.wanted_repairs) {
+    repair_.want(group, sequence);
+  }
+  for (const GroupId group : context_.wanted_leader_transfers) {
+    hand_over(group, {});
+  }
+  context_.wanted_repairs.clear();
+  context_.wanted_leader_transfers.clear();
+  if (context_.step.now >= check_at_ && catalogue_.halt_reason().empty()) {
+    check_at_ = context_.step.now + seconds(1);
+    check_records();
+  }
 }
 
 void Replication::resume_waiting() {
-  const BusyReplicas::Resumed resumed = busy_.resume();
-  for (const GroupId id : resumed.elected) {
-    begin_leading(id);
+  bool has_resumed = false;
+  for (const GroupId id : std::exchange(waiting_, {})) {
+    const StreamHost* const host = home_of(id);  // a snapshot may have unloaded it
+    const bool is_ready = host == nullptr || !host->is_busy();
+    if (is_ready && std::exchange(record(id).is_paused, false) && host != nullptr) {
+      groups_.use(id)->apply_from(groups_.find(id)->applied());
+      has_resumed = true;
+    }
+    if (is_ready && std::exchange(record(id).is_elected, false)) {
+      begin_leading(id);
+      has_resumed = true;
+    }
+    if (record(id).is_waiting()) {
+      waiting_.insert(id);
+    }
   }
   for (const GroupId id : receiver_.take_unloaded()) {
     if (groups_.find(id) != nullptr) {
       make_again(id);
     }
   }
-  if (resumed.is_any) {
+  if (has_resumed) {
     take_news();
   }
 }
@@ -326,18 +353,14 @@ void Replication::watch_space() {
 }
 
 void Replication::request_checkpoints() {
-  checkpoints_due_.clear();
   std::as_const(groups_).for_each(
-      [this](const RaftGroup& group) { checkpoints_due_.insert(group.id()); });
+      [this](const RaftGroup& group) { wait(group.id()).wants_checkpoint = true; });
 }
 
 // False: a snapshot transfer still needs the current checkpoint. Runs after take_news(), when the
 // state machines have seen all that their groups count as applied.
 bool Replication::try_checkpoint(GroupId id) {
   const RaftGroup* const group = groups_.find(id);
-  if (group == nullptr) {
-    return true;
-  }
   // Without this, each election would pin a segment for as long as the group stays idle.
   const std::uint64_t settled = std::min(group->applied(), group->commit());
   if (id == catalogue_group) {
@@ -347,8 +370,8 @@ bool Replication::try_checkpoint(GroupId id) {
     if (!may_save(home->log_id())) {
       return false;
     }
-    if (home->is_busy() && !led_.contains(id)) {
-      busy_.pause(id);  // or a follower under load might never be idle
+    if (home->is_busy() && !record(id).is_leading) {
+      pause(id);  // or a follower under load might never be idle
       return false;
     }
     if (!home->is_busy() && !home->is_ready_for_checkpoint()) {
@@ -377,9 +400,8 @@ void Replication::on_news(LeaderChanged& news) {
   if (!news.is_ours) {
     snapshots_.forget(news.group);
     receiver_.forget(news.group);
-    busy_.on_leadership_lost(news.group);
-    led_.erase(news.group);
-    unsettled_.erase(news.group);
+    GroupRecord& known = record(news.group);
+    known.is_elected = known.is_leading = known.is_unsettled = false;
     if (home != nullptr && home->is_astray()) {
       make_again(news.group);
     } else if (home != nullptr) {
@@ -397,7 +419,7 @@ void Replication::begin_leading(GroupId id) {
     return;
   }
   if (!group->is_leading() || (home != nullptr && home->is_busy())) {
-    busy_.delay_leadership(id);
+    wait(id).is_elected = true;
     return;
   }
   if (const CatalogueStream* const stream = catalogue_.certain().find(id)) {
@@ -406,13 +428,14 @@ void Replication::begin_leading(GroupId id) {
   }
   if (home != nullptr) {
     home->lead();
-    home->advisories().leader_elected(home->group());
+    home->advisories().leader_elected(home->log());
     for (const auto& [name, consumer] : home->consumers()) {
-      home->advisories().leader_elected(home->group(), &consumer->state());
+      home->advisories().leader_elected(home->log(), &consumer->state());
     }
   }
-  led_[id] = home == nullptr ? 0 : barrier_.next();
-  unsettled_.insert(id);
+  GroupRecord& known = record(id);
+  known.barrier = home == nullptr ? 0 : barrier_.next();
+  known.is_leading = known.is_unsettled = true;
   bring_in_line(id);
 }
 
@@ -421,13 +444,16 @@ void Replication::on_news(EntriesCommitted& news) {
     carry_out(catalogue_.on(news));
     return;
   }
+  if (record(news.group).reload != ReadTicket()) {
+    return;  // the group repeats them after the checkpoint
+  }
   for (const RaftEntry& entry : news.entries) {
     apply(news.group, entry);
   }
   if (const StreamHost* const home = home_of(news.group);
       home != nullptr &&
       home->state().backlog().bytes() > context_.step.memory.share(128, std::uint64_t{4} << 20U)) {
-    busy_.pause(news.group);
+    pause(news.group);
   }
 }
 
@@ -451,13 +477,11 @@ void Replication::on_stream_lost(LogId log) {
 void Replication::leave(GroupId group) {
   snapshots_.forget(group);
   receiver_.forget(group);
-  busy_.forget(group);
   transfers_.forget(group);
-  led_.erase(group);
   streams_.drop(groups_.log_of(group));
   groups_.remove(group);
-  unsettled_.erase(group);
-  owed_.erase(group);
+  records_.erase(group);
+  waiting_.erase(group);
 }
 
 void Replication::on_news(CommitAdvanced& news) {
@@ -465,10 +489,10 @@ void Replication::on_news(CommitAdvanced& news) {
     carry_out(catalogue_.on(news));
   } else if (StreamHost* const home = home_of(news.group)) {
     home->on_durable(news.index);
-    if (home->keeps_payloads_in_memory()) {
+    if (home->log().is_in_memory()) {
       memory_.on_commit(*home);
     } else if (home->checkpoints().is_getting_large()) {
-      checkpoints_due_.insert(news.group);
+      wait(news.group).wants_checkpoint = true;
     }
   }
 }
@@ -487,23 +511,25 @@ void Replication::make_again(GroupId group) {
   const LogId log = groups_.log_of(group);
   streams_.drop(log);
   groups_.use(group)->pause_applying();
-  const ReadTicket ticket{++context_.reads_made};
-  busy_.forget(group);
-  undoing_.emplace(ticket, group);
+  GroupRecord& known = record(group);
+  known.is_paused = known.is_elected = false;
+  known.reload = {++context_.reads_made};
   context_.step.store->list.emplace_back(
-      ReadCheckpoint{ticket, log, ReadCheckpoint::Defer::large_index});
+      ReadCheckpoint{known.reload, log, ReadCheckpoint::Defer::large_index});
 }
 
 void Replication::on(CheckpointRead& read) {
   if (snapshots_.on(read) || memory_.consume(read)) {
     return;
   }
-  const auto asked = undoing_.find(read.ticket);
-  ensure(asked != undoing_.end(), "what was read was asked for");
-  const GroupId id = asked->second;
-  undoing_.erase(asked);
-  RaftGroup* const group = groups_.use(id);
-  if (group == nullptr || receiver_.is_staging(id)) {
+  // Meanwhile this server may have left the group, read again or installed a snapshot.
+  const RaftGroup* const group = groups_.find_by_log(read.log);
+  if (group == nullptr || record(group->id()).reload != read.ticket) {
+    return;
+  }
+  const GroupId id = group->id();
+  record(id).reload = {};
+  if (receiver_.is_staging(id)) {
     return;
   }
   take_raft_state(read.parts);
@@ -514,13 +540,13 @@ void Replication::on(CheckpointRead& read) {
     leave(id);
     return;
   }
-  group->apply_from(read.index);
+  groups_.use(id)->apply_from(read.index);
 }
 
 void Replication::on_news(MembershipCommitted& news) {
   const RaftGroup& group = *groups_.find(news.group);
   if (group.is_leading()) {
-    unsettled_.insert(news.group);
+    record(news.group).is_unsettled = true;
   }
   if (group.is_former()) {
     reassigned_.insert(news.group);
@@ -529,7 +555,7 @@ void Replication::on_news(MembershipCommitted& news) {
 
 void Replication::on_news(ReadAnswered& news) {
   if (StreamHost* const home = home_of(news.group)) {
-    home->on_confirmed(news.ticket, news.is_granted);
+    home->replica().replies().on_read_index(news.ticket, news.is_granted);
   }
 }
 
@@ -553,6 +579,9 @@ void Replication::on_news(CheckpointNeeded& news) {
 void Replication::on_news(SnapshotArrived& news) {
   if (news.group != catalogue_group) {
     receiver_.on(news);
+    if (home_of(news.group) != nullptr) {
+      record(news.group).reload = {};  // the snapshot is newer than the checkpoint being read
+    }
   } else if (metadata_snapshots_.receive(news)) {
     has_settled_ = false;
   }

@@ -13,6 +13,7 @@
 // the stream yet. Source: architecture.md sections 6 and 11 b.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <span>
 #include <string>
@@ -22,9 +23,9 @@
 #include "engine/jetstream/api/stream_assignment.h"
 #include "engine/jetstream/catalogue/catalogue_keeper.h"
 #include "engine/jetstream/context/jetstream_context.h"
-#include "engine/jetstream/replication/busy_replicas.h"
 #include "engine/jetstream/replication/cluster_advisories.h"
 #include "engine/jetstream/replication/cluster_space.h"
+#include "engine/jetstream/replication/group_record.h"
 #include "engine/jetstream/replication/leader_balancer.h"
 #include "engine/jetstream/replication/leader_transfers.h"
 #include "engine/jetstream/replication/memory/memory_replicas.h"
@@ -62,6 +63,16 @@ class Replication {
   const StreamAdoption& adoption() const { return adoption_; }
   RollCall& roll_call() { return roll_call_; }
   CatalogueKeeper& use_catalogue() { return catalogue_; }
+
+  // What concerns every message goes to the leader of the stream alone.
+  static constexpr auto api_subjects = std::to_array<std::string_view>(
+      {"$JS.API.*", "$JS.API.STREAM.>", "$JS.API.SERVER.>", "$JS.API.META.>", "$JS.API.ACCOUNT.>",
+       "$JS.API.CONSUMER.CREATE.>", "$JS.API.CONSUMER.DURABLE.>", "$JS.API.CONSUMER.NAMES.>",
+       "$JS.API.CONSUMER.LIST.>", "$JS.API.CONSUMER.INFO.>", "$JS.API.CONSUMER.DELETE.>",
+       "$JS.API.CONSUMER.PAUSE.>", "$JS.API.CONSUMER.RESET.>", "$JS.API.CONSUMER.UNPIN.>",
+       "$JS.API.CONSUMER.LEADER.>", "$JS.API.CONSUMER.PEER.>"});
+  // The requests whose answers add up what all servers know.
+  static std::span<const ApiEndpoint> summary_endpoints();
 
   // ---- start ------------------------------------------------------------------------------------
   void on(LogFound& found);
@@ -124,6 +135,12 @@ class Replication {
   void on_news(CheckpointNeeded& news);
   void on_news(SnapshotArrived& news);
 
+  // Both require a local group. The reference is valid until a record is added or erased.
+  GroupRecord& record(GroupId group);
+  GroupRecord& wait(GroupId group);  // also visits the group at the end of each round
+  void check_records();
+  void pause(GroupId group);
+
   void carry_out(const std::vector<CatalogueKeeper::Change>& changes);
   void settle_streams();
   void found(GroupId group, const CatalogueStream& stream);
@@ -172,22 +189,18 @@ class Replication {
   Instant stop_at_ = Instant::never();  // set once this server knows that it was removed
   LeaderTransfers transfers_{context_, streams_, groups_};
   MemoryReplicas memory_{context_, streams_, links_, memory_callbacks()};
-  SortedSet<GroupId> checkpoints_due_;
-  BusyReplicas busy_{streams_, groups_};
-  SortedMap<GroupId, std::vector<AssignmentReply>> owed_;
   MetadataBarrier barrier_{context_};
-  // Streams that serve here, each with the barrier that it passes before an update.
-  SortedMap<GroupId, std::uint64_t> led_;
-  SortedSet<GroupId> unsettled_;            // led here, not yet as the catalogue wants them
-  SortedMap<ReadTicket, GroupId> undoing_;  // their checkpoints are being read
-  bool is_begun_ = false;
+  SortedMap<GroupId, GroupRecord> records_;
+  SortedSet<GroupId> waiting_;     // includes every group whose record is_waiting()
   SortedSet<GroupId> reassigned_;  // their local replica may have to begin or end
-  bool has_settled_ = false;       // since the catalogue was last found to be current
-  SortedSet<GroupId> unassigned_;  // kept here until their group has removed this server
+  bool is_begun_ = false;
+  bool has_settled_ = false;  // since the catalogue was last found to be current
+  Instant check_at_;
   Instant ask_for_dismissals_at_;
   Instant look_at_;
 };
 
+std::span<const ApiEndpoint> local_summary_endpoints();
 std::span<const ApiEndpoint> cluster_endpoints();
 std::span<const ApiEndpoint> placement_endpoints();
 

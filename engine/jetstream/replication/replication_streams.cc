@@ -20,6 +20,37 @@ bool has(const std::vector<MemberId>& members, MemberId member) {
 
 }  // namespace
 
+GroupRecord& Replication::record(GroupId group) {
+  ensure(groups_.find(group) != nullptr, "only a local group has state");
+  return records_[group];
+}
+
+GroupRecord& Replication::wait(GroupId group) {
+  waiting_.insert(group);
+  return record(group);
+}
+
+void Replication::pause(GroupId group) {
+  groups_.use(group)->pause_applying();
+  wait(group).is_paused = true;
+}
+
+// Only after all news has been handled.
+void Replication::check_records() {
+  for (const auto& [id, known] : records_) {
+    const RaftGroup* const group = groups_.find(id);
+    if (group == nullptr) {
+      ensure(!known.needs_group(), "leaving a group erases its record");
+      continue;
+    }
+    const StreamHost* const host = streams_.find(group->log_id());
+    ensure(!known.is_leading || group->role() == RaftRole::leader, "only a Raft leader leads");
+    ensure(host == nullptr || !host->leads() || known.is_leading, "a leading stream is recorded");
+    ensure(host == nullptr || known.reload == ReadTicket(), "a stream is loaded only once");
+    ensure(!known.is_waiting() || waiting_.contains(id), "a waiting group is visited");
+  }
+}
+
 // Until then the assignments may be older than what the streams have already applied.
 bool Replication::has_current_metadata() const {
   return catalogue_.is_current() && catalogue_.group().lag() == 0;
@@ -28,7 +59,11 @@ bool Replication::has_current_metadata() const {
 void Replication::carry_out(const std::vector<CatalogueKeeper::Change>& changes) {
   for (const CatalogueKeeper::Change& change : changes) {
     if (barrier_.on_committed(change.command)) {
-      reassigned_.insert(unsettled_.begin(), unsettled_.end());
+      for (const auto& [id, known] : records_) {
+        if (known.is_unsettled) {
+          reassigned_.insert(id);
+        }
+      }
     }
     if (const auto* const reseeded = std::get_if<MemoryStreamReseeded>(&change.command)) {
       memory_.on_decision(*reseeded);
@@ -42,15 +77,15 @@ void Replication::carry_out(const std::vector<CatalogueKeeper::Change>& changes)
       announce_deletion(context_, streams_, *unwanted, change.deleted_name, nullptr);
     }
     if (std::holds_alternative<RestoreEnded>(change.command)) {
-      owed_.erase(change.group);  // or a later leader would answer the request as a creation
+      records_[change.group].replies.clear();  // or a later leader would answer as for a creation
     }
     const auto* const wanted = std::get_if<StreamWanted>(&change.command);
     if (wanted != nullptr && wanted->answer != StreamAnswer::none &&
-        owed_[change.group].size() < askers_max) {
+        records_[change.group].replies.size() < askers_max) {
       const RaftGroup* const group = groups_.find(change.group);
       const bool may_repeat = !has_settled_ || group == nullptr || !group->is_leading();
-      owed_[change.group].push_back({wanted->reply, wanted->answer, wanted->origin, may_repeat,
-                                     context_.step.now + owed_max});
+      records_[change.group].replies.push_back({wanted->reply, wanted->answer, wanted->origin,
+                                                may_repeat, context_.step.now + owed_max});
     }
   }
   settle_streams();
@@ -80,8 +115,10 @@ void Replication::settle_streams() {
   reassigned_.erase(catalogue_group);
   for (const GroupId group : std::exchange(reassigned_, {})) {
     settle_stream(group);
-    unsettled_.insert(group);
-    bring_in_line(group);
+    if (groups_.find(group) != nullptr) {
+      record(group).is_unsettled = true;
+      bring_in_line(group);
+    }
   }
 }
 
@@ -122,7 +159,7 @@ void Replication::settle_stream(GroupId id) {
   if (stream == nullptr ? id.value <= catalogue.applied() : group->is_former() || is_abandoned) {
     give_up(id);
   } else if (stream != nullptr) {
-    unassigned_.insert(id);
+    record(id).is_unassigned = true;
   }
 }
 
@@ -133,15 +170,14 @@ void Replication::ask_for_dismissals() {
     return;
   }
   ask_for_dismissals_at_ = context_.step.now + seconds(1);
-  erase_if(unassigned_, [this](GroupId id) {
-    const CatalogueStream* const stream = catalogue_.certain().find(id);
-    return stream == nullptr || groups_.find(id) == nullptr || has(stream->members, groups_.self());
-  });
-  for (const GroupId id : unassigned_) {
-    if (groups_.find(id)->leader() != MemberId()) {
+  for (auto& [id, known] : records_) {
+    const CatalogueStream* const stream =
+        known.is_unassigned ? catalogue_.certain().find(id) : nullptr;
+    known.is_unassigned = stream != nullptr && !has(stream->members, groups_.self());
+    if (!known.is_unassigned || groups_.find(id)->leader() != MemberId()) {
       continue;
     }
-    for (const MemberId member : catalogue_.certain().find(id)->members) {
+    for (const MemberId member : stream->members) {
       if (ByteQueue* const queue = links_.room_for(member)) {
         write_frame(RaftLetter{id, member, {0, VoteRequest{{}, true}}}, context_.step.pool, *queue);
         links_.wrote(member);
@@ -214,25 +250,21 @@ void Replication::bring_in_line(GroupId id) {
   }
   const CatalogueStream* const wanted = catalogue_.certain().find(id);
   const RaftGroup* const known = groups_.find(id);
-  if (wanted == nullptr || known == nullptr || known->role() != RaftRole::leader) {
-    unsettled_.erase(id);
+  if (wanted == nullptr || known->role() != RaftRole::leader) {
+    record(id).is_unsettled = false;
     return;
   }
-  if (!known->is_leading() || !led_.contains(id)) {
+  if (!known->is_leading() || !record(id).is_leading) {
     return;  // not ready yet, or in a leadership transfer that may still fail
   }
   if (const StreamHost* const host = home_of(id);
       host != nullptr && !(host->stream().config() == wanted->config) &&
-      (host->is_busy() || !barrier_.has_passed(led_[id]))) {
+      (host->is_busy() || !barrier_.has_passed(record(id).barrier))) {
     return;
   }
-  std::vector<AssignmentReply> replies;
-  if (const auto owed = owed_.find(id); owed != owed_.end()) {
-    replies = std::move(owed->second);
-    owed_.erase(owed);
-  }
+  const std::vector<AssignmentReply> replies = std::exchange(record(id).replies, {});
   if (!apply_assignment(context_, streams_, known->log_id(), *wanted, replies)) {
-    unsettled_.erase(id);  // this server's configuration lacks the account
+    record(id).is_unsettled = false;  // this server's configuration lacks the account
     hand_over(id, {});
     return;
   }
@@ -240,10 +272,19 @@ void Replication::bring_in_line(GroupId id) {
 }
 
 void Replication::reconcile_led_streams() {
-  if (has_current_metadata()) {
-    for (const GroupId group : std::vector<GroupId>(unsettled_.begin(), unsettled_.end())) {
-      bring_in_line(group);
+  std::vector<GroupId> unsettled;
+  erase_if(records_, [&](auto& each) {
+    GroupRecord& known = each.second;
+    std::erase_if(known.replies, [this](const AssignmentReply& reply) {
+      return reply.expires <= context_.step.now;
+    });
+    if (known.is_unsettled) {
+      unsettled.push_back(each.first);
     }
+    return known.replies.empty() && !known.needs_group();
+  });
+  for (const GroupId group : unsettled) {
+    bring_in_line(group);
   }
 }
 
@@ -266,7 +307,7 @@ void Replication::settle_members(RaftGroup& group, const CatalogueStream& wanted
   if (needless.empty()) {
     const StreamMove* const move = catalogue_.certain().find_move(group.id());
     if (move == nullptr) {
-      unsettled_.erase(group.id());
+      record(group.id()).is_unsettled = false;
     } else if (!group.is_changing_members()) {
       catalogue_.submit(MoveFinished{group.id(), move->assigned_at});
     }
@@ -323,12 +364,6 @@ void Replication::look() {
   receiver_.sweep();
   transfers_.resume_failed();
   reconcile_led_streams();
-  for (auto at = owed_.begin(); at != owed_.end();) {
-    std::erase_if(at->second, [this](const AssignmentReply& each) {
-      return each.expires <= context_.step.now;
-    });
-    at = at->second.empty() ? owed_.erase(at) : std::next(at);
-  }
 }
 
 }  // namespace rubus

@@ -108,12 +108,11 @@ void ReportExchange::answer(MemberId receiver, const NodeReport& question) {
     if (!question.wants_streams || report.streams.size() == NodeReport::streams_max) {
       break;
     }
-    const RaftGroup* const group = host->group();
-    if (group != nullptr && host->leads() && !group->membership().is_voter(receiver)) {
+    if (host->leads() && !host->log().group().membership().is_voter(receiver)) {
       const Stream& stream = host->stream();
-      report.streams[group->id()] = {stream.messages().messages(), stream.bytes(),
-                                     host->consumers().size(), stream.last_sequence(),
-                                     stream.last_time()};
+      report.streams[host->log().group_id()] = {stream.messages().messages(), stream.bytes(),
+                                                host->consumers().size(), stream.last_sequence(),
+                                                stream.last_time()};
     }
   }
   send_node_frame(links_, context_.step.pool, receiver, node_report_frame(report));

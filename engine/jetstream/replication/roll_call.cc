@@ -21,8 +21,7 @@ constexpr std::size_t lists_max = 64;  // at a time; clients ask again
 // tells what it knows.
 std::string list_entry(const JetStreamContext& context, const StreamHost* host) {
   std::string text;
-  if (host != nullptr && (host->group() == nullptr || host->group()->role() == RaftRole::leader ||
-                          host->group()->leader().value == 0)) {
+  if (host != nullptr && (host->log().is_leader() || !host->log().has_leader())) {
     StreamInfoWishes wishes;
     wishes.form = InfoForm::list;
     JsonWriter json(text, JsonStyle::compact);

@@ -13,17 +13,18 @@ namespace rubus {
 
 void StreamAdoption::on(LogFound& found) {
   pending_[found.log].vote = found.vote;
-  streams_.on(found);
+  streams_.recover(found);
 }
 
 void StreamAdoption::on(const EntriesFound& found) {
   if (const auto pending = pending_.find(found.log);
       pending != pending_.end() && pending->second.vote.term == 0) {
-    streams_.on(found);
+    streams_.recover(found);
   }
 }
 
 void StreamAdoption::begin(const StoreReady& ready) {
+  streams_.take_recovered();
   for (const LostLog& lost : ready.lost) {
     if (!is_shared(lost.log)) {
       streams_.forget_lost(lost.log);
@@ -49,11 +50,11 @@ bool StreamAdoption::unload(LogId log, Pending& pending) {
   if (is_deleted) {
     context_.step.store->list.emplace_back(DropLog{log});
   } else {
-    host->end_restore();
+    host->end_recovery();
     if (host->has_news_for_checkpoint()) {
       host->save_checkpoint();
     }
-    pending.checkpoint = host->last_index();
+    pending.checkpoint = host->log().last();
     pending.command = {context_.groups->self(), log, host->account().name(),
                        host->stream().created(), host->stream().config()};
   }

@@ -3,28 +3,30 @@
 #include <utility>
 
 #include "engine/jetstream/host/publish_admission.h"
-#include "engine/jetstream/host/stream_host.h"
+#include "engine/jetstream/host/stream_replica.h"
 
 namespace rubus {
 
-CopyWriter::CopyWriter(JetStreamContext& context, StreamHost& host, const SourceConfig& source)
+CopyWriter::CopyWriter(JetStreamContext& context, StreamReplica& replica,
+                       PublishAdmission& admission, const SourceConfig& source)
     : context_(context),
-      host_(host),
+      replica_(replica),
+      admission_(admission),
       source_(source),
-      is_mirror_(host.stream().config().mirror.has_value()),
-      position_(host.state().source_positions().find(source_key(source))),
+      is_mirror_(replica.stream().config().mirror.has_value()),
+      position_(replica.state().source_positions().find(source_key(source))),
       rewriters_(source.transforms.size()) {
   if (is_mirror_) {
-    position_.sequence = host.stream().last_sequence();
+    position_.sequence = replica.stream().last_sequence();
   }
 }
 
 void CopyWriter::begin(std::uint64_t skipped, const std::string& identity) {
   if (is_mirror_) {
-    if (!host_.stream().config().is_sealed) {
-      host_.writer().skip_to(skipped + 1);
+    if (!replica_.stream().config().is_sealed) {
+      replica_.writer().skip_to(skipped + 1);
     }
-    position_.sequence = host_.stream().last_sequence();
+    position_.sequence = replica_.stream().last_sequence();
     return;
   }
   if (!identity.empty() && !position_.identity.empty() && identity != position_.identity) {
@@ -34,8 +36,8 @@ void CopyWriter::begin(std::uint64_t skipped, const std::string& identity) {
 }
 
 void CopyWriter::restart() {
-  context_.step.log(LogLevel::warning, "JetStream stream '" + host_.account().name() + " > " +
-                                           host_.stream().config().name + "': source '" +
+  context_.step.log(LogLevel::warning, "JetStream stream '" + replica_.account().name() + " > " +
+                                           replica_.stream().config().name + "': source '" +
                                            source_.name +
                                            "' was recreated and is copied from its start");
   position_.sequence = 0;
@@ -46,16 +48,16 @@ void CopyWriter::restart() {
 void CopyWriter::save_position() {
   std::string().swap(body_);
   if (!is_mirror_ &&
-      host_.state().source_positions().find(position_.key).sequence != position_.sequence) {
-    host_.writer().submit(position_);
+      replica_.state().source_positions().find(position_.key).sequence != position_.sequence) {
+    replica_.writer().submit(position_);
   }
 }
 
 std::optional<ApiError> CopyWriter::store(const QueuedCopy& copy) {
   // A purge can move the end of a mirror.
-  const std::uint64_t copied = is_mirror_ ? host_.stream().last_sequence() : position_.sequence;
+  const std::uint64_t copied = is_mirror_ ? replica_.stream().last_sequence() : position_.sequence;
   if (is_mirror_ && source_.has_consumer && copy.sequence <= copied &&
-      copy.message.time > host_.stream().last_time()) {
+      copy.message.time > replica_.stream().last_time()) {
     // Not a redelivery. Skipping it would acknowledge it, and the origin would remove it.
     return ApiErrorKind{500, 10029, "the mirror is ahead of its origin; recreate the mirror"};
   }
@@ -100,13 +102,13 @@ void CopyWriter::rewrite_headers(MessageView& message) {
 }
 
 std::optional<ApiError> CopyWriter::admit_and_store(const QueuedCopy& copy) {
-  const Stream& stream = host_.stream();
+  const Stream& stream = replica_.stream();
   MessageView message = copy.message;
   if (!is_mirror_ || message.header_size > 0) {
     rewrite_headers(message);
   }
-  message.subject = host_.admission().stored_subject(transform(message.subject));
-  message.time = is_mirror_ ? message.time : host_.writer().stamp();
+  message.subject = admission_.stored_subject(transform(message.subject));
+  message.time = is_mirror_ ? message.time : replica_.writer().stamp();
   if (stream.config().allow_counters) {
     Counter counter = stream.counters().current(stream.messages(), message.subject);
     if (std::optional<ApiError> error = add_to_counter(counter, message, true, body_)) {
@@ -128,16 +130,16 @@ std::optional<ApiError> CopyWriter::admit_and_store(const QueuedCopy& copy) {
   }
   const bool keeps_id =
       !headers.message_id.empty() && stream.config().duplicate_window > Duration();
-  if (auto error = host_.admission().check_resources(
-          message, stream.size_of(message),
-          keeps_id ? DuplicateWindow::cost_of(headers.message_id) : 0)) {
+  if (auto error =
+          admission_.check_resources(message, stream.size_of(message),
+                                     keeps_id ? DuplicateWindow::cost_of(headers.message_id) : 0)) {
     return error;
   }
   const std::uint64_t sequence = is_mirror_ ? copy.sequence : stream.last_sequence() + 1;
   const bool is_unchanged = message.body.data() == copy.message.body.data();
-  host_.writer().store_at(sequence, message, headers, is_unchanged ? &copy.bytes : nullptr);
+  replica_.writer().store_at(sequence, message, headers, is_unchanged ? &copy.bytes : nullptr);
   if (!checked.rollup.empty()) {
-    host_.writer().complete_rollup(sequence, message.subject, checked.rollup);
+    replica_.writer().complete_rollup(sequence, message.subject, checked.rollup);
   }
   return std::nullopt;
 }

@@ -12,11 +12,13 @@
 
 namespace rubus {
 
-class StreamHost;
+class PublishAdmission;
+class StreamReplica;
 
 class CopyWriter {
  public:
-  CopyWriter(JetStreamContext& context, StreamHost& host, const SourceConfig& source);
+  CopyWriter(JetStreamContext& context, StreamReplica& replica, PublishAdmission& admission,
+             const SourceConfig& source);
 
   bool is_mirror() const { return is_mirror_; }
   const SourcePosition& position() const { return position_; }
@@ -35,7 +37,8 @@ class CopyWriter {
   std::optional<ApiError> admit_and_store(const QueuedCopy& copy);
 
   JetStreamContext& context_;
-  StreamHost& host_;
+  StreamReplica& replica_;
+  PublishAdmission& admission_;
   const SourceConfig& source_;
   const bool is_mirror_;
   SourcePosition position_;

@@ -6,20 +6,20 @@
 
 namespace rubus {
 
-MirrorDirect::MirrorDirect(JetStreamContext& context, StreamHost& host)
+MirrorDirect::MirrorDirect(JetStreamContext& context, StreamReplica& replica)
     : context_(context),
-      host_(host),
-      origin_(*host.stream().config().mirror),
+      replica_(replica),
+      origin_(*replica.stream().config().mirror),
       subject_("$JS.API.DIRECT.GET." + origin_.name),
       inbox_(
-          host.account(), [this](const PublishCommand& request) { return forward(request); },
+          replica.account(), [this](const PublishCommand& request) { return forward(request); },
           OriginKind::request),
-      subscriptions_(host.account()),
+      subscriptions_(replica.account()),
       take_over_at_(origin_.is_external ? context.step.now : Instant::never()) {}
 
 bool MirrorDirect::has_other_responder() {
-  const StreamHost* const local = host_.streams().find(origin_.name);
-  const MatchResult& match = responders_.find(host_.account(), subject_);
+  const StreamHost* const local = replica_.streams().find(origin_.name);
+  const MatchResult& match = responders_.find(replica_.account(), subject_);
   const auto is_other = [this](const Subscription* each) {
     return each->subject() == subject_ &&
            (each->kind != SubscriptionKind::service || each->service != &inbox_);
@@ -43,7 +43,8 @@ void MirrorDirect::update(bool is_current) {
     subscriptions_.add(inbox_, subject_);
     subscriptions_.add(inbox_, subject_ + ".>");
   }
-  host_.wake_at(take_over_at_ > now ? std::min(take_over_at_, now + seconds(1)) : now + seconds(1));
+  replica_.wake_at(take_over_at_ > now ? std::min(take_over_at_, now + seconds(1))
+                                       : now + seconds(1));
 }
 
 // JetStream queues what the engine itself sends to it, so nothing is published here.
@@ -51,10 +52,11 @@ bool MirrorDirect::forward(const PublishCommand& request) {
   if (!request.subject.starts_with(subject_) || has_other_responder()) {
     return false;
   }
-  std::string subject = "$JS.API.DIRECT.GET." + host_.stream().config().name;
+  std::string subject = "$JS.API.DIRECT.GET." + replica_.stream().config().name;
   PublishCommand own = request;
   own.subject = subject.append(request.subject.substr(subject_.size()));
-  const Service api{ServiceKind::jetstream, &host_.account(), static_cast<std::uint32_t>(Ear::api)};
+  const Service api{ServiceKind::jetstream, &replica_.account(),
+                    static_cast<std::uint32_t>(Ear::api)};
   return context_.delivery.ask_jetstream(api, MessageSource::of_engine(), own);
 }
 

@@ -11,11 +11,11 @@
 
 namespace rubus {
 
-class StreamHost;
+class StreamReplica;
 
 class MirrorDirect {
  public:
-  MirrorDirect(JetStreamContext& context, StreamHost& host);
+  MirrorDirect(JetStreamContext& context, StreamReplica& replica);
   MirrorDirect(const MirrorDirect&) = delete;
   MirrorDirect& operator=(const MirrorDirect&) = delete;
 
@@ -28,7 +28,7 @@ class MirrorDirect {
   bool forward(const PublishCommand& request);
 
   JetStreamContext& context_;
-  StreamHost& host_;
+  StreamReplica& replica_;
   const SourceConfig origin_;
   const std::string subject_;
   Route responders_;

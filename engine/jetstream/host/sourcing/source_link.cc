@@ -5,7 +5,7 @@
 
 #include "engine/base/text_number.h"
 #include "engine/jetstream/host/publish_admission.h"
-#include "engine/jetstream/host/stream_host.h"
+#include "engine/jetstream/host/stream_replica.h"
 #include "engine/routing/origin_rules.h"
 #include "engine/stream/source_config_json.h"
 #include "engine/text/quoted.h"
@@ -31,23 +31,24 @@ bool has_safe_api_prefix(const SourceConfig& source) {
 
 }  // namespace
 
-SourceLink::SourceLink(JetStreamContext& context, StreamHost& host, SourceConfig source,
-                       std::string consumer_name)
+SourceLink::SourceLink(JetStreamContext& context, StreamReplica& replica,
+                       PublishAdmission& admission, SourceConfig source, std::string consumer_name)
     : context_(context),
-      host_(host),
+      replica_(replica),
+      admission_(admission),
       source_(std::move(source)),
       consumer_name_(std::move(consumer_name)),
-      writer_(context, host, source_),
+      writer_(context, replica, admission, source_),
       queue_(context.step),
       response_inbox_(
-          host.account(),
+          replica.account(),
           [this](const PublishCommand& publish) {
             on_message(publish);
             return true;
           },
           OriginKind::reply),
-      inbox_(host.account(), response_inbox_.handler),
-      subscriptions_(host.account()),
+      inbox_(replica.account(), response_inbox_.handler),
+      subscriptions_(replica.account()),
       next_warning_(now() + seconds(10)) {}
 
 ApiError SourceLink::setup_error(std::string_view text) const {
@@ -69,7 +70,7 @@ void SourceLink::on_message(const PublishCommand& publish) {
                      ? !accept_delivery(publish)
                      : !accept_status(message.headers(), publish.reply);
   }
-  host_.go_on();
+  replica_.go_on();
 }
 
 bool SourceLink::accept_delivery(const PublishCommand& publish) {
@@ -126,7 +127,7 @@ void SourceLink::run() {
   if (state_ == State::idle && now() >= deadline_) {
     request();
   }
-  host_.wake_at(deadline_);
+  replica_.wake_at(deadline_);
 }
 
 void SourceLink::request() {
@@ -138,9 +139,9 @@ void SourceLink::request() {
   const std::string label = writer_.is_mirror() ? "_nats.mirror." : "_nats.src.";
   const OriginConsumer consumer{is_legacy_ ? consumer_name_ + "_" + token : consumer_name_,
                                 deliver_subject_,
-                                {{label + "acc", host_.account().name()},
+                                {{label + "acc", replica_.account().name()},
                                  {label + "domain", context_.step.options->jetstream.domain},
-                                 {label + "stream", host_.stream().config().name}},
+                                 {label + "stream", replica_.stream().config().name}},
                                 is_legacy_};
   const OriginRequest message = consumer_request(source_, consumer, writer_.position());
   const std::string reply = "$JSC.R." + token;
@@ -149,7 +150,7 @@ void SourceLink::request() {
   deadline_ = now() + seconds(std::min<std::int64_t>(2 + failures_, 8));
   if (!has_safe_api_prefix(source_)) {
     fail(setup_error("the external api prefix is a reserved subject"));
-  } else if (!context_.post.request(host_.account(), message.subject, reply, message.headers,
+  } else if (!context_.post.request(replica_.account(), message.subject, reply, message.headers,
                                     message.body)) {
     fail(setup_error("no responders on " + message.subject));
   }
@@ -190,7 +191,7 @@ void SourceLink::store_queued() {
   if (queue_.empty()) {
     return;
   }
-  while (!queue_.empty() && host_.admission().is_open()) {
+  while (!queue_.empty() && admission_.is_open()) {
     if (std::optional<ApiError> error = writer_.store(queue_.front())) {
       report(*std::move(error));
       release_refused();
@@ -203,9 +204,9 @@ void SourceLink::store_queued() {
   }
   writer_.save_position();
   if (context_.work > JetStreamContext::work_max) {
-    host_.go_on();
+    replica_.go_on();
   } else if (!queue_.empty()) {
-    host_.wake_at(now() + refused_copy_retry);
+    replica_.wake_at(now() + refused_copy_retry);
   }
 }
 
@@ -237,18 +238,18 @@ void SourceLink::reply_to_flow_control() {
     return;
   }
   if (!flow_reply_->index.has_value()) {
-    host_.flush_lazy_entries();
-    flow_reply_->index = host_.last_index();
+    replica_.flush_lazy_entries();
+    flow_reply_->index = replica_.log().last();
   }
   // A consumer without acks removes nothing from the origin, so it need not wait for the commit.
-  if (may_be_durable_ && host_.durable_index() < *flow_reply_->index) {
+  if (may_be_durable_ && replica_.log().durable() < *flow_reply_->index) {
     return;
   }
   const FlowReply reply = *std::exchange(flow_reply_, std::nullopt);
   const std::string headers =
       set_header(set_header({}, "Nats-Last-Consumer", number_text(reply.deliveries)),
                  "Nats-Last-Stream", number_text(reply.sequence));
-  context_.post.request(host_.account(), reply.subject, {}, headers, {});
+  context_.post.request(replica_.account(), reply.subject, {}, headers, {});
 }
 
 void SourceLink::disconnect() {
@@ -276,9 +277,9 @@ void SourceLink::fail(ApiError error) {
 void SourceLink::report(ApiError error) {
   if (now() >= next_warning_) {
     next_warning_ = now() + seconds(60);
-    context_.step.log(LogLevel::warning, "JetStream stream '" + host_.account().name() + " > " +
-                                             host_.stream().config().name + "' cannot copy from '" +
-                                             source_.name +
+    context_.step.log(LogLevel::warning, "JetStream stream '" + replica_.account().name() + " > " +
+                                             replica_.stream().config().name +
+                                             "' cannot copy from '" + source_.name +
                                              "' and keeps trying: " + in_quotes(error.description));
   }
   error_ = std::move(error);
@@ -286,7 +287,7 @@ void SourceLink::report(ApiError error) {
 
 void SourceLink::delete_consumer() {
   if (may_be_durable_ && !source_.has_consumer && has_safe_api_prefix(source_)) {
-    context_.post.request(host_.account(),
+    context_.post.request(replica_.account(),
                           origin_api_subject(source_, "DELETE") + "." + consumer_name_,
                           "$JSC.R." + context_.tokens.token(inbox_token_size), {}, {});
   }

@@ -20,8 +20,8 @@ namespace rubus {
 
 class SourceLink {
  public:
-  SourceLink(JetStreamContext& context, StreamHost& host, SourceConfig source,
-             std::string consumer_name);
+  SourceLink(JetStreamContext& context, StreamReplica& replica, PublishAdmission& admission,
+             SourceConfig source, std::string consumer_name);
   SourceLink(const SourceLink&) = delete;
   SourceLink& operator=(const SourceLink&) = delete;
 
@@ -62,7 +62,8 @@ class SourceLink {
   void report(ApiError error);
 
   JetStreamContext& context_;
-  StreamHost& host_;
+  StreamReplica& replica_;
+  PublishAdmission& admission_;
   const SourceConfig source_;
   const std::string consumer_name_;
   CopyWriter writer_;

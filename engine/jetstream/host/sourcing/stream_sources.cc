@@ -5,16 +5,16 @@
 
 #include "engine/jetstream/context/short_hash.h"
 #include "engine/jetstream/host/publish_admission.h"
-#include "engine/jetstream/host/stream_host.h"
+#include "engine/jetstream/host/stream_replica.h"
 
 namespace rubus {
 
 // The same on every leader, and as nats-server names it, so that a durable consumer is found again.
 std::string StreamSources::consumer_name(const SourceConfig& source) const {
-  const StreamConfig& config = host_.stream().config();
+  const StreamConfig& config = replica_.stream().config();
   const std::string& domain = context_.step.options->jetstream.domain;
-  std::string id =
-      short_hash(config.name + " " + host_.account().name() + (domain.empty() ? "" : " " + domain));
+  std::string id = short_hash(config.name + " " + replica_.account().name() +
+                              (domain.empty() ? "" : " " + domain));
   if (config.mirror.has_value()) {
     return "JS_MIRROR_" + id;
   }
@@ -25,7 +25,7 @@ std::string StreamSources::consumer_name(const SourceConfig& source) const {
 }
 
 void StreamSources::configure() {
-  const StreamConfig& config = host_.stream().config();
+  const StreamConfig& config = replica_.stream().config();
   std::vector<std::unique_ptr<SourceLink>> previous = std::exchange(links_, {});
   for (const SourceConfig& source : config.origins()) {
     const std::string name = consumer_name(source);
@@ -34,8 +34,9 @@ void StreamSources::configure() {
              link->source().consumer == source.consumer && link->consumer_name() == name;
     });
     const bool is_unchanged = same != previous.end() && (*same)->source() == source;
-    links_.push_back(is_unchanged ? std::move(*same)
-                                  : std::make_unique<SourceLink>(context_, host_, source, name));
+    links_.push_back(
+        is_unchanged ? std::move(*same)
+                     : std::make_unique<SourceLink>(context_, replica_, admission_, source, name));
     if (same != previous.end()) {
       previous.erase(same);
     }
@@ -46,20 +47,20 @@ void StreamSources::configure() {
   if (!config.mirror.has_value() || !config.mirror_direct) {
     direct_.reset();
   } else if (!direct_.has_value()) {
-    direct_.emplace(context_, host_);
+    direct_.emplace(context_, replica_);
   }
-  host_.go_on();
+  replica_.go_on();
 }
 
 void StreamSources::run() {
-  first_ += host_.admission().is_open() ? 1 : 0;
+  first_ += admission_.is_open() ? 1 : 0;
   for (std::size_t at = 0; at < links_.size(); ++at) {
     links_[(first_ + at) % links_.size()]->run();
   }
   if (direct_.has_value()) {
     constexpr std::uint64_t current_lag_max = 10;
     const SourceLink& link = *links_.front();
-    direct_->update(link.has_connected() ? link.lag() < current_lag_max : host_.committed() > 0);
+    direct_->update(link.has_connected() ? link.lag() < current_lag_max : replica_.committed() > 0);
   }
 }
 
@@ -88,7 +89,7 @@ void StreamSources::renew_imports() const {
 }
 
 void StreamSources::write_info(JsonWriter& json) const {
-  if (host_.stream().config().mirror.has_value()) {
+  if (replica_.stream().config().mirror.has_value()) {
     links_.front()->write_info(json, "mirror");
   } else if (!links_.empty()) {
     json.begin_array("sources");

@@ -13,7 +13,8 @@ namespace rubus {
 
 class StreamSources {
  public:
-  StreamSources(JetStreamContext& context, StreamHost& host) : context_(context), host_(host) {}
+  StreamSources(JetStreamContext& context, StreamReplica& replica, PublishAdmission& admission)
+      : context_(context), replica_(replica), admission_(admission) {}
 
   // Follows the stream's configuration. Unchanged sources stay connected.
   void configure();
@@ -29,7 +30,8 @@ class StreamSources {
   std::string consumer_name(const SourceConfig& source) const;
 
   JetStreamContext& context_;
-  StreamHost& host_;
+  StreamReplica& replica_;
+  PublishAdmission& admission_;
   std::vector<std::unique_ptr<SourceLink>> links_;  // in the order of the configuration
   std::optional<MirrorDirect> direct_;
   std::size_t first_ = 0;  // rotates, so that one busy source cannot starve the others

@@ -37,8 +37,8 @@ void ConsumerCheckpoint::save(PackWriter& root, std::vector<CheckpointPart>& par
   std::vector<const Consumer*> inline_consumers;
   std::vector<const Consumer*> large_consumers;
   SortedMap<std::uint32_t, std::uint64_t> hashes;
-  for (const auto& [name, host] : state_.consumers().by_name()) {
-    const Consumer& consumer = host->state();
+  for (const auto& [name, each] : state_.consumers().by_name()) {
+    const Consumer& consumer = *each;
     if (!state_.is_logged(consumer.config())) {
       continue;
     }

@@ -5,21 +5,21 @@
 
 namespace rubus {
 
-ConsumerHost* ConsumerSet::find(std::string_view name) const {
+Consumer* ConsumerSet::find(std::string_view name) const {
   const auto found = by_name_.find(name);
-  return found == by_name_.end() ? nullptr : found->second.get();
+  return found == by_name_.end() ? nullptr : found->second;
 }
 
-ConsumerHost* ConsumerSet::find(std::uint32_t number) const {
+Consumer* ConsumerSet::find(std::uint32_t number) const {
   const auto found = by_number_.find(number);
-  return found == by_number_.end() ? nullptr : found->second;
+  return found == by_number_.end() ? nullptr : found->second.get();
 }
 
-std::vector<ConsumerHost*> ConsumerSet::in_memory() const {
-  std::vector<ConsumerHost*> found;
+std::vector<Consumer*> ConsumerSet::in_memory() const {
+  std::vector<Consumer*> found;
   for (const auto& [name, consumer] : by_name_) {
-    if (consumer->state().config().in_memory) {
-      found.push_back(consumer.get());
+    if (consumer->config().in_memory) {
+      found.push_back(consumer);
     }
   }
   return found;
@@ -27,19 +27,19 @@ std::vector<ConsumerHost*> ConsumerSet::in_memory() const {
 
 bool ConsumerSet::wants(std::string_view subject) const {
   return std::ranges::any_of(by_filter_.find(subject), [&](std::uint32_t number) {
-    return find(number)->state().filter().matches(subject);
+    return find(number)->filter().matches(subject);
   });
 }
 
 bool ConsumerSet::needs(std::uint64_t sequence, const StreamSubject& subject) const {
   return std::ranges::any_of(by_filter_.find(subject.name()), [&](std::uint32_t number) {
-    return !find(number)->state().is_done_with(sequence, subject.number);
+    return !find(number)->is_done_with(sequence, subject.number);
   });
 }
 
 bool ConsumerSet::has_acknowledged(std::uint64_t sequence, const StreamSubject& subject) const {
   return std::ranges::any_of(by_filter_.find(subject.name()), [&](std::uint32_t number) {
-    return find(number)->state().has_acknowledged(sequence, subject.number);
+    return find(number)->has_acknowledged(sequence, subject.number);
   });
 }
 
@@ -53,7 +53,7 @@ ConsumerSet::Sequences ConsumerSet::take_unneeded_range(const MessageTable& mess
     // A consumer needs every match from its next sequence on.
     std::uint64_t end = subject.last + 1;
     for (const std::uint32_t number : by_filter_.find(subject.name())) {
-      if (const Consumer& consumer = find(number)->state(); consumer.wants(subject.number)) {
+      if (const Consumer& consumer = *find(number); consumer.wants(subject.number)) {
         end = std::min(end, consumer.next_sequence());
       }
       if (end <= subject.not_before) {
@@ -87,7 +87,7 @@ void ConsumerSet::watch_count(const Consumer& consumer) {
 void ConsumerSet::continue_counting() {
   erase_if(counting_, [this](std::uint32_t number) {
     mark_active(number);
-    return find(number)->state().continue_counting();
+    return find(number)->continue_counting();
   });
 }
 
@@ -100,44 +100,43 @@ void ConsumerSet::unindex(const Consumer& consumer) {
 
 void ConsumerSet::add(std::unique_ptr<Consumer> state) {
   const std::uint32_t number = state->number();
-  std::string name = state->name();
   counts_.listed += state->config().is_direct ? 0U : 1U;
   counts_.limited += state->config().feeds_stream() ? 0U : 1U;
   index(*state);
   suspects_all_ = suspects_all_ || empty();  // on_stored() is not called without consumers
-  auto consumer = std::make_unique<ConsumerHost>(context_, host_, agenda_, std::move(state));
   last_number_ = std::max(last_number_, number);
-  by_number_[number] = consumer.get();
-  by_name_.emplace(std::move(name), std::move(consumer));
+  by_name_.emplace(state->name(), state.get());
+  changes_.push_back({number, by_number_[number] = std::move(state)});
 }
 
-void ConsumerSet::configure(ConsumerHost& consumer, const ConsumerConfig& config,
+void ConsumerSet::configure(Consumer& consumer, const ConsumerConfig& config,
                             const Stream& stream) {
-  const ConsumerConfig& current = consumer.state().config();
+  const ConsumerConfig& current = consumer.config();
   suspects_all_ = suspects_all_ || config.filter_subject != current.filter_subject ||
                   config.filter_subjects != current.filter_subjects;
-  unindex(consumer.state());
-  consumer.state().configure(config, stream);
-  index(consumer.state());
-  consumer.on_configured();
+  unindex(consumer);
+  consumer.configure(config, stream);
+  index(consumer);
 }
 
-void ConsumerSet::remove(const ConsumerHost& consumer) {
-  counts_.listed -= consumer.state().config().is_direct ? 0U : 1U;
-  counts_.limited -= consumer.state().config().feeds_stream() ? 0U : 1U;
-  if (!suspects_all_ && consumer.state().needs_messages()) {
-    suspects_all_ = consumer.state().filter().matches_all() || !suspected_patterns_.empty();
-    suspected_patterns_ = consumer.state().filter().patterns();
+void ConsumerSet::remove(const Consumer& consumer) {
+  counts_.listed -= consumer.config().is_direct ? 0U : 1U;
+  counts_.limited -= consumer.config().feeds_stream() ? 0U : 1U;
+  if (!suspects_all_ && consumer.needs_messages()) {
+    suspects_all_ = consumer.filter().matches_all() || !suspected_patterns_.empty();
+    suspected_patterns_ = consumer.filter().patterns();
   }
-  unindex(consumer.state());
-  by_number_.erase(consumer.state().number());
-  by_name_.erase(std::string(consumer.state().name()));
+  unindex(consumer);
+  const std::uint32_t number = consumer.number();
+  changes_.push_back({number, nullptr});
+  by_name_.erase(consumer.name());
+  by_number_.erase(number);
 }
 
 void ConsumerSet::on_stored(std::uint64_t sequence, const StreamSubject& subject) {
   bool is_needed = false;
   for (const std::uint32_t number : by_filter_.find(subject.name())) {
-    is_needed = find(number)->state().on_stored(sequence, subject) || is_needed;
+    is_needed = find(number)->on_stored(sequence, subject) || is_needed;
     mark_active(number);
   }
   suspects_all_ = suspects_all_ || !is_needed;
@@ -145,70 +144,23 @@ void ConsumerSet::on_stored(std::uint64_t sequence, const StreamSubject& subject
 
 void ConsumerSet::on_removed(const Stream::Removed& removed, std::string_view subject) {
   for (const std::uint32_t number : by_filter_.find(subject)) {
-    ConsumerHost* const consumer = find(number);
+    Consumer* const consumer = find(number);
     mark_active(number);
-    consumer->state().on_removed(removed);
+    consumer->on_removed(removed);
     if (is_replaying_) {
-      consumer->state().given_up().clear();
+      consumer->given_up().clear();
     }
   }
 }
 
 void ConsumerSet::on_emptied(std::uint64_t next_sequence) {
   for (const auto& [name, consumer] : by_name_) {
-    consumer->state().on_emptied(next_sequence);
-    mark_active(consumer->state().number());
+    consumer->on_emptied(next_sequence);
+    mark_active(consumer->number());
     if (is_replaying_) {
-      consumer->state().given_up().clear();
+      consumer->given_up().clear();
     }
   }
-}
-
-void ConsumerSet::begin_serving() {
-  for (const auto& [name, consumer] : by_name_) {
-    consumer->begin_serving();
-    mark_active(consumer->state().number());
-  }
-}
-
-void ConsumerSet::end_serving() {
-  for (const auto& [name, consumer] : by_name_) {
-    consumer->end_serving();
-  }
-}
-
-void ConsumerSet::notify_deleted() {
-  for (const auto& [name, consumer] : by_name_) {
-    consumer->end();
-  }
-}
-
-void ConsumerSet::shut_down() {
-  for (const auto& [name, consumer] : by_name_) {
-    consumer->shut_down();
-  }
-}
-
-void ConsumerSet::pump() {
-  agenda_.visit_active([this](std::uint32_t number) {
-    ConsumerHost* const consumer = find(number);
-    consumer->pump();
-    return consumer->is_idle();
-  });
-}
-
-std::vector<ConsumerHost*> ConsumerSet::on_timer() {
-  std::vector<ConsumerHost*> inactive;
-  agenda_.activate_due(context_.step.now);
-  agenda_.visit_active([&](std::uint32_t number) {
-    ConsumerHost* const consumer = find(number);
-    consumer->on_timer();
-    if (consumer->is_abandoned()) {
-      inactive.push_back(consumer);
-    }
-    return consumer->is_idle();
-  });
-  return inactive;
 }
 
 }  // namespace rubus

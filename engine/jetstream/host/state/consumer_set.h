@@ -1,4 +1,4 @@
-// ConsumerSet: the consumers of one stream replica, and every operation that concerns all of them.
+// ConsumerSet: the replicated state of a stream's consumers. ConsumerHosts serves their clients.
 #pragma once
 
 #include <cstdint>
@@ -8,14 +8,15 @@
 #include <vector>
 
 #include "engine/base/sorted.h"
-#include "engine/jetstream/host/consumer_host.h"
+#include "engine/consumer/consumer.h"
+#include "engine/jetstream/readers/consumer_agenda.h"
 #include "engine/stream/filter_index.h"
 
 namespace rubus {
 
 class ConsumerSet {
  public:
-  using ByName = SortedMap<std::string, std::unique_ptr<ConsumerHost>>;
+  using ByName = SortedMap<std::string, Consumer*>;
   struct Counts {
     std::uint64_t listed = 0;   // all but direct consumers
     std::uint64_t limited = 0;  // those that count towards max_consumers
@@ -24,19 +25,21 @@ class ConsumerSet {
     std::uint64_t first = 0;
     std::uint64_t end = 0;
   };
-
-  ConsumerSet(JetStreamContext& context, StreamHost& host) : context_(context), host_(host) {}
+  struct Change {
+    std::uint32_t number = 0;
+    std::shared_ptr<Consumer> added;  // null: removed
+  };
 
   const ByName& by_name() const { return by_name_; }
   bool empty() const { return by_name_.empty(); }
   const Counts& counts() const { return counts_; }
   bool feeds_streams() const { return counts_.limited < by_name_.size(); }
-  ConsumerHost* find(std::string_view name) const;
-  ConsumerHost* find(std::uint32_t number) const;
+  Consumer* find(std::string_view name) const;
+  Consumer* find(std::uint32_t number) const;
   // The highest number that a consumer ever had. Numbers are not reused.
   std::uint32_t last_number() const { return last_number_; }
   void restore_last_number(std::uint32_t number) { last_number_ = number; }
-  std::vector<ConsumerHost*> in_memory() const;
+  std::vector<Consumer*> in_memory() const;
   // True if the filter of any consumer matches.
   bool wants(std::string_view subject) const;
   // True if any consumer has yet to receive or acknowledge the message.
@@ -49,10 +52,9 @@ class ConsumerSet {
   // For a change outside this class after which any message may be unneeded.
   void suspect_all_messages() { suspects_all_ = true; }
 
-  // State changes, on every replica. They send nothing.
   void add(std::unique_ptr<Consumer> state);
-  void configure(ConsumerHost& consumer, const ConsumerConfig& config, const Stream& stream);
-  void remove(const ConsumerHost& consumer);
+  void configure(Consumer& consumer, const ConsumerConfig& config, const Stream& stream);
+  void remove(const Consumer& consumer);
   void on_stored(std::uint64_t sequence, const StreamSubject& subject);
   void on_removed(const Stream::Removed& removed, std::string_view subject);
   void on_emptied(std::uint64_t next_sequence);
@@ -63,27 +65,19 @@ class ConsumerSet {
   // While set, removals queue no advisories: the leader that wrote the entry has sent them.
   void set_replaying(bool is_replaying) { is_replaying_ = is_replaying; }
 
-  // Serving clients, on the leader.
-  void begin_serving();
-  void end_serving();
-  void notify_deleted();
-  void shut_down();
-  // Visits only consumers that have changed or were not idle at their last visit.
-  void pump();
+  // For ConsumerHosts, which empties both: the consumers that were added or removed, in order, and
+  // those whose state has changed.
+  std::vector<Change>& changes() { return changes_; }
+  ConsumerAgenda& agenda() { return agenda_; }
   void mark_active(std::uint32_t number) { agenda_.activate(number); }
-  Instant next_due() const { return agenda_.next_due(); }
-  // Also visits those that are due. Returns the consumers that have passed their inactive
-  // threshold.
-  std::vector<ConsumerHost*> on_timer();
 
  private:
   void index(const Consumer& consumer);
   void unindex(const Consumer& consumer);
 
-  JetStreamContext& context_;
-  StreamHost& host_;
-  SortedMap<std::uint32_t, ConsumerHost*> by_number_;
+  SortedMap<std::uint32_t, std::shared_ptr<Consumer>> by_number_;
   ByName by_name_;
+  std::vector<Change> changes_;
   FilterIndex by_filter_;
   SortedSet<std::uint32_t> counting_;
   ConsumerAgenda agenda_;

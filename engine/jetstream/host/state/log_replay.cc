@@ -142,7 +142,7 @@ bool LogReplay::replay_message(const StoredEntry& entry) {
   if (!message.has_value()) {
     return false;
   }
-  if (state_.is_standalone_interest() && !state_.stream().config().is_restoring &&
+  if (state_.may_lack_memory_consumers() && !state_.stream().config().is_restoring &&
       !state_.stream().config().allow_schedules && !evict_unneeded_for(*message)) {
     return wait();
   }
@@ -164,18 +164,18 @@ bool LogReplay::replay_progress(PackReader& reader) {
     if (state_.is_executing()) {
       return wait();
     }
-    ConsumerHost* const consumer = state_.consumers().find(steps.consumer());
+    Consumer* const consumer = state_.consumers().find(steps.consumer());
     if (consumer == nullptr) {
       return false;
     }
     bool is_valid = false;
     if (const ConsumerEvent* const event = steps.event()) {
       is_valid = supported_feature_level(context_) >= feature::consumer_events &&
-                 state_.apply(EventStep{consumer->state(), *event, wall});
+                 state_.apply(EventStep{*consumer, *event, wall});
     } else if (steps.is_delivery()) {
-      is_valid = replay_delivery(consumer->state(), steps.sequence(), wall);
+      is_valid = replay_delivery(*consumer, steps.sequence(), wall);
     } else {
-      is_valid = state_.apply(AckStep{consumer->state(), steps.sequence(), wall});
+      is_valid = state_.apply(AckStep{*consumer, steps.sequence(), wall});
     }
     if (!is_valid) {
       return false;
@@ -187,7 +187,7 @@ bool LogReplay::replay_progress(PackReader& reader) {
 
 bool LogReplay::replay_delivery(Consumer& consumer, std::uint64_t sequence, WallTime wall) {
   const std::optional<PendingMessage> before = consumer.find_pending(sequence);
-  if (!before.has_value() && state_.is_standalone_interest()) {
+  if (!before.has_value() && state_.may_lack_memory_consumers()) {
     // In a log without its memory consumers (see evict_unneeded_for), replay may lack the message
     // or still hold earlier ones that were gone at the time.
     const MessageTable& messages = state_.stream().messages();

@@ -7,16 +7,13 @@
 
 namespace rubus {
 
-ReplicaState::ReplicaState(JetStreamContext& context, AccountStreams& account, StreamHost& host,
-                           StreamConfig config, WallTime created, const StreamLog& log)
+ReplicaState::ReplicaState(JetStreamContext& context, AccountStreams& account, StreamConfig config,
+                           WallTime created, const StreamLog& log)
     : step_(context.step),
-      is_replicated_(log.group() != nullptr),
+      may_fail_over_(log.may_fail_over()),
       stream_(std::move(config), created, context.step.table_seed),
-      consumers_(context, host),
       backlog_(context.step.memory),
-      usage_(context, account, stream_,
-             is_replicated_ ? is_replicated_memory_log(log.id())
-                            : stream_.config().storage == StorageKind::memory) {}
+      usage_(context, account, stream_, log.is_in_memory()) {}
 
 ReplicaState::~ReplicaState() = default;
 
@@ -133,7 +130,7 @@ bool ReplicaState::execute(const StreamDeletedEntry& /*entry*/) {
 }
 
 bool ReplicaState::execute(const ConsumerEntry& entry) {
-  if (ConsumerHost* const consumer = consumers_.find(entry.number)) {
+  if (Consumer* const consumer = consumers_.find(entry.number)) {
     consumers_.configure(*consumer, entry.config, stream_);
     return true;
   }
@@ -158,7 +155,7 @@ bool ReplicaState::execute(const RestoredConsumerEntry& entry) {
 }
 
 bool ReplicaState::execute(const ConsumerDeletedEntry& entry) {
-  const ConsumerHost* const consumer = consumers_.find(static_cast<std::uint32_t>(entry.number));
+  const Consumer* const consumer = consumers_.find(static_cast<std::uint32_t>(entry.number));
   if (consumer == nullptr) {
     return false;
   }
@@ -169,7 +166,7 @@ bool ReplicaState::execute(const ConsumerDeletedEntry& entry) {
 
 // Their messages stay, so a client that creates its consumer again misses none.
 bool ReplicaState::execute(const MemoryConsumersLostEntry& /*entry*/) {
-  for (const ConsumerHost* const consumer : consumers_.in_memory()) {
+  for (const Consumer* const consumer : consumers_.in_memory()) {
     consumers_.remove(*consumer);
   }
   return true;

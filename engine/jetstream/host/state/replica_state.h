@@ -39,9 +39,8 @@ struct ReleasedPayloads {
 
 class ReplicaState {
  public:
-  // `host` is passed on to the consumers.
-  ReplicaState(JetStreamContext& context, AccountStreams& account, StreamHost& host,
-               StreamConfig config, WallTime created, const StreamLog& log);
+  ReplicaState(JetStreamContext& context, AccountStreams& account, StreamConfig config,
+               WallTime created, const StreamLog& log);
   ~ReplicaState();
 
   // Returns false if the entry cannot follow the current state.
@@ -91,13 +90,15 @@ class ReplicaState {
   // The messages that the last DeliveryStep or AckStep finished for its consumer.
   const std::vector<std::uint64_t>& finished() const { return finished_; }
 
-  bool is_standalone_interest() const {
-    return !is_replicated_ && stream_.config().retention == Retention::interest;
+  // Memory consumers are logged only if other replicas or interest retention depend on them.
+  bool logs_memory_consumers() const {
+    return may_fail_over_ || stream_.config().retention == Retention::interest;
   }
-  // A memory consumer is logged only if other replicas or interest retention depend on it.
   bool is_logged(const ConsumerConfig& config) const {
-    return !config.in_memory || is_replicated_ || is_standalone_interest();
+    return !config.in_memory || logs_memory_consumers();
   }
+  // True if an older release may have written this log without them; see LogReplay.
+  bool may_lack_memory_consumers() const { return !may_fail_over_ && logs_memory_consumers(); }
   // True if any consumer needs this stored message, whose page is loaded.
   bool is_needed(std::uint64_t sequence) const {
     return consumers_.needs(sequence, stream_.messages().subject_of(sequence));
@@ -135,7 +136,7 @@ class ReplicaState {
   void drop(std::uint64_t first, std::uint64_t last);
 
   const StepContext& step_;
-  const bool is_replicated_;
+  const bool may_fail_over_;
   bool is_deleted_ = false;
   Stream stream_;
   IndexCheckpoint index_{stream_.saved_messages()};

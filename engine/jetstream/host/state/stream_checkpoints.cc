@@ -92,14 +92,7 @@ void StreamCheckpoints::save() {
   written_bytes_ = log_.written_bytes();
   replayed_bytes_ = 0;
   index_ = log_.last();
-  if (const RaftGroup* const group = log_.group(); group != nullptr) {
-    group->write_state(checkpoint.parts.emplace_back(CheckpointPart{raft_state_key, {}}).bytes,
-                       index_);
-  }
-  context_.step.store->list.emplace_back(std::move(checkpoint));
-  if (log_.group() != nullptr) {
-    log_.use_group().on_checkpoint(index_);
-  }
+  log_.save(std::move(checkpoint));
 }
 
 bool StreamCheckpoints::restore(std::uint64_t index, std::vector<CheckpointPart>& parts,

@@ -17,12 +17,11 @@ class UsageCharge {
         account_(account),
         stream_(stream),
         is_in_memory_(is_in_memory),
-        id_quota_(context, account.account, stream) {}
+        id_quota_(context.step, account.account, stream) {}
   ~UsageCharge() { charge(0); }
   UsageCharge(const UsageCharge&) = delete;
   UsageCharge& operator=(const UsageCharge&) = delete;
 
-  bool is_in_memory() const { return is_in_memory_; }
   MessageIdQuota& id_quota() { return id_quota_; }
   // Call after the stream has changed.
   void update() {

@@ -44,7 +44,7 @@ void Channel::send_committed() {
 
 void Channel::send(std::string_view events) {
   bus_.send(address_, {log_.host.account().name(),
-                       Frame{number_, epoch_, sent_, batch_, log_.host.durable_index(), events}});
+                       Frame{number_, epoch_, sent_, batch_, log_.host.log().durable(), events}});
   sent_ += events.size();
 }
 

@@ -7,21 +7,13 @@
 
 namespace rubus::mqtt_state {
 
-namespace {
-
-std::uint64_t term_of(const StreamHost& host) {
-  return host.group() == nullptr ? 0 : host.group()->term();
-}
-
-}  // namespace
-
 Coordinator::Coordinator(JetStreamContext& context, Bus& bus, RandomStream& random,
                          StreamHost& host)
     : bus_(bus),
       random_(random),
       address_(bus.coordinator_address(host.account().name())),
       host_number_(host.number()),
-      term_(term_of(host)),
+      term_(host.log().term()),
       log_(context, host) {
   log_.remove_unreferenced();
   bus_.listen(address_);
@@ -33,7 +25,7 @@ Coordinator::Coordinator(JetStreamContext& context, Bus& bus, RandomStream& rand
 
 bool Coordinator::leads(const StreamHost* host) const {
   return host != nullptr && host->number() == host_number_ && host->leads() &&
-         term_of(*host) == term_;
+         host->log().term() == term_;
 }
 
 void Coordinator::on_request(const Request& request) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "engine/jetstream/catalogue/meta_group.h"
 #include "engine/mqtt_state/live_copy.h"
 #include "engine/mqtt_state/publisher_mark.h"
 
@@ -57,11 +58,11 @@ Verdict Lifecycle::connect(GatewayId gateway, ConnectionNumber connection, const
     }
     // Never reused: after a repair has skipped entries, changes must not reach another session.
     const SessionNumber number =
-        std::max(log_.table.unused_number(), log_.host.last_index() * batch_commands_max);
+        std::max(log_.table.unused_number(), log_.host.log().last() * batch_commands_max);
     log_.apply(SessionCreated{number, request.client_id, request.expiry > 0, 0});
     session = log_.table.find(number);
   }
-  log_.change(*session, SessionConnected{gateway, connection, log_.host.last_index() + 1,
+  log_.change(*session, SessionConnected{gateway, connection, log_.host.log().last() + 1,
                                          request.expiry, request.will, request.will_delay});
   session->progress_at = log_.context.step.now;
   return is_present ? Verdict::session_present : Verdict::done;
@@ -76,7 +77,7 @@ bool Lifecycle::evict(const Session& session, GatewayId successor, Duration wait
     channel->probe();
   }
   const bool is_same_server =
-      log_.host.group() == nullptr || session.gateway >> 32U == successor >> 32U;
+      !log_.context.metadata->allows_peers() || session.gateway >> 32U == successor >> 32U;
   if (is_same_server && session.gateway != successor) {
     return false;  // it has restarted
   }

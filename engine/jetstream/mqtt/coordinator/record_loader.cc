@@ -9,7 +9,7 @@ bool RecordLoader::poll() {
   }
   const MessageTable& messages = log_.host.stream().messages();
   if (const std::uint64_t damaged = std::exchange(results_->damaged, 0); messages.has(damaged)) {
-    if (!log_.host.give_up(damaged)) {
+    if (!log_.host.replica().give_up(damaged)) {
       retry_at_ = now + milliseconds(100);
       return false;
     }

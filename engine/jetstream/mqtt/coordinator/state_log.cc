@@ -51,8 +51,8 @@ std::uint64_t retained_size(const Stream& stream, const StateMessage& message) {
 
 StateLog::StateLog(JetStreamContext& jetstream, StreamHost& stream_host)
     : context(jetstream), host(stream_host), table(stream_host.mqtt_sessions()) {
-  host.flush_lazy_entries();
-  barrier_.index = host.last_index();
+  host.replica().flush_lazy_entries();
+  barrier_.index = host.log().last();
 }
 
 void StateLog::apply(const Change& change, Urgency urgency) {
@@ -67,7 +67,7 @@ void StateLog::end_entry() {
     host.writer().submit(MqttEntry{changes, true}, is_urgent_ ? Urgency::urgent : Urgency::lazy);
   }
   if (std::exchange(is_urgent_, false)) {
-    barrier_.index = host.last_index();
+    barrier_.index = host.log().last();
   }
 }
 
@@ -102,7 +102,7 @@ void StateLog::store_retained(const StateMessage& message) {
   const std::string subject = retained_subject(message.subject);
   if (message.payload.empty()) {
     if (const StreamSubject* const old = host.stream().messages().subjects().find(subject)) {
-      host.remove_message(old->last, false);
+      host.writer().remove_message(old->last, false);
       is_urgent_ = true;
     }
     return;

@@ -42,7 +42,7 @@ class StateLog {
   void store_retained(const StateMessage& message);
   // Deletes the messages of a batch that a crash cut off from its changes.
   void remove_unreferenced();
-  bool admits(Growth growth) const { return context.growth.admits(host.group(), growth); }
+  bool admits(Growth growth) const { return host.log().admits(growth); }
   Verdict check_capacity(const StateMessage& message) const;
   // Whether the stream, with `added` more bytes, takes more than this fraction of what the server
   // and the account allow it.
@@ -55,10 +55,11 @@ class StateLog {
   // Must be called before the coordinator returns to the engine.
   void end_entry();
   // Later barriers prove that this server still led the stream at this point.
-  void confirm_leadership() { barrier_.read = host.request_read_index(); }
+  void confirm_leadership() { barrier_.read = host.replica().replies().request_read_index(); }
   Barrier barrier() const { return barrier_; }
   bool has_passed(Barrier barrier) const {
-    return host.durable_index() >= barrier.index && host.granted_read_index() >= barrier.read;
+    return host.log().durable() >= barrier.index &&
+           host.replica().replies().granted_read_index() >= barrier.read;
   }
 
   // Messages that were just stored are delivered without a read.

@@ -43,7 +43,7 @@ void MemoryReplicas::update() {
     ++at;
     recovery_.update(*group, *stream);
     StreamHost* const host = streams_.find(group->log_id());
-    if (host != nullptr && host->keeps_payloads_in_memory()) {
+    if (host != nullptr && host->log().is_in_memory()) {
       log_bytes_ += host->checkpoints().retained_log_bytes();
       on_commit(*host);
     } else if (host != nullptr && !migration_.has_value()) {
@@ -59,7 +59,7 @@ void MemoryReplicas::on_commit(const StreamHost& host) {
   // The last term keeps the cost of checkpoints proportional to the traffic.
   if (host.checkpoints().log_bytes() >=
       std::max({interval_min, share, host.checkpoints().size()})) {
-    callbacks_.request_checkpoint(host.group()->id());
+    callbacks_.request_checkpoint(host.log().group_id());
   }
 }
 
@@ -97,10 +97,10 @@ void MemoryReplicas::try_migration(const RaftGroup& group, StreamHost& host) {
     return;
   }
   if (group.role() == RaftRole::leader && !group.followers().empty()) {
-    context_.hand_over(id);
+    host.log().request_transfer();
     return;
   }
-  host.write_progress();
+  host.writer().write_progress();
   if (host.is_astray()) {
     return;
   }

@@ -1,0 +1,63 @@
+// ConsumerHosts: a ConsumerHost for each consumer in a stream's replicated state.
+//
+// Invariant: after sync(), it has exactly the consumers of its ConsumerSet.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "engine/base/sorted.h"
+#include "engine/jetstream/host/consumer_host.h"
+#include "engine/jetstream/host/stream_replica.h"
+
+namespace rubus {
+
+class ConsumerHosts {
+ public:
+  using ByName = SortedMap<std::string, std::unique_ptr<ConsumerHost>>;
+
+  ConsumerHosts(JetStreamContext& context, StreamReplica& replica, ConsumerSet& consumers)
+      : context_(context), replica_(replica), consumers_(consumers) {}
+
+  ByName::const_iterator begin() const { return by_name_.begin(); }
+  ByName::const_iterator end() const { return by_name_.end(); }
+  ByName::const_iterator upper_bound(std::string_view name) const {
+    return by_name_.upper_bound(name);
+  }
+  std::size_t size() const { return by_name_.size(); }
+  ConsumerHost* find(std::string_view name) const {
+    const auto found = by_name_.find(name);
+    return found == by_name_.end() ? nullptr : found->second.get();
+  }
+  ConsumerHost* find(std::uint32_t number) const {
+    const auto found = by_number_.find(number);
+    return found == by_number_.end() ? nullptr : found->second;
+  }
+  // Call after applying entries that may add or remove consumers.
+  void sync();
+
+  // The rest is for the leader.
+  ConsumerHost& add(std::string name, ConsumerConfig config);
+  void remove(ConsumerHost& consumer);
+  void begin_serving();
+  void end_serving();
+  void notify_deleted();
+  // The server stops: waiting clients are told, and nothing more is delivered.
+  void shut_down();
+  // Visits only consumers that have changed or were not idle at their last visit.
+  void pump();
+  // Also visits those that are due, and deletes those that have passed their inactive threshold.
+  void on_timer();
+  Instant next_due() const { return consumers_.agenda().next_due(); }
+
+ private:
+  JetStreamContext& context_;
+  StreamReplica& replica_;
+  ConsumerSet& consumers_;
+  SortedMap<std::uint32_t, ConsumerHost*> by_number_;
+  ByName by_name_;
+};
+
+}  // namespace rubus

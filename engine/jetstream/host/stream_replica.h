@@ -1,0 +1,93 @@
+// StreamReplica: a stream's log and state, and what waits for their commit. It is all that the
+// parts which serve clients (publishers, consumers, sources, schedules) see of their stream: they
+// read the state, write through writer() and ask for timers, and nothing here calls them back.
+// StreamHost owns both sides. It alone changes the role and applies committed entries. See ADR 77.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "engine/jetstream/host/advisories.h"
+#include "engine/jetstream/host/commit_tracker.h"
+#include "engine/jetstream/host/damaged_messages.h"
+#include "engine/jetstream/host/index_waiters.h"
+#include "engine/jetstream/host/pending_replies.h"
+#include "engine/jetstream/host/stream_writer.h"
+
+namespace rubus {
+
+enum class StreamRole : std::uint8_t {
+  follower,  // also while the stream is being recovered
+  leader,
+  draining,  // a leader that holds back messages until it can save a checkpoint
+  closed,    // deleted, or moved to other servers
+};
+
+class StreamReplica {
+ public:
+  StreamReplica(JetStreamContext& context, AccountStreams& streams, std::uint32_t number, LogId log,
+                StreamConfig config, WallTime created);
+  StreamReplica(const StreamReplica&) = delete;
+  StreamReplica& operator=(const StreamReplica&) = delete;
+
+  AccountStreams& streams() const { return streams_; }
+  Account& account() const { return streams_.account; }
+  std::uint32_t number() const { return number_; }
+  const StreamLog& log() const { return log_; }
+  const ReplicaState& state() const { return state_; }
+  const Stream& stream() const { return state_.stream(); }
+  StreamWriter& writer() { return writer_; }
+  PendingReplies& replies() { return replies_; }
+  DamagedMessages& damaged() { return damaged_; }
+  StreamAdvisories advisories() const { return {context_, account(), stream()}; }
+
+  // True if this replica handles API requests.
+  bool leads() const { return has_leader_role() && log_.may_append(); }
+  // True if it can also append messages now.
+  bool is_writable() const {
+    return role_ == StreamRole::leader && log_.may_append() && !is_busy();
+  }
+  // True if it also accepts, expires and delivers them.
+  bool serves() const { return is_writable() && !stream().config().is_restoring; }
+  // True while the state waits for index pages, or is in the middle of a large removal.
+  bool is_busy() const { return state_.is_busy(); }
+  // The sequence of the last committed message.
+  std::uint64_t committed() const { return commits_.sequence(); }
+  std::uint64_t uncommitted_bytes() const {
+    return commits_.uncommitted_bytes() + replies_.bytes_awaiting_commit() +
+           writer_.republisher().bytes();
+  }
+
+  void wake_at(Instant at) { scheduler_.wake_at(at); }
+  void go_on() { scheduler_.wake_next_step(); }
+  void flush_lazy_entries();
+  // Sends the reply once everything that has happened so far is committed.
+  void answer(std::string_view reply, std::string_view text);
+  // A reader needs a corrupt message. Returns false while another replica may still supply it.
+  bool give_up(std::uint64_t sequence);
+  // Continues the requests that wait for the index.
+  void run_waiters();
+
+ private:
+  friend class StreamHost;
+
+  bool has_leader_role() const {
+    return role_ == StreamRole::leader || role_ == StreamRole::draining;
+  }
+
+  JetStreamContext& context_;
+  AccountStreams& streams_;
+  const std::uint32_t number_;
+  StreamRole role_ = StreamRole::follower;
+  bool is_running_waiters_ = false;
+  StreamLog log_;
+  StreamScheduler scheduler_{context_, number_};
+  ReplicaState state_;
+  StreamWriter writer_{context_, account(), log_, state_, scheduler_};
+  CommitTracker commits_{context_, log_, state_};
+  PendingReplies replies_{context_, account(), log_, scheduler_};
+  DamagedMessages damaged_{context_.step, account(), stream(), log_};
+  IndexWaiters waiters_{context_.step.memory};
+};
+
+}  // namespace rubus
