@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "engine/base/time.h"
+#include "engine/raft/raft_context.h"
 #include "engine/raft/raft_message.h"
 #include "engine/raft/raft_types.h"
 #include "engine/seam/store.h"
@@ -38,6 +39,12 @@ class FollowerProgress {
   }
   // Something was said that needs an answer, or a damaged log may be whole again.
   bool is_waiting() const { return is_asked || !in_flight_.empty() || !is_counted; }
+  Instant heard_at(const RaftContext& context) const {
+    return std::max(heard, context.answered(id));
+  }
+  bool is_reachable(const RaftContext& context) const {
+    return heard_at(context) + context.settings.election_timeout > context.now;
+  }
 
   void note_sent(std::uint64_t last, std::uint64_t bytes, Instant now) {
     sent = now;

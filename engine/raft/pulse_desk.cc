@@ -39,7 +39,7 @@ void PulseDesk::put(Claims& claims, std::uint64_t& sum, const LeaderClaim& claim
 
 // ---- towards followers --------------------------------------------------------------------------
 
-void PulseDesk::claim(const LeaderClaim& claim, const std::vector<FollowerProgress>& followers) {
+void PulseDesk::claim(const LeaderClaim& claim, std::span<const FollowerProgress> followers) {
   SortedSet<MemberId> told;
   for (const FollowerProgress& each : followers) {
     told.insert(each.id);

@@ -9,6 +9,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -27,7 +28,7 @@ class PulseDesk {
   // ---- towards followers ------------------------------------------------------------------------
   // What this node claims of a group from now on, towards its followers and nobody else; term 0:
   // nothing.
-  void claim(const LeaderClaim& claim, const std::vector<FollowerProgress>& followers);
+  void claim(const LeaderClaim& claim, std::span<const FollowerProgress> followers);
   bool speaks() const;
   // The next pulse to each peer that follows something. Nothing was heard of what was not taken.
   std::vector<std::pair<MemberId, Pulse>> next_pulses();

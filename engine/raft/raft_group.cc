@@ -1,110 +1,123 @@
-// Start, dispatch, and what every role does: terms, the log, the news.
 #include "engine/raft/raft_group.h"
 
-#include <algorithm>
-#include <optional>
-#include <type_traits>
-#include <variant>
-
-#include "engine/base/text_number.h"
 #include "engine/raft/own_entry.h"
 
 namespace rubus {
 
-RaftGroup::RaftGroup(RaftContext& context, GroupId id, LogId log)
-    : context_(context),
-      id_(id),
-      log_id_(log),
-      random_(context.seed, "raft " + number_text(id.value)),
-      quiet_since_(context.now) {
-  ensure(id.value != 0 && log.value != 0, "a group has a name, and a log");
-  be_patient();
-}
-
 // ---- start --------------------------------------------------------------------------------------
 
 bool RaftGroup::restore(const LogFound& found, std::string_view state) {
-  term_ = found.vote.term;
-  vote_ = {found.vote.vote};
-  is_whole_ = found.vote.is_whole;
-  if (found.checkpoint == 0) {
-    return true;
-  }
-  PackReader reader(state);
-  const std::uint64_t term = reader.number();
-  std::optional<Membership> membership = read_membership(reader);
-  if (!membership.has_value()) {
-    return false;
-  }
-  checkpoint_ = {{term, found.checkpoint}, std::move(*membership)};
-  log_.restart(checkpoint_.at);
-  memberships_.restart(found.checkpoint, checkpoint_.membership);
-  commit_ = applied_ = found.checkpoint;
-  return true;
-}
-
-bool RaftGroup::restore(const StoredEntry& stored) {
-  RaftEntry entry;
-  entry.at = {stored.term, stored.index};
-  entry.sequence = stored.sequence;
-  entry.body = stored.bytes;
-  if (stored.index != log_.last().index + 1 || stored.term < log_.last().term) {
-    return false;
-  }
-  if (entry.is_own()) {
-    const std::optional<OwnEntry> own = read_own_entry(entry);
-    if (!own.has_value()) {
-      return false;
-    }
-    if (own->membership.has_value()) {
-      memberships_.append(stored.index, *own->membership);
-    }
-  }
-  log_.append(std::move(entry));
-  log_.trim(0, context_.settings.cached_bytes_max);
-  return true;
-}
-
-void RaftGroup::found(const Membership& membership) {
-  ensure(rubus::is_sound(membership), "a group begins with members");
-  if (log_.last().index != 0) {
-    return;
-  }
-  if (term_ == 0) {
-    term_ = 1;
-    save_vote();
-  }
-  append(own_entry(context_, {1, 1}, &membership));
-  hurry_if_alone();
-}
-
-void RaftGroup::join() {
-  ensure(log_.last().index == 0, "whoever joins has nothing yet");
-  if (term_ == 0) {
-    term_ = 1;
-  }
-  is_whole_ = false;
-  save_vote();
+  state_.restore(found.vote);
+  return found.checkpoint == 0 || state_.log.restore(found.checkpoint, state);
 }
 
 void RaftGroup::begin() {
-  log_.set_durable(log_.last().index);
-  if (log_.last().term > term_) {
-    term_ = log_.last().term;
-    vote_ = {};
-  }
-  saved_term_ = term_;
-  saved_vote_ = vote_;
-  quiet_since_ = context_.now;
-  repair_ticket_ = random_.next();
-  hurry_if_alone();
+  state_.begin();
+  follower_.repair().begin();
+  election_.reset_timer();
+  election_.expire_if_sole_voter();
 }
 
-// Nobody else could lead a group of one.
-void RaftGroup::hurry_if_alone() {
-  if (is_alone()) {
-    patience_ = {};
+void RaftGroup::found(const Membership& membership) {
+  ensure(is_sound(membership), "a group begins with members");
+  if (log().last().index != 0) {
+    return;
   }
+  if (term() == 0) {
+    state_.set_vote(1, {});
+  }
+  state_.log.append(own_entry(context_, {1, 1}, &membership));
+  election_.expire_if_sole_voter();
+}
+
+void RaftGroup::join() {
+  ensure(log().last().index == 0, "whoever joins has nothing yet");
+  if (term() == 0) {
+    state_.set_vote(1, {});
+  }
+  state_.set_whole(false);
+}
+
+// ---- roles --------------------------------------------------------------------------------------
+
+void RaftGroup::enter_term(std::uint64_t term) {
+  ensure(term > state_.term(), "terms go forward");
+  if (leader_) {
+    state_.report(is_handing_over() ? RaftEventKind::stepped_down_for_transfer
+                                    : RaftEventKind::stepped_down_for_term,
+                  leader_->transferee());
+  }
+  state_.set_vote(term, {});
+  become_follower({});
+  election_.back_off();
+}
+
+void RaftGroup::become_follower(MemberId leader) {
+  if (leader_) {
+    leader_->reads.fail_all();
+    leader_.reset();
+    election_.reset_timer();
+    follower_.note_own_leadership();
+  }
+  follower_.follow(leader);
+  election_.cancel();
+}
+
+void RaftGroup::campaign(bool is_transfer) {
+  if (!is_transfer && leader().value != 0) {
+    state_.report(RaftEventKind::leader_timed_out, leader()).silence =
+        context_.now - election_.timer_start();
+  }
+  become_follower({});
+  election_.reset_timer();
+  if (is_transfer || state_.is_sole_voter()) {
+    become_candidate(is_transfer);
+  } else {
+    election_.start_pre_vote();
+  }
+}
+
+void RaftGroup::become_candidate(bool is_transfer) {
+  enter_term(term() + 1);
+  election_.become_candidate(is_transfer);
+}
+
+void RaftGroup::become_leader() {
+  ensure(!leader_ && vote() == context_.self, "a leader has voted for itself");
+  state_.report(election_.is_transfer() ? RaftEventKind::elected_after_transfer
+                                        : RaftEventKind::elected_after_timeout);
+  leader_.emplace(state_);
+}
+
+void RaftGroup::on_result(Election::Result result) {
+  if (result == Election::Result::lost) {
+    become_follower({});
+  } else if (result == Election::Result::won && role() == RaftRole::trial) {
+    become_candidate(false);
+  } else if (result == Election::Result::won) {
+    become_leader();
+  }
+}
+
+bool RaftGroup::vote_by_decision(std::uint64_t term, MemberId candidate) {
+  if (has_failed_ || term < state_.term() || term > term_max ||
+      (term == state_.term() && vote().value != 0)) {
+    return false;
+  }
+  if (term > state_.term()) {
+    enter_term(term);
+  }
+  state_.report(RaftEventKind::voted, candidate);
+  state_.set_vote(term, candidate);
+  return true;
+}
+
+// The members that lost their logs count for a commit only after their repair.
+void RaftGroup::lead_by_decision(const Membership& members) {
+  ensure(durable_vote() == context_.self, "a term has one leader");
+  state_.set_whole(true);
+  state_.log.append(own_entry(context_, {term(), log().last().index + 1}, &members));
+  become_leader();
 }
 
 // ---- events -------------------------------------------------------------------------------------
@@ -113,113 +126,121 @@ void RaftGroup::on_message(MemberId from, RaftMessage& message) {
   if (has_failed_ || from == context_.self || message.term > term_max) {
     return;
   }
-  if (const auto* const request = std::get_if<VoteRequest>(&message.body)) {
+  RaftBody& body = message.body;
+  if (const auto* const request = std::get_if<VoteRequest>(&body)) {
     on_vote_request(from, message.term, *request);
     return;
   }
-  if (const auto* const reply = std::get_if<VoteReply>(&message.body);
-      reply != nullptr && reply->is_trial) {
-    on_trial_reply(from, message.term, *reply);
-    return;
-  }
-  if (message.term < term_) {
-    on_stale(from, message.body);
-    return;
-  }
-  if (message.term > term_) {
+  // A granted pre-vote carries the term that this member would enter.
+  const auto* const ballot = std::get_if<VoteReply>(&body);
+  const bool is_pre_vote = ballot != nullptr && ballot->is_trial;
+  if (message.term > term() && !(is_pre_vote && ballot->is_granted)) {
     enter_term(message.term);
   }
-  std::visit(
-      [this, from](auto& body) {
-        if constexpr (!std::is_same_v<std::decay_t<decltype(body)>, VoteRequest>) {
-          on(from, body);
-        }
-      },
-      message.body);
+  const bool is_from_leader = std::holds_alternative<AppendRequest>(body) ||
+                              std::holds_alternative<Beat>(body) ||
+                              std::holds_alternative<SnapshotPiece>(body);
+  if (is_pre_vote) {
+    if (role() == RaftRole::trial && (!ballot->is_granted || message.term == term() + 1)) {
+      on_result(election_.count(from, ballot->is_granted));
+    }
+  } else if (message.term < term()) {
+    if (is_from_leader) {
+      state_.send(from, AppendReply{0, true, {}, is_whole()});  // tells it of the later term
+    }
+  } else if (is_from_leader) {
+    on_leader_message(from, body);
+  } else {
+    on_other_message(from, body);
+  }
+}
+
+void RaftGroup::on_vote_request(MemberId from, std::uint64_t term, const VoteRequest& request) {
+  const bool hears_leader = leader_ || (leader().value != 0 && election_.has_recent_contact());
+  if (!is_whole() || (hears_leader && !request.is_handover)) {
+    return;
+  }
+  if (!request.is_trial && term > state_.term()) {
+    enter_term(term);
+  }
+  election_.answer(from, term, request);
+}
+
+void RaftGroup::on_leader_message(MemberId from, RaftBody& body) {
+  if (leader().value == 0) {
+    become_follower(from);
+    state_.report(RaftEventKind::following, from);
+  } else if (leader() != from) {
+    return;  // a term has one leader
+  }
+  election_.reset_timer();
+  if (auto* const request = std::get_if<AppendRequest>(&body)) {
+    follower_.on(*request);
+  } else if (const auto* const beat = std::get_if<Beat>(&body)) {
+    follower_.on(*beat);
+  } else if (auto arrived = follower_.on(*std::get_if<SnapshotPiece>(&body))) {
+    tell_leader();  // first, so that the application discards an earlier leader's pieces
+    context_.news.emplace_back(std::move(*arrived));
+  }
+}
+
+void RaftGroup::on_other_message(MemberId from, const RaftBody& body) {
+  if (leader_) {
+    leader_->on_message(from, body);
+  } else if (const auto* const ballot = std::get_if<VoteReply>(&body)) {
+    if (role() == RaftRole::candidate) {
+      on_result(election_.count(from, ballot->is_granted));
+    }
+  } else if (from != leader()) {
+    return;
+  } else if (const auto* const reply = std::get_if<RepairReply>(&body)) {
+    follower_.repair().on(*reply);
+  } else if (std::holds_alternative<TakeOver>(body) && election_.may_campaign()) {
+    campaign(true);
+  }
+}
+
+void RaftGroup::on(EntriesRead& read) {
+  if (!state_.log.apply(read) && leader_) {
+    leader_->replicator.on(read);
+  }
 }
 
 void RaftGroup::on_time() {
-  if (has_failed_) {
-    return;
-  }
-  const Instant now = context_.now;
-  if (role_ != RaftRole::leader) {
-    if (may_campaign() && now >= quiet_since_ + patience_) {
+  if (leader_) {
+    if (!leader_->on_time()) {
+      become_follower({});
+    }
+  } else if (!has_failed_) {
+    if (context_.now >= election_.timeout_at()) {
       campaign(false);
     }
-    ask_for_repair();
-    return;
-  }
-  if (heir_.value != 0 && now >= heir_until_) {
-    heir_ = {};
-  }
-  if (!reads_.empty() && now >= beat_at_ + context_.settings.retry_interval) {
-    wants_beat_ = true;
-  }
-  for (FollowerProgress& each : followers_) {
-    if (each.is_waiting() && now >= each.sent + context_.settings.retry_interval) {
-      ask_again(each);
-    }
-  }
-  if (now >= quorum_check_at_) {
-    check_quorum();
+    follower_.repair().on_time(leader());
   }
 }
 
 Instant RaftGroup::wake_at() const {
   // What is due already is for the next step.
-  return has_failed_ ? Instant::never() : std::max(due_at(), context_.now + nanoseconds(1));
+  return std::max(due_at(), context_.now + nanoseconds(1));
 }
 
 Instant RaftGroup::due_at() const {
-  const Duration retry = context_.settings.retry_interval;
-  if (role_ != RaftRole::leader) {
-    const Instant campaign_at = may_campaign() ? quiet_since_ + patience_ : Instant::never();
-    const bool wants_repair = !is_whole_ && leader_.value != 0 && repair_until_ == 0;
-    return wants_repair ? std::min(campaign_at, repair_asked_ + retry) : campaign_at;
+  if (has_failed_) {
+    return Instant::never();
   }
-  Instant at = quorum_check_at_;
-  if (heir_.value != 0) {
-    at = std::min(at, heir_until_);
-  }
-  if (!reads_.empty()) {
-    at = std::min(at, beat_at_ + retry);
-  }
-  for (const FollowerProgress& each : followers_) {
-    at = each.is_waiting() ? std::min(at, each.sent + retry) : at;
-  }
-  return at;
+  return leader_ ? leader_->due_at()
+                 : std::min(election_.timeout_at(), follower_.repair().due_at(leader()));
 }
 
 bool RaftGroup::is_idle() const {
-  if (has_failed_ || !is_whole_ || leader_.value == 0) {
-    return false;
-  }
-  if (role_ != RaftRole::leader) {
-    return matched_ >= leader_commit_ && lag() == 0 && applied_ == commit_;
-  }
-  return is_ready() && heir_.value == 0 && reads_.empty() &&
-         std::all_of(followers_.begin(), followers_.end(), [this](const FollowerProgress& each) {
-           return each.match == log_.last().index && !each.is_waiting();
-         });
-}
-
-void RaftGroup::on(const EntriesDurable& durable) {
-  // What was cut off since says nothing of what stands there now.
-  if (durable.cuts == cuts_) {
-    log_.set_durable(durable.index);
-  }
-}
-
-void RaftGroup::on(const VoteDurable& durable) {
-  saved_term_ = durable.term;
-  saved_vote_ = {durable.vote};
+  return is_whole() && leader().value != 0 &&
+         (leader_ ? is_ready() && leader_->is_idle() : follower_.is_idle());
 }
 
 void RaftGroup::on_store_failed() {
-  if (role_ == RaftRole::leader) {
-    report(RaftEventKind::stepped_down_for_storage);
-    retire();
+  if (leader_) {
+    state_.report(RaftEventKind::stepped_down_for_storage);
+    leader_->name_successor();
   }
   become_follower({});
   has_failed_ = true;
@@ -227,140 +248,82 @@ void RaftGroup::on_store_failed() {
 
 void RaftGroup::finish_step() {
   if (!has_failed_) {
-    if (role_ == RaftRole::candidate && !has_asked_ && is_vote_durable()) {
-      has_asked_ = true;
-      granted_ = {context_.self};
-      ask_for_votes(false);
-      count_votes();
+    if (!leader_) {
+      on_result(election_.finish_step());
     }
-    if (promised_.value != 0 && is_vote_durable()) {
-      send(std::exchange(promised_, {}), VoteReply{false, true});
+    if (!leader_) {
+      follower_.acknowledge();
+    } else if (!leader_->finish_step()) {
+      become_follower({});
     }
-    if (role_ == RaftRole::leader) {
-      finish_leading();
-    } else {
-      check_repair();
-      answer_leader();
-    }
-    apply();
-    kept_up_at_ = lag() == 0 ? std::max(kept_up_at_, told_at_) : kept_up_at_;
+    state_.log.apply();
+    follower_.note_progress();
   }
   tell();
-  forget_needless();
-}
-
-// ---- what every role does -----------------------------------------------------------------------
-
-RaftEvent& RaftGroup::report(RaftEventKind kind, MemberId peer) {
-  return context_.events.emplace_back(RaftEvent{kind, id_, term_, peer, commit_, {}});
-}
-
-void RaftGroup::enter_term(std::uint64_t term) {
-  ensure(term > term_, "terms go forward");
-  if (role_ == RaftRole::leader) {
-    report(is_handing_over() ? RaftEventKind::stepped_down_for_transfer
-                             : RaftEventKind::stepped_down_for_term,
-           heir_);
+  // Entries stay cached for reachable followers. The others get them from the store later.
+  std::uint64_t needed = index_max;
+  for (const FollowerProgress& each : followers()) {
+    needed = is_there(each) ? std::min(needed, each.match + 1) : needed;
   }
-  term_ = term;
-  vote_ = {};
-  save_vote();
-  become_follower({});
-  // Several terms without an entry suggest that votes take longer than the timeout to reach disks.
-  const std::uint64_t empty_terms = std::clamp<std::uint64_t>(term_ - log_.last().term, 3, 6);
-  patience_ = patience_ * static_cast<std::int64_t>(empty_terms - 2);
+  state_.log.trim_cache(needed);
 }
 
-void RaftGroup::become_follower(MemberId leader) {
-  if (role_ == RaftRole::leader) {
-    followers_.clear();
-    drop_reads();
-    heir_ = {};
-    quiet_since_ = kept_up_at_ = context_.now;
-  }
-  role_ = RaftRole::follower;
-  leader_ = leader;
-  promised_ = {};
-  matched_ = answered_ = 0;
-  owes_answer_ = false;
-  repair_until_ = 0;
-  incoming_ = {};  // the application forgets its half, too, when it hears of another leader
-  be_patient();
+// ---- the application ----------------------------------------------------------------------------
+
+bool RaftGroup::may_propose() const {
+  return is_leading() && (context_.space_left != SpaceLeft::none || can_store_messages()) &&
+         leader_->uncommitted_bytes() < context_.settings.uncommitted_bytes_max;
 }
 
-void RaftGroup::save_vote() const {
-  const SaveVote vote{log_id_, term_, vote_.value, is_whole_};
-  std::vector<StoreWish>& wishes = context_.store->list;
-  SaveVote* const last = wishes.empty() ? nullptr : std::get_if<SaveVote>(&wishes.back());
-  if (last != nullptr && last->log == log_id_) {
-    *last = vote;
+std::uint64_t RaftGroup::propose(std::string_view text, Slice body, std::uint64_t sequence,
+                                 bool is_urgent) {
+  ensure(is_leading(), "whoever proposes has asked");
+  return leader_->propose(text, std::move(body), sequence, is_urgent);
+}
+
+void RaftGroup::read(ReadTicket ticket) {
+  if (leader_) {
+    leader_->reads.add(ticket);
   } else {
-    wishes.emplace_back(vote);
+    context_.news.emplace_back(ReadAnswered{id(), ticket, false, 0});
   }
 }
 
-void RaftGroup::write(const RaftEntry& entry, std::string_view text) const {
-  AppendEntry append;
-  append.log = log_id_;
-  append.index = entry.at.index;
-  append.term = entry.at.term;
-  append.sequence = entry.sequence;
-  append.text_at = static_cast<std::uint32_t>(context_.store->text.size());
-  append.text_size = static_cast<std::uint32_t>(text.size());
-  append.body = entry.body;
-  append.is_urgent = entry.is_urgent;
-  context_.store->text.append(text);
-  wish(std::move(append));
-}
-
-void RaftGroup::append(RaftEntry entry) {
-  write(entry, entry.text.view());
-  if (entry.is_own()) {
-    std::optional<OwnEntry> own = read_own_entry(entry);
-    ensure(own.has_value(), "own entries were looked at before");
-    if (own->membership.has_value()) {
-      memberships_.append(entry.at.index, std::move(*own->membership));
-    }
+void RaftGroup::beat() {
+  if (leader_) {
+    leader_->request_heartbeat();
   }
-  log_.append(std::move(entry));
 }
 
-void RaftGroup::cut(std::uint64_t after) {
-  ensure(after >= commit_, "what is committed stays");
-  log_.cut(after);
-  memberships_.cut(after);
-  matched_ = std::min(matched_, after);
-  wish(DropSuffix{log_id_, after, ++cuts_});
-  if (applied_ > after) {
-    applied_ = after;
-    is_undone_ = true;
-    context_.news.emplace_back(EntriesUndone{id_, after});
+void RaftGroup::send_snapshot(MemberId to, LogPosition at, std::uint64_t offset, Slice bytes,
+                              bool is_last) {
+  if (leader_) {
+    leader_->replicator.send_snapshot(to, at, offset, std::move(bytes), is_last);
   }
 }
 
 void RaftGroup::tell() {
-  if (commit_ > told_commit_) {
-    told_commit_ = commit_;
-    context_.news.emplace_back(CommitAdvanced{id_, commit_});
+  if (commit() > told_commit_) {
+    told_commit_ = commit();
+    context_.news.emplace_back(CommitAdvanced{id(), commit()});
   }
-  const std::uint64_t newest = memberships_.last_index();
-  if (newest > told_membership_ && newest <= commit_) {
+  const std::uint64_t newest = state_.log.memberships().last_index();
+  if (newest > told_membership_ && newest <= commit()) {
     if (told_membership_ != 0) {
-      report(RaftEventKind::membership_changed);
+      state_.report(RaftEventKind::membership_changed);
     }
     told_membership_ = newest;
-    context_.news.emplace_back(MembershipCommitted{id_, membership()});
+    context_.news.emplace_back(MembershipCommitted{id(), membership()});
   }
   tell_leader();
 }
 
 void RaftGroup::tell_leader() {
-  const bool is_ours = is_ready();
-  const MemberId leader = role_ == RaftRole::leader && !is_ours ? MemberId() : leader_;
-  if (leader != told_leader_ || (leader.value != 0 && term_ != told_term_)) {
-    told_leader_ = leader;
-    told_term_ = term_;
-    context_.news.emplace_back(LeaderChanged{id_, term_, leader, is_ours});
+  const MemberId known = leader_ && !is_ready() ? MemberId() : leader();
+  if (known != told_leader_ || (known.value != 0 && term() != told_term_)) {
+    told_leader_ = known;
+    told_term_ = term();
+    context_.news.emplace_back(LeaderChanged{id(), term(), known, is_ready()});
   }
 }
 

@@ -1,0 +1,123 @@
+#include "engine/raft/election.h"
+
+namespace rubus {
+
+void Election::draw_timeout() {
+  const Duration base = state_.context.settings.election_timeout;
+  const std::uint64_t draw = state_.random.below(static_cast<std::uint64_t>(base.nanoseconds));
+  // A new group's first member retries pre-votes quickly. A real vote has to wait for two fsyncs.
+  timeout_ = goes_first_ && state_.log.committed() == 0 && state_.term() <= 1
+                 ? base / 16
+                 : base + base / 4 + nanoseconds(static_cast<std::int64_t>(draw));
+}
+
+void Election::go_first() {
+  goes_first_ = true;
+  reset_timer();
+  draw_timeout();
+}
+
+// Several terms without an entry suggest that votes take longer than the timeout to reach disks.
+void Election::back_off() {
+  const std::uint64_t empty_terms = state_.term() - state_.log.tail().last().term;
+  timeout_ = timeout_ * static_cast<std::int64_t>(std::clamp<std::uint64_t>(empty_terms, 3, 6) - 2);
+}
+
+// A member whose removal is uncommitted may campaign: its log may be the only current one (4.2.2).
+bool Election::may_campaign() const {
+  const MembershipLog& memberships = state_.log.memberships();
+  return state_.is_whole() && state_.context.space_left != SpaceLeft::none &&
+         state_.term() < term_max &&
+         (state_.is_voter() ||
+          (state_.log.is_changing_members() &&
+           memberships.at(memberships.last_index() - 1).is_voter(state_.context.self)));
+}
+
+void Election::cancel() {
+  role_ = RaftRole::follower;
+  is_transfer_ = false;
+  granted_.clear();
+  denied_.clear();
+  unsent_vote_ = {};
+  draw_timeout();
+}
+
+void Election::start_pre_vote() {
+  ensure(role_ == RaftRole::follower, "one campaign runs at a time");
+  role_ = RaftRole::trial;
+  request_votes();
+}
+
+// Requests wait until the candidate's own vote is durable. Otherwise it could restart, campaign in
+// the same term again, and count replies to its earlier attempt.
+void Election::become_candidate(bool is_transfer) {
+  ensure(role_ == RaftRole::follower, "one campaign runs at a time");
+  role_ = RaftRole::candidate;
+  is_transfer_ = is_transfer;
+  state_.set_vote(state_.term(), state_.context.self);
+  state_.report(is_transfer ? RaftEventKind::candidate_after_transfer
+                            : RaftEventKind::candidate_after_timeout);
+}
+
+void Election::request_votes() {
+  const bool is_pre_vote = role_ == RaftRole::trial;
+  granted_ = {state_.context.self};
+  for (const MemberId voter : state_.log.membership().voters) {
+    if (voter != state_.context.self) {
+      state_.send(voter, state_.term() + (is_pre_vote ? 1 : 0),
+                  VoteRequest{state_.log.tail().last(), is_pre_vote, is_transfer_});
+    }
+  }
+}
+
+Election::Result Election::count(MemberId voter, bool is_granted) {
+  ensure(role_ != RaftRole::follower, "votes are counted during a campaign");
+  (is_granted ? granted_ : denied_).insert(voter);
+  const Membership& members = state_.log.membership();
+  const auto voters_in = [&members](const SortedSet<MemberId>& ballots) {
+    return static_cast<std::size_t>(
+        std::ranges::count_if(members.voters, [&](MemberId id) { return ballots.contains(id); }));
+  };
+  if (voters_in(granted_) >= members.quorum()) {
+    return Result::won;
+  }
+  return voters_in(denied_) >= members.quorum() ? Result::lost : Result::open;
+}
+
+void Election::answer(MemberId candidate, std::uint64_t term, const VoteRequest& request) {
+  const bool is_free = state_.vote().value == 0 || state_.vote() == candidate;
+  const bool is_granted = request.last >= state_.log.tail().last() &&
+                          (term > state_.term() || (term == state_.term() && is_free));
+  // Two simultaneous pre-votes would split the vote, so the member with the higher id yields.
+  if (is_granted && role_ == RaftRole::trial &&
+      (!request.is_trial || candidate < state_.context.self)) {
+    cancel();
+    reset_timer();
+  }
+  if (request.is_trial || !is_granted) {
+    state_.send(candidate, is_granted ? term : state_.term(),
+                VoteReply{request.is_trial, is_granted});
+    return;
+  }
+  ensure(term == state_.term(), "a member enters a term before it votes in it");
+  if (state_.vote() != candidate) {
+    state_.report(RaftEventKind::voted, candidate);
+    state_.set_vote(term, candidate);
+  }
+  unsent_vote_ = candidate;
+  reset_timer();
+}
+
+Election::Result Election::finish_step() {
+  if (unsent_vote_.value != 0 && state_.is_vote_durable()) {
+    state_.send(std::exchange(unsent_vote_, {}), VoteReply{false, true});
+  }
+  if (role_ != RaftRole::candidate || granted_.contains(state_.context.self) ||
+      !state_.is_vote_durable()) {
+    return Result::open;
+  }
+  request_votes();
+  return count(state_.context.self, true);
+}
+
+}  // namespace rubus

@@ -1,0 +1,57 @@
+// Election: the election timer, this member's campaign, and its answers to other candidates
+// (thesis 3.4, 3.6.1, 4.2.3, 9.6). RaftGroup changes the term and the role.
+#pragma once
+
+#include "engine/raft/raft_state.h"
+
+namespace rubus {
+
+enum class RaftRole : std::uint8_t { follower, trial, candidate, leader };
+
+class Election {
+ public:
+  enum class Result : std::uint8_t { open, won, lost };
+
+  explicit Election(RaftState& state) : state_(state), timer_start_(state.context.now) { cancel(); }
+
+  void reset_timer() { timer_start_ = std::max(timer_start_, state_.context.now); }
+  Instant timer_start() const { return timer_start_; }
+  bool has_recent_contact() const {
+    return state_.context.now < timer_start_ + state_.context.settings.election_timeout;
+  }
+  // Never, if this member may not campaign.
+  Instant timeout_at() const { return may_campaign() ? timer_start_ + timeout_ : Instant::never(); }
+  void expire_if_sole_voter() { timeout_ = state_.is_sole_voter() ? Duration() : timeout_; }
+  void go_first();
+  void back_off();
+  bool may_campaign() const;
+
+  // Ends this member's campaign, drops an unsent vote, and draws a new timeout.
+  void cancel();
+  void start_pre_vote();
+  // The caller has entered a new term.
+  void become_candidate(bool is_transfer);
+  Result count(MemberId voter, bool is_granted);
+  RaftRole role() const { return role_; }
+  bool is_transfer() const { return is_transfer_; }
+
+  void answer(MemberId candidate, std::uint64_t term, const VoteRequest& request);
+  // Sends what waited for the vote to become durable.
+  Result finish_step();
+
+ private:
+  void draw_timeout();
+  void request_votes();
+
+  RaftState& state_;
+  Instant timer_start_;  // the last leader contact, granted vote or campaign
+  Duration timeout_;
+  RaftRole role_ = RaftRole::follower;  // a leader stays a candidate here
+  SortedSet<MemberId> granted_;         // empty until the requests have been sent
+  SortedSet<MemberId> denied_;
+  bool is_transfer_ = false;
+  bool goes_first_ = false;
+  MemberId unsent_vote_;  // the candidate that gets a reply once the vote is durable
+};
+
+}  // namespace rubus
