@@ -15,7 +15,7 @@ from kit import ROOT, TOOLS
 BENCHMARKS = {
     "streams": "stream_rate", "key-value": "key_value", "backup": "backup_rate",
     "mirror": "mirror_rate", "mqtt": "mqtt_rate", "websocket": "websocket_rate",
-    "login": "login_rate", "core": "core_rate", "idle": "many_streams",
+    "login": "login_rate", "core": "core_rate", "idle": "many_streams", "failover": "failover",
 }
 
 

@@ -15,6 +15,8 @@ std::pair<EventKind, std::string_view> kind_and_reason(RaftEventKind kind) {
   switch (kind) {
     case RaftEventKind::leader_timed_out:
       return {EventKind::leader_lost, "no heartbeat"};
+    case RaftEventKind::leader_disconnected:
+      return {EventKind::leader_lost, "connection closed"};
     case RaftEventKind::candidate_after_timeout:
       return {EventKind::candidate, "election timeout"};
     case RaftEventKind::candidate_after_transfer:

@@ -2,6 +2,48 @@
 
 namespace rubus {
 
+namespace {
+
+// After a disconnect, voters start their pre-votes this far apart, so that they rarely compete.
+constexpr Duration early_pre_vote_stagger = milliseconds(20);
+constexpr Duration early_pre_vote_interval = milliseconds(60);
+
+}  // namespace
+
+Instant Election::timeout_at() const {
+  return may_campaign() ? std::min(timer_start_ + timeout_, early_pre_vote_at_) : Instant::never();
+}
+
+void Election::on_leader_contact() {
+  reset_timer();
+  // GroupTable replays old heartbeats with their original time.
+  if (state_.context.now >= disconnected_at_) {
+    disconnected_at_ = early_pre_vote_at_ = Instant::never();
+  }
+}
+
+void Election::on_leader_disconnected(MemberId leader) {
+  std::vector<MemberId> survivors = state_.log.membership().voters;
+  std::erase(survivors, leader);
+  const auto position = static_cast<std::uint64_t>(
+      std::ranges::find(survivors, state_.context.self) - survivors.begin());
+  // The group id rotates the order, which spreads the new leaders over the survivors.
+  const std::uint64_t rank =
+      (position + state_.id.value) % std::max<std::size_t>(survivors.size(), 1);
+  disconnected_at_ = state_.context.now;
+  early_pre_vote_at_ = disconnected_at_ + early_pre_vote_stagger * static_cast<std::int64_t>(rank);
+}
+
+// A voter that has not noticed the disconnect ignores pre-votes for up to one election timeout.
+// Early pre-votes go on until just after that, and then the regular timeout applies again.
+void Election::delay_early_pre_vote() {
+  if (is_leader_disconnected()) {
+    const Instant now = state_.context.now;
+    const bool goes_on = now <= disconnected_at_ + state_.context.settings.election_timeout;
+    early_pre_vote_at_ = goes_on ? now + early_pre_vote_interval : Instant::never();
+  }
+}
+
 void Election::draw_timeout() {
   const Duration base = state_.context.settings.election_timeout;
   const std::uint64_t draw = state_.random.below(static_cast<std::uint64_t>(base.nanoseconds));
@@ -17,10 +59,14 @@ void Election::go_first() {
   draw_timeout();
 }
 
-// Several terms without an entry suggest that votes take longer than the timeout to reach disks.
-void Election::back_off() {
+void Election::on_new_term() {
+  disconnected_at_ = early_pre_vote_at_ = Instant::never();
+  // Several terms without an entry suggest that votes take longer than the timeout to reach disks.
   const std::uint64_t empty_terms = state_.term() - state_.log.tail().last().term;
   timeout_ = timeout_ * static_cast<std::int64_t>(std::clamp<std::uint64_t>(empty_terms, 3, 6) - 2);
+  // The candidate has won a pre-vote. A member that denies it its vote still lets it finish.
+  timeout_ = std::max(
+      timeout_, state_.context.now - timer_start_ + state_.context.settings.election_timeout / 4);
 }
 
 // A member whose removal is uncommitted may campaign: its log may be the only current one (4.2.2).
@@ -45,6 +91,7 @@ void Election::cancel() {
 void Election::start_pre_vote() {
   ensure(role_ == RaftRole::follower, "one campaign runs at a time");
   role_ = RaftRole::trial;
+  delay_early_pre_vote();
   request_votes();
 }
 
@@ -88,6 +135,9 @@ void Election::answer(MemberId candidate, std::uint64_t term, const VoteRequest&
   const bool is_free = state_.vote().value == 0 || state_.vote() == candidate;
   const bool is_granted = request.last >= state_.log.tail().last() &&
                           (term > state_.term() || (term == state_.term() && is_free));
+  if (is_granted) {
+    delay_early_pre_vote();
+  }
   // Two simultaneous pre-votes would split the vote, so the member with the higher id yields.
   if (is_granted && role_ == RaftRole::trial &&
       (!request.is_trial || candidate < state_.context.self)) {

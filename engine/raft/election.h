@@ -16,14 +16,18 @@ class Election {
 
   void reset_timer() { timer_start_ = std::max(timer_start_, state_.context.now); }
   Instant timer_start() const { return timer_start_; }
+  Instant timeout_at() const;  // never, if this member may not campaign
+  void on_leader_contact();
+  // Schedules pre-votes before the timeout (engine/decisions/0073-early-pre-vote.md).
+  void on_leader_disconnected(MemberId leader);
+  bool is_leader_disconnected() const { return disconnected_at_ != Instant::never(); }
   bool has_recent_contact() const {
-    return state_.context.now < timer_start_ + state_.context.settings.election_timeout;
+    return !is_leader_disconnected() &&
+           state_.context.now < timer_start_ + state_.context.settings.election_timeout;
   }
-  // Never, if this member may not campaign.
-  Instant timeout_at() const { return may_campaign() ? timer_start_ + timeout_ : Instant::never(); }
   void expire_if_sole_voter() { timeout_ = state_.is_sole_voter() ? Duration() : timeout_; }
   void go_first();
-  void back_off();
+  void on_new_term();
   bool may_campaign() const;
 
   // Ends this member's campaign, drops an unsent vote, and draws a new timeout.
@@ -41,11 +45,15 @@ class Election {
 
  private:
   void draw_timeout();
+  void delay_early_pre_vote();
   void request_votes();
 
   RaftState& state_;
   Instant timer_start_;  // the last leader contact, granted vote or campaign
   Duration timeout_;
+  // Both are "never" unless the connection to this term's leader closed after the last contact.
+  Instant disconnected_at_ = Instant::never();
+  Instant early_pre_vote_at_ = Instant::never();
   RaftRole role_ = RaftRole::follower;  // a leader stays a candidate here
   SortedSet<MemberId> granted_;         // empty until the requests have been sent
   SortedSet<MemberId> denied_;

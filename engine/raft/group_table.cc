@@ -130,6 +130,19 @@ void GroupTable::begin_step(Instant now, StoreWishes& store) {
     watch_silence();
     look_at_clock();
   }
+  while (!disconnected_.empty()) {
+    tell_disconnected(disconnected_.extract(disconnected_.begin()).value());
+  }
+}
+
+void GroupTable::tell_disconnected(MemberId peer) {
+  for (auto& [id, row] : rows_) {
+    if (row->group.leader() == peer) {
+      touch(*row);
+      row->group.on_disconnected(peer);
+    }
+  }
+  pulses_.on_disconnected(peer);
 }
 
 // A process that was throttled has not yet read what its peers sent meanwhile. It does that before
@@ -402,6 +415,9 @@ void GroupTable::end_step() {
 }
 
 Instant GroupTable::wake_at() const {
+  if (!disconnected_.empty()) {
+    return context_.now + nanoseconds(1);
+  }
   const Instant deadline = deadlines_.empty() ? Instant::never() : deadlines_.begin()->first;
   const Instant at = std::max(std::min(deadline, silence_at_), timeouts_deferred_until_);
   return unsaid_.empty() && !pulses_.speaks() ? at : std::min(at, pulse_at_);

@@ -71,6 +71,8 @@ class GroupTable {
   void begin_step(Instant now, StoreWishes& store);
   // False: the peer talks nonsense.
   bool on_frame(MemberId from, const Slice& frame);
+  // May be called at any time; the next step acts on it.
+  void on_disconnected(MemberId peer) { disconnected_.insert(peer); }
   void on(const EntriesDurable& event);
   void on(const VoteDurable& event);
   void on(EntriesRead& event);
@@ -117,6 +119,7 @@ class GroupTable {
 
   void touch(Row& row);
   Row* row_of(LogId log);
+  void tell_disconnected(MemberId peer);
   void look_at_clock();
   bool defers_timeouts();
   void hear(Row& row);
@@ -140,6 +143,7 @@ class GroupTable {
   Instant silence_at_ = Instant::never();  // when the first of them may have been silent too long
   SortedMap<MemberId, std::vector<RaftFrame>> outbox_;
   std::vector<std::pair<MemberId, GroupId>> strangers_;
+  SortedSet<MemberId> disconnected_;
   Instant pulse_at_;
   Instant timeouts_deferred_until_;  // zero: they are not deferred
   Instant campaigns_since_;

@@ -125,6 +125,12 @@ void PulseDesk::on_bulk_data(MemberId peer, Instant now) {
   }
 }
 
+void PulseDesk::on_disconnected(MemberId peer) {
+  if (const auto known = peers_.find(peer); known != peers_.end()) {
+    known->second.heard_at = known->second.agreed_at = Instant();
+  }
+}
+
 // The newest term wins: an older leader may not know yet.
 PulseDesk::Heard PulseDesk::heard(GroupId group) const {
   Heard newest;

@@ -40,6 +40,8 @@ class PulseDesk {
   bool on(MemberId peer, const Pulse& pulse, Instant now, PulseReply& reply);
   // Bulk data arrived from the peer. Its next heartbeat may be queued behind more of it.
   void on_bulk_data(MemberId peer, Instant now);
+  // Its earlier pulses no longer show that it is alive.
+  void on_disconnected(MemberId peer);
   // Who says that it leads the group, and when it was last heard to.
   struct Heard {
     MemberId leader;  // 0: nobody

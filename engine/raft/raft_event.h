@@ -9,7 +9,8 @@
 namespace rubus {
 
 enum class RaftEventKind : std::uint8_t {
-  leader_timed_out,  // peer: the silent leader
+  leader_timed_out,     // peer: the silent leader
+  leader_disconnected,  // peer: the leader
   candidate_after_timeout,
   candidate_after_transfer,
   voted,  // peer: the candidate

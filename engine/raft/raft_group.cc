@@ -49,7 +49,7 @@ void RaftGroup::enter_term(std::uint64_t term) {
   }
   state_.set_vote(term, {});
   become_follower({});
-  election_.back_off();
+  election_.on_new_term();
 }
 
 void RaftGroup::become_follower(MemberId leader) {
@@ -65,8 +65,9 @@ void RaftGroup::become_follower(MemberId leader) {
 
 void RaftGroup::campaign(bool is_transfer) {
   if (!is_transfer && leader().value != 0) {
-    state_.report(RaftEventKind::leader_timed_out, leader()).silence =
-        context_.now - election_.timer_start();
+    const auto kind = election_.is_leader_disconnected() ? RaftEventKind::leader_disconnected
+                                                         : RaftEventKind::leader_timed_out;
+    state_.report(kind, leader()).silence = context_.now - election_.timer_start();
   }
   become_follower({});
   election_.reset_timer();
@@ -173,7 +174,7 @@ void RaftGroup::on_leader_message(MemberId from, RaftBody& body) {
   } else if (leader() != from) {
     return;  // a term has one leader
   }
-  election_.reset_timer();
+  election_.on_leader_contact();
   if (auto* const request = std::get_if<AppendRequest>(&body)) {
     follower_.on(*request);
   } else if (const auto* const beat = std::get_if<Beat>(&body)) {
@@ -197,6 +198,13 @@ void RaftGroup::on_other_message(MemberId from, const RaftBody& body) {
     follower_.repair().on(*reply);
   } else if (std::holds_alternative<TakeOver>(body) && election_.may_campaign()) {
     campaign(true);
+  }
+}
+
+void RaftGroup::on_disconnected(MemberId peer) {
+  // A campaign would discard the pieces of a snapshot, whose transfer may yet resume.
+  if (!leader_ && peer == leader() && !is_receiving_snapshot()) {
+    election_.on_leader_disconnected(peer);
   }
 }
 

@@ -41,6 +41,8 @@ class RaftGroup {
   // ---- events; after those of a step finish_step() ----------------------------------------------
   void on_message(MemberId from, RaftMessage& message);
   void on_time();
+  // The connection to that member has closed. Nothing happens unless it is the leader.
+  void on_disconnected(MemberId peer);
   void on(const EntriesDurable& durable) { state_.log.on(durable); }
   void on(const VoteDurable& durable) { state_.on(durable); }
   void on(EntriesRead& read);

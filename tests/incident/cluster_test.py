@@ -116,7 +116,6 @@ class Incidents(IncidentCase):
                         f"stall +EVENTS.*: no leader .* {isolated} partition",
                         rf"leader +EVENTS.* took over from {isolated} \(election timeout\)",
                         f"fault +{killed} ended without a shutdown",
-                        f"stall +EVENTS.*: no leader .* {killed} crash",
                         rf"leader +EVENTS.* took over from {killed} \(election timeout\)",
                         f"fault +{stalled} had a slow disk",
                         f"stall +EVENTS: no commits .* {stalled} slow disk"):

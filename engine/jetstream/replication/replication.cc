@@ -78,6 +78,7 @@ Replication::Replication(JetStreamContext& context, StreamTable& streams, Member
     balancer_.on_peer_joined();
   };
   links_.on_left = [this](const MemberNode& node) {
+    groups_.on_disconnected(node.id);
     catalogue_.on_left(node);
     reports_.on_left(node.id);
     context_.growth.on_left(node.id);

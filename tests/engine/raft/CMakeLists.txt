@@ -2,8 +2,8 @@
 find_package(GTest REQUIRED)
 
 add_library(rubus_raft_world OBJECT
-  climate.cc memory_store.cc node_world.cc raft_judge.cc raft_world.cc scenario.cc simulation.cc
-  wires.cc)
+  climate.cc failover_drills.cc memory_store.cc node_world.cc raft_judge.cc raft_world.cc
+  scenario.cc simulation.cc wires.cc)
 target_link_libraries(rubus_raft_world PUBLIC rubus_raft)
 
 add_executable(raft_scenarios scenarios_main.cc ../seam/ensure_throw.cc)

@@ -32,9 +32,10 @@ enum class Fault : std::uint8_t {
   rearrange,  // other members are wanted from now on
   come_back,  // a former member gives up its log and waits to be taken in again
   checkpoint,
-  fail_disk
+  fail_disk,
+  disconnect  // connections close, though the member is alive
 };
-inline constexpr std::size_t fault_kinds = 18;
+inline constexpr std::size_t fault_kinds = 19;
 
 struct Climate {
   explicit Climate(std::uint64_t seed);

@@ -100,6 +100,55 @@ TEST(GroupTable, groups_of_a_lost_node_have_new_leaders_soon) {
   EXPECT_EQ(world.leaders(), 500U);
 }
 
+std::uint64_t sum_of_terms(NodeWorld& world, std::size_t node) {
+  std::uint64_t sum = 0;
+  std::as_const(*world.node(node).table).for_each([&sum](const RaftGroup& group) {
+    sum += group.term();
+  });
+  return sum;
+}
+
+TEST(GroupTable, closed_connections_elect_new_leaders_in_one_term_without_the_timeout) {
+  NodeWorld world(3, 300);
+  world.run(4000);
+  const std::uint64_t expected_terms = sum_of_terms(world, 0) + world.node(1).led.size();
+  const std::size_t led_by_first = world.node(0).led.size();
+  const std::size_t led_by_last = world.node(2).led.size();
+  world.stop(1);
+  world.run(1);  // its last frames arrive
+  world.disconnect(0, 1);
+  world.disconnect(2, 1);
+  EXPECT_LT(world.run_until_led(2000), 100);
+  EXPECT_EQ(sum_of_terms(world, 0), expected_terms);
+  EXPECT_GT(world.node(0).led.size(), led_by_first + 20);
+  EXPECT_GT(world.node(2).led.size(), led_by_last + 20);
+}
+
+// That is how a server of an older release behaves.
+TEST(GroupTable, a_voter_that_ignores_the_disconnect_delays_elections_by_one_timeout_at_most) {
+  NodeWorld world(3, 60);
+  world.run(4000);
+  world.stop(1);
+  world.run(1);  // its last frames arrive
+  world.disconnect(0, 1);
+  const std::int64_t elapsed = world.run_until_led(2000);
+  EXPECT_GT(elapsed, 300);
+  EXPECT_LT(elapsed, 600);
+}
+
+TEST(GroupTable, one_closed_connection_to_a_live_leader_causes_no_election) {
+  NodeWorld world(3, 60);
+  world.run(4000);
+  const std::uint64_t terms = sum_of_terms(world, 0);
+  world.disconnect(0, 1);
+  world.run(300);
+  for (const std::uint64_t id : world.node(1).led) {
+    EXPECT_EQ(world.node(0).table->find({id})->leader(), world.node(1).id);
+  }
+  world.run(2000);
+  EXPECT_EQ(sum_of_terms(world, 0), terms);
+}
+
 TEST(GroupTable, groups_that_began_on_full_disks_find_a_leader_when_there_is_room_again) {
   NodeWorld world(3, 20, true);
   world.run(3000);

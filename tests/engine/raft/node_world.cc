@@ -113,6 +113,14 @@ void NodeWorld::run(std::int64_t milliseconds_long) {
   }
 }
 
+std::int64_t NodeWorld::run_until_led(std::int64_t limit) {
+  std::int64_t elapsed = 0;
+  for (; elapsed < limit && leaders() < groups_; ++elapsed) {
+    run(1);
+  }
+  return elapsed;
+}
+
 std::size_t NodeWorld::propose(std::size_t number) {
   Node& node = nodes_[number];
   StoreWishes wishes;

@@ -38,6 +38,11 @@ class NodeWorld {
   void suspend(Duration duration) { now_ = now_ + duration; }
   void free_disks();
   void stop(std::size_t node) { nodes_[node].table.reset(); }
+  void disconnect(std::size_t node, std::size_t peer) {
+    nodes_[node].table->on_disconnected(nodes_[peer].id);
+  }
+  // Returns how many milliseconds pass until every group has a leader, or `limit`.
+  std::int64_t run_until_led(std::int64_t limit);
   // Proposes to every group that the node leads; returns how many took it.
   std::size_t propose(std::size_t node);
   // The node drops half of the groups that it leads; returns how many.

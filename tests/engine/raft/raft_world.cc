@@ -149,6 +149,23 @@ void RaftWorld::crash(Member& member, std::size_t survivors) {
   member.reads.clear();
 }
 
+void RaftWorld::disconnect(Member& member, MemberId peer) {
+  if (member.is_up()) {
+    step(member, [peer](RaftGroup& group) { group.on_disconnected(peer); });
+  }
+}
+
+Member* RaftWorld::leader() {
+  Member* newest = nullptr;
+  for (const std::unique_ptr<Member>& each : members_) {
+    if (each->is_up() && each->group->role() == RaftRole::leader &&
+        (newest == nullptr || each->group->term() > newest->group->term())) {
+      newest = each.get();
+    }
+  }
+  return newest;
+}
+
 void RaftWorld::step(Member& member, const std::function<void(RaftGroup&)>& deed) {
   ensure(member.is_up(), "only who is up does something");
   member.context->now = now;

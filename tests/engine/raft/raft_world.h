@@ -72,6 +72,9 @@ class RaftWorld {
   void flush(Member& member, std::size_t writes);
   void crash(Member& member, std::size_t survivors);
   void start(Member& member);
+  void disconnect(Member& member, MemberId peer);
+  // The one with the latest term. Null: there is none.
+  Member* leader();
   bool propose(Member& member, std::string_view text);
   void save_checkpoint(Member& member);
   // Index that the application holds.

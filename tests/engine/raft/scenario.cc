@@ -125,6 +125,8 @@ std::optional<std::string> Scenario::act_on_member(const Words& words) {
     member.store.damage(RaftWorld::log, number(words[2]), false);
   } else if (verb == "spoil") {
     member.store.spoil(RaftWorld::log, number(words[2]));
+  } else if (verb == "disconnect") {
+    step([&words](RaftGroup& group) { group.on_disconnected({number(words[2])}); });
   } else if (verb == "fail_disk") {
     step([](RaftGroup& group) { group.on_store_failed(); });
   } else if (verb == "fill_disk") {

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "tests/engine/raft/climate.h"
+#include "tests/engine/raft/failover_drills.h"
 #include "tests/engine/raft/wires.h"
 
 namespace rubus::raft_test {
@@ -40,7 +41,8 @@ class Simulation {
     Member& other = world_.member(1 + random.below(world_.members().size()));
     return first != nullptr ? *first : other;
   }
-  Member* leader();
+  Member* leader() { return world_.leader(); }
+  void run_until(Instant end);
   void after_step();
   // Up, and not paused.
   bool is_awake(const Member& member) {
@@ -61,6 +63,7 @@ class Simulation {
   void commit_fault();
   void carry_out(Fault fault, RandomStream& random);
   void crash(Member& member, RandomStream& random);
+  void disconnect(const Member& member, RandomStream& random);
   void pause(Member& member, RandomStream& random);
   void change_members(Fault fault, const Member& one, RandomStream& random);
   void change(MembershipStep step, MemberId member);
@@ -115,17 +118,6 @@ Simulation::Simulation(const Plan& plan)
 }
 
 // ---- what goes on by itself ---------------------------------------------------------------------
-
-Member* Simulation::leader() {
-  Member* newest = nullptr;
-  for (const std::unique_ptr<Member>& each : world_.members()) {
-    if (each->is_up() && each->group->role() == RaftRole::leader &&
-        (newest == nullptr || each->group->term() > newest->group->term())) {
-      newest = each.get();
-    }
-  }
-  return newest;
-}
 
 void Simulation::arrive_later(std::vector<Wires::Arrival> arrivals) {
   for (Wires::Arrival& each : arrivals) {
@@ -254,6 +246,15 @@ void Simulation::crash(Member& member, RandomStream& random) {
         world_.start(member);
       }
     });
+  }
+}
+
+// Some of the others see their connection to it close.
+void Simulation::disconnect(const Member& member, RandomStream& random) {
+  for (const std::unique_ptr<Member>& each : world_.members()) {
+    if (chance(random, 60) && is_awake(*each)) {
+      world_.disconnect(*each, member.id);
+    }
   }
 }
 
@@ -395,6 +396,9 @@ void Simulation::carry_out(Fault fault, RandomStream& random) {
   switch (fault) {
     case Fault::crash:
       crash(one, random);
+      [[fallthrough]];
+    case Fault::disconnect:
+      disconnect(one, random);
       break;
     case Fault::crash_all:
       for (const std::unique_ptr<Member>& each : world_.members()) {
@@ -489,7 +493,6 @@ void Simulation::check_end() {
 }
 
 Outcome Simulation::run() {
-  const Instant end = calm_at_ + calm_lasts;
   world_.found(climate_.members);
   after_step();
   at(world_.now + beat_interval, [this] { beat(); });
@@ -497,6 +500,19 @@ Outcome Simulation::run() {
   at(world_.now + beat_interval, [this] { settle_members(); });
   at(world_.now + milliseconds(900), [this] { commit_fault(); });
   at(calm_at_, [this] { calm_down(); });
+  run_until(calm_at_ + calm_lasts);
+  if (world_.judge.complaint().empty()) {
+    check_end();
+  }
+  if (world_.judge.complaint().empty()) {
+    run_failover_drills(world_, plan_.seed, [this](Instant end) { run_until(end); });
+  }
+  return result();
+}
+
+void Simulation::run_until(Instant end) {
+  after_step();
+  at(end, [] {});
   while (world_.now < end && world_.judge.complaint().empty()) {
     Instant next = deeds_.begin()->first;
     for (const std::unique_ptr<Member>& each : world_.members()) {
@@ -515,10 +531,6 @@ Outcome Simulation::run() {
       world_.judge.complain("they talk without end");
     }
   }
-  if (world_.judge.complaint().empty()) {
-    check_end();
-  }
-  return result();
 }
 
 Outcome Simulation::result() {
