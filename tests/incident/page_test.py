@@ -11,6 +11,7 @@ nodes pi1 pi2 pi3
 publish 10/s to EVENTS
 publish 5/s to ORDERS
 at 2s crash the leader of EVENTS for 3s
+at 3s freeze a follower of EVENTS for 1s
 run for 8s
 expect publishing resumes within 100ms
 """
