@@ -27,6 +27,7 @@ jobs:
           - {name: upheaval, command: ./dev upheaval --seconds 300}
           - {name: upgrade, command: ./dev upgrade}
           - {name: backups, command: ./dev backups}
+          - {name: programs, command: ./dev programs}
           - {name: artifacts, command: ./dev artifacts}
           - {name: bramble, command: ./dev bramble}
           # A hosted runner's disk is too small for three full 5 GiB volumes.

@@ -160,6 +160,22 @@ command_backups() {
   done
 }
 
+command_programs() {
+  local server=$root/build/release/rubus
+  if [ "${1:-}" = --server ]; then
+    [ -x "${2:-}" ] || refuse "programs: --server needs a server binary"
+    server=$(readlink -f "$2")
+    shift 2
+  else
+    setup_build
+    build release rubus
+  fi
+  need_packages etcd-client
+  refresh=no install_go_tool kine github.com/k3s-io/kine v0.17.6
+  need_python_tools taskiq taskiq-nats==0.7.0 taskiq==0.13.0 nats-py==2.17.0
+  python3 tests/programs/programs_test.py --servers "$server" "$@"
+}
+
 command_artifacts() {
   [ $# -eq 0 ] || refuse "artifacts: takes no arguments, got '$1'"
   local version=0.0.1 release
