@@ -41,8 +41,8 @@ class MemberLinks {
     reconsider();
   }
   MemberId self() const { return self_; }
-  // Ids of the servers that `routes` names, with this one, sorted; empty: they do not tell (a
-  // name with several addresses, somebody who was never reached).
+  // Ids of the JetStream servers that `routes` names, with this one, sorted; empty: they do not
+  // tell (a name with several addresses, somebody who was never reached).
   const std::vector<std::string>& named_servers() const { return named_servers_; }
   // Null: there is no link to it.
   const MemberNode* find(MemberId member) const;

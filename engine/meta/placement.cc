@@ -16,6 +16,7 @@ struct Candidate {
   std::int64_t streams = 0;
   std::int64_t led = 0;
   bool is_avoided = false;
+  bool is_leader = false;
 };
 
 bool has(const std::vector<MemberId>& members, MemberId member) {
@@ -58,28 +59,38 @@ std::vector<MemberId> place(const Catalogue& catalogue, const std::vector<Member
   for (const auto& [member, node] : catalogue.nodes()) {
     const bool is_kept = has(request.kept, member);
     const bool is_present = has(present, member);
-    if ((is_kept || (is_present && !has(request.full, member))) && has_tags(node, request.tags)) {
+    const bool may_be_added =
+        (is_present || has(request.offline, member)) && !has(request.full, member);
+    if ((is_kept || may_be_added) && has_tags(node, request.tags)) {
       const MemberLoad load = catalogue.stream_index().load(member);
-      candidates.push_back(
-          {member, is_kept, is_present, load.streams, load.led, has(request.avoided, member)});
+      candidates.push_back({member, is_kept, is_present, load.streams, load.led,
+                            has(request.avoided, member), member == request.leader});
     }
   }
   if (candidates.size() < request.replicas) {
     return {};
   }
   std::sort(candidates.begin(), candidates.end(), [](const Candidate& a, const Candidate& b) {
-    return std::tuple(!a.is_kept, !a.is_present, a.is_avoided, a.streams, a.member) <
-           std::tuple(!b.is_kept, !b.is_present, b.is_avoided, b.streams, b.member);
+    return std::tuple(!a.is_kept, !a.is_present, a.is_avoided, !a.is_leader, a.streams, a.member) <
+           std::tuple(!b.is_kept, !b.is_present, b.is_avoided, !b.is_leader, b.streams, b.member);
   });
   keep_unique_tags(catalogue, request, candidates);
   if (candidates.size() < request.replicas) {
     return {};
   }
   candidates.resize(request.replicas);
+  const auto is_added_offline = [](const Candidate& each) {
+    return !each.is_kept && !each.is_present;
+  };
+  if (std::ranges::any_of(candidates, is_added_offline) &&
+      2 * std::ranges::count(candidates, true, &Candidate::is_present) <= std::ssize(candidates)) {
+    return {};
+  }
   // Of those that keep it already the leader stays who it is.
   if (request.kept.empty()) {
     std::sort(candidates.begin(), candidates.end(), [](const Candidate& a, const Candidate& b) {
-      return std::tuple(a.led, a.member) < std::tuple(b.led, b.member);
+      return std::tuple(!a.is_present, a.led, a.member) <
+             std::tuple(!b.is_present, b.led, b.member);
     });
   } else {
     std::sort(candidates.begin(), candidates.end(), [&](const Candidate& a, const Candidate& b) {

@@ -22,6 +22,9 @@ struct PlacementRequest {
   std::vector<MemberId> avoided = {};  // chosen only if the others are too few
   // Every added member has a tag with this prefix that no other member has; empty: no such rule.
   std::string unique_tag = {};
+  // Servers that may get a replica if the reachable ones are too few but form a majority.
+  std::vector<MemberId> offline = {};
+  MemberId leader = {};  // the last of `kept` to go
 };
 
 bool has_tags(const CatalogueNode& node, const std::vector<std::string>& tags);

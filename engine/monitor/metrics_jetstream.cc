@@ -121,7 +121,7 @@ void add_stream(Samples& samples, const StreamHost& home) {
                 stream.config().max_messages);
 }
 
-void add_consumer(Samples& samples, ConsumerHost& host, WallTime now) {
+void add_consumer(Samples& samples, ConsumerHost& host, bool is_leader, WallTime now) {
   const Consumer& consumer = host.state();
   samples.gauge("consumer_delivered_consumer_seq", "Latest sequence number of a stream consumer",
                 consumer.delivered().consumer);
@@ -134,7 +134,7 @@ void add_consumer(Samples& samples, ConsumerHost& host, WallTime now) {
   samples.gauge("consumer_num_waiting", "Number of inflight fetch requests from a pull consumer",
                 std::uint64_t{host.waiting()});
   samples.gauge("consumer_num_pending", "Number of pending messages from a consumer",
-                consumer.left());
+                is_leader ? consumer.left() : std::uint64_t{0});
   samples.gauge("consumer_ack_floor_stream_seq", "Number of ack floor stream seq from a consumer",
                 consumer.ack_floor().stream);
   samples.gauge("consumer_ack_floor_consumer_seq",
@@ -232,7 +232,7 @@ bool JetStreamMetrics::add_next(MetricsText& metrics) {
     case StreamWalk::Found::consumer:
       samples.label_stream(walk_.stream(), context);
       samples.label_consumer(walk_.stream(), context, walk_.consumer().state());
-      add_consumer(samples, walk_.consumer(), context_.wall);
+      add_consumer(samples, walk_.consumer(), walk_.stream().leads(), context_.wall);
       return true;
     case StreamWalk::Found::nothing:
       break;

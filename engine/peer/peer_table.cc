@@ -372,7 +372,10 @@ std::vector<std::string> PeerTable::named_servers() const {
     if (only == nullptr || (only->server_id.empty() && !only->is_self)) {
       return {};
     }
-    if (!only->is_self) {
+    const auto route = members_.find(only->server_id);
+    const bool never_joins = route != members_.end() && (route->second->info().rubus.empty() ||
+                                                         route->second->info().is_core_only);
+    if (!only->is_self && !never_joins) {
       ids.insert(only->server_id);
     }
   }

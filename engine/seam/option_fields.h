@@ -401,7 +401,7 @@ template <class V, Of<JetstreamOptions> S>
 void fields(V& visit, S& value) {
   auto& [enabled, strict, domain, max_memory_bytes, max_file_bytes, store_dir, sync_interval,
          sync_always, limits, append_only, max_feature_level, unique_tag, has_scoped_acks,
-         writes_tar_backups, time_zones, has_index_cache] = value;
+         writes_tar_backups, time_zones, has_index_cache, balances_leaders] = value;
   visit("enabled", enabled);
   visit("strict", strict);
   visit("domain", domain);
@@ -418,6 +418,7 @@ void fields(V& visit, S& value) {
   field_since(5, visit, "writes_tar_backups", writes_tar_backups);
   field_since(6, visit, "time_zones", time_zones);
   field_since(6, visit, "has_index_cache", has_index_cache);
+  field_since(6, visit, "balances_leaders", balances_leaders);
 }
 
 template <class V, Of<MqttOptions> S>

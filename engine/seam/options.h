@@ -357,6 +357,7 @@ struct JetstreamOptions {
   bool writes_tar_backups = false;  // backup_format: tar
   std::string time_zones{};         // the names that the system knows, each between spaces
   bool has_index_cache = true;      // tests turn it off, so that small streams page too
+  bool balances_leaders = true;
 };
 
 // What clients and monitoring are told about this server; decides nothing.

@@ -83,6 +83,10 @@ std::vector<std::string> jetstream_reload_lines(const ServerConfig& old,
     lines.push_back(std::string("Reloaded: JetStream backup_format = ") +
                     (now.writes_tar_backups ? "tar" : "natsarc"));
   }
+  if (was.balances_leaders != now.balances_leaders) {
+    lines.push_back(std::string("Reloaded: JetStream balance_leaders = ") +
+                    (now.balances_leaders ? "true" : "false"));
+  }
   if (all_of(was.limits) != all_of(now.limits)) {
     lines.emplace_back("Reloaded: JetStream limits");
   }

@@ -132,7 +132,8 @@ TopStream stream_in(const json::object& object, const std::string& account) {
   each_object(object, "consumer_detail", [&stream](const json::object& consumer) {
     stream.consumers.push_back(
         {text_of(consumer, "name"), number_of(object_of(consumer, "delivered"), "consumer_seq"),
-         number_of(consumer, "num_ack_pending"), number_of(consumer, "num_pending")});
+         number_of(consumer, "num_ack_pending"),
+         number_of(consumer, "num_pending") + number_of(consumer, "replica_pending")});
   });
   return stream;
 }

@@ -2,7 +2,9 @@
 
 import collections
 import json
+import pathlib
 import shutil
+import signal
 
 from cluster_case import main, sp
 from streams_test import StreamCase
@@ -111,8 +113,12 @@ class Placement(StreamCase):
         self.wait_streams(first, 0)
 
         self.create(self.client)
-        self.assertEqual(self.call(self.system, "SERVER.EVACUATE", peer=second.name), 0)
+        answer = self.ask(self.system, "SERVER.EVACUATE", json.dumps({"peer": second.name}))
+        self.assertRegex(answer["error"]["description"],
+                         "APP > S. cannot leave this server: no suitable peers.*stay: 1, .*now: 1")
         self.wait_streams(second, 1)  # no other server can take its replica of S
+        answer = self.ask(self.client, "CONSUMER.PEER.EVACUATE.S.C", json.dumps({"peer": "n1"}))
+        self.assertIn("nats stream cluster evacuate S", answer["error"]["description"])
         self.assertNotEqual(self.create(self.client, "NEW", 1)["cluster"]["leader"], second.name)
 
         removed = self.watch("SERVER.REMOVED", "sys")
@@ -158,20 +164,74 @@ class Placement(StreamCase):
             node.kill()
         self.assertEqual(self.read_all(nodes[0].start().connect()), {4: "small", 5: "second"})
 
-    def test_leaders_spread_after_a_restart(self):
-        nodes = self.start()
-        for number in range(6):
+    def test_leaders_spread_after_a_restart_unless_balancing_is_off(self):
+        nodes = self.start("balance_leaders: true")
+        for number in range(12):
             self.create(self.client, f"S{number}")
         nodes[2].kill()
+        file = pathlib.Path(nodes[0].file)
+        file.write_text(file.read_text().replace("balance_leaders: true", "balance_leaders: false"))
+        nodes[0].server.signal(signal.SIGHUP)
+        nodes[0].server.wait_for("Reloaded: JetStream balance_leaders = false")
 
-        def leaders(answer):
-            return collections.Counter(each["cluster"].get("leader")
-                                       for each in answer.get("streams", []))
-        self.ask(self.client, "STREAM.LIST",
-                 until=lambda a: leaders(a)["n1"] + leaders(a)["n2"] == 6)
+        def leaders(until):
+            def count(answer):
+                return collections.Counter(each["cluster"].get("leader")
+                                           for each in answer.get("streams", []))
+            return count(self.ask(self.client, "STREAM.LIST", until=lambda a: until(count(a))))
+        before = leaders(lambda led: led["n1"] + led["n2"] == 12)
         nodes[2].start()
-        self.ask(self.client, "STREAM.LIST",
-                 until=lambda a: leaders(a) == {"n1": 2, "n2": 2, "n3": 2})
+        after = leaders(lambda led: led.total() == 12 and not led[None] and
+                        led["n2"] - led["n3"] < 2)
+        self.assertEqual(after["n1"], before["n1"])
+
+    def test_three_replicas_with_a_server_down(self):
+        nodes = self.start()
+        self.create(self.client, "ONE", 1, placement={"tags": ["zone:same"]})
+        config = self.ask(self.client, "STREAM.INFO.ONE")["config"]
+        self.publish(self.client, "one.x", "kept")
+        holder = self.leader(self.client, "ONE")
+        down = next(node for node in nodes if node is not holder)
+        down.kill()
+        client = holder.connect()
+        self.wait_mesh([node for node in nodes if node is not down])
+        self.ask(client, "STREAM.UPDATE.ONE", json.dumps(config | {"num_replicas": 3}),
+                 until=lambda answer: answer.get("error", {}).get("err_code") != 10008)
+        for name, storage in (("FILE", "file"), ("MEMORY", "memory")):
+            self.create(client, name, storage=storage)
+            self.publish(client, name.lower() + ".x", "kept")
+        # The server that is up gets its copy without waiting for the other.
+        self.ask(client, "STREAM.INFO.ONE", until=lambda answer: sorted(
+            each["current"] for each in answer["cluster"].get("replicas", [])) == [False, True])
+        down.start()
+        for name in ("ONE", "FILE", "MEMORY"):
+            self.wait_whole(client, name)
+        holder.kill()
+        for name in ("ONE", "FILE", "MEMORY"):
+            self.assertEqual(self.read_all(down.connect(), name), {1: "kept"})
+
+    def test_fewer_replicas_keep_the_leader_and_only_it_reports_pending(self):
+        nodes = self.start()
+        configs = {name: self.create(self.client, name)["config"] for name in "ABCD"}
+        self.call(self.client, "CONSUMER.CREATE.A.C", stream_name="A", config={"durable_name": "C"})
+        self.publish(self.client, "a.x", "waits")
+
+        def pending(node):
+            streams = node.server.get_json("/jsz?consumers=1&acc=APP")["account_details"][0]
+            return next(((each["num_pending"], each.get("replica_pending", 0))
+                         for stream in streams["stream_detail"]
+                         for each in stream.get("consumer_detail", [])), ())
+        sp.wait_until(lambda: sorted(map(pending, nodes)) == [(0, 1), (0, 1), (1, 0)], "one leader")
+        metrics = "".join(node.server.get("/metrics")[2] for node in nodes)
+        self.assertEqual(sorted(sp.re.findall(r"nats_consumer_num_pending{.*} (\d+)", metrics)),
+                         ["0", "0", "1"])
+        for name, config in configs.items():
+            leader = self.leader(self.client, name)
+            self.assertEqual(
+                self.call(self.client, f"STREAM.UPDATE.{name}", **config | {"num_replicas": 1}), 0)
+            info = self.ask(self.client, f"STREAM.INFO.{name}",
+                            until=lambda answer: len(answer["cluster"]) == 2)
+            self.assertEqual(info["cluster"]["leader"], leader.name)
 
 
 if __name__ == "__main__":

@@ -63,8 +63,9 @@ class References(unittest.TestCase):
                 self.assert_within(words(first_column(text)), sum(known, []), "no such directive")
 
     def test_the_metrics_are_those_in_the_code(self):
-        # rubus_origins is a key of INFO.
-        self.assert_same(re.findall(r'"(rubus_(?!origins")\w+)"', sources("engine/**/*.cc")),
+        # rubus_origins, rubus_credit and rubus_core_only are keys of INFO.
+        metric = r'"(rubus_(?!(?:origins|credit|core_only)\b)\w+)"'
+        self.assert_same(re.findall(metric, sources("engine/**/*.cc")),
                          first_column(section("docs/metrics.md", "Rubus metrics")), "metrics.md")
 
     def test_the_health_reasons_are_those_in_the_code(self):

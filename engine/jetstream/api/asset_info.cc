@@ -245,7 +245,11 @@ void write_consumer_info(JsonWriter& json, const JetStreamContext& context, cons
   json.number("num_ack_pending", std::uint64_t{state.unacknowledged()});
   json.number("num_redelivered", std::uint64_t{state.redelivered()});
   json.number("num_waiting", std::uint64_t{host.waiting()});
-  json.number("num_pending", state.left());
+  // Exporters publish every server's value, and dashboards add them up.
+  json.number("num_pending", home.leads() ? state.left() : std::uint64_t{0});
+  if (!home.leads()) {
+    json.number("replica_pending", state.left());
+  }
   if (context.catalogue != nullptr) {
     write_cluster(json, context, home, 'C',
                   state.config().replicas == 1 || state.config().in_memory, state.name());

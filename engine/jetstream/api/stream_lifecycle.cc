@@ -240,7 +240,9 @@ void update_stream(ApiCall& call) {
   const bool is_scaled = before.replicas != config.replicas;
   if (is_moved && is_scaled) {
     call.refuse(api_errors::move_and_scale);
-  } else if ((!is_moved && !is_scaled) || !call.refuses(place_replicas(call.context, *wanted))) {
+  } else if (is_moved
+                 ? !call.refuses(place_replicas(call.context, *wanted))
+                 : !is_scaled || !call.refuses(place_requested_replicas(call.context, *wanted))) {
     propose_assignment(call, *std::move(wanted), StreamAnswer::updated);
   }
 }
@@ -356,7 +358,7 @@ std::optional<StreamWanted> assign_new_stream(ApiCall& call, StreamConfig config
       call.refuses(check_reservation(call, wanted)) ||
       call.refuses(
           check_subject_overlap(call.context, metadata.latest(), wanted.account, wanted.config)) ||
-      call.refuses(place_replicas(call.context, wanted))) {
+      call.refuses(place_requested_replicas(call.context, wanted))) {
     return std::nullopt;
   }
   return wanted;

@@ -91,24 +91,38 @@ StreamWanted current_assignment(GroupId group, const CatalogueStream& stream) {
   return {group, stream.account, stream.created, stream.config, stream.members, {}};
 }
 
-std::optional<ApiError> place_replicas(const JetStreamContext& context, StreamWanted& wanted,
-                                       MemberId excluded) {
+namespace {
+
+std::optional<ApiError> place_on(const JetStreamContext& context, StreamWanted& wanted,
+                                 MemberId excluded, std::vector<MemberId> offline) {
   const MetaGroup& metadata = *context.metadata;
   const Placement& placement = wanted.config.placement;
   PlacementRequest request;
   request.replicas = static_cast<std::size_t>(wanted.config.replicas);
   request.kept = wanted.members;
   request.tags = placement.tags;
-  request.full =
-      nodes_without_room(metadata.latest(), metadata.rooms(), wanted.account, wanted.config);
+  // An offline server's capacity is unknown, and is taken to be this one's.
+  SortedMap<MemberId, StorageRoom> rooms = metadata.rooms();
+  const JetstreamOptions& options = context.step.options->jetstream;
+  for (const MemberId member : offline) {
+    rooms.try_emplace(member, StorageRoom{options.max_memory_bytes, options.max_file_bytes});
+  }
+  request.full = nodes_without_room(metadata.latest(), rooms, wanted.account, wanted.config);
   request.avoided = metadata.avoided();
-  request.unique_tag = context.step.options->jetstream.unique_tag;
+  request.unique_tag = options.unique_tag;
   std::vector<MemberId> present = metadata.present();
   if (!metadata.allows_peers()) {  // like nats-server, it only stores `placement`
     wanted.members = present;
     return request.full.empty() ? std::nullopt
                                 : std::optional<ApiError>(no_room_for(wanted.config));
   }
+  // This server knows the leader only if it holds a replica.
+  if (const RaftGroup* const group =
+          wanted.group == GroupId() ? nullptr : context.groups->find(wanted.group)) {
+    request.leader = group->leader();
+  }
+  apply_max_ha_assets(context, wanted, offline);
+  request.offline = std::move(offline);
   std::erase(request.kept, excluded);
   std::erase(present, excluded);
   if (!apply_max_ha_assets(context, wanted, present) ||
@@ -128,6 +142,25 @@ std::optional<ApiError> place_replicas(const JetStreamContext& context, StreamWa
   }
   wanted.members = std::move(members);
   return std::nullopt;
+}
+
+}  // namespace
+
+std::optional<ApiError> place_replicas(const JetStreamContext& context, StreamWanted& wanted,
+                                       MemberId excluded) {
+  return place_on(context, wanted, excluded, {});
+}
+
+std::optional<ApiError> place_requested_replicas(const JetStreamContext& context,
+                                                 StreamWanted& wanted) {
+  const std::vector<MemberId> present = context.metadata->present();
+  std::vector<MemberId> offline;
+  for (const auto& [member, node] : context.metadata->latest().nodes()) {
+    if (std::ranges::count(present, member) == 0) {
+      offline.push_back(member);
+    }
+  }
+  return place_on(context, wanted, {}, std::move(offline));
 }
 
 std::optional<ApiError> check_subject_overlap(JetStreamContext& context, const Catalogue& catalogue,

@@ -81,6 +81,10 @@ StreamWanted current_assignment(GroupId group, const CatalogueStream& stream);
 // capacities and without `excluded`. On an error the members stay as they are.
 std::optional<ApiError> place_replicas(const JetStreamContext& context, StreamWanted& wanted,
                                        MemberId excluded = {});
+// The same for a client that creates or scales a stream: a minority of the replicas may go to
+// servers that are offline. A move to such a server could not finish.
+std::optional<ApiError> place_requested_replicas(const JetStreamContext& context,
+                                                 StreamWanted& wanted);
 
 // An error if another stream of the account has overlapping subjects.
 std::optional<ApiError> check_subject_overlap(JetStreamContext& context, const Catalogue& catalogue,

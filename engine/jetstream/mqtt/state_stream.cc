@@ -73,7 +73,7 @@ std::optional<std::string> create_state_stream(JetStreamContext& context,
   StreamRules rules;
   rules.is_clustered = metadata.allows_peers();
   ensure(!complete(config, rules).has_value(), "the state stream has a valid configuration");
-  if (const std::optional<ApiError> error = place_replicas(context, wanted)) {
+  if (const std::optional<ApiError> error = place_requested_replicas(context, wanted)) {
     // A new cluster may not have registered all of its servers yet.
     return std::cmp_less(metadata.latest().nodes().size(), config.replicas)
                ? std::nullopt

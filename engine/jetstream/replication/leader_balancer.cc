@@ -35,7 +35,8 @@ void LeaderBalancer::update() {
   if (now < next_round_) {
     return;
   }
-  const bool is_done = now > std::min(uneven_at_ + seconds(3), give_up_at_);
+  const bool is_done = now > std::min(uneven_at_ + seconds(3), give_up_at_) ||
+                       !context_.step.options->jetstream.balances_leaders;
   next_round_ = is_done ? Instant::never() : now + seconds(1);
   if (!is_done) {
     reports_.refresh([this] { run_round(); });

@@ -50,8 +50,10 @@ void replace_peer(ApiCall& call) {
   const MemberId peer = metadata->latest().find_node(request.peer);
   if (!holds_replica(wanted->members, peer)) {
     call.refuse(api_errors::peer_not_member);
-  } else if (place_replicas(call.context, *wanted, peer).has_value()) {
-    call.refuse(api_errors::peer_remap_failed);
+  } else if (const std::optional<ApiError> error = place_replicas(call.context, *wanted, peer)) {
+    ApiError refusal = api_errors::peer_remap_failed;
+    refusal.description.append(": ").append(error->description);
+    call.refuse(refusal);
   } else {
     metadata->propose(*wanted);
     answer_success(call);
@@ -60,8 +62,12 @@ void replace_peer(ApiCall& call) {
 
 void refuse_consumer_move(ApiCall& call) {
   if (call.find_metadata() != nullptr) {
-    call.refuse(ApiErrorKind{
-        400, 10003, "a consumer shares the replicas of its stream: move the stream instead"});
+    ApiError error = api_errors::bad_request;
+    error.description =
+        "a consumer shares the replicas of its stream: move them with 'nats stream cluster "
+        "evacuate " +
+        std::string(call.name(0)) + "' instead";
+    call.refuse(error);
   }
 }
 
@@ -152,9 +158,14 @@ MemberId find_requested_server(ApiCall& call) {
   return member;
 }
 
-// Replicas that no other server can take stay. That is an error if their stream needs them for a
-// majority.
-std::optional<ApiError> move_replicas_off(JetStreamContext& context, MemberId member) {
+// Why replicas stay on a server that they are to leave.
+struct Leftovers {
+  std::optional<ApiError> any;
+  std::optional<ApiError> needed;  // by its stream, for a majority
+};
+
+// Replicas that no other server can take stay.
+Leftovers move_replicas_off(JetStreamContext& context, MemberId member) {
   MetaGroup& metadata = *context.metadata;
   std::vector<GroupId> groups;
   for (const auto& [group, stream] : metadata.latest().streams()) {
@@ -170,24 +181,31 @@ std::optional<ApiError> move_replicas_off(JetStreamContext& context, MemberId me
     return 2 * std::ranges::count_if(voters, stays) > std::ssize(voters);
   };
   std::uint64_t moved = 0;
-  std::optional<ApiError> failure;
+  Leftovers left;
   for (const GroupId group : groups) {
     StreamWanted wanted = current_assignment(group, *metadata.latest().find(group));
     if (std::optional<ApiError> error = place_replicas(context, wanted, member);
         !error.has_value()) {
       metadata.propose(wanted);
       ++moved;
-    } else if (!keeps_quorum(wanted.members)) {
+    } else {
       error->description = "stream " + in_quotes(wanted.account + " > " + wanted.config.name) +
                            " cannot leave this server: " + error->description;
-      failure = std::move(error);
+      if (!keeps_quorum(wanted.members)) {
+        left.needed = error;
+      }
+      left.any = left.needed.has_value() ? left.needed : error;
     }
   }
   context.step.log(LogLevel::info, "JetStream moves " + number_text(moved) + " of " +
                                        number_text(std::uint64_t{groups.size()}) +
                                        " replicas off server " +
                                        in_quotes(context.catalogue->known_name(member)));
-  return failure;
+  if (left.any.has_value()) {
+    left.any->description += "; replicas that stay: " + number_text(groups.size() - moved) +
+                             ", replicas that move now: " + number_text(moved);
+  }
+  return left;
 }
 
 void evacuate_server(ApiCall& call) {
@@ -197,7 +215,8 @@ void evacuate_server(ApiCall& call) {
     return;
   }
   call.replication->use_catalogue().mark_evacuated(member);
-  if (!call.refuses(move_replicas_off(call.context, member))) {
+  // After a success, the CLI waits for the server to be empty.
+  if (!call.refuses(move_replicas_off(call.context, member).any)) {
     answer_success(call);
   }
 }
@@ -212,7 +231,7 @@ void remove_server(ApiCall& call) {
   if (keeper.latest().nodes().size() == 1) {
     call.refuse(ApiErrorKind{400, 10003, "the last server of a cluster cannot be removed"});
   } else if (!holds_replica(keeper.present(), member) ||
-             !call.refuses(move_replicas_off(call.context, member))) {
+             !call.refuses(move_replicas_off(call.context, member).needed)) {
     keeper.dismiss(member);
     answer_success(call);
   }

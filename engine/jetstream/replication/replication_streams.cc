@@ -292,11 +292,14 @@ void Replication::reconcile_led_streams() {
 // those who go, first whoever is away: what remains has to agree without it.
 void Replication::settle_members(RaftGroup& group, const CatalogueStream& wanted) {
   const Membership now = group.membership();
-  for (const MemberId member : wanted.members) {
-    if (!now.is_voter(member)) {
-      group.change(now.is_learner(member) ? MembershipStep::promote : MembershipStep::add_learner,
-                   member);
-      return;
+  // An offline server stays a learner until it returns, so it comes last.
+  for (const bool is_online : {true, false}) {
+    for (const MemberId member : wanted.members) {
+      if (!now.is_voter(member) && catalogue_.is_connected(member) == is_online) {
+        group.change(now.is_learner(member) ? MembershipStep::promote : MembershipStep::add_learner,
+                     member);
+        return;
+      }
     }
   }
   std::vector<MemberId> needless;

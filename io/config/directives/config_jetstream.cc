@@ -207,6 +207,10 @@ constexpr Directive<JetStreamBlock> jetstream_table[] = {
     {"sync_interval sync", read_sync},
     {"journal_mode", read_journal_mode},
     {"backup_format", read_backup_format},
+    {"balance_leaders",
+     [](JetStreamBlock& block, const Field& field) {
+       field.into(block.config.engine.jetstream.balances_leaders);
+     }},
     {"max_memory_store max_mem_store max_mem",
      [](JetStreamBlock& block, const Field& field) {
        read_room(field, "max_mem_store", block.config.engine.jetstream.max_memory_bytes);

@@ -312,7 +312,7 @@ function showStreams(jsz) {
       const key = add(account.name, stream, keepers(stream.cluster));
       for (const consumer of list(stream.consumer_detail)) {
         reading.push({key: key + ' ' + text(consumer.name), name: text(consumer.name),
-          stream: text(stream.name), lag: number(consumer.num_pending),
+          stream: text(stream.name), lag: number(consumer.replica_pending ?? consumer.num_pending),
           pending: number(consumer.num_ack_pending), again: number(consumer.num_redelivered),
           waiting: number(consumer.num_waiting),
           counters: [number(consumer.delivered?.consumer_seq)]});

@@ -129,6 +129,29 @@ TEST(Catalogue, a_move_ends_only_with_its_latest_assignment) {
   EXPECT_FALSE(catalogue.is_moving_off({1}));
 }
 
+TEST(Catalogue, a_minority_of_the_replicas_may_be_offline) {
+  using Members = std::vector<MemberId>;
+  PlacementRequest request{3, {}, {}};
+  request.offline = {{1}};
+  EXPECT_EQ(place(three_nodes(), {{2}, {3}}, request), (Members{{2}, {3}, {1}}));
+  request.replicas = 2;
+  EXPECT_EQ(place(three_nodes(), {{2}, {3}}, request), (Members{{2}, {3}}));
+  request.full = {{3}};
+  EXPECT_EQ(place(three_nodes(), {{2}, {3}}, request), Members());
+  request = {3, {{3}}, {}};
+  request.offline = {{1}, {2}};
+  EXPECT_EQ(place(three_nodes(), {{3}}, request), Members());
+}
+
+TEST(Catalogue, fewer_replicas_keep_the_leader) {
+  const std::vector<MemberId> all{{1}, {2}, {3}};
+  for (const MemberId leader : all) {
+    PlacementRequest request{1, all, {}};
+    request.leader = leader;
+    EXPECT_EQ(place(three_nodes(), all, request), std::vector{leader});
+  }
+}
+
 TEST(Catalogue, replicas_go_to_different_unique_tags) {
   Catalogue catalogue = three_nodes();
   catalogue.apply(4, NodeKnown{{2}, "n2", "h", {"az:1"}});
