@@ -146,6 +146,9 @@ void Engine::take_inputs(std::span<const Input> inputs) {
     settle();
   }
   resume_publishers();
+  if (pause_notices_.send_due()) {
+    settle();
+  }
   if (memory_guard_.enforce()) {
     settle();
   }
@@ -187,6 +190,7 @@ void Engine::end_round() {
     settle();
   }
   jetstream_.end_round();
+  startup_gate_.end_round();
 }
 
 void Engine::end_step() {
@@ -210,7 +214,7 @@ void Engine::end_step() {
   output.wake_at = std::min(
       {context_.timers.next(), jetstream_.wake_at(), departure_.wake_at(), flow_.wake_at(),
        logins_.wake_at(), operator_mode_ != nullptr ? operator_mode_->wake_at() : Instant::never(),
-       latency_->wake_at()});
+       latency_->wake_at(), pause_notices_.wake_at()});
   output.wake_at =
       std::min(output.wake_at, std::max(mqtt_state_.wake_at(), context_.now + nanoseconds(1)));
   context_.output = nullptr;
@@ -232,6 +236,7 @@ void Engine::begin() {
     operator_mode_ = std::make_unique<OperatorMode>(accounts_, logins_, links_);
   }
   jetstream_.start();
+  startup_gate_.begin();
   if (context_.options->shard.index == 0) {
     peer_table_.start();
     leaf_table_.start();
@@ -372,6 +377,9 @@ void Engine::open_peer(const ConnectionOpened& opened) {
     connections_.add(std::move(route));
   }
   connections_.with_peer(opened.connection, [](auto& peer) { peer.open(); });
+  if (opened.kind == ConnectionKind::sibling) {
+    startup_gate_.on_sibling_opened();
+  }
   if (!departure_.lets_in(opened.kind)) {
     connections_.with_peer(opened.connection,
                            [](auto& peer) { peer.close("Server Shutdown", true); });

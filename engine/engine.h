@@ -19,6 +19,7 @@
 #include "engine/base/byte_queue.h"
 #include "engine/connections/connections.h"
 #include "engine/connections/memory_guard.h"
+#include "engine/connections/pause_notices.h"
 #include "engine/delivery.h"
 #include "engine/departure.h"
 #include "engine/jetstream/jetstream.h"
@@ -34,6 +35,7 @@
 #include "engine/seam/input.h"
 #include "engine/seam/output.h"
 #include "engine/session/session_context.h"
+#include "engine/startup_gate.h"
 #include "engine/step_context.h"
 #include "engine/system/system_services.h"
 #include "engine/wire/flow_control.h"
@@ -119,6 +121,8 @@ class Engine {
   Connections connections_;
   MemoryGuard memory_guard_{context_, accounts_, connections_};
   JetStream jetstream_{context_, accounts_, delivery_, member_links_};
+  StartupGate startup_gate_{context_, jetstream_, connections_};
+  PauseNotices pause_notices_{context_, accounts_, connections_};
   mqtt_state::StateService mqtt_state_{jetstream_.context(), jetstream_.streams()};
   MonitorDesk desk_{context_, accounts_, jetstream_, connections_, peer_table_};
   SystemServices system_{context_, accounts_, delivery_, desk_, connections_};

@@ -2,6 +2,7 @@
 #include "engine/client/client_session.h"
 
 #include "engine/base/ensure.h"
+#include "engine/wire/flow_control.h"
 
 namespace rubus {
 
@@ -197,7 +198,8 @@ void ClientSession::on_ping_timer() {
 }
 
 void ClientSession::on_gone(CloseCause cause) {
-  if ((parser_.has_input() || intake_.is_holding()) && !is_closing() && phase_ != Phase::checking) {
+  if ((is_publish_held_ || parser_.has_input() || intake_.is_holding()) && !is_closing() &&
+      phase_ != Phase::checking) {
     // What was sent before the end counts.
     is_last_run_ = true;
     run();
@@ -253,6 +255,25 @@ void ClientSession::close_with_error(std::string_view error, CloseReason reason)
   log(LogLevel::error, error);
   send_error(error);
   close(reason, true);
+}
+
+// True if the parsed publish has to wait for the streams to start. Operators are not held up.
+bool ClientSession::hold_publish() {
+  FlowControl& flow = *context_.step.flow;
+  is_publish_held_ = flow.is_closed(startup_gate) && !is_last_run_ && account_ != nullptr &&
+                     !account_->is_system() && !parser_.publish().subject.starts_with("$SYS.");
+  if (is_publish_held_ && !std::exchange(is_throttled_, true)) {
+    flow.wait(startup_gate, {id(), {}});
+  }
+  return is_publish_held_;
+}
+
+void ClientSession::note_delivery(std::string_view reply) {
+  const Instant now = context_.step.now;
+  if (wire_.consumers.is_news(account_->name(), reply, now) &&
+      (permissions_ == nullptr || permissions_->may_publish(reply))) {
+    wire_.consumers.add(account_->name(), reply, now);
+  }
 }
 
 void ClientSession::resume() {

@@ -109,6 +109,7 @@ class ClientSession : public ClientConnection {
 
   // Commands (client_session_verbs.cc).
   void run();
+  [[gnu::noinline]] bool hold_publish();
   bool run_command(ParseResult result);
   void on_ending(ParseResult result);
   void on_publish(const PublishCommand& written);
@@ -118,6 +119,7 @@ class ClientSession : public ClientConnection {
   [[gnu::noinline]] const PublishCommand* admit_restricted(const PublishCommand& publish);
   [[gnu::noinline]] bool deliver_bare(Subscription& subscription, const PublishCommand& publish,
                                       const ClientConnection* from);
+  [[gnu::noinline]] void note_delivery(std::string_view reply);
   void on_subscribe(const SubscribeCommand& command);
   bool may_subscribe(const SubscribeCommand& command);
   void on_unsubscribe(const UnsubscribeCommand& command);
@@ -168,6 +170,7 @@ class ClientSession : public ClientConnection {
   bool has_connected_ = false;    // a CONNECT (or a login without one) was accepted
   bool answers_connect_ = false;  // the login in progress came with a CONNECT
   bool connect_info_sent_ = false;
+  bool is_publish_held_ = false;  // the parser's publish waits at startup_gate
   bool is_last_run_ = false;
   bool has_unsynced_interest_ = false;  // SUB or UNSUB since the last PING
   bool tls_first_ = false;

@@ -10,6 +10,7 @@
 #include "engine/routing/subject.h"
 #include "engine/text/quoted.h"
 #include "engine/tracer.h"
+#include "engine/wire/flow_control.h"
 #include "engine/wire/rewritten_publish.h"
 
 namespace rubus {
@@ -70,8 +71,12 @@ void ClientSession::on_bytes(const Slice& bytes) {
 
 void ClientSession::run() {
   for (;;) {
-    const ParseResult result = parser_.next();
+    const ParseResult result =
+        std::exchange(is_publish_held_, false) ? ParseResult::publish : parser_.next();
     if (result == ParseResult::publish) [[likely]] {
+      if (!context_.step.flow->is_idle() && hold_publish()) [[unlikely]] {
+        break;
+      }
       on_publish(parser_.publish());
       if (rest_requested_ && !is_last_run_) [[unlikely]] {
         rest_requested_ = false;
@@ -524,6 +529,9 @@ bool ClientSession::deliver(Subscription& subscription, const PublishCommand& pu
   if (permissions_ != nullptr && !publish.reply.empty()) {
     permissions_->remember_reply(publish.reply, context_.step.now, context_.step.memory,
                                  publish.origin.is_reply_restricted);
+  }
+  if (RecentConsumers::is_delivery(publish.reply)) {
+    note_delivery(publish.reply);
   }
   if (traces()) [[unlikely]] {
     trace_out(line);

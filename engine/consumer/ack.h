@@ -27,7 +27,11 @@ struct AckSubject {
 // Nothing: no message is named like that.
 std::optional<AckSubject> read_ack_subject(std::string_view subject);
 
-enum class AckKind : std::uint8_t { done, refused, in_progress, terminated, next, unknown };
+// Sent by a server, for a connection whose acknowledgements it does not read for now. See ADR 82.
+inline constexpr std::string_view pause_notice = "+PAUSED";
+inline constexpr Duration pause_notice_lifetime = seconds(1);
+
+enum class AckKind : std::uint8_t { done, refused, in_progress, terminated, next, paused, unknown };
 
 struct Ack {
   AckKind kind = AckKind::done;

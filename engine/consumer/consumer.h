@@ -160,6 +160,7 @@ class Consumer {
   // When what was handed out and not acknowledged waits again, or is given up.
   Instant next_due() const { return pending_.next_due(); }
   void collect_due(Instant now);
+  void postpone_timeouts(Instant until) { pending_.postpone_timeouts(until); }
   std::vector<GivenUp>& given_up() { return given_up_; }
 
   // For checkpoints: everything but name, number and configuration.

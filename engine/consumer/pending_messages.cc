@@ -13,6 +13,8 @@ namespace {
 constexpr Duration restart_grace = seconds(2);
 // With flow control acknowledgements only a reset redelivers.
 constexpr Duration no_timeout = seconds(std::int64_t{100} * 365 * 24 * 3600);
+// So that a worker that died is noticed although another one is paused all the time.
+constexpr Duration postponement_max = seconds(30);
 
 }  // namespace
 
@@ -38,6 +40,13 @@ Duration PendingMessages::timeout(const Entry& entry) const {
     return config_.ack_wait;
   }
   return config_.backoff[std::min<std::size_t>(entry.deliveries, config_.backoff.size()) - 1];
+}
+
+Instant PendingMessages::deadline(const Entry& entry) const {
+  const Instant due = entry.started + timeout(entry);
+  return entry.is_nak || postponed_until_ <= due
+             ? due
+             : std::min(postponed_until_, due + postponement_max);
 }
 
 bool PendingMessages::is_last_delivery(std::uint32_t deliveries) const {
@@ -112,7 +121,7 @@ std::vector<PendingMessage> PendingMessages::collect_due(Instant now) {
     if (entry.is_stopped) {
       continue;
     }
-    if (const Instant due = entry.started + timeout(entry); due > now) {
+    if (const Instant due = deadline(entry); due > now) {
       next_due_ = std::min(next_due_, due);
     } else if (is_last_delivery(entry.deliveries)) {
       at_limit.push_back(describe(each));

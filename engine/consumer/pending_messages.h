@@ -64,6 +64,9 @@ class PendingMessages {
   // The configured timeouts may have changed.
   void on_configured() { next_due_ = empty() ? Instant::never() : Instant(); }
 
+  // No acknowledgement times out before `until`, unless it is long overdue. NAK delays stay exact.
+  void postpone_timeouts(Instant until) { postponed_until_ = until; }
+
   Instant next_due() const { return next_due_; }
   Instant last_deadline() const;
   // Queues what is due for redelivery. Returns the messages that have reached max_deliver instead.
@@ -90,6 +93,7 @@ class PendingMessages {
 
   static PendingMessage describe(const Entries::value_type& each);
   Duration timeout(const Entry& entry) const;
+  Instant deadline(const Entry& entry) const;
   void enqueue(const Entries::value_type& each);
   void unlist(const Entries::value_type& each);
 
@@ -99,6 +103,7 @@ class PendingMessages {
   SortedSet<std::pair<WallTime, std::uint64_t>> queue_order_;
   SortedSet<std::uint64_t> exhausted_;
   Instant next_due_ = Instant::never();  // no deadline is earlier
+  Instant postponed_until_;
 };
 
 }  // namespace rubus

@@ -323,6 +323,14 @@ void wait_for_route(const FanOut& fan, const PeerLink& link) {
   }
 }
 
+FlowControl::Scope scope_that_pauses(const PeerLink& link) {
+  if (link.is_sibling()) {
+    return FlowControl::Scope::publishers;
+  }
+  return link.kind() == ConnectionKind::leaf ? FlowControl::Scope::leaves_too
+                                             : FlowControl::Scope::routes_too;
+}
+
 bool send_over_links(const FanOut& fan) {
   const bool is_any = !fan.state.links.empty();
   for (PeerLink* link : fan.state.links) {
@@ -332,6 +340,9 @@ bool send_over_links(const FanOut& fan) {
     }
     if (is_route_behind(fan.step, *link)) [[unlikely]] {
       wait_for_route(fan, *link);
+    }
+    if (RecentConsumers::is_delivery(fan.shown.reply)) {
+      link->note_delivery(fan.account, fan.shown.reply);
     }
     if (fan.is_traced()) [[unlikely]] {
       fan.traced().to_link(*link, fan.account, fan.publish);
@@ -495,8 +506,7 @@ void Delivery::pause_if_closed(const MessageSource& source, std::uint64_t gate) 
     if (source.client->throttle()) {
       flow.wait(gate, {source.client->id(), {}});
     }
-  } else if (source.peer != nullptr &&
-             (source.peer->kind() != ConnectionKind::route || flow.pauses_routes(gate)) &&
+  } else if (source.peer != nullptr && flow.pauses(gate, scope_that_pauses(*source.peer)) &&
              !std::exchange(source.peer->is_throttled, true)) {
     flow.wait(gate, {source.peer->wire.id(), {}});
   }

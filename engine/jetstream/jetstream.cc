@@ -7,6 +7,7 @@
 #include "engine/base/text_number.h"
 #include "engine/consumer/ack.h"
 #include "engine/jetstream/api/direct_get.h"
+#include "engine/jetstream/api/stray_imports.h"
 #include "engine/jetstream/api/stream_lifecycle.h"
 #include "engine/jetstream/context/ack_scope.h"
 #include "engine/jetstream/host/advisories.h"
@@ -314,6 +315,10 @@ bool JetStream::on_api(AccountStreams& streams, std::string_view subject,
   if (!is_answering_) {
     return false;
   }
+  if (is_stray_import(subject, publish.body.substr(0, publish.header_size))) {
+    // Across a route or shards, "no responders" would overtake the other import's reply.
+    return source.kind == ConnectionKind::route || source.kind == ConnectionKind::sibling;
+  }
   ApiCall call(context_, streams_, streams);
   call.body = payload_of(publish);
   call.reply = publish.reply;
@@ -379,7 +384,7 @@ void JetStream::put_off(ApiCall& call, std::string_view subject) {
   put_off_.push_back(std::move(request));
   if (put_off_bytes_ > bytes_max / 8 && state_ == State::serving) {
     context_.step.flow->close(api_gate, context_.step.now + milliseconds(100),
-                              FlowControl::Scope::publishers);
+                              FlowControl::Scope::leaves_too);
   }
   go_on();
 }

@@ -22,7 +22,7 @@ std::string host_and_port(std::string_view host, std::uint16_t port) {
 }  // namespace
 
 bool read_leaf_info(std::string_view json, LeafInfo& info) {
-  const std::array<JsonField, 25> fields = {{{"server_id", &info.server_id},
+  const std::array<JsonField, 26> fields = {{{"server_id", &info.server_id},
                                              {"server_name", &info.server_name},
                                              {"version", &info.version},
                                              {"proto", &info.protocol},
@@ -45,6 +45,7 @@ bool read_leaf_info(std::string_view json, LeafInfo& info) {
                                              {"export", &info.export_filter},
                                              {"info_on_connect", &info.info_on_connect},
                                              {"rubus_origins", &info.message_origins},
+                                             {"rubus_credit", &info.publish_credit},
                                              {"leafnode_urls", &info.leafnode_urls},
                                              {"ws_connect_urls", &info.websocket_urls}}};
   return read_json_fields(json, fields);
@@ -102,6 +103,7 @@ std::string leaf_info_line(const LeafInfo& info, const Options& options) {
   member.texts_if_any("leafnode_urls", info.leafnode_urls);
   member.texts_if_any("ws_connect_urls", info.websocket_urls);
   member.truth_if_set("rubus_origins", info.message_origins);
+  member.truth_if_set("rubus_credit", info.publish_credit);
   member.end();
   return line.append(" \r\n");
 }

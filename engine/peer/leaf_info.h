@@ -43,6 +43,7 @@ struct LeafInfo {
   std::vector<std::string> websocket_urls;
   // rubus_origins: in the answer to CONNECT, and then in an INFO of the leaf before its interest.
   bool message_origins = false;
+  bool publish_credit = false;  // rubus_credit, told in the same way: see PublishWindows
 };
 
 struct LeafConnect {

@@ -188,6 +188,10 @@ void LeafSession::on_message(const PeerMessage& message) {
     return;
   }
   const std::string_view subject = message.message.subject;
+  if (PublishWindows::is_control(subject)) [[unlikely]] {
+    link_.on_flow_control(message);
+    return;
+  }
   const auto permits_queue = [&](std::string_view queue) {
     return link_.inbound->may_forward(subject, queue);
   };

@@ -287,7 +287,7 @@ void LeafSession::answer_connect(const std::optional<Permissions>& rights) {
   info.nonce.clear();
   info.compression.clear();
   info.connect_info = true;
-  info.message_origins = true;
+  info.message_origins = info.publish_credit = true;
   info.remote_account = link_.account->name();
   info.account_is_system = link_.account->is_system();
   info.import_filter = import_told(rights);
@@ -315,6 +315,7 @@ void LeafSession::on_info(std::string_view json) {
   }
   if (!is_dialed()) {
     link_.form.message_origins = link_.form.message_origins || info.message_origins;
+    link_.windows.has_leaf_credit = link_.windows.has_leaf_credit || info.publish_credit;
     return;
   }
   table_.learn_urls(dial_, transport_ != nullptr ? info.websocket_urls : info.leafnode_urls);
@@ -444,8 +445,9 @@ void LeafSession::on_answer(const LeafInfo& info) {
   }
   remote_account_ = info.remote_account;
   link_.form.message_origins = info.message_origins;
+  link_.windows.has_leaf_credit = info.publish_credit;
   if (info.message_origins) {
-    link_.send("INFO {\"rubus_origins\":true}\r\n");
+    link_.send("INFO {\"rubus_origins\":true,\"rubus_credit\":true}\r\n");
   }
   const Permissions filter = spoke_filter(*remote, info);
   Permissions inbound;

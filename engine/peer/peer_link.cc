@@ -49,7 +49,7 @@ PeerLink::PeerLink(SessionContext& context, const ConnectionOpened& opened, Clie
     : wire(context.step, opened.connection),
       parser(context.step.pool, flavour_of(opened.kind)),
       last_activity(context.step.wall),
-      windows(context.step, wire, remote_id),
+      windows(context.step, wire, opened.kind, remote_id),
       context_(context),
       kind_(opened.kind),
       number_(number),
@@ -237,14 +237,22 @@ void PeerLink::remove(Subscription* subscription) {
   Subscription::destroy(subscription);
 }
 
+void PeerLink::on_flow_control(const PeerMessage& message) {
+  last_route_ = {};
+  const bool is_leaf = kind_ == ConnectionKind::leaf;
+  const Account* const home = account_named(message.account);
+  const std::string_view subject = PublishWindows::subject_in(message.message);
+  if (home != nullptr && is_joined_ && (!is_leaf || windows.has_leaf_credit) &&
+      is_valid_subject(subject)) {
+    windows.on_control(*home, message.message, !is_leaf || may_tell(subject, {}));
+    note_slow();
+  }
+}
+
 void PeerLink::on_message(const PeerMessage& message) {
   const PublishCommand& publish = message.message;
   if (PublishWindows::is_control(publish.subject) && kind_ == ConnectionKind::route) [[unlikely]] {
-    last_route_ = {};
-    if (const Account* const home = account_named(message.account); home != nullptr && is_joined_) {
-      windows.on_control(*home, publish);
-      note_slow();
-    }
+    on_flow_control(message);
     return;
   }
   if (kind_ == ConnectionKind::leaf && mqtt_state::has_stored_mark(publish)) [[unlikely]] {

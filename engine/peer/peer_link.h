@@ -71,6 +71,8 @@ class PeerLink {
   bool on_interest(const PeerInterest& said);
   void on_no_interest(const PeerInterest& said);
   void on_message(const PeerMessage& message);
+  // A message for PublishWindows. Permissions for publishing do not apply to it.
+  void on_flow_control(const PeerMessage& message);
 
   // What the peer is told; nothing once the connection ends. Whoever does not read what it asked
   // for is slow, whatever it was.
@@ -79,6 +81,8 @@ class PeerLink {
   void announce_change(Account& account, const InterestChange& change);
   // Only what may_take() allowed.
   void forward(Account& account, const PublishCommand& publish, const MessageSource& source);
+  // A consumer's message with this reply subject is being forwarded.
+  void note_delivery(const Account& in, std::string_view reply);
   // A group that the peer shall serve with the message that is being fanned out.
   void add_queue(std::string_view name) { queues_.push_back(name); }
   void clear_queues() { queues_.clear(); }

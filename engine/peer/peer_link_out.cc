@@ -210,6 +210,12 @@ void PeerLink::forward(Account& from, const PublishCommand& publish, const Messa
   note_slow();
 }
 
+void PeerLink::note_delivery(const Account& in, std::string_view reply) {
+  if (wire.consumers.is_news(in.name(), reply, context_.step.now) && may_publish_here(in, reply)) {
+    wire.consumers.add(in.name(), reply, context_.step.now);
+  }
+}
+
 bool PeerLink::settle_stall() {
   constexpr Duration stall_length = milliseconds(5);
   if (!wire.is_armed(TimerKind::stall)) {

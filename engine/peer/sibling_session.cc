@@ -53,11 +53,17 @@ void SiblingSession::on_info(std::string_view json) {
   std::string account;
   std::int64_t connections = 0;
   std::int64_t remote = 0;
-  const std::array<JsonField, 4> news = {{{"remote", &remote},
+  bool have_streams_started = false;
+  const std::array<JsonField, 5> news = {{{"remote", &remote},
+                                          {"streams_started", &have_streams_started},
                                           {"connections_of", &account},
                                           {"connections", &connections},
                                           {"clients_left", &have_its_clients_left_}}};
   if (!read_json_fields(json, news) || have_its_clients_left_) {
+    return;
+  }
+  if (have_streams_started) {
+    context_.step.flow->open(startup_gate);
     return;
   }
   if (!account.empty()) {

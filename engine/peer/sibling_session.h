@@ -33,6 +33,8 @@ class SiblingSession {
 
   // What clients are told of the cluster; only shard 0 knows.
   void send_cluster();
+  // From shard 0: the other shard may open its startup gate.
+  void send_streams_started() { link_.send("INFO {\"streams_started\":true}\r\n"); }
   // In lame duck mode: this shard has no clients any more, so that shard 0 may leave the cluster.
   void send_clients_left();
   bool have_its_clients_left() const { return have_its_clients_left_; }

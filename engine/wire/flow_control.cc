@@ -24,13 +24,15 @@ bool FlowControl::is_closed(GateId gate) const {
   return found != gates_.end() && found->second.opens_at > step_.now;
 }
 
-bool FlowControl::pauses_routes(GateId gate) const {
-  return is_closed(gate) && gates_.find(gate)->second.scope == Scope::routes_too;
+bool FlowControl::pauses(GateId gate, Scope scope) const {
+  return is_closed(gate) && gates_.find(gate)->second.scope >= scope;
 }
 
 void FlowControl::wait(GateId gate, Waiter waiter) {
   ensure(is_closed(gate), "a connection waits only at a closed gate");
   step_.counters.publisher_pauses += waiter.credit.empty() ? 1U : 0U;
+  ++waiter_count_;
+  credit_bytes_ += waiter.credit.size();
   gates_[gate].waiters.push_back(std::move(waiter));
 }
 
@@ -44,6 +46,8 @@ std::optional<FlowControl::Waiter> FlowControl::take_ready() {
     } else {
       Waiter first = std::move(gate.waiters.front());
       gate.waiters.pop_front();
+      --waiter_count_;
+      credit_bytes_ -= first.credit.size();
       return first;
     }
   }
@@ -58,6 +62,22 @@ Instant FlowControl::wake_at() const {
     }
   }
   return at;
+}
+
+std::vector<ConnectionId> FlowControl::paused() const {
+  std::vector<ConnectionId> connections;
+  for (const auto& [id, gate] : gates_) {
+    for (const Waiter& waiter : gate.waiters) {
+      if (waiter.credit.empty()) {
+        connections.push_back(waiter.connection);
+      }
+    }
+  }
+  return connections;
+}
+
+bool FlowControl::may_withhold_credit() const {
+  return credit_bytes_ < step_.memory.share(256, std::uint64_t{256} << 10U);
 }
 
 // Those of clients that went silent or away. A slow client reserves again with its next read.

@@ -11,6 +11,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "engine/base/ids.h"
 #include "engine/base/slim_deque.h"
@@ -22,6 +23,8 @@ namespace rubus {
 // A stream's gate is its service number.
 using GateId = std::uint64_t;
 inline constexpr GateId api_gate = 0;
+// Unlike at other gates, a publish waits here before it is routed.
+inline constexpr GateId startup_gate = GateId{1} << 32U;
 
 class FlowControl {
  public:
@@ -29,8 +32,9 @@ class FlowControl {
     ConnectionId connection;
     std::string credit;  // if set, the connection is not paused but is owed this protocol line
   };
-  // A route carries the traffic of many clients, so it is paused only as a last resort.
-  enum class Scope : std::uint8_t { publishers, routes_too };
+  // Leaf nodes and routes carry the traffic of many clients, so they are paused only as a last
+  // resort. Each scope includes those before it.
+  enum class Scope : std::uint8_t { publishers, leaves_too, routes_too };
 
   explicit FlowControl(StepContext& step) : step_(step) { step.flow = this; }
   FlowControl(const FlowControl&) = delete;
@@ -41,12 +45,16 @@ class FlowControl {
   void open(GateId gate);
   bool is_idle() const { return gates_.empty(); }
   bool is_closed(GateId gate) const;
-  bool pauses_routes(GateId gate) const;
+  bool pauses(GateId gate, Scope scope) const;
   // The gate must be closed.
   void wait(GateId gate, Waiter waiter);
   // The next waiter whose gate is open.
   std::optional<Waiter> take_ready();
   Instant wake_at() const;
+  bool has_waiters() const { return waiter_count_ > 0; }
+  std::vector<ConnectionId> paused() const;
+  // False if so much credit is owed that further probes have to be answered at once.
+  bool may_withhold_credit() const;
 
   // A client needs a reservation to receive the rest of a large payload. Otherwise one message from
   // each of many clients could fill the budget before any of them is paused.
@@ -73,7 +81,9 @@ class FlowControl {
 
   StepContext& step_;
   SortedMap<GateId, Gate> gates_;  // closed, or open with waiters left
-  GateId last_gate_ = GateId{1} << 32U;
+  GateId last_gate_ = startup_gate;
+  std::uint64_t waiter_count_ = 0;
+  std::uint64_t credit_bytes_ = 0;
   SortedMap<ConnectionId, Reservation> reservations_;
   std::uint64_t reserved_bytes_ = 0;
   Instant last_reserved_at_;

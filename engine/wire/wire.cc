@@ -13,7 +13,7 @@ constexpr std::uint64_t progress_min = std::uint64_t{64} << 10U;
 }  // namespace
 
 Wire::Wire(StepContext& step, ConnectionId id)
-    : keepalive(step.now), step_(step), id_(id), waiting_since_(step.now) {
+    : keepalive(step.now), consumers(step.memory), step_(step), id_(id), waiting_since_(step.now) {
   deadlines_.fill(Instant::never());
 }
 

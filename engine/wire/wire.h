@@ -17,6 +17,7 @@
 #include "engine/seam/shard_snapshot.h"
 #include "engine/step_context.h"
 #include "engine/wire/keepalive.h"
+#include "engine/wire/recent_consumers.h"
 
 namespace rubus {
 
@@ -93,6 +94,7 @@ class Wire {
 
   Keepalive keepalive;
   Traffic traffic;
+  RecentConsumers consumers;
   Duration write_deadline = seconds(10);
 
   template <class V>

@@ -58,7 +58,7 @@ if(TARGET rubus)
   add_stream_test(cluster_placement placement)
   add_stream_test(cluster_accounts accounts)
   add_stream_test(cluster_accounts_2_shards accounts --shards 2 ReloadedLimits Messages
-                  -k limit -k pong -k consumes -k trace -k abandoned)
+                  -k limit -k pong -k consumes -k puts -k trace -k abandoned)
   add_stream_test(cluster_back_pressure back_pressure)
   add_stream_test(cluster_replica_memory replica_memory)
   add_stream_test(cluster_large_state large_state)

@@ -21,6 +21,17 @@ IMPORTS = """accounts {
 }
 no_auth_user: a
 """
+# A put matches both imports. B may not publish to its own inboxes, so its replies are restricted.
+BUCKETS = """accounts {
+  A { jetstream: enabled, users: [{user: a, password: a}]
+      exports: [{service: "$JS.API.>"}, {service: "$KV.>"}, {service: orders}] }
+  B { users: [{user: b, password: b, permissions: {publish: "far.>"}}]
+      imports: [{service: {account: A, subject: "$JS.API.>"}, to: "far.>"}
+                {service: {account: A, subject: "$KV.>"}, to: "far.$KV.>"}
+                {service: {account: A, subject: orders}, to: far.orders}] }
+}
+no_auth_user: a
+"""
 
 
 def is_open(client):
@@ -169,6 +180,23 @@ class Messages(ServerCase):
     def test_another_account_consumes_through_every_server(self):
         self.check_imports(self.clients(self.stream_mesh(top=IMPORTS), "b"), 3)
 
+    def put_across_accounts(self, nodes):
+        self.create(nodes[0].connect(), "KV_B", len(nodes), subjects=["$KV.B.>", "orders"])
+        sequence = 0
+        for guest in self.clients(nodes * 2, "b"):
+            sp.wait_until(lambda c=guest: self.request(c, "far.STREAM.INFO.KV_B"), "the import")
+            for subject in ("far.$KV.B.k", "far.orders"):
+                sequence += 1
+                reply = sp.wait_until(lambda c=guest, s=subject: self.request(c, s, "v"), "a reply")
+                self.assertEqual(json.loads(reply.payload), {"stream": "KV_B", "seq": sequence})
+            self.assertIn(b"is not supported", self.request(guest, "far.STREAM.UNKNOWN").payload)
+
+    def test_another_account_puts_on_one_server(self):
+        self.put_across_accounts([self.single(BUCKETS)])
+
+    def test_another_account_puts_through_every_server(self):
+        self.put_across_accounts(self.stream_mesh(top=BUCKETS))
+
     def test_an_abandoned_pull_of_another_account_takes_no_message(self):
         reader = self.clients([self.single(IMPORTS)] * 2, "b")[1]  # on the second shard, if any
         self.create(reader, replicas=1)
@@ -219,6 +247,15 @@ class Bootstrap(ServerCase):
         answer = self.ask(client, "STREAM.CREATE.S", '{"name":"S","num_replicas":3}',
                           until=lambda answer: "error" not in answer)
         self.assertEqual(len(answer["cluster"]["replicas"]), 2)
+
+    def test_a_route_to_a_server_without_jetstream_is_no_obstacle(self):
+        nodes = [self.node() for _ in range(4)]
+        for node in nodes:
+            node.configure(routes=[each.url for each in nodes],
+                           top="" if node is nodes[0] else self.store(node)).start()
+        client = nodes[1].connect()
+        self.ask(client, "STREAM.CREATE.S", '{"name":"S","num_replicas":3}',
+                 until=lambda answer: "error" not in answer)
 
     def test_every_server_names_the_setting_if_the_routes_are_ambiguous(self):
         for node in self.start([], [], [0, 1]):

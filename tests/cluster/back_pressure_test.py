@@ -1,6 +1,11 @@
 """Floods larger than the memory budget are stored whole, wherever the publisher is connected."""
 
-from cluster_case import main
+import os
+import signal
+import threading
+
+from bus_client import wait_interest
+from cluster_case import main, sp
 from streams_test import StreamCase
 
 
@@ -32,6 +37,56 @@ class BackPressure(StreamCase):
 
     def test_two_shards(self):
         self.flood_through_each_node("shards: 2", 5000, 10_000)
+
+    def test_a_slow_stream_behind_the_hub_spares_a_leaf_nodes_other_traffic(self):
+        hubs = self.stream_mesh(store="domain: hub", top='server_tags: ["n:NUMBER"]')
+        port = sp.free_port()
+        with open(hubs[0].file, "a", encoding="utf-8") as file:
+            file.write(f'leafnodes {{ listen: "127.0.0.1:{port}" }}')
+        hubs[0].kill()
+        admin = hubs[0].start().connect()
+        self.ask(admin, "INFO", until=lambda answer: "error" not in answer)
+        self.create(admin, replicas=1, placement={"tags": ["n:1"]})
+        remote = f'leafnodes {{ remotes: [{{url: "nats://127.0.0.1:{port}"}}] }}'
+        edge = self.node().configure(cluster=None, top=remote).start()
+        publisher, other = edge.connect(), edge.connect()
+        self.publish(publisher, "s.x", "the stream is known here")
+        wait_interest(admin.sub("beat", "beat"), other)
+
+        publisher.socket.settimeout(120)
+        message = b"PUB s.x 50000\r\n%s\r\n" % bytes(50_000)
+        publisher.socket.sendall(message * 4)  # enough for the edge to ask about the subject
+        self.publish(publisher, "s.x", "the answer has arrived")
+        hubs[1].server.signal(signal.SIGSTOP)
+        flood = threading.Thread(target=publisher.socket.sendall, args=(message * 200,))
+        flood.start()
+        sp.wait_until(lambda: sp.re.search(r"rubus_publisher_pauses_total{.*} [1-9]",
+                                           edge.server.get("/metrics")[2]), "the publisher to wait")
+        other.pub("beat", "x")
+        self.assertEqual(admin.message().subject, "beat")
+        hubs[1].server.signal(signal.SIGCONT)
+        flood.join()
+        self.ask(admin, "STREAM.INFO.S",
+                 until=lambda info: info.get("state", {}).get("messages") == 206)
+
+    def test_every_shard_holds_publishes_until_recovery_has_ended(self):
+        top = f'shards: 2\njetstream {{ store_dir: "{os.path.join(self.workspace.path, "s")}" }}'
+        node = self.node().configure(cluster=None, top=top).start()
+        self.create(node.connect(), replicas=1)
+        node.kill()
+        node.launch()
+
+        def connected():
+            try:
+                return node.connect()
+            except ConnectionRefusedError:
+                return None
+        clients = [sp.wait_until(connected, "the port") for _ in range(2)]
+        for client in clients:
+            client.pub("s.x", "buffered")
+        for client in clients:
+            self.assertIn(b'"seq"', self.request(client, "s.x", "next", wait_s=20).payload)
+        self.assertEqual(self.ask(clients[0], "STREAM.INFO.S")["state"]["messages"], 4)
 
 
 if __name__ == "__main__":

@@ -60,6 +60,11 @@ void ConsumerHost::ask(std::string_view body, std::string_view reply) {
   }
   pulls_.add(body, reply);
   note_activity();
+  if (config().priority_policy == PriorityPolicy::prioritized) {
+    agenda_.activate(consumer_->number());
+    retry_after({});  // pulls that arrive in the same step compete by their priority
+    return;
+  }
   pump();
 }
 
@@ -108,6 +113,9 @@ void ConsumerHost::on_ack(const AckSubject& subject, const Ack& ack, std::string
         home_.advisories().terminated(*consumer_, *message, ack.detail);
       }
       acknowledge(subject);
+      break;
+    case AckKind::paused:
+      consumer_->postpone_timeouts(now() + pause_notice_lifetime);
       break;
     case AckKind::unknown:
       break;
@@ -373,7 +381,7 @@ void ConsumerHost::pump() {
     if (!is_paused()) {
       config().is_push() ? pump_push() : pump_pulls();
     }
-    // At max_ack_pending a no_wait request stays until acknowledgements arrive.
+    // At max_ack_pending a no_wait request stays until acknowledgements or its heartbeat are due.
     if (is_paused() || (!is_delayed_ && consumer_->room() > 0)) {
       pulls_.end_no_wait_requests();
     }

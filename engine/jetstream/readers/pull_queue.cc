@@ -14,6 +14,12 @@ constexpr std::size_t guaranteed_requests = 64;
 constexpr std::size_t pin_id_size = 22;
 constexpr std::int64_t lowest_priority = 10;  // after all that a request can name
 
+// With an expiry, a no_wait request waits for its first message.
+bool ends_without_messages(const PullQueue::Pull& pull) {
+  const PullRequest& request = pull.request;
+  return request.no_wait && (request.expires == Duration() || pull.messages_left < request.batch);
+}
+
 }  // namespace
 
 void PullQueue::send_status(std::string_view reply, std::string_view status,
@@ -267,6 +273,12 @@ void PullQueue::on_timer() {
       return true;
     }
     if (pull->next_heartbeat <= now) {
+      // Until now it has waited for acknowledgements to make room for more messages.
+      if (ends_without_messages(*pull) && consumer_.room() == 0 &&
+          consumer_.pending().queued().empty()) {
+        send_status(pull->reply, "404 No Messages");
+        return true;
+      }
       pull->next_heartbeat = now + pull->request.idle_heartbeat;
       context_.post.send(account_, pull->reply, {}, heartbeat_block(consumer_, {}), {});
     }
@@ -280,13 +292,11 @@ void PullQueue::end_no_wait_requests() {
     return;
   }
   std::erase_if(pulls_, [this](const auto& pull) {
-    const PullRequest& request = pull->request;
-    const bool ends =
-        request.no_wait && (request.expires == Duration() || pull->messages_left < request.batch);
+    const bool ends = ends_without_messages(*pull);
     if (ends) {
       send_status(pull->reply, "404 No Messages");
     }
-    has_no_wait_ = has_no_wait_ || (request.no_wait && !ends);
+    has_no_wait_ = has_no_wait_ || (pull->request.no_wait && !ends);
     return ends;
   });
 }

@@ -195,6 +195,35 @@ TEST_F(Deliveries, no_wait_stays_at_max_ack_pending) {
   EXPECT_TRUE(has(ack(2), "404 No"));
 }
 
+TEST_F(Deliveries, no_wait_at_max_ack_pending_ends_at_its_first_heartbeat) {
+  set_up(3, R"("max_ack_pending":2)");
+  const char* const fetch =
+      R"({"batch":9,"no_wait":true,"expires":3000000000,"idle_heartbeat":100000000})";
+  EXPECT_EQ(messages_in(pull(fetch)), 2U);
+  const std::string end = stage.wait(milliseconds(150));
+  EXPECT_TRUE(has(end, "404 No Messages"));
+  EXPECT_FALSE(has(end, "100 Idle"));
+  // One that has received nothing waits until it expires.
+  pull(fetch);
+  EXPECT_FALSE(has(stage.wait(milliseconds(150)), "404 No"));
+  EXPECT_EQ(messages_in(ack(1)), 1U);
+}
+
+TEST_F(Deliveries, pulls_that_arrive_together_are_served_by_priority) {
+  set_up(4, R"("priority_policy":"prioritized","priority_groups":["g"])");
+  const auto request = [](const std::string& priority) {
+    return "PUB $JS.API.CONSUMER.MSG.NEXT.S.C p" + priority +
+           " 36\r\n{\"batch\":1,\"group\":\"g\",\"priority\":" + priority + "}\r\n";
+  };
+  stage->send("SUB p0 5\r\nSUB p1 6\r\n");
+  for (int round = 0; round < 2; ++round) {  // the second finds its messages read ahead
+    std::string served = stage->send(request("1") + request("0"));
+    served += stage.wait(milliseconds(1));
+    EXPECT_EQ(messages_in(served), 2U);
+    EXPECT_TRUE(served.starts_with("MSG S.a 5 ")) << served;
+  }
+}
+
 TEST_F(Deliveries, the_lowest_priority_number_is_served_first) {
   set_up(0, R"("priority_policy":"prioritized","priority_groups":["g"])");
   stage->send("SUB low 5\r\nSUB high 6\r\n");

@@ -1,0 +1,67 @@
+#include "engine/startup_gate.h"
+
+#include <algorithm>
+#include <type_traits>
+
+#include "engine/jetstream/catalogue/meta_group.h"
+#include "engine/jetstream/host/stream_host.h"
+#include "engine/wire/flow_control.h"
+
+namespace rubus {
+
+namespace {
+
+// Core messaging must not wait for ever for a volume that hangs.
+constexpr Duration recovery_wait_max = seconds(60);
+// A cluster of one elects its leaders after recovery. A stream that was lost never gets one.
+constexpr Duration election_wait_max = seconds(3);
+
+}  // namespace
+
+void StartupGate::begin() {
+  const Options& options = *step_.options;
+  if (options.jetstream.enabled &&
+      (!options.cluster.enabled || options.cluster.jetstream_peers == 1)) {
+    step_.flow->close(startup_gate, step_.now + recovery_wait_max, FlowControl::Scope::publishers);
+    state_ = options.shard.index == 0 ? State::closed : State::unused;
+  }
+}
+
+bool StartupGate::are_streams_starting() const {
+  if (jetstream_.state() != JetStream::State::serving) {
+    return jetstream_.state() == JetStream::State::starting;
+  }
+  const JetStreamContext& context = jetstream_.context();
+  const Catalogue& catalogue = context.metadata->certain();
+  if (step_.now >= context.serving_since + election_wait_max || catalogue.nodes().size() > 1) {
+    return false;
+  }
+  const auto has_no_leader = [this](const auto& each) {
+    const AccountStreams* const account = jetstream_.streams().find_account(each.second.account);
+    const StreamHost* const host =
+        account == nullptr ? nullptr : account->find(each.second.config.name);
+    return host == nullptr || !host->leads();
+  };
+  return !context.metadata->leads() || std::ranges::any_of(catalogue.streams(), has_no_leader);
+}
+
+void StartupGate::end_round() {
+  if (state_ == State::closed && !are_streams_starting()) {
+    state_ = State::open;
+    step_.flow->open(startup_gate);
+    tell_siblings();
+  }
+}
+
+void StartupGate::tell_siblings() {
+  if (state_ != State::open) {
+    return;
+  }
+  connections_.for_each_peer([](auto& peer) {
+    if constexpr (std::is_same_v<std::decay_t<decltype(peer)>, SiblingSession>) {
+      peer.send_streams_started();
+    }
+  });
+}
+
+}  // namespace rubus

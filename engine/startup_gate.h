@@ -1,0 +1,35 @@
+// StartupGate: holds the publishes of a single server's clients until its streams listen again.
+//
+// Client libraries reconnect at once and send what they have buffered. Which subjects belong to
+// streams is unknown until the store has been read, so all publishes wait, at `startup_gate`.
+// Shard 0 opens the gate and tells the other shards, behind its streams' interest. See ADR 81.
+#pragma once
+
+#include "engine/connections/connections.h"
+#include "engine/jetstream/jetstream.h"
+#include "engine/step_context.h"
+
+namespace rubus {
+
+class StartupGate {
+ public:
+  StartupGate(StepContext& step, JetStream& jetstream, Connections& connections)
+      : step_(step), jetstream_(jetstream), connections_(connections) {}
+
+  // In the first step.
+  void begin();
+  void end_round();
+  // For a shard whose link opens after the gate did.
+  void on_sibling_opened() { tell_siblings(); }
+
+ private:
+  bool are_streams_starting() const;
+  void tell_siblings();
+
+  StepContext& step_;
+  JetStream& jetstream_;
+  Connections& connections_;
+  enum class State : std::uint8_t { unused, closed, open } state_ = State::unused;  // on shard 0
+};
+
+}  // namespace rubus

@@ -1,0 +1,49 @@
+// RecentConsumers: the JetStream consumers that have lately delivered over one connection.
+//
+// While back-pressure pauses the connection, its acknowledgements are not read, and these are the
+// consumers that have to be told. They may be on any server. See ADR 82.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "engine/base/memory_budget.h"
+#include "engine/base/sorted.h"
+#include "engine/base/time.h"
+
+namespace rubus {
+
+class RecentConsumers {
+ public:
+  struct Address {
+    std::string account;
+    std::string ack_subject;  // names no message
+  };
+
+  explicit RecentConsumers(MemoryBudget& budget)
+      : budget_(budget), memory_(budget, MemoryUse::clients) {}
+
+  static bool is_delivery(std::string_view reply) { return reply.starts_with("$JS.ACK."); }
+  // False if add() would change nothing worth its cost, as for most of a consumer's deliveries.
+  bool is_news(std::string_view account, std::string_view reply, Instant now) const {
+    return now >= refresh_at_ || !reply.starts_with(last_prefix_) || account != last_account_;
+  }
+  // `reply` is a delivery's. Past a fixed number of consumers, further ones are not kept.
+  void add(std::string_view account, std::string_view reply, Instant now);
+  std::vector<Address> addresses(Instant now) const;
+
+ private:
+  void remove_expired(Instant now);
+
+  const MemoryBudget& budget_;
+  MemoryCharge memory_;
+  // When each entry expires, by "account $JS.ACK.stream.consumer.".
+  SortedMap<std::string, Instant> expiries_;
+  std::string last_account_;
+  std::string last_prefix_;
+  Instant refresh_at_;
+  Instant sweep_at_;
+};
+
+}  // namespace rubus
