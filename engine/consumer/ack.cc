@@ -76,9 +76,6 @@ Ack read_ack(std::string_view payload) {
   if (payload == "+WPI") {
     return {AckKind::in_progress, {}, {}};
   }
-  if (payload == pause_notice) {
-    return {AckKind::paused, {}, {}};
-  }
   if (word == "+TERM") {
     return {AckKind::terminated, {}, detail};
   }

@@ -31,7 +31,7 @@ std::optional<AckSubject> read_ack_subject(std::string_view subject);
 inline constexpr std::string_view pause_notice = "+PAUSED";
 inline constexpr Duration pause_notice_lifetime = seconds(1);
 
-enum class AckKind : std::uint8_t { done, refused, in_progress, terminated, next, paused, unknown };
+enum class AckKind : std::uint8_t { done, refused, in_progress, terminated, next, unknown };
 
 struct Ack {
   AckKind kind = AckKind::done;

@@ -462,6 +462,10 @@ bool JetStream::on_acknowledgement(AccountStreams& streams, const PublishCommand
   if (host == nullptr || host->state().config().ack_policy == AckPolicy::none) {
     return false;
   }
+  if (payload_of(publish) == pause_notice) {
+    host->state().postpone_timeouts(context_.step.now + pause_notice_lifetime);
+    return true;
+  }
   // A message that the stream never had is not worth an answer.
   if (subject->sequence.has_value() && *subject->sequence <= home->stream().last_sequence()) {
     if (!host->load_for_ack(*subject->sequence)) {

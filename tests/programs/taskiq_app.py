@@ -23,6 +23,7 @@ async def report(name):
 
 async def send():
     await broker.startup()
+    never = asyncio.Future()
     for number in itertools.count():
         name = f"{os.getpid()}-{number}"
         try:
@@ -30,7 +31,7 @@ async def send():
             print("sent", name, flush=True)
         except (Error, SendTaskError) as error:
             print("failed", name, repr(error.__cause__ or error), flush=True)
-        await asyncio.sleep(0.2)
+        await asyncio.wait([never], timeout=0.2)  # paces the load
 
 
 if __name__ == "__main__":

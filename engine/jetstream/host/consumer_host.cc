@@ -60,12 +60,7 @@ void ConsumerHost::ask(std::string_view body, std::string_view reply) {
   }
   pulls_.add(body, reply);
   note_activity();
-  if (config().priority_policy == PriorityPolicy::prioritized) {
-    agenda_.activate(consumer_->number());
-    retry_after({});  // pulls that arrive in the same step compete by their priority
-    return;
-  }
-  pump();
+  config().priority_policy == PriorityPolicy::prioritized ? pump_in_next_step() : pump();
 }
 
 bool ConsumerHost::load_for_ack(std::uint64_t sequence) const {
@@ -113,9 +108,6 @@ void ConsumerHost::on_ack(const AckSubject& subject, const Ack& ack, std::string
         home_.advisories().terminated(*consumer_, *message, ack.detail);
       }
       acknowledge(subject);
-      break;
-    case AckKind::paused:
-      consumer_->postpone_timeouts(now() + pause_notice_lifetime);
       break;
     case AckKind::unknown:
       break;

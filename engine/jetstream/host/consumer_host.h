@@ -105,6 +105,11 @@ class ConsumerHost {
   void pump_pulls();
   void pump_push();
   void retry_after(Duration delay);
+  // So that pulls that arrive together compete by their priority.
+  void pump_in_next_step() {
+    agenda_.activate(consumer_->number());
+    retry_after({});
+  }
   void wait_for_slow_client();
   bool has_memory_for_delivery() const;
   bool find_next(Ready& ready);
