@@ -107,6 +107,7 @@ target_link_libraries(rubus_sim_world PUBLIC rubus_flags rubus_shard rubus_sim_d
 add_library(rubus_sim_tasks STATIC
   tasks/access_tasks.cc
   tasks/feature_tasks.cc
+  tasks/flush_tasks.cc
   tasks/memory_tasks.cc
   tasks/mqtt_tasks.cc
   tasks/operator_tasks.cc

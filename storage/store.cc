@@ -191,6 +191,9 @@ void Store::perform(const StoreWishes& wishes, Events& events) {
         },
         wish);
   }
+  if (wishes.flush) {
+    journal_.hurry_if_open();
+  }
   if (!cleaner_.is_working() || throttle_.wake_at() <= now_) {
     throttle_.release(events);
   }

@@ -38,6 +38,9 @@ void Follower::on(AppendRequest& request) {
     entries.resize(storable);
     append(entries);
   }
+  if (storable == 0) {
+    log_.flush();  // an empty append asks for it, and a refused one needs the memory
+  }
   matched_ = std::max(matched_, before.index + storable);
   learn_commit(request.commit);
 }

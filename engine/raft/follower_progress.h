@@ -45,6 +45,14 @@ class FollowerProgress {
   bool is_reachable(const RaftContext& context) const {
     return heard_at(context) + context.settings.election_timeout > context.now;
   }
+  bool is_window_half_full(const RaftSettings& settings) const {
+    return in_flight_.size() >= settings.in_flight_messages_max / 2 ||
+           in_flight_bytes_ >= settings.message_bytes_max;
+  }
+  // It lags only because the leader lets it flush lazily.
+  bool is_flushing_lazily(const RaftContext& context) const {
+    return lazy_until > match && context.now < lazy_since + context.settings.election_timeout;
+  }
 
   void note_sent(std::uint64_t last, std::uint64_t bytes, Instant now) {
     sent = now;
@@ -91,6 +99,11 @@ class FollowerProgress {
   ReadTicket reading;       // 0: nothing is being read for it
   Instant heard;
   Instant sent;
+
+  std::uint64_t lazy_until = 0;  // the last urgent message that it was sent as a lazy one
+  Instant lazy_since;            // when it fell behind for that reason, or last advanced
+  bool needs_hurry = false;      // nothing urgent has followed that message
+  Instant overdue_at;            // when it last delayed a commit
 
   Snapshot snapshot;  // while in that state
   std::uint64_t offset = 0;

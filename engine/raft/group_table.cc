@@ -365,7 +365,7 @@ void GroupTable::finish(Row& row) {
       (row.group.role() == RaftRole::leader && row.group.applied() < row.group.log().last().index);
   elections_ += row.is_electing ? 1U : 0U;
   const GroupId id = row.group.id();
-  const Instant wakes_at = next_tick(row.group.wake_at());
+  const Instant wakes_at = std::min(next_tick(row.group.wake_at()), row.group.release_at());
   // One that wakes too early looks again; that is cheaper than to move the deadline each time.
   if (wakes_at < row.wakes_at) {
     deadlines_.erase({row.wakes_at, id});

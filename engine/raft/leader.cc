@@ -14,8 +14,9 @@ std::uint64_t Leader::propose(std::string_view text, Slice body, std::uint64_t s
                               bool is_urgent) {
   newer_bytes_ += text.size() + body.size() + raft_entry_overhead;
   const LogPosition at{state_.term(), log_.last_index() + 1};
+  const bool is_held = is_urgent && pacer_.on_urgent_entry(sequence != 0);
   log_.append_applied({at, sequence, {}, std::move(body), is_urgent}, text,
-                      !replicator.followers().empty());
+                      !replicator.followers().empty(), is_held);
   return at.index;
 }
 
@@ -42,8 +43,9 @@ ChangeVerdict Leader::change(MembershipStep step, MemberId member) {
   if (was_member == (step == MembershipStep::add_learner) || !is_sound(next)) {
     return ChangeVerdict::pointless;
   }
+  pacer_.stop_holding();
   log_.append_applied({{state_.term(), log_.last_index() + 1}, 0, {}, {}}, own_entry_bytes(&next),
-                      true);
+                      true, false);
   update_members();
   return ChangeVerdict::accepted;
 }
@@ -73,6 +75,8 @@ bool Leader::start_transfer(MemberId preferred) {
     transferee_ = found;
     transfer_deadline_ = context_.now + context_.settings.election_timeout;
     is_transferee_told_ = false;
+    pacer_.stop_holding();
+    replicator.hurry_lazy_followers();
   }
   return found.value != 0;
 }
@@ -102,19 +106,31 @@ bool Leader::on_time() {
   if (!reads.empty() && context_.now >= heartbeat_at_ + context_.settings.retry_interval) {
     wants_heartbeat_ = true;
   }
+  if (context_.now >= hurry_at()) {
+    // If the leader's disk is late as well, the cause is probably common to all.
+    if (log_.durable() >= pacer_.awaited()) {
+      replicator.demote_overdue(pacer_.awaited());
+    }
+    replicator.hurry_lazy_followers();
+    pacer_.restart_wait();
+  }
   replicator.retry_unanswered();
   return context_.now < quorum_check_at_ || check_quorum();
 }
 
+Instant Leader::hurry_at() const {
+  return replicator.has_lazy_follower() ? pacer_.overdue_at() : Instant::never();
+}
+
 Instant Leader::due_at() const {
   const Instant never = Instant::never();
-  return std::min({quorum_check_at_, replicator.retry_at(),
+  return std::min({quorum_check_at_, replicator.retry_at(), hurry_at(), pacer_.release_at(),
                    transferee_.value == 0 ? never : transfer_deadline_,
                    reads.empty() ? never : heartbeat_at_ + context_.settings.retry_interval});
 }
 
 bool Leader::is_idle() const {
-  return transferee_.value == 0 && reads.empty() &&
+  return transferee_.value == 0 && reads.empty() && !pacer_.is_holding() &&
          std::ranges::all_of(replicator.followers(), [this](const FollowerProgress& each) {
            return each.match == log_.last_index() && !each.is_waiting();
          });
@@ -165,7 +181,9 @@ bool Leader::finish_step() {
   }
   const Beat heartbeat{log_.committed(), reads.round()};
   heartbeat_at_ = wants_heartbeat_ ? context_.now : heartbeat_at_;
-  replicator.replicate(std::exchange(wants_heartbeat_, false) ? &heartbeat : nullptr);
+  pacer_.finish_step();
+  replicator.replicate(pacer_.released(), pacer_.is_slow() && transferee_.value == 0,
+                       std::exchange(wants_heartbeat_, false) ? &heartbeat : nullptr);
   const FollowerProgress* const target = replicator.find(transferee_);
   if (target != nullptr && !is_transferee_told_ && target->match == log_.last_index()) {
     is_transferee_told_ = true;

@@ -2,6 +2,7 @@
 // changes the membership and transfers leadership (thesis 3.6.2, 3.10, 4, 6.2).
 #pragma once
 
+#include "engine/raft/flush_pacer.h"
 #include "engine/raft/read_index.h"
 #include "engine/raft/replicator.h"
 
@@ -38,12 +39,14 @@ class Leader {
   bool finish_step();
   Instant due_at() const;
   bool is_idle() const;
+  Instant release_at() const { return pacer_.release_at(); }
 
   Replicator replicator;
   ReadIndex reads;
 
  private:
   void update_members();
+  Instant hurry_at() const;
   void advance_commit();
   bool check_quorum();
 
@@ -51,6 +54,7 @@ class Leader {
   RaftContext& context_ = state_.context;
   RaftLog& log_ = state_.log;
   const std::uint64_t first_index_ = log_.last_index() + 1;  // of this term
+  FlushPacer pacer_{context_, log_};
   Instant quorum_check_at_ = Instant::never();
   MemberId transferee_;  // while it is set, nothing is proposed
   Instant transfer_deadline_;

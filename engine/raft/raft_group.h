@@ -52,6 +52,8 @@ class RaftGroup {
   Instant wake_at() const;
   // When on_time() has something to do; may lie in the past.
   Instant due_at() const;
+  // The part of that which must not be rounded up: when held messages are to be flushed.
+  Instant release_at() const { return leader_ ? leader_->release_at() : Instant::never(); }
 
   // ---- wishes of the application ----------------------------------------------------------------
   // Leads, has told the application so, and is not about to hand over.
@@ -128,6 +130,9 @@ class RaftGroup {
   // Of a leader: when the follower last showed that it lives.
   Instant heard_at(const FollowerProgress& follower) const { return follower.heard_at(context_); }
   bool is_there(const FollowerProgress& follower) const { return follower.is_reachable(context_); }
+  bool is_flushing_lazily(const FollowerProgress& follower) const {
+    return follower.is_flushing_lazily(context_);
+  }
   // Entries that are certain, as the leader last said, and that the application has not seen.
   std::uint64_t lag() const { return follower_.lag(); }
   // Of a follower: the last word of a leader after which nothing was lacking, or when it led

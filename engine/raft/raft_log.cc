@@ -40,7 +40,7 @@ bool RaftLog::add(RaftEntry entry) {
   return true;
 }
 
-void RaftLog::write(const RaftEntry& entry, std::string_view text) const {
+void RaftLog::write(const RaftEntry& entry, std::string_view text, bool is_urgent) const {
   AppendEntry request;
   request.log = id_;
   request.index = entry.at.index;
@@ -49,20 +49,20 @@ void RaftLog::write(const RaftEntry& entry, std::string_view text) const {
   request.text_at = static_cast<std::uint32_t>(context_.store->text.size());
   request.text_size = static_cast<std::uint32_t>(text.size());
   request.body = entry.body;
-  request.is_urgent = entry.is_urgent;
+  request.is_urgent = is_urgent;
   context_.store->text.append(text);
   context_.store->list.emplace_back(std::move(request));
 }
 
 void RaftLog::append(RaftEntry entry) {
-  write(entry, entry.text.view());
+  write(entry, entry.text.view(), entry.is_urgent);
   const bool is_valid = add(std::move(entry));
   ensure(is_valid, "Raft's own entries are validated before they are appended");
 }
 
-void RaftLog::append_applied(RaftEntry entry, std::string_view text, bool is_cached) {
+void RaftLog::append_applied(RaftEntry entry, std::string_view text, bool is_cached, bool is_held) {
   ensure(applied_ == last_index(), "a leader proposes only after it has applied its whole log");
-  write(entry, text);
+  write(entry, text, entry.is_urgent && !is_held);
   if (is_cached) {
     entry.text = context_.keep(text);
     const bool is_valid = add(std::move(entry));

@@ -20,8 +20,9 @@ class RaftLog {
 
   void append(RaftEntry entry);
   // Appends a leader's entry, which its application has already applied. Without `is_cached`, a
-  // follower that joins later gets it from the store.
-  void append_applied(RaftEntry entry, std::string_view text, bool is_cached);
+  // follower that joins later gets it from the store. If `is_held`, its write waits for flush().
+  void append_applied(RaftEntry entry, std::string_view text, bool is_cached, bool is_held);
+  void flush() { context_.store->flush = context_.store->flush || durable() < last_index(); }
   void truncate(std::uint64_t after);
   void on(const EntriesDurable& durable);
   void commit_to(std::uint64_t index);
@@ -53,7 +54,7 @@ class RaftLog {
   bool is_changing_members() const { return memberships_.last_index() > committed_; }
 
  private:
-  void write(const RaftEntry& entry, std::string_view text) const;
+  void write(const RaftEntry& entry, std::string_view text, bool is_urgent) const;
   bool add(RaftEntry entry);
 
   RaftContext& context_;

@@ -36,7 +36,7 @@ struct VoteReply {
 struct AppendRequest {
   LogPosition before;  // the entry before the first
   std::uint64_t commit = 0;
-  std::vector<RaftEntry> entries;  // none: a question how far the log is the leader's
+  std::vector<RaftEntry> entries;  // none: flush, and say how far the log is the leader's
 };
 struct AppendReply {
   std::uint64_t index = 0;  // up to here the log is the leader's and durable; or `before`, refused

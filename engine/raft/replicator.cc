@@ -51,6 +51,7 @@ void Replicator::on(MemberId from, const AppendReply& reply) {
   if (reply.index > log_.last_index()) {
     return;  // no follower can have more of this log than its leader
   }
+  follower->lazy_since = reply.index > follower->match ? context_.now : follower->lazy_since;
   follower->note_match(reply.index);
   if (follower->state == ProgressState::probing ||
       (follower->state == ProgressState::snapshot &&
@@ -97,11 +98,11 @@ void Replicator::on(MemberId from, const BeatReply& reply, std::uint64_t current
   }
 }
 
-void Replicator::replicate(const Beat* heartbeat) {
+void Replicator::replicate(std::uint64_t released, bool allows_lazy, const Beat* heartbeat) {
+  allows_lazy_ = allows_lazy;
   for (FollowerProgress& to : followers_) {
     while (to.may_send(context_.settings) &&
-           (to.state == ProgressState::probing || to.next <= log_.last_index()) &&
-           send_from_cache(to)) {
+           (to.state == ProgressState::probing || to.next <= released) && send_from_cache(to)) {
     }
     if (heartbeat != nullptr) {
       state_.send(to.id, *heartbeat);
@@ -157,12 +158,70 @@ void Replicator::on(EntriesRead& read) {
 
 void Replicator::send(FollowerProgress& to, std::vector<RaftEntry> entries) {
   const LogPosition before = log_.tail().at(to.next - 1);
+  const bool is_lazy = may_flush_lazily(to);
   std::uint64_t bytes = 0;
-  for (const RaftEntry& entry : entries) {
+  for (RaftEntry& entry : entries) {
     bytes += entry.size() + raft_entry_overhead;
+    if (entry.is_urgent && is_lazy && entry.sequence != 0) {
+      entry.is_urgent = false;
+      to.lazy_since = to.lazy_until > to.match ? to.lazy_since : context_.now;
+      to.lazy_until = entry.at.index;
+      to.needs_hurry = true;
+    } else if (entry.is_urgent) {
+      to.needs_hurry = false;
+    }
   }
   to.note_sent(before.index + entries.size(), bytes, context_.now);
   state_.send(to.id, AppendRequest{before, log_.committed(), std::move(entries)});
+}
+
+// The follower flushes, and its reply shows whether anything was lost.
+void Replicator::send_empty(const FollowerProgress& to) {
+  state_.send(to.id, AppendRequest{log_.tail().at(to.next - 1), log_.committed(), {}});
+}
+
+bool Replicator::can_commit_promptly(const FollowerProgress& follower) const {
+  return follower.state == ProgressState::streaming && follower.next > log_.committed() &&
+         follower.is_counted && !follower.is_window_half_full(context_.settings) &&
+         follower.is_reachable(context_) && log_.membership().is_voter(follower.id) &&
+         !context_.without_space.contains(follower.id);
+}
+
+// Groups share a server's journal, so all of them prefer the same followers: the lowest ids.
+bool Replicator::may_flush_lazily(const FollowerProgress& follower) const {
+  if (!allows_lazy_ || !can_commit_promptly(follower)) {
+    return false;
+  }
+  const auto is_preferred = [&](const FollowerProgress& other) {
+    return std::pair(other.overdue_at, other.id) < std::pair(follower.overdue_at, follower.id) &&
+           can_commit_promptly(other);
+  };
+  const bool counts_own_disk = state_.is_voter() && log_.durable() >= log_.committed();
+  const auto eager = std::ranges::count_if(followers_, is_preferred) + (counts_own_disk ? 1 : 0);
+  return static_cast<std::size_t>(eager) >= log_.membership().quorum();
+}
+
+bool Replicator::has_lazy_follower() const {
+  return std::ranges::any_of(followers_, [](const FollowerProgress& each) {
+    return each.needs_hurry && each.lazy_until > each.match;
+  });
+}
+
+void Replicator::hurry_lazy_followers() {
+  for (FollowerProgress& each : followers_) {
+    if (std::exchange(each.needs_hurry, false) && each.lazy_until > each.match &&
+        each.state == ProgressState::streaming && each.next > log_.tail().base().index) {
+      send_empty(each);
+    }
+  }
+}
+
+void Replicator::demote_overdue(std::uint64_t index) {
+  for (FollowerProgress& each : followers_) {
+    if (each.match < index && !each.needs_hurry) {
+      each.overdue_at = context_.now;
+    }
+  }
 }
 
 Instant Replicator::retry_at() const {
@@ -193,8 +252,7 @@ void Replicator::retry(FollowerProgress& to) {
   } else if (to.state == ProgressState::probing) {
     to.is_asked = false;
   } else {
-    // The reply to an empty append shows what was lost.
-    state_.send(to.id, AppendRequest{log_.tail().at(to.next - 1), log_.committed(), {}});
+    send_empty(to);
   }
 }
 

@@ -24,7 +24,13 @@ class Replicator {
   void on(EntriesRead& read);
   void send_snapshot(MemberId to, LogPosition at, std::uint64_t offset, Slice bytes, bool is_last);
   // Sends each follower what its window allows, and then the heartbeat, if there is one.
-  void replicate(const Beat* heartbeat);
+  // Followers that have everything up to `released` wait. With `allows_lazy`, voters that the
+  // commit does not need are told that messages are not urgent.
+  void replicate(std::uint64_t released, bool allows_lazy, const Beat* heartbeat);
+  bool has_lazy_follower() const;
+  void hurry_lazy_followers();
+  // Followers that were to flush up to `index` at once, and have not, become the lazy ones.
+  void demote_overdue(std::uint64_t index);
   void retry_unanswered();
   Instant retry_at() const;
 
@@ -39,11 +45,15 @@ class Replicator {
   bool send_from_cache(FollowerProgress& to);
   void send(FollowerProgress& to, std::vector<RaftEntry> entries);
   void retry(FollowerProgress& to);
+  void send_empty(const FollowerProgress& to);
+  bool can_commit_promptly(const FollowerProgress& follower) const;
+  bool may_flush_lazily(const FollowerProgress& follower) const;
   void begin_snapshot(FollowerProgress& to);
 
   RaftState& state_;
   RaftContext& context_ = state_.context;
   RaftLog& log_ = state_.log;
+  bool allows_lazy_ = false;
   std::vector<FollowerProgress> followers_;  // every other member, sorted by id
 };
 

@@ -201,11 +201,12 @@ using StoreWish = std::variant<OpenLog, AppendEntry, ReadMessages, DropMessages,
 struct StoreWishes {
   std::string text;  // what entries say besides slices
   std::vector<StoreWish> list;
+  bool flush = false;               // entries that were not urgent are so now
   bool quarantine = false;          // move the damaged store aside and start an empty one
   bool discard_quarantine = false;  // delete the stores that were moved aside
 
   void clear() {
-    quarantine = discard_quarantine = false;
+    flush = quarantine = discard_quarantine = false;
     text.clear();
     list.clear();
   }

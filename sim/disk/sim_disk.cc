@@ -125,6 +125,7 @@ DiskStatus SimDisk::write(const Asked& asked) {
       break;
   }
   if (asked.op.then_sync) {
+    ++synced_writes_;
     sync(file);
   }
   return DiskStatus::done;

@@ -49,6 +49,8 @@ class SimDisk {
   std::uint64_t longest_chunk_list() const { return longest_chunk_list_; }  // of any flush so far
   std::uint64_t overlapping_writes() const { return overlapping_writes_; }  // while chunked
 
+  std::uint64_t synced_writes() const { return synced_writes_; }
+
   void kill_process() { end_process(); }
   void lose_power();
 
@@ -131,6 +133,7 @@ class SimDisk {
   bool is_chunked_ = false;
   std::uint64_t longest_chunk_list_ = 0;
   std::uint64_t overlapping_writes_ = 0;
+  std::uint64_t synced_writes_ = 0;
   WriteFault write_fault_ = WriteFault::none;
   std::optional<std::pair<DiskAction, DiskStatus>> failure_;
   std::uint64_t well_before_failure_ = 0;  // operations

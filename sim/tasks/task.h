@@ -29,6 +29,7 @@ Scenario task_scenario(const Task& task, std::uint64_t seed);
 std::vector<Task> all_tasks();
 std::vector<Task> access_tasks();
 std::vector<Task> feature_tasks();
+std::vector<Task> flush_tasks();
 std::vector<Task> memory_tasks();
 std::vector<Task> mqtt_tasks();
 std::vector<Task> operator_tasks();

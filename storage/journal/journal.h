@@ -56,6 +56,8 @@ class Journal {
   void note_vote(const VoteDurable& vote) { open_.votes.push_back(vote); }
   // Somebody waits for what was appended last.
   void hurry() { open_.is_urgent = true; }
+  // Somebody waits for what is in the open frame, if there is one.
+  void hurry_if_open() { open_.is_urgent = open_.is_urgent || has_open_; }
   // The next record starts a new segment. Not between records that are kept together.
   void roll();
   // Space was freed: what failed for lack of it is repeated without the usual delay.

@@ -36,9 +36,10 @@ void MemoryStore::carry_out(std::map<std::uint64_t, KeptLog>& logs, const Write&
   }
 }
 
-void MemoryStore::add(Write write) {
+void MemoryStore::add(Write write, bool is_urgent) {
   carry_out(now_, write);
   waiting_.push_back(std::move(write));
+  urgent_ = is_urgent ? waiting_.size() : urgent_;
 }
 
 void MemoryStore::perform(const StoreWishes& wishes, std::vector<StoreEvent>& events) {
@@ -46,7 +47,8 @@ void MemoryStore::perform(const StoreWishes& wishes, std::vector<StoreEvent>& ev
     if (const auto* const append = std::get_if<AppendEntry>(&wish)) {
       std::string bytes = wishes.text.substr(append->text_at, append->text_size);
       bytes.append(append->body.view());
-      add(Append{append->log, {append->index, append->term, append->sequence, std::move(bytes)}});
+      add(Append{append->log, {append->index, append->term, append->sequence, std::move(bytes)}},
+          append->is_urgent);
     } else if (const auto* const vote = std::get_if<SaveVote>(&wish)) {
       add(*vote);
     } else if (const auto* const cut = std::get_if<DropSuffix>(&wish)) {
@@ -57,6 +59,7 @@ void MemoryStore::perform(const StoreWishes& wishes, std::vector<StoreEvent>& ev
       read(*wanted, events);
     }
   }
+  urgent_ = wishes.flush ? waiting_.size() : urgent_;
 }
 
 void MemoryStore::read(const ReadEntries& wish, std::vector<StoreEvent>& events) {
@@ -85,6 +88,7 @@ void MemoryStore::flush(std::size_t writes, std::vector<StoreEvent>& events) {
   for (; writes > 0 && !waiting_.empty(); --writes) {
     const Write write = std::move(waiting_.front());
     waiting_.pop_front();
+    urgent_ -= urgent_ > 0 ? 1 : 0;
     carry_out(disk_, write);
     if (const auto* const append = std::get_if<Append>(&write)) {
       newest[append->log.value] = {append->log, append->entry.index, disk_[append->log.value].cuts};
@@ -106,6 +110,7 @@ void MemoryStore::crash(std::size_t writes) {
   std::vector<StoreEvent> nobody_hears;
   flush(writes, nobody_hears);
   waiting_.clear();
+  urgent_ = 0;
   for (auto& [id, log] : disk_) {
     log.cuts = 0;
   }

@@ -55,6 +55,8 @@ class MemoryStore {
   // Reads are answered at once.
   void perform(const StoreWishes& wishes, std::vector<StoreEvent>& events);
   std::size_t waiting() const { return waiting_.size(); }
+  // Whether more than lazy entries wait.
+  bool is_urgent() const { return urgent_ > 0; }
   // The first `writes` of those that wait become durable.
   void flush(std::size_t writes, std::vector<StoreEvent>& events);
   // The first `writes` of those that wait had reached the disk, but nobody was told.
@@ -82,13 +84,14 @@ class MemoryStore {
   using Write = std::variant<Append, SaveVote, DropSuffix, SaveCheckpoint>;
 
   static void carry_out(std::map<std::uint64_t, KeptLog>& logs, const Write& write);
-  void add(Write write);
+  void add(Write write, bool is_urgent = true);
   void read(const ReadEntries& wish, std::vector<StoreEvent>& events);
 
   BlockPool& pool_;
   std::map<std::uint64_t, KeptLog> now_;
   std::map<std::uint64_t, KeptLog> disk_;
   std::deque<Write> waiting_;
+  std::size_t urgent_ = 0;  // so many of them reach up to the last urgent one
   std::set<std::pair<std::uint64_t, std::uint64_t>> spoiled_;
 };
 

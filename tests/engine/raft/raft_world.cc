@@ -260,8 +260,10 @@ bool RaftWorld::propose(Member& member, std::string_view text) {
     is_taken = each.may_propose();
     if (is_taken) {
       const std::size_t half = text.size() / 2;
-      const std::uint64_t index =
-          each.propose(text.substr(0, half), Slice::copy_of(pool_, text.substr(half)), 0, true);
+      // Most entries bring a message, which the leader may hold or send as a lazy entry.
+      const std::uint64_t sequence = text.ends_with('0') ? 0 : each.log().last().index + 1;
+      const std::uint64_t index = each.propose(
+          text.substr(0, half), Slice::copy_of(pool_, text.substr(half)), sequence, true);
       apply(member, index, text);
     }
   });

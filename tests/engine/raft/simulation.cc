@@ -17,6 +17,7 @@ namespace {
 constexpr Duration faults_last = seconds(12);
 constexpr Duration calm_lasts = seconds(6);
 constexpr Duration beat_interval = milliseconds(100);
+constexpr Duration lazy_wait = milliseconds(250);
 constexpr std::size_t members_at_most = 7;
 constexpr std::size_t steps_at_most = 200'000;  // usual are 4000
 
@@ -87,6 +88,7 @@ class Simulation {
   std::multimap<Instant, Deed> deeds_;
   std::map<std::uint64_t, Instant> disk_free_at_;
   std::map<std::uint64_t, Instant> asleep_until_;
+  std::map<std::uint64_t, Instant> lazy_until_;
   std::set<std::uint64_t> writing_;
   std::set<std::uint64_t> wanted_;  // as voters; none: whoever they are
   const Instant calm_at_ = world_.now + faults_last;
@@ -139,9 +141,15 @@ void Simulation::arrive(Flight flight) {
 // One flush at a time; the next takes what waited.
 void Simulation::watch_disk(Member& member) {
   const std::uint64_t number = member.id.value;
-  if (!member.is_up() || member.store.waiting() == 0 || !writing_.insert(number).second) {
+  if (!member.is_up() || member.store.waiting() == 0 || writing_.contains(number)) {
     return;
   }
+  const Instant lazy_until = lazy_until_.try_emplace(number, world_.now + lazy_wait).first->second;
+  if (!member.store.is_urgent() && world_.now < lazy_until) {
+    return;
+  }
+  lazy_until_.erase(number);
+  writing_.insert(number);
   const std::size_t writes = member.store.waiting();
   at(std::max(world_.now, disk_free_at_[number]) + disk_time(),
      [this, &member, writes, starts = member.starts] { write(member, writes, starts); });

@@ -1,0 +1,117 @@
+// Synchronous publishers on slow disks: how many flushes they cause, and how long they wait.
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "engine/base/text_number.h"
+#include "sim/tasks/task.h"
+
+namespace rubus::sim {
+namespace {
+
+constexpr std::int64_t disk_us = 8'000;  // each operation takes from half to one and a half of it
+constexpr Duration poll_interval = microseconds(100);
+
+struct Publishing {
+  std::uint64_t flushes = 0;  // on all nodes
+  Duration longest_wait;      // for the next acknowledgement
+};
+
+std::uint64_t count_flushes(TaskWorld& world) {
+  std::uint64_t flushes = 0;
+  for (Node& node : world.nodes()) {
+    flushes += node.disk(0).synced_writes();
+  }
+  return flushes;
+}
+
+// Each client sends its next message when it has an acknowledgement, but no two at the same time.
+Publishing publish_synchronously(TaskWorld& world, std::size_t clients, std::size_t count) {
+  const std::uint64_t flushes_before = count_flushes(world);
+  Publishing result;
+  Instant acked_at = world.now();
+  for (std::size_t sent = 0, acked = 0; acked < count;) {
+    if (sent < count && sent - acked < clients) {
+      world.send({"S.x", "ack", "", std::string(128, 'x')});
+      ++sent;
+    }
+    world.wait(poll_interval);
+    result.longest_wait = std::max(result.longest_wait, world.now() - acked_at);
+    require(result.longest_wait < seconds(5), "publishing has stopped");
+    for (const Frame& ack : world.take_received()) {
+      require(number_in(ack.payload(), "seq") != 0, "a message was refused");
+      acked_at = world.now();
+      ++acked;
+    }
+  }
+  result.flushes = count_flushes(world) - flushes_before;
+  return result;
+}
+
+void warm_up(TaskWorld& world, std::size_t clients) {
+  world.create_stream("S");
+  world.subscribe("ack");
+  world.wait(seconds(1));
+  publish_synchronously(world, clients, 20 * clients);
+}
+
+// Without pacing, the clients form two groups and cause 150 flushes on each replica.
+void four_clients(TaskWorld& world) {
+  warm_up(world, 4);
+  const std::uint64_t flushes = publish_synchronously(world, 4, 300).flushes;
+  const std::uint64_t quorum = world.nodes().size() / 2 + 1;
+  require(flushes <= quorum * 90, "300 messages caused " + number_text(flushes) + " flushes");
+  require(!mentions(world.api("STREAM.INFO.S"), R"("current":false)"),
+          "a replica that flushes lazily is reported as outdated");
+}
+
+void lone_publisher(TaskWorld& world) {
+  warm_up(world, 4);
+  publish_synchronously(world, 1, 2);
+  Node& leader = world.nodes()[world.leader_of("S")];
+  publish_synchronously(world, 1, 1);
+  int delayed = 0;
+  for (int message = 0; message < 50; ++message) {
+    world.send({"S.x", "ack", "", "alone"});
+    world.wait(microseconds(disk_us / 8));  // time to reach the leader
+    delayed += leader.disk(0).is_idle() ? 1 : 0;
+    while (world.take_received().empty()) {
+      world.wait(poll_interval);
+    }
+  }
+  require(delayed == 0, "a lone publisher waited for others");
+}
+
+// The replica that flushes lazily takes over long before its own timer would flush.
+void stalled_disk(TaskWorld& world) {
+  warm_up(world, 4);
+  for (Node& node : world.nodes()) {
+    node.slow_disks(seconds(1), world.now() + seconds(1));
+    const Duration waited = publish_synchronously(world, 4, 40).longest_wait;
+    require(waited < milliseconds(120), "one stalled disk delays acknowledgements");
+    world.wait(seconds(2));
+    publish_synchronously(world, 4, 40);
+  }
+}
+
+}  // namespace
+
+std::vector<Task> flush_tasks() {
+  std::vector<Task> tasks = {
+      {.name = "flushes/four_clients", .play = four_clients, .nodes = {3}},
+      {.name = "flushes/lone_publisher", .play = lone_publisher, .nodes = {3}},
+      {.name = "flushes/stalled_disk", .play = stalled_disk, .nodes = {3}},
+  };
+  for (Task& task : tasks) {
+    task.store_mib = 1024;
+    task.memory_mib = 256;
+    task.has_random_faults = false;
+    task.configure = [](Scenario& scenario) {
+      scenario.knobs.disk_us = disk_us;
+      scenario.knobs.append_only = 0;
+    };
+  }
+  return tasks;
+}
+
+}  // namespace rubus::sim
