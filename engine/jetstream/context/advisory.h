@@ -10,19 +10,23 @@
 
 namespace rubus {
 
-// Publishes "$JS.EVENT.ADVISORY.<event>" if it has a subscriber. `write(json)` adds the fields.
+// Publishes "$JS.EVENT.ADVISORY.<event>", or the same for a metric, if it has a subscriber.
+// `write(json)` adds the fields.
 template <class Write>
 void publish_advisory(JetStreamContext& context, Account& account, std::string_view event,
-                      std::string_view type, const Write& write) {
+                      std::string_view type, const Write& write, bool is_metric = false) {
   constexpr std::size_t advisory_id_size = 22;
-  const std::string subject = std::string("$JS.EVENT.ADVISORY.").append(event);
+  const std::string subject =
+      std::string(is_metric ? "$JS.EVENT.METRIC." : "$JS.EVENT.ADVISORY.").append(event);
   if (!context.post.is_heard(account, subject)) {
     return;
   }
   std::string text;
   JsonWriter json(text, JsonStyle::compact);
   json.begin_object({});
-  json.text("type", std::string("io.nats.jetstream.advisory.v1.").append(type));
+  json.text("type", std::string(is_metric ? "io.nats.jetstream.metric.v1."
+                                          : "io.nats.jetstream.advisory.v1.")
+                        .append(type));
   json.text("id", context.tokens.token(advisory_id_size));
   json.text("timestamp", go_time_text(context.step.wall));
   write(json);

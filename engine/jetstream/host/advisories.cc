@@ -3,6 +3,7 @@
 #include <string>
 
 #include "engine/jetstream/catalogue/replicas.h"
+#include "engine/jetstream/context/advisory.h"
 #include "engine/jetstream/host/stream_log.h"
 #include "engine/text/go_text.h"
 #include "engine/text/json_writer.h"
@@ -10,8 +11,6 @@
 namespace rubus {
 
 namespace {
-
-constexpr std::size_t id_size = 22;
 
 std::string_view past_tense(std::string_view action) {
   return action == "create" ? "CREATED" : action == "delete" ? "DELETED" : "UPDATED";
@@ -23,32 +22,19 @@ std::string_view past_tense(std::string_view action) {
 template <class Write>
 void StreamAdvisories::advise(std::string_view event, std::string_view consumer,
                               std::string_view type, const Write& write) const {
-  const bool is_metric = type == "consumer_ack";
-  std::string subject = is_metric ? "$JS.EVENT.METRIC." : "$JS.EVENT.ADVISORY.";
-  subject.append(event).append(".").append(stream_.config().name);
+  std::string names = std::string(event).append(".").append(stream_.config().name);
   if (!consumer.empty()) {
-    subject.append(".").append(consumer);
+    names.append(".").append(consumer);
   }
-  if (!context_.post.is_heard(account_, subject)) {
-    return;
-  }
-  std::string text;
-  JsonWriter json(text, JsonStyle::compact);
-  json.begin_object({});
-  json.text("type", std::string("io.nats.jetstream.")
-                        .append(is_metric ? "metric.v1." : "advisory.v1.")
-                        .append(type));
-  json.text("id", context_.tokens.token(id_size));
-  json.text("timestamp", go_time_text(context_.step.wall));
-  if (type.starts_with("consumer_group")) {
-    json.text("account", account_.name());
-  }
-  json.text("stream", stream_.config().name);
-  json.text_if_set("consumer", consumer);
-  write(json);
-  json.text_if_set("domain", context_.step.options->jetstream.domain);
-  json.end_object();
-  context_.post.send_event(account_, subject, text);
+  const auto write_all = [&](JsonWriter& json) {
+    if (type.starts_with("consumer_group")) {
+      json.text("account", account_.name());
+    }
+    json.text("stream", stream_.config().name);
+    json.text_if_set("consumer", consumer);
+    write(json);
+  };
+  publish_advisory(context_, account_, names, type, write_all, type == "consumer_ack");
 }
 
 void StreamAdvisories::stream_action(std::string_view action) const {

@@ -53,7 +53,7 @@ PublishAdmission::PublishAdmission(JetStreamContext& context, StreamReplica& hos
       host_(host),
       stream_(host.stream()),
       id_quota_(id_quota),
-      queue_(context, host.number()),
+      queue_(context.step, context.queued_bytes, host.number()),
       atomic_batches_(context, stream_.config(), host.advisories()),
       fast_batches_(context, stream_.config()) {}
 

@@ -6,15 +6,16 @@
 #include <cstdint>
 
 #include "engine/base/slim_deque.h"
-#include "engine/jetstream/context/jetstream_context.h"
 #include "engine/jetstream/context/kept_message.h"
+#include "engine/step_context.h"
 
 namespace rubus {
 
 class PublishQueue {
  public:
-  PublishQueue(JetStreamContext& context, std::uint32_t stream_number)
-      : context_(context), gate_(stream_number) {}
+  // `all_bytes` counts the queues of all streams.
+  PublishQueue(StepContext& step, std::uint64_t& all_bytes, std::uint32_t stream_number)
+      : step_(step), all_bytes_(all_bytes), gate_(stream_number) {}
   ~PublishQueue() { clear(); }
   PublishQueue(const PublishQueue&) = delete;
   PublishQueue& operator=(const PublishQueue&) = delete;
@@ -30,7 +31,8 @@ class PublishQueue {
   void clear();
 
  private:
-  JetStreamContext& context_;
+  StepContext& step_;
+  std::uint64_t& all_bytes_;
   const std::uint32_t gate_;
   SlimDeque<KeptMessage> messages_;
   std::uint64_t pushed_ = 0;

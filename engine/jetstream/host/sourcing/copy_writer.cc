@@ -7,9 +7,10 @@
 
 namespace rubus {
 
-CopyWriter::CopyWriter(JetStreamContext& context, StreamReplica& replica,
+CopyWriter::CopyWriter(StepContext& step, RandomStream& tokens, StreamReplica& replica,
                        PublishAdmission& admission, const SourceConfig& source)
-    : context_(context),
+    : step_(step),
+      tokens_(tokens),
       replica_(replica),
       admission_(admission),
       source_(source),
@@ -36,10 +37,9 @@ void CopyWriter::begin(std::uint64_t skipped, const std::string& identity) {
 }
 
 void CopyWriter::restart() {
-  context_.step.log(LogLevel::warning, "JetStream stream '" + replica_.account().name() + " > " +
-                                           replica_.stream().config().name + "': source '" +
-                                           source_.name +
-                                           "' was recreated and is copied from its start");
+  step_.log(LogLevel::warning, "JetStream stream '" + replica_.account().name() + " > " +
+                                   replica_.stream().config().name + "': source '" + source_.name +
+                                   "' was recreated and is copied from its start");
   position_.sequence = 0;
   position_.identity.clear();
   save_position();
@@ -75,7 +75,7 @@ std::optional<ApiError> CopyWriter::store(const QueuedCopy& copy) {
 std::string_view CopyWriter::transform(std::string_view subject) {
   for (std::size_t at = 0; at < rewriters_.size(); ++at) {
     const std::string_view result =
-        rewriters_[at].rewrite(source_.transforms[at], subject, context_.tokens);
+        rewriters_[at].rewrite(source_.transforms[at], subject, tokens_);
     if (!result.empty()) {
       return result;
     }

@@ -6,7 +6,6 @@
 #include <string>
 #include <vector>
 
-#include "engine/jetstream/context/jetstream_context.h"
 #include "engine/jetstream/host/sourcing/copy_queue.h"
 #include "engine/jetstream/host/subject_rewriter.h"
 
@@ -17,8 +16,8 @@ class StreamReplica;
 
 class CopyWriter {
  public:
-  CopyWriter(JetStreamContext& context, StreamReplica& replica, PublishAdmission& admission,
-             const SourceConfig& source);
+  CopyWriter(StepContext& step, RandomStream& tokens, StreamReplica& replica,
+             PublishAdmission& admission, const SourceConfig& source);
 
   bool is_mirror() const { return is_mirror_; }
   const SourcePosition& position() const { return position_; }
@@ -36,7 +35,8 @@ class CopyWriter {
   void rewrite_headers(MessageView& message);
   std::optional<ApiError> admit_and_store(const QueuedCopy& copy);
 
-  JetStreamContext& context_;
+  StepContext& step_;
+  RandomStream& tokens_;
   StreamReplica& replica_;
   PublishAdmission& admission_;
   const SourceConfig& source_;

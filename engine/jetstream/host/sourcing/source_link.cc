@@ -38,7 +38,7 @@ SourceLink::SourceLink(JetStreamContext& context, StreamReplica& replica,
       admission_(admission),
       source_(std::move(source)),
       consumer_name_(std::move(consumer_name)),
-      writer_(context, replica, admission, source_),
+      writer_(context.step, context.tokens, replica, admission, source_),
       queue_(context.step),
       response_inbox_(
           replica.account(),

@@ -12,6 +12,7 @@
 #include <optional>
 #include <string>
 
+#include "engine/jetstream/context/jetstream_context.h"
 #include "engine/jetstream/host/sourcing/copy_writer.h"
 #include "engine/jetstream/host/stream_subscriptions.h"
 #include "engine/routing/inbox_service.h"
