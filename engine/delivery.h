@@ -12,6 +12,7 @@
 #include <string_view>
 #include <vector>
 
+#include "engine/routing/leader_router.h"
 #include "engine/routing/match_cache.h"
 #include "engine/routing/message_source.h"
 #include "engine/step_context.h"
@@ -65,6 +66,14 @@ class Delivery {
   // What a peer brought, which may be such a message.
   bool pass_on(Account& account, const MessageSource& source, const PublishCommand& publish,
                const MatchResult& wanted);
+  // Hands a message of LeaderScope::only to this server's JetStream. Whether that took it.
+  bool call_leader(const MessageSource& source, const PublishCommand& publish,
+                   const MatchResult& wanted);
+  // Shows the relay what a route has brought. True if it was for JetStream alone, which has it now.
+  bool is_for_relay(Account& account, const MessageSource& source, const PublishCommand& publish) {
+    return (source.scope == LeaderScope::only || publish.has_headers || !publish.reply.empty()) &&
+           pass_to_relay(account, source, publish);
+  }
   // One of them has more waiting than a reader that keeps up.
   bool is_filling(const MatchResult& wanted) const;
   // A message that goes on in an account under a new name, as if published there: the account's
@@ -99,6 +108,7 @@ class Delivery {
   std::function<bool(const Service&, const MessageSource&, const PublishCommand&)> ask_system;
   // The same for streams and their API.
   std::function<bool(const Service&, const MessageSource&, const PublishCommand&)> ask_jetstream;
+  LeaderRouter* leaders = nullptr;    // null without a JetStream cluster
   Tracer* tracer = nullptr;           // owned by the engine
   ServiceLatency* latency = nullptr;  // owned by the engine
 
@@ -110,6 +120,10 @@ class Delivery {
   void pause_if_closed(const MessageSource& source, std::uint64_t gate);
   bool fan_out_as(Account& account, const MessageSource& source, const PublishCommand& publish,
                   const PublishCommand& shown, const MatchResult& wanted);
+  static bool is_scoped(const Service& service, std::string_view subject);
+  bool pass_to_relay(Account& account, const MessageSource& source, const PublishCommand& publish);
+  bool call_services_as_chosen(const MessageSource& source, const PublishCommand& publish,
+                               const MatchResult& wanted, const LeaderChoice& choice);
   bool call_services(const MessageSource& source, const PublishCommand& publish,
                      const std::vector<Subscription*>& services);
   bool call_traced(const Service& service, const MessageSource& source,

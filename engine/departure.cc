@@ -6,6 +6,9 @@ namespace rubus {
 
 namespace {
 
+// Longer than a stream may take to drain before its transfer.
+constexpr Duration hand_over_time_max = seconds(4);
+
 // All but siblings, and but the links over which logs are handed over.
 bool leaves_with_clients(const PeerLink& link) {
   return link.kind() != ConnectionKind::sibling && !link.carries_logs;
@@ -22,7 +25,7 @@ void Departure::enter_lame_duck_mode() {
   context_.output->stop_listening = true;
   context_.log(LogLevel::info, "Entering lame duck mode, stop accepting new clients");
   system_.on_lame_duck();
-  hand_over_by_ = jetstream_.hand_over() ? context_.now + seconds(1) : Instant::never();
+  hand_over_by_ = jetstream_.hand_over() ? context_.now + hand_over_time_max : Instant::never();
   const Options& options = *context_.options;
   const std::uint64_t open = context_.counters.connections;
   // Clients leave one by one over what is left of the duration, at most a second apart.
@@ -49,11 +52,10 @@ void Departure::enter_lame_duck_mode() {
 // Streams that this server leads go to another one first, so that no publisher has to wait until
 // somebody notices that it is gone.
 void Departure::begin() {
-  constexpr Duration patience = seconds(1);
   is_under_way_ = true;
   context_.output->stop_listening = true;
   if (jetstream_.hand_over()) {
-    shut_down_by_ = context_.now + patience;
+    shut_down_by_ = context_.now + hand_over_time_max;
   } else {
     shut_down();
   }

@@ -108,10 +108,12 @@ add_library(rubus_sim_tasks STATIC
   tasks/access_tasks.cc
   tasks/feature_tasks.cc
   tasks/flush_tasks.cc
+  tasks/leader_tasks.cc
   tasks/memory_tasks.cc
   tasks/mqtt_tasks.cc
   tasks/operator_tasks.cc
   tasks/space_tasks.cc
+  tasks/strict_client.cc
   tasks/task.cc)
 target_link_libraries(rubus_sim_tasks PUBLIC rubus_sim_world)
 

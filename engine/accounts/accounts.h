@@ -34,6 +34,7 @@ class Accounts {
   Accounts& operator=(const Accounts&) = delete;
 
   const Table& all() const { return table_; }
+  const PeerLinks& links() const { return links_; }
   // The one of this name; made if there is none.
   Account& make(std::string_view name);
   // Null: there is none. No name means the global account.

@@ -2,8 +2,10 @@
 
 #include <algorithm>
 
+#include "engine/base/text_number.h"
 #include "engine/text/go_json.h"
 #include "engine/text/go_text.h"
+#include "engine/text/json_writer.h"
 
 namespace rubus {
 
@@ -40,6 +42,37 @@ std::string read_options(std::string_view json, PullRequest& request) {
 }
 
 }  // namespace
+
+PullRequest rest_of(PullRequest request, std::int64_t messages_left, std::int64_t bytes_left,
+                    Duration time_left) {
+  // A no_wait request waits only for its first message.
+  request.expires = request.no_wait && messages_left < request.batch ? Duration() : time_left;
+  request.idle_heartbeat = std::min(request.idle_heartbeat, request.expires / 2);
+  request.batch = std::min(request.batch, messages_left);
+  request.max_bytes = std::clamp<std::int64_t>(bytes_left, 0, request.max_bytes);
+  return request;
+}
+
+std::string pull_request_text(const PullRequest& request) {
+  std::string text;
+  if (request.priority == no_priority) {
+    append_number(text, request.batch);
+    return text;
+  }
+  JsonWriter json(text, JsonStyle::compact);
+  json.begin_object({});
+  json.number("batch", request.batch);
+  json.number_if_set("max_bytes", request.max_bytes);
+  json.number_if_set("expires", request.expires.nanoseconds);
+  json.number_if_set("idle_heartbeat", request.idle_heartbeat.nanoseconds);
+  json.truth_if_set("no_wait", request.no_wait);
+  json.text_if_set("group", request.group);
+  json.number_if_set("min_pending", request.min_pending);
+  json.number_if_set("min_ack_pending", request.min_ack_pending);
+  json.number_if_set("priority", request.priority);
+  json.end_object();
+  return text;
+}
 
 bool has_pull_options(std::string_view body) { return trimmed(body).starts_with('{'); }
 

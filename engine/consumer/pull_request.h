@@ -26,6 +26,22 @@ struct PullRequest {
   friend bool operator==(const PullRequest&, const PullRequest&) = default;
 };
 
+// The priority of a request without options: after all that a request can name.
+inline constexpr std::int64_t no_priority = 10;
+
+// A request on its way from one leader to the next.
+struct WaitingPull {
+  std::string consumer;
+  std::string reply;  // a reply address
+  PullRequest request;
+};
+
+// The request for what `request` still has to get. `time_left` is 0 if it does not expire.
+PullRequest rest_of(PullRequest request, std::int64_t messages_left, std::int64_t bytes_left,
+                    Duration time_left);
+// One line without a pin, which only its leader knows.
+std::string pull_request_text(const PullRequest& request);
+
 // Empty: it can be served. Otherwise the status line to answer with, "400 Bad Request - …".
 std::string read_pull_request(std::string_view body, PullRequest& request);
 // False for an empty body or a bare batch size.

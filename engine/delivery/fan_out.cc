@@ -331,7 +331,7 @@ FlowControl::Scope scope_that_pauses(const PeerLink& link) {
                                              : FlowControl::Scope::routes_too;
 }
 
-bool send_over_links(const FanOut& fan) {
+bool send_over_links(const FanOut& fan, const LeaderChoice& leader) {
   const bool is_any = !fan.state.links.empty();
   for (PeerLink* link : fan.state.links) {
     if (link->is_sibling() ? link->is_full_sibling() : is_filling(fan.step, link->wire))
@@ -344,6 +344,7 @@ bool send_over_links(const FanOut& fan) {
     if (RecentConsumers::is_delivery(fan.shown.reply)) {
       link->note_delivery(fan.account, fan.shown.reply);
     }
+    link->set_scope(leader.scope_for(link));
     if (fan.is_traced()) [[unlikely]] {
       fan.traced().to_link(*link, fan.account, fan.publish);
     } else {
@@ -400,6 +401,7 @@ bool send_over_links(const FanOut& fan) {
     if (remote->peer->kind() == ConnectionKind::route && remote->origin == 0 &&
         remote->subject() == publish.subject &&
         remote->peer->may_take(source, *remote, publish.subject)) {
+      remote->peer->set_scope(LeaderScope::any);
       remote->peer->forward(account, publish, source);
       is_taken = true;
     }
@@ -431,6 +433,9 @@ bool Delivery::fan_out_as(Account& account, const MessageSource& source,
   }
   const FanOut fan{step_, state_, account, source, publish, shown, tracer};
   state_.asked += wanted.plain.size();
+  const LeaderChoice leader = wanted.services.empty() || leaders == nullptr
+                                  ? LeaderChoice()
+                                  : leaders->choose(account, source, publish, wanted);
   bool taken = offer_plain(fan, wanted);
   if (!wanted.peers.empty() || !wanted.queues.empty()) {
     state_.asked += wanted.peers.size() + wanted.queues.size();
@@ -453,7 +458,7 @@ bool Delivery::fan_out_as(Account& account, const MessageSource& source,
       step_.reached.mark(served == source.queues.size() ? Reached::queue_from_route
                                                         : Reached::queue_member_missing);
     }
-    taken = send_over_links(fan) || taken;
+    taken = send_over_links(fan, leader) || taken;
     if (is_timed_reply(publish.subject)) [[unlikely]] {
       latency->on_remote_response(account, source, publish.subject);
     }
@@ -472,7 +477,7 @@ bool Delivery::fan_out_as(Account& account, const MessageSource& source,
   }
   if (!wanted.services.empty()) [[unlikely]] {
     state_.asked += wanted.services.size();
-    taken = call_services(source, publish, wanted.services) || taken;
+    taken = call_services_as_chosen(source, publish, wanted, leader) || taken;
   }
   if (state_.asked > state_.check_at) [[unlikely]] {
     check_load(source);

@@ -25,6 +25,9 @@ void Delivery::note_refused(const Account& account, std::string_view subject) {
 }
 
 std::string Delivery::describe_sender(const MessageSource& source) const {
+  if (!source.sender.empty()) {
+    return std::string(source.sender);
+  }
   const PeerLink* const peer = source.peer;
   if (peer != nullptr && source.kind != ConnectionKind::leaf) {
     const std::string_view told = peer->parser.sender();

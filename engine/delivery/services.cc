@@ -17,7 +17,8 @@ namespace rubus {
 namespace {
 
 bool has_request_info(const MessageSource& source, const PublishCommand& publish) {
-  return publish.has_headers && (source.via != nullptr || source.peer != nullptr) &&
+  return publish.has_headers &&
+         (source.via != nullptr || source.peer != nullptr || source.scope == LeaderScope::only) &&
          publish.body.substr(0, publish.header_size).find(request_info_header) !=
              std::string_view::npos;
 }
@@ -58,7 +59,8 @@ bool has_consumer_reply(const PublishCommand& publish) { return publish.reply.st
 
 bool Delivery::call(const Service& service, const MessageSource& source,
                     const PublishCommand& publish) {
-  if (!may_call_service(publish.origin.kind, service)) [[unlikely]] {
+  if (!may_call_service(publish.origin.kind, service) ||
+      (source.scope == LeaderScope::elsewhere && is_scoped(service, publish.subject))) {
     return false;
   }
   if (source.trace != nullptr && service.kind != ServiceKind::service_import) [[unlikely]] {
@@ -92,6 +94,8 @@ bool Delivery::serve(const Service& service, const MessageSource& source,
       return ask_system(service, source, publish);
     case ServiceKind::inbox:
       return deliver_to_inbox(service, publish);
+    case ServiceKind::stand_in:
+      break;
     case ServiceKind::stream:
     case ServiceKind::jetstream: {
       const bool is_stream = service.kind == ServiceKind::stream;
@@ -120,6 +124,13 @@ bool Delivery::call_services(const MessageSource& source, const PublishCommand& 
                              const std::vector<Subscription*>& services) {
   if (services.size() == 1) [[likely]] {
     return call(*services.front()->service, source, publish);
+  }
+  if (services.size() == 2) {  // as on the leader of a stream
+    const Service& first = *services.front()->service;
+    const Service& second = *services.back()->service;
+    if (first.kind == ServiceKind::stand_in || second.kind == ServiceKind::stand_in) {
+      return call(first.kind == ServiceKind::stand_in ? second : first, source, publish);
+    }
   }
   std::vector<const Service*> called;
   for (const Subscription* service : services) {

@@ -43,6 +43,9 @@ bool needs_store(const ApiCall& call, std::string_view subject) {
 bool has_one_listener(const Account& account, std::string_view subject) {
   MatchResult match;
   account.index().match(subject, match);
+  std::erase_if(match.services, [](const Subscription* each) {
+    return each->service->kind == ServiceKind::stand_in;
+  });
   return match.services.size() == 1 && match.plain.empty() && match.peers.empty() &&
          match.queues.empty();
 }
@@ -56,6 +59,7 @@ JetStream::JetStream(StepContext& step, Accounts& accounts, Delivery& delivery,
 JetStream::~JetStream() = default;
 
 void JetStream::stop() {
+  with_logs([](auto& logs) { logs.stop(); });
   transfers_.clear();
   stop_listening();
   streams_.clear();
@@ -176,6 +180,7 @@ void JetStream::end_round() {
     scrub_->go_on();
   }
   transfers_.end_round();
+  context_.has_queued_requests = !own_.empty() || !put_off_.empty();
   streams_.release_idle_ids();
   if (std::exchange(wants_checkpoints_, false)) {
     with_logs([](auto& logs) { logs.request_checkpoints(); });
@@ -229,8 +234,8 @@ bool JetStream::on_message(const Service& service, const MessageSource& source,
   if (service.kind == ServiceKind::jetstream && is_logged_request(publish.subject)) [[unlikely]] {
     sender = context_.delivery.describe_sender(source);
   }
-  if (source.client == nullptr && source.peer == nullptr) {
-    keep_own(service, publish, std::move(sender));
+  if (source.client == nullptr && source.peer == nullptr && source.scope != LeaderScope::only) {
+    keep_own(service, publish, std::move(sender), source.scope);
     return true;
   }
   if (serve(service, source, publish, sender)) {
@@ -241,7 +246,7 @@ bool JetStream::on_message(const Service& service, const MessageSource& source,
       source.kind == ConnectionKind::route || (source.kind == ConnectionKind::sibling &&
                                                has_one_listener(*service.account, publish.subject));
   if (owes_status && service.kind == ServiceKind::jetstream && state_ == State::serving &&
-      static_cast<Ear>(service.number) != Ear::domain_api) {
+      (static_cast<Ear>(service.number) != Ear::domain_api || source.scope != LeaderScope::any)) {
     context_.post.send(*service.account, publish.reply, {},
                        "NATS/1.0 503\r\nNats-Subject: " + std::string(publish.subject) + "\r\n\r\n",
                        {});
@@ -251,10 +256,11 @@ bool JetStream::on_message(const Service& service, const MessageSource& source,
 
 // What JetStream itself says may be meant for JetStream: a mirror's request, or a message that
 // another stream stores. Who says it is in the middle of something, so it is heard later.
-void JetStream::keep_own(const Service& service, const PublishCommand& publish,
-                         std::string sender) {
+void JetStream::keep_own(const Service& service, const PublishCommand& publish, std::string sender,
+                         LeaderScope scope) {
   const std::size_t bytes_max = context_.step.memory.share(8, std::size_t{64} << 20U);
-  OwnMessage message{service, KeptMessage::copy_of(context_.step.pool, publish), std::move(sender)};
+  OwnMessage message{service, KeptMessage::copy_of(context_.step.pool, publish), std::move(sender),
+                     scope};
   if (own_bytes_ + message.size() > bytes_max) {
     context_.drops.add(service.account->name(), {},
                        "too many messages from JetStream to its own subjects");
@@ -270,7 +276,9 @@ void JetStream::hear_own() {
     const OwnMessage own = std::move(own_.front());
     own_.pop_front();
     own_bytes_ -= own.size();
-    serve(own.service, MessageSource::of_engine(), own.message.command(), own.sender);
+    MessageSource source = MessageSource::of_engine();
+    source.scope = own.scope;
+    serve(own.service, source, own.message.command(), own.sender);
   }
   if (!own_.empty()) {
     go_on();
@@ -325,6 +333,7 @@ bool JetStream::on_api(AccountStreams& streams, std::string_view subject,
   call.sender = sender;
   call.headers = publish.body.substr(0, publish.header_size);
   call.is_from_client = source.kind != ConnectionKind::route;
+  call.is_addressed = source.scope != LeaderScope::any;
   const bool is_next = subject.substr(0, next.size()) == next;
   const bool is_direct = subject.substr(0, direct_prefix.size()) == direct_prefix;
   if ((is_next || is_direct) && !call.is_level_served()) {
@@ -374,7 +383,7 @@ void JetStream::put_off(ApiCall& call, std::string_view subject) {
   const std::size_t bytes_max = context_.step.memory.share(16, std::size_t{16} << 20U);
   PutOff request{call.streams.account.name(), std::string(subject),    std::string(call.headers),
                  std::string(call.body),      std::string(call.reply), std::string(call.sender),
-                 std::move(call.asker),       call.is_from_client};
+                 std::move(call.asker),       call.is_from_client,     call.is_addressed};
   if (put_off_bytes_ + request.size() > bytes_max) {
     context_.drops.add(request.account, {}, "the API request queue is full");
     ++dropped_requests_;
@@ -407,6 +416,7 @@ void JetStream::take_up() {
     call.sender = request.sender;
     call.asker = request.asker;
     call.is_from_client = request.is_from_client;
+    call.is_addressed = request.is_addressed;
     if (request.subject.substr(0, direct_prefix.size()) == direct_prefix) {
       const std::string_view names = std::string_view(request.subject).substr(direct_prefix.size());
       if (!begin_direct_get(context_, call.streams, names, call.body, call.reply)) {

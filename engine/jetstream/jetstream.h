@@ -122,7 +122,8 @@ class JetStream {
 
   bool serve(const Service& service, const MessageSource& source, const PublishCommand& publish,
              std::string_view sender);
-  void keep_own(const Service& service, const PublishCommand& publish, std::string sender);
+  void keep_own(const Service& service, const PublishCommand& publish, std::string sender,
+                LeaderScope scope);
   void hear_own();
   bool on_api(AccountStreams& streams, std::string_view subject, const MessageSource& source,
               const PublishCommand& publish, std::string_view sender);
@@ -160,6 +161,7 @@ class JetStream {
     std::string sender;
     RequestInfo asker;
     bool is_from_client = false;
+    bool is_addressed = false;
 
     std::size_t size() const {
       return subject.size() + headers.size() + body.size() + reply.size() + sender.size() +
@@ -174,6 +176,7 @@ class JetStream {
     Service service;
     KeptMessage message;
     std::string sender;
+    LeaderScope scope = LeaderScope::any;
 
     std::size_t size() const { return message.size() + sender.size(); }
   };

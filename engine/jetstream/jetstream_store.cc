@@ -36,6 +36,7 @@ void JetStream::halt(const std::string& reason) {
   for (const auto& [number, home] : streams_.all()) {
     home->stop_listening();
   }
+  replication_->stop();
   replication_->groups().on(StoreFailed{reason});
   members_.introduce({});
 }

@@ -38,6 +38,7 @@ class Standalone {
   // Memory streams go on until the next begin().
   void on_store_closed() { is_store_open_ = false; }
   void request_checkpoints();
+  void stop() {}
   void end_round();
 
   // Without peers there is nothing to send, to hand over or to time.

@@ -43,6 +43,7 @@ inline constexpr FeatureLevel paged_index = 4;
 inline constexpr FeatureLevel snapshot_skips = 4;    // NodeFrame::snapshot_skip
 inline constexpr FeatureLevel reply_addresses = 4;   // restricted replies in metadata commands
 inline constexpr FeatureLevel selecting_resets = 4;  // ConsumerEvent::selects_last_per_subject
+inline constexpr FeatureLevel leader_relay = 4;      // LEADER lines on routes
 }  // namespace feature
 
 }  // namespace rubus

@@ -87,6 +87,7 @@ void LeafSession::take(PeerResult result) {
       on_error(link_.parser.argument());
       return;
     case PeerResult::member:  // said on routes only
+    case PeerResult::leader:
     case PeerResult::ok:
     case PeerResult::message:
     case PeerResult::need_more:

@@ -109,6 +109,9 @@ void PeerLink::leave() {
   // First: what goes now is not told to the peer it came from, nor to itself.
   is_joined_ = false;
   context_.links.leave(*this);
+  if (kind_ == ConnectionKind::route && context_.delivery.leaders != nullptr) {
+    context_.delivery.leaders->on_route_closed(*this);
+  }
   while (!owned_.empty()) {
     remove(owned_.first());
   }
@@ -276,6 +279,7 @@ void PeerLink::on_message(const PeerMessage& message) {
   MessageSource source;
   source.peer = this;
   source.kind = kind_;
+  source.scope = received_scope_;
   source.origin =
       kind_ == ConnectionKind::leaf ? origin : context_.links.find_origin(message.origin);
   if (message.has_queues) {
@@ -284,6 +288,10 @@ void PeerLink::on_message(const PeerMessage& message) {
   if (kind_ == ConnectionKind::route) {
     ++to.route_traffic.in_messages;
     to.route_traffic.in_bytes += publish.total_size;
+    if (context_.delivery.is_for_relay(to, source, publish)) [[unlikely]] {
+      last_route_.entry = nullptr;
+      return;
+    }
   }
   if (publish.has_headers &&
       (may_request_trace(publish, to.trace_destination) || !trace_handoff.empty()) &&
@@ -306,6 +314,16 @@ void PeerLink::on_message(const PeerMessage& message) {
     last_route_.epoch = cache.epoch();
   }
   context_.delivery.pass_on(to, source, publish, last_route_.entry->result);
+}
+
+bool PeerLink::on_leader_line(std::string_view text) {
+  if (const auto* const word = std::ranges::find(leader_scope_words, text);
+      word != leader_scope_words.end()) {
+    received_scope_ = static_cast<LeaderScope>(word - leader_scope_words.begin());
+    return true;
+  }
+  LeaderRouter* const leaders = context_.delivery.leaders;
+  return leaders == nullptr || leaders->on_notice(*this, text);
 }
 
 void PeerLink::on_marked_message(PeerMessage message) {

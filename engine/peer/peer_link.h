@@ -74,11 +74,20 @@ class PeerLink {
   // A message for PublishWindows. Permissions for publishing do not apply to it.
   void on_flow_control(const PeerMessage& message);
 
+  // The argument of a LEADER line. False: it is malformed.
+  bool on_leader_line(std::string_view text);
+
   // What the peer is told; nothing once the connection ends. Whoever does not read what it asked
   // for is slow, whatever it was.
   void send(std::string_view line);
   void send_error(std::string_view text);
   void announce_change(Account& account, const InterestChange& change);
+  // Of the messages that follow on a route.
+  void set_scope(LeaderScope scope) {
+    if (scope != sent_scope_) [[unlikely]] {
+      send_scope(scope);
+    }
+  }
   // Only what may_take() allowed.
   void forward(Account& account, const PublishCommand& publish, const MessageSource& source);
   // A consumer's message with this reply subject is being forwarded.
@@ -221,6 +230,7 @@ class PeerLink {
   bool may_tell(std::string_view subject, std::string_view queue);
   [[gnu::noinline]] void on_marked_message(PeerMessage message);
   [[gnu::noinline]] void send_origin(const PublishCommand& publish, const MessageSource& source);
+  void send_scope(LeaderScope scope);
   void note_slow();
   void apply_parser_limits();
 
@@ -236,6 +246,8 @@ class PeerLink {
   bool is_flushed_end_ = false;
   bool is_slow_ = false;
   MessageOrigin sent_origin_ = initial_link_origin;  // what the peer assumes of the next message
+  LeaderScope sent_scope_ = LeaderScope::any;
+  LeaderScope received_scope_ = LeaderScope::any;
   LookupSet<Subscription*, KeyHash, KeyEqual> subscriptions_;
   OwnedSubscriptions owned_;
   LastRoute last_route_;

@@ -39,7 +39,7 @@ std::uint64_t PeerLink::visible(const Interest& interest, const LeafInterest& ow
     case ConnectionKind::route:
       return interest.local + interest.siblings + untold;
     case ConnectionKind::sibling:
-      return interest.local + (is_first_shard ? interest.routes : 0) + untold;
+      return interest.local + interest.stand_ins + (is_first_shard ? interest.routes : 0) + untold;
     case ConnectionKind::leaf:
       break;
     case ConnectionKind::client:
@@ -51,7 +51,7 @@ std::uint64_t PeerLink::visible(const Interest& interest, const LeafInterest& ow
     sum += interest.leafs.direct - own.direct;
   }
   if (!is_spoke) {
-    sum += interest.routes;
+    sum += interest.routes + interest.stand_ins;
     sum += interest.leafs.routed - own.routed + interest.leafs.hub - own.hub;
   }
   return sum;
@@ -168,6 +168,14 @@ void PeerLink::send_origin(const PublishCommand& publish, const MessageSource& s
     sent_origin_ = publish.origin;
     wire.send(
         origin_line(sent_origin_, names_sender ? context_.delivery.describe_sender(source) : ""));
+  }
+}
+
+void PeerLink::send_scope(LeaderScope scope) {
+  if (kind_ == ConnectionKind::route && form.message_origins) {
+    sent_scope_ = scope;
+    wire.send("LEADER " + std::string(leader_scope_words[static_cast<std::size_t>(scope)]) +
+              "\r\n");
   }
 }
 

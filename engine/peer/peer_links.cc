@@ -39,6 +39,9 @@ InterestSide side_of(const Subscription& subscription) {
     case SubscriptionKind::peer:
       return side_of_peer(subscription);
     case SubscriptionKind::service:
+      if (subscription.service->kind == ServiceKind::stand_in) {
+        return InterestSide::stand_ins;
+      }
       return subscription.service->kind == ServiceKind::service_import ? InterestSide::imports
                                                                        : InterestSide::local;
   }

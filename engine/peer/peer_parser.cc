@@ -142,18 +142,18 @@ LineGrammar PeerParser::grammar_of(PeerFlavour flavour) {
     return KnownVerb{text, static_cast<std::uint8_t>(which), form};
   };
   // What only routes say comes first.
-  static constexpr std::array<KnownVerb, 15> verbs = {
+  static constexpr std::array<KnownVerb, 16> verbs = {
       {verb("RMSG", Verb::route_message), verb("RS+", Verb::route_interest),
        verb("RS-", Verb::route_no_interest), verb("MEMBER", Verb::member),
-       verb("LMSG", Verb::leaf_message), verb("LS+", Verb::leaf_interest),
-       verb("LS-", Verb::leaf_no_interest), verb("HMSG", Verb::header_message),
-       verb("ORIGIN", Verb::origin), verb("PING", Verb::ping, ArgumentForm::none),
-       verb("PONG", Verb::pong, ArgumentForm::none),
+       verb("LEADER", Verb::leader), verb("LMSG", Verb::leaf_message),
+       verb("LS+", Verb::leaf_interest), verb("LS-", Verb::leaf_no_interest),
+       verb("HMSG", Verb::header_message), verb("ORIGIN", Verb::origin),
+       verb("PING", Verb::ping, ArgumentForm::none), verb("PONG", Verb::pong, ArgumentForm::none),
        verb("INFO", Verb::info, ArgumentForm::anywhere),
        verb("CONNECT", Verb::connect, ArgumentForm::anywhere),
        verb("+OK", Verb::ok, ArgumentForm::none),
        verb("-ERR", Verb::error, ArgumentForm::anywhere)}};
-  constexpr std::size_t first_of_leaf = 4;
+  constexpr std::size_t first_of_leaf = 5;
   const std::span<const KnownVerb> all(verbs);
   return {all.subspan(flavour == PeerFlavour::leaf ? first_of_leaf : 0)};
 }

@@ -27,6 +27,7 @@ enum class PeerResult : std::uint8_t {
   connect,      // argument() is the JSON
   member,       // argument() is the JSON; what follows is no text: take_rest()
   info,         // argument() is the JSON
+  leader,       // argument() is a scope or a notice; on routes only
   interest,     // interest() is set: RS+ LS+
   no_interest,  // interest() is set: RS- LS-
   message,      // message() is set
@@ -108,6 +109,7 @@ class PeerParser {
     header_message,     // HMSG
     leaf_message,       // LMSG
     origin,
+    leader,
   };
   static LineGrammar grammar_of(PeerFlavour flavour);
 

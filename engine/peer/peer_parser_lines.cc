@@ -50,6 +50,9 @@ PeerResult PeerParser::on_line(std::string_view argument, bool is_in_input) {
     case Verb::member:
       argument_ = trimmed(argument);
       return PeerResult::member;
+    case Verb::leader:
+      argument_ = trimmed(argument);
+      return PeerResult::leader;
     case Verb::info:
       argument_ = trimmed(argument);
       return PeerResult::info;

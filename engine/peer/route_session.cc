@@ -166,6 +166,12 @@ bool RouteSession::run_command(PeerResult result) {
         link_.on_no_interest(link_.parser.interest());
       }
       return true;
+    case PeerResult::leader:
+      if (phase_ != Phase::joined || !link_.on_leader_line(link_.parser.argument())) {
+        on_ending(PeerResult::argument_error);
+        return false;
+      }
+      return true;
     case PeerResult::need_more:
     case PeerResult::ok:
       return true;

@@ -136,6 +136,7 @@ void SiblingSession::parse() {
         break;
       case PeerResult::connect:
       case PeerResult::member:
+      case PeerResult::leader:
       case PeerResult::ok:
       case PeerResult::error:
       case PeerResult::unknown_operation:

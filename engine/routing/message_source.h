@@ -8,6 +8,7 @@
 #include <span>
 #include <string_view>
 
+#include "engine/routing/leader_scope.h"
 #include "engine/routing/subscription.h"
 #include "engine/seam/input.h"
 
@@ -23,9 +24,11 @@ struct MessageSource {
   OriginNumber origin = 0;                       // leaf cluster that published it
   // From a peer: the groups that are to be served here. Others are not.
   std::span<const std::string_view> queues;
-  bool all_queues = false;           // the subject was mapped here: every group is served here
+  bool all_queues = false;  // the subject was mapped here: every group is served here
+  LeaderScope scope = LeaderScope::any;
   const ServiceStep* via = nullptr;  // the service import it came through, if any
   MessageTrace* trace = nullptr;
+  std::string_view sender;  // of a message that was held: see Delivery::describe_sender()
 
   static MessageSource of(ClientConnection& session) {
     MessageSource source;

@@ -48,6 +48,11 @@ bool is_server_reply(std::string_view subject) {
   return is_acknowledgement_subject(subject) || subject.starts_with("_R_.");
 }
 
+bool is_jetstream_request(std::string_view subject) {
+  return subject.starts_with("$JS.") &&
+         (is_acknowledgement_subject(subject) || !api_operation_of(subject).empty());
+}
+
 OriginKind required_origin(std::string_view subject, bool is_system_account) {
   if (!subject.starts_with('$') && !subject.starts_with("_GR_.")) [[likely]] {
     return OriginKind::reply;
@@ -76,6 +81,8 @@ bool may_call_service(OriginKind origin, const Service& service) {
       return origin == OriginKind::request;
     case ServiceKind::inbox:
       return origin >= static_cast<const InboxService&>(service).least_origin;
+    case ServiceKind::stand_in:
+      break;
   }
   return false;
 }

@@ -16,6 +16,9 @@ std::string_view api_operation_of(std::string_view subject);
 // chunk or of a service import.
 bool is_server_reply(std::string_view subject);
 
+// An API request, an acknowledgement, or a reply to flow control or to a backup chunk.
+bool is_jetstream_request(std::string_view subject);
+
 // The least origin that may use `subject`. The rule goes by name, so that it also protects peers
 // that know no origins.
 OriginKind required_origin(std::string_view subject, bool is_system_account);

@@ -17,6 +17,7 @@ enum class ServiceKind : std::uint8_t {
   stream,           // what a stream stores
   jetstream,        // requests to the API of JetStream, acknowledgements
   inbox,            // inbox_service.h
+  stand_in,         // for the leader of a stream, wherever it is; never called (ADR 78)
 };
 
 struct Service {

@@ -30,6 +30,7 @@ std::vector<Task> all_tasks();
 std::vector<Task> access_tasks();
 std::vector<Task> feature_tasks();
 std::vector<Task> flush_tasks();
+std::vector<Task> leader_tasks();
 std::vector<Task> memory_tasks();
 std::vector<Task> mqtt_tasks();
 std::vector<Task> operator_tasks();

@@ -41,7 +41,12 @@ void LoadConnection::publish(std::string_view subject, std::string_view reply,
 
 void LoadConnection::publish_with_id(std::string_view subject, std::string_view reply,
                                      std::string_view id, std::string_view payload) {
-  const std::string header = "NATS/1.0\r\nNats-Msg-Id: " + std::string(id) + "\r\n\r\n";
+  publish_with_headers(subject, reply, "Nats-Msg-Id: " + std::string(id) + "\r\n", payload);
+}
+
+void LoadConnection::publish_with_headers(std::string_view subject, std::string_view reply,
+                                          std::string_view lines, std::string_view payload) {
+  const std::string header = "NATS/1.0\r\n" + std::string(lines) + "\r\n";
   unsent_.append("HPUB ").append(subject).append(" ").append(reply).append(" ");
   unsent_.append(number_text(header.size()) + " " + number_text(header.size() + payload.size()));
   unsent_.append("\r\n").append(header).append(payload).append("\r\n");

@@ -25,6 +25,9 @@ class LoadConnection {
   void publish(std::string_view subject, std::string_view reply, std::string_view payload);
   void publish_with_id(std::string_view subject, std::string_view reply, std::string_view id,
                        std::string_view payload);
+  // `lines` each end with CRLF.
+  void publish_with_headers(std::string_view subject, std::string_view reply,
+                            std::string_view lines, std::string_view payload);
   // From now on, an error or a disconnect is no violation.
   void allow_disconnect() { may_disconnect_ = true; }
   bool is_open() const { return wire_.ends[0].has_socket; }

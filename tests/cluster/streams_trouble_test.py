@@ -40,7 +40,7 @@ class Trouble(StreamCase):
             message = self.request(client, "$JS.API.CONSUMER.MSG.NEXT.S.C",
                                    '{"batch":1,"no_wait":true}')
             self.assertNotIn(b"404", (message and message.headers) or b"", "there is one")
-            return message if message and message.payload else None  # or "409 Leadership Change"
+            return message if message and message.payload else None
         return sp.wait_until(first, "a message")
 
     def wait_mended(self, node):

@@ -82,7 +82,8 @@ void ApiCall::tell_audit(std::string_view answer) {
 }
 
 bool ApiCall::answers_for_cluster() const {
-  return context.metadata->leads() || (context.metadata->leader() == MemberId() && is_from_client);
+  return is_addressed || context.metadata->leads() ||
+         (context.metadata->leader() == MemberId() && is_from_client);
 }
 
 MetaGroup* ApiCall::find_metadata() {
@@ -186,10 +187,11 @@ StreamHost* ApiCall::find_stream() {
   }
   // Whoever leads the catalogue knows which streams there are.
   const MetaGroup& metadata = *context.metadata;
-  if (metadata.leads() && metadata.latest().find(streams.account.name(), name(0)) == GroupId()) {
+  if ((metadata.leads() || (is_addressed && metadata.leader() != MemberId())) &&
+      metadata.latest().find(streams.account.name(), name(0)) == GroupId()) {
     refuse(metadata.expects_streams() ? api_errors::cluster_not_available
                                       : api_errors::stream_not_found);
-  } else if (is_from_client && home != nullptr && !home->log().has_leader()) {
+  } else if (is_addressed || (is_from_client && home != nullptr && !home->log().has_leader())) {
     refuse(api_errors::cluster_not_available);
   }
   return nullptr;

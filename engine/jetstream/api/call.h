@@ -122,6 +122,7 @@ class ApiCall {
   std::string_view reply;              // a reply address
   std::string_view sender;             // only if is_logged_request()
   bool is_from_client = false;         // of this server, not of another one
+  bool is_addressed = false;           // to this server: no other one answers
   RequestInfo asker;                   // of the audit; without a server: nobody watches
   Replication* replication = nullptr;  // for what a cluster decides (cluster_requests.cc)
   Transfers* transfers = nullptr;

@@ -114,7 +114,8 @@ struct JetStreamContext {
   UnboundConsumers unheard;            // that push, and nobody listens
   std::uint64_t batches = 0;           // that wait to be committed, in all streams
   bool is_disk_full = false;
-  Instant serving_since;  // the logs were read
+  bool has_queued_requests = false;  // that have not reached their stream yet
+  Instant serving_since;             // the logs were read
 
   // For Transfers: streams with `is_restoring` that this server has begun to lead. Without a client
   // the restore was interrupted.

@@ -33,6 +33,7 @@ class AtomicBatches {
   AtomicBatches& operator=(const AtomicBatches&) = delete;
   ~AtomicBatches() { clear(); }
 
+  bool empty() const { return batches_.empty(); }
   // One more message. With an error its batch is over.
   std::optional<ApiError> add(const MessageView& message, const PublishHeaders& headers);
   // Those of a batch whose end has come, in order.

@@ -363,7 +363,7 @@ bool ConsumerHost::is_idle() const {
 }
 
 void ConsumerHost::pump() {
-  if (!home_.serves() || is_shut_down_) {
+  if (!home_.serves() || home_.is_paused() || is_shut_down_) {
     agenda_.activate(consumer_->number());
     return;
   }

@@ -9,6 +9,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "engine/consumer/ack.h"
 #include "engine/consumer/consumer.h"
@@ -62,6 +63,11 @@ class ConsumerHost {
   void end_serving();
   void end() { pulls_.end_all("409 Consumer Deleted", false); }
   void shut_down();
+  // Around a leader change that clients are not to notice.
+  void on_pause() { push_.send_heartbeat_early(); }
+  void take_pulls(std::vector<WaitingPull>& taken) { pulls_.take_all(taken); }
+  // A client has asked for this consumer's leader to step down.
+  void on_step_down() { pulls_.end_all("409 Leadership Change", false); }
   // For a consumer in JetStreamContext::unheard: resumes delivery if a client has subscribed.
   void look_for_listeners();
 

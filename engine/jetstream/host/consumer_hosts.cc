@@ -48,6 +48,20 @@ void ConsumerHosts::end_serving() {
   }
 }
 
+void ConsumerHosts::on_pause() {
+  for (const auto& [name, consumer] : by_name_) {
+    consumer->on_pause();
+  }
+}
+
+std::vector<WaitingPull> ConsumerHosts::take_pulls() {
+  std::vector<WaitingPull> taken;
+  for (const auto& [name, consumer] : by_name_) {
+    consumer->take_pulls(taken);
+  }
+  return taken;
+}
+
 void ConsumerHosts::notify_deleted() {
   for (const auto& [name, consumer] : by_name_) {
     consumer->end();

@@ -7,6 +7,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "engine/base/sorted.h"
 #include "engine/jetstream/host/consumer_host.h"
@@ -43,6 +44,9 @@ class ConsumerHosts {
   void remove(ConsumerHost& consumer);
   void begin_serving();
   void end_serving();
+  void on_pause();
+  // Removes the waiting pull requests without answering them.
+  std::vector<WaitingPull> take_pulls();
   void notify_deleted();
   // The server stops: waiting clients are told, and nothing more is delivered.
   void shut_down();

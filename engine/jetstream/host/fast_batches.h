@@ -52,6 +52,7 @@ class FastBatches {
   static Request read(std::string_view reply);
   static std::string word(const Batch& batch);
 
+  bool empty() const { return batches_.empty(); }
   // Null: `error` says why. A new one expects its first message.
   Batch* find(const Request& request, ApiError& error);
   // The message is stored, or refused: the word that is due now, or nothing.

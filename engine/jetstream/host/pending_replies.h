@@ -23,6 +23,7 @@ class PendingReplies {
   std::size_t awaiting_commit() const { return by_index_.size(); }
   std::uint64_t bytes_awaiting_commit() const { return by_index_.bytes(); }
   std::uint64_t bytes() const { return by_index_.bytes() + by_ticket_.bytes(); }
+  bool empty() const { return by_index_.size() + by_ticket_.size() + actions_.size() == 0; }
   bool is_full() const {
     return bytes() > context_.step.memory.share(16, std::uint64_t{64} << 20U);
   }

@@ -47,6 +47,8 @@ class PublishAdmission {
   // The same, but also for a stream that is being restored.
   bool has_capacity() const;
 
+  bool has_queued() const { return !queue_.empty(); }
+  bool has_open_batches() const { return !atomic_batches_.empty() || !fast_batches_.empty(); }
   // True if only a page of the index holds up the queued messages.
   bool waits_for_index() const;
   // Notes a request that follows the queued messages. drain_queue() runs the stream's waiting

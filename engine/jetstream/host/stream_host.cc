@@ -123,6 +123,16 @@ void StreamHost::stop_listening() {
   sources_.reset();
 }
 
+void StreamHost::set_paused(bool is_paused) {
+  if (std::exchange(replica_.is_paused_, is_paused) != is_paused) {
+    is_paused ? consumers_.on_pause() : replica_.go_on();
+  }
+}
+
+bool StreamHost::has_answered_all() const {
+  return !admission_->has_queued() && replica_.waiters_.empty() && replica_.replies_.empty();
+}
+
 void StreamHost::count_interest(const Account& of) const {
   if (&of == &account()) {
     subscriptions_.count_interest();

@@ -83,6 +83,10 @@ class StreamHost {
   void close();
 
   void stop_listening();
+  // See StreamReplica::is_paused().
+  void set_paused(bool is_paused);
+  // True if no publish or request waits here, for capacity, the index or a commit.
+  bool has_answered_all() const;
   // Around a leadership transfer; see StreamSubscriptions::set_advertised().
   void conceal() { subscriptions_.set_advertised(false); }
   void reveal() {

@@ -51,6 +51,8 @@ class StreamReplica {
   bool serves() const { return is_writable() && !stream().config().is_restoring; }
   // True while the state waits for index pages, or is in the middle of a large removal.
   bool is_busy() const { return state_.is_busy(); }
+  // True while it drains for a leadership transfer. Its consumers deliver nothing then.
+  bool is_paused() const { return is_paused_; }
   // The sequence of the last committed message.
   std::uint64_t committed() const { return commits_.sequence(); }
   std::uint64_t uncommitted_bytes() const {
@@ -80,6 +82,7 @@ class StreamReplica {
   const std::uint32_t number_;
   StreamRole role_ = StreamRole::follower;
   bool is_running_waiters_ = false;
+  bool is_paused_ = false;
   StreamLog log_;
   StreamScheduler scheduler_{context_, number_};
   ReplicaState state_;

@@ -9,6 +9,23 @@
 
 namespace rubus {
 
+namespace {
+
+template <class Add>
+void for_each_request_subject(const std::string& name, const std::string& ack_scope,
+                              const Add& add) {
+  add(Ear::api, "$JS.API.CONSUMER.MSG.NEXT." + name + ".>");
+  add(Ear::api, "$JS.API.DIRECT.GET." + name);
+  add(Ear::api, "$JS.API.DIRECT.GET." + name + ".>");
+  add(Ear::acknowledgement, "$JS.ACK." + name + ".>");
+  if (!ack_scope.empty()) {
+    add(Ear::acknowledgement, "$JS.ACK." + ack_scope + name + ".>");
+  }
+  add(Ear::flow, "$JS.FC." + ack_scope + name + ".>");
+}
+
+}  // namespace
+
 void StreamSubscriptions::subscribe(const StreamConfig& config, std::uint32_t stream_number,
                                     bool may_fail_over, const std::string& ack_scope) {
   for (const std::string& subject : config.subjects) {
@@ -16,21 +33,32 @@ void StreamSubscriptions::subscribe(const StreamConfig& config, std::uint32_t st
       add(ServiceKind::stream, stream_number, subject);
     }
   }
-  if (!may_fail_over) {
-    return;
+  if (may_fail_over) {  // in a cluster, per-message requests go to the leader only
+    for_each_request_subject(config.name, ack_scope, [this](Ear kind, const std::string& subject) {
+      add(ServiceKind::jetstream, static_cast<std::uint32_t>(kind), subject);
+    });
   }
-  // In a cluster, per-message requests go to the leader only.
-  const auto add_api = [this](Ear kind, const std::string& subject) {
-    add(ServiceKind::jetstream, static_cast<std::uint32_t>(kind), subject);
-  };
-  add_api(Ear::api, "$JS.API.CONSUMER.MSG.NEXT." + config.name + ".>");
-  add_api(Ear::api, "$JS.API.DIRECT.GET." + config.name);
-  add_api(Ear::api, "$JS.API.DIRECT.GET." + config.name + ".>");
-  add_api(Ear::acknowledgement, "$JS.ACK." + config.name + ".>");
-  if (!ack_scope.empty()) {
-    add_api(Ear::acknowledgement, "$JS.ACK." + ack_scope + config.name + ".>");
+}
+
+void StreamSubscriptions::stand_in(const Service& for_messages, const Service& for_requests,
+                                   const std::string& name, std::span<const std::string> subjects,
+                                   const std::string& ack_scope) {
+  for (const std::string& subject : subjects) {
+    if (name != mqtt_state::state_stream_name) {
+      add(for_messages, subject);
+    }
   }
-  add_api(Ear::flow, "$JS.FC." + ack_scope + config.name + ".>");
+  for_each_request_subject(name, ack_scope, [&](Ear /*kind*/, const std::string& subject) {
+    add(for_requests, subject);
+  });
+}
+
+std::uint64_t StreamSubscriptions::memory_bytes() const {
+  std::uint64_t bytes = entries_.capacity() * sizeof(Entry);
+  for (const Entry& entry : entries_) {
+    bytes += sizeof(Subscription) + entry.subscription->subject().size();
+  }
+  return bytes;
 }
 
 void StreamSubscriptions::add(ServiceKind kind, std::uint32_t number, std::string_view subject) {

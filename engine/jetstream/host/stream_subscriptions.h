@@ -3,6 +3,8 @@
 
 #include <cstdint>
 #include <memory>
+#include <span>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -21,6 +23,11 @@ class StreamSubscriptions {
 
   void subscribe(const StreamConfig& config, std::uint32_t stream_number, bool may_fail_over,
                  const std::string& ack_scope);
+  // The same subjects, for services of ServiceKind::stand_in.
+  void stand_in(const Service& for_messages, const Service& for_requests, const std::string& name,
+                std::span<const std::string> subjects, const std::string& ack_scope);
+  // Without the index and interest entries, which those of the leader's subscriptions cover.
+  std::uint64_t memory_bytes() const;
   void add(ServiceKind kind, std::uint32_t number, std::string_view subject);
   // `service` must outlive the subscription.
   void add(const Service& service, std::string_view subject);

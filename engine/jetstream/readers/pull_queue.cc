@@ -12,7 +12,6 @@ namespace {
 // Requests that a consumer may have with the memory budget used up.
 constexpr std::size_t guaranteed_requests = 64;
 constexpr std::size_t pin_id_size = 22;
-constexpr std::int64_t lowest_priority = 10;  // after all that a request can name
 
 // With an expiry, a no_wait request waits for its first message.
 bool ends_without_messages(const PullQueue::Pull& pull) {
@@ -89,7 +88,7 @@ void PullQueue::add(std::string_view body, std::string_view reply) {
     status = pull_refusal(consumer_.config(), request);
   }
   if (!has_pull_options(body)) {
-    request.priority = lowest_priority;
+    request.priority = no_priority;
   } else if (status.empty()) {
     status = priority_refusal(consumer_.config(), request);
   }
@@ -299,6 +298,21 @@ void PullQueue::end_no_wait_requests() {
     has_no_wait_ = has_no_wait_ || (pull->request.no_wait && !ends);
     return ends;
   });
+}
+
+void PullQueue::take_all(std::vector<WaitingPull>& taken) {
+  const Instant now = context_.step.now;
+  for (const auto& pull : std::exchange(pulls_, Pulls())) {
+    if (pull->expires <= now) {
+      finish(*pull, "408 Request Timeout");
+      continue;
+    }
+    const Duration time_left = pull->expires == Instant::never() ? Duration() : pull->expires - now;
+    taken.push_back({consumer_.name(), pull->reply,
+                     rest_of(pull->request, pull->messages_left, pull->bytes_left, time_left)});
+  }
+  next_due_ = Instant::never();
+  unpin();
 }
 
 void PullQueue::end_all(std::string_view status, bool with_remainder) {

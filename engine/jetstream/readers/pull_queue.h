@@ -9,6 +9,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "engine/accounts/route.h"
 #include "engine/consumer/consumer.h"
@@ -71,6 +72,8 @@ class PullQueue {
   void on_timer();
   // The consumer has no more messages.
   void end_no_wait_requests();
+  // Moves what is left of each request to `taken`, for the next leader.
+  void take_all(std::vector<WaitingPull>& taken);
   void end_all(std::string_view status, bool with_remainder);
 
  private:

@@ -36,6 +36,13 @@ class PushTarget {
   void reset_flow() { flow_ = Flow(); }
 
   void restart_heartbeat();
+  // Before another leader starts the interval again.
+  void send_heartbeat_early() {
+    if (next_heartbeat_ != Instant::never()) {
+      next_heartbeat_ = context_.step.now;
+      on_timer();
+    }
+  }
   Instant next_due() const { return next_heartbeat_; }
   void on_timer();
 

@@ -103,19 +103,21 @@ bool read_heir(ApiCall& call, const RaftGroup& group, MemberId& to) {
   return true;
 }
 
-void hand_over(ApiCall& call, GroupId id) {
+// Returns true if another server is to lead.
+bool hand_over(ApiCall& call, GroupId id) {
   Replication& shared = *call.replication;
   const RaftGroup& group = *std::as_const(shared).groups().find(id);
   MemberId to;
   if (!read_heir(call, group, to)) {
-    return;
+    return false;
   }
-  const bool is_alone = group.followers().empty();
-  if (!is_alone && to != shared.catalogue().self() && !shared.hand_over(id, to)) {
+  const bool moves = !group.followers().empty() && to != shared.catalogue().self();
+  if (moves && !shared.hand_over(id, to)) {
     call.refuse(api_errors::no_suitable_peers.with("no replacement peer connected"));
-    return;
+    return false;
   }
   call.answer(nullptr, [](JsonWriter& json) { json.truth("success", true); });
+  return moves;
 }
 
 void step_down(ApiCall& call) {
@@ -127,8 +129,9 @@ void step_down(ApiCall& call) {
 // Consumers live in the log of their stream: both change hands.
 void step_down_consumer(ApiCall& call) {
   StreamHost* const home = call.find_stream();
-  if (home != nullptr && call.find_consumer(*home) != nullptr) {
-    hand_over(call, home->log().group_id());
+  ConsumerHost* const consumer = home == nullptr ? nullptr : call.find_consumer(*home);
+  if (consumer != nullptr && hand_over(call, home->log().group_id())) {
+    consumer->on_step_down();
   }
 }
 

@@ -4,13 +4,19 @@
 #include <utility>
 
 #include "engine/jetstream/host/stream_table.h"
+#include "engine/jetstream/relay/relay_service.h"
 
 namespace rubus {
 
 namespace {
 
-// Longer than other servers need to learn that a subscription is gone.
+// Longer than servers without a relay need to learn that a subscription is gone.
 constexpr Duration withdrawal_time = milliseconds(50);
+// A stream whose disk is stuck never drains. With the transfer, this stays below the relays' limit.
+constexpr Duration drain_time_max = seconds(3);
+static_assert(drain_time_max < LeaderRelay::hold_time_max);
+constexpr Duration drain_poll_interval = milliseconds(1);
+constexpr Duration retry_interval = milliseconds(200);
 
 }  // namespace
 
@@ -23,47 +29,70 @@ bool LeaderTransfers::start(GroupId group, MemberId to) {
   if (known == nullptr || known->role() != RaftRole::leader || !known->has_heir(to)) {
     return false;
   }
-  const bool is_new =
-      scheduled_.emplace(group, Transfer{to, context_.step.now + withdrawal_time}).second;
-  if (StreamHost* const host = host_of(group); is_new && host != nullptr) {
-    host->conceal();
-    withdrawn_.insert(group);
+  const auto [place, is_new] = transfers_.try_emplace(group);
+  if (Transfer& transfer = place->second; is_new || transfer.phase == Phase::failed) {
+    transfer.phase = Phase::requested;
+    transfer.to = to;
   }
   return true;
 }
 
-void LeaderTransfers::resume_failed() {
-  for (auto at = withdrawn_.begin(); at != withdrawn_.end();) {
-    const RaftGroup* const group = groups_.find(*at);
-    StreamHost* const host = host_of(*at);
-    if (scheduled_.find(*at) != scheduled_.end() ||
-        (group != nullptr && group->is_handing_over())) {
-      ++at;
-      continue;
-    }
-    if (group != nullptr && group->role() == RaftRole::leader && host != nullptr) {
-      host->reveal();
-    }
-    at = withdrawn_.erase(at);
+void LeaderTransfers::transfer_due() {
+  for (auto at = transfers_.begin(); at != transfers_.end();) {
+    at = advance(at->first, at->second) ? std::next(at) : transfers_.erase(at);
   }
 }
 
-void LeaderTransfers::transfer_due() {
-  for (auto at = scheduled_.begin(); at != scheduled_.end();) {
-    if (at->second.at > context_.step.now) {
-      ++at;
-      continue;
-    }
-    const auto [id, transfer] = *at;
-    at = scheduled_.erase(at);
-    streams_.write_progress();
+// Returns false when the transfer is over.
+bool LeaderTransfers::advance(GroupId id, Transfer& transfer) {
+  const RaftGroup* const group = groups_.find(id);
+  if (group == nullptr || group->role() != RaftRole::leader) {
+    return false;
+  }
+  const Instant now = context_.step.now;
+  if (transfer.phase == Phase::requested && now >= transfer.not_before) {
+    begin_draining(id, transfer);
+  }
+  if (transfer.phase == Phase::draining) {
+    drain(id, transfer);
+  }
+  if (transfer.phase == Phase::transferring && !group->is_handing_over()) {
     if (StreamHost* const host = host_of(id)) {
-      host->replica().flush_lazy_entries();  // the transferee must have the whole log on its disk
+      host->reveal();
     }
-    if (RaftGroup* const group = groups_.use(id)) {
-      group->hand_over(transfer.to);
+    relay_.announcer().resume(id);
+    transfer.phase = Phase::failed;
+    transfer.not_before = now + retry_interval;
+  }
+  return transfer.phase != Phase::failed || now < transfer.not_before;
+}
+
+void LeaderTransfers::begin_draining(GroupId id, Transfer& transfer) {
+  const Instant now = context_.step.now;
+  transfer.phase = Phase::draining;
+  transfer.drain_until = now + drain_time_max;
+  relay_.announcer().pause(id);  // first, or relays would find the subscriptions gone
+  if (!relay_.is_active() || relay_.announcer().has_other_senders()) {
+    transfer.not_before = now + withdrawal_time;
+    if (StreamHost* const host = host_of(id)) {
+      host->conceal();
     }
   }
+}
+
+void LeaderTransfers::drain(GroupId id, Transfer& transfer) {
+  const Instant now = context_.step.now;
+  relay_.announcer().pause(id);  // returns the pull requests that have arrived since
+  if (now < transfer.not_before ||
+      (now < transfer.drain_until && !relay_.announcer().is_drained(id))) {
+    return;
+  }
+  streams_.write_progress();
+  if (StreamHost* const host = host_of(id)) {
+    host->replica().flush_lazy_entries();  // the transferee must have the whole log on its disk
+  }
+  groups_.use(id)->hand_over(transfer.to);
+  transfer.phase = Phase::transferring;
 }
 
 bool LeaderTransfers::start_all() {
@@ -76,15 +105,15 @@ bool LeaderTransfers::start_all() {
   return leads;
 }
 
-void LeaderTransfers::forget(GroupId group) {
-  scheduled_.erase(group);
-  withdrawn_.erase(group);
-}
-
 Instant LeaderTransfers::wake_at() const {
+  const Instant now = context_.step.now;
   Instant at = Instant::never();
-  for (const auto& [group, transfer] : scheduled_) {
-    at = std::min(at, transfer.at);
+  for (const auto& [group, transfer] : transfers_) {
+    if (transfer.phase == Phase::requested || transfer.phase == Phase::draining) {
+      const Duration delay =
+          transfer.phase == Phase::draining ? drain_poll_interval : nanoseconds(1);
+      at = std::min(at, std::max(transfer.not_before, now + delay));
+    }
   }
   return at;
 }

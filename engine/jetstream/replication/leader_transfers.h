@@ -1,6 +1,8 @@
-// LeaderTransfers: hands the leadership of groups to other servers. A stream first withdraws its
-// subscriptions and stores the messages that are still on their way, so that none is lost.
+// LeaderTransfers: hands the leadership of groups to other servers. A group is paused and drained
+// first, so that it has answered all that was sent to it when Raft begins the transfer (ADR 78).
 #pragma once
+
+#include <cstdint>
 
 #include "engine/base/sorted.h"
 #include "engine/jetstream/context/jetstream_context.h"
@@ -8,37 +10,49 @@
 
 namespace rubus {
 
+class RelayService;
 class StreamHost;
 class StreamTable;
 
 class LeaderTransfers {
  public:
-  LeaderTransfers(JetStreamContext& context, StreamTable& streams, GroupTable& groups)
-      : context_(context), streams_(streams), groups_(groups) {}
+  LeaderTransfers(JetStreamContext& context, StreamTable& streams, GroupTable& groups,
+                  RelayService& relay)
+      : context_(context), streams_(streams), groups_(groups), relay_(relay) {}
 
   // Without `to`, the most current follower takes over. Returns false if no follower can.
   bool start(GroupId group, MemberId to);
   // Returns false if no transfer is left to wait for.
   bool start_all();
+  // Moves each transfer on. A group whose transferee did not take over in time serves again.
   void transfer_due();
-  // Advertises the subscriptions again where the transferee did not take over in time.
-  void resume_failed();
-  void forget(GroupId group);
+  void forget(GroupId group) { transfers_.erase(group); }
   Instant wake_at() const;
 
  private:
+  enum class Phase : std::uint8_t {
+    requested,
+    draining,
+    transferring,
+    failed,  // no further attempt before `not_before`, so that the group serves in between
+  };
   struct Transfer {
+    Phase phase = Phase::requested;
     MemberId to;
-    Instant at;
+    Instant not_before;
+    Instant drain_until;
   };
 
   StreamHost* host_of(GroupId group) const;
+  bool advance(GroupId id, Transfer& transfer);
+  void begin_draining(GroupId id, Transfer& transfer);
+  void drain(GroupId id, Transfer& transfer);
 
   JetStreamContext& context_;
   StreamTable& streams_;
   GroupTable& groups_;
-  SortedMap<GroupId, Transfer> scheduled_;
-  SortedSet<GroupId> withdrawn_;
+  RelayService& relay_;
+  SortedMap<GroupId, Transfer> transfers_;
 };
 
 }  // namespace rubus

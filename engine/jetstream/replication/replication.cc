@@ -267,6 +267,10 @@ void Replication::end_round() {
     take_news();
   }
   resume_waiting();
+  if (catalogue_.halt_reason().empty() && relay_.end_round()) {
+    streams_.write_touched();
+    take_news();
+  }
   for (const auto& [group, sequence] : context_.wanted_repairs) {
     repair_.want(group, sequence);
   }
@@ -336,7 +340,7 @@ void Replication::end_step() {
 }
 
 Instant Replication::wake_at() const {
-  return std::min({groups_.wake_at(), look_at_, transfers_.wake_at()});
+  return std::min({groups_.wake_at(), look_at_, transfers_.wake_at(), relay_.wake_at()});
 }
 
 // ---- disk space ---------------------------------------------------------------------------------
@@ -389,6 +393,7 @@ bool Replication::try_checkpoint(GroupId id) {
 // ---- what groups tell ---------------------------------------------------------------------------
 
 void Replication::on_news(LeaderChanged& news) {
+  relay_.on_leader_changed(news.group, news.is_ours);
   if (news.group == catalogue_group) {
     catalogue_.on(news);
     if (news.is_ours) {
@@ -479,6 +484,7 @@ void Replication::leave(GroupId group) {
   snapshots_.forget(group);
   receiver_.forget(group);
   transfers_.forget(group);
+  relay_.on_leader_changed(group, false);
   streams_.drop(groups_.log_of(group));
   groups_.remove(group);
   records_.erase(group);
@@ -585,6 +591,7 @@ void Replication::on_news(SnapshotArrived& news) {
     }
   } else if (metadata_snapshots_.receive(news)) {
     has_settled_ = false;
+    relay_.on_all_assignments();
   }
 }
 

@@ -23,6 +23,7 @@
 #include "engine/jetstream/api/stream_assignment.h"
 #include "engine/jetstream/catalogue/catalogue_keeper.h"
 #include "engine/jetstream/context/jetstream_context.h"
+#include "engine/jetstream/relay/relay_service.h"
 #include "engine/jetstream/replication/cluster_advisories.h"
 #include "engine/jetstream/replication/cluster_space.h"
 #include "engine/jetstream/replication/group_record.h"
@@ -97,6 +98,8 @@ class Replication {
   void end_round();
   void end_step();
   Instant wake_at() const;
+  // For good, and before the accounts end.
+  void stop() { relay_.stop(); }
   // False: the checkpoint of the log has to stay as it is for now.
   bool may_save(LogId log) const {
     if (is_replicated_memory_log(log)) {
@@ -114,7 +117,7 @@ class Replication {
   // Before this server goes. False: it leads nothing any more.
   bool hand_over_all() {
     reports_.set_stopping();
-    return transfers_.start_all();
+    return transfers_.start_all() || relay_.is_holding();
   }
 
   template <class V>
@@ -187,7 +190,8 @@ class Replication {
                            [this](GroupId group, MemberId to) { return hand_over(group, to); }};
   QuorumWatch quorum_watch_{context_, streams_};
   Instant stop_at_ = Instant::never();  // set once this server knows that it was removed
-  LeaderTransfers transfers_{context_, streams_, groups_};
+  RelayService relay_{context_, streams_, groups_, catalogue_, links_};
+  LeaderTransfers transfers_{context_, streams_, groups_, relay_};
   MemoryReplicas memory_{context_, streams_, links_, memory_callbacks()};
   MetadataBarrier barrier_{context_};
   SortedMap<GroupId, GroupRecord> records_;

@@ -72,6 +72,7 @@ void Replication::carry_out(const std::vector<CatalogueKeeper::Change>& changes)
       continue;
     }
     reassigned_.insert(change.group);
+    relay_.on_assignment(change.group);
     if (const auto* const unwanted = std::get_if<StreamUnwanted>(&change.command);
         unwanted != nullptr && catalogue_.leads()) {
       announce_deletion(context_, streams_, *unwanted, change.deleted_name, nullptr);
@@ -319,7 +320,14 @@ void Replication::settle_members(RaftGroup& group, const CatalogueStream& wanted
   const auto away = std::find_if(needless.begin(), needless.end(), [this](MemberId member) {
     return member != groups_.self() && !catalogue_.is_connected(member);
   });
-  group.change(MembershipStep::remove, away == needless.end() ? needless.front() : *away);
+  // This server goes last. Its successor removes it, so that the stream is drained first.
+  const MemberId next = away != needless.end()               ? *away
+                        : needless.front() == groups_.self() ? needless.back()
+                                                             : needless.front();
+  if (next != groups_.self() || !relay_.is_active() ||
+      !(group.is_changing_members() || hand_over(group.id(), {}))) {
+    group.change(MembershipStep::remove, next);
+  }
 }
 
 void Replication::exchange_reports() {
@@ -365,7 +373,6 @@ void Replication::look() {
   repair_.look();
   snapshots_.sweep();
   receiver_.sweep();
-  transfers_.resume_failed();
   reconcile_led_streams();
 }
 

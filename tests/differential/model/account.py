@@ -39,9 +39,6 @@ class Account:
             self.cancel_pulls()
         elif step.event == "restart":
             self._restart()
-        elif any("STREAM.LEADER_ELECTED" in each.subject for each in messages):
-            for consumer in self._consumers():
-                consumer.end_pulls("409 Leadership Change")
         self._serve()
         prediction = self.client.finish_step(step)
         if step.event == "restart":  # whether the status of a pull arrives depends on timing

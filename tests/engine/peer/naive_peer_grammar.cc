@@ -55,7 +55,7 @@ class Reading {
     Words verbs = {"CONNECT", "INFO", "PING", "PONG", "+OK",   "-ERR",
                    "LS+",     "LS-",  "LMSG", "HMSG", "ORIGIN"};
     if (is_route()) {
-      verbs.insert(verbs.end(), {"RS+", "RS-", "RMSG", "MEMBER"});
+      verbs.insert(verbs.end(), {"RS+", "RS-", "RMSG", "MEMBER", "LEADER"});
     }
     std::string seen;
     for (std::size_t at = 0; at < rest_.size(); ++at) {
@@ -109,7 +109,8 @@ class Reading {
   }
 
   bool on_argument(const std::string& verb, std::string argument) {
-    if (verb == "CONNECT" || verb == "MEMBER" || verb == "INFO" || verb == "-ERR") {
+    if (verb == "CONNECT" || verb == "MEMBER" || verb == "LEADER" || verb == "INFO" ||
+        verb == "-ERR") {
       while (!argument.empty() && (argument.back() == ' ' || argument.back() == '\t')) {
         argument.pop_back();
       }

@@ -52,6 +52,8 @@ std::string text_of(const PeerParser& parser, PeerResult result) {
       return "CONNECT " + std::string(parser.argument());
     case PeerResult::member:
       return "MEMBER " + std::string(parser.argument());
+    case PeerResult::leader:
+      return "LEADER " + std::string(parser.argument());
     case PeerResult::info:
       return "INFO " + std::string(parser.argument());
     case PeerResult::interest:

@@ -1,0 +1,514 @@
+#include "engine/jetstream/relay/leader_relay.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "engine/accounts/account_imports.h"
+#include "engine/base/ensure.h"
+#include "engine/jetstream/catalogue/catalogue_keeper.h"
+#include "engine/jetstream/host/stream_table.h"
+#include "engine/jetstream/readers/status_block.h"
+#include "engine/jetstream/relay/request_kinds.h"
+#include "engine/peer/peer_link.h"
+#include "engine/routing/origin_rules.h"
+#include "engine/trace/message_trace.h"
+#include "engine/trace/trace_headers.h"
+#include "engine/wire/message_line.h"
+
+namespace rubus {
+
+namespace {
+
+constexpr Duration sweep_interval = seconds(1);
+
+// What a route or a hub brings has had its server chosen, and crosses no further route.
+bool enters_cluster_here(const MessageSource& source) {
+  return source.kind != ConnectionKind::route &&
+         !(source.kind == ConnectionKind::leaf && source.peer->is_spoke);
+}
+
+// False if route permissions forbid the subject, or the leader has stopped listening to it.
+bool is_wanted_by(const PeerLink& link, const MessageSource& source, std::string_view subject,
+                  const MatchResult& wanted) {
+  return std::ranges::any_of(wanted.peers, [&](const Subscription* each) {
+    return each->peer == &link && link.may_take(source, *each, subject);
+  });
+}
+
+// Other requests report a missing leader with a status.
+bool is_answered_in_json(std::string_view subject) {
+  const std::string_view operation = api_operation_of(subject);
+  return !operation.empty() && !operation.starts_with("DIRECT.GET.") &&
+         !operation.starts_with("CONSUMER.MSG.NEXT.");
+}
+
+// A HeldMessage as Delivery takes it.
+class Released {
+ public:
+  explicit Released(const HeldMessage& held) : publish(held.message.command()) {
+    publish.origin = held.origin;
+    write_line_tail(line_tail_, publish);
+    source.scope = LeaderScope::only;
+    source.sender = held.sender;
+    held.account->index().match(publish.subject, wanted);
+  }
+
+  PublishCommand publish;
+  MessageSource source;
+  MatchResult wanted;
+
+ private:
+  std::string line_tail_;
+};
+
+std::string reply_address_of(const PublishCommand& publish) {
+  return publish.origin.is_reply_restricted ? restricted_reply_address(publish.reply)
+                                            : std::string(publish.reply);
+}
+
+// A stream does not answer a delivery that it stores.
+bool expects_answer(const PublishCommand& publish) {
+  return !publish.reply.empty() && !publish.reply.starts_with("$JS.");
+}
+
+void send_no_responders(Post& post, Account& account, const PublishCommand& publish) {
+  if (expects_answer(publish)) {
+    post.send(account, reply_address_of(publish), {},
+              status_block("503", "Nats-Subject: " + std::string(publish.subject) + "\r\n"), {});
+  }
+}
+
+}  // namespace
+
+LeaderRelay::LeaderRelay(JetStreamContext& context, const StreamTable& streams,
+                         const CatalogueKeeper& catalogue)
+    : context_(context), streams_(streams), catalogue_(catalogue) {}
+
+LeaderRelay::~LeaderRelay() = default;
+
+LeaderRelay::Target* LeaderRelay::find(GroupId group) const {
+  const auto found = targets_.find(group);
+  return found == targets_.end() ? nullptr : found->second.get();
+}
+
+LeaderRelay::Target& LeaderRelay::find_or_add(GroupId group) {
+  std::unique_ptr<Target>& target = targets_[group];
+  if (target == nullptr) {
+    target = std::make_unique<Target>(group, context_.step, held_bytes_);
+    target->stand_in =
+        target->request_stand_in = {{ServiceKind::stand_in, nullptr, 0}, target.get()};
+    target->memory.set(sizeof(Target));
+  }
+  return *target;
+}
+
+// ---- messages -----------------------------------------------------------------------------------
+
+LeaderRelay::Target* LeaderRelay::target_of(const Account& account, const PublishCommand& publish,
+                                            const MatchResult& wanted, bool is_request) const {
+  bool is_api = false;
+  for (const Subscription* const each : wanted.services) {
+    // A stream may also store requests. Those reach it by its subscription alone.
+    if (each->service->kind == ServiceKind::stand_in) {
+      Target* const target = static_cast<const StandIn*>(each->service)->target;
+      if (is_request == (each->service == &target->request_stand_in)) {
+        return target;
+      }
+    }
+    is_api = is_api || each->service->kind == ServiceKind::jetstream;
+  }
+  const std::string_view operation = is_api ? api_operation_of(publish.subject) : "";
+  if (operation.empty()) {
+    return nullptr;
+  }
+  const std::string_view name = stream_of_operation(operation);
+  if (name.empty()) {
+    return find(catalogue_group);
+  }
+  Target* const stream = find(catalogue_.certain().find(account.name(), name));
+  if (stream != nullptr && stream->stand_in.account != nullptr) {
+    return stream;
+  }
+  // This server may not know of the stream yet, so every server hears the request. Only the meta
+  // leader can say that there is none.
+  Target* const meta = find(catalogue_group);
+  return meta != nullptr && meta->state != State::open && is_answered_in_json(publish.subject)
+             ? meta
+             : nullptr;
+}
+
+LeaderChoice LeaderRelay::choose(Account& account, const MessageSource& source,
+                                 const PublishCommand& publish, const MatchResult& wanted) {
+  const bool is_request = is_jetstream_request(publish.subject);
+  if (!enters_cluster_here(source) || !may_be_stored(publish.origin.kind) ||
+      (source.trace != nullptr && source.trace->is_trace_only()) ||
+      (is_request && account.imports() != nullptr && account.imports()->provides_jetstream_api())) {
+    return {};
+  }
+  Target* const target = target_of(account, publish, wanted, is_request);
+  if (target == nullptr || target->state == State::unavailable) {
+    return {};
+  }
+  if (target->state != State::open && (is_request || !continues_batch(*target, publish))) {
+    return hold(*target, account, source, publish);
+  }
+  const LeaderScope scope = is_request ? LeaderScope::here : LeaderScope::any;
+  if (target->link == nullptr) {
+    return {LeaderChoice::Kind::local, scope};
+  }
+  if (!is_wanted_by(*target->link, source, publish.subject, wanted)) {
+    return {};
+  }
+  if (is_request && !track_if_pull(*target, account, publish)) {
+    return {LeaderChoice::Kind::held, scope, nullptr, target->held.gate()};
+  }
+  return {LeaderChoice::Kind::remote, scope, target->link};
+}
+
+// A pausing leader waits for the end of the batches that it has open.
+bool LeaderRelay::continues_batch(const Target& target, const PublishCommand& publish) {
+  if (target.state != State::waiting || !target.has_leader) {
+    return false;
+  }
+  const std::optional<BatchPart> part = read_batch_part(publish);
+  return part.has_value() && !part->is_first && !target.held_batches.contains(part->id);
+}
+
+LeaderChoice LeaderRelay::hold(Target& target, Account& account, const MessageSource& source,
+                               const PublishCommand& publish) {
+  if (target.held.has_capacity()) {
+    RewrittenPublish message(publish);
+    if (source.trace != nullptr) {
+      disable_trace(context_.step.pool, message);
+    }
+    if (std::optional<BatchPart> part = read_batch_part(publish); part && part->is_first) {
+      target.held_batches.insert(std::move(part->id));
+    }
+    target.held.push(
+        {&account, KeptMessage::copy_of(context_.step.pool, message.command()), publish.origin,
+         is_logged_request(publish.subject) ? context_.delivery.describe_sender(source) : ""},
+        target.give_up_at);
+  } else if (expects_answer(publish)) {
+    refusals_.push_back({&account, reply_address_of(publish), "429 Too Many Requests"});
+  } else {
+    context_.drops.add(account.name(), target.name, "too many messages wait for a leader");
+  }
+  return {LeaderChoice::Kind::held, LeaderScope::any, nullptr, target.held.gate()};
+}
+
+// Returns false if it has refused the request.
+bool LeaderRelay::track_if_pull(const Target& target, Account& account,
+                                const PublishCommand& publish) {
+  const std::optional<PullText> text = read_pull_text(publish);
+  WaitingPull pull;
+  if (!text.has_value() || !read_pull_request(text->request, pull.request).empty()) {
+    return true;
+  }
+  pull.reply = reply_address_of(publish);
+  if (!pulls_.has_capacity()) {
+    if (publish.subject.starts_with("$JS.ACK.")) {
+      return true;  // the acknowledgement counts for more
+    }
+    refusals_.push_back({&account, std::move(pull.reply), "409 Exceeded MaxWaiting"});
+    return false;
+  }
+  pull.consumer = text->consumer;
+  pull.request.priority = has_pull_options(text->request) ? pull.request.priority : no_priority;
+  pulls_.add(target.group, account, std::move(pull), true);
+  return true;
+}
+
+void LeaderRelay::send(const Target& target, const HeldMessage& held) {
+  const Released message(held);
+  Account& account = *held.account;
+  if (target.link == nullptr) {
+    if (!context_.delivery.call_leader(message.source, message.publish, message.wanted)) {
+      send_no_responders(context_.post, account, message.publish);
+    }
+  } else if (!is_wanted_by(*target.link, message.source, message.publish.subject, message.wanted)) {
+    fail(target, held);
+  } else if (track_if_pull(target, account, message.publish)) {
+    target.link->set_scope(LeaderScope::only);
+    target.link->forward(account, message.publish, message.source);
+  }
+}
+
+void LeaderRelay::fail(const Target& target, const HeldMessage& held) {
+  const Released message(held);
+  if (is_answered_in_json(message.publish.subject)) {
+    context_.delivery.call_leader(message.source, message.publish, message.wanted);  // refuses
+  } else if (expects_answer(message.publish)) {
+    send_no_responders(context_.post, *held.account, message.publish);
+  } else {
+    context_.drops.add(held.account->name(), target.name, "the stream has no leader");
+  }
+}
+
+// ---- leaders ------------------------------------------------------------------------------------
+
+void LeaderRelay::on_notice(PeerLink* from, const LeaderNotice& notice) {
+  const Catalogue& catalogue = catalogue_.certain();
+  if (notice.group != catalogue_group && notice.group.value <= catalogue.applied() &&
+      catalogue.find(notice.group) == nullptr) {
+    return;
+  }
+  Target& target = find_or_add(notice.group);
+  const bool is_from_leader = target.has_leader && target.link == from;
+  switch (notice.kind) {
+    case LeaderNotice::Kind::serving:
+    case LeaderNotice::Kind::pausing:
+      if (!target.has_leader || is_from_leader || notice.tenure > target.tenure) {
+        on_serving(target, from, notice.tenure);
+        if (notice.kind == LeaderNotice::Kind::pausing) {
+          target.is_paused = true;
+          pulls_.forget_sent(target.group);
+          begin_waiting(target);
+        }
+      }
+      break;
+    case LeaderNotice::Kind::resigned:
+      if (is_from_leader) {
+        target.has_leader = false;
+        target.link = nullptr;
+        begin_waiting(target);
+      }
+      break;
+    case LeaderNotice::Kind::deleted:
+      target.has_leader = false;
+      target.link = nullptr;
+      begin_waiting(target);
+      target.give_up_at = context_.step.now;
+      break;
+    case LeaderNotice::Kind::pull:
+      if (from == nullptr || notice.tenure != target.replaced) {
+        on_returned_pull(target, notice);
+      }
+      break;
+    case LeaderNotice::Kind::paused:
+      break;
+  }
+}
+
+void LeaderRelay::on_serving(Target& target, PeerLink* from, Tenure tenure) {
+  if (tenure != target.tenure) {
+    if (!std::exchange(target.is_paused, false)) {
+      target.replaced = target.tenure;
+    }
+    pulls_.mark_unsent(target.group);
+  }
+  if (target.held.empty()) {
+    target.give_up_at = context_.step.now + hold_time_max;
+  }
+  target.has_leader = true;
+  target.link = from;
+  target.tenure = tenure;
+  target.state = State::releasing;
+  active_.insert(target.group);
+}
+
+void LeaderRelay::on_returned_pull(Target& target, const LeaderNotice& notice) {
+  WaitingPull pull{notice.consumer, notice.reply, {}};
+  if (target.stand_in.account == nullptr) {
+    if (pulls_.has_capacity() && context_.step.memory.admits_client_state(0)) {
+      target.memory.add(sizeof notice + notice.reply.size() + notice.request.size());
+      target.early_pulls.push_back(notice);
+    }
+    return;
+  }
+  if (!read_pull_request(notice.request, pull.request).empty()) {
+    return;
+  }
+  if (!pulls_.has_capacity()) {
+    refusals_.push_back({target.stand_in.account, notice.reply, "409 Leadership Change"});
+    return;
+  }
+  pull.request.priority = has_pull_options(notice.request) ? pull.request.priority : no_priority;
+  pulls_.add(target.group, *target.stand_in.account, std::move(pull), false);
+  if (target.state == State::open) {
+    on_serving(target, target.link, target.tenure);
+  }
+}
+
+void LeaderRelay::on_leader_unreachable(const PeerLink& route) {
+  for (const auto& [group, target] : targets_) {
+    if (target->link == &route) {
+      target->has_leader = false;
+      target->link = nullptr;
+      begin_waiting(*target);
+    }
+  }
+}
+
+void LeaderRelay::begin_waiting(Target& target) {
+  if (target.state == State::unavailable) {
+    return;
+  }
+  if (target.held.empty()) {
+    target.give_up_at = context_.step.now + hold_time_max;
+  }
+  target.state = State::waiting;
+  active_.insert(target.group);
+}
+
+// As far as this server can see. Without a quorum no election can end, and waiting is pointless.
+bool LeaderRelay::has_quorum(const Target& target) const {
+  const CatalogueStream* const stream = catalogue_.certain().find(target.group);
+  if (stream == nullptr) {
+    return catalogue_.has_quorum();
+  }
+  const auto reached = std::ranges::count_if(stream->members, [this](MemberId member) {
+    return member == catalogue_.self() || catalogue_.is_connected(member);
+  });
+  return static_cast<std::size_t>(reached) > stream->members.size() / 2;
+}
+
+bool LeaderRelay::end_round() {
+  const bool is_sweep_due = context_.step.now >= sweep_at_;
+  if (changed_.empty() && active_.empty() && refusals_.empty() && !is_sweep_due) [[likely]] {
+    return false;
+  }
+  bool has_published = !refusals_.empty() || !changed_.empty() || (is_sweep_due && !pulls_.empty());
+  if (is_sweep_due) {
+    sweep_at_ = context_.step.now + sweep_interval;
+    changed_.merge(without_account_);
+    without_account_.clear();
+    pulls_.sweep([this](GroupId group) { return find(group)->has_leader; });
+  }
+  for (const GroupId group : std::exchange(changed_, {})) {
+    follow_assignment(group);
+  }
+  for (const GroupId group : std::exchange(active_, {})) {
+    if (Target* const target = find(group)) {
+      has_published = advance(*target) || has_published;
+    }
+  }
+  for (const Refusal& each : std::exchange(refusals_, {})) {
+    context_.post.send(*each.account, each.reply, {}, status_block(each.status, {}), {});
+  }
+  return has_published;
+}
+
+// Returns false if the group goes on waiting.
+bool LeaderRelay::advance(Target& target) {
+  if (target.state == State::releasing) {
+    release(target);
+  } else if (context_.step.now >= target.give_up_at || !(target.has_leader || has_quorum(target))) {
+    give_up(target);
+  } else {
+    subscribe(target);
+    active_.insert(target.group);
+    return false;
+  }
+  return true;
+}
+
+// Pull requests first: they are older than all that is held.
+void LeaderRelay::release(Target& target) {
+  subscribe(target);
+  for (const WaitingPull& pull : pulls_.take_unsent(target.group)) {
+    const ReplyAddress reply = read_reply_address(pull.reply);
+    send(target, {target.stand_in.account,
+                  {"$JS.API.CONSUMER.MSG.NEXT." + target.name + "." + pull.consumer,
+                   std::string(reply.subject),
+                   Slice::copy_of(context_.step.pool, pull_request_text(pull.request) + "\r\n"), 0},
+                  {OriginKind::request, pull.reply.starts_with(restricted_reply_mark)},
+                  {}});
+  }
+  while (!target.held.empty()) {
+    send(target, target.held.pop());
+  }
+  ensure(target.state == State::releasing, "no notice arrives during a release");
+  target.held_batches.clear();
+  target.state = State::open;
+}
+
+void LeaderRelay::give_up(Target& target) {
+  target.state = State::unavailable;
+  target.subscriptions.reset();
+  target.held_batches.clear();
+  while (!target.held.empty()) {
+    fail(target, target.held.pop());
+  }
+}
+
+void LeaderRelay::clear() {
+  active_.clear();
+  targets_.clear();
+}
+
+Instant LeaderRelay::wake_at() const {
+  const Instant soon = context_.step.now + nanoseconds(1);
+  Instant at = changed_.empty() && refusals_.empty() ? Instant::never() : soon;
+  for (const GroupId group : active_) {
+    if (const Target* const target = find(group)) {
+      at = std::min(at, target->state == State::releasing ? soon : target->give_up_at);
+    }
+  }
+  return std::max(at, soon);
+}
+
+// ---- metadata -----------------------------------------------------------------------------------
+
+void LeaderRelay::on_all_assignments() {
+  for (const auto& [group, stream] : catalogue_.certain().streams()) {
+    changed_.insert(group);
+  }
+  for (const auto& [group, target] : targets_) {
+    changed_.insert(group);
+  }
+  changed_.erase(catalogue_group);
+}
+
+void LeaderRelay::follow_assignment(GroupId group) {
+  const CatalogueStream* const stream = catalogue_.certain().find(group);
+  if (stream == nullptr) {
+    if (Target* const target = find(group);
+        target != nullptr && group.value <= catalogue_.certain().applied()) {
+      give_up(*target);
+      pulls_.forget(group);
+      targets_.erase(group);
+    }
+    return;
+  }
+  AccountStreams* const streams = streams_.find_account(stream->account);
+  if (streams == nullptr) {
+    without_account_.insert(group);
+  }
+  if (streams == nullptr || stream->config.is_restoring) {
+    return;
+  }
+  const bool is_new = find(group) == nullptr;
+  Target& target = find_or_add(group);
+  if (target.stand_in.account != nullptr && target.subjects == stream->config.subjects) {
+    return;
+  }
+  target.stand_in.account = target.request_stand_in.account = &streams->account;
+  target.name = stream->config.name;
+  target.subjects = stream->config.subjects;
+  if (is_new && has_quorum(target)) {  // its first leader is about to announce itself
+    target.state = State::waiting;
+    begin_waiting(target);
+  }
+  // The old subscriptions go last, so that no interest lapses.
+  const std::unique_ptr<StreamSubscriptions> before = std::move(target.subscriptions);
+  if (target.state != State::unavailable) {
+    subscribe(target);
+  }
+  for (const LeaderNotice& notice : std::exchange(target.early_pulls, {})) {
+    on_returned_pull(target, notice);
+  }
+}
+
+void LeaderRelay::subscribe(Target& target) {
+  Account* const account = target.stand_in.account;
+  if (account == nullptr || target.subscriptions != nullptr) {
+    return;
+  }
+  target.subscriptions = std::make_unique<StreamSubscriptions>(*account);
+  target.subscriptions->stand_in(target.stand_in, target.request_stand_in, target.name,
+                                 target.subjects,
+                                 streams_.find_account(account->name())->ack_scope);
+  target.memory.set(sizeof(Target) + target.subscriptions->memory_bytes());
+}
+
+}  // namespace rubus

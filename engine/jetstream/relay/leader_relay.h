@@ -1,0 +1,137 @@
+// LeaderRelay: sends each message for JetStream that enters the cluster at this server to exactly
+// one leader, and holds it while there is none. See ADR 78.
+//
+//               serving notice               end of the round
+//   unavailable ─────────────▶ releasing ───────────────────▶ open
+//        ▲                         ▲                            │ pausing, resigned,
+//        │ no quorum, or too long  │ serving notice             │ or the leader's link closes
+//        └───────────────────── waiting ◀───────────────────────┘
+//
+// An unavailable group's messages follow subscriptions, as they do below feature::leader_relay.
+// Invariant: a message is sent to a leader at most once, and never before an earlier held one,
+// unless it continues a batch that the pausing leader has open.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "engine/base/sorted.h"
+#include "engine/jetstream/host/stream_subscriptions.h"
+#include "engine/jetstream/relay/held_messages.h"
+#include "engine/jetstream/relay/leader_notice.h"
+#include "engine/jetstream/relay/tracked_pulls.h"
+#include "engine/routing/leader_router.h"
+
+namespace rubus {
+
+class CatalogueKeeper;
+class StreamTable;
+
+class LeaderRelay {
+ public:
+  // Shorter than the 5 s after which clients give up on a request.
+  static constexpr Duration hold_time_max = seconds(4);
+
+  LeaderRelay(JetStreamContext& context, const StreamTable& streams,
+              const CatalogueKeeper& catalogue);
+  ~LeaderRelay();
+  LeaderRelay(const LeaderRelay&) = delete;
+  LeaderRelay& operator=(const LeaderRelay&) = delete;
+
+  // See LeaderRouter.
+  LeaderChoice choose(Account& account, const MessageSource& source, const PublishCommand& publish,
+                      const MatchResult& wanted);
+  void on_routed_answer(const Account& account, const PublishCommand& publish) {
+    if (!pulls_.empty()) {
+      pulls_.on_answer(account, publish);
+    }
+  }
+
+  // `from` is null for a notice of this server.
+  void on_notice(PeerLink* from, const LeaderNotice& notice);
+  void on_leader_unreachable(const PeerLink& route);
+  // The committed metadata of one stream, or of any, has changed.
+  void on_assignment(GroupId group) { changed_.insert(group); }
+  void on_all_assignments();
+  // Returns true if it has published something.
+  bool end_round();
+  Instant wake_at() const;
+  bool is_holding() const { return held_bytes_ > 0 || (!pulls_.empty() && !active_.empty()); }
+  // Drops all subscriptions and held messages.
+  void clear();
+
+ private:
+  enum class State : std::uint8_t { unavailable, waiting, releasing, open };
+  struct Target;
+  // Keeps the subjects of a stream matched here, and wanted by shards and leaf nodes, whoever
+  // leads.
+  struct StandIn : Service {
+    Target* target = nullptr;
+  };
+  struct Target {
+    Target(GroupId id, StepContext& step, std::uint64_t& held_bytes)
+        : group(id), held(step, held_bytes), memory(step.memory, MemoryUse::clients) {}
+
+    const GroupId group;
+    State state = State::unavailable;
+    bool has_leader = false;   // which may be pausing
+    PeerLink* link = nullptr;  // to that leader; null if it is this server
+    Tenure tenure;             // of the latest leader
+    Tenure replaced;           // the latest tenure whose pull requests this server repeated itself
+    bool is_paused = false;    // the latest leader returns its pull requests
+    Instant give_up_at;
+    HeldMessages held;
+    SortedSet<std::string> held_batches;    // whose first message is held
+    std::vector<LeaderNotice> early_pulls;  // returned before the metadata had the stream
+    // Of a stream that the metadata has, unless it is being restored.
+    StandIn stand_in;
+    StandIn request_stand_in;
+    std::string name;
+    std::vector<std::string> subjects;
+    std::unique_ptr<StreamSubscriptions> subscriptions;  // null while unavailable
+    MemoryCharge memory;
+  };
+  struct Refusal {
+    Account* account = nullptr;
+    std::string reply;
+    std::string_view status;
+  };
+
+  Target* find(GroupId group) const;
+  Target& find_or_add(GroupId group);
+  Target* target_of(const Account& account, const PublishCommand& publish,
+                    const MatchResult& wanted, bool is_request) const;
+  LeaderChoice hold(Target& target, Account& account, const MessageSource& source,
+                    const PublishCommand& publish);
+  static bool continues_batch(const Target& target, const PublishCommand& publish);
+  bool track_if_pull(const Target& target, Account& account, const PublishCommand& publish);
+
+  void on_serving(Target& target, PeerLink* from, Tenure tenure);
+  void on_returned_pull(Target& target, const LeaderNotice& notice);
+  void begin_waiting(Target& target);
+  bool has_quorum(const Target& target) const;
+  bool advance(Target& target);
+  void release(Target& target);
+  void give_up(Target& target);
+  void send(const Target& target, const HeldMessage& held);
+  void fail(const Target& target, const HeldMessage& held);
+  void follow_assignment(GroupId group);
+  void subscribe(Target& target);
+
+  JetStreamContext& context_;
+  const StreamTable& streams_;
+  const CatalogueKeeper& catalogue_;
+  std::uint64_t held_bytes_ = 0;
+  TrackedPulls pulls_{context_};
+  SortedMap<GroupId, std::unique_ptr<Target>> targets_;
+  SortedSet<GroupId> active_;           // waiting or releasing
+  SortedSet<GroupId> changed_;          // in the metadata
+  SortedSet<GroupId> without_account_;  // which a reload may bring
+  std::vector<Refusal> refusals_;       // to be sent when the fan-out is over
+  Instant sweep_at_;
+};
+
+}  // namespace rubus

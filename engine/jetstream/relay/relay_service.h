@@ -1,0 +1,51 @@
+// RelayService: connects this server's LeaderRelay and LeaderAnnouncer to Delivery and the routes.
+// It does nothing until the cluster has reached feature::leader_relay.
+#pragma once
+
+#include <string_view>
+
+#include "engine/base/sorted.h"
+#include "engine/jetstream/relay/leader_announcer.h"
+#include "engine/jetstream/relay/leader_relay.h"
+#include "engine/links/member_links.h"
+#include "engine/routing/leader_router.h"
+
+namespace rubus {
+
+class RelayService {
+ public:
+  RelayService(JetStreamContext& context, const StreamTable& streams, const GroupTable& groups,
+               const CatalogueKeeper& catalogue, const MemberLinks& members);
+  ~RelayService();
+  RelayService(const RelayService&) = delete;
+  RelayService& operator=(const RelayService&) = delete;
+
+  bool is_active() const { return is_active_; }
+  LeaderAnnouncer& announcer() { return announcer_; }
+  // Call before the stream learns of it.
+  void on_leader_changed(GroupId group, bool is_ours);
+  void on_assignment(GroupId group);
+  void on_all_assignments();
+  // Returns true if streams may have new entries to write.
+  bool end_round();
+  Instant wake_at() const { return is_active_ ? relay_.wake_at() : Instant::never(); }
+  bool is_holding() const { return relay_.is_holding(); }
+  // JetStream has stopped on this server, for good.
+  void stop();
+
+ private:
+  bool on_notice(PeerLink& route, std::string_view text);
+  void on_route_closed(const PeerLink& route);
+  void update_peers();
+
+  JetStreamContext& context_;
+  const CatalogueKeeper& catalogue_;
+  const MemberLinks& members_;
+  LeaderRelay relay_;
+  LeaderAnnouncer announcer_;
+  LeaderRouter router_;
+  SortedMap<MemberId, const PeerLink*> routes_;  // to the servers that have a replication link too
+  bool is_active_ = false;
+};
+
+}  // namespace rubus

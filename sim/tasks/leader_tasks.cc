@@ -1,0 +1,200 @@
+// A leader change is a delay, not an error (ADR 78). Strict clients on the nodes that stay up work
+// through planned changes, or through the crash of a leader.
+#include <deque>
+#include <set>
+#include <string>
+
+#include "engine/base/text_number.h"
+#include "sim/tasks/strict_client.h"
+#include "sim/tasks/task.h"
+
+namespace rubus::sim {
+namespace {
+
+constexpr Duration planned_wait_max = seconds(1);
+constexpr Duration crash_wait_max = milliseconds(2500);
+constexpr Duration dense = milliseconds(4);
+constexpr Duration sparse = milliseconds(150);
+const std::string stream_settings = R"(,"allow_atomic":true)";
+
+class Traffic {
+ public:
+  // A client on every node but `absent`.
+  Traffic(TaskWorld& world, std::uint32_t absent, bool expects_crash) : world_(world) {
+    for (Node& node : world.nodes()) {
+      if (node.number() != absent) {
+        clients_.emplace_back(world, node, "S", expects_crash ? crash_wait_max : planned_wait_max,
+                              expects_crash);
+      }
+    }
+    world.wait(milliseconds(100));
+  }
+
+  // Each client sends something about every `interval`.
+  void run(Duration time, Duration interval) {
+    for (const Instant end = world_.now() + time; world_.now() < end;) {
+      for (StrictClient& client : clients_) {
+        client.read();
+        client.send_something();
+      }
+      world_.wait(nanoseconds(draw(world_, 2 * static_cast<std::uint64_t>(interval.nanoseconds))));
+    }
+  }
+
+  void excuse_for(Duration time) {
+    for (StrictClient& client : clients_) {
+      client.excuse_until(world_.now() + time);
+    }
+  }
+
+  void finish() {
+    std::set<std::string> leaders;
+    for (StrictClient& client : clients_) {
+      client.finish();
+      leaders.insert(client.leaders_seen().begin(), client.leaders_seen().end());
+    }
+    require(leaders.size() > 1, "the stream never changed its leader");
+    const Instant end = world_.now() + seconds(10);
+    for (std::string missing = "?"; !missing.empty(); world_.wait(milliseconds(10))) {
+      require(world_.now() < end, missing);
+      missing.clear();
+      for (StrictClient& client : clients_) {
+        client.read();
+        missing += client.missing();
+      }
+    }
+    const std::vector<Frame> stored = read_stream();
+    for (StrictClient& client : clients_) {
+      client.check_stored(stored);
+      client.close();
+    }
+  }
+
+ private:
+  std::vector<Frame> read_stream() {
+    world_.subscribe("all");
+    world_.api("CONSUMER.CREATE.S",
+               R"({"stream_name":"S","config":{"ack_policy":"none","deliver_subject":"all"}})");
+    world_.wait(seconds(2));
+    return world_.take_received();
+  }
+
+  TaskWorld& world_;
+  std::deque<StrictClient> clients_;
+};
+
+std::string preferring(std::uint32_t node) {
+  return R"({"placement":{"preferred":"node)" + number_text(node) + "\"}}";
+}
+
+// Routes of different speed let a leader's notice overtake what its predecessor sent.
+void slow_a_route(TaskWorld& world, Duration time) {
+  const auto size = static_cast<std::uint32_t>(cluster_size(world.stage().scenario));
+  const auto first = static_cast<std::uint32_t>(draw(world, size));
+  const auto second = (first + 1 + static_cast<std::uint32_t>(draw(world, size - 1))) % size;
+  world.inject(
+      {FaultKind::slow, {first, second}, {}, time.nanoseconds / 1000, draw(world, 30'000)});
+}
+
+void step_down(TaskWorld& world, Traffic& traffic, const std::string& stream_request,
+               const std::string& meta_request) {
+  constexpr Duration time = milliseconds(300);
+  slow_a_route(world, time);
+  traffic.run(milliseconds(40), dense);
+  world.ask("$JS.API.STREAM.LEADER.STEPDOWN.S", stream_request);
+  if (one_in(world, 2)) {
+    world.ask("$JS.API.META.LEADER.STEPDOWN", meta_request, TaskWorld::operator_client);
+  }
+  traffic.run(time, dense);
+}
+
+void scale_to(TaskWorld& world, Traffic& traffic, std::uint64_t replicas) {
+  world.ask("$JS.API.STREAM.UPDATE.S",
+            R"({"name":"S","subjects":["S.>"],"allow_direct":true,"num_replicas":)" +
+                number_text(replicas) + stream_settings + "}");
+  traffic.run(milliseconds(600), dense * 2);
+}
+
+void move_off(TaskWorld& world, Traffic& traffic, std::uint32_t node) {
+  world.ask("$JS.API.STREAM.PEER.EVACUATE.S", R"({"peer":"node)" + number_text(node) + "\"}");
+  traffic.run(milliseconds(700), dense * 2);
+}
+
+void change_leaders_as_planned(TaskWorld& world) {
+  const auto restarted = static_cast<std::uint32_t>(1 + draw(world, 2));
+  for (const std::string name : {"A", "B", "C"}) {  // so that there is something to balance
+    world.create_stream(name);
+  }
+  world.create_stream("S", stream_settings);
+  Traffic traffic(world, restarted, false);
+  for (int round = 0; round < 3; ++round) {
+    step_down(world, traffic, {}, {});
+  }
+  if (world.knobs().leaf == 0) {  // or it could be the hub of a client's leaf node
+    step_down(world, traffic, preferring(restarted), preferring(restarted));
+    world.inject(
+        {one_in(world, 2) ? FaultKind::stop : FaultKind::lame_duck, {restarted}, {}, 300'000, 0});
+    traffic.run(milliseconds(200), dense);
+    traffic.run(seconds(14), sparse);
+  }
+  scale_to(world, traffic, 1);
+  move_off(world, traffic, world.leader_of("S"));
+  scale_to(world, traffic, 3);
+  traffic.finish();
+}
+
+void crash_the_leader(TaskWorld& world) {
+  world.create_stream("S", stream_settings);
+  const std::uint32_t first = world.leader_of("S");
+  if (first == 0) {  // the node of the task's own clients
+    world.api("STREAM.LEADER.STEPDOWN.S");
+  }
+  const std::uint32_t leader = world.leader_of("S");
+  if (one_in(world, 2)) {
+    world.api("META.LEADER.STEPDOWN", preferring(leader), TaskWorld::operator_client);
+  }
+  Traffic traffic(world, leader, true);
+  traffic.run(milliseconds(300), dense);
+  // Until the others notice, they send to the dead leader. After a crash its host tells them.
+  const bool is_silent = world.stage().scenario.seed % 3 == 0;
+  traffic.excuse_for(is_silent ? seconds(2) : milliseconds(3));
+  world.inject({is_silent ? FaultKind::power_off : FaultKind::crash, {leader}, {}, 5'000'000, 0});
+  traffic.run(milliseconds(200), dense);
+  traffic.run(seconds(3), dense * 5);
+  traffic.finish();
+}
+
+void vary_shards(Scenario& scenario) {
+  for (ScenarioNode& node : scenario.nodes) {
+    node.shards = scenario.seed % 2 == 0 ? 2 : 1;
+  }
+  scenario.knobs.peer_jitter_us = 300;
+}
+
+void vary_shards_and_leaf(Scenario& scenario) {
+  vary_shards(scenario);
+  if (scenario.seed % 3 == 0) {  // it has four nodes
+    scenario.knobs.leaf = 1;
+    for (ScenarioNode& node : scenario.nodes) {
+      node.routes.pop_back();
+    }
+    scenario.nodes.back().routes.clear();
+  }
+}
+
+}  // namespace
+
+std::vector<Task> leader_tasks() {
+  return {{.name = "leaders/planned",
+           .play = change_leaders_as_planned,
+           .nodes = {3, 4, 4},
+           .has_random_faults = false,
+           .configure = vary_shards_and_leaf},
+          {.name = "leaders/crash",
+           .play = crash_the_leader,
+           .nodes = {3, 3, 3, 4, 4},
+           .has_random_faults = false,
+           .configure = vary_shards}};
+}
+
+}  // namespace rubus::sim

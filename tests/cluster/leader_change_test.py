@@ -1,0 +1,194 @@
+"""A leader change is a delay, not an error. The clients here never repeat a request."""
+
+import itertools
+import json
+
+from bus_client import wait_interest
+from cluster_case import main, sp
+from streams_test import StreamCase
+
+ACCOUNTS = """accounts {
+  A { jetstream: enabled
+      users: [{user: a, password: a}
+              {user: guest, password: guest
+               permissions: {publish: ["s.>", "$JS.API.CONSUMER.MSG.NEXT.S.C"]}}]
+      exports: [{service: "$JS.API.>", response: stream}, {service: "$JS.ACK.>"},
+                {service: "s.>"}] }
+  B { users: [{user: b, password: b}]
+      imports: [{service: {account: A, subject: "$JS.API.>"}}
+                {service: {account: A, subject: "$JS.ACK.>"}}
+                {service: {account: A, subject: "s.>"}}] }
+}
+no_auth_user: a
+"""
+STEP_DOWN = "$JS.API.STREAM.LEADER.STEPDOWN.S"
+
+
+class LeaderChange(StreamCase):
+    def start(self):
+        """Stream S with consumer C. Returns its leader and the two other nodes."""
+        nodes = self.stream_mesh(top=ACCOUNTS)
+        self.admin = nodes[0].connect()
+        self.create(self.admin, allow_direct=True)
+        self.add_consumer("C")
+        self.wait_whole(self.admin)
+        leader = self.leader(self.admin)
+        others = [node for node in nodes if node is not leader]
+        self.admin = others[0].connect()
+        self.numbers = itertools.count()
+        return leader, *others
+
+    def add_consumer(self, name, stream="S"):
+        config = {"durable_name": name, "ack_policy": "explicit"}
+        self.assertNotIn("error", self.ask(self.admin, f"CONSUMER.CREATE.{stream}.{name}",
+                                           json.dumps({"stream_name": stream, "config": config})))
+
+    def wait_for_pulls(self, count, name="S.C"):
+        self.ask(self.admin, f"CONSUMER.INFO.{name}", until=lambda a: a.get("num_waiting") == count)
+
+    def waiting_pull(self, client, name="S.C", **request):
+        client.sub("pull").pub(f"$JS.API.CONSUMER.MSG.NEXT.{name}", json.dumps(request),
+                               reply="pull").sync()
+        self.wait_for_pulls(1, name)
+        return client
+
+    def all_answered(self, client, requests):
+        """Sends the requests at once. Each must get one answer that is no error."""
+        replies = [f"answer.{next(self.numbers)}" for _ in requests]
+        for (subject, payload), reply in zip(requests, replies, strict=True):
+            client.pub(subject, payload, reply=reply)
+        answers = {each.subject: each for each in (client.message() for _ in requests)}
+        self.assertEqual(set(answers), set(replies))
+        for answer in answers.values():
+            self.assertNotRegex(answer.headers + answer.payload, rb'NATS/1.0 \d|"error"')
+        return [answers[reply].payload for reply in replies]
+
+    def crash(self, leader, home):
+        """Returns once `home` has noticed, and sends the dead leader nothing more."""
+        mark = home.server.mark()
+        leader.kill()
+        home.server.wait_for("Router connection closed", after=mark)
+
+    def test_step_downs_fail_no_request_of_another_account(self):
+        leader, home, _ = self.start()
+        self.add_consumer("D")
+        reader = self.waiting_pull(home.connect("b"), batch=300)
+        client = home.connect("b").sub("answer.*")
+        for first in range(0, 300, 100):
+            publishes = [("s.x", str(first + at)) for at in range(100)]
+            answers = self.all_answered(client, [
+                *publishes[:50], (STEP_DOWN, ""), *publishes[50:], ("$JS.API.STREAM.INFO.S", ""),
+                ("$JS.API.CONSUMER.INFO.S.D", ""), ("$JS.API.DIRECT.GET.S.s.x", "")])
+            self.assertEqual([json.loads(each)["seq"] for each in answers[:50] + answers[51:101]],
+                             list(range(first + 1, first + 101)))
+            sp.wait_until(lambda before=leader: self.leader(self.admin) is not before, "a change")
+            leader = self.leader(self.admin)
+        self.assertEqual([reader.message().payload for _ in range(300)],
+                         [str(number).encode() for number in range(300)])
+
+    def test_balancing_after_a_restart_ends_no_pull_and_loses_no_request(self):
+        _, home, restarted = self.start()
+        names = ["S", *(f"X{number}" for number in range(5))]
+        readers = {}
+        for name in names:
+            if name != "S":
+                self.create(self.admin, name)
+                self.add_consumer("C", name)
+            readers[name] = home.connect().sub(f"pull.{name}")
+            readers[name].pub(f"$JS.API.CONSUMER.MSG.NEXT.{name}.C", '{"batch":100000}',
+                              reply=f"pull.{name}")
+        restarted.server.stop()
+        restarted.start()
+        client, rounds = home.connect().sub("answer.*"), []
+
+        def leads_again():
+            answers = self.all_answered(client, [
+                request for name in names for request in (
+                    (f"$JS.API.STREAM.INFO.{name}", ""), (f"{name.lower()}.x", str(len(rounds))),
+                    (f"$JS.API.STREAM.MSG.GET.{name}", '{"seq":1}'))])
+            rounds.append(str(len(rounds)).encode())
+            return any(json.loads(info)["cluster"]["leader"] == restarted.name
+                       for info in answers[::3])
+        sp.wait_until(leads_again, "leaders to spread", 40)
+        leads_again()
+        for reader in readers.values():
+            self.assertEqual([reader.message().payload for _ in rounds], rounds)
+
+    def test_only_a_consumers_own_step_down_ends_its_pulls(self):
+        leader, home, _ = self.start()
+        self.add_consumer("D")
+        ended = self.waiting_pull(home.connect(), batch=1)
+        other = home.connect().sub("other").pub("$JS.API.CONSUMER.MSG.NEXT.S.D", reply="other")
+        self.wait_for_pulls(1, "S.D")
+        self.assertTrue(self.ask(self.admin, "CONSUMER.LEADER.STEPDOWN.S.C")["success"])
+        self.assertIn(b"409 Leadership Change", ended.message().headers)
+        sp.wait_until(lambda: self.leader(self.admin) is not leader, "another leader")
+        self.publish(self.admin, "s.x", "next")
+        self.assertEqual(other.message().payload, b"next")
+        self.wait_for_pulls(0)
+
+    def test_a_pull_keeps_its_expiry_and_its_remainder(self):
+        _, home, _ = self.start()
+        reader = self.waiting_pull(home.connect(), batch=5, expires=2 * 10**9)
+        self.publish(self.admin, "s.x", "one")
+        self.admin.pub(STEP_DOWN)
+        self.assertEqual(reader.message().payload, b"one")
+        self.assertRegex(reader.message().headers, rb"408 [^$]*Nats-Pending-Messages: 4\r")
+
+    def test_what_arrives_during_an_election_waits(self):
+        leader, home, _ = self.start()
+        self.publish(self.admin, "s.key", "v")
+        reader = self.waiting_pull(home.connect("b"), batch=3)
+        self.request(self.admin, reader.message().reply, "+ACK")
+        client = home.connect().sub("answer.*").sync()
+        self.crash(leader, home)
+        client.pub("s.x", "without a reply")
+        answers = self.all_answered(client, [("$JS.API.DIRECT.GET.S.s.key", ""), ("s.x", "with"),
+                                             ("s.x", "surplus"), ("$JS.API.STREAM.NAMES", "")])
+        self.assertEqual((answers[0], json.loads(answers[1])["seq"]), (b"v", 3))
+        self.assertEqual([reader.message().payload for _ in range(2)],
+                         [b"without a reply", b"with"])
+        self.assertEqual(self.ask(self.admin, "CONSUMER.INFO.S.C")["num_pending"], 1)
+
+    def test_pulls_on_one_inbox_keep_the_sum_of_their_remainders_through_a_crash(self):
+        leader, home, _ = self.start()
+        reader = self.waiting_pull(home.connect(), batch=4, max_bytes=10**6, expires=10**9)
+        reader.pub("$JS.API.CONSUMER.MSG.NEXT.S.C", '{"batch":4,"max_bytes":1000000}', reply="pull")
+        for _ in range(4):
+            reader.pub("s.x", "m")
+        for _ in range(4):
+            self.request(self.admin, reader.message().reply, "+ACK")
+        self.assertRegex(reader.message().headers, rb"408 [^$]*Nats-Pending-Messages: 2\r")
+        self.crash(leader, home)
+        for _ in range(4):
+            reader.pub("s.x", "n")
+        self.assertEqual([reader.message().payload for _ in range(2)], [b"n", b"n"])
+        self.assertIn(b"409 Batch Completed", reader.message().headers)
+
+    def test_a_held_or_repeated_request_keeps_its_restricted_reply(self):
+        leader, home, third = self.start()
+        self.create(self.admin, "V")
+        self.wait_whole(self.admin, "V")
+        guest = home.connect("guest").sub("v.*")
+        wait_interest(home.connect(), third.connect())
+        guest.pub("$JS.API.CONSUMER.MSG.NEXT.S.C", '{"batch":2}', reply="v.pull")
+        self.wait_for_pulls(1)
+        self.admin.pub(STEP_DOWN, json.dumps({"placement": {"preferred": third.name}}))
+        sp.wait_until(lambda: self.leader(self.admin) is third, "the step-down")
+        self.wait_for_pulls(1)
+        self.crash(third, home)
+        guest.pub("s.x", "m", reply="v.ack")
+        self.assertEqual({guest.message().subject for _ in range(2)}, {"v.ack", "s.x"})
+        self.assertEqual(self.publish(leader.connect(), "v.x", "first")[0]["seq"], 1)
+
+    def test_without_a_quorum_nothing_waits(self):
+        leader, home, third = self.start()
+        client = home.connect(no_responders=True, headers=True).sub("answer").sync()
+        self.crash(third, home)
+        self.crash(leader, home)
+        client.pub("s.x", "m", reply="answer")
+        self.assertIn(b"NATS/1.0 503", client.message(3).headers)
+
+
+if __name__ == "__main__":
+    main()
