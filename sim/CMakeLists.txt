@@ -109,9 +109,11 @@ add_library(rubus_sim_tasks STATIC
   tasks/feature_tasks.cc
   tasks/flush_tasks.cc
   tasks/leader_tasks.cc
+  tasks/memory_steps.cc
   tasks/memory_tasks.cc
   tasks/mqtt_tasks.cc
   tasks/operator_tasks.cc
+  tasks/oversized_tasks.cc
   tasks/space_tasks.cc
   tasks/strict_client.cc
   tasks/task.cc)

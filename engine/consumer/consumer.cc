@@ -8,6 +8,8 @@ namespace rubus {
 
 namespace {
 
+constexpr std::uint64_t dead_letter_checkpoint_bytes = 12;
+
 MessageFilter filter_for(const ConsumerConfig& config, const Stream& stream) {
   std::vector<std::string> patterns = config.filter_subjects;
   patterns.push_back(config.filter_subject);
@@ -397,8 +399,9 @@ std::optional<PendingMessage> Consumer::find_pending(std::uint64_t sequence) con
 }
 
 std::uint64_t Consumer::memory_bytes() const {
-  return pending_.memory_bytes() + dead_letters_.size() * 40 + first_round_.memory_bytes() +
-         cursor_.memory_bytes() + count_.memory_bytes() + consumer_config_bytes(config_);
+  return pending_.memory_bytes() + dead_letters_.size() * (40 + 2 * dead_letter_checkpoint_bytes) +
+         first_round_.memory_bytes() + cursor_.memory_bytes() + count_.memory_bytes() +
+         consumer_config_bytes(config_);
 }
 
 std::size_t Consumer::redelivered() const {
@@ -416,6 +419,11 @@ bool Consumer::is_done_with(std::uint64_t sequence, SubjectNumber subject) const
 }
 
 // ---- checkpoints --------------------------------------------------------------------------------
+
+std::uint64_t Consumer::checkpoint_bytes() const {
+  return 64 + first_round_.size() * 4 + pending_.size() * PendingMessages::checkpoint_bytes_each +
+         dead_letters_.size() * dead_letter_checkpoint_bytes;
+}
 
 void Consumer::write(PackWriter& writer) const {
   for (const SequencePair* const pair : {&delivered_, &ack_floor_}) {
@@ -509,14 +517,27 @@ void Consumer::reconcile(const Stream& stream) {
   absl::erase_if(dead_letters_, [&is_gone](const auto& each) { return is_gone(each.first); });
 }
 
-void Consumer::read_timers(PackReader& reader, std::vector<PendingMessage>& pending) {
-  for (PendingMessage& message : pending) {
-    message.since = {reader.signed_number()};
-    if (const std::int64_t delay = reader.signed_number(); delay >= 0) {
+// The timers follow the whole list of messages. A second reader spares a copy of that list.
+void Consumer::read_unacknowledged(PackReader& reader, Instant now, WallTime wall) {
+  const std::uint64_t count = reader.count();
+  PackReader listed = reader;
+  for (std::uint64_t left = count; left > 0 && !reader.failed(); --left) {
+    read_pending(reader);
+    reader.truth();
+  }
+  const bool has_timers = !reader.is_done();  // without them each timer restarts
+  for (std::uint64_t left = count; left > 0 && !reader.failed(); --left) {
+    PendingMessage message = read_pending(listed);
+    message.since = has_timers ? WallTime{reader.signed_number()} : wall;
+    if (const std::int64_t delay = has_timers ? reader.signed_number() : -1; delay >= 0) {
       message.nak_delay = Duration{delay};
     }
+    pending_.put(message, EventTime::recorded(message.since, now, wall));
+    if (listed.truth()) {
+      pending_.exhaust(message.sequence);
+    }
   }
-  for (std::uint64_t left = reader.count(); left > 0 && !reader.failed(); --left) {
+  for (std::uint64_t left = has_timers ? reader.count() : 0; left > 0 && !reader.failed(); --left) {
     const PendingMessage message = read_pending(reader);
     dead_letters_[message.sequence] = {message.consumer_sequence, message.deliveries};
   }
@@ -537,33 +558,13 @@ bool Consumer::read(PackReader& reader, Instant now, WallTime wall) {
     sequence = reader.number();
   }
   first_round_ = InitialSequences(initial);
-  std::vector<PendingMessage> messages;
-  std::vector<std::uint64_t> exhausted;
-  for (std::uint64_t left = reader.count(); left > 0 && !reader.failed(); --left) {
-    messages.push_back(read_pending(reader));
-    messages.back().since = wall;  // an older checkpoint has no times, so the timer restarts
-    if (reader.truth()) {
-      exhausted.push_back(messages.back().sequence);
-    }
-  }
-  if (!reader.is_done()) {
-    read_timers(reader, messages);
-  }
+  read_unacknowledged(reader, now, wall);
   gapless_from_ = reader.is_done() ? next_ : reader.number();
   count_ = {};
   if (!reader.is_done()) {
     count_.read(reader);
   }
-  if (reader.failed()) {
-    return false;
-  }
-  for (const PendingMessage& message : messages) {
-    pending_.put(message, EventTime::recorded(message.since, now, wall));
-  }
-  for (const std::uint64_t sequence : exhausted) {
-    pending_.exhaust(sequence);
-  }
-  return true;
+  return !reader.failed();
 }
 
 }  // namespace rubus

@@ -136,6 +136,12 @@ class Consumer {
     return left_ > 0 || is_counting() || pending_.contains(sequence);
   }
 
+  // For a delivery of a message that this replica does not know; see ADR 83.
+  void count_delivery(WallTime wall) {
+    ++delivered_.consumer;
+    delivered_.last_active = wall;
+  }
+
   // During replay: undelivered messages below `sequence` no longer count as left. Returns false
   // after requesting an index page; the next call continues.
   bool pass_over(const Stream& stream, std::uint64_t sequence);
@@ -165,6 +171,8 @@ class Consumer {
 
   // For checkpoints: everything but name, number and configuration.
   void write(PackWriter& writer) const;
+  // About what write() adds.
+  std::uint64_t checkpoint_bytes() const;
   bool read(PackReader& reader, Instant now, WallTime wall = {});
   ConsumerPosition position() const;
   // Replaces the progress. Positions are clamped to the stream, and missing messages dropped.
@@ -200,7 +208,7 @@ class Consumer {
   void begin_with_last(const Stream& stream);
   void reset(std::uint64_t sequence);
   void exhaust(const PendingMessage& message);
-  void read_timers(PackReader& reader, std::vector<PendingMessage>& pending);
+  void read_unacknowledged(PackReader& reader, Instant now, WallTime wall);
   std::optional<NextMessage> next_new(const Stream& stream, std::uint64_t last);
   void acknowledge_up_to(std::uint64_t sequence, WallTime wall,
                          std::vector<std::uint64_t>& settled);

@@ -39,8 +39,10 @@ struct PendingMessage {
 
 class PendingMessages {
  public:
-  // Includes a place in the redelivery queue, which a timeout fills without asking for memory.
-  static constexpr std::uint64_t bytes_each = 112;
+  static constexpr std::uint64_t checkpoint_bytes_each = 24;
+  // Includes a place in the redelivery queue, which a timeout fills without asking for memory, and
+  // the two copies of a checkpoint.
+  static constexpr std::uint64_t bytes_each = 112 + 2 * checkpoint_bytes_each;
 
   explicit PendingMessages(const ConsumerConfig& config) : config_(config) {}
 

@@ -10,21 +10,18 @@ namespace {
 
 constexpr std::uint32_t index_read_bytes = std::uint32_t{256} << 10U;
 
-std::uint64_t cache_capacity(const StepContext& step) {
-  const MemoryBudget& memory = step.memory;
-  const std::uint64_t share =
-      memory.share(12, step.options->jetstream.has_index_cache ? std::uint64_t{256} << 20U : 0);
-  // The cache is never the reason why publishers are slowed.
-  const std::uint64_t others = memory.state() + memory.buffers();
-  return std::min(memory.is_loaded() ? share / 2 : share,
-                  memory.tight_limit() - std::min(others, memory.tight_limit()));
+// What a server accepts takes at most 13/16 of its budget. More is the result of a lowered limit,
+// an absence or an older release.
+bool is_overfull(const MemoryBudget& memory) {
+  return memory.state() > memory.tight_limit() &&
+         memory.state() + memory.buffers() > memory.limit();
 }
 
 }  // namespace
 
 IndexDriver::IndexDriver(JetStreamContext& context, StreamTable& streams, MemoryCensus& census,
-                         std::function<void(LogId)> on_lost)
-    : context_(context), streams_(streams), census_(census), on_lost_(std::move(on_lost)) {
+                         std::function<void(LogId)> on_changed)
+    : context_(context), streams_(streams), census_(census), on_changed_(std::move(on_changed)) {
   context_.index.is_paged = true;
 }
 
@@ -58,11 +55,28 @@ void IndexDriver::end_round(bool is_serving) {
       queue_.push_back(number);
     }
   }
+  for (const LogId log : streams_.take_reopened()) {
+    on_changed_(log);
+  }
+  if (is_overfull(context_.step.memory)) [[unlikely]] {
+    check_followers();
+  }
   send_reads();
   // An operation may need a few pages at once, and asks for one after the other.
   constexpr std::uint64_t working_set_bytes = std::uint64_t{64} << 10U;
-  context_.index.cache.trim(
-      std::max(cache_capacity(context_.step), served_.empty() ? 0 : working_set_bytes));
+  context_.index.cache.trim(std::max(cache_capacity(), served_.empty() ? 0 : working_set_bytes));
+}
+
+// The summaries take up to half of the index's share.
+std::uint64_t IndexDriver::cache_capacity() const {
+  const MemoryBudget& memory = context_.step.memory;
+  std::uint64_t share = memory.share(
+      12, context_.step.options->jetstream.has_index_cache ? std::uint64_t{256} << 20U : 0);
+  share -= std::min(share / 2, census_.page_count() * MessagePage::dense_summary_bytes);
+  // The cache is never the reason why publishers are slowed.
+  const std::uint64_t others = memory.state() + memory.buffers();
+  return std::min(memory.is_loaded() ? share / 2 : share,
+                  memory.tight_limit() - std::min(others, memory.tight_limit()));
 }
 
 Instant IndexDriver::wake_at() const {
@@ -95,26 +109,53 @@ void IndexDriver::on_rows(std::uint32_t number, const PartsRead& read) {
   if (!host->on_index_rows(read.parts)) {
     lose(read.log, "its index cannot be read");
   } else if (was_loading && !fits_budget(*host)) {
-    streams_.lose_oversized(read.log);
-    on_lost_(read.log);
+    set_oversized(read.log);
   }
 }
 
-// What a server accepts takes at most three quarters of its budget. More than all of it is the
-// result of a lowered limit, or of an older release.
+// A follower applies what its leader accepted while it was absent, whatever that takes.
+void IndexDriver::check_followers() {
+  if (context_.step.now < check_followers_at_) {
+    return;
+  }
+  const auto subject_bytes = [](const StreamHost* host) {
+    return host == nullptr ? 0 : host->stream().messages().subjects().memory_bytes();
+  };
+  const StreamHost* largest = nullptr;
+  for (const auto& [number, host] : streams_.all()) {
+    if (host->is_follower() && host->stream().messages().pages().is_paged() &&
+        subject_bytes(host.get()) > subject_bytes(largest)) {
+      largest = host.get();
+    }
+  }
+  if (largest != nullptr && largest->is_busy()) {
+    return;  // its group pauses until it has applied its backlog
+  }
+  check_followers_at_ = context_.step.now + milliseconds(10);
+  if (largest != nullptr && !fits_budget(*largest)) {
+    set_oversized(largest->log_id());
+  }
+}
+
+void IndexDriver::set_oversized(LogId log) {
+  streams_.set_oversized(log);
+  on_changed_(log);
+  census_.count();
+}
+
 bool IndexDriver::fits_budget(const StreamHost& host) {
   const MemoryBudget& memory = context_.step.memory;
-  if (memory.state() <= memory.limit() ||
+  if (!is_overfull(memory) ||
       host.stream().messages().subjects().memory_bytes() < memory.limit() / 16) {
     return true;
   }
   census_.count();
-  return memory.state() <= memory.limit();
+  return !is_overfull(memory);
 }
 
 void IndexDriver::lose(LogId log, std::string_view why) {
   streams_.lose(log, why);
-  on_lost_(log);
+  on_changed_(log);
 }
 
 }  // namespace rubus

@@ -1,5 +1,6 @@
 // IndexDriver: reads the index pages that streams want, lets the streams continue, and keeps the
-// cache within its share of the budget. See ADR 62.
+// cache within its share of the budget. See ADR 62. It also finds the streams whose subjects do not
+// fit the budget (ADR 83).
 //
 // A stream has one read at a time, so a stream that scans its index delays no other.
 #pragma once
@@ -18,9 +19,9 @@ namespace rubus {
 
 class IndexDriver {
  public:
-  // `on_lost` follows StreamTable::lose() for a stream that cannot continue.
+  // `on_changed` follows when a stream has become lost or oversized, or is served again.
   IndexDriver(JetStreamContext& context, StreamTable& streams, MemoryCensus& census,
-              std::function<void(LogId)> on_lost);
+              std::function<void(LogId)> on_changed);
 
   void on_store_ready() { is_store_ready_ = true; }
   void on_store_closed();
@@ -32,14 +33,18 @@ class IndexDriver {
  private:
   void send_reads();
   void on_rows(std::uint32_t number, const PartsRead& read);
+  std::uint64_t cache_capacity() const;
   bool fits_budget(const StreamHost& host);
+  void check_followers();
+  void set_oversized(LogId log);
   void lose(LogId log, std::string_view why);
 
   JetStreamContext& context_;
   StreamTable& streams_;
   MemoryCensus& census_;
-  const std::function<void(LogId)> on_lost_;
+  const std::function<void(LogId)> on_changed_;
   bool is_store_ready_ = false;
+  Instant check_followers_at_;
   SlimDeque<std::uint32_t> queue_;   // streams that wait for their turn to read
   SortedSet<std::uint32_t> served_;  // those, and the streams that are reading
 };

@@ -116,7 +116,7 @@ class JetStream {
   void on(PartsRead& read) { index_.on(read); }
   void begin_serving(const StoreReady& ready);
   void run_index();
-  void on_stream_lost(LogId log);
+  void on_stream_changed(LogId log);
   bool wait_with(StreamHost& home, AccountStreams& streams, const PublishCommand& publish,
                  bool (JetStream::*handle)(AccountStreams&, const PublishCommand&));
 
@@ -185,7 +185,7 @@ class JetStream {
   MemoryCharge queue_memory_{context_.step.memory, MemoryUse::queues};
   Transfers transfers_{context_, streams_};
   MemoryCensus census_{context_, streams_};
-  IndexDriver index_{context_, streams_, census_, [this](LogId log) { on_stream_lost(log); }};
+  IndexDriver index_{context_, streams_, census_, [this](LogId log) { on_stream_changed(log); }};
   // The store is ready, but streams still read their indexes. Its other events wait too.
   std::optional<StoreReady> recovered_;
   std::vector<StoreEvent> early_events_;

@@ -92,8 +92,8 @@ void JetStream::run_index() {
   }
 }
 
-void JetStream::on_stream_lost(LogId log) {
-  with_logs([log](auto& logs) { logs.on_stream_lost(log); });
+void JetStream::on_stream_changed(LogId log) {
+  with_logs([log](auto& logs) { logs.on_stream_changed(log); });
 }
 
 void JetStream::begin_serving(const StoreReady& ready) {

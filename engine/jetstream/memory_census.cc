@@ -28,6 +28,14 @@ std::uint64_t replica_bytes_without_consumers(const StreamHost& host) {
   return bytes;
 }
 
+std::uint64_t consumer_bytes_of(const StreamHost& host) {
+  std::uint64_t bytes = 0;
+  for (const auto& [name, consumer] : host.consumers()) {
+    bytes += consumer->count_memory();
+  }
+  return bytes;
+}
+
 }  // namespace
 
 void MemoryCensus::end_round() {
@@ -54,12 +62,15 @@ void MemoryCensus::count() {
   std::uint64_t visited = 0;
   std::uint64_t largest_bytes = 0;
   const StreamHost* largest = nullptr;
+  for (const auto& [log, stream] : streams_.oversized()) {
+    total += consumer_bytes_of(*stream.host) + replica_bytes_without_consumers(*stream.host);
+    replicas.oversized.insert(stream.host->log().group_id());
+  }
+  page_count_ = 0;
   for (const auto& [number, host] : streams_.all()) {
     const Stream& stream = host->stream();
-    std::uint64_t bytes = 0;
-    for (const auto& [name, consumer] : host->consumers()) {
-      bytes += consumer->count_memory();
-    }
+    page_count_ += stream.messages().page_count();
+    std::uint64_t bytes = consumer_bytes_of(*host);
     consumer_bytes += bytes;
     bytes += replica_bytes_without_consumers(*host);
     total += bytes;

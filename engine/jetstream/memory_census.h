@@ -19,10 +19,13 @@ class MemoryCensus {
   Instant wake_at() const { return final_count_at_; }
 
   void count();
+  // Of all streams, at the last count.
+  std::uint64_t page_count() const { return page_count_; }
 
  private:
   JetStreamContext& context_;
   const StreamTable& streams_;
+  std::uint64_t page_count_ = 0;
   Instant next_count_at_;
   // A follower applies entries some time after it wrote them.
   Instant final_count_at_ = Instant();

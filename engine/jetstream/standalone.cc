@@ -83,7 +83,7 @@ void Standalone::drop_log(LogId log) {
   context_.step.store->list.emplace_back(DropLog{log});
 }
 
-void Standalone::on_stream_lost(LogId /*log*/) {
+void Standalone::on_stream_changed(LogId /*log*/) {
   if (is_store_open_) {
     rebuild_catalogue();
   }
@@ -91,13 +91,29 @@ void Standalone::on_stream_lost(LogId /*log*/) {
 
 void Standalone::request_checkpoints() {
   for (const auto& [number, host] : streams_.all()) {
-    if (host->has_news_for_checkpoint() && !host->is_ended()) {
-      host->save_checkpoint();
+    if (host->has_news_for_checkpoint()) {
+      checkpoints_due_.insert(host->log_id());
     }
   }
 }
 
+void Standalone::save_checkpoints() {
+  const auto save_first = [this] {
+    StreamHost* const host = streams_.find(*checkpoints_due_.begin());
+    if (host != nullptr && host->has_news_for_checkpoint() && !host->is_ended()) {
+      host->save_checkpoint();
+    }
+    return true;
+  };
+  while (is_store_open_ && !checkpoints_due_.empty() && pacer_.run(save_first)) {
+    checkpoints_due_.erase(checkpoints_due_.begin());
+  }
+}
+
 void Standalone::end_round() {
+  if (!checkpoints_due_.empty()) {
+    save_checkpoints();
+  }
   for (const std::uint32_t number : std::exchange(context_.touched, {})) {
     StreamHost* const host = streams_.find(number);
     if (host == nullptr) {

@@ -12,6 +12,7 @@
 
 #include "engine/jetstream/api/call.h"
 #include "engine/jetstream/catalogue/meta_group.h"
+#include "engine/jetstream/context/checkpoint_pacer.h"
 #include "engine/jetstream/host/stream_table.h"
 
 namespace rubus {
@@ -34,18 +35,18 @@ class Standalone {
   // The other events concern Raft groups only.
   template <class Event>
   void on(Event& /*event*/) {}
-  void on_stream_lost(LogId log);
+  void on_stream_changed(LogId log);
   // Memory streams go on until the next begin().
   void on_store_closed() { is_store_open_ = false; }
   void request_checkpoints();
   void stop() {}
   void end_round();
+  Instant wake_at() const { return pacer_.wake_at(); }
 
-  // Without peers there is nothing to send, to hand over or to time.
+  // Without peers there is nothing to send or to hand over.
   void begin_step() {}
   void end_step() {}
   static bool hand_over_all() { return false; }
-  static Instant wake_at() { return Instant::never(); }
   template <class V>
   void visit(V& /*v*/) const {}
 
@@ -57,6 +58,7 @@ class Standalone {
     return catalogue_.apply(catalogue_.applied() + 1, command);
   }
   void drop_log(LogId log);
+  void save_checkpoints();
 
   JetStreamContext& context_;
   StreamTable& streams_;
@@ -64,6 +66,8 @@ class Standalone {
   MetaGroup metadata_{context_, catalogue_,
                       [this](const CatalogueCommand& command) { propose(command); }};
   SortedSet<LogId> set_aside_;  // logs that were written in a cluster
+  CheckpointPacer pacer_{context_.step};
+  SortedSet<LogId> checkpoints_due_;
   std::uint64_t newest_log_ = 0;
   bool is_store_open_ = false;
 };

@@ -476,6 +476,14 @@ bool Catalogue::read_section(PackReader& reader) {
 }
 
 void Catalogue::write(PackWriter& writer) const {
+  write_head(writer, streams_.size());
+  for (const auto& [group, stream] : streams_) {
+    write_stream(writer, group);
+  }
+  write_tail(writer);
+}
+
+void Catalogue::write_head(PackWriter& writer, std::size_t stream_count) const {
   writer.number(applied_);
   writer.number(nodes_.size());
   for (const auto& [member, node] : nodes_) {
@@ -488,20 +496,25 @@ void Catalogue::write(PackWriter& writer) const {
     writer.number(member.value);
     writer.text(process);
   }
-  writer.number(streams_.size());
-  for (const auto& [group, stream] : streams_) {
-    writer.number(group.value);
-    writer.text(stream.account);
-    writer.signed_number(stream.created.nanoseconds);
-    writer.text(stored_text(stream.config));
-    write_members(writer, stream.members);
-    write_members(writer, stream.founders);
-    writer.number(stream.departures.size());
-    for (const auto& [member, times] : stream.departures) {
-      writer.number(member.value);
-      writer.number(times);
-    }
+  writer.number(stream_count);
+}
+
+void Catalogue::write_stream(PackWriter& writer, GroupId group) const {
+  const CatalogueStream& stream = *find(group);
+  writer.number(group.value);
+  writer.text(stream.account);
+  writer.signed_number(stream.created.nanoseconds);
+  writer.text(stored_text(stream.config));
+  write_members(writer, stream.members);
+  write_members(writer, stream.founders);
+  writer.number(stream.departures.size());
+  for (const auto& [member, times] : stream.departures) {
+    writer.number(member.value);
+    writer.number(times);
   }
+}
+
+void Catalogue::write_tail(PackWriter& writer) const {
   for (const auto& [member, node] : nodes_) {
     if (!node.tags.empty()) {
       writer.number(member.value);
@@ -517,7 +530,29 @@ void Catalogue::write(PackWriter& writer) const {
   }
 }
 
-bool Catalogue::read(PackReader& reader) {
+bool Catalogue::read_stream(PackReader& reader) {
+  const GroupId group{reader.number()};
+  CatalogueStream stream;
+  stream.account = reader.text();
+  stream.created = {reader.signed_number()};
+  const bool is_config = read_stored(reader.text(), stream.config);
+  stream.members = read_members(reader);
+  stream.founders = read_members(reader);
+  for (std::uint64_t more = reader.count(); more > 0; --more) {
+    const MemberId member{reader.number()};
+    stream.departures[member] = reader.number();
+  }
+  if (!is_config || stream.members.empty() || stream.founders.empty() || streams_.contains(group)) {
+    return false;
+  }
+  names_.emplace(std::pair(stream.account, stream.config.name), group);
+  stream_index_.add(group, stream);
+  memory_bytes_ += catalogue_config_bytes(stream.config);
+  streams_.emplace(group, std::move(stream));
+  return true;
+}
+
+bool Catalogue::read(PackReader& reader, std::span<const std::string_view> more_streams) {
   *this = {};
   applied_ = reader.number();
   for (std::uint64_t left = reader.count(); left > 0; --left) {
@@ -531,27 +566,14 @@ bool Catalogue::read(PackReader& reader) {
     dismissed_[member] = reader.text();
   }
   for (std::uint64_t left = reader.count(); left > 0; --left) {
-    const GroupId group{reader.number()};
-    CatalogueStream stream;
-    stream.account = reader.text();
-    stream.created = {reader.signed_number()};
-    const bool is_config = read_stored(reader.text(), stream.config);
-    stream.members = read_members(reader);
-    stream.founders = read_members(reader);
-    for (std::uint64_t more = reader.count(); more > 0; --more) {
-      const MemberId member{reader.number()};
-      stream.departures[member] = reader.number();
-    }
-    if (!is_config || stream.members.empty() || stream.founders.empty()) {
+    if (!read_stream(reader)) {
       return false;
     }
-    names_.emplace(std::pair(stream.account, stream.config.name), group);
-    if (streams_.contains(group)) {
+  }
+  for (const std::string_view bytes : more_streams) {
+    if (PackReader apart(bytes); !read_stream(apart) || !apart.is_done()) {
       return false;
     }
-    stream_index_.add(group, stream);
-    memory_bytes_ += catalogue_config_bytes(stream.config);
-    streams_.emplace(group, std::move(stream));
   }
   while (!reader.rest().empty()) {
     const MemberId member{reader.number()};

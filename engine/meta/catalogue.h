@@ -9,6 +9,7 @@
 #pragma once
 
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -185,8 +186,13 @@ class Catalogue {
   // Returns the group that it concerned; 0: none.
   GroupId apply(std::uint64_t index, const CatalogueCommand& command);
 
+  // The head, each stream, and the tail.
   void write(PackWriter& writer) const;
-  bool read(PackReader& reader);
+  void write_head(PackWriter& writer, std::size_t stream_count) const;
+  void write_stream(PackWriter& writer, GroupId group) const;
+  void write_tail(PackWriter& writer) const;
+  // `more_streams` were written apart, and the head does not count them.
+  bool read(PackReader& reader, std::span<const std::string_view> more_streams = {});
 
  private:
   GroupId apply_one(std::uint64_t index, const NodeKnown& command);
@@ -206,6 +212,7 @@ class Catalogue {
   }
   void erase_move(GroupId group);
   void write_sections(PackWriter& writer) const;
+  bool read_stream(PackReader& reader);
   bool read_section(PackReader& reader);
 
   Nodes nodes_;

@@ -114,7 +114,7 @@ std::string advice_on(LogId log, const StreamTable::Lost& lost) {
   if (lost.is_oversized) {
     return "JetStream " + stream_label(log, lost.account, lost.name) + " " +
            with_details(health_reasons::stream_unavailable, ": " + lost.why) +
-           "; its files are unchanged: raise the memory limit, or delete the stream";
+           "; its files are unchanged: raise the memory limit, or purge or delete the stream";
   }
   const bool may_go = !lost.name.empty() && !is_shared(log);
   return "JetStream " + stream_label(log, lost.account, lost.name) + " " +

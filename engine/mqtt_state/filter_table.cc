@@ -19,10 +19,12 @@ FilterTable::Entry::Entry(FilterTable& table, Session& owner, StateSubscription 
     table_.index_of(pattern).insert(patterns_.back());
   }
   table_.memory_bytes_ += memory_bytes();
+  table_.snapshot_bytes_ += snapshot_bytes();
 }
 
 FilterTable::Entry::~Entry() {
   table_.memory_bytes_ -= memory_bytes();
+  table_.snapshot_bytes_ -= snapshot_bytes();
   for (Subscription* const pattern : patterns_) {
     table_.index_of(subscription.subject).remove(pattern);
     Subscription::destroy(pattern);

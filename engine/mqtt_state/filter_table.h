@@ -28,6 +28,9 @@ class FilterTable {
 
    private:
     std::uint64_t memory_bytes() const;
+    std::uint64_t snapshot_bytes() const {
+      return 16 + subscription.filter.size() + subscription.subject.size();
+    }
 
     FilterTable& table_;
     std::vector<Subscription*> patterns_;
@@ -37,6 +40,7 @@ class FilterTable {
 
   void match(std::string_view subject, std::vector<const Entry*>& found);
   std::uint64_t memory_bytes() const { return memory_bytes_; }
+  std::uint64_t snapshot_bytes() const { return snapshot_bytes_; }
 
  private:
   SubjectIndex& index_of(std::string_view subject) {
@@ -47,6 +51,7 @@ class FilterTable {
   SubjectIndex reserved_;
   MatchResult result_;
   std::uint64_t memory_bytes_ = 0;
+  std::uint64_t snapshot_bytes_ = 0;
 };
 
 }  // namespace rubus::mqtt_state

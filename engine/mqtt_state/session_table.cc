@@ -80,6 +80,7 @@ bool SessionTable::replay(std::string_view changes) {
 
 std::string SessionTable::snapshot() const {
   std::string bytes;
+  bytes.reserve(snapshot_bytes());
   Encoder out(bytes);
   for (const auto& [id, gateway] : gateways_) {
     out.put(Change(BatchApplied{id, gateway.batch, gateway.verdicts}));

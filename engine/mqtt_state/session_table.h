@@ -90,8 +90,14 @@ class SessionTable {
   std::uint64_t persistent_sessions() const { return persistent_sessions_; }
   std::uint64_t queued_items() const { return queued_items_; }
   std::uint64_t queue_memory_bytes() const { return queued_items_ * 40 + references_.size() * 24; }
+  // About the size of snapshot().
+  std::uint64_t snapshot_bytes() const {
+    return sessions_.size() * 64 + other_bytes_ + filters_.snapshot_bytes() + queued_items_ * 20;
+  }
+  // Includes the two copies of a checkpoint.
   std::uint64_t memory_bytes() const {
-    return sessions_.size() * 448 + other_bytes_ + filters_.memory_bytes() + queue_memory_bytes();
+    return sessions_.size() * 448 + other_bytes_ + filters_.memory_bytes() + queue_memory_bytes() +
+           2 * snapshot_bytes();
   }
 
  private:

@@ -79,6 +79,7 @@ inline constexpr ApiErrorKind message_delete_failed{500, 10057, "{err}"};
 inline constexpr ApiErrorKind stream_name_in_use{
     400, 10058, "stream name already in use with a different configuration"};
 inline constexpr ApiErrorKind stream_not_found{404, 10059, "stream not found"};
+inline constexpr ApiErrorKind stream_offline{500, 10194, "stream is offline: {err}"};
 inline constexpr ApiErrorKind subjects_overlap{400, 10065,
                                                "subjects overlap with an existing stream"};
 inline constexpr ApiErrorKind replicas_need_cluster{

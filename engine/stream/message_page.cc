@@ -15,6 +15,16 @@ namespace {
 // with it, so no summary of an older release does.
 constexpr std::uint8_t summary_end = 0x80;
 
+std::int64_t wrapping_distance(WallTime from, WallTime to) {
+  return static_cast<std::int64_t>(static_cast<std::uint64_t>(to.nanoseconds) -
+                                   static_cast<std::uint64_t>(from.nanoseconds));
+}
+
+WallTime wrapping_sum(WallTime from, std::int64_t distance) {
+  return {static_cast<std::int64_t>(static_cast<std::uint64_t>(from.nanoseconds) +
+                                    static_cast<std::uint64_t>(distance))};
+}
+
 }  // namespace
 
 // ---- summary ------------------------------------------------------------------------------------
@@ -68,7 +78,15 @@ WallTime MessagePage::last_time() const {
 }
 
 std::uint64_t MessagePage::summary_bytes() const {
-  return 64 + (marks_ == nullptr ? 0 : 160 + marks_->offsets.size() * sizeof(std::uint32_t));
+  return dense_summary_bytes +
+         (marks_ == nullptr ? 0 : 160 + marks_->offsets.size() * sizeof(std::uint32_t));
+}
+
+// The highest code stands for 1 GiB, which no message exceeds.
+void MessagePage::raise_size_bound(std::uint64_t size) {
+  const std::uint64_t code = size < size_unit ? size : size_unit + (size - 1) / size_unit;
+  size_code_ =
+      std::max(size_code_, static_cast<std::uint16_t>(std::min<std::uint64_t>(code, UINT16_MAX)));
 }
 
 MessagePage::Marks& MessagePage::marks() {
@@ -91,7 +109,9 @@ void MessagePage::push(const MessageFacts& facts) {
     rows_ = std::make_unique<PageRows>();
   }
   rows_->push(facts);
-  size_bound_ = std::max(size_bound_, facts.size);
+  if (facts.size > size_code_) {  // a code is never above the bound that it stands for
+    raise_size_bound(facts.size);
+  }
   ++row_count_;
   ++live_;
 }
@@ -183,7 +203,7 @@ void MessagePage::append_summary_end(std::string& bytes) const {
   writer.number(row_count_);
   writer.signed_number(first_time().nanoseconds);
   writer.signed_number(last_time().nanoseconds);
-  writer.number(size_bound_);
+  writer.number(size_bound());
   writer.truth(flags_.names_subjects);
   writer.byte(static_cast<std::uint8_t>(bytes.size() - marks_size));
   writer.byte(summary_end);
@@ -218,7 +238,7 @@ bool MessagePage::decode_summary(std::string_view summary) {
   const std::uint64_t count = rest.number();
   first_time_ = {rest.signed_number()};
   last_time_ = {rest.signed_number()};
-  size_bound_ = static_cast<std::uint32_t>(rest.number());
+  raise_size_bound(rest.number());
   flags_.names_subjects = rest.truth();
   row_count_ = static_cast<std::uint16_t>(count);
   PackReader reader(summary);
@@ -230,6 +250,33 @@ bool MessagePage::decode_old_summary(std::string_view summary) {
   flags_.names_subjects = true;
   PackReader reader(summary);
   return summary.empty() || read_marks(reader);
+}
+
+std::uint64_t MessagePage::live_bound(std::string_view old_summary, std::uint64_t row_count) {
+  std::uint64_t gone = 0;
+  for (PackReader reader(old_summary); !reader.rest().empty();) {
+    gone += static_cast<std::uint64_t>(std::popcount(reader.number()));
+  }
+  return row_count - std::min(gone, row_count);
+}
+
+void MessagePage::write_dense_summary(PackWriter& writer, WallTime before) const {
+  ensure(is_dense(), "a summary block has no marks");
+  writer.number(rows_max - row_count_);
+  writer.signed_number(wrapping_distance(before, first_time()));
+  writer.signed_number(wrapping_distance(first_time(), last_time()));
+  writer.number(std::uint64_t{size_bound()} << 1U | (flags_.names_subjects ? 1U : 0U));
+}
+
+bool MessagePage::read_dense_summary(PackReader& reader, WallTime before) {
+  const std::uint64_t missing = reader.number();
+  row_count_ = live_ = static_cast<std::uint16_t>(rows_max - missing);
+  first_time_ = wrapping_sum(before, reader.signed_number());
+  last_time_ = wrapping_sum(first_time_, reader.signed_number());
+  const std::uint64_t size_and_flag = reader.number();
+  raise_size_bound(size_and_flag >> 1U);
+  flags_.names_subjects = (size_and_flag & 1U) != 0;
+  return !reader.failed() && missing < rows_max;
 }
 
 std::string MessagePage::encode_offsets() const {
@@ -265,9 +312,9 @@ bool MessagePage::load(PackReader& reader) {
     return false;
   }
   rows_ = std::move(rows);
-  if (size_bound_ == 0) {
+  if (size_code_ == 0) {
     for (std::uint32_t row = 0; row < rows_->count(); ++row) {
-      size_bound_ = std::max(size_bound_, rows_->at(row).size);
+      raise_size_bound(rows_->at(row).size);
     }
   }
   return true;

@@ -29,6 +29,7 @@ class MessagePage {
     bool has_new_summary : 1 = false;
     bool is_saved : 1 = false;
     bool has_saved_offsets : 1 = false;
+    bool is_in_block : 1 = false;  // its saved summary is in a summary block, not a part of its own
     // Some of its subjects are not listed in the checkpoint, so a start has to read its rows.
     bool names_subjects : 1 = false;
   };
@@ -37,6 +38,8 @@ class MessagePage {
   std::uint32_t row_count() const { return row_count_; }
   std::uint32_t live() const { return live_; }
   bool is_merged() const { return marks_ != nullptr && !marks_->offsets.empty(); }
+  // True if it has a message for each of its consecutive sequences.
+  bool is_dense() const { return marks_ == nullptr; }
   std::uint64_t offset_of(std::uint32_t row) const {
     return is_merged() ? marks_->offsets[row] : row;
   }
@@ -53,7 +56,10 @@ class MessagePage {
   WallTime first_time() const;
   WallTime last_time() const;
   // No message of the page is larger.
-  std::uint32_t size_bound() const { return size_bound_; }
+  std::uint32_t size_bound() const {
+    return size_code_ < size_unit ? size_code_ : (size_code_ - size_unit + 1U) * size_unit;
+  }
+  static constexpr std::uint64_t dense_summary_bytes = 72;  // with its share of a PageSet's tree
   std::uint64_t summary_bytes() const;
   Flags& flags() { return flags_; }
   const Flags& flags() const { return flags_; }
@@ -86,6 +92,11 @@ class MessagePage {
   bool decode_old_summary(std::string_view summary);
   bool decode_offsets(std::string_view offsets);
   bool load(PackReader& reader);
+  // For a summary block. Times are stored as their distance from `before`.
+  void write_dense_summary(PackWriter& writer, WallTime before) const;
+  bool read_dense_summary(PackReader& reader, WallTime before);
+  // At most how many messages a page with this summary of an older release has.
+  static std::uint64_t live_bound(std::string_view old_summary, std::uint64_t row_count);
 
  private:
   struct Marks {
@@ -93,7 +104,10 @@ class MessagePage {
     std::vector<std::uint32_t> offsets;               // of a merged page; ascending
   };
 
+  static constexpr std::uint32_t size_unit = 1U << 15U;
+
   Marks& marks();
+  void raise_size_bound(std::uint64_t size);
   bool read_marks(PackReader& reader);
   void append_summary_end(std::string& bytes) const;
 
@@ -101,7 +115,7 @@ class MessagePage {
   std::unique_ptr<PageRows> rows_;  // null: on disk only
   WallTime first_time_;             // both valid while rows_ is null
   WallTime last_time_;
-  std::uint32_t size_bound_ = 0;
+  std::uint16_t size_code_ = 0;  // exact below size_unit; from there on it counts such units
   std::uint16_t row_count_ = 0;
   std::uint16_t live_ = 0;
   Flags flags_;

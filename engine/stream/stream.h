@@ -45,6 +45,10 @@ struct PurgeCommand {
   std::uint64_t below = 0;  // sequence; 0: all
   std::uint64_t keep = 0;   // the newest so many
   std::string filter;       // empty: every subject
+
+  bool removes_all_below(std::uint64_t end) const {
+    return (filter.empty() || filter == ">") && keep == 0 && (below == 0 || below >= end);
+  }
 };
 
 class Stream {
@@ -61,11 +65,13 @@ class Stream {
   WallTime created() const { return created_; }
   const MessageTable& messages() const { return messages_; }
   std::uint64_t bytes() const { return bytes_; }
-  // An estimate, without payloads and message ids.
+  // An estimate, without payloads and message ids. It includes the two copies of a checkpoint.
   std::uint64_t memory_bytes() const {
     return messages_.memory_bytes() + own_expiries_.size() * 56 + markers_.size() * 16 +
-           counters_.memory_bytes() + schedules_.memory_bytes();
+           2 * checkpoint_bytes() + counters_.memory_bytes() + schedules_.memory_bytes();
   }
+  // About what the TTLs and markers take in write().
+  std::uint64_t checkpoint_bytes() const { return own_expiries_.size() * 14 + markers_.size() * 5; }
   std::uint64_t last_sequence() const { return messages_.end() - 1; }
   WallTime last_time() const { return last_time_; }  // 0: nothing was ever stored
 
@@ -107,6 +113,11 @@ class Stream {
   void configure(StreamConfig config, std::optional<WallTime> time = std::nullopt);
   // It applies `keep` to each subject of a filter, as stored log entries require.
   void purge(const PurgeCommand& command);
+  // Removes all messages, also those that the table does not have; take_emptied() returns 1.
+  void discard_messages() {
+    empty_at_once();
+    emptied_from_ = 1;
+  }
   // Returns false if there is no such message.
   bool remove(std::uint64_t sequence);
   bool is_removing() const { return !removals_.empty(); }

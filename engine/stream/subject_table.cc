@@ -93,6 +93,13 @@ void SubjectTable::drop(StreamSubject& subject) {
 }
 
 void SubjectTable::release_dropped() {
+  if (dropped_.empty()) {
+    return;
+  }
+  // After a purge or an expiry there may be no lookup for a long time.
+  if (dropped_.size() > 1 && !hints_.suits(size())) {
+    hints_.reset(0);
+  }
   for (const SubjectNumber number : dropped_) {
     destroy_with_text(by_number_[number]);
     by_number_[number] = nullptr;

@@ -6,6 +6,7 @@
 #include "engine/base/text_number.h"
 #include "engine/jetstream/catalogue/meta_group.h"
 #include "engine/jetstream/catalogue/stored_group.h"
+#include "engine/meta/saved_catalogue.h"
 #include "engine/raft/own_entry.h"
 #include "engine/seam/memory_log_id.h"
 #include "engine/text/go_text.h"
@@ -75,11 +76,9 @@ void QuorumRecovery::read(const LogFound& found) {
                         found.vote.is_whole};
     replicas_[group].tail.add(found);
   }
-  for (const CheckpointPart& part : found.parts) {
-    if (PackReader reader(part.bytes);
-        group == catalogue_group && part.key == 0 && !catalogue_.read(reader)) {
-      error_ = unreadable_metadata;
-    }
+  if (group == catalogue_group && !found.parts.empty() &&
+      !read_catalogue_checkpoint(found.parts, catalogue_)) {
+    error_ = unreadable_metadata;
   }
 }
 

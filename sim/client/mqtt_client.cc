@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "engine/base/ensure.h"
 #include "engine/base/text_number.h"
 
 namespace rubus::sim {
@@ -63,8 +62,12 @@ std::string MqttClient::properties(std::string_view encoded) const {
 }
 
 void MqttClient::send(std::uint32_t first_byte, const std::string& body) {
-  ensure(body.size() < 0x80, "a simulated MQTT client sends only short packets");
-  unsent_ += one_byte(first_byte) + one_byte(body.size()) + body;
+  unsent_ += one_byte(first_byte);
+  std::size_t length = body.size();
+  for (; length >= 0x80; length >>= 7U) {
+    unsent_ += one_byte((length & 0x7FU) | 0x80U);
+  }
+  unsent_ += one_byte(length) + body;
 }
 
 void MqttClient::connect() {
@@ -72,7 +75,8 @@ void MqttClient::connect() {
   std::string payload = with_length(settings_.id);
   if (const MqttMessage& will = settings_.will; !will.topic.empty()) {
     flags |= 4U | will.qos << 3U | (will.retain ? 0x20U : 0U);
-    payload += properties() + with_length(will.topic) + with_length(number_text(will.number));
+    payload += properties() + with_length(will.topic) +
+               with_length(std::string(settings_.will_padding, '0') + number_text(will.number));
   }
   const std::string session_expiry =
       one_byte(0x11) + two_bytes(0) + two_bytes(settings_.is_persistent ? 3600 : 0);

@@ -4,192 +4,19 @@
 #include <algorithm>
 #include <functional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "engine/base/text_number.h"
+#include "sim/client/mqtt_client.h"
+#include "sim/tasks/memory_steps.h"
 #include "sim/tasks/task.h"
 #include "sim/world/load_connection.h"
 
 namespace rubus::sim {
 namespace {
 
-using SubjectOf = std::function<std::string(std::uint64_t)>;
-
-constexpr std::uint64_t chunk_messages = 250;
-constexpr const char* one_per_subject = R"(,"max_msgs_per_subject":1)";
-
-SubjectOf long_subjects(const std::string& stream, std::uint64_t distinct = UINT64_MAX) {
-  return [prefix = stream + "." + std::string(400, 's') + ".", distinct](std::uint64_t number) {
-    return prefix + number_text(number % distinct);
-  };
-}
-
-// Only the last message asks for an acknowledgement.
-PublishCounts publish_chunk(TaskWorld& world, const SubjectOf& subject, std::uint64_t first,
-                            std::size_t bytes = 8) {
-  for (std::uint64_t number = first; number + 1 < first + chunk_messages; ++number) {
-    world.send({subject(number), {}, {}, std::string(bytes, 'x')});
-  }
-  return world.publish({{subject(first + chunk_messages - 1), bytes}});
-}
-
-void publish_many(TaskWorld& world, const SubjectOf& subject, std::uint64_t count,
-                  std::size_t bytes = 8) {
-  for (std::uint64_t first = 0; first < count; first += chunk_messages) {
-    world.eventually(seconds(20), "publishing stops after " + number_text(first) + " messages",
-                     [&] { return publish_chunk(world, subject, first, bytes).stored == 1; });
-  }
-}
-
-// Adds keys until the server refuses one, and returns about how many it took.
-std::uint64_t fill_until_refused(TaskWorld& world, const std::string& stream) {
-  const SubjectOf key = long_subjects(stream);
-  std::uint64_t keys = 0;
-  for (PublishCounts counts; counts.refused == 0; keys += counts.stored * chunk_messages) {
-    counts = publish_chunk(world, key, keys);
-    require(counts.stored + counts.refused == 1, "a new key fails: " + counts.failure);
-  }
-  return keys;
-}
-
-// The sum of the series of a metric whose labels contain `label`.
-std::uint64_t metric_sum(std::string_view metrics, const std::string& name,
-                         std::string_view label = {}) {
-  std::uint64_t sum = 0;
-  for (std::size_t at = 0; (at = metrics.find("\n" + name, at)) != std::string_view::npos;) {
-    const std::size_t end = metrics.find('\n', ++at);
-    const std::string_view line = metrics.substr(at, end - at);
-    sum += mentions(line, label) ? parse_unsigned(line.substr(line.rfind(' ') + 1)).value_or(0) : 0;
-  }
-  return sum;
-}
-
-// What the first node has charged for streams and consumers, without the cache of index pages.
-std::uint64_t stream_state_bytes(TaskWorld& world) {
-  const std::string metrics = world.monitor(world.nodes()[0], "/metrics");
-  const std::uint64_t charged = metric_sum(metrics, "rubus_memory_used_bytes", "streams");
-  const std::uint64_t cached = metric_sum(metrics, "rubus_jetstream_index_cache_bytes");
-  require(charged > cached, "the metrics do not show the memory of streams");
-  return charged - cached;
-}
-
-void require_within_budget(TaskWorld& world) {
-  for (Node& node : world.nodes()) {
-    const std::uint64_t charged =
-        metric_sum(world.monitor(node, "/metrics"), "rubus_memory_used_bytes");
-    require(charged > 0, "the metrics do not show the use of the memory budget");
-    require(charged <= node.options(0).memory_budget,
-            "node " + number_text(node.number()) + " has charged " + number_text(charged >> 10U) +
-                " KiB, which is more than its budget");
-  }
-}
-
-void add_consumer(TaskWorld& world, const std::string& name, const std::string& settings) {
-  world.api("CONSUMER.CREATE.A." + name,
-            R"({"stream_name":"A","config":{"durable_name":")" + name + "\"," + settings + "}}");
-}
-
-// Pulls `count` messages in batches.
-void consume(TaskWorld& world, const std::string& consumer, std::uint64_t count, bool acks) {
-  world.subscribe("pull");
-  while (count > 0) {
-    std::uint64_t batch = std::min<std::uint64_t>(count, 1000);
-    count -= batch;
-    world.send({"$JS.API.CONSUMER.MSG.NEXT.A." + consumer, "pull", {}, number_text(batch)});
-    for (const Instant end = world.now() + seconds(10); batch > 0;) {
-      require(world.now() < end, "consumer " + consumer + " does not deliver");
-      world.wait(milliseconds(10));
-      for (const Frame& frame : world.take_received()) {
-        batch -= frame.reply.empty() ? 0 : 1;
-        if (acks && !frame.reply.empty()) {
-          world.send({frame.reply, {}, {}, {}});
-        }
-      }
-    }
-  }
-}
-
 // ---- what was accepted can be restarted, replicated, backed up and purged -----------------------
-
-Node& follower_of(TaskWorld& world) {
-  return world.nodes()[(world.leader_of("A") + 1 + world.random().below(2)) % 3];
-}
-
-void catch_up_after_absence(TaskWorld& world, const std::function<void()>& traffic) {
-  Node& absent = follower_of(world);
-  absent.end(false);
-  world.wait(seconds(3));
-  traffic();
-  world.wait(seconds(3));
-  absent.start_later(0);
-  wait_for_replicas(world, "A");
-}
-
-void replace_a_volume(TaskWorld& world) {
-  world.inject({FaultKind::wipe, {follower_of(world).number()}, {}, 1'000'000, 0});
-  world.end_faults();
-  wait_for_replicas(world, "A");
-}
-
-// The leader has applied entries that never commit, so it must rebuild its state.
-void depose_the_leader(TaskWorld& world, const std::string& subject) {
-  move_leader(world, "A", 0);
-  world.inject({FaultKind::partition, {0}, {}, 5'000'000, 0});
-  LoadConnection at_leader(world.stage(), world.nodes()[0], "a publisher", "unused");
-  at_leader.publish(subject, {}, "never committed");
-  at_leader.flush();
-  world.end_faults();
-  at_leader.close();
-}
-
-void back_up(TaskWorld& world) {
-  world.subscribe("backup");
-  world.api("STREAM.SNAPSHOT.A", R"({"deliver_subject":"backup"})");
-  std::uint64_t bytes = 0;
-  for (Instant end = world.now() + seconds(20);; world.wait(milliseconds(10))) {
-    require(world.now() < end, "a backup stops");
-    for (const Frame& chunk : world.take_received()) {
-      if (chunk.payload().empty()) {
-        require(bytes > 0 && (!chunk.has_header || mentions(chunk.raw, "NATS/1.0 204")),
-                "a backup fails: " + chunk.raw);
-        return;
-      }
-      bytes += chunk.payload().size();
-      end = world.now() + seconds(20);
-      if (!chunk.reply.empty()) {
-        world.send({chunk.reply, {}, {}, {}});
-      }
-    }
-  }
-}
-
-// `traffic` must be possible while a follower is away. `verify` checks the stream's messages.
-void outlive_everything(TaskWorld& world, const std::function<void()>& traffic,
-                        const std::function<void()>& verify) {
-  const auto stage = [&world](const std::string& name, const std::function<void()>& play) {
-    try {
-      play();
-      require_within_budget(world);
-    } catch (const TaskFailure& failure) {
-      throw TaskFailure("during " + name + ": " + failure.what());
-    }
-  };
-  if (world.nodes().size() > 1) {
-    stage("an absence", [&] { catch_up_after_absence(world, traffic); });
-    stage("a volume's replacement", [&] { replace_a_volume(world); });
-    stage("a leader's rebuild", [&] { depose_the_leader(world, long_subjects("A")(0)); });
-  }
-  stage("a restart", [&] {
-    world.restart_all();
-    world.end_faults();
-    verify();
-  });
-  stage("a backup", [&] { back_up(world); });
-  stage("a purge", [&] {
-    world.api("STREAM.PURGE.A");
-    store_messages(world, "A.new", 10);
-  });
-}
 
 void store_sensor_readings(TaskWorld& world) {
   const SubjectOf sensor = long_subjects("A", 1000);
@@ -205,7 +32,7 @@ void store_sensor_readings(TaskWorld& world) {
 
 void fill_a_bucket(TaskWorld& world) {
   world.create_stream("A", one_per_subject);
-  require(fill_until_refused(world, "A") >= 20'000, "a bucket takes too few keys");
+  require(fill_until_refused(world, long_subjects("A")) >= 20'000, "a bucket takes too few keys");
   const std::uint64_t keys = number_in(world.api("STREAM.INFO.A"), "messages");
   outlive_everything(
       world, [&] { publish_many(world, long_subjects("A", 500), 10'000); },
@@ -217,8 +44,8 @@ void fill_a_follower(TaskWorld& world) {
   world.api("STREAM.CREATE.B", R"({"name":"B","subjects":["B.>"],"max_msgs_per_subject":1})");
   world.create_stream("A", one_per_subject);
   move_leader(world, "A", (world.leader_of("B") + 1) % 3);
-  fill_until_refused(world, "B");
-  fill_until_refused(world, "A");
+  fill_until_refused(world, long_subjects("B"));
+  fill_until_refused(world, long_subjects("A"));
   require_within_budget(world);
   world.restart_all();
   world.end_faults();
@@ -229,7 +56,7 @@ void fill_a_follower(TaskWorld& world) {
 // Each round leaves one message behind among a thousand that are removed.
 void require_cheap_leftovers(TaskWorld& world, const std::function<void()>& churn) {
   constexpr std::uint64_t rounds = 40;
-  constexpr std::uint64_t leftover_bytes_max = 1024;  // a key itself takes about 100
+  constexpr std::uint64_t leftover_bytes_max = 160;  // a key itself takes about 100
   const auto charged_after_rounds = [&](const std::string& prefix) {
     for (std::uint64_t round = 0; round < rounds; ++round) {
       churn();
@@ -306,7 +133,7 @@ void keep_copies_waiting(TaskWorld& world) {
                                      sources.substr(1) + "]}");
   world.wait(seconds(5));
   world.create_stream("A", one_per_subject);
-  fill_until_refused(world, "A");
+  fill_until_refused(world, long_subjects("A"));
   world.wait(seconds(5));
   require_within_budget(world);
 }
@@ -338,6 +165,9 @@ void leave_messages_unacknowledged(TaskWorld& world) {
     consume(world, number_text(number), 1, true);
   }
   require_within_budget(world);
+  if (world.nodes().size() > 1) {
+    replace_a_volume(world);
+  }
   world.restart_all();
   world.end_faults();
 }
@@ -362,6 +192,96 @@ void create_consumers_until_refused(TaskWorld& world) {
   world.end_faults();
 }
 
+// ---- state that a checkpoint copies -------------------------------------------------------------
+
+// Makes the journal grow by several segments, so that every log saves a checkpoint.
+void cause_checkpoints(TaskWorld& world) {
+  publish_many(
+      world, [](std::uint64_t /*number*/) { return "F.x"; }, 1000, 4000);
+}
+
+void outlive_checkpoints(TaskWorld& world, const std::function<void()>& verify) {
+  outlive_everything(
+      world, [&] { cause_checkpoints(world); }, verify);
+}
+
+void create_streams_until_refused(TaskWorld& world) {
+  world.create_stream("A");
+  world.create_stream("F", one_per_subject);
+  store_messages(world, "A.x", 10);
+  const auto request = [&world](const std::string& action, std::uint64_t number, char fill) {
+    const std::string name = "S" + number_text(number);
+    return world.request("$JS.API.STREAM." + action + "." + name,
+                         R"({"name":")" + name + R"(","num_replicas":3,"metadata":{"m":")" +
+                             std::string(100'000, fill) + R"("}})");
+  };
+  std::uint64_t streams = 0;
+  while (mentions(request("CREATE", streams, 'a').payload(), "did_create")) {
+    ++streams;
+  }
+  require(streams >= 15, "only " + number_text(streams) + " streams are created");
+  cause_checkpoints(world);
+  // The next checkpoint has only these changes.
+  world.api("STREAM.DELETE.S0");
+  request("UPDATE", 1, 'b');
+  cause_checkpoints(world);
+  outlive_checkpoints(world, [&] {
+    require(number_in(world.api("STREAM.NAMES"), "total") == streams + 1, "the streams change");
+    require(mentions(world.api("STREAM.INFO.S1"), "bbbb"), "an update is lost");
+  });
+}
+
+void store_ttls_until_refused(TaskWorld& world) {
+  world.create_stream("A", R"(,"allow_msg_ttl":true)");
+  world.create_stream("F", one_per_subject);
+  cause_checkpoints(world);
+  std::uint64_t stored = 0;
+  for (std::uint64_t before = 1; stored != before;) {
+    for (int count = 0; count < 1000; ++count) {
+      world.send({"A.x", {}, "NATS/1.0\r\nNats-TTL: 1h\r\n\r\n", {}});
+    }
+    world.wait(milliseconds(100));
+    before = std::exchange(stored, number_in(world.api("STREAM.INFO.A"), "messages"));
+  }
+  require(stored >= 100'000, "a stream takes only " + number_text(stored) + " TTLs");
+  cause_checkpoints(world);
+  outlive_checkpoints(world, [&] {
+    require(number_in(world.api("STREAM.INFO.A"), "messages") >= stored, "messages are lost");
+  });
+}
+
+// A client that stays connected, so that its session keeps the will.
+bool connect_with_large_will(TaskWorld& world, std::uint64_t number) {
+  MqttClient client({.id = number_text(number), .will = {"will", 1}, .will_padding = 60'000});
+  Wire& wire = connect_workload(world.stage(), world.nodes()[0], ConnectionKind::mqtt);
+  client.connect();
+  for (int turn = 0; turn < 100 && wire.ends[0].has_socket && !client.is_connected(); ++turn) {
+    client.unsent().erase(0, wire.from(0).send(world.now(), client.unsent()));
+    world.stage().network.arm(wire);
+    world.wait(milliseconds(5));
+    if (Pipe& pipe = wire.to(0); pipe.has_arrived()) {
+      client.receive(pipe.take(pipe.arrived_bytes()));
+    }
+  }
+  return client.is_connected();
+}
+
+void open_sessions_until_refused(TaskWorld& world) {
+  world.create_stream("A");
+  world.create_stream("F", one_per_subject);
+  store_messages(world, "A.x", 10);
+  cause_checkpoints(world);
+  world.eventually(seconds(20), "no MQTT client connects",
+                   [&] { return connect_with_large_will(world, 0); });
+  std::uint64_t sessions = 1;
+  while (connect_with_large_will(world, sessions)) {
+    ++sessions;
+  }
+  require(sessions >= 40, "only " + number_text(sessions) + " MQTT sessions are opened");
+  cause_checkpoints(world);
+  outlive_checkpoints(world, [&] { world.verify("A"); });
+}
+
 }  // namespace
 
 // Most tasks count refusals or charged bytes, which random faults would change.
@@ -376,6 +296,12 @@ std::vector<Task> memory_tasks() {
       {.name = "memory/waiting_copies", .play = keep_copies_waiting, .nodes = {1, 3}},
       {.name = "memory/unacknowledged", .play = leave_messages_unacknowledged, .nodes = {1, 3}},
       {.name = "memory/many_consumers", .play = create_consumers_until_refused, .nodes = {1, 3}},
+      {.name = "memory/configurations", .play = create_streams_until_refused, .nodes = {3}},
+      {.name = "memory/ttls", .play = store_ttls_until_refused, .nodes = {1, 3}},
+      {.name = "memory/mqtt_sessions",
+       .play = open_sessions_until_refused,
+       .nodes = {1, 3},
+       .configure = [](Scenario& scenario) { scenario.knobs.mqtt = 1; }},
   };
   for (Task& task : tasks) {
     task.store_mib = 480;  // an eighth of what the chart allows on 5 GiB

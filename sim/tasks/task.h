@@ -34,6 +34,7 @@ std::vector<Task> leader_tasks();
 std::vector<Task> memory_tasks();
 std::vector<Task> mqtt_tasks();
 std::vector<Task> operator_tasks();
+std::vector<Task> oversized_tasks();
 std::vector<Task> space_tasks();
 
 }  // namespace rubus::sim

@@ -84,7 +84,7 @@ WallTime Node::wall() const {
 }
 
 Options Node::options(std::uint32_t shard) const {
-  return node_options(stage_.scenario, {number_, shard, address_version_, epoch_});
+  return node_options(stage_.scenario, {number_, shard, address_version_, epoch_, memory_mb_});
 }
 
 std::uint64_t Node::seed(std::uint32_t shard) const {
@@ -379,7 +379,7 @@ void Node::throttled_turn(std::uint32_t shard, CpuQuota& cpu) {
 
 void Node::check_memory_limit() {
   constexpr std::uint64_t idle_process_bytes = std::uint64_t{8} << 20U;  // code and stacks
-  if (stage_.scenario.knobs.memory_mb <= 0) {
+  if (memory_mb_ <= 0) {
     return;
   }
   std::uint64_t buffers = 0;  // all that can be measured under a sanitizer
@@ -388,7 +388,7 @@ void Node::check_memory_limit() {
   }
   const std::uint64_t used =
       idle_process_bytes + std::max(buffers, HeapMeter::of_node(number_).peak_bytes());
-  const auto limit_mb = static_cast<std::uint64_t>(stage_.scenario.knobs.memory_mb);
+  const auto limit_mb = static_cast<std::uint64_t>(memory_mb_);
   stage_.result.peak_memory = std::max(stage_.result.peak_memory, used);
   if (used > limit_mb << 20U && !stage_.has_failed()) {
     stage_.violate("node " + number_text(number_) + " exceeds its memory limit of " +

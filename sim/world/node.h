@@ -39,6 +39,7 @@ class Node {
   // Only while it is down.
   void lose_files();
   void damage_files();
+  void set_memory_limit(std::int64_t mib) { memory_mb_ = mib; }
   // What its disks can do; each holds until the other is said.
   void fail_next_write();
   void fill_disks();
@@ -111,6 +112,7 @@ class Node {
   std::uint32_t number_;
   std::uint32_t address_version_ = 0;
   std::uint32_t epoch_ = 0;
+  std::int64_t memory_mb_ = stage_.scenario.knobs.memory_mb;
   Duration clock_offset_;
   bool is_host_up_ = false;
   std::vector<Directory> directories_;  // by shard

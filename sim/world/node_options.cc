@@ -75,6 +75,12 @@ void set_users(const Scenario& scenario, const ScenarioNode& node, Options& opti
             [](const AccountOptions& a, const AccountOptions& b) { return a.name < b.name; });
 }
 
+// As the server derives it from its cgroup limit.
+std::uint64_t budget_within(std::int64_t memory_mb) {
+  const std::uint64_t limit = static_cast<std::uint64_t>(memory_mb) << 20U;
+  return limit - limit / 8 - std::min(limit / 4, std::uint64_t{64} << 20U);
+}
+
 void set_limits(const Scenario& scenario, const ScenarioNode& node, Options& options) {
   const Knobs& knobs = scenario.knobs;
   options.limits.max_payload = node.max_payload > 0 ? node.max_payload : knobs.max_payload;
@@ -86,11 +92,6 @@ void set_limits(const Scenario& scenario, const ScenarioNode& node, Options& opt
   options.limits.ping_max = static_cast<std::uint32_t>(knobs.ping_max);
   options.limits.write_deadline = milliseconds(knobs.write_deadline_ms);
   options.authorization.timeout = milliseconds(knobs.auth_timeout_ms);
-  if (knobs.memory_mb > 0) {
-    // As the server derives it from its cgroup limit.
-    const std::uint64_t limit = static_cast<std::uint64_t>(knobs.memory_mb) << 20U;
-    options.memory_budget = limit - limit / 8 - std::min(limit / 4, std::uint64_t{64} << 20U);
-  }
   options.match_cache = knobs.match_cache != 0;
   options.headers = knobs.headers != 0;
   options.fast_producer_stall = knobs.fast_producer_stall != 0;
@@ -172,6 +173,10 @@ Options node_options(const Scenario& scenario, const NodeStart& start) {
     options.identity.connect_urls = {host + ":" + number_text(std::uint64_t{client_port})};
   }
   set_limits(scenario, node, options);
+  if (scenario.knobs.memory_mb > 0) {
+    options.memory_budget =
+        budget_within(start.memory_mb > 0 ? start.memory_mb : scenario.knobs.memory_mb);
+  }
   set_users(scenario, node, options);
   options.jetstream.max_feature_level = scenario.knobs.is_old_start(start.epoch) ? 0 : -1;
   if (const std::int64_t zones = scenario.knobs.zones; zones > 0) {

@@ -246,7 +246,9 @@ void Ledger::take_part(Log& log, const Log::PendingPart& part) {
   if (const auto before = parts.find(part.key); before != parts.end()) {
     segments_.release(before->second.place.segment, 1, head_bytes + before->second.size);
     versions = {before->second.first_segment, before->second.place.segment};
-    parts.erase(part.key);
+    if (taken.size == 0) {
+      parts.erase(part.key);
+    }
   }
   if (taken.size == 0) {
     // forget_chunks() leaves versions of a chunk behind that the ledger no longer knows.

@@ -28,8 +28,8 @@ PartCodec::Entry PartCodec::read(PackReader& reader, const Entry& before) {
   part.place = unpacked(end_of_part(before.second) + place);
   part.size = static_cast<std::uint32_t>(before.second.size + size);
   part.first_segment = static_cast<std::uint32_t>(part.place.segment - age);
-  for (unsigned shift = 0; shift < 64; shift += 8) {
-    part.check |= std::uint64_t{reader.byte()} << shift;
+  for (const char byte : reader.take(sizeof part.check)) {
+    part.check = part.check >> 8U | std::uint64_t{static_cast<std::uint8_t>(byte)} << 56U;
   }
   return {before.first + 1 + key, part};
 }

@@ -420,6 +420,7 @@ void Recovery::begin_telling(std::vector<StoreEvent>& events) {
       continue;
     }
     LogFound found{{id}, log.checkpoint, std::move(parts_[id]), {}};
+    found.deferred.reserve(deferring_.contains(id) ? log.parts.size() : 0);
     for (const auto& [key, part] : log.parts) {
       if (is_deferred(id, key)) {
         found.deferred.push_back({key, part.size});

@@ -23,6 +23,7 @@ add_executable(io_test
   disk/disk_threads_test.cc
   disk/file_system_test.cc
   disk/shard_folder_test.cc
+  repair/offline_stream_test.cc
   shard/job_pool_test.cc
   shard/shard_group_test.cc
   shard/shard_loop_test.cc

@@ -48,7 +48,8 @@ rubus_task_test(leader_tasks leaders/ 1..6)
 rubus_task_test(operator_tasks operations/ 1..9)
 rubus_task_test(space_tasks space/ 1..2)
 foreach(task sensors full_bucket full_follower old_keys dead_letters watchers waiting_copies
-             unacknowledged many_consumers)
+             unacknowledged many_consumers configurations ttls mqtt_sessions lowered_limit
+             absent_replica)
   rubus_task_test(memory_${task} memory/${task} 1..2)
 endforeach()
 

@@ -8,7 +8,7 @@
 #include "engine/jetstream/catalogue/catalogue_keeper.h"
 #include "engine/jetstream/catalogue/replicas.h"
 #include "engine/jetstream/host/sourcing/stream_sources.h"
-#include "engine/jetstream/host/stream_host.h"
+#include "engine/jetstream/host/stream_table.h"
 #include "engine/stream/stream_config_json.h"
 #include "engine/text/go_text.h"
 
@@ -184,9 +184,11 @@ void write_stream_state(JsonWriter& json, const StreamHost& home, const StreamIn
   const MessageTable& messages = stream.messages();
   const bool was_used = stream.last_time().nanoseconds != 0 || stream.last_sequence() > 0;
   json.begin_object("state");
-  json.number("messages", messages.messages());
-  json.number("bytes", stream.bytes());
-  json.number("first_seq", was_used ? messages.first() : std::uint64_t{0});
+  const OversizedStream* const oversized = wishes.oversized;
+  const std::uint64_t first = oversized == nullptr ? messages.first() : oversized->first;
+  json.number("messages", oversized == nullptr ? messages.messages() : oversized->messages_max());
+  json.number("bytes", oversized == nullptr ? stream.bytes() : oversized->bytes);
+  json.number("first_seq", was_used ? first : std::uint64_t{0});
   json.text("first_ts", messages.empty() ? std::string(no_time)
                                          : time_text(messages.time_bound(messages.first())));
   json.number("last_seq", stream.last_sequence());

@@ -16,6 +16,7 @@ namespace rubus {
 class ConsumerHost;
 class StreamHost;
 struct JetStreamContext;
+struct OversizedStream;
 
 // Create, update and info name the server; lists do not. Info alone tells who leads. `state` is
 // that of lists without the configuration.
@@ -26,6 +27,7 @@ struct StreamInfoWishes {
   bool has_deleted_details = false;
   std::string_view subjects_filter;  // empty: no subjects
   std::uint64_t subjects_offset = 0;
+  const OversizedStream* oversized = nullptr;  // has the totals in that case
 };
 
 constexpr std::uint64_t subjects_per_page = 100'000;

@@ -3,7 +3,7 @@
 #include "engine/base/text_number.h"
 #include "engine/jetstream/catalogue/meta_group.h"
 #include "engine/jetstream/context/advisory.h"
-#include "engine/jetstream/host/stream_host.h"
+#include "engine/jetstream/host/stream_table.h"
 #include "engine/routing/subject.h"
 #include "engine/stream/publish_headers.h"
 #include "engine/text/quoted.h"
@@ -185,6 +185,10 @@ StreamHost* ApiCall::find_stream() {
     }
     return home;
   }
+  if (find_oversized() != nullptr) {
+    refuse_oversized();
+    return nullptr;
+  }
   // Whoever leads the catalogue knows which streams there are.
   const MetaGroup& metadata = *context.metadata;
   if ((metadata.leads() || (is_addressed && metadata.leader() != MemberId())) &&
@@ -195,6 +199,19 @@ StreamHost* ApiCall::find_stream() {
     refuse(api_errors::cluster_not_available);
   }
   return nullptr;
+}
+
+const OversizedStream* ApiCall::find_oversized() const {
+  const OversizedStream* const stream = table.find_oversized(streams, name(0));
+  return stream != nullptr && stream->host->log().may_append() && streams.find(name(0)) == nullptr
+             ? stream
+             : nullptr;
+}
+
+void ApiCall::refuse_oversized() {
+  refuse(api_errors::stream_offline.with(
+      "its subjects do not fit the memory budget; raise the memory limit, delete the stream, or "
+      "purge it without 'filter', 'seq' and 'keep'"));
 }
 
 void ApiCall::retry_later(StreamHost& home) {

@@ -30,6 +30,7 @@ class StreamHost;
 class StreamTable;
 class Transfers;
 class ApiCall;
+struct OversizedStream;
 
 struct ApiEndpoint {
   std::string_view subject;   // behind "$JS.API."; '*' stands for a name
@@ -64,6 +65,9 @@ class ApiCall {
   // Null: refused already, or it is for another node to answer, or the stream is busy and the
   // request will be served again.
   StreamHost* find_stream();
+  // Null unless the stream is oversized and this server answers for it.
+  const OversizedStream* find_oversized() const;
+  void refuse_oversized();
   ConsumerHost* find_consumer(StreamHost& home);
   // Serves the request again from its start once the stream's index has made progress.
   void retry_later(StreamHost& home);

@@ -1,6 +1,7 @@
 // $JS.API.STREAM.…: streams are shown and emptied; single messages are read and removed.
 #include <algorithm>
 
+#include "engine/base/ensure.h"
 #include "engine/base/text_number.h"
 #include "engine/jetstream/api/asset_info.h"
 #include "engine/jetstream/api/call.h"
@@ -17,7 +18,32 @@ namespace rubus {
 
 namespace {
 
+// Clients read a stream's info before they purge it.
+void info_of_oversized(ApiCall& call, const OversizedStream& stream) {
+  StreamInfoRequest request;
+  if (call.refuses_malformed(read_request(call.body, call.is_strict(), request))) {
+    return;
+  }
+  if (request.deleted_details || !request.subjects_filter.empty()) {
+    call.refuse_oversized();
+    return;
+  }
+  StreamInfoWishes wishes;
+  wishes.form = InfoForm::info;
+  wishes.oversized = &stream;
+  call.answer(nullptr, [&](JsonWriter& json) {
+    for (const std::string_view key : {"total", "offset", "limit"}) {
+      json.number(key, std::uint64_t{0});
+    }
+    write_stream_info(json, call.context, *stream.host, wishes);
+  });
+}
+
 void info(ApiCall& call) {
+  if (const OversizedStream* const oversized = call.find_oversized()) {
+    info_of_oversized(call, *oversized);
+    return;
+  }
   StreamInfoRequest request;
   StreamHost* const home = call.read_for_stream(request);
   if (home == nullptr) {
@@ -53,7 +79,9 @@ void info(ApiCall& call) {
 // One purge request, which may have to wait for index pages before and after its entry.
 class Purge {
  public:
-  explicit Purge(PurgeCommand command) : command_(std::move(command)) {}
+  // `unindexed` counts the messages of a stream that was oversized.
+  explicit Purge(PurgeCommand command, std::uint64_t unindexed = 0)
+      : command_(std::move(command)), unindexed_(unindexed) {}
 
   bool operator()(ApiCall& call, StreamHost& home) {
     const MessageTable& messages = home.stream().messages();
@@ -61,7 +89,7 @@ class Purge {
       if (!resolve_keep(messages)) {
         return false;
       }
-      messages_before_ = messages.messages();
+      messages_before_ = messages.messages() + unindexed_;
       home.writer().submit(PurgedEntry{command_});
     }
     if (home.is_busy()) {
@@ -91,25 +119,51 @@ class Purge {
   }
 
   PurgeCommand command_;
+  std::uint64_t unindexed_;
   std::uint64_t kept_from_ = ~std::uint64_t{0};
   std::optional<std::uint64_t> messages_before_;
 };
 
-void purge(ApiCall& call) {
+std::optional<ApiError> check_purge(const Stream& stream, const PurgeRequest& request) {
+  if (stream.config().is_sealed) {
+    return api_errors::stream_sealed;
+  }
+  if (stream.config().deny_purge) {
+    return api_errors::purge_failed.with("stream purge not permitted");
+  }
+  if (request.sequence > std::max(chosen_sequence_max, stream.messages().end())) {
+    return api_errors::purge_failed.with("no stream has sequence " + number_text(request.sequence));
+  }
+  return std::nullopt;
+}
+
+void purge_oversized(ApiCall& call, const OversizedStream& oversized) {
+  const Stream& stream = oversized.host->stream();
   PurgeRequest request;
-  StreamHost* const home = call.read_for_stream(request);
-  if (home == nullptr) {
+  if (call.refuses_malformed(read_request(call.body, call.is_strict(), request)) ||
+      call.refuses(check_purge(stream, request))) {
     return;
   }
-  const StreamConfig& config = home->stream().config();
-  if (config.is_sealed) {
-    call.refuse(api_errors::stream_sealed);
-  } else if (config.deny_purge) {
-    call.refuse(api_errors::purge_failed.with("stream purge not permitted"));
-  } else if (request.sequence > std::max(chosen_sequence_max, home->stream().messages().end())) {
-    call.refuse(
-        api_errors::purge_failed.with("no stream has sequence " + number_text(request.sequence)));
-  } else {
+  PurgeCommand command{request.sequence, request.keep, request.filter};
+  if (!command.removes_all_below(stream.messages().end()) || stream.config().is_restoring) {
+    call.refuse_oversized();
+    return;
+  }
+  Purge step(std::move(command), oversized.messages_max());
+  StreamHost& host = call.table.reopen_for_purge(oversized.host->log_id());
+  ensure(!host.is_busy(), "nothing comes between the reopening and the purge");
+  call.be_about(host);
+  call.continue_with(host, std::move(step));
+}
+
+void purge(ApiCall& call) {
+  if (const OversizedStream* const oversized = call.find_oversized()) {
+    purge_oversized(call, *oversized);
+    return;
+  }
+  PurgeRequest request;
+  StreamHost* const home = call.read_for_stream(request);
+  if (home != nullptr && !call.refuses(check_purge(home->stream(), request))) {
     call.continue_with(*home, Purge({request.sequence, request.keep, request.filter}));
   }
 }

@@ -8,6 +8,7 @@
 #include "engine/jetstream/catalogue/feature_gate.h"
 #include "engine/jetstream/catalogue/node_frames.h"
 #include "engine/jetstream/catalogue/stored_group.h"
+#include "engine/meta/config_memory.h"
 #include "engine/meta/lost_quorum.h"
 #include "engine/text/quoted.h"
 
@@ -15,15 +16,14 @@ namespace rubus {
 
 // ---- start --------------------------------------------------------------------------------------
 
-void CatalogueKeeper::restore(std::string_view checkpoint) {
-  PackReader reader(checkpoint);
-  if (!certain_.read(reader)) {
+void CatalogueKeeper::restore(std::span<const CheckpointPart> checkpoint) {
+  if (!read_catalogue_checkpoint(checkpoint, certain_)) {
     certain_ = {};
     halt_at_unreadable("the checkpoint");
   }
   require_level(certain_.feature_level());
   latest_ = certain_;
-  saved_ = checkpoint;
+  saved_.restore(certain_, checkpoint);
   saved_at_ = certain_.applied();
 }
 
@@ -352,6 +352,7 @@ CatalogueKeeper::Change CatalogueKeeper::commit(std::uint64_t index, CatalogueCo
       unwanted == nullptr ? nullptr : certain_.find(unwanted->group);
   std::string name = deleted == nullptr ? std::string() : deleted->config.name;
   const GroupId changed = certain_.apply(index, command);
+  saved_.note_change(changed);
   return {changed, std::move(command), std::move(name)};
 }
 
@@ -416,18 +417,14 @@ void CatalogueKeeper::save_checkpoint() {
   if (certain_.applied() == saved_at_ || group().applied() < certain_.applied()) {
     return;
   }
-  std::string().swap(saved_);
-  PackWriter writer(saved_);
-  certain_.write(writer);
   store_saved();
   groups_.use(catalogue_group)->on_checkpoint(saved_at_);
 }
 
 void CatalogueKeeper::store_saved() {
-  std::string(saved_).swap(saved_);  // frees the spare capacity
   saved_at_ = certain_.applied();
   SaveCheckpoint checkpoint{log_of(catalogue_group), saved_at_, {}};
-  checkpoint.parts.push_back({0, saved_});
+  saved_.save(certain_, checkpoint);
   checkpoint.parts.push_back({raft_state_key, {}});
   group().write_state(checkpoint.parts.back().bytes, saved_at_);
   context_.step.store->list.emplace_back(std::move(checkpoint));
@@ -445,12 +442,12 @@ bool CatalogueKeeper::install(std::string bytes, std::uint64_t index) {
     }
     return false;
   }
+  std::string().swap(bytes);
+  saved_ = {};
   proposed_.clear();
   certain_ = {};
   certain_ = latest_;
   whole_at_ = 0;
-  std::string().swap(saved_);
-  saved_ = std::move(bytes);
   store_saved();
   return true;
 }
@@ -557,11 +554,17 @@ void CatalogueKeeper::replace_gone() {
       incomplete.push_back(id);
     }
   }
+  // Each command holds a whole configuration. The next call continues once these have committed.
+  std::uint64_t bytes = 0;
   for (const GroupId id : incomplete) {  // one by one, so that each reservation counts
+    if (bytes > context_.step.memory.limit() / 32) {
+      return;
+    }
     StreamWanted wanted = current_assignment(id, *latest_.find(id));
     const std::optional<ApiError> error = place_replicas(context_, wanted);
     if (!error.has_value()) {
       propose(wanted);
+      bytes += catalogue_config_bytes(wanted.config);
     } else if (std::cmp_greater_equal(latest_.nodes().size(), wanted.config.replicas) &&
                context_.step.now >= next_placement_log_) {
       next_placement_log_ = context_.step.now + seconds(30);

@@ -12,6 +12,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -22,6 +23,7 @@
 #include "engine/jetstream/context/jetstream_context.h"
 #include "engine/links/member_links.h"
 #include "engine/meta/catalogue.h"
+#include "engine/meta/saved_catalogue.h"
 #include "engine/meta/shared_log.h"
 #include "engine/raft/group_table.h"
 
@@ -34,7 +36,7 @@ class CatalogueKeeper {
 
   // ---- start ------------------------------------------------------------------------------------
   // Sets halt_reason() if the checkpoint cannot be read.
-  void restore(std::string_view checkpoint);
+  void restore(std::span<const CheckpointPart> checkpoint);
   void restore_cluster_id(std::uint64_t id) { cluster_id_ = static_cast<std::int64_t>(id); }
   // Everything was found that there is; the group exists from here on.
   void begin();
@@ -108,7 +110,7 @@ class CatalogueKeeper {
     }
   }
   // What the log no longer holds, for a member that needs it; and at the other end.
-  std::string_view saved() const { return saved_; }
+  const SavedCatalogue& saved() const { return saved_; }
   bool install(std::string bytes, std::uint64_t index);
 
   void on_joined(const MemberNode& node) { greet(node.id); }
@@ -167,7 +169,7 @@ class CatalogueKeeper {
   bool is_leading_ = false;
   bool expects_streams_ = false;
   MemberId leader_;
-  std::string saved_;  // the newest checkpoint
+  SavedCatalogue saved_;
   std::uint64_t saved_at_ = 0;
   std::uint64_t whole_at_ = 0;  // entry of latest_ at which no replica could be added
   SortedMap<MemberId, Greeting> greetings_;

@@ -18,6 +18,10 @@ std::string memory_report_frame(const MemoryLoad& load, const ReplicaSizes& repl
     writer.number(group.value);
     writer.number(bytes);
   }
+  writer.number(replicas.oversized.size());
+  for (const GroupId group : replicas.oversized) {
+    writer.number(group.value);
+  }
   return frame;
 }
 
@@ -34,6 +38,9 @@ std::optional<MemoryReport> read_memory_report(std::string_view frame) {
   for (std::uint64_t left = listed; left > 0; --left) {
     const GroupId group{reader.number()};
     report.replicas.listed[group] = reader.number();
+  }
+  for (std::uint64_t left = reader.count(); left > 0; --left) {
+    report.replicas.oversized.insert(GroupId{reader.number()});
   }
   return reader.is_done() ? std::optional(std::move(report)) : std::nullopt;
 }

@@ -24,6 +24,7 @@ struct ReplicaSizes {
   std::uint64_t count = 0;
   std::uint64_t unlisted_average = 0;
   SortedMap<GroupId, std::uint64_t> listed;
+  SortedSet<GroupId> oversized;  // not served there, and not in the other figures
 
   friend bool operator==(const ReplicaSizes&, const ReplicaSizes&) = default;
 };
@@ -62,6 +63,10 @@ class GrowthGate {
   void on_report(MemberId from, MemoryReport report);
   void on_left(MemberId member);
   const SortedMap<MemberId, MemoryReport>& peers() const { return peers_; }
+  bool is_oversized_on(MemberId member, GroupId group) const {
+    const auto peer = peers_.find(member);
+    return peer != peers_.end() && peer->second.replicas.oversized.contains(group);
+  }
 
  private:
   void charge_followers(const RaftGroup* group, std::uint64_t bytes, bool is_consumer);

@@ -253,6 +253,22 @@ bool StreamHost::continue_index_work(bool is_serving) {
   return is_valid;
 }
 
+bool StreamHost::continue_without_index() {
+  const bool is_valid = replay_.continue_without_index();
+  consumers_.sync();
+  return is_valid;
+}
+
+// The calls that it asked for while it was not in the table were dropped.
+void StreamHost::expect_purge() {
+  replica_.state_.expect_purge();
+  replica_.commits_.catch_up();
+  is_index_work_requested_ = false;
+  replica_.scheduler_.on_end_round();
+  replica_.scheduler_.on_timer();
+  schedule_drops();
+}
+
 // In this order, because each can make the stream wait again.
 void StreamHost::serve_after_wait() {
   if (replica_.role_ == StreamRole::draining && log().is_final()) {

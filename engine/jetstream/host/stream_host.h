@@ -67,6 +67,7 @@ class StreamHost {
   bool is_busy() const { return replica_.is_busy(); }
 
   // ---- role -------------------------------------------------------------------------------------
+  bool is_follower() const { return replica_.role_ == StreamRole::follower; }
   bool is_ended() const { return replica_.role_ == StreamRole::closed; }
   // True if consumer progress was applied but can no longer be proposed, because leadership ended.
   bool is_astray() const {
@@ -115,6 +116,10 @@ class StreamHost {
   void request_index_work();
   bool on_index_rows(std::span<const CheckpointPart> parts);
   bool continue_index_work(bool is_serving);
+  // For StreamTable, while the stream is oversized; see ReplicaState and LogReplay.
+  std::uint64_t discard_index() { return replica_.state_.discard_index(); }
+  bool continue_without_index();
+  void expect_purge();
 
   // ---- requests to the leader -------------------------------------------------------------------
   void configure(StreamConfig config);

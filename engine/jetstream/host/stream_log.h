@@ -137,11 +137,15 @@ class StreamLog {
   // An entry without a message: its kind, then what `write(PackWriter&)` says.
   template <class Write>
   std::uint64_t append(EntryKind kind, bool is_urgent, const Write& write) {
-    return append(0, {}, is_urgent, [&](std::string& text) {
+    const std::uint64_t index = append(0, {}, is_urgent, [&](std::string& text) {
       PackWriter writer(text);
       writer.byte(static_cast<std::uint8_t>(kind));
       write(writer);
     });
+    if (kind == EntryKind::stream_config) {
+      std::string().swap(text_);  // or every stream would keep another copy of its configuration
+    }
+    return index;
   }
 
   // The checkpoint holds the state as of last(), and is_final() is true.

@@ -105,7 +105,11 @@ bool StreamTable::restore(LogId log, std::uint64_t index, std::vector<Checkpoint
 
 bool StreamTable::apply(LogId log, const StoredEntry& entry) {
   StreamHost* home = find(log);
-  if (home == nullptr) {  // its first entry says who it is
+  if (home == nullptr) {
+    if (oversized_.contains(log)) {
+      return follow_oversized(log, &entry);
+    }
+    // Its first entry says who it is.
     std::unique_ptr<StreamHost> made = build(log, entry.bytes.view());
     if (made == nullptr) {
       return false;
@@ -126,6 +130,9 @@ bool StreamTable::apply(LogId log, const StoredEntry& entry) {
 StreamHost& StreamTable::install(std::unique_ptr<StreamHost> home) {
   const LogId log = home->log_id();
   drop(log);
+  if (const auto lost = lost_.find(log); lost != lost_.end() && lost->second.is_oversized) {
+    lost_.erase(lost);
+  }
   StreamHost& made = *all_.emplace(home->number(), std::move(home)).first->second;
   by_log_.emplace(log, &made);
   if (made.state().index().generation() == 0) {
@@ -143,9 +150,14 @@ StreamHost& StreamTable::install(std::unique_ptr<StreamHost> home) {
 }
 
 void StreamTable::drop(LogId log) {
+  oversized_.erase(log);
+  release(log);
+}
+
+std::unique_ptr<StreamHost> StreamTable::release(LogId log) {
   const auto found = by_log_.find(log);
   if (found == by_log_.end()) {
-    return;
+    return nullptr;
   }
   const StreamHost& home = *found->second;
   SortedMap<std::string, StreamHost*>& by_name = home.streams().by_name;
@@ -156,7 +168,7 @@ void StreamTable::drop(LogId log) {
   }
   const std::uint32_t number = home.number();
   by_log_.erase(found);
-  all_.erase(number);
+  return std::move(all_.extract(number).mapped());
 }
 
 void StreamTable::unload(bool keeps_memory_logs) {
@@ -170,6 +182,8 @@ void StreamTable::unload(bool keeps_memory_logs) {
   for (const LogId log : stored) {
     drop(log);
   }
+  oversized_.clear();
+  reopened_.clear();
   lost_.clear();
   recovering_.clear();
   removal_actions_.clear();
@@ -196,15 +210,68 @@ void StreamTable::lose(LogId log, std::string_view why, std::string_view root) {
   drop(log);
 }
 
-void StreamTable::lose_oversized(LogId log) {
-  const StreamHost& host = *find(log);
-  Lost lost{"its subjects need more memory than the budget has left", host.account().name(),
-            host.stream().config().name, true};
-  context_.step.log(LogLevel::error, "JetStream " + stream_label(log, lost.account, lost.name) +
-                                         " is kept but not served: " + lost.why +
-                                         "; raise the memory limit, or delete the stream");
-  lost_.insert_or_assign(log, std::move(lost));
-  drop(log);
+void StreamTable::set_oversized(LogId log) {
+  OversizedStream& stream = oversized_[log];
+  stream.host = release(log);
+  StreamHost& host = *stream.host;
+  stream.bytes = host.stream().bytes();
+  stream.first = host.stream().messages().first();
+  stream.last = host.stream().last_sequence();
+  stream.messages = host.discard_index();
+  const Lost lost{"its subjects need more memory than the budget has left", host.account().name(),
+                  host.stream().config().name, true};
+  lost_.insert_or_assign(log, lost);
+  follow_oversized(log, nullptr);
+  if (oversized_.contains(log)) {
+    context_.step.log(LogLevel::error,
+                      "JetStream " + stream_label(log, lost.account, lost.name) +
+                          " is kept but not served: " + lost.why +
+                          "; raise the memory limit, or purge or delete the stream");
+  }
+}
+
+bool StreamTable::follow_oversized(LogId log, const StoredEntry* entry) {
+  StreamHost& host = *find_oversized(log)->host;
+  if ((entry != nullptr && !host.apply(*entry)) || !host.continue_without_index()) {
+    reopen(log);  // so that lose() finds its name
+    lose(log, "an entry cannot be read (if a newer release wrote it, upgrade this server)");
+    return false;
+  }
+  if (!host.state().backlog().empty() || host.state().is_deleted()) {
+    reopen(log).request_index_work();
+  }
+  return true;
+}
+
+StreamHost& StreamTable::reopen(LogId log) {
+  std::unique_ptr<StreamHost> host = std::move(oversized_[log].host);
+  host->expect_purge();
+  return install(std::move(host));
+}
+
+StreamHost& StreamTable::reopen_for_purge(LogId log) {
+  StreamHost& host = reopen(log);
+  reopened_.push_back(log);
+  if (!host.log().may_fail_over()) {
+    host.end_recovery();
+  }
+  host.lead();
+  return host;
+}
+
+const OversizedStream* StreamTable::find_oversized(LogId log) const {
+  const auto found = oversized_.find(log);
+  return found == oversized_.end() ? nullptr : &found->second;
+}
+
+const OversizedStream* StreamTable::find_oversized(const AccountStreams& streams,
+                                                   std::string_view name) const {
+  for (const auto& [log, stream] : oversized_) {
+    if (&stream.host->streams() == &streams && stream.host->stream().config().name == name) {
+      return &stream;
+    }
+  }
+  return nullptr;
 }
 
 void StreamTable::reserve_lost_names() {
@@ -230,6 +297,7 @@ bool StreamTable::give_up_lost(const AccountStreams& streams, std::string_view n
                     "JetStream deleted the unrecovered " +
                         stream_label(found->first, streams.account.name(), name));
   context_.step.store->list.emplace_back(DropLog{found->first});
+  oversized_.erase(found->first);
   lost_.erase(found);
   return true;
 }

@@ -20,6 +20,20 @@
 
 namespace rubus {
 
+// A stream whose subjects do not fit the memory budget. It is not served, but follows its log
+// without an index until a purge of all its messages. See ADR 83.
+struct OversizedStream {
+  std::unique_ptr<StreamHost> host;
+  // From when it gave up its index.
+  std::uint64_t messages = 0;
+  std::uint64_t bytes = 0;
+  std::uint64_t first = 0;
+  std::uint64_t last = 0;
+
+  // Counts the later messages too, but not the later removals.
+  std::uint64_t messages_max() const { return messages + host->stream().last_sequence() - last; }
+};
+
 class StreamTable {
  public:
   using ByAccount = SortedMap<std::string, std::unique_ptr<AccountStreams>>;
@@ -70,12 +84,23 @@ class StreamTable {
   // In the place of the one that it had, if any.
   StreamHost& install(std::unique_ptr<StreamHost> home);
   void drop(LogId log);
-  void clear() { all_.clear(); }
+  void clear() {
+    all_.clear();
+    oversized_.clear();
+  }
   // The store has closed. Only streams whose log is in memory may remain.
   void unload(bool keeps_memory_logs);
   // Kept as it is on the disk, but not served. `root`: what is known of it, if it has no home.
   void lose(LogId log, std::string_view why, std::string_view root = {});
-  void lose_oversized(LogId log);
+  // The stream also counts as lost, unless a purge in its backlog ends that at once.
+  void set_oversized(LogId log);
+  const SortedMap<LogId, OversizedStream>& oversized() const { return oversized_; }
+  const OversizedStream* find_oversized(LogId log) const;
+  const OversizedStream* find_oversized(const AccountStreams& streams, std::string_view name) const;
+  // On the leader: serves the oversized stream again. The caller must purge it at once.
+  StreamHost& reopen_for_purge(LogId log);
+  // The logs of those streams, since the last call.
+  std::vector<LogId> take_reopened() { return std::exchange(reopened_, {}); }
   // Of the index rows in the log's checkpoint; known also while the stream is not loaded.
   std::uint64_t index_generation(LogId log) const {
     return second_generation_.contains(log) ? index_keys::second_generation : 0;
@@ -122,12 +147,18 @@ class StreamTable {
                                                    std::string_view name) const;
   // Null: the bytes say nothing that can be served, and the stream is lost.
   std::unique_ptr<StreamHost> build(LogId log, std::string_view identity);
+  // Takes the stream out of all tables.
+  std::unique_ptr<StreamHost> release(LogId log);
+  bool follow_oversized(LogId log, const StoredEntry* entry);
+  StreamHost& reopen(LogId log);
 
   JetStreamContext& context_;
   ByAccount accounts_;
   ByNumber all_;
   SortedMap<LogId, StreamHost*> by_log_;
   SortedMap<LogId, Lost> lost_;
+  SortedMap<LogId, OversizedStream> oversized_;
+  std::vector<LogId> reopened_;
   SortedSet<LogId> recovering_;
   SortedSet<LogId> second_generation_;
   std::vector<std::function<void()>> removal_actions_;

@@ -73,7 +73,7 @@ std::uint64_t LeaderBalancer::transfer_to(MemberId peer, std::uint64_t count,
   std::as_const(*context_.groups).for_each([&](const RaftGroup& group) {
     const auto follower = std::ranges::find(group.followers(), peer, &FollowerProgress::id);
     if (begun == count || group.id() == catalogue_group || follower == group.followers().end() ||
-        given.contains(group.id())) {
+        given.contains(group.id()) || context_.growth.is_oversized_on(peer, group.id())) {
       return;
     }
     uneven_at_ = std::max(uneven_at_, context_.step.now);

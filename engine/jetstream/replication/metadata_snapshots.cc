@@ -9,10 +9,10 @@ namespace rubus {
 
 void MetadataSnapshots::send(const SnapshotWanted& wanted) {
   constexpr std::size_t piece_size = std::size_t{256} << 10U;
-  const std::string_view all = catalogue_.saved();
+  const SavedCatalogue& all = catalogue_.saved();
   const LogPosition at = catalogue_.group().checkpoint().at;
   const std::size_t offset = at == wanted.at ? std::min<std::size_t>(wanted.offset, all.size()) : 0;
-  const std::string_view piece = all.substr(offset, piece_size);
+  const std::string piece = all.piece(offset, piece_size);
   groups_.use(catalogue_group)
       ->send_snapshot(wanted.to, at, offset, Slice::copy_of(step_.pool, piece),
                       offset + piece.size() == all.size());
@@ -21,20 +21,42 @@ void MetadataSnapshots::send(const SnapshotWanted& wanted) {
 bool MetadataSnapshots::receive(const SnapshotArrived& arrived) {
   constexpr std::size_t catalogue_bytes_max = std::size_t{256} << 20U;
   if (arrived.offset == 0) {
-    received_.clear();
+    discard();
   }
-  received_.append(arrived.bytes.view());
-  const bool is_too_long = received_.size() > catalogue_bytes_max;
+  index_ = arrived.at.index;
+  pieces_.emplace_back(arrived.bytes.view());
+  received_bytes_ += arrived.bytes.size();
+  // The charge for the present catalogue covers a snapshot of its size.
+  memory_.set(received_bytes_ -
+              std::min<std::uint64_t>(received_bytes_, catalogue_.saved().size()));
+  const bool is_too_long = received_bytes_ > catalogue_bytes_max;
   if (!is_too_long && !arrived.is_last) {
     return false;
   }
-  std::string bytes = std::exchange(received_, {});
+  std::string bytes;
+  bytes.reserve(is_too_long ? 0 : received_bytes_);
+  for (auto piece = pieces_.begin(); !is_too_long && piece != pieces_.end(); ++piece) {
+    bytes += *piece;
+  }
+  discard();
   if (is_too_long || !catalogue_.install(std::move(bytes), arrived.at.index)) {
     step_.log(LogLevel::error,
               "JetStream meta group: rejected an invalid snapshot from the leader; check that all "
               "servers run compatible versions");
   }
   return true;
+}
+
+void MetadataSnapshots::sweep() {
+  if (!pieces_.empty() && catalogue_.group().commit() >= index_) {
+    discard();
+  }
+}
+
+void MetadataSnapshots::discard() {
+  pieces_.clear();
+  received_bytes_ = 0;
+  memory_.set(0);
 }
 
 }  // namespace rubus

@@ -1,7 +1,9 @@
 // MetadataSnapshots: sends the saved catalogue to followers in pieces, and installs a received one.
 #pragma once
 
+#include <cstdint>
 #include <string>
+#include <vector>
 
 #include "engine/jetstream/catalogue/catalogue_keeper.h"
 #include "engine/raft/group_table.h"
@@ -16,12 +18,19 @@ class MetadataSnapshots {
   void send(const SnapshotWanted& wanted);
   // Returns true when the transfer has ended.
   bool receive(const SnapshotArrived& arrived);
+  // Call periodically. Frees a transfer that the log has overtaken.
+  void sweep();
 
  private:
+  void discard();
+
   StepContext& step_;
   CatalogueKeeper& catalogue_;
   GroupTable& groups_;
-  std::string received_;
+  std::vector<std::string> pieces_;
+  std::uint64_t received_bytes_ = 0;
+  std::uint64_t index_ = 0;  // of the snapshot that is arriving
+  MemoryCharge memory_{step_.memory, MemoryUse::queues};
 };
 
 }  // namespace rubus

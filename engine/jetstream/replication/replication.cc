@@ -56,6 +56,10 @@ std::string take_raft_state(std::vector<CheckpointPart>& parts) {
   return state;
 }
 
+bool is_index_checkpoint_due(const StreamHost& host) {
+  return host.checkpoints().is_getting_large() && !host.log().is_in_memory();
+}
+
 }  // namespace
 
 Replication::Replication(JetStreamContext& context, StreamTable& streams, MemberLinks& links,
@@ -123,7 +127,7 @@ void Replication::on(LogFound& found) {
   bool is_right = group.restore(found, state);
   if (is_right && !found.parts.empty()) {
     if (group.id() == catalogue_group) {
-      catalogue_.restore(found.parts.front().bytes);  // halts if it cannot be read
+      catalogue_.restore(found.parts);  // halts if it cannot be read
     } else {
       is_right = streams_.restore(found.log, found.checkpoint, found.parts, found.deferred);
     }
@@ -260,7 +264,7 @@ void Replication::end_round() {
   // After a halt, Raft counts entries as applied that the state does not contain.
   if (!waiting_.empty() && catalogue_.halt_reason().empty()) {
     for (const GroupId id : std::vector<GroupId>(waiting_.begin(), waiting_.end())) {
-      if (record(id).wants_checkpoint && try_checkpoint(id)) {
+      if (record(id).wants_checkpoint && try_paced_checkpoint(id)) {
         record(id).wants_checkpoint = false;
       }
     }
@@ -340,7 +344,8 @@ void Replication::end_step() {
 }
 
 Instant Replication::wake_at() const {
-  return std::min({groups_.wake_at(), look_at_, transfers_.wake_at(), relay_.wake_at()});
+  return std::min(
+      {groups_.wake_at(), look_at_, transfers_.wake_at(), relay_.wake_at(), pacer_.wake_at()});
 }
 
 // ---- disk space ---------------------------------------------------------------------------------
@@ -358,8 +363,19 @@ void Replication::watch_space() {
 }
 
 void Replication::request_checkpoints() {
+  for (const GroupId group : oversized_.on_journal_grown()) {
+    leave(group);
+  }
   std::as_const(groups_).for_each(
       [this](const RaftGroup& group) { wait(group.id()).wants_checkpoint = true; });
+}
+
+// A large index does not wait, because its checkpoint would only grow.
+bool Replication::try_paced_checkpoint(GroupId id) {
+  const StreamHost* const host = home_of(id);
+  return host != nullptr && is_index_checkpoint_due(*host)
+             ? try_checkpoint(id)
+             : pacer_.run([&] { return try_checkpoint(id); });
 }
 
 // False: a snapshot transfer still needs the current checkpoint. Runs after take_news(), when the
@@ -424,7 +440,8 @@ void Replication::begin_leading(GroupId id) {
   if (group == nullptr || group->role() != RaftRole::leader) {
     return;
   }
-  if (!group->is_leading() || (home != nullptr && home->is_busy())) {
+  if (!group->is_leading() || (home != nullptr && home->is_busy()) ||
+      streams_.find_oversized(group->log_id()) != nullptr) {
     wait(id).is_elected = true;
     return;
   }
@@ -460,6 +477,8 @@ void Replication::on_news(EntriesCommitted& news) {
       home != nullptr &&
       home->state().backlog().bytes() > context_.step.memory.share(128, std::uint64_t{4} << 20U)) {
     pause(news.group);
+  } else if (home != nullptr && is_index_checkpoint_due(*home)) {
+    wait(news.group).wants_checkpoint = true;  // the commit does not advance during a catch-up
   }
 }
 
@@ -474,23 +493,6 @@ void Replication::apply(GroupId group, const RaftEntry& entry) {
   }
 }
 
-void Replication::on_stream_lost(LogId log) {
-  if (const RaftGroup* const group = groups_.find_by_log(log)) {
-    leave(group->id());
-  }
-}
-
-void Replication::leave(GroupId group) {
-  snapshots_.forget(group);
-  receiver_.forget(group);
-  transfers_.forget(group);
-  relay_.on_leader_changed(group, false);
-  streams_.drop(groups_.log_of(group));
-  groups_.remove(group);
-  records_.erase(group);
-  waiting_.erase(group);
-}
-
 void Replication::on_news(CommitAdvanced& news) {
   if (news.group == catalogue_group) {
     carry_out(catalogue_.on(news));
@@ -498,7 +500,7 @@ void Replication::on_news(CommitAdvanced& news) {
     home->on_durable(news.index);
     if (home->log().is_in_memory()) {
       memory_.on_commit(*home);
-    } else if (home->checkpoints().is_getting_large()) {
+    } else if (is_index_checkpoint_due(*home)) {
       wait(news.group).wants_checkpoint = true;
     }
   }

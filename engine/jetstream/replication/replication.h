@@ -22,6 +22,7 @@
 
 #include "engine/jetstream/api/stream_assignment.h"
 #include "engine/jetstream/catalogue/catalogue_keeper.h"
+#include "engine/jetstream/context/checkpoint_pacer.h"
 #include "engine/jetstream/context/jetstream_context.h"
 #include "engine/jetstream/relay/relay_service.h"
 #include "engine/jetstream/replication/cluster_advisories.h"
@@ -34,6 +35,7 @@
 #include "engine/jetstream/replication/message_repair.h"
 #include "engine/jetstream/replication/metadata_barrier.h"
 #include "engine/jetstream/replication/metadata_snapshots.h"
+#include "engine/jetstream/replication/oversized_replicas.h"
 #include "engine/jetstream/replication/report_exchange.h"
 #include "engine/jetstream/replication/roll_call.h"
 #include "engine/jetstream/replication/snapshot_desk.h"
@@ -92,8 +94,8 @@ class Replication {
   void on(CheckpointRead& read);
   void on(SpaceChanged& changed);
   void on(BacklogChanged& changed) { receiver_.on(changed); }
-  // The stream cannot follow its log, so this server leaves its group.
-  void on_stream_lost(LogId log);
+  // The stream is lost, oversized or served again. This server leaves the group of a lost one.
+  void on_stream_changed(LogId log);
   // What groups have to say is dealt with until they have said everything.
   void end_round();
   void end_step();
@@ -163,6 +165,7 @@ class Replication {
   void ask_for_dismissals();
   bool on_dismissal(std::string_view text);
   void take_news();
+  bool try_paced_checkpoint(GroupId id);
   bool try_checkpoint(GroupId id);
   void watch_space();
   void look();
@@ -193,6 +196,9 @@ class Replication {
   RelayService relay_{context_, streams_, groups_, catalogue_, links_};
   LeaderTransfers transfers_{context_, streams_, groups_, relay_};
   MemoryReplicas memory_{context_, streams_, links_, memory_callbacks()};
+  OversizedReplicas oversized_{context_, streams_, groups_};
+  CheckpointPacer pacer_{context_.step};
+  MemoryCharge reply_memory_{context_.step.memory, MemoryUse::queues};  // of records_
   MetadataBarrier barrier_{context_};
   SortedMap<GroupId, GroupRecord> records_;
   SortedSet<GroupId> waiting_;     // includes every group whose record is_waiting()

@@ -18,6 +18,12 @@ bool has(const std::vector<MemberId>& members, MemberId member) {
   return std::find(members.begin(), members.end(), member) != members.end();
 }
 
+std::uint64_t reply_bytes(const AssignmentReply& reply) {
+  const RequestOrigin& origin = reply.origin;
+  return 256 + reply.inbox.size() + origin.subject.size() + origin.body.size() +
+         origin.client.size();
+}
+
 }  // namespace
 
 GroupRecord& Replication::record(GroupId group) {
@@ -87,6 +93,7 @@ void Replication::carry_out(const std::vector<CatalogueKeeper::Change>& changes)
       const bool may_repeat = !has_settled_ || group == nullptr || !group->is_leading();
       records_[change.group].replies.push_back({wanted->reply, wanted->answer, wanted->origin,
                                                 may_repeat, context_.step.now + owed_max});
+      reply_memory_.add(reply_bytes(records_[change.group].replies.back()));
     }
   }
   settle_streams();
@@ -231,6 +238,31 @@ void Replication::found(GroupId id, const CatalogueStream& stream) {
   }
 }
 
+void Replication::on_stream_changed(LogId log) {
+  if (streams_.find(log) != nullptr) {
+    return;
+  }
+  const RaftGroup* const group = groups_.find_by_log(log);
+  if (group == nullptr) {
+    streams_.drop(log);  // an oversized standalone stream cannot be adopted
+  } else if (streams_.find_oversized(log) != nullptr) {
+    groups_.use(group->id())->apply_from(group->applied());  // its backlog may have paused it
+  } else {
+    leave(group->id());
+  }
+}
+
+void Replication::leave(GroupId group) {
+  snapshots_.forget(group);
+  receiver_.forget(group);
+  transfers_.forget(group);
+  relay_.on_leader_changed(group, false);
+  streams_.drop(groups_.log_of(group));
+  groups_.remove(group);
+  records_.erase(group);
+  waiting_.erase(group);
+}
+
 void Replication::give_up(GroupId group) {
   const LogId log = groups_.log_of(group);
   if (StreamHost* const home = home_of(group)) {
@@ -241,6 +273,7 @@ void Replication::give_up(GroupId group) {
   }
   leave(group);
   streams_.forget_index_generation(log);
+  streams_.forget_lost(log);
   context_.step.store->list.emplace_back(DropLog{log});
 }
 
@@ -274,11 +307,15 @@ void Replication::bring_in_line(GroupId id) {
 
 void Replication::reconcile_led_streams() {
   std::vector<GroupId> unsettled;
+  reply_memory_.set(0);
   erase_if(records_, [&](auto& each) {
     GroupRecord& known = each.second;
     std::erase_if(known.replies, [this](const AssignmentReply& reply) {
       return reply.expires <= context_.step.now;
     });
+    for (const AssignmentReply& reply : known.replies) {
+      reply_memory_.add(reply_bytes(reply));
+    }
     if (known.is_unsettled) {
       unsettled.push_back(each.first);
     }
@@ -373,6 +410,10 @@ void Replication::look() {
   repair_.look();
   snapshots_.sweep();
   receiver_.sweep();
+  metadata_snapshots_.sweep();
+  for (const auto& [group, follower] : oversized_.transfers()) {
+    hand_over(group, follower);
+  }
   reconcile_led_streams();
 }
 

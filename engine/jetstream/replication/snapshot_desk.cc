@@ -146,7 +146,9 @@ bool SnapshotDesk::on(CheckpointRead& read) {
                                   found->second.parts_ticket != ReadTicket())) {
     return true;  // the transfer was restarted, and the other read has answered
   }
-  const StreamHost* const home = streams_.find(read.log);
+  const OversizedStream* const oversized = streams_.find_oversized(read.log);
+  const StreamHost* const home =
+      oversized == nullptr ? streams_.find(read.log) : oversized->host.get();
   if (found == sending_.end() || home == nullptr || read.is_damaged ||
       read.index != found->second.at.index) {
     sending_.erase(way);  // there is a newer one, and the other will ask again
@@ -155,7 +157,7 @@ bool SnapshotDesk::on(CheckpointRead& read) {
   Sending& sending = found->second;
   sending.is_reading = false;
   sending.head = SnapshotHeadWriter(read.deferred, streams_.index_generation(read.log));
-  sending.last = home->committed();
+  sending.last = oversized == nullptr ? home->committed() : home->stream().last_sequence();
   make_piece(way, sending);
   return true;
 }

@@ -58,6 +58,9 @@ std::uint64_t last_shared(const MessageTable& held, const MessageTable& wanted) 
 // The follower has to know which sequences the snapshot has before it has read the staged rows.
 void complete_old_summaries(const SortedMap<std::uint64_t, std::uint16_t>& row_counts,
                             std::vector<CheckpointPart>& parts) {
+  if (std::ranges::any_of(parts, index_keys::is_summary_block, &CheckpointPart::key)) {
+    return;  // the checkpoint that writes the first block completes every summary
+  }
   std::ranges::sort(parts, {}, &CheckpointPart::key);
   std::vector<CheckpointPart> added;
   for (const auto& [first, row_count] : row_counts) {

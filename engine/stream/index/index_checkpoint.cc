@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "engine/base/ensure.h"
+#include "engine/stream/index/summary_blocks.h"
 
 namespace rubus {
 
@@ -43,10 +44,9 @@ void IndexCheckpoint::save(std::vector<CheckpointPart>& parts, bool is_extended,
   for (const std::uint64_t key : std::exchange(stale_keys_, {})) {
     parts.push_back({key, {}});
   }
-  for (const auto& [first, has_offsets] : pages.erased()) {
+  for (const auto& [first, flags] : pages.erased()) {
     parts.push_back({index_keys::rows(first) | generation_, {}});
-    parts.push_back({index_keys::summary(first), {}});
-    if (has_offsets) {
+    if (flags.has_saved_offsets) {
       parts.push_back({index_keys::first_offsets + first, {}});
     }
   }
@@ -55,15 +55,40 @@ void IndexCheckpoint::save(std::vector<CheckpointPart>& parts, bool is_extended,
       save_page(first, parts);
     }
   }
-  // After all rows, so that a start gets them with one read.
+  save_summaries(parts, is_extended);  // after all rows, so that a start gets them with one read
+  table_.on_saved();
+}
+
+void IndexCheckpoint::save_summaries(std::vector<CheckpointPart>& parts, bool may_use_blocks) {
+  PageSet& pages = table_.pages();
+  SortedSet<std::uint64_t> blocks;
+  for (const auto& [first, flags] : pages.erased()) {
+    if (flags.is_in_block) {
+      blocks.insert(first / summary_block_sequences);
+    } else {
+      parts.push_back({index_keys::summary(first), {}});
+    }
+  }
   for (const std::uint64_t first : pages.changed()) {
-    const MessagePage& page = pages.at(first);
-    parts.push_back({index_keys::summary(first), page.encode_summary()});
-    if (page.flags().has_new_rows && page.is_merged()) {
+    MessagePage& page = pages.at(first);
+    MessagePage::Flags& flags = page.flags();
+    const bool was_in_block = flags.is_in_block;
+    flags.is_in_block = may_use_blocks && page.is_dense();
+    if (was_in_block || flags.is_in_block) {
+      blocks.insert(first / summary_block_sequences);
+    }
+    if (!flags.is_in_block) {
+      parts.push_back({index_keys::summary(first), page.encode_summary()});
+    } else if (flags.is_saved && !was_in_block) {
+      parts.push_back({index_keys::summary(first), {}});
+    }
+    if (flags.has_new_rows && page.is_merged()) {
       parts.push_back({index_keys::first_offsets + first, page.encode_offsets()});
     }
   }
-  table_.on_saved();
+  for (const std::uint64_t block : blocks) {
+    parts.push_back({index_keys::first_summary_block + block, encode_summary_block(pages, block)});
+  }
 }
 
 void IndexCheckpoint::save_subjects(std::vector<CheckpointPart>& parts, bool may_list) {
@@ -129,6 +154,10 @@ bool IndexCheckpoint::restore(std::span<const CheckpointPart> parts,
   for (const CheckpointPart& part : parts) {
     summaries += part.key < index_keys::second_generation && part.key % 2 == 1 ? 1U : 0U;
   }
+  SummaryBlockReader blocks(
+      {std::ranges::lower_bound(parts, index_keys::first_summary_block, {}, &CheckpointPart::key),
+       std::ranges::lower_bound(parts, index_keys::end, {}, &CheckpointPart::key)},
+      index_keys::first_summary_block);
   const auto take_rows = [&](std::uint64_t key, bool has_rows) {
     if (!is_deferrable_part(key)) {
       return true;
@@ -137,14 +166,21 @@ bool IndexCheckpoint::restore(std::span<const CheckpointPart> parts,
       stale_keys_.push_back(key);
       return true;
     }
-    summaries -= find_part(parts, index_keys::summary(page_of_rows(key))).empty() ? 0U : 1U;
-    return restore_page(key, parts, has_rows);
+    const std::uint64_t first = page_of_rows(key);
+    if (first == 0 || (!unread_.empty() && unread_.back() >= first)) {
+      return false;
+    }
+    if (first == blocks.first()) {
+      return add_page(first, blocks.take(), has_rows);
+    }
+    summaries -= find_part(parts, index_keys::summary(first)).empty() ? 0U : 1U;
+    return restore_page(first, parts, has_rows);
   };
   // The store defers all rows of a checkpoint, or none.
   return std::ranges::all_of(parts, [&](const auto& each) { return take_rows(each.key, true); }) &&
          std::ranges::all_of(deferred,
                              [&](const auto& each) { return take_rows(each.key, false); }) &&
-         summaries == 0;
+         summaries == 0 && blocks.is_done();
 }
 
 // Each number was once that of a message's subject, which bounds the table that it indexes.
@@ -175,13 +211,9 @@ bool IndexCheckpoint::restore_subjects(std::uint64_t chunk, std::string_view byt
   return true;
 }
 
-bool IndexCheckpoint::restore_page(std::uint64_t key, std::span<const CheckpointPart> parts,
+bool IndexCheckpoint::restore_page(std::uint64_t first, std::span<const CheckpointPart> parts,
                                    bool has_rows) {
-  const std::uint64_t first = page_of_rows(key);
   const std::string_view summary = find_part(parts, index_keys::summary(first));
-  if (first == 0 || (!unread_.empty() && unread_.back() >= first)) {
-    return false;
-  }
   if (!MessagePage::is_complete_summary(summary)) {
     old_summaries_.emplace(first, summary);
     unread_.push_back(first);
@@ -189,9 +221,11 @@ bool IndexCheckpoint::restore_page(std::uint64_t key, std::span<const Checkpoint
   }
   MessagePage page;
   const std::string_view offsets = find_part(parts, index_keys::first_offsets + first);
-  if (!page.decode_summary(summary) || (!offsets.empty() && !page.decode_offsets(offsets))) {
-    return false;
-  }
+  return page.decode_summary(summary) && (offsets.empty() || page.decode_offsets(offsets)) &&
+         add_page(first, std::move(page), has_rows);
+}
+
+bool IndexCheckpoint::add_page(std::uint64_t first, MessagePage page, bool has_rows) {
   if (page.flags().names_subjects || has_rows || !table_.pages().is_paged()) {
     unread_.push_back(first);
   }
@@ -229,6 +263,21 @@ bool IndexCheckpoint::finish_loading() {
     has_lasts = has_lasts && (!subjects.is_listed(number) || table_.has(subjects.at(number).last));
   }
   return has_lasts && table_.restore_end(table_.end()) && counted == table_.messages();
+}
+
+std::uint64_t IndexCheckpoint::abandon_loading() {
+  std::uint64_t messages = 0;
+  for (const auto& [first, page] : table_.pages().all()) {
+    messages += page.live();
+  }
+  for (const auto& [first, summary] : std::exchange(old_summaries_, {})) {
+    stale_keys_.push_back(index_keys::rows(first) | generation_);
+    stale_keys_.push_back(index_keys::summary(first));
+    messages += MessagePage::live_bound(
+        summary, std::min<std::uint64_t>(MessagePage::rows_max, table_.end() - first));
+  }
+  unread_ = {};
+  return messages;
 }
 
 // ---- loading rows -------------------------------------------------------------------------------

@@ -26,11 +26,14 @@ inline constexpr std::uint64_t first_offsets = std::uint64_t{2} << 56U;
 inline constexpr std::uint64_t first_subjects = std::uint64_t{3} << 56U;
 inline constexpr std::uint64_t gaps = std::uint64_t{4} << 56U;
 inline constexpr std::uint64_t generation = gaps + 1;  // present if it is the second
-inline constexpr std::uint64_t end = generation + 1;
+inline constexpr std::uint64_t first_summary_block = std::uint64_t{5} << 56U;
+inline constexpr std::uint64_t end = std::uint64_t{6} << 56U;
 
 constexpr std::uint64_t rows(std::uint64_t first) { return first << 1U; }
 constexpr std::uint64_t summary(std::uint64_t first) { return first << 1U | 1U; }
-constexpr bool is_index(std::uint64_t key) { return key != 0 && key < end; }
+constexpr bool is_summary_block(std::uint64_t key) {
+  return key >= first_summary_block && key < end;
+}
 }  // namespace index_keys
 
 class IndexCheckpoint {
@@ -48,6 +51,10 @@ class IndexCheckpoint {
   bool restore(std::span<const CheckpointPart> parts, std::span<const DeferredPart> deferred);
   bool begin_loading(std::span<const CheckpointPart> parts);
 
+  // Stops loading. The caller clears the table, and the next checkpoint then deletes every page.
+  // Returns about how many messages the pages had.
+  std::uint64_t abandon_loading();
+
   // The keys of the rows that the table waits for.
   std::vector<std::uint64_t> wanted_keys() const;
   // `key` is the first of wanted_keys() while the table is loading. An empty part is gone.
@@ -56,9 +63,11 @@ class IndexCheckpoint {
  private:
   void save_subjects(std::vector<CheckpointPart>& parts, bool may_list);
   void save_page(std::uint64_t first, std::vector<CheckpointPart>& parts);
+  void save_summaries(std::vector<CheckpointPart>& parts, bool may_use_blocks);
   bool restore_subject(SubjectNumber number, std::string_view name);
   bool restore_subjects(std::uint64_t chunk, std::string_view bytes);
-  bool restore_page(std::uint64_t key, std::span<const CheckpointPart> parts, bool has_rows);
+  bool restore_page(std::uint64_t first, std::span<const CheckpointPart> parts, bool has_rows);
+  bool add_page(std::uint64_t first, MessagePage page, bool has_rows);
   bool load_unread(std::uint64_t first, PackReader& rows);
   bool count_subjects(std::uint64_t first, MessagePage& page, PackReader& names);
   bool has_known_subjects(const MessagePage& page) const;

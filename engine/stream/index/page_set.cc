@@ -115,7 +115,7 @@ void PageSet::remove(Position page, std::uint32_t row) {
 void PageSet::erase(Pages::iterator page) {
   ensure(page->second.is_loaded(), "a page loses its messages while it is loaded");
   if (const MessagePage::Flags flags = page->second.flags(); flags.is_saved) {
-    erased_.push_back({page->first, flags.has_saved_offsets});
+    erased_.push_back({page->first, flags});
   }
   changed_.erase(page->first);
   pages_.erase(page);
@@ -124,7 +124,7 @@ void PageSet::erase(Pages::iterator page) {
 void PageSet::clear() {
   for (const auto& [first, page] : pages_) {
     if (page.flags().is_saved) {
-      erased_.push_back({first, page.flags().has_saved_offsets});
+      erased_.push_back({first, page.flags()});
     }
   }
   pages_.clear();
@@ -243,8 +243,9 @@ void PageSet::on_saved() {
 
 bool PageSet::restore(std::uint64_t first, MessagePage page) {
   page.flags().is_saved = true;
-  const auto [at, is_new] = pages_.emplace(first, std::move(page));
-  if (!is_new) {
+  const std::size_t before = pages_.size();
+  const auto at = pages_.emplace_hint(pages_.end(), first, std::move(page));
+  if (pages_.size() == before) {
     return false;
   }
   if (at->second.is_loaded()) {

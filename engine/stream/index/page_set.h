@@ -60,7 +60,7 @@ class PageSet {
   // ---- checkpoints ------------------------------------------------------------------------------
   struct Erased {
     std::uint64_t first = 0;
-    bool has_offsets = false;
+    MessagePage::Flags flags;
   };
   // Joins neighbours that have at most `live_max` messages left, if one of them has changed. Stops
   // after about `rows_max` saved rows, which the checkpoint has to write again.

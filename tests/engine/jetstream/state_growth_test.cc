@@ -278,7 +278,7 @@ TEST(ReplicaMemory, replicas_that_have_yet_to_arrive_count) {
   catalogue.apply(1, NodeKnown{{1}, "n1", "h", {}});
   catalogue.apply(2, NodeKnown{{2}, "n2", "h", {}});
   std::vector<StreamWanted> streams;
-  MemoryReport report{{4 * small_budget, small_budget}, {2, 0, {}}};
+  MemoryReport report{{4 * small_budget, small_budget}, {2, 0, {}, {}}};
   for (const char* const name : {"A", "B"}) {
     StreamWanted& wanted = streams.emplace_back();
     wanted.config.name = name;

@@ -4,8 +4,11 @@
 
 #include <gtest/gtest.h>
 
+#include <map>
+
 #include "engine/meta/placement.h"
 #include "engine/meta/promises.h"
+#include "engine/meta/saved_catalogue.h"
 #include "engine/routing/subject.h"
 
 namespace rubus {
@@ -53,6 +56,56 @@ TEST(Catalogue, a_log_is_adopted_once_even_after_deletion_and_a_checkpoint) {
   ASSERT_TRUE(catalogue.read(reader));
   EXPECT_EQ(catalogue.apply(8, offer), GroupId());
   EXPECT_EQ(catalogue.find_adopted({1}, {7}), GroupId{5});
+}
+
+TEST(SavedCatalogue, writes_only_changed_streams_from_level_4_and_sends_the_same_bytes) {
+  Catalogue catalogue = three_nodes();
+  SavedCatalogue saved;
+  std::map<std::uint64_t, std::string> stored;
+  const auto apply = [&](const CatalogueCommand& command) {
+    saved.note_change(catalogue.apply(catalogue.applied() + 1, command));
+  };
+  // Returns how many parts were written. Then it restarts from them.
+  const auto save = [&] {
+    SaveCheckpoint checkpoint;
+    saved.save(catalogue, checkpoint);
+    std::string sent;
+    while (sent.size() < saved.size()) {
+      sent += saved.piece(sent.size(), 97);
+    }
+    EXPECT_EQ(sent, written(catalogue));
+    for (const CheckpointPart& part : checkpoint.parts) {
+      stored[part.key] = part.bytes;
+    }
+    std::vector<CheckpointPart> parts;
+    for (const auto& [key, bytes] : stored) {
+      if (!bytes.empty()) {
+        parts.insert(parts.begin(), {key, bytes});
+      }
+    }
+    EXPECT_TRUE(read_catalogue_checkpoint(parts, catalogue));
+    EXPECT_EQ(written(catalogue), sent);
+    saved.restore(catalogue, parts);
+    return checkpoint.parts.size();
+  };
+  apply(FeatureLevelRaised{3});
+  apply(StreamAdopted{{1}, {7}, "A", {5}, wanted("ADOPTED", {{1}}).config});
+  for (int number = 0; number < 9; ++number) {
+    apply(wanted("S" + std::to_string(number), {{1}}));
+  }
+  EXPECT_EQ(save(), 1U);
+  apply(FeatureLevelRaised{4});
+  EXPECT_EQ(save(), 11U);
+  apply(BarrierReached{1});
+  EXPECT_EQ(save(), 1U);
+
+  StreamWanted moved = wanted("S1", {{2}});
+  moved.group = catalogue.find("A", "S1");
+  apply(moved);
+  apply(StreamUnwanted{catalogue.find("A", "S2"), "A", {}});
+  EXPECT_EQ(save(), 3U);
+  EXPECT_EQ(catalogue.streams().size(), 9U);
+  EXPECT_EQ(catalogue.find(GroupId{5})->adopted_log, LogId{7});
 }
 
 TEST(Catalogue, the_index_misses_no_overlap) {

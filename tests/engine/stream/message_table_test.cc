@@ -4,6 +4,8 @@
 #include <gtest/gtest.h>
 #include <malloc.h>
 
+#include <algorithm>
+
 #include "engine/stream/match_count.h"
 #include "tests/engine/stream/saved_index.h"
 
@@ -47,6 +49,44 @@ TEST_F(LargeIndex, a_start_reads_only_the_pages_of_rare_subjects_and_keeps_littl
   EXPECT_EQ(again.table.subjects().find("alarm")->last, 150'001U);
   EXPECT_LE(heap_bytes() - before, readings / 4);
   EXPECT_LE(again.table.memory_bytes(), readings / 4);
+}
+
+TEST_F(LargeIndex, the_summaries_of_pages_without_removals_share_a_part) {
+  const auto summary_parts = [this] {
+    return std::ranges::count_if(saved.parts, [](const auto& part) {
+      return index_keys::is_summary_block(part.first) ||
+             (part.first < index_keys::second_generation && part.first % 2 == 1);
+    });
+  };
+  EXPECT_EQ(summary_parts(), 1);
+  EXPECT_LE(saved.parts[index_keys::first_summary_block].size(), 196U * 12);
+  for (std::uint64_t sequence = 1; sequence <= 1030; ++sequence) {
+    ASSERT_TRUE(paged.finish([&] { return paged.table.remove(sequence); }).has_value());
+  }
+  add_readings(paged, 70'000);
+  EXPECT_EQ(summary_parts(), 3);
+
+  PagedTable again(saved);
+  ASSERT_TRUE(again.restore(paged.table.end()));
+  EXPECT_EQ(again.table.first(), 1031U);
+  EXPECT_EQ(again.table.messages(), readings + 70'000 - 1030);
+  EXPECT_EQ(again.table.time_bound(10'241), first_reading_at + microseconds(10'240));
+  EXPECT_EQ(again.table.size_bound(10'241), 169U);
+
+  saved.parts.erase(index_keys::rows(10'241));
+  EXPECT_FALSE(PagedTable(saved).restore(paged.table.end()));
+}
+
+TEST(MessageTable, the_size_bound_of_a_page_on_disk_is_at_least_each_size) {
+  for (const std::uint32_t size : {1U, 32'767U, 32'768U, 32'769U, 65'536U, 65'537U, 1U << 30U}) {
+    SavedIndex saved;
+    PagedTable paged(saved);
+    paged.table.push("a", size - 1, first_reading_at);
+    paged.table.push("a", size, first_reading_at);
+    paged.checkpoint();
+    EXPECT_GE(paged.table.size_bound(1), size);
+    EXPECT_LT(paged.table.size_bound(1), size + 32'768);
+  }
 }
 
 TEST_F(LargeIndex, a_search_for_a_rare_subject_reads_only_its_pages) {

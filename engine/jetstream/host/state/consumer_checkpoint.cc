@@ -25,12 +25,21 @@ std::string encode_definition(const Consumer& consumer) {
 
 void write_progress(const Consumer& consumer, PackWriter& root) {
   std::string bytes;
+  bytes.reserve(consumer.checkpoint_bytes());
   PackWriter writer(bytes);
   consumer.write(writer);
   root.text(bytes);
 }
 
 }  // namespace
+
+std::uint64_t ConsumerCheckpoint::progress_bytes() const {
+  std::uint64_t bytes = 0;
+  for (const auto& [name, consumer] : state_.consumers().by_name()) {
+    bytes += consumer->checkpoint_bytes();
+  }
+  return bytes;
+}
 
 void ConsumerCheckpoint::save(PackWriter& root, std::vector<CheckpointPart>& parts) {
   const bool allows_parts = feature_level(context_) >= feature::paged_index;

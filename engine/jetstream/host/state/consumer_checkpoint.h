@@ -23,6 +23,8 @@ class ConsumerCheckpoint {
   ConsumerCheckpoint(JetStreamContext& context, ReplicaState& state)
       : context_(context), state_(state) {}
 
+  // About what the progress of the consumers takes in the root.
+  std::uint64_t progress_bytes() const;
   void save(PackWriter& root, std::vector<CheckpointPart>& parts);
   // `parts` are sorted by key. Returns false if they or the rest of the root are malformed.
   bool restore(PackReader& root, std::span<const CheckpointPart> parts);

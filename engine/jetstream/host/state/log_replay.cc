@@ -240,4 +240,78 @@ bool LogReplay::evict_unneeded_for(const MessageView& message) {
   return true;
 }
 
+// ---- without the index --------------------------------------------------------------------------
+
+bool LogReplay::continue_without_index() {
+  for (EntryBacklog& backlog = state_.backlog(); !backlog.empty(); backlog.pop()) {
+    const StoredEntry& entry = backlog.front();
+    PackReader reader(entry.bytes.view());
+    const EntryKind kind{reader.byte()};
+    bool is_valid = false;
+    if (kind == EntryKind::purged) {
+      PurgedEntry purge;
+      is_valid = purge.read(reader) && reader.is_done();
+      if (is_valid && purge.command.removes_all_below(state_.stream().messages().end())) {
+        return true;
+      }
+    } else if (kind == EntryKind::message) {
+      is_valid = skip_message(entry);
+    } else if (kind == EntryKind::progress) {
+      is_valid = count_progress(reader);
+    } else {
+      is_valid = kind == EntryKind::deleted ? note_erasure(reader) : dispatch(entry);
+    }
+    if (!is_valid) {
+      return false;
+    }
+  }
+  return true;
+}
+
+bool LogReplay::skip_message(const StoredEntry& entry) {
+  const std::optional<MessageView> message = read_message(entry.bytes.view());
+  if (!message.has_value() || entry.sequence != state_.stream().last_sequence() + 1) {
+    return false;
+  }
+  const PublishHeaders headers =
+      message->header_size == 0 ? PublishHeaders() : read_publish_headers(message->headers());
+  if (!headers.stream_source.empty() && !state_.stream().config().sources.empty()) {
+    if (const auto position = read_source_header(headers.stream_source)) {
+      state_.source_positions().set(*position, state_.stream().config());
+    }
+  }
+  return state_.apply(SkippedEntry{message->time, headers.message_id});
+}
+
+bool LogReplay::count_progress(PackReader& reader) {
+  const WallTime wall{reader.signed_number()};
+  ProgressReader steps(reader.text());
+  while (steps.next()) {
+    Consumer* const consumer = state_.consumers().find(steps.consumer());
+    if (consumer == nullptr) {
+      return false;
+    }
+    if (const ConsumerEvent* const event = steps.event()) {
+      ensure(state_.apply(EventStep{*consumer, *event, wall}), "an event always applies");
+    } else if (steps.is_delivery()) {
+      consumer->count_delivery(wall);
+    } else {
+      consumer->set_last_ack_time(wall);
+    }
+  }
+  return !steps.failed() && reader.is_done();
+}
+
+bool LogReplay::note_erasure(PackReader& reader) {
+  DeletedEntry entry;
+  if (!entry.read(reader) || !reader.is_done()) {
+    return false;
+  }
+  if (entry.is_erased) {
+    state_.released().erased.push_back(entry.sequence);
+    state_.released().dropped.push_back({entry.sequence, entry.sequence});
+  }
+  return true;
+}
+
 }  // namespace rubus

@@ -20,6 +20,9 @@ class LogReplay {
   bool replay(const StoredEntry& entry);
   // Applies the backlog as far as the index allows. Returns false like replay().
   bool continue_backlog();
+  // After ReplicaState::discard_index(): applies what of the backlog outlasts a purge. It stops at
+  // a purge of all messages, which then stays in the backlog. Returns false like replay().
+  bool continue_without_index();
   bool is_in_batch() const { return batch_left_ > 0; }
   // Discards the incomplete batch at the end of the log.
   void drop_batch();
@@ -42,6 +45,9 @@ class LogReplay {
   bool replay_progress(PackReader& reader);
   bool replay_delivery(Consumer& consumer, std::uint64_t sequence, WallTime wall);
   bool evict_unneeded_for(const MessageView& message);
+  bool skip_message(const StoredEntry& entry);
+  bool count_progress(PackReader& reader);
+  bool note_erasure(PackReader& reader);
 
   const JetStreamContext& context_;
   ReplicaState& state_;

@@ -105,6 +105,9 @@ bool ReplicaState::execute(const StreamUpdateEntry& entry) {
 }
 
 bool ReplicaState::execute(const PurgedEntry& entry) {
+  if (std::exchange(has_unindexed_messages_, false)) {
+    stream_.discard_messages();
+  }
   stream_.purge(entry.command);
   return true;
 }
@@ -249,6 +252,19 @@ void ReplicaState::check_interest() {
       }
     }
   }
+}
+
+std::uint64_t ReplicaState::discard_index() {
+  const std::uint64_t messages = index_.abandon_loading();
+  stream_.discard_messages();
+  stream_.take_emptied();  // the payloads stay until a purge
+  stream_.saved_messages().set_loading(true);
+  has_unindexed_messages_ = true;
+  consumers_.set_replaying(true);
+  consumers_.on_emptied(stream_.last_sequence() + 1);
+  consumers_.set_replaying(false);
+  usage_.update();
+  return messages;
 }
 
 void ReplicaState::continue_entry() {

@@ -59,6 +59,11 @@ class ReplicaState {
   bool wants_index_pages() const {
     return stream_.messages().is_loading() || !stream_.messages().pages().wanted().empty();
   }
+  // Frees the index, and returns about how many messages it had. The state is then busy, so that
+  // nothing serves or saves it. See ADR 83.
+  std::uint64_t discard_index();
+  // Ends that. The next change to the messages must be a purge of all of them.
+  void expect_purge() { stream_.saved_messages().set_loading(false); }
   // Does a bounded amount of work.
   void continue_entry();
   EntryBacklog& backlog() { return backlog_; }
@@ -138,6 +143,7 @@ class ReplicaState {
   const StepContext& step_;
   const bool may_fail_over_;
   bool is_deleted_ = false;
+  bool has_unindexed_messages_ = false;
   Stream stream_;
   IndexCheckpoint index_{stream_.saved_messages()};
   ConsumerSet consumers_;

@@ -53,7 +53,9 @@ std::uint64_t StreamCheckpoints::log_bytes() const {
 void StreamCheckpoints::save_root(std::vector<CheckpointPart>& parts) {
   const Stream& stream = state_.stream();
   std::string bytes;
-  bytes.reserve(root_bytes_ + root_bytes_ / 8);  // growth by doubling would need three times that
+  // Growth by doubling would need three times the size.
+  bytes.reserve(std::max<std::uint64_t>(root_bytes_ + root_bytes_ / 8,
+                                        stream.checkpoint_bytes() + consumers_.progress_bytes()));
   PackWriter writer(bytes);
   writer.byte(static_cast<std::uint8_t>(StreamIdentity::kind));
   StreamIdentity{account_.name(), stream.created(), stream.config()}.write(writer);

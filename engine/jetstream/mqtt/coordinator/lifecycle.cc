@@ -117,6 +117,8 @@ void Lifecycle::fire_will(Session& session) {
   if (session.will.empty()) {
     return;
   }
+  // Or one entry could hold the wills of a whole server.
+  log_.context.work += session.will.size() / 4;
   StateMessage will;
   if (decode(session.will, will) && is_well_formed(will) && log_.admits_publisher(will)) {
     const Verdict verdict = router_.route(will, session, Router::Kind::will);

@@ -1,0 +1,120 @@
+#include "engine/meta/saved_catalogue.h"
+
+#include <algorithm>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "engine/meta/shared_log.h"
+
+namespace rubus {
+
+namespace {
+
+// Plus the stream's group. Part 0 is the catalogue without these streams.
+constexpr std::uint64_t first_stream_key = std::uint64_t{3} << 56U;
+
+bool is_stream_part(const CheckpointPart& part) {
+  return part.key >= first_stream_key && part.key != raft_state_key;
+}
+
+}  // namespace
+
+bool read_catalogue_checkpoint(std::span<const CheckpointPart> parts, Catalogue& catalogue) {
+  std::string_view root;
+  std::vector<std::string_view> streams;
+  for (const CheckpointPart& part : parts) {
+    if (part.key == 0) {
+      root = part.bytes;
+    } else if (is_stream_part(part)) {
+      streams.emplace_back(part.bytes);
+    }
+  }
+  PackReader reader(root);
+  return catalogue.read(reader, streams);
+}
+
+void SavedCatalogue::restore(const Catalogue& catalogue, std::span<const CheckpointPart> parts) {
+  encode_all(catalogue);
+  is_split_ = std::ranges::any_of(parts, is_stream_part);
+}
+
+void SavedCatalogue::note_change(GroupId stream) {
+  if (stream != GroupId()) {
+    changed_.insert(stream);
+  }
+}
+
+void SavedCatalogue::save(const Catalogue& catalogue, SaveCheckpoint& checkpoint) {
+  const bool may_split = catalogue.feature_level() >= feature::catalogue_parts;
+  if (is_split_) {
+    for (const GroupId group : std::exchange(changed_, {})) {
+      checkpoint.parts.push_back({first_stream_key + group.value, encode_stream(catalogue, group)});
+    }
+    encode_ends(catalogue);
+  } else {
+    encode_all(catalogue);
+    checkpoint.is_whole = true;
+    if (!may_split) {
+      checkpoint.parts.push_back({0, piece(0, size())});
+      return;
+    }
+    for (const auto& [group, bytes] : streams_) {
+      checkpoint.parts.push_back({first_stream_key + group.value, bytes});
+    }
+    is_split_ = true;
+  }
+  std::string root;
+  PackWriter writer(root);
+  catalogue.write_head(writer, 0);
+  checkpoint.parts.push_back({0, root + tail_});
+}
+
+std::string SavedCatalogue::piece(std::size_t offset, std::size_t size_max) const {
+  std::string bytes;
+  bytes.reserve(std::min(size_max, size()));
+  const auto append = [&](std::string_view text) {
+    const std::size_t skipped = std::min(offset, text.size());
+    offset -= skipped;
+    bytes.append(text.substr(skipped, size_max - bytes.size()));
+  };
+  append(head_);
+  for (auto at = streams_.begin(); at != streams_.end() && bytes.size() < size_max; ++at) {
+    append(at->second);
+  }
+  append(tail_);
+  return bytes;
+}
+
+void SavedCatalogue::encode_all(const Catalogue& catalogue) {
+  *this = {};
+  for (const auto& [group, stream] : catalogue.streams()) {
+    encode_stream(catalogue, group);
+  }
+  encode_ends(catalogue);
+}
+
+void SavedCatalogue::encode_ends(const Catalogue& catalogue) {
+  head_.clear();
+  PackWriter head(head_);
+  catalogue.write_head(head, streams_.size());
+  std::string().swap(tail_);
+  PackWriter tail(tail_);
+  catalogue.write_tail(tail);
+}
+
+std::string SavedCatalogue::encode_stream(const Catalogue& catalogue, GroupId group) {
+  if (const auto old = streams_.extract(group)) {
+    stream_bytes_ -= old.mapped().size();
+  }
+  if (catalogue.find(group) == nullptr) {
+    return {};
+  }
+  std::string bytes;
+  PackWriter writer(bytes);
+  catalogue.write_stream(writer, group);
+  stream_bytes_ += bytes.size();
+  return streams_.emplace(group, bytes).first->second;  // the copies have no spare capacity
+}
+
+}  // namespace rubus

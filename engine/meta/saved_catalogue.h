@@ -1,0 +1,47 @@
+// SavedCatalogue: the catalogue as of its last checkpoint, encoded. It is what a snapshot sends.
+//
+// From feature level 4 on each stream is a checkpoint part of its own, so that a checkpoint encodes
+// and writes only the streams that have changed. See ADR 83.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <string>
+
+#include "engine/base/sorted.h"
+#include "engine/meta/catalogue.h"
+#include "engine/seam/store.h"
+
+namespace rubus {
+
+// The parts may be in any order. Returns false if they are malformed.
+bool read_catalogue_checkpoint(std::span<const CheckpointPart> parts, Catalogue& catalogue);
+
+class SavedCatalogue {
+ public:
+  // `catalogue` was read from `parts`.
+  void restore(const Catalogue& catalogue, std::span<const CheckpointPart> parts);
+  void note_change(GroupId stream);
+  // Adds the changed parts to `checkpoint`. The first call after construction replaces all parts.
+  void save(const Catalogue& catalogue, SaveCheckpoint& checkpoint);
+
+  // Of the bytes that Catalogue::read() takes.
+  std::size_t size() const { return head_.size() + stream_bytes_ + tail_.size(); }
+  std::string piece(std::size_t offset, std::size_t size_max) const;
+
+ private:
+  void encode_all(const Catalogue& catalogue);
+  void encode_ends(const Catalogue& catalogue);
+  // Returns the stream's bytes, which are empty if it is gone.
+  std::string encode_stream(const Catalogue& catalogue, GroupId group);
+
+  std::string head_;
+  SortedMap<GroupId, std::string> streams_;
+  std::string tail_;
+  std::size_t stream_bytes_ = 0;
+  SortedSet<GroupId> changed_;
+  bool is_split_ = false;  // the store has a part for each of streams_
+};
+
+}  // namespace rubus
