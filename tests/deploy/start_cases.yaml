@@ -14,6 +14,11 @@ only a timeout:
   sys: true
   varz: {auth_timeout: 5}
 
+leader balancing turned off:
+  values: {config: {jetstream: {enabled: true, merge: {balance_leaders: false}}}}
+  clients: {$G: *anyone}
+  sys: true
+
 an empty authorization block:
   values: {config: {merge: {authorization: {}}}}
   clients: {refused: [{}, {auth_token: leftover}, {user: anybody, pass: anybody}]}
