@@ -2,12 +2,13 @@
 //
 // An operation counts as told when its last byte was handed in; the order is the one in which the
 // shard sees them. Of clients only, and not of those who come when the server takes nobody any
-// more.
+// more. A server that starts has to hold publishes, and takes them up client by client (ADR 81).
 #pragma once
 
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -21,7 +22,9 @@ class Overheard {
     talks_[wire.number].operations.push_back(what);
   }
   void listen(const ShardStep& step);
-  void on_node_gone() { is_leaving_ = false; }
+  void on_node_gone();
+  // From the next step on, the server holds no publishes.
+  void on_startup_ended() { holds_until_ = Instant(); }
 
   std::vector<ClientOperation> told;
   std::vector<Frame> said;
@@ -32,10 +35,17 @@ class Overheard {
     std::deque<ClientOperation> operations;  // not yet wholly handed in
     std::uint64_t handed_in = 0;             // bytes
     ServerFrames reader;
-    bool is_refused = false;  // nobody listens
+    bool is_refused = false;            // nobody listens
+    std::vector<ClientOperation> held;  // handed in, from its first publish during startup on
   };
+
+  void take_received(WireNumber wire, std::uint64_t bytes, bool is_starting);
+  void release(WireNumber wire);
+
   std::map<WireNumber, Talk> talks_;  // what is on its way outlives its client
   bool is_leaving_ = false;
+  std::optional<Instant> holds_until_;  // set in the first step of a process
+  std::vector<WireNumber> holding_;     // in the order of their first publishes
 };
 
 }  // namespace rubus::sim

@@ -106,9 +106,11 @@ void StreamCheck::on_step(std::uint32_t /*node*/, const ShardStep& step) {
 void StreamCheck::read_logs(const ShardStep& step) {
   for (const LogLine& line : step.output.logs) {
     if (line.text.starts_with("JetStream is ready")) {
+      heard_.on_startup_ended();
       begin_again(step.batch);
     } else if (line.text.starts_with("JetStream storage is unavailable") ||
                line.text.starts_with("JetStream lost its store directory")) {
+      heard_.on_startup_ended();
       is_serving_ = false;
       is_refusing_ = true;
       early_.clear();
