@@ -156,6 +156,13 @@ void purge_oversized(ApiCall& call, const OversizedStream& oversized) {
   call.continue_with(host, std::move(step));
 }
 
+// Later publishes wait for a removal: they could be removed by it, or refused for lack of it.
+void remove_in_order(ApiCall& call, StreamHost& home, ApiCall::Step remove) {
+  call.continue_with(home,
+                     [hold = home.admission().hold_later_publishes(), step = std::move(remove)](
+                         ApiCall& now, StreamHost& host) { return step(now, host); });
+}
+
 void purge(ApiCall& call) {
   if (const OversizedStream* const oversized = call.find_oversized()) {
     purge_oversized(call, *oversized);
@@ -164,8 +171,28 @@ void purge(ApiCall& call) {
   PurgeRequest request;
   StreamHost* const home = call.read_for_stream(request);
   if (home != nullptr && !call.refuses(check_purge(home->stream(), request))) {
-    call.continue_with(*home, Purge({request.sequence, request.keep, request.filter}));
+    remove_in_order(call, *home, Purge({request.sequence, request.keep, request.filter}));
   }
+}
+
+// False while a page of the index is missing.
+bool try_delete(ApiCall& call, StreamHost& home, const MessageDeleteRequest& request) {
+  const Stream& stream = home.stream();
+  if (!stream.messages().load_for_removal(request.sequence)) {
+    return false;
+  }
+  if (home.writer().remove_message(request.sequence, !request.no_erase)) {
+    call.answer(&home, [](JsonWriter& json) { json.truth("success", true); });
+  } else if (stream.config().storage == StorageKind::memory ||
+             (request.sequence >= stream.messages().first() &&
+              request.sequence <= stream.last_sequence())) {
+    call.refuse(api_errors::sequence_not_found.with(number_text(request.sequence)));
+  } else {
+    const bool is_beyond = request.sequence > stream.last_sequence();
+    call.refuse(api_errors::message_delete_failed.with(is_beyond ? "stream store EOF"
+                                                                 : "no message found"));
+  }
+  return true;
 }
 
 void delete_message(ApiCall& call) {
@@ -179,18 +206,10 @@ void delete_message(ApiCall& call) {
     call.refuse(api_errors::stream_sealed);
   } else if (config.deny_delete) {
     call.refuse(api_errors::message_delete_failed.with("message delete not permitted"));
-  } else if (!home->stream().messages().load_for_removal(request.sequence)) {
-    call.retry_later(*home);
-  } else if (home->writer().remove_message(request.sequence, !request.no_erase)) {
-    call.answer(home, [](JsonWriter& json) { json.truth("success", true); });
-  } else if (config.storage == StorageKind::memory ||
-             (request.sequence >= home->stream().messages().first() &&
-              request.sequence <= home->stream().last_sequence())) {
-    call.refuse(api_errors::sequence_not_found.with(number_text(request.sequence)));
   } else {
-    const bool is_beyond = request.sequence > home->stream().last_sequence();
-    call.refuse(api_errors::message_delete_failed.with(is_beyond ? "stream store EOF"
-                                                                 : "no message found"));
+    remove_in_order(call, *home, [request](ApiCall& now, StreamHost& host) {
+      return try_delete(now, host, request);
+    });
   }
 }
 

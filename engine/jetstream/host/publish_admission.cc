@@ -58,7 +58,7 @@ PublishAdmission::PublishAdmission(JetStreamContext& context, StreamReplica& hos
       fast_batches_(context, stream_.config()) {}
 
 void PublishAdmission::on_publish(const PublishCommand& publish) {
-  if (queue_.empty() && is_open() && load_index_for(publish)) {
+  if (queue_.empty() && is_open() && !is_held() && load_index_for(publish)) {
     process(publish);
   } else {
     enqueue(publish);
@@ -113,7 +113,23 @@ void PublishAdmission::enqueue(const PublishCommand& publish) {
 }
 
 bool PublishAdmission::waits_for_index() const {
-  return !queue_.empty() && !stream_.messages().pages().is_all_loaded() && is_open();
+  return is_held() || (!queue_.empty() && !stream_.messages().pages().is_all_loaded() && is_open());
+}
+
+PublishAdmission::Hold PublishAdmission::hold_later_publishes() {
+  std::erase_if(holds_, [](const Hold::weak_type& each) { return each.expired(); });
+  // A request that has waited already has reached its position.
+  Hold hold = std::make_shared<const std::uint64_t>(
+      queue_.taken() + (host_.is_running_waiters() ? 0 : queue_.size()));
+  holds_.emplace_back(hold);
+  return hold;
+}
+
+bool PublishAdmission::is_held() const {
+  return std::ranges::any_of(holds_, [this](const Hold::weak_type& each) {
+    const Hold hold = each.lock();
+    return hold != nullptr && has_reached(*hold);
+  });
 }
 
 std::uint64_t PublishAdmission::mark_queue() {
@@ -133,7 +149,7 @@ void PublishAdmission::drain_queue() {
       }
       host_.run_waiters();
     }
-    if (queue_.empty() || !is_open() || !load_index_for(queue_.front().command())) {
+    if (queue_.empty() || !is_open() || is_held() || !load_index_for(queue_.front().command())) {
       break;
     }
     process(queue_.pop().command());

@@ -3,9 +3,11 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "engine/jetstream/host/atomic_batches.h"
 #include "engine/jetstream/host/commit_window.h"
@@ -55,12 +57,17 @@ class PublishAdmission {
   // requests at that position, from which on has_reached() is true for it.
   std::uint64_t mark_queue();
   bool has_reached(std::uint64_t mark) const { return queue_.taken() >= mark; }
+  // For a request that removes messages and may have to wait for the index. Publishes that arrive
+  // after it stay queued for as long as a copy of the result exists.
+  using Hold = std::shared_ptr<const std::uint64_t>;
+  Hold hold_later_publishes();
   void drain_queue();
   void on_timer();
   void on_leadership_lost();
 
  private:
   bool is_congested() const;
+  bool is_held() const;
   Result validate_and_store(const MessageView& message, const PublishHeaders& headers,
                             const Slice* source);
   std::optional<ApiError> add_to_counters(std::deque<BatchMember>& members) const;
@@ -89,6 +96,7 @@ class PublishAdmission {
   MessageIdQuota& id_quota_;
   PublishQueue queue_;
   SlimDeque<std::uint64_t> marks_;
+  std::vector<Hold::weak_type> holds_;  // each a position in the queue
   CommitWindow window_;
   AtomicBatches atomic_batches_;
   FastBatches fast_batches_;

@@ -69,6 +69,7 @@ class StreamReplica {
   bool give_up(std::uint64_t sequence);
   // Continues the requests that wait for the index.
   void run_waiters();
+  bool is_running_waiters() const { return is_running_waiters_; }
 
  private:
   friend class StreamHost;
