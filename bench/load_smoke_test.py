@@ -2,7 +2,7 @@
 """The load generator works against a real server: every mode moves messages and loses none.
 
 Usage: load_smoke_test.py RUBUS_LOAD [SERVER_COMMAND]
-SERVER_COMMAND holds {port}; without it the loopback relay of the generator itself is the server.
+SERVER_COMMAND holds {port}; without it the generator's own tests run, against its loopback relay.
 Method: short runs, judged by exit status and by the figures in the Markdown tables; and the
 generator's own refusals, and servers that lose, double or damage messages, which it must notice.
 """
@@ -49,10 +49,10 @@ def median(cell):
     return float(found.group(1)) if found else None
 
 
-class EveryModeMovesMessages(unittest.TestCase):
+class LoadCase(unittest.TestCase):
     def check(self, command, modes, sizes, *more):
         done = run_load("run", "--server", command, "--modes", modes, "--sizes", sizes,
-                        "--rounds", "1", "--seconds", "0.2", "--warmup", "0.05", "--settle",
+                        "--rounds", "1", "--seconds", "0.08", "--warmup", "0.02", "--settle",
                         "0.05", *more)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         self.assertNotIn("Failed runs", done.stdout)
@@ -67,9 +67,9 @@ class EveryModeMovesMessages(unittest.TestCase):
             self.assertGreater(median(row[3]), 0.0, row)
         return done.stdout
 
+
+class EveryModeMovesMessages(LoadCase):
     def test_every_mode_gives_figures_for_the_server(self):
-        if not SERVER:
-            self.skipTest("no server command given")
         report = self.check(SERVER, FULL_MODES, "16,128,16384")
         for row in table_rows(report, "Latency"):
             self.assertGreater(median(row[3]), 0.0, row)
@@ -81,8 +81,6 @@ class EveryModeMovesMessages(unittest.TestCase):
                 self.assertGreater(median(row[3]), 0.0, row)
 
     def test_every_cluster_mode_gives_figures_for_three_servers(self):
-        if not SERVER:
-            self.skipTest("no server command given")
         report = self.check(SERVER, CLUSTER_MODES, "128")
         figures = table_rows(report, "Memory")
         self.assertEqual([row[0] for row in figures],
@@ -92,8 +90,6 @@ class EveryModeMovesMessages(unittest.TestCase):
             self.assertGreater(median(row[3]), -0.01 if row[2].startswith("%") else 0.0, row)
 
     def test_every_stream_mode_gives_figures_for_servers_with_streams(self):
-        if not SERVER:
-            self.skipTest("no server command given")
         report = self.check(SERVER + " -js -sd {store}", STREAM_MODES, "16,1024",
                             "--messages", "2000")
         latencies = table_rows(report, "Latency")
@@ -101,6 +97,8 @@ class EveryModeMovesMessages(unittest.TestCase):
         for row in latencies:
             self.assertGreater(median(row[3]), 0.0, row)
 
+
+class WithoutAServer(LoadCase):
     def test_the_loopback_relay_passes_every_traffic_mode(self):
         self.check(relay_command(), RELAY_MODES, "0,16,1024,65536")
 
@@ -218,7 +216,10 @@ def main():
         sys.exit(__doc__)
     LOAD = os.path.abspath(sys.argv[1])
     SERVER = sys.argv[2] if len(sys.argv) == 3 else ""
-    unittest.main(argv=sys.argv[:1], verbosity=2)
+    cases = [name for name, case in globals().items()
+             if isinstance(case, type) and issubclass(case, unittest.TestCase)
+             and (case is EveryModeMovesMessages) == bool(SERVER)]
+    unittest.main(argv=[sys.argv[0], *cases], verbosity=2)
 
 
 if __name__ == "__main__":

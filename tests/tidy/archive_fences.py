@@ -62,11 +62,19 @@ def check_symbols(archives, list_path, prefix=""):
                               f"takes {name} from outside; not on allowed_symbols.txt")
 
 
+def _candidate_rows(archive, prefix):
+    """Member and function headings, and rows that may be impure. grep sorts out the millions of
+    others many times faster than Python."""
+    wanted = "file format|>:$|rd(tsc|rand|seed|pmc|pid)|cpuid|xgetbv|sys(call|enter)|" \
+             "\t(svc|hvc|smc|mrs|int)[ \t]|cnt(vct|pct|frq)"
+    script = 'set -o pipefail; "$0" -d --no-show-raw-insn "$1" | grep -E "$2"'
+    return _run(["bash", "-c", script, prefix + "objdump", archive, wanted]).splitlines()
+
+
 def check_instructions(archives, prefix=""):
     for archive in archives:
         member, function = "?", "?"
-        listing = _run([prefix + "objdump", "-d", "-C", "--no-show-raw-insn", archive])
-        for row in listing.splitlines():
+        for row in _candidate_rows(archive, prefix):
             if ":     file format" in row:
                 member = row.split(":", 1)[0]
             elif row.endswith(">:") and row[:1].isalnum():
@@ -74,8 +82,9 @@ def check_instructions(archives, prefix=""):
             elif "\t" in row:
                 instruction = row.split("\t", 1)[1].split("<", 1)[0]
                 if _IMPURE.search(instruction):
+                    name = _run([prefix + "c++filt", function]).strip()
                     yield Finding(_named(archive, member), 0, "instruction",
-                                  f"{' '.join(instruction.split())} in {function}")
+                                  f"{' '.join(instruction.split())} in {name}")
 
 
 def _writable_sections(rows):
