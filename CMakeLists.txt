@@ -64,6 +64,11 @@ endif()
 # and the binary must run on any x86-64 or aarch64 of its distribution. NDEBUG stays set in release;
 # ensure() does not look at it.
 set(CMAKE_CXX_FLAGS_RELEASE "-O2 -DNDEBUG -fno-plt")
+# GCC limits the growth of a unit by inlining. In large unity groups it reached that limit before
+# it had inlined even string_view::starts_with.
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  string(APPEND CMAKE_CXX_FLAGS_RELEASE " --param=inline-unit-growth=100")
+endif()
 set(CMAKE_C_FLAGS_RELEASE "-O2 -DNDEBUG -fno-plt")
 # -g1: functions and lines for backtraces; full debug information costs a quarter of the build time.
 set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O1 -g1")

@@ -18,11 +18,17 @@ class PackWriter {
   void byte(std::uint8_t value) { bytes_.push_back(static_cast<char>(value)); }
   void truth(bool value) { byte(value ? 1 : 0); }
   void number(std::uint64_t value) {
-    while (value >= 0x80) {
-      byte(static_cast<std::uint8_t>(value | 0x80U));
-      value >>= 7U;
+    if (value < 0x80) {
+      byte(static_cast<std::uint8_t>(value));
+      return;
     }
-    byte(static_cast<std::uint8_t>(value));
+    char digits[10];
+    std::size_t size = 0;
+    for (; value >= 0x80; value >>= 7U) {
+      digits[size++] = static_cast<char>(value | 0x80U);
+    }
+    digits[size++] = static_cast<char>(value);
+    bytes_.append(digits, size);
   }
   void signed_number(std::int64_t value) {
     const std::uint64_t bits = static_cast<std::uint64_t>(value);

@@ -19,12 +19,13 @@ inline char* write_number(char* place, std::uint64_t value) {
 
 inline void append_number(std::string& text, std::uint64_t value) {
   char digits[number_text_size_max];
-  text.append(digits, write_number(digits, value));
+  text.append(digits, static_cast<std::size_t>(write_number(digits, value) - digits));
 }
 
 inline void append_number(std::string& text, std::int64_t value) {
   char digits[number_text_size_max];
-  text.append(digits, std::to_chars(digits, digits + sizeof digits, value).ptr);
+  const char* const end = std::to_chars(digits, digits + sizeof digits, value).ptr;
+  text.append(digits, static_cast<std::size_t>(end - digits));
 }
 
 inline std::string number_text(std::uint64_t value) {

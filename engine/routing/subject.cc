@@ -1,6 +1,8 @@
 #include "engine/routing/subject.h"
 
 #include <algorithm>
+#include <cstdint>
+#include <cstring>
 
 namespace rubus {
 
@@ -46,8 +48,28 @@ bool has_wildcard(std::string_view subject) {
 }
 
 bool has_empty_token(std::string_view subject) {
-  return subject.empty() || subject.front() == '.' || subject.back() == '.' ||
-         subject.find("..") != std::string_view::npos;
+  if (subject.empty() || subject.front() == '.' || subject.back() == '.') {
+    return true;
+  }
+  // Tests eight neighbouring pairs at once: find("..") stops at each of an ack subject's dots.
+  constexpr std::uint64_t ones = 0x0101'0101'0101'0101;
+  std::size_t at = 0;
+  for (; at + 9 <= subject.size(); at += 8) {
+    std::uint64_t first = 0;
+    std::uint64_t second = 0;
+    std::memcpy(&first, subject.data() + at, 8);
+    std::memcpy(&second, subject.data() + at + 1, 8);
+    const std::uint64_t pairs = (first ^ (ones * '.')) | (second ^ (ones * '.'));
+    if (((pairs - ones) & ~pairs & (ones * 0x80)) != 0) {
+      return true;
+    }
+  }
+  for (; at + 1 < subject.size(); ++at) {
+    if (subject[at] == '.' && subject[at + 1] == '.') {
+      return true;
+    }
+  }
+  return false;
 }
 
 std::size_t count_tokens(std::string_view subject) {

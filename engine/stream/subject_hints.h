@@ -48,7 +48,7 @@ class SubjectHints {
   }
 
  private:
-  static constexpr std::size_t subjects_min = 1024;
+  static constexpr std::size_t subjects_min = 64;
   static constexpr std::size_t probes = 8;
   static constexpr std::uint32_t none = (1U << 26U) - 1;
   struct Slot {
