@@ -89,16 +89,19 @@ bool look_around(const ServerLogin& login, BenchSurroundings& here) {
 
 int run_bench(const std::vector<std::string>& arguments) {
   bool as_json = false;
+  bool is_story = false;
   Duration time = seconds(3);
   BenchSurroundings here;
   ServerLogin login;
   const ClientCommand command{
       "bench",
-      "[SCENARIO]...",
+      "[SCENARIO... | --story [DIR]]",
       about(),
       {{"", "--time", "TIME", "Duration of each scenario (default 3s)", duration_into(time)},
        {"", "--disk", "DIR", "Also measure fsync in DIR, on the disk of the server's store",
         text_into(here.directory)},
+       {"", "--story", "", "Core, async R1, async R3 and sync R3, with four clients each",
+        truth_into(is_story)},
        {"", "--json", "", "As JSON", truth_into(as_json)}},
       0,
       bench_scenarios().size()};
@@ -107,7 +110,15 @@ int run_bench(const std::vector<std::string>& arguments) {
     return *start.exit_code;
   }
   std::string unknown;
-  const std::vector<BenchScenario> scenarios = chosen(start.words, unknown);
+  std::vector<std::string> names = start.words;
+  if (is_story && names.size() == 1 && here.directory.empty()) {
+    here.directory = std::exchange(names, {}).front();
+  }
+  if (is_story && !names.empty()) {
+    return refuse_arguments(command, "--story takes no scenario, only one directory");
+  }
+  const std::vector<BenchScenario> scenarios =
+      is_story ? story_scenarios() : chosen(names, unknown);
   if (!unknown.empty()) {
     return refuse_arguments(command, "unknown scenario " + go_quoted(unknown));
   }
@@ -123,7 +134,7 @@ int run_bench(const std::vector<std::string>& arguments) {
     const BenchFigure figure = run_scenario(login, scenario, time);
     results.push_back({scenario, figure, slowdown_text(before, read_machine_pace(""))});
     // Streams that were not asked for by name may be missing here.
-    const bool may_fail = start.words.empty() && scenario.clients == 0 && !is_bench_stopped();
+    const bool may_fail = names.empty() && scenario.clients == 0 && !is_bench_stopped();
     if (!figure.problem.empty() && !may_fail) {
       exit_code = exit_failed;
     }

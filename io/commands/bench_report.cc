@@ -49,7 +49,8 @@ std::string stream_meaning(const BenchFigure& figure, const BenchScenario& scena
     const DiskVerdict verdict = judge_disk(*surroundings.disk);
     const StreamRates& rates = scenario.replicas > 1 ? verdict.three_replicas : verdict.one_replica;
     text += "\n    Expected rate for the disk of " + surroundings.directory + ": about " +
-            grouped_digits(scenario.under_way > 1 ? rates.many : rates.one_by_one) + ".";
+            grouped_digits(scenario.under_way > 1 ? rates.many : rates.one_by_one) +
+            (scenario.stream_clients > 1 && scenario.under_way == 1 ? " per client." : ".");
   }
   return text;
 }

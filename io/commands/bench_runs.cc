@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <deque>
 #include <memory>
 #include <optional>
 #include <thread>
@@ -169,15 +170,12 @@ class StreamRun {
         note(*answer, now);
       }
     }
-    if (!took_.empty()) {
-      const SyncTimes times = sync_times(message_bytes, took_);
-      figure_.acknowledged = times.median;
-      figure_.acknowledged_slow = times.slow;
-    }
     figure_.messages = took_.size();
     figure_.took = now - begin;
     return figure_;
   }
+
+  const std::vector<Duration>& latencies() const { return took_; }
 
  private:
   bool is_all_acknowledged() const { return took_.size() == sent_.size(); }
@@ -201,18 +199,48 @@ class StreamRun {
   BenchFigure figure_;
 };
 
+BenchFigure run_stream_clients(const ServerLogin& login, const BenchScenario& scenario,
+                               const std::string& subject, Duration time) {
+  std::deque<ServerConnection> servers;
+  std::deque<StreamRun> runs;
+  BenchFigure sum;
+  for (int at = 0; at < scenario.stream_clients; ++at) {
+    ServerConnection& server = servers.emplace_back(login);
+    if (!wait_until_taken(server, subject, login.patience)) {
+      sum.problem = server.is_well() ? "the stream accepts no messages" : server.trouble();
+      return sum;
+    }
+    runs.emplace_back(server, subject, scenario.under_way);
+  }
+  std::vector<BenchFigure> figures(runs.size());
+  std::vector<std::thread> threads;
+  for (std::size_t at = 0; at < runs.size(); ++at) {
+    threads.emplace_back([&, at] { figures[at] = runs[at].run(time, login.patience); });
+  }
+  std::vector<Duration> latencies;
+  for (std::size_t at = 0; at < runs.size(); ++at) {
+    threads[at].join();
+    sum.messages += figures[at].messages;
+    sum.took = std::max(sum.took, figures[at].took);
+    sum.problem = sum.problem.empty() ? figures[at].problem : sum.problem;
+    latencies.insert(latencies.end(), runs[at].latencies().begin(), runs[at].latencies().end());
+  }
+  if (!latencies.empty()) {
+    const SyncTimes times = sync_times(message_bytes, std::move(latencies));
+    sum.acknowledged = times.median;
+    sum.acknowledged_slow = times.slow;
+  }
+  return sum;
+}
+
 BenchFigure run_stream_scenario(const ServerLogin& login, const BenchScenario& scenario,
                                 Duration time) {
   BenchFigure figure;
   ServerConnection server(login);
   const BenchStream stream(server, scenario.replicas);
   figure.problem = stream.problem();
-  if (figure.problem.empty() && !wait_until_taken(server, stream.subject(), login.patience)) {
-    figure.problem = server.is_well() ? "the stream accepts no messages" : server.trouble();
-  }
-  return figure.problem.empty()
-             ? StreamRun(server, stream.subject(), scenario.under_way).run(time, login.patience)
-             : figure;
+  return figure.problem.empty() ? run_stream_clients(login, scenario, stream.subject(), time)
+                                : figure;
 }
 
 }  // namespace
@@ -224,6 +252,16 @@ const std::vector<BenchScenario>& bench_scenarios() {
       {"async1", "stream, 1 replica, 256 in flight", 0, 1, 256},
       {"async3", "stream, 3 replicas, 256 in flight", 0, 3, 256},
       {"sync3", "stream, 3 replicas, synchronous", 0, 3, 1},
+  };
+  return scenarios;
+}
+
+const std::vector<BenchScenario>& story_scenarios() {
+  static const std::vector<BenchScenario> scenarios = {
+      {"story_core", "core publish, 4 clients", 4, 0, 0},
+      {"story_async1", "async R1, 4 clients", 0, 1, 500, 4},
+      {"story_async3", "async R3, 4 clients", 0, 3, 500, 4},
+      {"story_sync3", "sync R3, 4 clients", 0, 3, 1, 4},
   };
   return scenarios;
 }

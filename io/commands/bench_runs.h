@@ -19,9 +19,12 @@ struct BenchScenario {
   int clients;            // publishers without a stream; 0: a stream
   std::uint64_t replicas;
   std::uint64_t under_way;  // messages without an acknowledgement yet
+  int stream_clients = 1;   // each has `under_way` messages in flight
 };
 
 const std::vector<BenchScenario>& bench_scenarios();
+// Four clients in each of the rows that people usually measure with `nats bench`.
+const std::vector<BenchScenario>& story_scenarios();
 
 struct BenchFigure {
   std::string problem;  // empty: measured

@@ -286,6 +286,19 @@ class Bench(StreamCase):
         self.assertEqual(figures["scenario"], "async1")
         self.assertGreaterEqual(figures["messages"], 256)
 
+    def test_the_story_has_four_rows_of_four_clients_and_the_fsync_time(self):
+        server = self.serve()
+        place = os.path.dirname(self.workspace.file("disk/x", ""))
+        found = json.loads(self.ask(server, "bench", "--story", place, "--time=50ms", "--json"))
+        core, one, three, synchronous = found["scenarios"]
+        self.assertGreater(core["messages"], 0)
+        self.assertGreaterEqual(one["messages"], 4 * 500)
+        for row in (three, synchronous):
+            self.assertIn("replicas > 1", row["problem"])
+        self.assertIn("disk_write_p50_us", found)
+        self.assertEqual(self.streams(server), [])
+        self.assertIn("takes no scenario", self.refused(server, "bench", "--story", "a", "b")[1])
+
     def test_who_asks_for_what_cannot_be_measured_is_told_by_the_exit_code(self):
         server = self.serve()
         code, out, _ = self.run_tool("bench", "sync3", "-s", self.url(server))
