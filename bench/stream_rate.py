@@ -3,6 +3,7 @@
 import argparse
 from collections.abc import Iterator
 
+import valkey_rate
 from kit import Table, sp
 from wire_load import QUICK, Load, add_options, sides
 
@@ -28,6 +29,15 @@ def rates(title: str, runs: dict[str, tuple[str, Load]], options: argparse.Names
                          for name, side in sides(options)})
 
 
+def durable_rates(synced: str, options: argparse.Namespace) -> Table:
+    """One server that acknowledges after fsync."""
+    windows = {"256 in flight": 256, "One at a time": 1}
+    ours = rates("", {row: (f"store:{count}", Load(options, f"store:{count}", flags=synced))
+                      for row, count in windows.items()}, options).columns
+    return Table("R1 with fsync, in msg/s", {**ours, "Valkey": {
+        row: valkey_rate.per_second(count, options) for row, count in windows.items()}})
+
+
 def tables(options: argparse.Namespace) -> Iterator[Table]:
     runs = {row: (mode, Load(options, mode, size, JETSTREAM))
             for row, (mode, size) in PUBLISHES.items()}
@@ -38,9 +48,9 @@ def tables(options: argparse.Namespace) -> Iterator[Table]:
         for name, side in sides(options)}, lambda row: True)
     with sp.Workspace() as workspace:
         synced = f"{JETSTREAM} -c " + workspace.file("conf", "jetstream { sync_interval: always }")
+        yield durable_rates(synced, options)
         yield rates("Other modes, in msg/s", {
             row: (mode, Load(options, mode, flags=flags)) for row, mode, flags in (
                 ("Fetch and ack, batches of 256", "fetch:256", JETSTREAM),
                 ("Ordered replay", "replay:2" if options.quick else "replay:1000", JETSTREAM),
-                ("R1, 256 in flight, `sync_interval: always`", "store:256", synced),
                 ("R3, 256 in flight, `sync_interval: always`", "store3:256", synced))}, options)

@@ -22,6 +22,7 @@ jobs:
           - {name: tsan, command: ./dev sanitize thread}
           - {name: headers, command: ./dev build dev headers_alone}
           - {name: cross, command: ./dev cross}
+          - {name: instructions, command: ./dev bench instructions}
           - {name: mutants, command: ./dev mutants}
           - {name: differential, command: ./dev differential}
           - {name: upheaval, command: ./dev upheaval --seconds 300}

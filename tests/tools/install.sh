@@ -211,6 +211,13 @@ setup_micromamba() {
   ln -sf ../micromamba/bin/micromamba "$tools/bin/micromamba"
 }
 
+setup_valkey() {
+  [ ! -x "$tools/valkey/bin/valkey-benchmark" ] || return 0
+  setup_micromamba || return 1
+  say "micromamba create: Valkey"
+  micromamba create -y -q -p "$tools/valkey" -c conda-forge --override-channels valkey-server >&2
+}
+
 setup_soak() {
   need_packages python3-yaml iproute2 e2fsprogs mount || return 1
   command -v fusermount >/dev/null || need_packages fuse3 || return 1
