@@ -8,6 +8,7 @@ faults for RUBUS_SECONDS; each run prints its seed (`RUBUS_SEED`). Ends with 77 
 has no root, no /dev/fuse or no loop devices.
 """
 
+import bisect
 import json
 import mmap
 import os
@@ -126,6 +127,7 @@ class Flood(Worker):
     def __init__(self, case, name, subject, seed):
         super().__init__(case, name, seed)
         self.subject, self.acked, self.number, self.refusal = subject, {}, 0, None
+        self.firsts = []  # the first number of each connection
 
     def work(self):
         waiting = 0
@@ -133,6 +135,7 @@ class Flood(Worker):
             try:
                 if self.client is None:
                     self.connected().sub(f"_A.{self.name}.*", "acks")
+                    self.firsts.append(self.number + 1)
                     waiting = 0
                 while waiting < self.WAITING_MAX:
                     self.send()
@@ -225,7 +228,9 @@ class OneServer(Powered):
             self.assertEqual(lost, {}, f"RUBUS_SEED={SEED}")
             own = [found[sequence] for sequence in sorted(found)
                    if found[sequence].startswith(flood.name)]
-            self.assertEqual(own, sorted(set(own)), "each once, in the order of its publisher")
+            # What a publisher left in an abandoned connection may follow its next connection's.
+            own.sort(key=lambda text, firsts=flood.firsts: bisect.bisect(firsts, int(text[-7:])))
+            self.assertEqual(own, sorted(set(own)), "each once, in the order of its connection")
 
 
 class Elsewhere(StreamCase):

@@ -20,7 +20,7 @@ class TcpLink:
         self.lock = threading.Lock()
         self.pairs = {}
         self.listener = None
-        self.is_ended = False
+        self.is_ended = self.is_silent = False
         self.wake_receiver, self.wake_sender = socket.socketpair()
         self.selector.register(self.wake_receiver, selectors.EVENT_READ)
         self.mend()
@@ -38,6 +38,10 @@ class TcpLink:
             self.selector.register(listener, selectors.EVENT_READ)
         self._wake()
 
+    def silence(self):
+        """Discards all bytes until the link is cut."""
+        self.is_silent = True
+
     def cut(self):
         with self.lock:
             if self.listener is not None:
@@ -46,6 +50,7 @@ class TcpLink:
                 self.listener = None
             for end in list(self.pairs):
                 self._drop(end)
+            self.is_silent = False
         self._wake()
 
     def connections(self):
@@ -89,7 +94,8 @@ class TcpLink:
             if not data:
                 self._drop(end)
                 return
-            self.pairs[end].sendall(data)
+            if not self.is_silent:
+                self.pairs[end].sendall(data)
         except OSError:
             self._drop(end)
 

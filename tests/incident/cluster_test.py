@@ -92,6 +92,9 @@ class Incidents(IncidentCase):
         self.traffic(witness, 2.5)
         cut = [link for ends, link in self.links.items() if isolated in ends]
         for link in cut:
+            link.silence()  # after a closed connection alone, the election is too quick for a stall
+        self.traffic(witness, 0.3)
+        for link in cut:
             link.cut()
         self.traffic(witness, 3)
         for link in cut:

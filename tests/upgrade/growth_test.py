@@ -104,7 +104,8 @@ class Growth(UpgradeCase):
         self.assertEqual(self.publish(client, "memory.x", "new")[0]["seq"], 1)
 
         second.start()
-        sp.wait_until(lambda: "rubus recover" in second.server.get("/healthz")[2], "the refusal")
+        second.server.wait_for("JetStream stopped: .* 'rubus recover' created")
+        self.assertIn("rubus recover", second.server.get("/healthz")[2])
         self.assertEqual(survivor.server.get_json("/jsz")["meta_cluster"]["cluster_size"], 1)
         second.kill()
         for node in (second, third):
