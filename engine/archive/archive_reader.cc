@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "engine/archive/archive_writer.h"
+#include "engine/archive/attachment.h"
 #include "engine/base/text_number.h"
 
 namespace rubus::archive {
@@ -57,6 +58,12 @@ std::size_t ArchiveReader::decompress() {
   if (!frame.error.empty()) {
     contents_.error = "archive is corrupt: " + std::string(frame.error) + " (at byte " +
                       number_text(offset_) + ")";
+  } else if (!read_attachment_frame(input.substr(0, frame.size), contents_.attachment)) {
+    contents_.error =
+        "archive is corrupt: invalid attachment (at byte " + number_text(offset_) + ")";
+  } else if (contents_.attachment.size() > 2 * size_max_) {
+    contents_.error =
+        "the archive's attachment exceeds this server's limit of " + number_text(2 * size_max_);
   }
   input_at_ += frame.size;
   offset_ += frame.size;
@@ -78,7 +85,7 @@ SavedConsumer ArchiveReader::take_consumer() {
 }
 
 std::uint64_t ArchiveReader::memory_bytes() const {
-  return input_.size() + plain_.size() + contents_.consumer_bytes +
+  return input_.size() + plain_.size() + contents_.consumer_bytes + contents_.attachment.size() +
          (tar_.has_value() ? tar_->memory_bytes() : 0) +
          (natsarc_.has_value() ? natsarc_->memory_bytes() : 0) +
          (contents_.index.has_value() ? contents_.index->memory_bytes() : 0);

@@ -29,6 +29,7 @@ class ArchiveReader {
 
   const std::string& error() const { return contents_.error; }
   const Contents& contents() const { return contents_; }
+  bool is_tar() const { return tar_.has_value(); }
   // After the end of the archive: removes the first consumer from contents().
   SavedConsumer take_consumer();
   std::size_t unread_input() const { return input_.size() - input_at_; }

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "engine/archive/attachment.h"
 #include "engine/archive/tar.h"
 #include "engine/base/ensure.h"
 #include "engine/base/packed.h"
@@ -67,6 +68,10 @@ void ArchiveWriter::add(const Message& message) {
     end_block();
   }
   add_record({Record::Kind::message, message});
+}
+
+void ArchiveWriter::attach(std::string_view attachment) {
+  append_attachment_frames(output_, attachment);
 }
 
 void ArchiveWriter::finish() {

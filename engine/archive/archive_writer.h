@@ -28,6 +28,8 @@ class ArchiveWriter {
   // Adds a piece of the consumer. Call it with the same consumer until it returns false.
   bool add_piece(const SavedConsumer& consumer);
   void add(const Message& message);
+  // At most once, before finish(). See attachment.h.
+  void attach(std::string_view attachment);
   void finish();
 
   // The bytes that are ready to be sent.

@@ -24,6 +24,7 @@ struct Contents {
   std::uint64_t consumer_bytes = 0;  // their memory
   std::optional<StreamIndex> index;
   bool has_newer_index = false;  // which was discarded
+  std::string attachment;        // see attachment.h
   bool has_ended = false;
   std::string error;
 };

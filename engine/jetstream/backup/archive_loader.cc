@@ -51,6 +51,8 @@ void ArchiveLoader::load(StreamHost& host) {
       load_record(host);
     } else if (stage_ == Stage::deletions) {
       apply_index(host);
+    } else if (mqtt_sessions_.is_pending(host, reader_.contents().attachment)) {
+      error_ = mqtt_sessions_.load_piece(context_, host, reader_.contents().attachment);
     } else {
       load_consumer(host);
     }

@@ -8,6 +8,7 @@
 
 #include "engine/archive/archive_reader.h"
 #include "engine/jetstream/api/call.h"
+#include "engine/jetstream/backup/mqtt_sessions.h"
 #include "engine/jetstream/host/stream_host.h"
 
 namespace rubus {
@@ -46,6 +47,7 @@ class ArchiveLoader {
   StreamTable& table_;
   const std::uint64_t first_sequence_;
   archive::ArchiveReader reader_;
+  MqttSessionRestore mqtt_sessions_;
   Stage stage_ = Stage::records;
   bool has_all_input_ = false;
   bool needs_input_ = true;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "engine/base/text_number.h"
+#include "engine/jetstream/backup/mqtt_sessions.h"
 #include "engine/jetstream/backup/saved_consumers.h"
 #include "engine/jetstream/backup/transfer.h"
 #include "engine/stream/stream_config_json.h"
@@ -54,6 +55,7 @@ SnapshotReader::SnapshotReader(JetStreamContext& context, StreamHost& host, bool
   for (const archive::SavedConsumer& consumer : consumers_) {
     consumer_bytes_ += consumer.memory_bytes();
   }
+  writer_.attach(saved_mqtt_sessions(host));
   reads_->next = host.stream().messages().first();
   host.pin_messages();
 }
