@@ -1,5 +1,6 @@
-"""Times `nats stream backup` and `restore` on Rubus and on nats-server, each standalone.
-nats-server runs with its defaults, so it confirms a restore before fsync.
+"""Times `nats stream backup`, `nats stream restore` and `rubus backup` on Rubus and on nats-server,
+each standalone. nats-server runs with its defaults, so it confirms a restore before fsync.
+Of the two backup commands, only `rubus backup` fsyncs its files and reads them back.
 """
 
 import argparse
@@ -7,6 +8,8 @@ import contextlib
 import json
 import os
 import random
+import re
+import shutil
 import subprocess
 import time
 from collections.abc import Iterator
@@ -70,6 +73,22 @@ def run_cli(server: sp.Server, client: BusClient, mib: int, *words: str) -> Figu
             f"Longest wait of another client during the {words[0]}, ms": longest_wait * 1000}
 
 
+def run_rubus_backup(rubus: str, server: sp.Server, mib: int, folder: str) -> Figures:
+    """Linux counts a parent's memory in the rusage of its child, so this samples VmHWM."""
+    start, peak = time.monotonic(), 0.0
+    with sp.Server(rubus, ["backup", folder, f"--server=127.0.0.1:{server.port}"]) as tool:
+        while tool.process.returncode is None:
+            status = Path(f"/proc/{tool.pid}/status").read_text(encoding="utf-8")
+            if found := re.search(r"VmHWM:\s*(\d+)", status):
+                peak = int(found[1]) / 1024
+            with contextlib.suppress(subprocess.TimeoutExpired):
+                tool.process.wait(0.02)
+        seconds = time.monotonic() - start
+    assert tool.process.returncode == 0, tool.log()
+    shutil.rmtree(folder)
+    return {"`rubus backup`, MiB/s": mib / seconds, "Peak memory of `rubus backup`, MiB": peak}
+
+
 @contextlib.contextmanager
 def filled_server(binary: str, options: argparse.Namespace
                   ) -> Iterator[tuple[sp.Server, BusClient]]:
@@ -85,6 +104,9 @@ def measure(binary: str, options: argparse.Namespace) -> Figures:
         state, saved = request(client, "$JS.API.STREAM.INFO.S")["state"], workspace.file("saved")
         os.sync()
         figures = run_cli(server, client, options.mib, "backup", "S", saved)
+        os.sync()
+        rubus = next(path for name, path in options.binaries.items() if name.startswith("Rubus"))
+        figures |= run_rubus_backup(rubus, server, options.mib, workspace.file("generations"))
         request(client, "$JS.API.STREAM.DELETE.S")
         os.sync()
         figures |= run_cli(server, client, options.mib, "restore", saved)

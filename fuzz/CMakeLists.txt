@@ -3,6 +3,7 @@
 # committed corpus as a test with any compiler.
 set(fuzz_targets schedule_counter_fuzz
   mqtt_state_fuzz index_fuzz
+  saved_sessions_fuzz generation_fuzz
   incident_fuzz scenario_fuzz archive_fuzz nats_store_fuzz sourcing_fuzz
   client_parser_fuzz header_block_fuzz jetstream_fuzz json_fuzz leaf_protocol_fuzz mqtt_fuzz
   nkey_fuzz peer_inputs_fuzz peer_json_fuzz raft_frame_fuzz route_protocol_fuzz server_words_fuzz
@@ -102,6 +103,8 @@ foreach(target IN LISTS fuzz_targets)
   elseif(name STREQUAL "repair")
     target_sources(${program} PRIVATE ../io/repair/journal_salvage.cc ../io/repair/offline_stream.cc
                    ../io/repair/store_repair.cc ../io/repair/stream_salvage.cc)
+  elseif(name STREQUAL "generation")
+    target_sources(${program} PRIVATE ../io/backup/generation.cc)
   elseif(name STREQUAL "nats_store")
     target_sources(${program} PRIVATE ../io/import/inventory.cc)
   elseif(name STREQUAL "server_words")  # pure, though it stands in io/

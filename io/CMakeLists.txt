@@ -103,6 +103,17 @@ add_library(rubus_io STATIC
   commands/stream_commands.cc
   commands/stream_copy.cc
   commands/stream_text.cc
+  backup/archive_check.cc
+  backup/backup_client.cc
+  backup/backup_command.cc
+  backup/backup_directory.cc
+  backup/backup_file.cc
+  backup/backup_report.cc
+  backup/generation.cc
+  backup/restore_command.cc
+  backup/stream_restore.cc
+  backup/stream_save.cc
+  backup/stream_survey.cc
   doctor/cluster_check.cc
   doctor/disk_probe.cc
   doctor/disk_verdict.cc

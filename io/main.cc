@@ -4,6 +4,8 @@
 #include <string_view>
 #include <vector>
 
+#include "io/backup/backup_command.h"
+#include "io/backup/restore_command.h"
 #include "io/commands/bench_command.h"
 #include "io/commands/incident_command.h"
 #include "io/commands/message_commands.h"
@@ -37,6 +39,7 @@ constexpr SubCommand sub_commands[] = {
     {"stream", rubus::io::run_stream},     {"bench", rubus::io::run_bench},
     {"repair", rubus::io::run_repair},     {"import", rubus::io::run_import},
     {"incident", rubus::io::run_incident}, {"recover", rubus::io::run_recover},
+    {"backup", rubus::io::run_backup},     {"restore", rubus::io::run_restore},
 };
 
 int complain(const std::string& text) {

@@ -8,6 +8,7 @@
 #include "engine/jetstream/mqtt/coordinator/state_log.h"
 #include "engine/monitor/jetstream_stats.h"
 #include "engine/monitor/raftz.h"
+#include "engine/stream/backup_report.h"
 
 namespace rubus {
 
@@ -165,6 +166,16 @@ void add_mqtt_state(MetricsText& metrics, const StreamHost& host, std::string_vi
               mqtt_state::count_retained(host.stream()));
 }
 
+void add_backup_age(MetricsText& metrics, const StreamHost& host, WallTime now,
+                    std::string_view server_id) {
+  if (const std::optional<WallTime> time = reported_backup_time(host.stream().config())) {
+    const std::array<MetricLabel, 2> labels = {
+        {{"account", host.account().name()}, {"server_id", server_id}}};
+    metrics.add("rubus_backup_age_seconds", MetricKind::gauge,
+                "Time since the last complete backup started.", labels, seconds_text(now - *time));
+  }
+}
+
 }  // namespace
 
 JetStreamMetrics::JetStreamMetrics(const MonitorFacts& facts, std::string server_id)
@@ -227,6 +238,7 @@ bool JetStreamMetrics::add_next(MetricsText& metrics) {
       samples.label_stream(walk_.stream(), context);
       add_stream(samples, walk_.stream());
       add_mqtt_state(metrics, walk_.stream(), server_id_);
+      add_backup_age(metrics, walk_.stream(), context_.wall, server_id_);
       add_stream_raft_metrics(metrics, jetstream_, walk_.stream(), server_id_);
       return true;
     case StreamWalk::Found::consumer:

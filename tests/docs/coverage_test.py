@@ -17,6 +17,7 @@ ELSEWHERE = {
     ("docs/mosquitto.md", "authorization {"): "tests/mqtt/system/manual.py",
     ("docs/mosquitto.md", "connection rubus"): "tests/mqtt/system/manual.py",
     ("docs/scenarios.md", "scenario 2\n"): "tests/incident/scenarios_test.py",
+    ("docs/scheduled-backups.md", "rclone:"): "tests/deploy/backup_test.py",
     ("docs/websocket.md", "proxy_pass"): "tests/websocket/clients_test.py",
 }
 

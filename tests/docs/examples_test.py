@@ -29,6 +29,13 @@ class Standalone(ExampleCase):
             self.shell(f"rubus stream rm ORDERS -f\n{command}")
             self.assert_has_orders()
 
+    @runs("scheduled-backups.md", "rubus backup ./backups", "rubus restore ./backups --list")
+    def test_generations(self, back_up, restore):
+        self.with_orders()
+        self.shell(back_up)
+        self.shell(f"rubus stream rm ORDERS -f\n{restore}")
+        self.assert_has_orders()
+
     @runs("backup.md", "rubus import /var/lib/nats")
     def test_import(self, command):
         self.with_orders("nats", binary=str(TOOLS / "nats-server")).stop()

@@ -1,0 +1,84 @@
+#include "io/backup/archive_check.h"
+
+#include <fcntl.h>
+
+#include "engine/base/checksum.h"
+#include "io/backup/backup_error.h"
+#include "io/backup/backup_file.h"
+#include "io/backup/transfer_progress.h"
+
+namespace rubus::io {
+
+std::filesystem::path saved_archive_path(const std::filesystem::path& folder) {
+  std::error_code ignored;
+  const bool is_tar = std::filesystem::exists(folder / saved_tar_name, ignored);
+  return folder / (is_tar ? saved_tar_name : saved_natsarc_name);
+}
+
+struct BackupChecksum::State {
+  XXH3_state_t hash;
+};
+
+BackupChecksum::BackupChecksum() : state_(std::make_unique<State>()) {
+  XXH3_128bits_reset(&state_->hash);
+}
+
+BackupChecksum::~BackupChecksum() = default;
+
+void BackupChecksum::add(std::string_view bytes) {
+  XXH3_128bits_update(&state_->hash, bytes.data(), bytes.size());
+}
+
+std::string BackupChecksum::text() const {
+  constexpr std::string_view digits = "0123456789abcdef";
+  XXH128_canonical_t canonical{};
+  XXH128_canonicalFromHash(&canonical, XXH3_128bits_digest(&state_->hash));
+  std::string hex;
+  for (const unsigned byte : canonical.digest) {
+    hex.append({digits[byte >> 4U], digits[byte & 15U]});
+  }
+  return hex;
+}
+
+void ArchiveCheck::add(std::string_view bytes) {
+  reader_.feed(bytes);
+  for (std::optional<archive::Record> record; reader_.advance(record) > 0;) {
+    messages_ += record.has_value() ? 1U : 0U;
+  }
+  if (!reader_.error().empty()) {
+    throw BackupError(reader_.error());
+  }
+}
+
+void ArchiveCheck::finish() {
+  reader_.finish();
+  if (!reader_.error().empty()) {
+    throw BackupError(reader_.error());
+  }
+}
+
+void verify_saved_stream(const std::filesystem::path& folder, const SavedStream& stream,
+                         bool decodes) {
+  constexpr std::size_t piece_size = std::size_t{128} << 10U;
+  BackupChecksum checksum;
+  checksum.add(read_backup_file(folder / saved_metadata_name));
+  ArchiveCheck check;
+  TransferProgress progress(stream.name, "verified");
+  BackupFile file(saved_archive_path(folder), O_RDONLY);
+  for (std::string_view piece = file.read(piece_size); !piece.empty();
+       piece = file.read(piece_size)) {
+    checksum.add(piece);
+    if (decodes) {
+      check.add(piece);
+    }
+    progress.add(piece.size());
+  }
+  if (decodes) {
+    check.finish();
+  }
+  if (checksum.text() != stream.checksum) {
+    throw BackupError("the files in " + folder.string() + " do not match their checksum");
+  }
+}
+
+}  // namespace rubus::io

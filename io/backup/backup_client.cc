@@ -1,0 +1,125 @@
+#include "io/backup/backup_client.h"
+
+#include <algorithm>
+#include <chrono>
+#include <thread>
+#include <utility>
+
+#include "engine/stream/api_error.h"
+#include "engine/text/go_text.h"
+#include "io/backup/backup_error.h"
+#include "io/client/client_command.h"
+#include "io/client/json_view.h"
+#include "io/process/clock_source.h"
+#include "io/version.h"
+
+namespace rubus::io {
+
+CommandFlag backup_wait_flag(Duration& wait) {
+  return {"", "--wait", "TIME", "Retry a failed or stalled transfer for this long (default 1m)",
+          duration_into(wait)};
+}
+
+BackupClient::BackupClient(std::string command, ServerLogin login, Duration wait)
+    : command_(std::move(command)), login_(std::move(login)), wait_(wait) {
+  if (!connection().is_well()) {
+    throw BackupError(connection_->trouble());
+  }
+}
+
+void BackupClient::retry(const std::function<void(int)>& attempt) {
+  constexpr int attempts_min = 3;
+  Instant deadline = Instant::never();
+  std::string reported;
+  for (int number = 0;; ++number) {
+    try {
+      attempt(number);
+      return;
+    } catch (const TransientBackupError& error) {
+      connection_.reset();  // the server then ends a transfer
+      deadline = std::min(deadline, now_monotonic() + wait_);
+      if (number + 1 >= attempts_min && now_monotonic() >= deadline) {
+        throw BackupError(error.what());
+      }
+      if (std::exchange(reported, error.what()) != error.what()) {
+        remark(command_, "retrying: " + visible_text(reported));
+      }
+    } catch (const BackupError&) {
+      connection_.reset();
+      throw;
+    }
+    std::this_thread::sleep_for(std::chrono::milliseconds(100 << std::min(number, 4)));
+  }
+}
+
+ServerConnection& BackupClient::connection() {
+  if (connection_ == nullptr) {
+    connection_ = std::make_unique<ServerConnection>(login_);
+    chunk_subject_.clear();
+  }
+  return *connection_;
+}
+
+const std::string& BackupClient::chunk_subject() {
+  ServerConnection& server = connection();
+  if (chunk_subject_.empty()) {
+    chunk_subject_ = server.answer_subject() + ".chunks";
+    server.subscribe(1, chunk_subject_, {});
+  }
+  return chunk_subject_;
+}
+
+bool BackupClient::is_rubus() { return connection().server().toolchain == toolchain_name; }
+
+StreamAnswer BackupClient::request(const std::string& endpoint, std::string_view body,
+                                   int expected) {
+  return read(connection().ask("$JS.API." + endpoint, body), expected);
+}
+
+StreamAnswer BackupClient::read(std::optional<ClientMessage> reply, int expected) {
+  if (reply.has_value() && reply->status() != 0 && connection().server().has_streams) {
+    throw TransientBackupError("JetStream does not respond");
+  }
+  StreamAnswer answer = StreamApi(connection()).read(std::move(reply));
+  check(answer, expected);
+  return answer;
+}
+
+void BackupClient::check(const StreamAnswer& answer, int expected) const {
+  constexpr int no_replica_online = 10118;
+  if (answer.problem.empty() || (expected != 0 && answer.error == expected)) {
+    return;
+  }
+  const bool is_busy = answer.problem.find("in progress") != std::string::npos;
+  const bool is_disabled =
+      !connection_->server().has_streams && answer.problem.starts_with("JetStream is not enabled");
+  if ((answer.error == 0 && !connection_->is_unwanted() && !is_disabled) || is_busy ||
+      answer.error == api_errors::cluster_not_available.error_code ||
+      answer.error == no_replica_online) {
+    throw TransientBackupError(answer.problem);
+  }
+  throw BackupError(answer.problem);
+}
+
+ClientMessage BackupClient::next(Duration extra) {
+  const Duration silence = std::max(nanoseconds(wait_.nanoseconds / 2), login_.patience) + extra;
+  ServerConnection& server = connection();
+  if (std::optional<ClientMessage> message = server.next(now_monotonic() + silence)) {
+    return *std::move(message);
+  }
+  if (server.is_unwanted()) {
+    throw BackupError(server.trouble());
+  }
+  throw TransientBackupError(server.is_well() ? "no progress for " + go_duration_text(silence)
+                                              : server.trouble());
+}
+
+// On a connection of its own, which a permission violation would end.
+std::string BackupClient::account_name() const {
+  ServerConnection server(login_);
+  const std::optional<ClientMessage> reply = server.ask("$SYS.REQ.USER.INFO", {});
+  const std::optional<boost::json::object> info = object_in(reply ? reply->body : "");
+  return info ? std::string(string_of(object_of(*info, "data"), "account")) : std::string();
+}
+
+}  // namespace rubus::io

@@ -1,0 +1,10 @@
+// Tells the servers when the last complete backup started; see engine/stream/backup_report.h.
+#pragma once
+
+#include "io/backup/backup_client.h"
+
+namespace rubus::io {
+
+void report_backup(BackupClient& client, WallTime started);
+
+}  // namespace rubus::io

@@ -1,0 +1,191 @@
+#include "io/backup/stream_restore.h"
+
+#include <fcntl.h>
+
+#include <algorithm>
+
+#include "engine/jetstream/backup/backup_errors.h"
+#include "engine/mqtt_state/protocol.h"
+#include "io/backup/archive_check.h"
+#include "io/backup/backup_error.h"
+#include "io/backup/backup_file.h"
+#include "io/backup/stream_save.h"
+#include "io/backup/stream_survey.h"
+#include "io/backup/transfer_progress.h"
+#include "io/client/client_command.h"
+#include "io/client/json_view.h"
+
+namespace rubus::io {
+
+namespace {
+
+class StreamRestore {
+ public:
+  StreamRestore(BackupClient& client, const std::filesystem::path& folder,
+                const SavedStream& stream, const RestoreSettings& settings)
+      : client_(client),
+        archive_(saved_archive_path(folder)),
+        stream_(stream),
+        settings_(settings),
+        must_delete_(settings.replaces) {
+    const boost::json::object saved =
+        object_in(read_backup_file(folder / saved_metadata_name)).value_or(boost::json::object());
+    config_ = object_of(saved, "config");
+    state_ = object_of(saved, "state");
+    if (settings.replicas != 0) {
+      config_["num_replicas"] = settings.replicas;
+    }
+    if (settings.drops_placement) {
+      config_.erase("placement");
+    }
+  }
+
+  void attempt() {
+    if (must_delete_ && !has_sent_all_) {
+      client_.request("STREAM.DELETE." + stream_.name, {}, api_errors::stream_not_found.error_code);
+      // A connected MQTT client makes the server create its stream again at once.
+      must_delete_ = stream_.name == mqtt_state::state_stream_name;
+    }
+    boost::json::object request{{"config", config_}, {"state", state_}};
+    if (settings_.keeps_creation_time && !stream_.created.empty() && client_.is_rubus()) {
+      request["created"] = stream_.created;
+    }
+    const StreamAnswer answer =
+        client_.request("STREAM.RESTORE." + stream_.name, serialize(request),
+                        api_errors::restore_name_in_use.error_code);
+    if (answer.error != 0) {
+      examine_existing_stream();
+      return;
+    }
+    has_sent_all_ = false;
+    upload(std::string(string_of(answer.value, "deliver_subject")));
+  }
+
+ private:
+  bool has_all_messages(const StreamAnswer& info) const {
+    return number_of(object_of(info.value, "state"), "last_seq") >= number_of(state_, "last_seq");
+  }
+
+  // Returns if an earlier attempt has succeeded and only its last reply was lost.
+  void examine_existing_stream() {
+    const StreamAnswer info =
+        client_.request("STREAM.INFO." + stream_.name, {}, api_errors::stream_not_found.error_code);
+    if (info.error != 0) {
+      throw TransientBackupError("an earlier restore still holds the stream's name");
+    }
+    if (has_sent_all_ && has_all_messages(info)) {
+      return;
+    }
+    has_sent_all_ = false;
+    if (must_delete_) {
+      throw TransientBackupError("an MQTT client has created the stream again");
+    }
+    throw BackupError("a stream with this name was created meanwhile");
+  }
+
+  // Servers limit the time for each chunk, so its size follows the speed of the link.
+  void upload(const std::string& subject) {
+    const std::size_t size_max = std::clamp<std::size_t>(
+        client_.connection().server().max_payload / 2, 256, std::size_t{256} << 10U);
+    const std::size_t size_min = std::min<std::size_t>(size_max, 8 << 10);
+    std::size_t size = size_min;
+    BackupFile file(archive_, O_RDONLY);
+    TransferProgress progress(stream_.name, "sent");
+    for (std::string_view chunk = file.read(size); !chunk.empty(); chunk = file.read(size)) {
+      const Instant start = now_monotonic();
+      if (ClientMessage reply = exchange(subject, chunk, {});
+          !reply.body.empty() || reply.status() != 0) {
+        client_.read(std::move(reply));
+      }
+      const bool is_fast = now_monotonic() - start < milliseconds(500);
+      size = std::clamp(is_fast ? size * 2 : size / 2, size_min, size_max);
+      progress.add(chunk.size(), progress.bytes() + chunk.size(), stream_.archive_bytes);
+    }
+    // nats-server can do most of its work after the last chunk, and shows no progress meanwhile.
+    has_sent_all_ = true;
+    const auto mebibytes = static_cast<std::int64_t>(number_of(state_, "bytes") >> 20U);
+    const Duration extra =
+        seconds(client_.is_rubus() ? 0 : std::min<std::int64_t>(mebibytes, 86'400));
+    if (!has_all_messages(client_.read(exchange(subject, {}, extra)))) {
+      throw BackupError("the server has restored only a part of the stream");
+    }
+  }
+
+  ClientMessage exchange(const std::string& subject, std::string_view chunk, Duration extra) {
+    const std::string reply = client_.connection().answer_subject();
+    client_.connection().publish(subject, chunk, reply);
+    ClientMessage message;
+    while (message.subject != reply) {
+      message = client_.next(extra);
+    }
+    return message;
+  }
+
+  BackupClient& client_;
+  const std::filesystem::path archive_;
+  const SavedStream& stream_;
+  const RestoreSettings settings_;
+  boost::json::object config_;
+  boost::json::object state_;
+  bool must_delete_;
+  bool has_sent_all_ = false;  // the last attempt reached the end of the archive
+};
+
+std::filesystem::path create_spare_folder(const std::filesystem::path& parent,
+                                          const std::string& stream) {
+  const std::string prefix = "replaced-" + stream_folder_name(stream) + "-";
+  std::uint64_t number = 1;
+  while (!create_backup_folder(parent / (prefix + number_text(number)))) {
+    ++number;
+  }
+  return parent / (prefix + number_text(number));
+}
+
+}  // namespace
+
+void restore_stream(BackupClient& client, const std::filesystem::path& folder,
+                    const SavedStream& stream, const RestoreSettings& settings) {
+  StreamRestore restore(client, folder, stream, settings);
+  client.retry([&restore](int /*attempt*/) { restore.attempt(); });
+}
+
+void replace_stream(BackupClient& client, const std::filesystem::path& folder,
+                    const SavedStream& stream, RestoreSettings settings,
+                    const std::filesystem::path& spare_parent) {
+  const std::filesystem::path spare_folder = create_spare_folder(spare_parent, stream.name);
+  SavedStream spare;
+  spare.name = stream.name;
+  try {
+    client.retry([&](int attempt) {
+      spare.created = survey_stream(client, spare.name).value_or(StreamSurvey()).created;
+      save_stream(client, spare_folder, spare, attempt);
+    });
+  } catch (const BackupError& error) {
+    std::filesystem::remove_all(spare_folder);
+    throw BackupError("the existing stream is unchanged, because it cannot be saved first: " +
+                      std::string(error.what()));
+  }
+  remark("restore", visible_text(stream.name) + ": until it is replaced, the existing stream is " +
+                        "kept in " + visible_text(spare_folder.string()));
+  settings.replaces = true;
+  try {
+    restore_stream(client, folder, stream, settings);
+  } catch (const BackupError& error) {
+    const std::string cause = error.what();
+    try {
+      std::optional<StreamSurvey> current;
+      client.retry([&](int /*attempt*/) { current = survey_stream(client, spare.name); });
+      if (!current.has_value() || current->created != spare.created) {
+        restore_stream(client, spare_folder, spare, {0, false, true, false});
+      }
+    } catch (const BackupError& second) {
+      throw BackupError(cause + "; the previous stream could not be put back (" + second.what() +
+                        ") and is in " + spare_folder.string());
+    }
+    std::filesystem::remove_all(spare_folder);
+    throw BackupError(cause + "; the server has the previous stream");
+  }
+  std::filesystem::remove_all(spare_folder);
+}
+
+}  // namespace rubus::io

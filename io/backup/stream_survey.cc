@@ -1,0 +1,141 @@
+#include "io/backup/stream_survey.h"
+
+#include <algorithm>
+#include <map>
+#include <tuple>
+
+#include "engine/mqtt_state/protocol.h"
+#include "engine/stream/api_error.h"
+#include "io/backup/archive_check.h"
+#include "io/backup/backup_error.h"
+#include "io/client/json_view.h"
+
+namespace rubus::io {
+
+namespace {
+
+using StreamsByName = std::map<std::string, ListedStream>;
+
+ListedStream listed_stream(const boost::json::object& config) {
+  ListedStream stream{std::string(string_of(config, "name")),
+                      {},
+                      number_of(config, "num_replicas"),
+                      string_of(config, "retention") != "limits"};
+  const auto add_origin = [&stream](const boost::json::object& origin) {
+    if (!origin.empty() && object_of(origin, "external").empty()) {
+      stream.origins.emplace_back(string_of(origin, "name"));
+    }
+  };
+  add_origin(object_of(config, "mirror"));
+  each_object(config, "sources", add_origin);
+  return stream;
+}
+
+StreamsByName request_stream_list(BackupClient& client) {
+  StreamsByName streams;
+  StreamAnswer answer = StreamApi(client.connection())
+                            .list("STREAM.LIST", "streams", [&](const boost::json::object& info) {
+                              const ListedStream stream = listed_stream(object_of(info, "config"));
+                              streams[stream.name] = stream;
+                            });
+  client.check(answer);
+  for (const boost::json::value& offline : answer.value["missing"].as_array()) {
+    const std::string name(offline.is_string() ? offline.get_string().subview() : "");
+    streams[name].name = name;
+  }
+  if (streams.size() < number_of(answer.value, "total")) {
+    throw TransientBackupError("the server listed only some of the streams");
+  }
+  return streams;
+}
+
+// The longest chain of streams that copy from each stream. The limit ends cycles.
+std::map<std::string, int> copy_depths(const StreamsByName& streams) {
+  constexpr int depth_max = 16;
+  std::map<std::string, int> depths;
+  for (int pass = 0; pass < depth_max; ++pass) {
+    for (const auto& [name, stream] : streams) {
+      for (const std::string& origin : stream.origins) {
+        depths[origin] = std::max(depths[origin], depths[name] + 1);
+      }
+    }
+  }
+  return depths;
+}
+
+void add_members(BackupChecksum& checksum, const boost::json::object& object,
+                 std::initializer_list<std::string_view> keys) {
+  for (const std::string_view key : keys) {
+    const boost::json::value* const value = object.if_contains(key);
+    checksum.add(value == nullptr ? "," : serialize(*value) + ",");
+  }
+}
+
+// A replica without a leader can answer with an old state.
+bool is_leaderless(const boost::json::object& info) {
+  const boost::json::object& cluster = object_of(info, "cluster");
+  return cluster.contains("replicas") && string_of(cluster, "leader").empty();
+}
+
+// False if some consumer's state is unknown.
+bool add_consumers(BackupChecksum& checksum, BackupClient& client, const std::string& stream) {
+  bool are_all_known = true;
+  std::vector<std::string> consumers;
+  const auto add_consumer = [&](const boost::json::object& info) {
+    BackupChecksum one;
+    add_members(one, info, {"name", "created", "config", "num_ack_pending", "num_redelivered"});
+    add_members(one, object_of(info, "delivered"), {"consumer_seq", "stream_seq"});
+    add_members(one, object_of(info, "ack_floor"), {"consumer_seq", "stream_seq"});
+    consumers.push_back(one.text());
+    are_all_known = are_all_known && !is_leaderless(info);
+  };
+  const StreamAnswer answer =
+      StreamApi(client.connection()).list("CONSUMER.LIST." + stream, "consumers", add_consumer);
+  client.check(answer, api_errors::stream_not_found.error_code);
+  std::ranges::sort(consumers);
+  for (const std::string& consumer : consumers) {
+    checksum.add(consumer);
+  }
+  return are_all_known && answer.error == 0 && consumers.size() == number_of(answer.value, "total");
+}
+
+}  // namespace
+
+std::vector<ListedStream> list_account_streams(BackupClient& client) {
+  StreamsByName streams;
+  client.retry([&](int /*attempt*/) { streams = request_stream_list(client); });
+  std::map<std::string, int> depths = copy_depths(streams);
+  std::vector<ListedStream> ordered;
+  ordered.reserve(streams.size());
+  for (const auto& [name, stream] : streams) {
+    ordered.push_back(stream);
+  }
+  std::ranges::stable_sort(ordered, {}, [&depths](const ListedStream& each) {
+    const int depth = depths[each.name];
+    return each.removes_consumed ? -depth : depth;
+  });
+  return ordered;
+}
+
+std::optional<StreamSurvey> survey_stream(BackupClient& client, const std::string& name) {
+  const StreamAnswer info =
+      client.request("STREAM.INFO." + name, {}, api_errors::stream_not_found.error_code);
+  if (info.error != 0) {
+    return std::nullopt;
+  }
+  if (is_leaderless(info.value)) {
+    throw TransientBackupError("the stream has no leader");
+  }
+  // With the same last sequence, any deletion lowers the number of messages.
+  BackupChecksum checksum;
+  add_members(checksum, info.value, {"created", "config"});
+  add_members(checksum, object_of(info.value, "state"),
+              {"messages", "bytes", "first_seq", "last_seq", "last_ts"});
+  // MQTT sessions change without any of these.
+  const bool is_known =
+      name != mqtt_state::state_stream_name && add_consumers(checksum, client, name);
+  return StreamSurvey{std::string(string_of(info.value, "created")),
+                      is_known ? checksum.text() : ""};
+}
+
+}  // namespace rubus::io
