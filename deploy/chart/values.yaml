@@ -205,6 +205,36 @@ container:
   merge: {}
   patch: []
 
+# Scheduled backups (docs/scheduled-backups.md).
+backup:
+  enabled: false
+  schedule: 17 2 * * *
+  suspend: false           # set it while you restore into a new release
+  alertAfterHours: 26
+  args: []                 # more flags for `rubus backup`, such as [--keep-daily, 14]
+  restoreArgs: []          # more flags for `rubus restore`, such as [--missing]
+  accounts: {}             # ACCOUNT: {NATS_USER: ..., NATS_PASSWORD: ...}, as in container.env
+  url:                     # default: the headless Service
+  resources: {}            # default: requests of 50m CPU and 32Mi, and a memory limit of 128Mi
+  # Holds all generations. Without rclone, it must not share storage with the servers' volumes.
+  pvc:
+    size: 10Gi
+    storageClassName:
+    existingClaim:
+  # Keeps a copy of that volume on S3 or another target of rclone.
+  rclone:
+    remote:                # such as offsite:BUCKET/PATH
+    env: {}                # RCLONE_CONFIG_OFFSITE_TYPE: s3 and so on, as in container.env
+    image:
+      repository: rclone/rclone
+      tag: 1.73.3
+      digest:
+      registry:
+      pullPolicy:
+      fullImageName:
+  merge: {}                # for both CronJobs
+  patch: []
+
 # Prometheus metrics, served by Rubus without a sidecar.
 promExporter:
   enabled: false

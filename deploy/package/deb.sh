@@ -21,6 +21,7 @@ if [ $# -ge 5 ]; then
   "$triplet-strip" --strip-all "$root/usr/bin/rubus-sim"
 fi
 install -D -m 644 "$here/rubus.service" "$root/usr/lib/systemd/system/rubus.service"
+install -m 644 -t "$root/usr/lib/systemd/system" "$here"/rubus-backup.{service,timer}
 install -D -m 644 "$here/rubus.conf" "$root/etc/rubus/rubus.conf"
 doc=$root/usr/share/doc/rubus
 install -D -m 644 -t "$doc" "$here/../../README.md" "$here/../example.conf"

@@ -21,8 +21,9 @@ class PodRunner:
 
     def advance(self):
         """Starts what is due, and returns the phase and whether the pod is ready."""
-        if not all(self._run(each, True) == "Succeeded" for each in self.initializers):
-            return "Pending", False
+        for each in self.initializers:
+            if (phase := self._run(each, True)) != "Succeeded":
+                return ("Failed" if phase == "Failed" else "Pending"), False
         may_end = self.pod.spec["restartPolicy"] != "Always"
         phases = {self._run(each, may_end) for each in self.containers}
         if phases != {"Running"}:

@@ -31,6 +31,11 @@ if missing; then
   done
 fi
 
+if [ ! -x "$tools/rclone/bin/rclone" ]; then
+  say "micromamba create: rclone"
+  micromamba create -y -q -p "$tools/rclone" -c conda-forge --override-channels rclone >&2
+fi
+
 # The kinds of objects that Prometheus' operator adds and the chart makes, and Flux with its own.
 if ! cmp -s "$here/flux.mod" "$tools/crds/flux.mod"; then
   PATH=$tools/go/bin:$PATH:/usr/local/go/bin

@@ -3,7 +3,7 @@ add_test(NAME deploy_setup COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/setup.sh)
 set_tests_properties(deploy_setup PROPERTIES
   FIXTURES_SETUP deploy_tools LABELS deploy TIMEOUT 1500)
 
-set(parts values customize golden upgrade import flux)
+set(parts values customize golden upgrade import backup flux)
 set(parts_with_server monitoring server start image package release sensors)
 foreach(part IN LISTS parts parts_with_server)
   set(arguments "")

@@ -60,6 +60,13 @@ class Package(unittest.TestCase):
                      b"RequiresMountsFor=.*/var/lib/private/rubus"):
             self.assertRegex(read(f"{root}/usr/lib/systemd/system/rubus.service"), b"\n" + line)
 
+    def test_the_backup_timer_is_shipped_and_not_enabled(self):
+        root = self.unpack()
+        units = f"{root}/usr/lib/systemd/system"
+        self.assertIn(b"\nWantedBy=timers.target", read(f"{units}/rubus-backup.timer"))
+        self.assertIn(b"\nExecStart=/usr/bin/rubus backup ", read(f"{units}/rubus-backup.service"))
+        self.assertNotIn(b"rubus-backup", read(f"{root}/DEBIAN/postinst"))
+
     def test_an_install_after_a_removal_starts_the_server_and_an_upgrade_only_restarts_it(self):
         root = self.unpack()
         for name in ("systemctl", "deb-systemd-helper", "deb-systemd-invoke"):

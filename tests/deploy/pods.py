@@ -174,9 +174,10 @@ class Pod:
     def sandbox(self):
         security = self.spec.get("securityContext", {}) | self.container.get("securityContext", {})
         user = str(security.get("runAsUser", 0))
-        # The test's API server listens on the host's loopback, which pods cannot reach.
+        # The test's API and S3 servers listen on the host's loopback, which pods cannot reach.
         uses_api = "KUBERNETES_SERVICE_HOST" in str(self.container.get("command"))
-        network = [] if uses_api else ["ip", "netns", "exec", self.namespace]
+        uses_s3 = "rclone" in self.container["image"]
+        network = [] if uses_api or uses_s3 else ["ip", "netns", "exec", self.namespace]
         words = [*network, "bwrap", "--ro-bind", "/usr", "/usr",
                  "--symlink", "usr/lib", "/lib", "--symlink", "usr/lib64", "/lib64",
                  "--symlink", "usr/bin", "/bin", "--proc", "/proc", "--dev", "/dev",

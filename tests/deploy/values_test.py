@@ -35,6 +35,7 @@ config:
   resolver: {enabled: true}
 container: {image: {repository: mirror/rubus}}
 promExporter: {enabled: true, podMonitor: {enabled: true}}
+backup: {enabled: true, url: v, rclone: {remote: "r:s"}}
 networkPolicy: {enabled: true}
 serviceAccount: {enabled: true}
 natsBox:
@@ -54,6 +55,12 @@ SHAPED = {
     "config.websocket.ingress.hosts": lambda text: [text],
     "config.jetstream.import.args": lambda text: [text],
     "config.jetstream.import.accounts": lambda text: {text: {}},
+    "backup.args": lambda text: [text],
+    "backup.restoreArgs": lambda text: [text],
+    "backup.accounts": lambda text: {text: {}},
+    "backup.resources": lambda text: {"limits": {text: "1"}},
+    "backup.rclone.env": lambda text: {"NAME": text},
+    "backup.rclone.remote": lambda text: text + ":",
     "extraResources": lambda text: [{"kind": "Extra", "metadata": {"name": text}}],
     "config.jetstream.fileStore.pvc.replicaStorageClasses": lambda text: [text],
     "podTemplate.topologySpreadConstraints": lambda text: {text: {"maxSkew": 1}},
@@ -69,6 +76,8 @@ SHOWN = {
     "config.jetstream.fileStore.pvc.size": ("77Gi", "storage: 77Gi"),
     "config.jetstream.fileStore.pvc.templateSize": ("78Gi", "storage: 78Gi"),
     "config.resolver.pvc.size": ("79Gi", "storage: 79Gi"),
+    "backup.pvc.size": ("80Gi", "storage: 80Gi"),
+    "backup.rclone.image.pullPolicy": ("Always", "imagePullPolicy: Always"),
     "config.cluster.replicas": (7, "replicas: 7"),
     "global.image.pullPolicy": ("Never", "imagePullPolicy: Never"),
     "container.image.pullPolicy": ("Always", "imagePullPolicy: Always"),
@@ -108,6 +117,7 @@ class Values(unittest.TestCase):
         if settings.keys() & VOLUME_SWITCHES:
             values["config"]["jetstream"]["import"]["enabled"] = False  # it needs volumes
             values["config"]["mqtt"]["enabled"] = values["config"]["jetstream"]["enabled"]
+            values["backup"]["enabled"] = values["config"]["jetstream"]["enabled"]
         text = template(values)
         files = re.findall(r"live-\w+\.conf: (\S+)", text)
         return text + "".join(base64.b64decode(each).decode() for each in files)

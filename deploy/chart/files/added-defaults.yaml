@@ -3,5 +3,10 @@ config:
   websocket: {port: 8080, tls: {dir: /etc/nats-certs/websocket}, ingress: {path: /, pathType: Exact}}
   mqtt: {port: 1883, tls: {dir: /etc/nats-certs/mqtt}}
   resolver: {dir: /data/resolver, pvc: {enabled: true, size: 1Gi}}
+backup:
+  schedule: 17 2 * * *
+  alertAfterHours: 26
+  pvc: {size: 10Gi}
+  rclone: {image: {repository: rclone/rclone, tag: 1.73.3}}
 service:
   ports: {websocket: {enabled: true}, mqtt: {enabled: true}}

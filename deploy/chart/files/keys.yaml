@@ -107,6 +107,20 @@ container:
   readinessProbe: use container.merge.readinessProbe
   livenessProbe: use container.merge.livenessProbe
 
+backup:
+  <<: *part
+  enabled: flag
+  schedule: text
+  suspend: flag
+  alertAfterHours: text
+  args: list
+  restoreArgs: list
+  accounts: {"*": env}
+  url: text
+  resources: *resources
+  pvc: {size: quantity, storageClassName: text, existingClaim: text}
+  rclone: {remote: text, env: env, image: *image}
+
 podTemplate:
   <<: *part
   configChecksumAnnotation: flag

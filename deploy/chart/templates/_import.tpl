@@ -45,83 +45,19 @@
 {{- end -}}
 {{- end }}
 
-{{/* JSON that maps each account with JetStream to the environment of a login. */}}
 {{- define "rubus.importLogins" -}}
-{{- $config := .rubus.config -}}
-{{- $logins := deepCopy .Values.config.jetstream.import.accounts -}}
-{{- $advice := "See \"Keeping the streams\" in docs/kubernetes.md, or set config.jetstream.import.enabled: false to start without them" -}}
-{{- if and $config.tls (not $config.allow_non_tls) (not .Values.config.jetstream.import.url) -}}
-  {{- fail (print "config.jetstream.import.url: with TLS, the import needs an address in the headless Service that the certificate covers. " $advice) -}}
-{{- end -}}
-{{- if not (include "rubus.hasOpaqueUsers" .) -}}
-  {{- $accounts := dict -}}
-  {{- range $name, $account := $config.accounts -}}
-    {{- if not (regexMatch `^(null|false|"disabled?")$` (toJson ($account).jetstream)) }}{{ $_ := set $accounts $name $account }}{{ end -}}
-  {{- end -}}
-  {{- range $name, $block := $accounts | default (dict "$G" ($config.authorization | default dict)) -}}
-    {{- if not (hasKey $logins $name) -}}
-      {{- $login := include "rubus.unrestrictedLogin" $block | fromJson -}}
-      {{- if and (not $login) (or $accounts (omit $block "timeout")) -}}
-        {{- fail (printf "config.jetstream.import.accounts.%s: the import needs a login, and the values have no unrestricted user with a plain password. %s" $name $advice) -}}
-      {{- end -}}
-      {{- $_ := set $logins $name $login -}}
-    {{- end -}}
-  {{- end -}}
-{{- else if not $logins -}}
-  {{- fail (print "config.jetstream.import.accounts: the chart cannot see the users, so list every account that has streams, with a login. " $advice) -}}
-{{- end -}}
-{{- toJson $logins -}}
+{{- include "rubus.accountLogins" (dict "ctx" . "task" "import" "path" "config.jetstream.import" "values" .Values.config.jetstream.import
+      "advice" "See \"Keeping the streams\" in docs/kubernetes.md, or set config.jetstream.import.enabled: false to start without them") -}}
 {{- end }}
 
-{{/* The first login without permissions or a hashed password in an account or authorization block. */}}
-{{- define "rubus.unrestrictedLogin" -}}
-{{- $login := dict -}}
-{{- range append (kindIs "slice" .users | ternary .users list) . -}}
-  {{- if and (not $login) (kindIs "map" .) (not (or .permissions .allowed_connection_types $.default_permissions)) -}}
-    {{- $secret := include "rubus.text" (coalesce .token .password .pass) -}}
-    {{- if and $secret (not (regexMatch `\$2[abxy]\$` $secret)) -}}
-      {{- $login = empty .token | ternary (dict "NATS_USER" (coalesce .user .username) "NATS_PASSWORD" $secret) (dict "NATS_TOKEN" $secret) -}}
-    {{- end -}}
-  {{- end -}}
-{{- end -}}
-{{- toJson $login -}}
-{{- end }}
-
-{{/* The container that imports one account: {ctx, claim, index, account, login, secrets, volumes}.
-     It has the server's environment and mounts. Literal credentials are moved to .secrets. */}}
+{{/* The container that imports one account: {ctx, claim, index, account, login, secrets, volumes}. */}}
 {{- define "rubus.importContainer" -}}
 {{- $ctx := .ctx -}}
 {{- $values := $ctx.Values.config.jetstream.import -}}
-{{- $container := pick $ctx.rubus.server "image" "imagePullPolicy" "envFrom" "resources" | deepCopy -}}
-{{- /* The server's own NATS_USER and the like are not this account's login. */ -}}
-{{- $env := list -}}
-{{- $renamed := "^NATS_(USER|PASSWORD|TOKEN)$" -}}
-{{- $references := dict -}}
-{{- range $ctx.rubus.server.env -}}
-  {{- $_ := set $references .name (regexReplaceAll $renamed .name "SERVER_${0}") -}}
-  {{- $env = append $env (set (deepCopy .) "name" (get $references .name)) -}}
-{{- end -}}
-{{- range include "rubus.environment" .login | fromYamlArray -}}
-  {{- if regexMatch `^<<\s*\$\w+\s*>>$` (toString .value) -}}
-    {{- $variable := trimAll "<$> " .value -}}
-    {{- $_ := set . "value" (printf "$(%s)" (get $references $variable | default $variable)) -}}
-  {{- else if .value -}}
-    {{- $key := printf "%d-%s" $.index .name -}}
-    {{- $_ := set $.secrets $key (b64enc .value) -}}
-    {{- $_ := set (unset . "value") "valueFrom" (dict "secretKeyRef" (dict "name" (print (include "rubus.fullname" $ctx) "-import") "key" $key)) -}}
-  {{- end -}}
-  {{- $env = append $env . -}}
-{{- end -}}
-{{- $mounts := list -}}
-{{- range $ctx.rubus.server.volumeMounts -}}
-  {{- if has .name $.volumes }}{{ $mounts = append $mounts (set (deepCopy .) "readOnly" true) }}{{ end -}}
-{{- end -}}
-{{- $url := $values.url | default (printf "nats://%s:%d" $ctx.Values.headlessService.name $ctx.Values.config.nats.port) -}}
 {{- $args := list "import" (($ctx.rubus.config.jetstream).store_dir | default $ctx.Values.config.jetstream.fileStore.dir)
-      "--account" .account "--peers" (len $ctx.rubus.importClaims) "--name" (replace "." "-" .claim) "--wait" "24h" "--server" $url -}}
-{{- with and $ctx.rubus.config.tls $values.url (include "rubus.caFile" $ctx) }}{{ $args = concat $args (list "--tlsca" .) }}{{ end -}}
-{{- merge $container (include "rubus.containerSecurity" . | fromYaml) (dict "name" (print "import-" .index)
-      "args" (concat $args $values.args | toStrings) "env" $env "volumeMounts" $mounts) | toJson -}}
+      "--account" .account "--peers" (len $ctx.rubus.importClaims) "--name" (replace "." "-" .claim) "--wait" "24h" -}}
+{{- include "rubus.clientContainer" (dict "ctx" $ctx "task" "import" "name" (print "import-" .index) "url" $values.url
+      "args" $args "moreArgs" $values.args "index" .index "login" .login "secrets" .secrets "volumes" .volumes) -}}
 {{- end }}
 
 {{/* The pod spec for one old claim: {ctx, claim, logins, secrets, oldObjects}. */}}

@@ -33,14 +33,17 @@ resources:
 {{- end -}}
 {{- end }}
 
+{{/* Of a Job's pod: (list ctx component). A service mesh's sidecar would keep it from completing. */}}
+{{- define "rubus.jobMetadata" -}}
+{{- $labels := merge (include "rubus.selector" . | fromYaml) (dict "sidecar.istio.io/inject" "false") (first .).Values.global.labels -}}
+{{- dict "labels" $labels "annotations" (dict "linkerd.io/inject" "disabled") | toJson -}}
+{{- end }}
+
 {{/* {ctx, component, suffix, path, pod, body}. A Job's pod is immutable, so its hash is in the name. */}}
 {{- define "rubus.job" -}}
 {{- $fullname := include "rubus.fullname" .ctx -}}
 {{- $spec := merge .pod (dict "restartPolicy" "OnFailure" "serviceAccountName" (print $fullname "-" .component)) -}}
-{{- /* A service mesh's sidecar would keep the Job from completing. */ -}}
-{{- $labels := merge (include "rubus.selector" (list .ctx .component) | fromYaml)
-      (dict "sidecar.istio.io/inject" "false") .ctx.Values.global.labels -}}
-{{- $metadata := dict "labels" $labels "annotations" (dict "linkerd.io/inject" "disabled") -}}
+{{- $metadata := include "rubus.jobMetadata" (list .ctx .component) | fromJson -}}
 {{- $body := merge (dict "spec" (dict "backoffLimit" 1000 "template" (dict "metadata" $metadata "spec" $spec))) (.body | default dict) -}}
 {{- $job := include "rubus.object" (dict "ctx" .ctx "kind" "batch/v1/Job" "path" .path "component" .component "body" $body) | fromYaml -}}
 {{- $name := list (trunc 40 $fullname) .component .suffix (toJson $job.spec | sha256sum | trunc 6) -}}

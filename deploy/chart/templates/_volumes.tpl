@@ -142,3 +142,11 @@
         $name $class $wantedClass $kubectl .ctx.rubus.statefulSet.metadata.name) -}}
 {{- end -}}
 {{- end }}
+
+{{/* Helm, Flux and Argo CD do not delete an object with these annotations. */}}
+{{- define "rubus.keepAnnotations" -}}
+helm.sh/resource-policy: keep
+kustomize.toolkit.fluxcd.io/prune: disabled
+argocd.argoproj.io/sync-options: Prune=false,Delete=false
+argocd.argoproj.io/compare-options: IgnoreExtraneous
+{{- end }}

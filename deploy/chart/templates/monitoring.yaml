@@ -19,7 +19,11 @@
   {{- $metadata := include "rubus.selectedBy" (dict "ctx" . "kind" "PrometheusRule" "name" $name "selector" "ruleSelector") | fromJson }}
   {{- $source := (fromYaml $monitor).metadata }}
   {{- $job := printf "%s/%s" ($source.namespace | default .Release.Namespace) $source.name }}
-  {{- $spec := .Files.Get "files/rules.yaml" | replace "$JOB" $job | replace "$REPLICAS" (include "rubus.replicas" .) | fromYaml }}
+  {{- $rules := .Files.Get "files/rules.yaml" }}
+  {{- if .Values.backup.enabled }}
+    {{- $rules = print $rules (.Files.Get "files/backup-rules.yaml" | replace "$HOURS" .Values.backup.alertAfterHours) }}
+  {{- end }}
+  {{- $spec := $rules | replace "$JOB" $job | replace "$REPLICAS" (include "rubus.replicas" .) | fromYaml }}
   {{- include "rubus.object" (dict "ctx" . "kind" $rule "name" $name "body" (dict "metadata" $metadata "spec" $spec)) }}
 {{- end }}
 

@@ -27,6 +27,11 @@ spec:
           matchLabels:
             {{- include "rubus.selector" (list $ "import") | nindent 12 }}
       {{- end }}
+      {{- if $.Values.backup.enabled }}
+      - podSelector:
+          matchLabels:
+            {{- include "rubus.selector" (list $ "backup") | nindent 12 }}
+      {{- end }}
     {{- end }}
   {{- if include "rubus.isCluster" $ }}
   - ports:

@@ -1,8 +1,6 @@
 {{- /* The claims, named as the StatefulSet would name them. They outlive the release. */}}
 {{- include "rubus.prepare" . }}
-{{- $keep := dict "helm.sh/resource-policy" "keep" "kustomize.toolkit.fluxcd.io/prune" "disabled"
-      "argocd.argoproj.io/sync-options" "Prune=false,Delete=false"
-      "argocd.argoproj.io/compare-options" "IgnoreExtraneous" }}
+{{- $keep := include "rubus.keepAnnotations" . | fromYaml }}
 {{- $classes := .Values.config.jetstream.fileStore.pvc.replicaStorageClasses }}
 {{- range $ordinal, $name := .rubus.claimNames }}
   {{- $claim := merge (dict "metadata" (dict "name" $name)) (deepCopy $.rubus.claim) (dict "metadata" (dict "annotations" $keep)) }}
