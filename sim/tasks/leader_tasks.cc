@@ -15,7 +15,7 @@ constexpr Duration planned_wait_max = seconds(1);
 constexpr Duration crash_wait_max = milliseconds(2500);
 constexpr Duration dense = milliseconds(4);
 constexpr Duration sparse = milliseconds(150);
-const std::string stream_settings = R"(,"allow_atomic":true)";
+constexpr const char* stream_settings = R"(,"allow_atomic":true)";
 
 class Traffic {
  public:
@@ -115,9 +115,11 @@ void scale_to(TaskWorld& world, Traffic& traffic, std::uint64_t replicas) {
   traffic.run(milliseconds(600), dense * 2);
 }
 
-void move_off(TaskWorld& world, Traffic& traffic, std::uint32_t node) {
+void move_off_leader(TaskWorld& world, Traffic& traffic) {
+  const std::uint32_t node = world.leader_of("S");
   world.ask("$JS.API.STREAM.PEER.EVACUATE.S", R"({"peer":"node)" + number_text(node) + "\"}");
-  traffic.run(milliseconds(700), dense * 2);
+  traffic.run(milliseconds(700), dense);
+  require(world.leader_of("S") != node, "the stream has not moved");
 }
 
 void change_leaders_as_planned(TaskWorld& world) {
@@ -138,7 +140,7 @@ void change_leaders_as_planned(TaskWorld& world) {
     traffic.run(seconds(14), sparse);
   }
   scale_to(world, traffic, 1);
-  move_off(world, traffic, world.leader_of("S"));
+  move_off_leader(world, traffic);
   scale_to(world, traffic, 3);
   traffic.finish();
 }

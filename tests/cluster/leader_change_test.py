@@ -2,6 +2,7 @@
 
 import itertools
 import json
+import signal
 
 from bus_client import wait_interest
 from cluster_case import main, sp
@@ -25,11 +26,11 @@ STEP_DOWN = "$JS.API.STREAM.LEADER.STEPDOWN.S"
 
 
 class LeaderChange(StreamCase):
-    def start(self):
+    def start(self, **settings):
         """Stream S with consumer C. Returns its leader and the two other nodes."""
         nodes = self.stream_mesh(top=ACCOUNTS)
         self.admin = nodes[0].connect()
-        self.create(self.admin, allow_direct=True)
+        self.create(self.admin, allow_direct=True, **settings)
         self.add_consumer("C")
         self.wait_whole(self.admin)
         leader = self.leader(self.admin)
@@ -134,6 +135,27 @@ class LeaderChange(StreamCase):
         self.admin.pub(STEP_DOWN)
         self.assertEqual(reader.message().payload, b"one")
         self.assertRegex(reader.message().headers, rb"408 [^$]*Nats-Pending-Messages: 4\r")
+
+    def test_a_step_down_that_fails_is_only_a_delay(self):
+        leader, home, frozen = self.start()
+        reader = self.waiting_pull(home.connect(), batch=2)
+        client = home.connect().sub("answer.*").sync()
+        frozen.server.signal(signal.SIGSTOP)
+        self.addCleanup(frozen.server.signal, signal.SIGCONT)
+        self.request(self.admin, STEP_DOWN, json.dumps({"placement": {"preferred": frozen.name}}))
+        self.all_answered(client, [("s.x", "one"), ("s.x", "two"), ("$JS.API.STREAM.INFO.S", "")])
+        self.assertEqual([reader.message().payload for _ in range(2)], [b"one", b"two"])
+        self.assertIs(self.leader(self.admin), leader)
+
+    def test_a_step_down_waits_for_an_open_fast_batch(self):
+        leader, home, _ = self.start(allow_batched=True)
+        client = home.connect().sub("fast.>").pub("s.x", "1", reply="fast.b.10.fail.1.0.$FI")
+        self.assertEqual(json.loads(client.message().payload)["type"], "ack")
+        self.request(client, STEP_DOWN)
+        self.request(client, "$JS.API.STREAM.NAMES")  # by now its server holds other messages
+        client.pub("s.x", "2", reply="fast.b.10.fail.2.2.$FI")
+        self.assertEqual(json.loads(client.message().payload).get("count"), 2)
+        self.assertIsNot(self.leader(self.admin), leader)
 
     def test_what_arrives_during_an_election_waits(self):
         leader, home, _ = self.start()
