@@ -60,7 +60,7 @@ class Traffic {
       missing.clear();
       for (StrictClient& client : clients_) {
         client.read();
-        missing += client.missing();
+        missing = missing.empty() ? client.missing() : missing;
       }
     }
     const std::vector<Frame> stored = read_stream();

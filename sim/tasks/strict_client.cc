@@ -99,6 +99,9 @@ void StrictClient::pull() {
 }
 
 void StrictClient::send_something() {
+  if (one_in(world_, 8)) {
+    pull();
+  }
   const std::int64_t choice = draw(world_, 16);
   if (choice < 7) {
     publish(choice < 4);
@@ -129,6 +132,8 @@ void StrictClient::excuse_until(Instant until) {
 }
 
 void StrictClient::finish() {
+  is_finishing_ = true;
+  pull();
   while (batch_messages_ % batch_size != 0) {
     continue_batch();
   }
@@ -143,9 +148,8 @@ void StrictClient::read() {
   connection_.read(
       [this](const Frame& frame) { frame.reply.empty() ? on_answer(frame) : on_delivery(frame); });
   subscriber_.read([this](const Frame& frame) {
-    if (frame.subject == subject_for("plain")) {
-      check(number_of(frame) == ++overheard_, "a subscriber got a message twice or out of order");
-    }
+    check(number_of(frame) == ++overheard_[frame.subject],
+          "a subscriber got a message twice or out of order");
   });
   for (auto at = waiting_.begin(); at != waiting_.end();) {
     const bool is_late = world_.now() - at->second.sent > wait_max_;
@@ -189,7 +193,9 @@ void StrictClient::on_delivery(const Frame& frame) {
     highest_pulled_ = std::max(highest_pulled_, number_of(frame));
     // A leader confirms nothing for a delivery that a crash has undone.
     expects_crash_ ? connection_.publish(frame.reply, {}, {}) : request(frame.reply);
-    pull();
+    if (is_finishing_ || one_in(world_, 3)) {  // in a break, a doubled pull shows
+      pull();
+    }
   }
 }
 

@@ -74,12 +74,13 @@ class StrictClient {
   std::set<std::uint64_t> maybe_lost_;
   std::uint64_t batch_messages_ = 0;
 
-  std::uint64_t overheard_ = 0;
+  std::map<std::string, std::uint64_t> overheard_;  // the last number on each subject
   std::uint64_t pushed_ = 0;
   std::uint64_t pulled_ = 0;  // deliveries
   std::uint64_t highest_pulled_ = 0;
   std::uint64_t asked_for_ = 0;
   bool has_late_message_ = false;
+  bool is_finishing_ = false;
   std::set<std::string> leaders_seen_;
 };
 
