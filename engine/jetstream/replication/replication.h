@@ -154,6 +154,7 @@ class Replication {
   void bring_in_line(GroupId group);
   void settle_members(RaftGroup& group, const CatalogueStream& wanted);
   void settle_stream(GroupId id);
+  bool balance(GroupId group, MemberId to);
   void reconcile_led_streams();
   bool has_current_metadata() const;
   StreamHost* home_of(GroupId group) const;
@@ -190,7 +191,7 @@ class Replication {
   ReportExchange reports_{context_, streams_, links_};
   MemoryReporter memory_reporter_{context_, links_};
   LeaderBalancer balancer_{context_, reports_,
-                           [this](GroupId group, MemberId to) { return hand_over(group, to); }};
+                           [this](GroupId group, MemberId to) { return balance(group, to); }};
   QuorumWatch quorum_watch_{context_, streams_};
   Instant stop_at_ = Instant::never();  // set once this server knows that it was removed
   RelayService relay_{context_, streams_, groups_, catalogue_, links_};

@@ -3,6 +3,7 @@
 
 #include "engine/base/ensure.h"
 #include "engine/jetstream/catalogue/node_frames.h"
+#include "engine/jetstream/host/publish_admission.h"
 #include "engine/jetstream/host/stream_table.h"
 #include "engine/jetstream/replication/replication.h"
 #include "engine/raft/raft_frame.h"
@@ -365,6 +366,12 @@ void Replication::settle_members(RaftGroup& group, const CatalogueStream& wanted
       !(group.is_changing_members() || hand_over(group.id(), {}))) {
     group.change(MembershipStep::remove, next);
   }
+}
+
+// A transfer would end a slow batch, and balancing can wait for it.
+bool Replication::balance(GroupId group, MemberId to) {
+  StreamHost* const host = home_of(group);
+  return (host == nullptr || !host->admission().has_open_batches()) && hand_over(group, to);
 }
 
 void Replication::exchange_reports() {
