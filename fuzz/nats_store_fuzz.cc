@@ -80,6 +80,10 @@ void check_consumer(const archive::ConsumerState& state) {
 void run_target(std::string_view input) {
   check_block(std::string(input));
   check_index(std::string(input));
+  if (const std::optional<archive::SourcesFile> file = archive::read_sources_file(input)) {
+    const auto again = archive::read_sources_file(archive::sources_file(*file));
+    law(again.has_value() && again->sources == file->sources, "source positions survive");
+  }
   if (const auto state = archive::read_consumer_file(input, input.size())) {
     check_consumer(*state);
   }

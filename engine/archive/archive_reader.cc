@@ -86,7 +86,7 @@ SavedConsumer ArchiveReader::take_consumer() {
 
 std::uint64_t ArchiveReader::memory_bytes() const {
   return input_.size() + plain_.size() + contents_.consumer_bytes + contents_.attachment.size() +
-         (tar_.has_value() ? tar_->memory_bytes() : 0) +
+         contents_.source_bytes + (tar_.has_value() ? tar_->memory_bytes() : 0) +
          (natsarc_.has_value() ? natsarc_->memory_bytes() : 0) +
          (contents_.index.has_value() ? contents_.index->memory_bytes() : 0);
 }

@@ -23,6 +23,9 @@ ArchiveWriter::ArchiveWriter(Format format, const Asset& stream, const StreamSta
     : format_(format), stream_(stream.name), state_(state) {
   if (format_ == Format::tar) {
     add_metadata("", stream_, stream_metadata(stream));
+    if (!state.sources.empty()) {
+      append_tar_file(plain_, "sources.db", sources_file({state.last_sequence + 1, state.sources}));
+    }
   } else {
     plain_ = natsarc_magic;
     add_entry({0, {}, natsarc_state_name, stream_state_json(state)});

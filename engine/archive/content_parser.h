@@ -19,7 +19,8 @@ namespace rubus::archive {
 
 // What an archive holds besides its records. Complete once the archive has ended.
 struct Contents {
-  StreamState state;  // only the last sequence and its time are reliable
+  StreamState state;               // only the last sequence, its time and the sources are reliable
+  std::uint64_t source_bytes = 0;  // their memory
   std::deque<SavedConsumer> consumers;
   std::uint64_t consumer_bytes = 0;  // their memory
   std::optional<StreamIndex> index;

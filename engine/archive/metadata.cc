@@ -1,7 +1,9 @@
 #include "engine/archive/metadata.h"
 
 #include <algorithm>
+#include <utility>
 
+#include "engine/archive/little_endian.h"
 #include "engine/archive/message_block.h"
 #include "engine/base/json_reader.h"
 #include "engine/base/packed.h"
@@ -15,6 +17,7 @@ namespace rubus::archive {
 namespace {
 
 constexpr std::string_view consumer_file_header = "\x16\x02";  // magic and version
+constexpr char sources_file_version = 1;
 constexpr std::int64_t nanoseconds_per_second = seconds(1).nanoseconds;
 
 WallTime valid_or_zero(WallTime time) { return is_valid_time(time) ? time : WallTime(); }
@@ -98,6 +101,39 @@ std::string consumer_metadata(const Asset& consumer) {
   return json + "," + stream_metadata(consumer).substr(1);
 }
 
+// ---- sources.db ---------------------------------------------------------------------------------
+
+std::optional<SourcesFile> read_sources_file(std::string_view file) {
+  PackReader reader(file);
+  const std::string_view header = reader.take(1 + 2 * sizeof(std::uint64_t));
+  if (reader.failed() || header.front() != sources_file_version) {
+    return std::nullopt;
+  }
+  const auto count = load<std::uint64_t>(header.data() + 1);
+  SourcesFile content{load<std::uint64_t>(header.data() + 1 + sizeof count), {}};
+  while (content.sources.size() < count && !reader.failed()) {
+    content.sources.push_back(
+        {std::string(reader.text()), reader.number(), std::string(reader.text())});
+    if (count > source_states_max || content.sources.back().sequence > sequence_max) {
+      reader.fail();
+    }
+  }
+  return reader.is_done() ? std::optional(std::move(content)) : std::nullopt;
+}
+
+std::string sources_file(const SourcesFile& content) {
+  std::string file(1, sources_file_version);
+  append(file, std::uint64_t{content.sources.size()});
+  append(file, content.next_sequence);
+  PackWriter writer(file);
+  for (const SourceState& source : content.sources) {
+    writer.text(source.key);
+    writer.number(source.sequence);
+    writer.text(source.identity);
+  }
+  return file;
+}
+
 // ---- stream state -------------------------------------------------------------------------------
 
 void StreamState::extend_to(std::uint64_t sequence, WallTime time) {
@@ -110,14 +146,29 @@ void StreamState::extend_to(std::uint64_t sequence, WallTime time) {
 std::optional<StreamState> read_stream_state(std::string_view json) {
   StreamState state;
   std::optional<WallTime> last_time;
+  bool has_valid_sources = true;
+  const GoElements sources{
+      "[]SourceState", [&](const GoElements::Read& read) {
+        SourceState source;
+        const GoField members[] = {
+            {"key", &source.key}, {"seq", &source.sequence}, {"identity", &source.identity}};
+        read({"SourceState", members});
+        has_valid_sources = has_valid_sources && source.sequence <= sequence_max &&
+                            state.sources.size() < source_states_max;
+        if (has_valid_sources) {
+          state.sources.push_back(std::move(source));
+        }
+      }};
   const GoField fields[] = {{"messages", &state.messages},
                             {"bytes", &state.bytes},
                             {"first_seq", &state.first_sequence},
                             {"last_seq", &state.last_sequence},
                             {"last_ts", &last_time},
-                            {"consumer_count", &state.consumers}};
-  if (!read_go_json(json, false, {"StreamState", fields}).empty() || state.bytes > sequence_max ||
-      state.last_sequence > sequence_max || state.first_sequence > state.last_sequence + 1) {
+                            {"consumer_count", &state.consumers},
+                            {"rubus_sources", &sources}};
+  if (!read_go_json(json, false, {"StreamState", fields}).empty() || !has_valid_sources ||
+      state.bytes > sequence_max || state.last_sequence > sequence_max ||
+      state.first_sequence > state.last_sequence + 1) {
     return std::nullopt;
   }
   state.last_time = valid_or_zero(last_time.value_or(WallTime()));
@@ -134,6 +185,17 @@ std::string stream_state_json(const StreamState& state) {
   json.number("last_seq", state.last_sequence);
   json.text("last_ts", go_time_text(state.last_time));
   json.number("consumer_count", state.consumers);
+  if (!state.sources.empty()) {
+    json.begin_array("rubus_sources");  // nats-server ignores it
+    for (const SourceState& source : state.sources) {
+      json.begin_object({});
+      json.text("key", source.key);
+      json.number("seq", source.sequence);
+      json.text_if_set("identity", source.identity);
+      json.end_object();
+    }
+    json.end_array();
+  }
   json.end_object();
   return text;
 }

@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "engine/archive/delivery_list.h"
 #include "engine/base/time.h"
@@ -23,6 +24,24 @@ std::optional<Asset> read_asset(std::string_view json);
 std::string stream_metadata(const Asset& stream);
 std::string consumer_metadata(const Asset& consumer);
 
+// How far a stream has copied one source.
+struct SourceState {
+  std::string key;
+  std::uint64_t sequence = 0;
+  std::string identity;  // of the origin
+
+  friend bool operator==(const SourceState&, const SourceState&) = default;
+};
+inline constexpr std::size_t source_states_max = 4096;
+
+// The file sources.db.
+struct SourcesFile {
+  std::uint64_t next_sequence = 0;  // it reflects the stream's messages before this one
+  std::vector<SourceState> sources;
+};
+std::optional<SourcesFile> read_sources_file(std::string_view file);
+std::string sources_file(const SourcesFile& content);
+
 struct StreamState {
   std::uint64_t messages = 0;
   std::uint64_t bytes = 0;
@@ -30,6 +49,7 @@ struct StreamState {
   std::uint64_t last_sequence = 0;
   WallTime last_time;
   std::uint64_t consumers = 0;
+  std::vector<SourceState> sources = {};
 
   // Notes that a sequence was used, by a message that may be deleted.
   void extend_to(std::uint64_t sequence, WallTime time);

@@ -57,6 +57,7 @@ void NatsarcParser::read_state(const Message& entry) {
     return;
   }
   contents().state = *state;
+  contents().source_bytes = entry.data.size();
   has_state_ = true;
 }
 

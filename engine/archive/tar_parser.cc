@@ -124,6 +124,13 @@ void TarParser::read_file(std::string_view content) {
     if (checksum_.empty() || content != std::exchange(checksum_, {})) {
       corrupt("metadata checksum mismatch", path);
     }
+  } else if (path == "sources.db") {
+    if (std::optional<SourcesFile> file = read_sources_file(content)) {
+      contents().state.sources = std::move(file->sources);
+      contents().source_bytes = content.size();
+    } else {
+      corrupt("invalid source positions", path);
+    }
   } else if (const std::size_t slash = path.rfind('/');
              path.starts_with(consumers) && slash > consumers.size()) {
     read_consumer_part(path.substr(consumers.size(), slash - consumers.size()),

@@ -20,10 +20,11 @@ StreamUsage all_streams(const JetStream& jetstream) {
         (config.storage == StorageKind::memory ? sum.reserved_memory : sum.reserved_file) +=
             static_cast<std::uint64_t>(config.max_bytes);
       }
-      sum.consumers += home->consumers().size();
+      const std::uint64_t consumers = home->state().consumers().counts().listed;
+      sum.consumers += consumers;
       sum.messages += home->stream().messages().messages();
       sum.streams_led += home->log().is_leader() ? 1U : 0U;
-      sum.consumers_led += home->log().is_leader() ? home->consumers().size() : 0;
+      sum.consumers_led += home->log().is_leader() ? consumers : 0;
     }
   }
   return sum;

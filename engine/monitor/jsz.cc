@@ -19,6 +19,7 @@ struct Asked {
   std::string_view account;
   bool accounts = false;
   bool config = false;
+  bool direct_consumers = false;
   bool leader_only = false;
   bool raft = false;
   bool streams_led_only = false;
@@ -34,7 +35,7 @@ Asked read_asked(Query& query) {
   asked.accounts = query.truth("accounts");
   const bool has_streams = query.truth("streams");
   const bool has_consumers = query.truth("consumers");
-  query.truth("direct-consumers");  // there are none
+  asked.direct_consumers = query.truth("direct-consumers") && has_consumers;
   asked.config = query.truth("config");
   asked.page = PageAsked::read(query);
   asked.leader_only = query.truth("leader-only");
@@ -79,6 +80,7 @@ class AccountsWriter {
                  Frame frame)
       : context_(facts.jetstream.context()),
         with_config_(asked.config),
+        with_direct_(asked.direct_consumers),
         with_groups_(asked.raft),
         is_of_leaders_(asked.streams_led_only),
         walk_(facts.jetstream, std::move(accounts), asked.depth),
@@ -116,7 +118,7 @@ class AccountsWriter {
         }
         return true;
       case StreamWalk::Found::consumer:
-        if (is_in_stream_) {
+        if (is_in_stream_ && !walk_.consumer().state().config().is_direct) {
           write_consumer();
         }
         return true;
@@ -177,6 +179,24 @@ class AccountsWriter {
     if (const StreamSources* const sources = walk_.stream().sources()) {
       sources->write_info(json_);
     }
+    if (with_direct_) {
+      write_direct_consumers(walk_.stream());
+    }
+  }
+  void write_direct_consumers(const StreamHost& host) {
+    if (host.consumers().size() == host.state().consumers().counts().listed) {
+      return;
+    }
+    json_.begin_array("direct_consumer_detail");
+    for (const auto& [name, consumer] : host.consumers()) {
+      if (consumer->state().config().is_direct) {
+        json_.begin_object({});
+        write_consumer_info(json_, context_, host, *consumer,
+                            with_config_ ? InfoForm::list : InfoForm::state);
+        json_.end_object();
+      }
+    }
+    json_.end_array();
   }
   void end_stream() {
     if (has_consumers_) {
@@ -231,6 +251,7 @@ class AccountsWriter {
 
   const JetStreamContext& context_;
   const bool with_config_;
+  const bool with_direct_;
   const bool with_groups_;
   const bool is_of_leaders_;
   StreamWalk walk_;

@@ -108,7 +108,7 @@ void add_stream(Samples& samples, const StreamHost& home) {
                 was_used ? messages.first() : std::uint64_t{0});
   samples.gauge("stream_last_seq", "Last sequence from a stream", stream.last_sequence());
   samples.gauge("stream_consumer_count", "Total number of consumers from a stream",
-                std::uint64_t{home.consumers().size()});
+                home.state().consumers().counts().listed);
   samples.gauge("stream_subject_count", "Total number of subjects in a stream",
                 std::uint64_t{messages.subjects().size()});
   samples.gauge(
@@ -242,6 +242,9 @@ bool JetStreamMetrics::add_next(MetricsText& metrics) {
       add_stream_raft_metrics(metrics, jetstream_, walk_.stream(), server_id_);
       return true;
     case StreamWalk::Found::consumer:
+      if (walk_.consumer().state().config().is_direct) {
+        return true;  // its name is random, so each would be a new series
+      }
       samples.label_stream(walk_.stream(), context);
       samples.label_consumer(walk_.stream(), context, walk_.consumer().state());
       add_consumer(samples, walk_.consumer(), walk_.stream().leads(), context_.wall);

@@ -275,7 +275,11 @@ void LeafSession::on_timer(const Timer& timer) {
 
 void LeafSession::on_ping_timer() {
   const LeafOptions& leaf = context_.step.options->leaf;
-  switch (link_.wire.keepalive.on_timer(context_.step.now, leaf.ping_interval, leaf.ping_max)) {
+  // A PING would wait behind the backlog, whose progress the write deadline checks.
+  const bool has_backlog = link_.wire.stalled_for() > Duration();
+  switch (has_backlog ? KeepaliveVerdict::wait
+                      : link_.wire.keepalive.on_timer(context_.step.now, leaf.ping_interval,
+                                                      leaf.ping_max)) {
     case KeepaliveVerdict::wait:
       break;
     case KeepaliveVerdict::ping:

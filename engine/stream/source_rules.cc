@@ -162,29 +162,69 @@ std::optional<ApiError> check_source(const SourceConfig& source, bool is_mirror)
   return check_source_filters(source, is_mirror);
 }
 
+bool may_select(const SourceConfig& source, const StreamConfig& stream) {
+  return source.filter.empty() || subjects_collide(stream.subjects, {&source.filter, 1});
+}
+
 // Streams may source each other if their filters keep a message from coming back.
 bool has_source_cycle(const StreamConfig& config, const FindStream& find) {
-  std::vector<const StreamConfig*> open{&config};
+  struct Path {
+    const StreamConfig* stream;
+    std::string_view filter;  // the last one on the way from `config`
+    bool is_passable;         // successive filters overlap
+  };
+  std::vector<Path> open{{&config, {}, true}};
   SortedSet<std::string_view> seen{config.name};
   while (!open.empty()) {
-    const StreamConfig& stream = *open.back();
+    const Path path = open.back();
     open.pop_back();
-    for (const SourceConfig& source : stream.origins()) {
+    for (const SourceConfig& source : path.stream->origins()) {
       if (!source.api_prefix.empty()) {
         continue;
       }
-      if (source.name == config.name && (stream.mirror.has_value() || source.filter.empty() ||
-                                         subjects_collide(stream.subjects, {&source.filter, 1}))) {
+      const bool is_passable = path.is_passable && (path.filter.empty() || source.filter.empty() ||
+                                                    subjects_overlap(path.filter, source.filter));
+      if (source.name == config.name &&
+          (path.stream->mirror.has_value() || may_select(source, *path.stream) ||
+           (is_passable && (path.stream == &config || may_select(source, config))))) {
         return true;
       }
       if (const StreamConfig* const origin = find(source.name);
           origin != nullptr && seen.insert(source.name).second) {
-        open.push_back(origin);
+        open.push_back({origin, source.filter.empty() ? path.filter : source.filter, is_passable});
       }
     }
   }
   return false;
 }
+
+// Finds a stream that is copied on two paths, such as a source and its mirror. Like nats-server, it
+// searches breadth first, and notices only a path to a stream whose own origins it has examined.
+bool copies_twice(const StreamConfig& config, const FindStream& find) {
+  std::vector<const StreamConfig*> queue{&config};
+  SortedSet<std::string_view> queued{config.name};
+  SortedSet<std::string_view> examined;
+  for (std::size_t at = 0; at < queue.size(); ++at) {
+    const StreamConfig& stream = *queue[at];
+    examined.insert(stream.name);
+    for (const SourceConfig& source : stream.origins()) {
+      if (source.is_external) {
+        continue;
+      }
+      if (examined.contains(source.name) &&
+          (stream.mirror.has_value() || may_select(source, stream))) {
+        return true;
+      }
+      if (const StreamConfig* const origin = find(source.name);
+          origin != nullptr && queued.insert(source.name).second) {
+        queue.push_back(origin);
+      }
+    }
+  }
+  return false;
+}
+
+ApiError cycle_error() { return api_errors::stream_invalid_config.with("detected cycle"); }
 
 }  // namespace
 
@@ -228,6 +268,10 @@ std::optional<ApiError> check_mirror_update(const StreamConfig& now, const Strea
   return std::nullopt;
 }
 
+std::optional<ApiError> check_source_cycle(const StreamConfig& config, const FindStream& find) {
+  return has_source_cycle(config, find) ? std::optional(cycle_error()) : std::nullopt;
+}
+
 std::optional<ApiError> complete_from_origins(StreamConfig& config, const FindStream& find,
                                               bool is_pedantic) {
   for (const SourceConfig& source : config.origins()) {
@@ -246,10 +290,13 @@ std::optional<ApiError> complete_from_origins(StreamConfig& config, const FindSt
       config.mirror_direct = origin->allow_direct;
     }
   }
-  if (has_source_cycle(config, find)) {
-    return api_errors::stream_invalid_config.with("detected cycle");
+  // Earlier releases accepted such streams, and they can still be updated and copied.
+  const StreamConfig* const current = find(config.name);
+  if (config.sources.size() > 1 && copies_twice(config, find) &&
+      (current == nullptr || !copies_twice(*current, find))) {
+    return cycle_error();
   }
-  return std::nullopt;
+  return check_source_cycle(config, find);
 }
 
 }  // namespace rubus

@@ -23,6 +23,8 @@ std::optional<ApiError> check_mirror_update(const StreamConfig& now, const Strea
 
 // Returns another stream of the account, or null.
 using FindStream = std::function<const StreamConfig*(std::string_view name)>;
+// Refuses a stream whose messages would come back to it.
+std::optional<ApiError> check_source_cycle(const StreamConfig& config, const FindStream& find);
 // The checks that depend on the origins. A mirror takes mirror_direct from its origin.
 std::optional<ApiError> complete_from_origins(StreamConfig& config, const FindStream& find,
                                               bool is_pedantic);

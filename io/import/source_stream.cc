@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/jetstream/host/state/source_positions.h"
+#include "engine/wire/header_read.h"
 #include "io/import/import_error.h"
 #include "io/import/source_files.h"
 
@@ -115,6 +117,7 @@ SourceStream::SourceStream(const fs::path& directory, const Progress& progress)
   state.messages = live_.count();
   state.first_sequence =
       state.last_sequence == 0 ? 0 : std::min(live_.next_present(1), state.last_sequence + 1);
+  read_source_positions();
   replica_.warnings = warnings_.size();
   for (const fs::path& consumer : subdirectories(directory / "obs")) {
     if (!fs::is_empty(consumer)) {
@@ -137,6 +140,44 @@ std::optional<archive::StreamIndex> SourceStream::read_index() {
   return std::move(reader.index());
 }
 
+void SourceStream::note_source(const archive::Message& message) {
+  const std::string_view headers = message.data.substr(0, message.header_size);
+  const std::optional<SourcePosition> position =
+      headers.empty() ? std::nullopt
+                      : read_source_header(header_value(headers, "Nats-Stream-Source"));
+  if (position.has_value() && position->sequence <= archive::sequence_max &&
+      (last_copies_.size() < archive::source_states_max || last_copies_.contains(position->key))) {
+    last_copies_[position->key] = {message.sequence,
+                                   {position->key, position->sequence, position->identity}};
+  }
+}
+
+// nats-server 2.15 writes sources.db now and then. After a crash, later messages are ahead of it.
+void SourceStream::read_source_positions() {
+  archive::SourcesFile saved;
+  if (const fs::path file = directory_ / "sources.db"; fs::exists(file)) {
+    if (auto content = archive::read_sources_file(read_source_file(file))) {
+      saved = std::move(*content);
+    } else {
+      warnings_.push_back(file.string() + " is corrupt; sources may copy messages again");
+    }
+  }
+  std::vector<archive::SourceState>& sources = replica_.state.sources;
+  for (archive::SourceState& source : saved.sources) {
+    const auto copy = last_copies_.find(source.key);
+    if (source.sequence > 0 &&
+        (copy == last_copies_.end() || copy->second.first < saved.next_sequence)) {
+      last_copies_.erase(source.key);
+      sources.push_back(std::move(source));
+    }
+  }
+  for (auto& [key, copy] : std::exchange(last_copies_, {})) {
+    if (sources.size() < archive::source_states_max) {
+      sources.push_back(std::move(copy.second));
+    }
+  }
+}
+
 void SourceStream::scan_block(std::uint64_t number,
                               const std::optional<archive::StreamIndex>& index) {
   try {
@@ -147,6 +188,7 @@ void SourceStream::scan_block(std::uint64_t number,
         live_.remove(sequence, sequence);
       } else if (record.kind == archive::Record::Kind::message && sequence > last_message_) {
         last_message_ = sequence;
+        note_source(record.message);
         if (!index.has_value() || !index->is_deleted(sequence)) {
           live_.add(sequence, sequence);
         }

@@ -7,6 +7,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "engine/archive/message_block.h"
@@ -32,6 +33,8 @@ class SourceStream {
 
  private:
   std::optional<archive::StreamIndex> read_index();
+  void note_source(const archive::Message& message);
+  void read_source_positions();
   void scan_block(std::uint64_t number, const std::optional<archive::StreamIndex>& index);
   void compare_with(const archive::StreamIndex& index);
   // Returns the size of an incomplete record at the end of the last block.
@@ -45,6 +48,8 @@ class SourceStream {
   StreamReplica replica_;
   std::vector<std::string> warnings_;
   SequenceSet live_;
+  // By source: the last message from it, deleted or not, and the position in its header.
+  std::map<std::string, std::pair<std::uint64_t, archive::SourceState>> last_copies_;
   std::uint64_t last_message_ = 0;
 };
 

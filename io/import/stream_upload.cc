@@ -1,5 +1,6 @@
 #include "io/import/stream_upload.h"
 
+#include <algorithm>
 #include <string>
 
 #include "engine/archive/archive_writer.h"
@@ -7,6 +8,7 @@
 #include "engine/text/go_text.h"
 #include "io/client/json_view.h"
 #include "io/import/import_error.h"
+#include "io/process/clock_source.h"
 
 namespace rubus::io {
 
@@ -22,8 +24,10 @@ std::string request_restore(ImportClient& client, const StreamReplica& plan,
   if (overrides.drops_placement) {
     config.erase("placement");
   }
+  archive::StreamState state = plan.state;
+  state.sources.clear();  // the archive has them
   const std::string body = R"({"config":)" + serialize(config) + R"(,"state":)" +
-                           archive::stream_state_json(plan.state) + R"(,"created":")" +
+                           archive::stream_state_json(state) + R"(,"created":")" +
                            go_time_text(plan.asset.created) + "\"}";
   const StreamAnswer answer = client.request("$JS.API.STREAM.RESTORE." + plan.asset.name, body,
                                              api_errors::restore_name_in_use.error_code);
@@ -47,12 +51,18 @@ bool is_on_target(ImportClient& client, const archive::Asset& stream) {
 void upload_stream(ImportClient& client, const StreamReplica& plan, const SourceStream& source,
                    const ConfigOverrides& overrides, const SourceStream::Progress& progress) {
   const std::string subject = request_restore(client, plan, overrides);
-  const std::size_t chunk_size = client.chunk_size();
+  // Chunks grow while they are acknowledged quickly, so that none times out on a slow link.
+  const std::size_t chunk_size_max = client.chunk_size();
+  std::size_t chunk_size = std::min(chunk_size_max, std::size_t{32} << 10U);
   archive::ArchiveWriter writer(archive::Format::natsarc, plan.asset, plan.state);
   const auto send_output = [&] {
     while (!writer.output().empty()) {
       const std::string_view chunk = writer.output().substr(0, chunk_size);
+      const Instant sent_at = now_monotonic();
       client.request(subject, chunk);
+      if (chunk.size() == chunk_size && now_monotonic() - sent_at < milliseconds(500)) {
+        chunk_size = std::min(2 * chunk_size, chunk_size_max);
+      }
       writer.consume(chunk.size());
     }
   };

@@ -119,6 +119,21 @@ class BackupCase(upgrade_case.UpgradeCase):
         for number in range(16):
             self.put(client, "PACKED.a", b"text " * 1500 + random.Random(number).randbytes(1000))
 
+    def add_finished_jobs(self, client):
+        """The work queue DONE has taken two messages from ORIGIN, and holds none of them."""
+        self.add_stream(client, "ORIGIN")
+        self.add_stream(client, "DONE", retention="workqueue", sources=[{"name": "ORIGIN"}])
+        self.add_consumer(client, "DONE", "worker")
+        for _ in range(2):
+            self.put(client, "ORIGIN.a", "finished")
+            self.fetch(client, "DONE", "worker", ack=True)
+        self.ask(client, "STREAM.INFO.DONE", until=lambda a: a["state"]["messages"] == 0)
+
+    def assert_jobs_stay_finished(self, client):
+        self.put(client, "ORIGIN.a", "new")
+        self.ask(client, "STREAM.INFO.DONE", until=lambda a: a["state"]["messages"] > 0)
+        self.assertEqual(self.fetch(client, "DONE", "worker", ack=True), "new")
+
     def names(self, client):
         return self.must(client, "STREAM.NAMES")["streams"] or []
 

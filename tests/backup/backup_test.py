@@ -37,6 +37,16 @@ class Backups(BackupCase):
         self.assert_holds(peer.connect(), self.describe_all(own.connect()))
         self.nats(own, "backup", "validate", f"from-{own.name}/EVENTS", succeeds=False)
 
+    def test_source_positions_are_restored(self):
+        if peer_needs_tar():
+            self.skipTest("a tar archive does not name the stream that it was made from")
+        (own,), (other,), (peer,) = map(self.servers, (rubus(), rubus(), PEER))
+        self.add_finished_jobs(own.connect())
+        self.copy_account(own, other)
+        self.assert_jobs_stay_finished(other.connect())
+        self.nats(own, "backup", "validate", f"from-{own.name}/DONE")
+        self.nats(peer, "account", "restore", f"from-{own.name}")
+
     def test_message_ttls_run_on_after_a_restore(self):
         (own,), (other,), (peer,) = map(self.servers, (rubus(), rubus(), PEER))
         client = own.connect()

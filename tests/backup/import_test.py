@@ -4,7 +4,7 @@ import shutil
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from backup_case import PEER, BackupCase, main, rubus, sp
+from backup_case import PEER, BackupCase, main, peer_needs_tar, rubus, sp
 
 
 def files_of(node):
@@ -46,6 +46,15 @@ class Imports(BackupCase):
         self.assert_holds(client, expected)
         self.assertEqual(self.must(client, "STREAM.INFO.EVENTS")["created"], created)
         self.assert_events_continue(client)
+
+    def test_source_positions_are_imported(self):
+        if peer_needs_tar():
+            self.skipTest("nats-server saves source positions from 2.15 on")
+        (old,), (new,) = self.servers(PEER), self.servers(rubus())
+        self.add_finished_jobs(old.connect())
+        old.server.stop()
+        self.assertNotIn("warning", self.run_import(old, new))
+        self.assert_jobs_stay_finished(new.connect())
 
     def test_corruption_is_refused_and_a_torn_write_is_skipped(self):
         (old,), (new,) = self.servers(PEER), self.servers(rubus())

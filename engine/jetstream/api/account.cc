@@ -18,7 +18,7 @@ std::uint64_t count_led_consumers(const AccountStreams& streams, std::int64_t re
   std::uint64_t count = 0;
   for (const auto& [name, host] : streams.by_name) {
     if (is_in_tier(host->stream().config(), replicas) && host->log().is_leader()) {
-      count += host->consumers().size();
+      count += host->state().consumers().counts().listed;
     }
   }
   return count;

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "engine/base/text_number.h"
 #include "engine/consumer/consumer_config_json.h"
 #include "engine/consumer/consumer_config_rules.h"
 #include "engine/consumer/consumer_feature_rules.h"
@@ -55,6 +56,9 @@ std::int64_t consumer_limit(const ApiCall& call, const StreamHost& home) {
   const std::int64_t of_stream = home.stream().config().max_consumers;
   const std::int64_t of_account =
       call.streams.limits_for(home.stream().config().replicas).max_consumers;
+  if (home.stream().config().is_restoring) {
+    return of_account;  // an update may have lowered the stream's limit
+  }
   if (of_stream > 0 && of_account > 0) {
     return std::min(of_stream, of_account);
   }
@@ -110,7 +114,13 @@ std::optional<ApiError> check_identity(const ApiCall& call, const StreamHost& ho
     return std::nullopt;
   }
   const std::string actual = stream_identity_text(host.stream().created());
-  return expected == actual ? std::nullopt : std::optional(stream_identity_mismatch.with(actual));
+  if (expected == actual) {
+    return std::nullopt;
+  }
+  const std::uint64_t restored =
+      host.state().source_positions().find(std::string(ancestor_note).append(expected)).sequence;
+  return stream_identity_mismatch.with(
+      restored == 0 ? actual : actual + std::string(restored_origin_mark) + number_text(restored));
 }
 
 // Answers once the consumer knows how many messages are pending.
@@ -201,6 +211,16 @@ void change(ApiCall& call, StreamHost& home, ConsumerHost& host, ConsumerRequest
   });
 }
 
+// The durable consumer that a mirror or source had before the stream changed to limits retention.
+void remove_former_feed(StreamHost& home, std::string_view name) {
+  ConsumerHost* const former = home.find_consumer(name);
+  if (former != nullptr && former->state().config().is_sourcing &&
+      home.stream().config().retention == Retention::limits) {
+    home.advisories().consumer_action(former->state(), "delete");
+    home.consumers().remove(*former);
+  }
+}
+
 void make(ApiCall& call, const ConsumerAddress& address) {
   ConsumerRequest request;
   if (call.refuses_malformed(read_consumer_request(call.body, call.is_strict(), request)) ||
@@ -213,6 +233,7 @@ void make(ApiCall& call, const ConsumerAddress& address) {
   }
   ConsumerConfig& config = request.config;
   if (config.is_direct && config.is_sourcing && !config.name.empty()) {
+    remove_former_feed(*home, config.name);
     adapt_sourcing_request(config, home->stream().config().retention,
                            call.context.tokens.token(made_up_name_size));
   }
@@ -439,9 +460,13 @@ std::optional<ApiError> check_restored_consumer(ApiCall& call, const StreamHost&
     return api_errors::consumer_create_failed.with("the name occurs twice");
   }
   const StreamConfig& stream = host.stream().config();
-  std::optional<ApiError> error = complete(config, stream, rules_for(call, stream, false));
+  // The consumer may be older than the stream's subjects, its consumer limits and its messages.
+  StreamConfig unrestricted;
+  unrestricted.retention = stream.retention;
+  unrestricted.replicas = stream.replicas;
+  std::optional<ApiError> error = complete(config, unrestricted, rules_for(call, stream, false));
   error = error.has_value() ? error : judge_room(call, host, config);
-  error = error.has_value() ? error : judge_filters(call, host, config);
+  call.context.work += host.stream().messages().subjects().size() * config.filter_subjects.size();
   return error.has_value() ? error : check_beside(config, stream, others_of(host, name));
 }
 

@@ -1,4 +1,4 @@
-// The checks of consumer creation, for consumers that come from a backup.
+// The checks for a consumer that comes from a backup: those that no update of its stream can fail.
 #pragma once
 
 #include <optional>

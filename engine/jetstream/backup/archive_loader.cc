@@ -5,9 +5,11 @@
 #include "engine/base/text_number.h"
 #include "engine/jetstream/backup/backup_errors.h"
 #include "engine/jetstream/backup/saved_consumers.h"
+#include "engine/jetstream/backup/saved_positions.h"
 #include "engine/jetstream/backup/transfer.h"
 #include "engine/jetstream/context/account_room.h"
 #include "engine/jetstream/host/publish_admission.h"
+#include "engine/jetstream/host/stream_label.h"
 #include "engine/text/go_text.h"
 
 namespace rubus {
@@ -15,6 +17,7 @@ namespace rubus {
 namespace {
 
 constexpr std::size_t deletions_per_entry = 4096;
+constexpr std::size_t omitted_text_max = 2000;
 // Expiry visits every run of ascending timestamps.
 constexpr std::uint64_t clock_steps_max = 10'000;
 // A stored message can exceed max_payload by the headers that a server has added.
@@ -137,6 +140,7 @@ void ArchiveLoader::end_records(StreamHost& host) {
     host.writer().skip_to(contents.state.last_sequence);
     host.writer().submit(SkippedEntry{host.stream().stamp(contents.state.last_time)});
   }
+  restore_positions(host, contents.state.sources);
   stage_ = Stage::deletions;
 }
 
@@ -170,10 +174,34 @@ void ArchiveLoader::load_consumer(StreamHost& host) {
   const archive::SavedConsumer consumer = reader_.take_consumer();
   ApiCall call(context_, table_, host.streams());
   context_.work += consumer.memory_bytes() + host.stream().messages().messages() / 16;
-  if (const std::optional<ApiError> error = add_saved_consumer(call, host, consumer)) {
-    error_ = api_errors::restore_failed.with("consumer " + go_quoted(consumer.asset.name) + ": " +
-                                             error->description);
+  const std::optional<ApiError> error = add_saved_consumer(call, host, consumer);
+  if (!error.has_value()) {
+    return;
   }
+  const StreamConfig& config = host.stream().config();
+  const std::string cause =
+      "consumer " + go_quoted(consumer.asset.name) + ": " + error->description.substr(0, 500);
+  // An interest stream would remove the messages that only this consumer needs.
+  if (config.retention == Retention::interest &&
+      host.find_consumer(consumer.asset.name) == nullptr &&
+      add_saved_consumer(call, host, placeholder_for(consumer)).has_value()) {
+    error_ = api_errors::restore_failed.with(cause);
+    return;
+  }
+  context_.step.log(LogLevel::warning, "Restore of " +
+                                           stream_label({}, host.account().name(), config.name) +
+                                           " leaves out " + cause);
+  if (omitted_.size() < omitted_text_max) {
+    omitted_.append(omitted_.empty() ? "" : "; ").append(cause);
+  } else {
+    ++unlisted_omissions_;
+  }
+}
+
+std::string ArchiveLoader::omitted_consumers() const {
+  return unlisted_omissions_ == 0 ? omitted_
+                                  : omitted_ + "; and " + number_text(unlisted_omissions_) +
+                                        " more, which the server's log names";
 }
 
 }  // namespace rubus

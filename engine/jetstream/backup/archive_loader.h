@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
 
 #include "engine/archive/archive_reader.h"
@@ -28,6 +29,8 @@ class ArchiveLoader {
   std::size_t unread_input() const { return reader_.unread_input(); }
   bool is_complete() const { return stage_ == Stage::complete; }
   const std::optional<ApiError>& error() const { return error_; }
+  // The consumers that could not be restored, with the reasons; empty if there are none.
+  std::string omitted_consumers() const;
   std::uint64_t memory_bytes() const { return reader_.memory_bytes(); }
 
  private:
@@ -52,6 +55,8 @@ class ArchiveLoader {
   bool has_all_input_ = false;
   bool needs_input_ = true;
   std::optional<ApiError> error_;
+  std::string omitted_;  // the first few
+  std::uint64_t unlisted_omissions_ = 0;
 
   Slice buffer_;  // the unused rest of a block that small messages share
   char* buffer_at_ = nullptr;

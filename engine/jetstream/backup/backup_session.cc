@@ -12,7 +12,6 @@ namespace rubus {
 namespace {
 
 constexpr Duration subscriber_timeout = seconds(2);
-constexpr Duration chunk_ack_timeout = seconds(10);
 constexpr Duration backup_stall_timeout = seconds(60);
 
 std::uint64_t chosen_size(std::int64_t requested, std::uint64_t usual, std::uint64_t limit) {
@@ -116,7 +115,7 @@ std::string BackupSession::check(const StreamHost* host) {
   if (sent_ > acknowledged_ && route_.find(account(), target_).empty()) {
     return "408 No Interest";
   }
-  if (sent_ > acknowledged_ && now() - progress_at_ > chunk_ack_timeout) {
+  if (sent_ > acknowledged_ && now() - progress_at_ > chunk_timeout(chunk_size_)) {
     return "408 No Flow Response";
   }
   return now() - progress_at_ > backup_stall_timeout ? "500 the stream cannot be read" : "";

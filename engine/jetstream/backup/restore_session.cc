@@ -1,5 +1,6 @@
 #include "engine/jetstream/backup/restore_session.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "engine/base/text_number.h"
@@ -11,7 +12,7 @@ namespace rubus {
 
 namespace {
 
-constexpr Duration chunk_timeout = seconds(10);
+constexpr std::uint64_t first_chunk_bytes_max = std::uint64_t{256} << 10U;
 constexpr Duration restore_stall_timeout = seconds(60);
 constexpr std::size_t usual_backlog = std::size_t{512} << 10U;
 constexpr std::size_t backlog_max = std::size_t{5} << 20U;  // more than the largest S2 frame
@@ -39,6 +40,7 @@ RestoreSession::RestoreSession(const ApiCall& request, const StreamHost& host,
     : Transfer(request.context, host, "RESTORE", "", request.origin().client),
       stage_(Stage::loading),
       loader_(std::in_place, request, expected.first_sequence),
+      chunk_bytes_(std::min(expected.bytes, first_chunk_bytes_max)),
       has_client_(true),
       active_at_(now()) {
   log(LogLevel::info, "Restore started", "messages=" + number_text(expected.messages));
@@ -70,6 +72,7 @@ void RestoreSession::on_message(std::string_view /*chunk_subject*/, std::string_
   reply_ = reply;
   active_at_ = now();
   bytes_ += payload.size();
+  chunk_bytes_ = std::max<std::uint64_t>(chunk_bytes_, payload.size());
   if (reply.empty() || loader_->unread_input() > backlog_max) {
     fail(api_errors::restore_failed.with("each chunk must wait for the reply to the previous one"));
   } else {
@@ -109,12 +112,13 @@ Instant RestoreSession::load(StreamHost* host) {
     fail(*loader_->error());
   } else if (loader_->is_complete() && host->log().is_settled()) {
     loaded_index_ = host->log().last();
+    omitted_consumers_ = loader_->omitted_consumers();
     leave_loading(Stage::activating);
   } else if (context().step.memory.is_exceeded() && loader_->memory_bytes() > backlog_max) {
     fail(api_errors::insufficient_resources);
-  } else if (reply_.empty() && now() - active_at_ > chunk_timeout) {
-    fail(api_errors::restore_failed.with("the client sent no data for 10 s"));
-  } else if (now() - active_at_ > restore_stall_timeout) {
+  } else if (reply_.empty() && now() - active_at_ > chunk_timeout(chunk_bytes_)) {
+    fail(api_errors::restore_failed.with("the client stopped sending data"));
+  } else if (!reply_.empty() && now() - active_at_ > restore_stall_timeout) {
     fail(api_errors::cluster_not_available, "the stream cannot be written");
   } else if (has_work_left() && !(has_advanced && !reply_.empty())) {
     return next_poll();
@@ -142,7 +146,13 @@ Instant RestoreSession::activate(StreamHost* host) {
     return next_poll();
   }
   context().post.send(account(), reply_, restore_result([&](JsonWriter& json) {
-                        write_stream_info(json, context(), *host, {});
+                        if (omitted_consumers_.empty()) {
+                          write_stream_info(json, context(), *host, {});
+                        } else {  // clients show nothing but an error
+                          write(json, api_errors::restore_failed.with(
+                                          "the stream and its messages were restored, but not " +
+                                          omitted_consumers_));
+                        }
                       }));
   log(LogLevel::info, "Restore completed",
       "messages=" + number_text(host->stream().messages().messages()) +
@@ -167,7 +177,8 @@ Instant RestoreSession::clean_up(const StreamHost* host) {
   if (must_delete) {
     return submit_outcome(*host);
   }
-  return has_client_ && now() - active_at_ < chunk_timeout ? next_poll() : Instant::never();
+  return has_client_ && now() - active_at_ < chunk_timeout(chunk_bytes_) ? next_poll()
+                                                                         : Instant::never();
 }
 
 void RestoreSession::fail(ApiError error, std::string_view cause) {

@@ -39,8 +39,10 @@ class RestoreSession : public Transfer {
   std::optional<ArchiveLoader> loader_;
   std::string reply_;  // of the chunk that has no answer yet
   ApiError error_;
-  bool has_client_ = false;  // that has not been told the outcome
-  Instant active_at_;        // the last chunk, acknowledgement or change of stage
+  std::string omitted_consumers_;
+  std::uint64_t chunk_bytes_ = 0;  // the most that the next chunk is expected to have
+  bool has_client_ = false;        // that has not been told the outcome
+  Instant active_at_;              // the last chunk, acknowledgement or change of stage
   Instant acknowledged_at_;
   Instant submit_at_;
   std::uint64_t loaded_index_ = 0;  // of the last entry before the activation

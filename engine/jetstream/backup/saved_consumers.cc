@@ -125,4 +125,16 @@ std::optional<ApiError> add_saved_consumer(ApiCall& call, StreamHost& host,
   return std::nullopt;
 }
 
+archive::SavedConsumer placeholder_for(const archive::SavedConsumer& saved) {
+  archive::SavedConsumer placeholder{{saved.asset.name, saved.asset.created, {}},
+                                     {saved.state.ack_floor, saved.state.ack_floor, {}, {}}};
+  JsonWriter json(placeholder.asset.config, JsonStyle::compact);
+  json.begin_object({});
+  json.text("durable_name", saved.asset.name);
+  json.text("description", "Keeps the messages of a consumer that could not be restored");
+  json.text("ack_policy", "explicit");
+  json.end_object();
+  return placeholder;
+}
+
 }  // namespace rubus

@@ -11,8 +11,11 @@ namespace rubus {
 
 archive::SavedConsumer save_consumer(const Consumer& consumer);
 
-// Validates the consumer like a new one and adds it, with its position clamped to the stream.
+// Validates the consumer and adds it, with its position clamped to the stream.
 std::optional<ApiError> add_saved_consumer(ApiCall& call, StreamHost& host,
                                            const archive::SavedConsumer& saved);
+
+// A plain consumer with the name and the ack floor of one that cannot be restored.
+archive::SavedConsumer placeholder_for(const archive::SavedConsumer& saved);
 
 }  // namespace rubus

@@ -6,6 +6,7 @@
 #include "engine/base/text_number.h"
 #include "engine/jetstream/backup/mqtt_sessions.h"
 #include "engine/jetstream/backup/saved_consumers.h"
+#include "engine/jetstream/backup/saved_positions.h"
 #include "engine/jetstream/backup/transfer.h"
 #include "engine/stream/stream_config_json.h"
 
@@ -25,17 +26,25 @@ std::deque<archive::SavedConsumer> save_consumers(const StreamHost& host) {
   return saved;
 }
 
-archive::StreamState archive_state(const Stream& stream, std::size_t consumers) {
-  const std::uint64_t last = stream.last_sequence();
-  return {
-      stream.messages().messages(), stream.bytes(), last == 0 ? 0 : stream.messages().first(), last,
-      stream.last_time(),           consumers};
-}
-
 // nats-server would restore a memory stream from tar as empty.
 archive::Format archive_format(const JetstreamOptions& options, const StreamConfig& config) {
   const bool is_tar = options.writes_tar_backups && config.storage == StorageKind::file;
   return is_tar ? archive::Format::tar : archive::Format::natsarc;
+}
+
+// A tar archive gets the file sources.db only where nats-server would have it.
+archive::StreamState archive_state(const JetstreamOptions& options, const StreamHost& host,
+                                   std::size_t consumers) {
+  const Stream& stream = host.stream();
+  const std::uint64_t last = stream.last_sequence();
+  archive::StreamState state{
+      stream.messages().messages(), stream.bytes(), last == 0 ? 0 : stream.messages().first(), last,
+      stream.last_time(),           consumers};
+  if (archive_format(options, stream.config()) != archive::Format::tar ||
+      !stream.config().sources.empty()) {
+    state.sources = save_positions(host);
+  }
+  return state;
 }
 
 bool is_in_snapshot(const StreamHost& host, std::uint64_t sequence) {
@@ -47,7 +56,7 @@ bool is_in_snapshot(const StreamHost& host, std::uint64_t sequence) {
 SnapshotReader::SnapshotReader(JetStreamContext& context, StreamHost& host, bool includes_consumers)
     : context_(context),
       consumers_(includes_consumers ? save_consumers(host) : std::deque<archive::SavedConsumer>()),
-      state_(archive_state(host.stream(), consumers_.size())),
+      state_(archive_state(context.step.options->jetstream, host, consumers_.size())),
       writer_(archive_format(context.step.options->jetstream, host.stream().config()),
               {host.stream().config().name, host.stream().created(),
                stored_text(host.stream().config())},

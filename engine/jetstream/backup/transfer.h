@@ -25,6 +25,13 @@ class Transfer {
   // The largest message that nats-server accepts in an archive.
   static constexpr std::uint64_t record_size_max = std::uint64_t{32} << 20U;
 
+  // How long a client may be silent: a chunk shows no progress until all of it has arrived.
+  static constexpr Duration chunk_timeout(std::uint64_t bytes) {
+    constexpr std::uint64_t slow_bytes_per_millisecond = 25;  // 200 kbit/s
+    return seconds(10) +
+           milliseconds(static_cast<std::int64_t>(bytes / slow_bytes_per_millisecond));
+  }
+
   // Listens on "$JS.SNAPSHOT.<kind>.<stream>.<token><suffix>". `client` is JSON.
   Transfer(JetStreamContext& context, const StreamHost& host, std::string_view kind,
            std::string_view suffix, std::string client);

@@ -15,6 +15,7 @@
 #include "engine/mqtt_state/protocol.h"
 #include "engine/routing/origin_rules.h"
 #include "engine/routing/subject.h"
+#include "engine/stream/source_rules.h"
 #include "engine/stream/stream_config_json.h"
 
 namespace rubus {
@@ -47,6 +48,33 @@ std::optional<ApiError> check_restored_mqtt_state(const StreamConfig& config) {
   return std::nullopt;
 }
 
+// Accepts what updates can lead to, although a new stream may not have it.
+std::optional<ApiError> complete_restored(const ApiCall& call, RestoreRequest& request) {
+  StreamConfig& config = request.config;
+  StreamConfig as_new = config;
+  as_new.is_sealed = as_new.mirror_direct = false;
+  if (auto error = check_new(call.name(0), as_new)) {
+    return error;
+  }
+  // first_seq has an effect only at creation, so it can have been raised above stored messages.
+  if (request.state.last_sequence > 0 && request.state.first_sequence < config.first_sequence) {
+    config.first_sequence = 0;
+  }
+  if (auto error = complete(config, stream_rules(call, config, false))) {
+    return error;
+  }
+  if (config.is_sealed) {  // delete markers imply other values, but sealing overrides that
+    config.deny_purge = as_new.deny_purge;
+    config.allow_rollup = as_new.allow_rollup;
+  }
+  const Catalogue& catalogue = call.context.metadata->latest();
+  return check_source_cycle(config, [&](std::string_view name) {
+    const CatalogueStream* const stream =
+        catalogue.find(catalogue.find(call.streams.account.name(), name));
+    return stream == nullptr ? nullptr : &stream->config;
+  });
+}
+
 // The meta leader assigns a hidden stream; its leader continues in Transfers::begin_restore().
 void request_restore(ApiCall& call) {
   const MetaGroup* const metadata = call.find_metadata();
@@ -59,16 +87,8 @@ void request_restore(ApiCall& call) {
   if (config.name.empty()) {
     config.name = call.name(0);
   }
-  if (call.refuses(check_restored_mqtt_state(config))) {
-    return;
-  }
-  const bool is_sealed = std::exchange(config.is_sealed, false);  // allowed, unlike in a create
-  if (call.refuses(check_new(call.name(0), config))) {
-    return;
-  }
-  // Sealing sets `discard: new`, which counters and schedules allow only on a sealed stream.
-  config.is_sealed = is_sealed;
-  if (call.refuses(complete(config, stream_rules(call, config, false)))) {
+  if (call.refuses(check_restored_mqtt_state(config)) ||
+      call.refuses(complete_restored(call, request))) {
     return;
   }
   if (metadata->latest().find(call.streams.account.name(), config.name) != GroupId()) {

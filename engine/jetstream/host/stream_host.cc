@@ -4,7 +4,9 @@
 
 #include "engine/base/ensure.h"
 #include "engine/jetstream/catalogue/feature_gate.h"
+#include "engine/jetstream/host/consumer_host_feeds.h"
 #include "engine/jetstream/host/publish_admission.h"
+#include "engine/jetstream/host/sourcing/consumer_names.h"
 #include "engine/jetstream/host/sourcing/stream_sources.h"
 #include "engine/jetstream/host/stream_expiry.h"
 #include "engine/mqtt_state/live_copy.h"
@@ -292,11 +294,22 @@ void StreamHost::configure(StreamConfig config) {
       config.subjects != stream().config().subjects || stream().config().is_restoring;
   const bool has_new_retention = config.retention != stream().config().retention;
   const bool logged_memory_consumers = state().logs_memory_consumers();
+  if (has_new_retention && config.retention == Retention::interest) {
+    make_feeds_durable(replica_, consumers_, config);
+  }
+  const SourcePositions& positions = state().source_positions();
+  for (const SourcePosition& note : notes_before_update(stream().config(), config, positions)) {
+    writer().submit(note);
+  }
+  const std::vector<SourcePosition> erasures = notes_after_update(config, positions);
   StreamUpdateEntry entry{{account().name(), stream().created(), std::move(config)}};
   if (feature_level(context_) >= feature::timed_stream_updates) {
     entry.time = stream().stamp(context_.step.wall);
   }
   writer().submit(entry);
+  for (const SourcePosition& erasure : erasures) {
+    writer().submit(erasure);
+  }
   if (has_new_retention && stream().config().retention == Retention::interest) {
     writer().remove_unneeded();
   }

@@ -5,9 +5,40 @@
 
 #include "engine/jetstream/readers/status_block.h"
 #include "engine/routing/origin_rules.h"
+#include "engine/stream/stream_config_rules.h"
 #include "engine/text/quoted.h"
 
 namespace rubus {
+
+// The subjects of an account's streams do not overlap, so at most one stream matches.
+const MatchResult& PushTarget::without_own_stream(const MatchResult& all) {
+  const auto is_stream = [](const Subscription* each) {
+    return each->service->kind == ServiceKind::stream ||
+           each->service->kind == ServiceKind::stand_in;
+  };
+  if (std::ranges::none_of(all.services, is_stream) ||
+      !subjects_collide(stream_.config().subjects, {&consumer_.config().deliver_subject, 1})) {
+    return all;
+  }
+  if (others_ == nullptr) {
+    others_ = std::make_unique<MatchResult>();
+  }
+  *others_ = all;
+  std::erase_if(others_->services, is_stream);
+  return *others_;
+}
+
+void PushTarget::send_status(std::string_view reply, const std::string& headers) {
+  const std::string& subject = consumer_.config().deliver_subject;
+  const MatchResult& wanted = subscribers();
+  if (&wanted != others_.get()) {
+    context_.post.send(account_, subject, reply, headers, {});
+    return;
+  }
+  const Slice bytes = Slice::copy_of(context_.step.pool, headers + "\r\n");
+  const MessageView status{{}, subject, bytes.view(), static_cast<std::uint32_t>(headers.size())};
+  context_.post.hand_out(account_, wanted, {subject, reply, status, bytes});
+}
 
 bool PushTarget::is_bound() {
   const ConsumerConfig& config = consumer_.config();
@@ -51,8 +82,7 @@ void PushTarget::request_flow_reply() {
   flow_.reply = "$JS.FC." + ack_scope_ + stream_.config().name + "." + consumer_.name() + "." +
                 context_.tokens.token(4);
   flow_.requested = flow_.sent;
-  context_.post.send(account_, consumer_.config().deliver_subject, flow_.reply,
-                     status_block("100 FlowControl Request", {}), {});
+  send_status(flow_.reply, status_block("100 FlowControl Request", {}));
 }
 
 bool PushTarget::on_flow_reply(std::string_view subject) {
@@ -83,8 +113,7 @@ void PushTarget::on_timer() {
   if (!is_bound()) {
     return;
   }
-  context_.post.send(account_, consumer_.config().deliver_subject, {},
-                     heartbeat_block(consumer_, flow_.reply), {});
+  send_status({}, heartbeat_block(consumer_, flow_.reply));
   if (acks_by_flow_control() && consumer_.unacknowledged() > 0) {
     request_flow_reply();
   }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
 
@@ -22,8 +23,11 @@ class PushTarget {
         stream_(stream),
         consumer_(consumer) {}
 
+  // Never the consumer's own stream, whose subjects an update may have extended to the deliver
+  // subject. Valid until the subscriptions change, or the next call.
   const MatchResult& subscribers() {
-    return route_.find(account_, consumer_.config().deliver_subject);
+    const MatchResult& all = route_.find(account_, consumer_.config().deliver_subject);
+    return all.services.empty() ? all : without_own_stream(all);
   }
   // The deliver subject has a subscriber, in the deliver group if there is one. Never true of a
   // reserved subject, which an older release or a backup may have stored.
@@ -57,6 +61,8 @@ class PushTarget {
   bool acks_by_flow_control() const {
     return consumer_.config().ack_policy == AckPolicy::flow_control;
   }
+  const MatchResult& without_own_stream(const MatchResult& all);
+  void send_status(std::string_view reply, const std::string& headers);
   void request_flow_reply();
 
   JetStreamContext& context_;
@@ -65,6 +71,7 @@ class PushTarget {
   const Stream& stream_;
   const Consumer& consumer_;
   Route route_;
+  std::unique_ptr<MatchResult> others_;  // the last result of without_own_stream(), if it differed
   Flow flow_;
   bool has_warned_ = false;
   Instant next_heartbeat_ = Instant::never();

@@ -111,8 +111,8 @@ void ReportExchange::answer(MemberId receiver, const NodeReport& question) {
     if (host->leads() && !host->log().group().membership().is_voter(receiver)) {
       const Stream& stream = host->stream();
       report.streams[host->log().group_id()] = {stream.messages().messages(), stream.bytes(),
-                                                host->consumers().size(), stream.last_sequence(),
-                                                stream.last_time()};
+                                                host->state().consumers().counts().listed,
+                                                stream.last_sequence(), stream.last_time()};
     }
   }
   send_node_frame(links_, context_.step.pool, receiver, node_report_frame(report));

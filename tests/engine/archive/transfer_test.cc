@@ -250,7 +250,7 @@ TEST_P(StandaloneTransferTest, AConsumerThatCannotFitIsRefusedBeforeItIsExpanded
   options.memory_budget = 2U << 20U;
   start();
   EXPECT_TRUE(has(restore("S", archive_with_pending(1, 1, 25'000)), "insufficient resources"));
-  expect_nothing_left();
+  EXPECT_TRUE(has(state_of("S"), R"("consumer_count":0)"));
 }
 
 TEST_P(StandaloneTransferTest, TheTablesOfTheStoreCountAsStateAboveTheirAllowance) {
@@ -344,11 +344,77 @@ TEST_P(TransferTest, AnAbandonedRestoreLeavesNothing) {
   expect_nothing_left();
 }
 
-TEST_P(TransferTest, AnInvalidConsumerFailsTheRestore) {
-  EXPECT_TRUE(has(restore("S", sample_archive(6, 10, R"({"durable_name":"C","unheard_of":1})")),
-                  "unheard_of"));
-  EXPECT_TRUE(has(restore("S", sample_archive(6, 10, R"({"durable_name":"D"})")), "error"));
-  expect_nothing_left();
+TEST_P(TransferTest, AnInvalidConsumerIsNamedAndCostsNoMessages) {
+  const std::string result =
+      restore("S", sample_archive(6, 10, R"({"durable_name":"C","unheard_of":1})"));
+  EXPECT_TRUE(has(result, R"(but not consumer \"C\")") && has(result, "unheard_of")) << result;
+  EXPECT_TRUE(has(state_of("S"), R"("messages":6)"));
+  EXPECT_TRUE(has(
+      restore("T", sample_archive(6, 10, R"({"durable_name":"D"})"), R"(,"retention":"interest")"),
+      "another name"));
+  EXPECT_TRUE(has(api("CONSUMER.INFO.T.C"), R"("num_pending":5)"));
+}
+
+TEST_P(StandaloneTransferTest, AConsumerWithManyFiltersIsRestored) {
+  std::string filters;
+  for (int number = 0; number < 2600; ++number) {
+    filters += ",\"S.*." + std::to_string(number) + "\"";
+  }
+  archive::ArchiveWriter writer(archive::Format::natsarc, {}, {2000, 0, 0, 0, {}, 1});
+  writer.add(archive::SavedConsumer{
+      {"C", {}, R"({"durable_name":"C","filter_subjects":[)" + filters.substr(1) + "]}"}, {}});
+  for (std::uint64_t number = 1; number <= 2000; ++number) {
+    writer.add(archive::Message{number, {1000}, "S." + std::to_string(number), "x"});
+  }
+  writer.finish();
+  EXPECT_TRUE(has(restore("S", writer.output()), R"("consumer_count":1)"));
+}
+
+TEST_P(TransferTest, SettingsThatOnlyAnUpdateReachesAreRestored) {
+  const std::string subject = between(
+      api("STREAM.RESTORE.S", R"({"state":{"first_seq":3,"last_seq":5000},"config":{"first_seq":9,)"
+                              R"("mirror_direct":true,"sealed":true,"deny_purge":true,)"
+                              R"("subject_delete_marker_ttl":1000000000}})"),
+      R"("deliver_subject":")", "\"");
+  ask(subject, sample_archive(6, 10));
+  const std::string result = ask(subject);
+  EXPECT_TRUE(has(result, R"("messages":6)") && has(result, R"("deny_purge":true)")) << result;
+  EXPECT_TRUE(has(api("STREAM.RESTORE.T", restore_body("T", R"(,"sources":[{"name":"T"}])")),
+                  "detected cycle"));
+}
+
+TEST_P(TransferTest, ABackupKeepsSourcePositionsInBothFormats) {
+  const std::string sources = R"(,"sources":[{"name":"ORIGIN"}])";
+  for (const bool is_tar : {false, true}) {
+    options.jetstream.writes_tar_backups = is_tar;
+    start();
+    api("STREAM.CREATE.ORIGIN", R"({"name":"ORIGIN"})");
+    api("STREAM.CREATE.S", R"({"name":"S")" + sources + "}");
+    ask("ORIGIN", "finished");
+    stage->shard.advance(seconds(1));
+    ASSERT_TRUE(has(api("STREAM.PURGE.S"), R"("purged":1)"));
+    const std::string bytes = receive_backup(begin_backup());
+    api("STREAM.DELETE.S");
+    restore("S", bytes, sources);
+    ask("ORIGIN", "new");
+    stage->shard.advance(seconds(1));
+    EXPECT_TRUE(has(state_of("S"), R"("messages":1,)")) << is_tar;
+  }
+}
+
+TEST_P(TransferTest, ASourceThatIsAheadOfARestoredOriginNeitherSkipsNorRepeats) {
+  api("STREAM.CREATE.S", R"({"name":"S","subjects":["S.>"]})");
+  api("STREAM.CREATE.ALL", R"({"name":"ALL","sources":[{"name":"S"}]})");
+  ask("S.a", "saved");
+  const std::string bytes = receive_backup(begin_backup());
+  ask("S.a", "only copied");
+  stage->shard.advance(seconds(1));
+  api("STREAM.DELETE.S");
+  restore("S", bytes);
+  ask("S.new", "reuses sequence 2");
+  stage->shard.advance(seconds(8));
+  EXPECT_TRUE(has(state_of("ALL"), R"("messages":3,)"));
+  EXPECT_TRUE(has(api("STREAM.MSG.GET.ALL", R"({"seq":3})"), "S.new"));
 }
 
 TEST_P(TransferTest, AnArchiveCannotExpandPastTheLimits) {

@@ -1,7 +1,9 @@
 #include "engine/jetstream/host/sourcing/copy_writer.h"
 
+#include <algorithm>
 #include <utility>
 
+#include "engine/base/text_number.h"
 #include "engine/jetstream/host/publish_admission.h"
 #include "engine/jetstream/host/stream_replica.h"
 
@@ -31,16 +33,18 @@ void CopyWriter::begin(std::uint64_t skipped, const std::string& identity) {
     return;
   }
   if (!identity.empty() && !position_.identity.empty() && identity != position_.identity) {
-    restart();
+    restart(0);
   }
   position_.identity = identity;
 }
 
-void CopyWriter::restart() {
+void CopyWriter::restart(std::uint64_t restored) {
+  position_.sequence = std::min(position_.sequence, restored);
   step_.log(LogLevel::warning, "JetStream stream '" + replica_.account().name() + " > " +
                                    replica_.stream().config().name + "': source '" + source_.name +
-                                   "' was recreated and is copied from its start");
-  position_.sequence = 0;
+                                   (restored == 0 ? "' was recreated and is copied from its start"
+                                                  : "' was restored and is copied after sequence " +
+                                                        number_text(position_.sequence)));
   position_.identity.clear();
   save_position();
 }

@@ -23,8 +23,8 @@ class CopyWriter {
   const SourcePosition& position() const { return position_; }
   // The origin's consumer starts after `skipped`.
   void begin(std::uint64_t skipped, const std::string& identity);
-  // The origin was recreated: a source copies it from the start.
-  void restart();
+  // The origin is another stream now, which has the same messages up to `restored`.
+  void restart(std::uint64_t restored);
   // After an error nothing has changed, and the message can be offered again.
   std::optional<ApiError> store(const QueuedCopy& copy);
   // Logs the position if the stored messages do not imply it.

@@ -1,6 +1,7 @@
 #include "engine/jetstream/host/sourcing/origin_protocol.h"
 
 #include <algorithm>
+#include <utility>
 #include <vector>
 
 #include "engine/base/text_number.h"
@@ -44,6 +45,10 @@ bool is_copyable_sequence(std::uint64_t sequence) { return sequence < 2 * chosen
 }  // namespace
 
 std::string stream_identity_text(WallTime created) { return short_hash(go_time_text(created)); }
+
+bool is_valid_identity(std::string_view identity) {
+  return identity.size() <= 64 && identity.find_first_not_of(token_letters) == std::string::npos;
+}
 
 std::string origin_api_subject(const SourceConfig& source, std::string_view operation) {
   std::string subject = source.api_prefix.empty() ? "$JS.API" : source.api_prefix;
@@ -96,6 +101,11 @@ OriginRequest consumer_request(const SourceConfig& source, const OriginConsumer&
   return request;
 }
 
+// An origin that knows no API levels refuses the body.
+OriginRequest probe_request(std::string subject) {
+  return {std::move(subject), set_header({}, "Nats-Required-Api-Level", "1000000"), "{}"};
+}
+
 std::optional<OriginResponse> read_origin_response(std::string_view headers,
                                                    std::string_view body) {
   OriginResponse response;
@@ -106,7 +116,8 @@ std::optional<OriginResponse> read_origin_response(std::string_view headers,
   std::uint64_t deliveries = 0;
   const GoField error_fields[] = {
       {"code", &error.code}, {"err_code", &error.error_code}, {"description", &error.description}};
-  const GoField config_fields[] = {{"ack_policy", &ack_policy}};
+  const GoField config_fields[] = {{"ack_policy", &ack_policy},
+                                   {"idle_heartbeat", &response.heartbeat}};
   const GoField delivered_fields[] = {{"consumer_seq", &deliveries},
                                       {"stream_seq", &response.skipped}};
   const GoObject error_object{"ApiError", error_fields, &has_error};
@@ -119,10 +130,15 @@ std::optional<OriginResponse> read_origin_response(std::string_view headers,
                             {"stream_identity", &response.identity}};
   if (!read_go_json(body, false, {"Response", fields}).empty() ||
       (!has_error && ack_policy.empty()) || !is_copyable_sequence(response.skipped) ||
-      response.identity.size() > 64 ||
-      response.identity.find_first_not_of(token_letters) != std::string::npos) {
+      !is_valid_identity(response.identity)) {
     return std::nullopt;
   }
+  if (const std::size_t at = error.description.find(restored_origin_mark);
+      at != std::string::npos) {
+    response.restored =
+        parse_unsigned(error.description.substr(at + restored_origin_mark.size())).value_or(0);
+  }
+  response.heartbeat = std::clamp(response.heartbeat, seconds(1), seconds(3600));
   if (has_error) {
     error.description.resize(std::min<std::size_t>(error.description.size(), 512));
     response.error = std::move(error);

@@ -20,6 +20,11 @@ inline constexpr ApiErrorKind stream_identity_mismatch{
 // Asks a Rubus origin for its identity in the body. nats-server sends it as a header.
 inline constexpr std::string_view wants_identity_header = "Rubus-Wants-Identity";
 std::string stream_identity_text(WallTime created);
+// In that refusal, before a sequence: the origin was restored from the earlier stream, and has the
+// same messages up to there.
+inline constexpr std::string_view restored_origin_mark = ", restored up to sequence ";
+// Safe to put into a header.
+bool is_valid_identity(std::string_view identity);
 
 struct OriginRequest {
   std::string subject;
@@ -36,11 +41,16 @@ std::string origin_api_subject(const SourceConfig& source, std::string_view oper
 // Creates the consumer so that it starts after `position`, or resets the user's own.
 OriginRequest consumer_request(const SourceConfig& source, const OriginConsumer& consumer,
                                const SourcePosition& position);
+// A request that the origin only refuses. It needs the same permissions as `subject`, that of the
+// consumer request.
+OriginRequest probe_request(std::string subject);
 
 struct OriginResponse {
   std::optional<ApiError> error;
   std::string identity;
+  std::uint64_t restored = 0;  // see restored_origin_mark
   bool acks_by_flow_control = false;
+  Duration heartbeat;
   std::uint64_t skipped = 0;  // the consumer starts after this sequence
   std::uint64_t pending = 0;
 };

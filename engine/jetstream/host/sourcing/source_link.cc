@@ -15,7 +15,9 @@ namespace rubus {
 
 namespace {
 
-constexpr Duration origin_silence_max = seconds(4);  // heartbeats come every second
+constexpr Duration probe_interval = seconds(4);
+// In case no server answers probes, although one would create a consumer.
+constexpr Duration probing_max = seconds(300);
 constexpr Duration refused_copy_retry = milliseconds(100);
 constexpr Duration refused_copy_patience = seconds(1);
 constexpr Duration dropped_copy_retry = seconds(3);
@@ -48,8 +50,27 @@ SourceLink::SourceLink(JetStreamContext& context, StreamReplica& replica,
           },
           OriginKind::reply),
       inbox_(replica.account(), response_inbox_.handler),
+      probe_inbox_(
+          replica.account(),
+          [this](const PublishCommand& /*publish*/) {
+            is_broken_ = is_broken_ || !probe_reply_.empty();
+            replica_.go_on();
+            return true;
+          },
+          OriginKind::reply),
       subscriptions_(replica.account()),
+      probe_subscription_(replica.account()),
       next_warning_(now() + seconds(10)) {}
+
+void SourceLink::count_interest() const {
+  subscriptions_.count_interest();
+  probe_subscription_.count_interest();
+}
+
+void SourceLink::renew_imports() const {
+  subscriptions_.renew_imports();
+  probe_subscription_.renew_imports();
+}
 
 ApiError SourceLink::setup_error(std::string_view text) const {
   return ApiErrorKind{500, writer_.is_mirror() ? 10029 : 10045, text};
@@ -65,7 +86,8 @@ void SourceLink::on_message(const PublishCommand& publish) {
     }
   } else if (!is_broken_) {
     heard_at_ = now();
-    deadline_ = now() + origin_silence_max;
+    deadline_ = now() + quiet_max_;
+    probe_reply_.clear();
     is_broken_ = publish.reply.starts_with("$JS.ACK.")
                      ? !accept_delivery(publish)
                      : !accept_status(message.headers(), publish.reply);
@@ -114,8 +136,10 @@ void SourceLink::run() {
   }
   store_queued();
   reply_to_flow_control();
-  if (is_broken_ || (state_ == State::streaming && now() >= deadline_)) {
+  if (is_broken_) {
     disconnect();
+  } else if (state_ == State::streaming && now() >= deadline_) {
+    probe_origin();
   } else if (state_ == State::requesting && now() >= deadline_) {
     fail(setup_error("the origin did not answer the consumer request"));
   } else if (stalls_ >= 3) {
@@ -146,6 +170,7 @@ void SourceLink::request() {
   const OriginRequest message = consumer_request(source_, consumer, writer_.position());
   const std::string reply = "$JSC.R." + token;
   subscriptions_.add(response_inbox_, reply);
+  request_subject_ = message.subject;
   state_ = State::requesting;
   deadline_ = now() + seconds(std::min<std::int64_t>(2 + failures_, 8));
   if (!has_safe_api_prefix(source_)) {
@@ -159,7 +184,7 @@ void SourceLink::request() {
 void SourceLink::on_response(const OriginResponse& response) {
   const int code = response.error.has_value() ? response.error->error_code : 0;
   if (code == stream_identity_mismatch.error_code && !writer_.position().identity.empty()) {
-    writer_.restart();
+    writer_.restart(response.restored);
     disconnect();
   } else if (!is_legacy_ && (code == api_errors::api_level_required.error_code ||
                              code == api_errors::invalid_json.error_code)) {
@@ -179,9 +204,26 @@ void SourceLink::on_response(const OriginResponse& response) {
     error_.reset();
     heard_at_ = now();
     state_ = State::streaming;
-    deadline_ = now() + origin_silence_max;
+    quiet_max_ = response.heartbeat * 3 + seconds(1);
+    deadline_ = now() + quiet_max_;
     subscriptions_.clear();
     subscriptions_.add(inbox_, deliver_subject_);
+  }
+}
+
+// Each silence has its own reply subject, so that a late answer says nothing about the next one.
+void SourceLink::probe_origin() {
+  if (probe_reply_.empty()) {
+    probe_reply_ = "$JSC.R." + context_.tokens.token(inbox_token_size);
+    probe_subscription_.clear();
+    probe_subscription_.add(probe_inbox_, probe_reply_);
+  }
+  deadline_ = now() + probe_interval;
+  const OriginRequest probe = probe_request(request_subject_);
+  if (now() - heard_at_.value_or(now()) > quiet_max_ + probing_max ||
+      !context_.post.request(replica_.account(), probe.subject, probe_reply_, probe.headers,
+                             probe.body)) {
+    disconnect();
   }
 }
 
@@ -259,6 +301,8 @@ void SourceLink::disconnect() {
         deliver_subject_));
   }
   subscriptions_.clear();
+  probe_subscription_.clear();
+  probe_reply_.clear();
   state_ = State::idle;
   // At once the first time, then after 0.1 s and up to 3.1 s.
   deadline_ = now() + milliseconds(100 * ((std::int64_t{1} << std::min(failures_, 5U)) - 1));
@@ -285,8 +329,9 @@ void SourceLink::report(ApiError error) {
   error_ = std::move(error);
 }
 
+// Also if this connection's consumer is temporary: the origin's retention may have changed since.
 void SourceLink::delete_consumer() {
-  if (may_be_durable_ && !source_.has_consumer && has_safe_api_prefix(source_)) {
+  if (!source_.has_consumer && has_safe_api_prefix(source_)) {
     context_.post.request(replica_.account(),
                           origin_api_subject(source_, "DELETE") + "." + consumer_name_,
                           "$JSC.R." + context_.tokens.token(inbox_token_size), {}, {});

@@ -1,11 +1,14 @@
 // SourceLink: the leader's connection to the origin of a mirror or of one source. See ADR 34.
 //
 //   idle ──request──▶ requesting ──response──▶ streaming
-//     ▲                   │ error, timeout         │ gap, silence, full queue
+//     ▲                   │ error, timeout         │ gap, full queue, dead consumer
 //     └───────────────────┴────────────────────────┘
 //
 // Every connection has a new consumer that starts after the last stored message. Deliveries are
 // accepted only in the order of their consumer sequences, so a lost one ends the connection.
+//
+// Silence alone does not end it, because a large message may be on its way. The link sends a probe,
+// whose answer has to queue behind that message. If the answer comes first, the consumer is dead.
 #pragma once
 
 #include <cstdint>
@@ -28,7 +31,8 @@ class SourceLink {
 
   const SourceConfig& source() const { return source_; }
   const std::string& consumer_name() const { return consumer_name_; }
-  const StreamSubscriptions& subscriptions() const { return subscriptions_; }
+  void count_interest() const;
+  void renew_imports() const;
   std::uint64_t lag() const { return pending_ + queue_.size(); }
   bool has_connected() const { return heard_at_.has_value(); }
   void write_info(JsonWriter& json, std::string_view key) const;
@@ -55,6 +59,7 @@ class SourceLink {
   bool accept_status(std::string_view headers, std::string_view reply);
   void request();
   void on_response(const OriginResponse& response);
+  void probe_origin();
   void store_queued();
   void release_refused();
   void reply_to_flow_control();
@@ -72,19 +77,24 @@ class SourceLink {
   // Across a leaf node with permissions the response is a restricted reply; no delivery is.
   InboxService response_inbox_;
   InboxService inbox_;
+  InboxService probe_inbox_;
   StreamSubscriptions subscriptions_;
+  StreamSubscriptions probe_subscription_;
 
   State state_ = State::idle;
   Instant deadline_;            // of the state
   std::uint32_t failures_ = 0;  // connections since the last progress
   bool is_legacy_ = false;
   bool may_be_durable_ = true;
+  std::string request_subject_;
   std::string deliver_subject_;
   std::optional<OriginResponse> response_;
 
   std::uint64_t deliveries_ = 0;  // accepted on this connection
   std::uint64_t delivered_sequence_ = 0;
   bool is_broken_ = false;
+  Duration quiet_max_;       // before the first probe
+  std::string probe_reply_;  // empty unless the consumer has been silent since the first probe
   std::optional<FlowReply> flow_reply_;
   std::uint32_t stalls_ = 0;  // heartbeats in a row that missed a flow control reply
 

@@ -5,30 +5,33 @@
 
 #include "engine/jetstream/context/short_hash.h"
 #include "engine/jetstream/host/publish_admission.h"
+#include "engine/jetstream/host/sourcing/consumer_names.h"
 #include "engine/jetstream/host/stream_replica.h"
 
 namespace rubus {
 
-// The same on every leader, and as nats-server names it, so that a durable consumer is found again.
-std::string StreamSources::consumer_name(const SourceConfig& source) const {
+// The same on every leader, so that a durable consumer is found again.
+std::vector<std::string> StreamSources::consumer_names() const {
   const StreamConfig& config = replica_.stream().config();
   const std::string& domain = context_.step.options->jetstream.domain;
-  std::string id = short_hash(config.name + " " + replica_.account().name() +
-                              (domain.empty() ? "" : " " + domain));
+  const std::string id = short_hash(config.name + " " + replica_.account().name() +
+                                    (domain.empty() ? "" : " " + domain));
   if (config.mirror.has_value()) {
-    return "JS_MIRROR_" + id;
+    return {"JS_MIRROR_" + id};
   }
-  if (std::ranges::count(config.sources, source.name, &SourceConfig::name) > 1) {
-    id.append(" ").append(source_key(source));
+  std::vector<std::string> names = consumer_suffixes(config, replica_.state().source_positions());
+  for (std::string& name : names) {
+    name = "JS_SRC_" + short_hash(name.insert(0, id));
   }
-  return "JS_SRC_" + short_hash(id);
+  return names;
 }
 
 void StreamSources::configure() {
   const StreamConfig& config = replica_.stream().config();
   std::vector<std::unique_ptr<SourceLink>> previous = std::exchange(links_, {});
+  const std::vector<std::string> names = consumer_names();
   for (const SourceConfig& source : config.origins()) {
-    const std::string name = consumer_name(source);
+    const std::string& name = names[links_.size()];
     const auto same = std::find_if(previous.begin(), previous.end(), [&](const auto& link) {
       return link->source().name == source.name && link->source().api_prefix == source.api_prefix &&
              link->source().consumer == source.consumer && link->consumer_name() == name;
@@ -72,7 +75,7 @@ void StreamSources::on_stream_deleted() {
 
 void StreamSources::count_interest() const {
   for (const auto& link : links_) {
-    link->subscriptions().count_interest();
+    link->count_interest();
   }
   if (direct_.has_value()) {
     direct_->subscriptions().count_interest();
@@ -81,7 +84,7 @@ void StreamSources::count_interest() const {
 
 void StreamSources::renew_imports() const {
   for (const auto& link : links_) {
-    link->subscriptions().renew_imports();
+    link->renew_imports();
   }
   if (direct_.has_value()) {
     direct_->subscriptions().renew_imports();

@@ -27,7 +27,8 @@ class StreamSources {
   void write_info(JsonWriter& json) const;
 
  private:
-  std::string consumer_name(const SourceConfig& source) const;
+  // In the order of the configuration.
+  std::vector<std::string> consumer_names() const;
 
   JetStreamContext& context_;
   StreamReplica& replica_;

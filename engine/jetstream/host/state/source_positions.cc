@@ -9,6 +9,14 @@
 
 namespace rubus {
 
+namespace {
+
+bool is_note(std::string_view key) {
+  return key.starts_with(consumer_note) || key.starts_with(ancestor_note);
+}
+
+}  // namespace
+
 void SourcePosition::write(PackWriter& writer) const {
   writer.text(key);
   writer.number(sequence);
@@ -51,7 +59,7 @@ std::optional<SourcePosition> read_source_header(std::string_view value) {
     value.remove_prefix(std::min(value.size(), word.size() + 1));
   }
   const std::optional<std::uint64_t> sequence = parse_unsigned(words[1]);
-  if (!sequence.has_value() || words[3].empty()) {
+  if (!sequence.has_value() || words[3].empty() || is_note(words[0])) {
     return std::nullopt;
   }
   SourcePosition position{std::string(words[0]), *sequence, std::string(words[5])};
@@ -66,13 +74,19 @@ SourcePosition SourcePositions::find(const std::string& key) const {
 
 void SourcePositions::set(const SourcePosition& position, const StreamConfig& config) {
   constexpr std::size_t removed_max = 64;
+  if (position.sequence == 0 && is_note(position.key)) {
+    positions_.erase(position.key);
+    return;
+  }
   positions_[position.key] = position;
   if (positions_.size() > 2 * config.sources.size() + removed_max) {
     SortedSet<std::string> configured;
     for (const SourceConfig& source : config.sources) {
       configured.insert(source_key(source));
     }
-    erase_if(positions_, [&](const auto& each) { return !configured.contains(each.first); });
+    erase_if(positions_, [&](const auto& each) {
+      return !configured.contains(each.first) && !is_note(each.first);
+    });
   }
 }
 

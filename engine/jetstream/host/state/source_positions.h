@@ -27,6 +27,12 @@ struct SourcePosition {
 
 // "ORIGIN FILTERS DESTINATIONS"
 std::string source_key(const SourceConfig& source);
+// Two kinds of notes are kept like positions, under keys that no source can have, because a stream
+// name has no dot. A note with sequence 0 is absent. See ADR 89.
+// Before a source's key: `identity` is the suffix from which its consumer's name is made.
+inline constexpr std::string_view consumer_note = "consumer.";
+// Before an identity: this stream was restored from that one, and equals it up to `sequence`.
+inline constexpr std::string_view ancestor_note = "ancestor.";
 // The header's value: "ORIGIN SEQUENCE FILTERS DESTINATIONS SUBJECT [IDENTITY]".
 void append_source_header(std::string& text, const SourcePosition& position,
                           std::string_view subject);
@@ -35,6 +41,7 @@ std::optional<SourcePosition> read_source_header(std::string_view value);
 class SourcePositions {
  public:
   bool empty() const { return positions_.empty(); }
+  const SortedMap<std::string, SourcePosition>& all() const { return positions_; }
   SourcePosition find(const std::string& key) const;
   // The position of a removed source is kept while there is capacity, in case it is added again.
   void set(const SourcePosition& position, const StreamConfig& config);

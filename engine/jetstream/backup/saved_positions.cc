@@ -1,0 +1,46 @@
+#include "engine/jetstream/backup/saved_positions.h"
+
+#include <algorithm>
+#include <string>
+
+#include "engine/jetstream/host/sourcing/origin_protocol.h"
+
+namespace rubus {
+
+std::vector<archive::SourceState> save_positions(const StreamHost& host) {
+  const Stream& stream = host.stream();
+  // First, because a restore keeps only some ancestors.
+  std::vector<archive::SourceState> saved{
+      {std::string(ancestor_note) + stream_identity_text(stream.created()),
+       stream.last_sequence(),
+       {}}};
+  for (const auto& [key, position] : host.state().source_positions().all()) {
+    saved.push_back({key, std::min(position.sequence, archive::sequence_max), position.identity});
+  }
+  return saved;
+}
+
+void restore_positions(StreamHost& host, const std::vector<archive::SourceState>& saved) {
+  constexpr std::size_t ancestors_max = 16;
+  constexpr std::size_t suffix_slack = 4096;  // a suffix is usually the key
+  SortedSet<std::string> configured;
+  for (const SourceConfig& source : host.stream().config().sources) {
+    configured.insert(source_key(source));
+  }
+  std::size_t ancestors = 0;
+  for (const auto& [key, sequence, identity] : saved) {
+    if (key.starts_with(ancestor_note)) {
+      if (is_valid_identity(key.substr(ancestor_note.size())) && ++ancestors <= ancestors_max) {
+        host.writer().submit(
+            SourcePosition{key, std::min(sequence, host.stream().last_sequence()), {}});
+      }
+    } else if (key.starts_with(consumer_note)
+                   ? configured.contains(key.substr(consumer_note.size()))
+                   : configured.contains(key) && is_valid_identity(identity)) {
+      host.writer().submit(
+          SourcePosition{key, sequence, identity.substr(0, key.size() + suffix_slack)});
+    }
+  }
+}
+
+}  // namespace rubus

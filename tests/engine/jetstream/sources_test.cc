@@ -1,0 +1,148 @@
+// Mirrors and sources across updates, and streams that could feed themselves.
+#include <gtest/gtest.h>
+
+#include <string>
+
+#include "engine/jetstream/context/short_hash.h"
+#include "tests/engine/has.h"
+#include "tests/engine/jetstream/restartable_stage.h"
+
+namespace rubus::test {
+namespace {
+
+class Sources : public testing::Test {
+ protected:
+  std::string api(const std::string& request, const std::string& body = {}) {
+    return stage->answer("$JS.API." + request, body);
+  }
+  std::string configure(const std::string& verb, const std::string& name, const std::string& more) {
+    std::string response =
+        api("STREAM." + verb + "." + name, R"({"name":")" + name + "\"," + more + "}");
+    stage.wait(seconds(1));
+    return response;
+  }
+  std::string add_consumer(const std::string& settings) {
+    return api("CONSUMER.CREATE.S.C",
+               R"({"stream_name":"S","config":{"durable_name":"C",)" + settings + "}}");
+  }
+  void expect_consumers(const std::string& names) {
+    const std::string response = api("CONSUMER.NAMES.S");
+    EXPECT_TRUE(has(response, R"("consumers":[)" + names + "]")) << response;
+  }
+  // As nats-server and release 268c6f26 name the consumer of a source of ALL.
+  static std::string quoted_name(const std::string& suffix) {
+    return "\"JS_SRC_" + short_hash(short_hash("ALL $G") + suffix) + "\"";
+  }
+
+  const std::string other = R"({"name":"S","external":{"api":"$JS.far.API"}})";
+  RestartableStage stage;
+};
+
+TEST_F(Sources, a_second_source_of_the_same_name_renames_no_consumer) {
+  stage->add_stream("S", R"(,"retention":"interest")");
+  configure("CREATE", "ALL", R"("max_msg_size":1,"sources":[{"name":"S"}])");
+  expect_consumers(quoted_name(""));
+  stage->ask("S.a", "waits");
+  configure("UPDATE", "ALL", R"("sources":[{"name":"S"},)" + other + "]");
+  EXPECT_TRUE(has(api("STREAM.INFO.ALL"), R"("messages":1,)"));
+  stage.checkpoint();
+  stage.restart();
+  stage.wait(seconds(1));
+  expect_consumers(quoted_name(""));
+}
+
+TEST_F(Sources, neither_a_removal_nor_a_new_filter_renames_a_consumer) {
+  stage->add_stream("S", R"(,"retention":"interest")");
+  configure("CREATE", "ALL", R"("sources":[{"name":"S"},)" + other + "]");
+  for (const std::string filter : {"", "S.a"}) {
+    expect_consumers(quoted_name(" S > >"));
+    configure("UPDATE", "ALL", R"("sources":[{"name":"S","filter_subject":")" + filter + "\"}]");
+  }
+  expect_consumers(quoted_name(" S > >"));
+  configure("UPDATE", "ALL", R"("subjects":["all"])");
+  expect_consumers("");
+}
+
+TEST_F(Sources, an_origin_that_turns_to_interest_keeps_what_was_not_copied) {
+  stage->add_stream("S");
+  configure("CREATE", "ALL", R"("max_msg_size":1,"sources":[{"name":"S"}])");
+  stage->ask("S.a", "sent, but not stored");
+  configure("UPDATE", "S", R"("subjects":["S.>"],"retention":"interest")");
+  expect_consumers(quoted_name(""));
+  stage->ask("S.a", "later");
+  EXPECT_TRUE(has(api("STREAM.INFO.S"), R"("messages":2,)"));
+  configure("UPDATE", "ALL", R"("sources":[{"name":"S"}])");
+  stage.wait(seconds(8));
+  EXPECT_TRUE(has(api("STREAM.INFO.ALL"), R"("messages":2,)"));
+  EXPECT_TRUE(has(api("STREAM.INFO.S"), R"("messages":0,)"));
+  configure("UPDATE", "S", R"("subjects":["S.>"])");
+  stage.restart();
+  stage.wait(seconds(1));
+  expect_consumers("");
+}
+
+TEST_F(Sources, an_idle_source_waits_for_three_heartbeats) {
+  stage->add_stream("S");
+  add_consumer(
+      R"("ack_policy":"flow_control","deliver_subject":"to","idle_heartbeat":30000000000)");
+  configure("CREATE", "ALL",
+            R"("sources":[{"name":"S","consumer":{"name":"C","deliver_subject":"to"}}])");
+  stage->send("SUB $JS.API.CONSUMER.RESET.> 2\r\n");
+  EXPECT_FALSE(has(stage.wait(seconds(100)), "RESET"));
+  api("CONSUMER.DELETE.S.C");
+  EXPECT_TRUE(has(stage.wait(seconds(100)), "RESET"));
+}
+
+TEST_F(Sources, the_consumer_of_a_mirror_is_not_counted) {
+  stage->add_stream("S");
+  configure("CREATE", "M", R"("mirror":{"name":"S"})");
+  EXPECT_TRUE(has(api("INFO"), R"("consumers":0)"));
+  const std::string page = stage->document("/jsz", "consumers=true");
+  EXPECT_TRUE(has(page, R"("consumers": 0)") && !has(page, "JS_MIRROR")) << page;
+  EXPECT_FALSE(has(stage->document("/metrics", ""), "JS_MIRROR"));
+  const std::string direct = stage->document("/jsz", "consumers=true&direct-consumers=true");
+  EXPECT_TRUE(has(direct, "direct_consumer_detail") && has(direct, "JS_MIRROR")) << direct;
+}
+
+TEST_F(Sources, a_source_and_its_mirror_are_refused) {
+  stage->add_stream("S");
+  configure("CREATE", "COPY", R"("mirror":{"name":"S"})");
+  const std::string both = R"("sources":[{"name":"S"},{"name":"COPY"}])";
+  EXPECT_TRUE(has(configure("CREATE", "ALL", both), "detected cycle"));
+  configure("CREATE", "ALL", R"("sources":[{"name":"S"}])");
+  EXPECT_TRUE(has(configure("UPDATE", "ALL", both), "detected cycle"));
+}
+
+TEST_F(Sources, a_stream_that_already_has_both_can_be_updated_and_mirrored) {
+  stage->add_stream("S");
+  const std::string both = R"("sources":[{"name":"S"},{"name":"COPY"}])";
+  configure("CREATE", "ALL", both);
+  configure("CREATE", "COPY", R"("mirror":{"name":"S"})");
+  EXPECT_FALSE(has(configure("UPDATE", "ALL", both + R"(,"max_msgs":5)"), "detected cycle"));
+  EXPECT_FALSE(has(configure("CREATE", "M", R"("mirror":{"name":"ALL"})"), "detected cycle"));
+}
+
+TEST_F(Sources, new_subjects_cannot_close_a_cycle) {
+  const auto settings = [](const std::string& subject, const std::string& origin) {
+    return R"("subjects":[")" + subject + R"("],"sources":[{"filter_subject":"x","name":")" +
+           origin + "\"}]";
+  };
+  configure("CREATE", "A", settings("a", "B"));
+  EXPECT_FALSE(has(configure("CREATE", "B", settings("b", "A")), "detected cycle"));
+  EXPECT_TRUE(has(configure("UPDATE", "B", settings("x", "A")), "detected cycle"));
+}
+
+TEST_F(Sources, a_push_consumer_does_not_feed_its_own_stream) {
+  stage->add_stream("S");
+  add_consumer(R"("ack_policy":"none","deliver_subject":"feed","idle_heartbeat":1000000000)");
+  configure("UPDATE", "S", R"("subjects":["S.>","feed"])");
+  stage->ask("S.a", "payload");
+  std::string received = stage->send("SUB feed 2\r\n");
+  received += stage.wait(seconds(3));
+  EXPECT_EQ(count_of(received, "payload"), 1U);
+  EXPECT_TRUE(has(received, "Idle Heartbeat"));
+  EXPECT_TRUE(has(api("STREAM.INFO.S"), R"("last_seq":1,)"));
+}
+
+}  // namespace
+}  // namespace rubus::test
