@@ -106,6 +106,8 @@ target_link_libraries(rubus_sim_world PUBLIC rubus_flags rubus_shard rubus_sim_d
 
 add_library(rubus_sim_tasks STATIC
   tasks/access_tasks.cc
+  tasks/backup_steps.cc
+  tasks/copy_tasks.cc
   tasks/feature_tasks.cc
   tasks/flush_tasks.cc
   tasks/leader_tasks.cc

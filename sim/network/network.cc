@@ -47,6 +47,7 @@ Network::Network(const Scenario& scenario, Agenda& agenda, const Instant& now)
       places_(scenario.nodes.size()),
       blocked_(places_ * places_, 0),
       extra_us_(places_ * places_, 0),
+      rates_(places_ * places_, 0),
       retransmissions_(scenario.seed, "retransmissions") {}
 
 Wire& Network::make(ConnectionKind kind, const WireEnd& dialer, const WireEnd& acceptor) {
@@ -72,9 +73,11 @@ Wire& Network::make(ConnectionKind kind, const WireEnd& dialer, const WireEnd& a
 
 void Network::set_slowness(Wire& wire) {
   if (wire.ends[0].is_node && wire.ends[1].is_node) {
-    const std::int64_t extra = extra_us_[wire.ends[0].who * places_ + wire.ends[1].who];
-    wire.pipes[0].set_extra_latency(microseconds(extra));
-    wire.pipes[1].set_extra_latency(microseconds(extra));
+    const std::size_t path = wire.ends[0].who * places_ + wire.ends[1].who;
+    for (Pipe& pipe : wire.pipes) {
+      pipe.set_extra_latency(microseconds(extra_us_[path]));
+      pipe.set_rate(rates_[path]);
+    }
   }
 }
 
@@ -229,6 +232,11 @@ void Network::add_latency(std::uint32_t one, std::uint32_t other, Duration extra
       set_slowness(*wire);
     }
   }
+}
+
+void Network::set_rate(std::uint32_t one, std::uint32_t other, std::int64_t bytes_per_second) {
+  rates_[one * places_ + other] = rates_[other * places_ + one] = bytes_per_second;
+  add_latency(one, other, {});  // updates the wires
 }
 
 void Network::swallow(std::uint32_t one, std::uint32_t other) {

@@ -39,6 +39,8 @@ class Network {
   void block(std::uint32_t from, std::uint32_t to);
   void unblock(std::uint32_t from, std::uint32_t to);
   void add_latency(std::uint32_t one, std::uint32_t other, Duration extra);
+  // Of each wire between the two, in each direction. 0: unlimited.
+  void set_rate(std::uint32_t one, std::uint32_t other, std::int64_t bytes_per_second);
   void swallow(std::uint32_t one, std::uint32_t other);
   void cut(std::uint32_t one, std::uint32_t other);
   bool is_blocked(std::uint32_t from, std::uint32_t to) const {
@@ -66,6 +68,7 @@ class Network {
   std::size_t places_;
   std::vector<std::uint32_t> blocked_;  // from * places_ + to: by how many faults
   std::vector<std::int64_t> extra_us_;
+  std::vector<std::int64_t> rates_;
   std::vector<std::unique_ptr<Wire>> wires_;
   RandomStream retransmissions_;
 };

@@ -10,6 +10,7 @@ namespace {
 
 constexpr std::size_t random_cut_max = 48;        // small enough to fall into every kind of line
 constexpr std::size_t segment_bytes = 16384;      // a whole write still arrives in such pieces
+constexpr std::size_t packet_bytes = 1460;        // or in these, on a link with a limited rate
 constexpr std::size_t byte_mode_bytes_max = 512;  // beyond, byte by byte would only cost time
 
 }  // namespace
@@ -25,7 +26,11 @@ std::size_t Pipe::space() const {
   return used >= most ? 0 : most - used;
 }
 
-Instant Pipe::arrival_of_next(Instant now) {
+Instant Pipe::arrival_of_next(Instant now, std::size_t bytes) {
+  if (bytes_per_second_ > 0) {
+    now = busy_until_ =
+        std::max(now, busy_until_) + seconds(static_cast<std::int64_t>(bytes)) / bytes_per_second_;
+  }
   Instant at = now + microseconds(shape_.latency_us) + extra_latency_;
   if (shape_.jitter_us > 0) {
     const std::uint64_t jitter_us =
@@ -39,7 +44,7 @@ Instant Pipe::arrival_of_next(Instant now) {
 std::size_t Pipe::next_cut(std::size_t left) {
   switch (shape_.split) {
     case SplitMode::whole:
-      return std::min(left, segment_bytes);
+      return std::min(left, bytes_per_second_ > 0 ? packet_bytes : segment_bytes);
     case SplitMode::random:
       return std::min<std::size_t>(left, 1 + cuts_.below(random_cut_max));
     case SplitMode::byte:
@@ -53,14 +58,14 @@ std::size_t Pipe::send(Instant now, std::string_view bytes) {
   std::string_view left = bytes.substr(0, accepted);
   while (!left.empty()) {
     const std::size_t size = next_cut(left.size());
-    flight_.push_back({arrival_of_next(now), std::string(left.substr(0, size)), false});
+    flight_.push_back({arrival_of_next(now, size), std::string(left.substr(0, size)), false});
     left.remove_prefix(size);
   }
   flight_bytes_ += accepted;
   return accepted;
 }
 
-void Pipe::send_end(Instant now) { flight_.push_back({arrival_of_next(now), {}, true}); }
+void Pipe::send_end(Instant now) { flight_.push_back({arrival_of_next(now, 0), {}, true}); }
 
 Instant Pipe::next_arrival() const {
   if (flight_.empty() || has_vanished_ || is_held_) {

@@ -52,6 +52,8 @@ class Pipe {
   }
   // From now on everything takes that much longer.
   void set_extra_latency(Duration extra) { extra_latency_ = extra; }
+  // 0: unlimited.
+  void set_rate(std::int64_t bytes_per_second) { bytes_per_second_ = bytes_per_second; }
   bool is_armed = false;  // the world has an event for next_arrival()
 
  private:
@@ -61,7 +63,7 @@ class Pipe {
     bool is_end = false;
   };
 
-  Instant arrival_of_next(Instant now);
+  Instant arrival_of_next(Instant now, std::size_t bytes);
   std::size_t next_cut(std::size_t left);
 
   LinkShape shape_;
@@ -77,6 +79,8 @@ class Pipe {
   bool has_vanished_ = false;
   bool is_held_ = false;
   Duration extra_latency_;
+  std::int64_t bytes_per_second_ = 0;
+  Instant busy_until_;  // with earlier bytes, at that rate
 };
 
 }  // namespace rubus::sim

@@ -1,0 +1,278 @@
+// Mirrors, sources and backups while configurations change and links are down or slow.
+#include <algorithm>
+#include <array>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "engine/base/text_number.h"
+#include "sim/client/stream_words.h"
+#include "sim/tasks/backup_steps.h"
+#include "sim/tasks/task.h"
+#include "sim/world/requester.h"
+
+namespace rubus::sim {
+namespace {
+
+constexpr std::int64_t slow_bytes_per_second = 25'000;  // 200 kbit/s
+
+std::uint32_t last_node(TaskWorld& world) {
+  return static_cast<std::uint32_t>(world.nodes().size() - 1);
+}
+
+void set_rate_of_last_node(TaskWorld& world, std::int64_t bytes_per_second) {
+  for (std::uint32_t other = 0; other < last_node(world); ++other) {
+    world.stage().network.set_rate(other, last_node(world), bytes_per_second);
+  }
+}
+
+// A client of the leaf node, which works while the link is down.
+std::string ask_edge(TaskWorld& world, const std::string& subject, const std::string& payload) {
+  Requester client(world.stage(), world.nodes(), "edge", last_node(world), 1);
+  std::string response;
+  client.add({subject, payload, [&response](const Frame& frame) {
+                response = frame.payload();
+                return !response.empty() && !mentions(response, "err_code");
+              }});
+  for (const Instant end = world.now() + seconds(20); !client.is_idle(); client.poll()) {
+    require(world.now() < end, "the leaf node does not answer " + client.describe());
+    world.wait(milliseconds(2));
+  }
+  client.close();
+  return response;
+}
+
+void configure_edge(TaskWorld& world, const std::string& verb, const std::string& name,
+                    const std::string& retention) {
+  ask_edge(world, "$JS.API.STREAM." + verb + "." + name,
+           R"({"name":")" + name + R"(","subjects":[")" + name + R"(.>"],"retention":")" +
+               retention + "\"}");
+}
+
+std::string edge_source(const std::string& name) {
+  return R"({"name":")" + name + R"(","external":{"api":"$JS.leaf.API"}})";
+}
+
+// Unlike TaskWorld::api(), it accepts a response in which a source reports an error.
+std::string ask_hub(TaskWorld& world, const std::string& verb, const std::string& body = {}) {
+  std::string info;
+  world.eventually(seconds(15), "the hub does not answer " + verb, [&] {
+    info = world.request("$JS.API.STREAM." + verb + ".ALL", body).payload();
+    return mentions(info, R"("state")");
+  });
+  return info;
+}
+
+void configure_hub(TaskWorld& world, const std::string& verb, const std::string& settings) {
+  ask_hub(world, verb,
+          R"({"name":"ALL","num_replicas":)" + number_text(std::uint64_t{last_node(world)}) + "," +
+              settings + "}");
+}
+
+void wait_for_copies(TaskWorld& world, std::uint64_t count, Duration limit) {
+  world.eventually(limit, "a copy lacks messages, or has too many",
+                   [&] { return number_in(ask_hub(world, "INFO"), "messages") == count; });
+}
+
+// ---- updates ------------------------------------------------------------------------------------
+
+// Other sources named I come and go. With `is_stalled` the stream refuses every message.
+std::string drawn_sources(TaskWorld& world, bool is_stalled) {
+  return std::string(is_stalled ? R"("max_msg_size":1,)" : "") + R"("sources":[)" +
+         (one_in(world, 2) ? R"({"name":"I"},)" : "") + edge_source("I") + "," + edge_source("L") +
+         (one_in(world, 3) ? R"(,{"name":"I","external":{"api":"$JS.far.API"}}])" : "]");
+}
+
+void disturb_link(TaskWorld& world) {
+  set_rate_of_last_node(world, one_in(world, 2) ? slow_bytes_per_second / 10 : 0);
+  if (one_in(world, 2)) {
+    world.inject({FaultKind::partition, {last_node(world)}, {}, draw(world, 20'000'000), 0});
+    for (std::uint32_t hub = 0; hub < last_node(world); ++hub) {
+      world.stage().network.cut(hub, last_node(world));
+    }
+  }
+}
+
+// The origin I has interest retention, and L changes between that and limits.
+void update_sources_and_origins(TaskWorld& world) {
+  configure_edge(world, "CREATE", "I", "interest");
+  configure_edge(world, "CREATE", "L", "limits");
+  configure_hub(world, "CREATE", drawn_sources(world, false));
+  world.wait(seconds(5));
+  std::uint64_t published = 0;  // to each origin
+  const auto publish = [&] {
+    const std::string number = number_text(++published);
+    ask_edge(world, "I." + number, number);
+    ask_edge(world, "L." + number, number);
+  };
+  for (int round = 0; round < 6; ++round) {
+    if (one_in(world, 2)) {
+      configure_hub(world, "UPDATE", drawn_sources(world, true));
+    }
+    disturb_link(world);
+    publish();
+    configure_edge(world, "UPDATE", "L", one_in(world, 2) ? "interest" : "limits");
+    publish();
+    configure_hub(world, "UPDATE", drawn_sources(world, false));
+    if (one_in(world, 3)) {
+      world.restart_all();
+    }
+    publish();
+    wait_for_copies(world, 2 * published, seconds(60));
+  }
+  std::map<char, std::uint64_t> copied;
+  for (std::uint64_t sequence = 1; sequence <= 2 * published; ++sequence) {
+    const std::string message =
+        world.api("STREAM.MSG.GET.ALL", R"({"seq":)" + number_text(sequence) + "}");
+    const std::string_view subject = json_member(message, "subject");
+    require(token_number(subject, 1) == ++copied[subject.front()], "out of order: " + message);
+  }
+  world.eventually(seconds(30), "an origin keeps copied messages, or a second consumer", [&] {
+    const std::string info = ask_edge(world, "$JS.API.STREAM.INFO.I", {});
+    return number_in(info, "messages") == 0 && number_in(info, "consumer_count") == 1;
+  });
+}
+
+// ---- slow links ---------------------------------------------------------------------------------
+
+void store_large_messages(TaskWorld& world, std::size_t count, std::size_t bytes) {
+  require(world.publish(std::vector<Publish>(count, {"S.a", bytes})).stored == count,
+          "a large message is not stored");
+}
+
+// Each message and each chunk takes longer than any timeout for silence.
+void copy_over_a_slow_leaf_link(TaskWorld& world) {
+  constexpr std::size_t bytes = 400'000;
+  configure_edge(world, "CREATE", "S", "limits");
+  world.wait(seconds(1));
+  store_large_messages(world, 2, bytes);
+  set_rate_of_last_node(world, slow_bytes_per_second);
+  const auto leaf_connections = [&world] {
+    return std::ranges::count(world.stage().network.wires(), ConnectionKind::leaf,
+                              [](const auto& wire) { return wire->kind; });
+  };
+  const auto connections = leaf_connections();
+  configure_hub(world, "CREATE",
+                one_in(world, 2) ? R"("mirror":)" + edge_source("S")
+                                 : R"("sources":[)" + edge_source("S") + "]");
+  wait_for_copies(world, 2, seconds(2 * bytes / slow_bytes_per_second + 5));
+  const Backup backup = take_backup(world, "$JS.leaf.API.", "S", bytes);
+  ask_edge(world, "$JS.API.STREAM.DELETE.S", {});
+  restore_backup(world, "$JS.leaf.API.", backup, bytes);
+  store_large_messages(world, 1, 10);
+  wait_for_copies(world, 3, seconds(15));
+  require(leaf_connections() == connections, "a leaf connection that makes progress is closed");
+}
+
+// ---- backups ------------------------------------------------------------------------------------
+
+template <std::size_t Count>
+std::string some_of(TaskWorld& world, const std::array<std::string_view, Count>& settings) {
+  std::string text;
+  for (const std::string_view each : settings) {
+    text.append(one_in(world, 3) ? each : "");
+  }
+  return text;
+}
+
+// The later of two equal keys counts. Many of these make existing consumers illegal as new ones.
+std::string drawn_stream_settings(TaskWorld& world) {
+  constexpr auto settings = std::to_array<std::string_view>(
+      {R"(,"subjects":["A.>","feed.*"])", R"(,"retention":"interest")", R"(,"max_consumers":1)",
+       R"(,"consumer_limits":{"max_ack_pending":5,"inactive_threshold":3600000000000})",
+       R"(,"max_msgs":30)", R"(,"max_msgs_per_subject":8)", R"(,"max_msg_size":200)"});
+  return R"(,"sources":[{"name":"S"}])" + some_of(world, settings);
+}
+
+void create_drawn_consumer(TaskWorld& world, const std::string& name) {
+  constexpr auto settings = std::to_array<std::string_view>(
+      {R"(,"ack_policy":"all")", R"(,"filter_subjects":["A.0","S.*"])", R"(,"max_deliver":2)",
+       R"(,"deliver_policy":"new")", R"(,"max_ack_pending":4)"});
+  world.request("$JS.API.CONSUMER.CREATE.A." + name,
+                R"({"stream_name":"A","config":{"durable_name":")" + name + "\"," +
+                    (name == "C0" ? R"("ack_policy":"none","deliver_subject":"feed.a")"
+                                  : R"("ack_policy":"explicit","ack_wait":3600000000000)" +
+                                        some_of(world, settings)) +
+                    "}}");
+}
+
+// A request may be refused or lost. Returns the number of messages that it published.
+std::uint64_t change_something(TaskWorld& world) {
+  const std::string number = std::to_string(draw(world, 4));
+  const std::int64_t choice = draw(world, 20);
+  if (choice < 7) {
+    world.request((choice < 4 ? "A." : "S.") + number, std::string(choice == 0 ? 300 : 10, 'x'));
+    return 1;
+  }
+  if (choice < 10) {
+    create_drawn_consumer(world, "C" + number);
+  } else if (choice < 16) {
+    const Frame message =
+        world.request("$JS.API.CONSUMER.MSG.NEXT.A.C" + number, R"({"no_wait":true})");
+    if (!message.reply.empty() && choice < 14) {
+      world.request(message.reply, choice < 12 ? "+ACK" : "-NAK");
+    }
+  } else if (choice < 18) {
+    world.request("$JS.API.STREAM.UPDATE.A",
+                  R"({"name":"A","subjects":["A.>"],"num_replicas":)" +
+                      number_text(std::min<std::uint64_t>(world.nodes().size(), 3)) +
+                      drawn_stream_settings(world) + "}");
+  } else if (choice == 18) {
+    world.request("$JS.API.STREAM.MSG.DELETE.A",
+                  R"({"seq":)" + std::to_string(1 + draw(world, 40)) + "}");
+  } else {
+    world.request("$JS.API.STREAM.PURGE.A", R"({"keep":)" + number + "}");
+  }
+  return 0;
+}
+
+void back_up_at_random_points(TaskWorld& world) {
+  world.create_stream("S");
+  world.create_stream("A", R"(,"sources":[{"name":"S"}])");
+  std::uint64_t published = 0;
+  for (int round = 0; round < 3; ++round) {
+    world.faults().start();
+    for (std::int64_t left = 10 + draw(world, 60); left > 0; --left) {
+      published += change_something(world);
+      world.wait(milliseconds(draw(world, 100)));
+    }
+    world.end_faults();
+    world.wait(seconds(10));  // for the source
+    require(number_in(world.api("STREAM.INFO.A"), "last_seq") <= published,
+            "a stream has more messages than were published");
+    require_restorable(world, one_in(world, 2) ? std::vector<std::string>{"A", "S"}
+                                               : std::vector<std::string>{"A"});
+  }
+}
+
+// With small socket buffers, so that a PING waits for several intervals in the server's queue.
+void add_edge(Scenario& scenario) {
+  scenario.knobs.peer_ping_ms = 3000;
+  scenario.knobs.peer_socket_bytes = 32'768;
+  scenario.knobs.leaf = 1;
+  for (ScenarioNode& node : scenario.nodes) {
+    node.routes.resize(scenario.nodes.size() > 2 ? scenario.nodes.size() - 1 : 0);
+  }
+  scenario.nodes.back().routes.clear();
+}
+
+}  // namespace
+
+std::vector<Task> copy_tasks() {
+  return {{.name = "copies/updates",
+           .play = update_sources_and_origins,
+           .nodes = {2, 4},
+           .has_random_faults = false,
+           .configure = add_edge},
+          {.name = "copies/slow_leaf",
+           .play = copy_over_a_slow_leaf_link,
+           .nodes = {2, 4},
+           .store_mib = 32,
+           .memory_mib = 128,
+           .has_random_faults = false,
+           .configure = add_edge},
+          {.name = "copies/backups", .play = back_up_at_random_points}};
+}
+
+}  // namespace rubus::sim
