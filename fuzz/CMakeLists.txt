@@ -10,7 +10,7 @@ set(fuzz_targets schedule_counter_fuzz
   repair_fuzz shard_inputs_fuzz store_fuzz subject_fuzz metadata_fuzz subject_mapping_fuzz
   leader_notice_fuzz trace_callout_fuzz jwt_fuzz)
 if(RUBUS_IO)
-  list(APPEND fuzz_targets config_fuzz websocket_fuzz)
+  list(APPEND fuzz_targets config_fuzz mosquitto_fuzz websocket_fuzz)
 endif()
 
 if(NOT RUBUS_FUZZ AND NOT RUBUS_TESTS)
@@ -94,7 +94,7 @@ foreach(target IN LISTS fuzz_targets)
     endif()
   endif()
   target_link_libraries(${program} PRIVATE rubus_fuzz_support)
-  if(name STREQUAL "config")
+  if(name MATCHES "^(config|mosquitto)$")
     target_link_libraries(${program} PRIVATE rubus_config)
   elseif(name MATCHES "^(incident|scenario)$")
     target_link_libraries(${program} PRIVATE rubus_sim_formats)

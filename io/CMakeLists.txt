@@ -99,6 +99,7 @@ add_library(rubus_io STATIC
   commands/incident_command.cc
   commands/message_commands.cc
   commands/message_text.cc
+  commands/mqtt_commands.cc
   commands/stored_stream.cc
   commands/stream_commands.cc
   commands/stream_copy.cc

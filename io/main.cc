@@ -9,6 +9,7 @@
 #include "io/commands/bench_command.h"
 #include "io/commands/incident_command.h"
 #include "io/commands/message_commands.h"
+#include "io/commands/mqtt_commands.h"
 #include "io/commands/stream_commands.h"
 #include "io/config/command_line.h"
 #include "io/config/config_start_checks.h"
@@ -40,6 +41,7 @@ constexpr SubCommand sub_commands[] = {
     {"repair", rubus::io::run_repair},     {"import", rubus::io::run_import},
     {"incident", rubus::io::run_incident}, {"recover", rubus::io::run_recover},
     {"backup", rubus::io::run_backup},     {"restore", rubus::io::run_restore},
+    {"mqtt", rubus::io::run_mqtt},
 };
 
 int complain(const std::string& text) {

@@ -77,8 +77,16 @@ TlsContexts ServerProcess::make_tls(const ServerConfig& config, std::string& pro
     made.websocket =
         TlsContext::make(config.websocket.tls, engine.websocket.listener.tls.verify, problem);
   }
-  if (problem.empty() && config.mqtt.is_enabled() && config.mqtt.tls.present) {
-    made.mqtt = TlsContext::make(config.mqtt.tls, engine.mqtt_listener.tls.verify, problem);
+  made.mqtt.resize(config.mqtt_listener_count());
+  for (std::size_t i = 0; i < made.mqtt.size() && problem.empty(); ++i) {
+    if (const TlsFiles& files = config.mqtt_at(i).tls; files.present) {
+      const std::shared_ptr<TlsContext> context =
+          TlsContext::make(files, engine.mqtt_listener_at(i).tls.verify, problem);
+      if (context != nullptr) {
+        context->mqtt_listener = i;
+      }
+      made.mqtt[i] = context;
+    }
   }
   made.dialed_leaf.resize(engine.leaf.remotes.size());
   for (std::size_t i = 0; i < made.dialed_leaf.size() && problem.empty(); ++i) {

@@ -21,7 +21,11 @@ bool TransportPorts::open(const ServerConfig& config) {
     }
     return !error;
   };
-  return bind(websocket_, config.websocket, "websocket") && bind(mqtt_, config.mqtt, "MQTT");
+  bool is_bound = bind(websocket_, config.websocket, "websocket");
+  for (std::size_t at = 0; at < config.mqtt_listener_count() && is_bound; ++at) {
+    is_bound = bind(mqtt_.emplace_back(context_), config.mqtt_at(at), "MQTT");
+  }
+  return is_bound;
 }
 
 void TransportPorts::configure(const ServerConfig& config, const TlsContexts& tls) {
@@ -38,11 +42,14 @@ void TransportPorts::configure(const ServerConfig& config, const TlsContexts& tl
   upgrade.read_head = [policy](std::string_view head) { return answer_upgrade(head, policy); };
   websocket_plan_ = std::make_shared<const HandshakePlan>(std::move(upgrade));
 
-  HandshakePlan mqtt;
-  mqtt.kind = ConnectionKind::mqtt;
-  mqtt.tls = tls.mqtt;
-  mqtt.timeout = options.mqtt_listener.tls.timeout;
-  mqtt_plan_ = std::make_shared<const HandshakePlan>(std::move(mqtt));
+  mqtt_plans_.clear();
+  for (std::size_t at = 0; at < tls.mqtt.size(); ++at) {
+    HandshakePlan mqtt;
+    mqtt.kind = ConnectionKind::mqtt;
+    mqtt.tls = tls.mqtt[at];
+    mqtt.timeout = options.mqtt_listener_at(at).tls.timeout;
+    mqtt_plans_.push_back(std::make_shared<const HandshakePlan>(std::move(mqtt)));
+  }
 }
 
 void TransportPorts::start(const ServerConfig& config, Adopt adopt) {
@@ -57,28 +64,41 @@ void TransportPorts::start(const ServerConfig& config, Adopt adopt) {
     }
     websocket_.start(
         "WebSocket",
-        [this](int descriptor, const Address& from) { accept(descriptor, from, websocket_plan_); },
+        [this](int descriptor, const Address& from) {
+          accept(descriptor, from, websocket_plan_, 0);
+        },
         log_error);
   }
-  if (mqtt_.is_open()) {
+  for (std::uint32_t at = 0; at < mqtt_.size(); ++at) {
+    const ListenerConfig& own = config.mqtt_at(at);
     log_.info(std::string("Listening for MQTT clients on ") +
-              (config.mqtt.tls.present ? "tls://" : "mqtt://") +
-              host_port_text(config.mqtt.address.host, mqtt_.port()));
-    mqtt_.start(
+              (own.tls.present ? "tls://" : "mqtt://") +
+              host_port_text(own.address.host, mqtt_[at].port()));
+    mqtt_[at].start(
         "MQTT",
-        [this](int descriptor, const Address& from) { accept(descriptor, from, mqtt_plan_); },
+        [this, at](int descriptor, const Address& from) {
+          accept(descriptor, from, mqtt_plans_[at], at);
+        },
         log_error);
   }
 }
 
 void TransportPorts::accept(int descriptor, const Address& remote,
-                            std::shared_ptr<const HandshakePlan> plan) {
-  if (plan->tls == nullptr && plan->read_head == nullptr) {
-    return adopt_(descriptor, remote, plan->kind, nullptr);
-  }
-  const auto succeeded = [this, remote](int socket, const std::shared_ptr<Negotiated>& result) {
+                            std::shared_ptr<const HandshakePlan> plan,
+                            std::uint32_t mqtt_listener) {
+  const auto succeeded = [this, remote, mqtt_listener](int socket,
+                                                       const std::shared_ptr<Negotiated>& result) {
+    result->facts.mqtt_listener = mqtt_listener;
     adopt_(socket, remote, result->kind, result);
   };
+  if (plan->tls == nullptr && plan->read_head == nullptr) {
+    if (mqtt_listener == 0) {
+      return adopt_(descriptor, remote, plan->kind, nullptr);
+    }
+    const auto plain = std::make_shared<Negotiated>();
+    plain->kind = plan->kind;
+    return succeeded(descriptor, plain);
+  }
   const auto failed = [this, remote](const std::string& error) {
     log_.error(host_and_port_text(remote) + " - " + error);
   };
@@ -87,12 +107,16 @@ void TransportPorts::accept(int descriptor, const Address& remote,
 
 void TransportPorts::close() {
   websocket_.close();
-  mqtt_.close();
+  for (Listener& listener : mqtt_) {
+    listener.close();
+  }
   handshakes_.clear();
 }
 
 void TransportPorts::complete(Options& options) const {
-  options.mqtt_listener.port = mqtt_.port();
+  for (std::size_t at = 0; at < mqtt_.size(); ++at) {
+    (at == 0 ? options.mqtt_listener : options.more_mqtt_listeners[at - 1]).port = mqtt_[at].port();
+  }
   if (WebSocketOptions& own = options.websocket; own.listener.enabled) {
     own.listener.port = websocket_.port();
     default_if_zero(own.advertised_host, own.listener.host);
@@ -106,8 +130,11 @@ void TransportPorts::add_urls(const ServerConfig& config, PortsFile& urls) const
     urls.websocket =
         listener_urls(own.tls.present ? "wss" : "ws", own.address.host, websocket_.port());
   }
-  if (const ListenerConfig& own = config.mqtt; own.is_enabled()) {
-    urls.mqtt = listener_urls(own.tls.present ? "tls" : "mqtt", own.address.host, mqtt_.port());
+  for (std::size_t at = 0; at < mqtt_.size(); ++at) {
+    const ListenerConfig& own = config.mqtt_at(at);
+    std::ranges::copy(
+        listener_urls(own.tls.present ? "tls" : "mqtt", own.address.host, mqtt_[at].port()),
+        std::back_inserter(urls.mqtt));
   }
 }
 

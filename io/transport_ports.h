@@ -4,9 +4,11 @@
 
 #include <boost/asio/io_context.hpp>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "io/config/directives/server_config.h"
 #include "io/log/log_sink.h"
@@ -23,7 +25,7 @@ class TransportPorts {
                                    const std::shared_ptr<Negotiated>& negotiated)>;
 
   TransportPorts(boost::asio::io_context& context, LogSink& log)
-      : log_(log), websocket_(context), mqtt_(context), handshakes_(context) {}
+      : context_(context), log_(log), websocket_(context), handshakes_(context) {}
 
   // Binds the configured ports. Logs the reason if it returns false.
   [[nodiscard]] bool open(const ServerConfig& config);
@@ -37,13 +39,15 @@ class TransportPorts {
   void add_urls(const ServerConfig& config, PortsFile& urls) const;
 
  private:
-  void accept(int descriptor, const Address& remote, std::shared_ptr<const HandshakePlan> plan);
+  void accept(int descriptor, const Address& remote, std::shared_ptr<const HandshakePlan> plan,
+              std::uint32_t mqtt_listener);
 
+  boost::asio::io_context& context_;
   LogSink& log_;
   Listener websocket_;
-  Listener mqtt_;
+  std::deque<Listener> mqtt_;
   std::shared_ptr<const HandshakePlan> websocket_plan_;
-  std::shared_ptr<const HandshakePlan> mqtt_plan_;
+  std::vector<std::shared_ptr<const HandshakePlan>> mqtt_plans_;
   HandshakePool handshakes_;
   Adopt adopt_;
 };

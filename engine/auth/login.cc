@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "engine/auth/mosquitto_users.h"
 #include "engine/auth/nkey.h"
 
 namespace rubus {
@@ -93,7 +94,14 @@ std::string_view bcrypt_settings(const Authorization& authorization) {
 // A refusal that takes as long as a bcrypt check where there are any, so that nobody learns from
 // its haste whether a name is known.
 LoginDecision refuse_as_slowly(const Authorization& authorization) {
+  const auto hashed =
+      std::ranges::find_if(authorization.users, looks_like_mosquitto_hash, &User::password);
   LoginDecision decision;
+  if (hashed != authorization.users.end()) {
+    decision = compare_secret(hashed->password, "refused", nullptr);
+    decision.is_refused = true;
+    return decision;
+  }
   const std::string_view settings = bcrypt_settings(authorization);
   if (settings.empty()) {
     return decision;
@@ -124,9 +132,10 @@ LoginDecision compare_secret(std::string_view configured, std::string_view given
                              const User* user) {
   LoginDecision decision;
   decision.user = user;
-  if (looks_like_bcrypt(configured)) {
+  if (const bool is_bcrypt = looks_like_bcrypt(configured);
+      is_bcrypt || looks_like_mosquitto_hash(configured)) {
     decision.verdict = LoginVerdict::needs_job;
-    decision.job.kind = JobKind::bcrypt_check;
+    decision.job.kind = is_bcrypt ? JobKind::bcrypt_check : JobKind::mosquitto_hash_check;
     decision.job.secret.assign(given);
     decision.job.hash.assign(configured);
   } else if (equals_in_constant_time(configured, given)) {
@@ -165,6 +174,13 @@ LoginDecision decide_login(const Options& options, const Credentials& given, con
   LoginDecision decision;
   if (authorization.operators.is_enabled()) {
     return decision;  // only a JWT admits
+  }
+  if (const MosquittoAccess& access = options.mqtt_listener.mosquitto;
+      access.certificate_name != CertificateName::none) {
+    decision.user = find_no_auth_user(authorization);
+    decision.verdict = certificate_user_name(access, tls).empty() ? LoginVerdict::rejected
+                                                                  : LoginVerdict::accepted;
+    return decision;
   }
   if (!authorization.is_required() || is_admitted_anonymously(options, given)) {
     decision.verdict = LoginVerdict::accepted;

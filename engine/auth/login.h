@@ -50,7 +50,7 @@ struct PendingLogin {
 LoginDecision decide_login(const Options& options, const Credentials& given, const TlsFacts* tls,
                            std::string_view nonce);
 
-// One secret against the configured one, plain (in constant time) or bcrypt (by a job). `user` is
+// One secret against the configured one, plain (in constant time) or hashed (by a job). `user` is
 // whom the decision is about; may be null.
 LoginDecision compare_secret(std::string_view configured, std::string_view given, const User* user);
 

@@ -32,13 +32,16 @@ std::uint64_t permission_bytes(const std::optional<Permissions>& permissions) {
   return bytes;
 }
 
-PermissionSet::PermissionSet(const Permissions& permissions, DollarSubjects dollar_subjects)
+PermissionSet::PermissionSet(const Permissions& permissions, DollarSubjects dollar_subjects,
+                             std::unique_ptr<TopicAcl> acl)
     : publishes_only_responses_(permissions.publish_allow.empty() &&
                                 permissions.responses.has_value()),
       denies_reserved_only_(
-          permissions.publish_allow.empty() && !publishes_only_responses_ &&
+          acl == nullptr && permissions.publish_allow.empty() && !publishes_only_responses_ &&
           std::ranges::all_of(permissions.publish_deny,
                               [](const std::string& pattern) { return pattern.starts_with('$'); })),
+      is_mqtt_(dollar_subjects == DollarSubjects::must_be_named),
+      acl_(std::move(acl)),
       publish_(permissions.publish_allow, permissions.publish_deny, dollar_subjects),
       subscribe_(permissions.subscribe_allow, permissions.subscribe_deny, dollar_subjects),
       responses_(permissions.responses) {}
@@ -50,7 +53,8 @@ bool PermissionSet::may_publish(std::string_view subject) {
   if (const bool* known = verdicts_.find(subject); known != nullptr) {
     return *known;
   }
-  const bool allowed = !publishes_only_responses_ && publish_.permits_message(subject, {});
+  const bool allowed = !publishes_only_responses_ && publish_.permits_message(subject, {}) &&
+                       (acl_ == nullptr || acl_->may_write(subject));
   if (verdicts_.size() >= cached_verdicts_max) {
     verdicts_.clear();
   }
@@ -88,7 +92,11 @@ bool PermissionSet::may_subscribe(std::string_view subject, std::string_view que
 }
 
 bool PermissionSet::may_receive(std::string_view subject, std::string_view queue) const {
-  return subscribe_.permits_message(subject, queue);
+  // As a subscription to this one subject, so that a wide filter gets around no queue entry.
+  const bool is_listed = is_mqtt_ && !queue.empty()
+                             ? subscribe_.permits_subscription(subject, queue)
+                             : subscribe_.permits_message(subject, queue);
+  return is_listed && (acl_ == nullptr || acl_->may_read(subject));
 }
 
 bool PermissionSet::accepts_interest(std::string_view subject, std::string_view queue) {
@@ -103,16 +111,18 @@ bool PermissionSet::may_forward(std::string_view subject, std::string_view queue
 }
 
 bool PermissionSet::needs_filter(std::string_view subject, std::string_view queue) const {
-  return has_wildcard(subject) && subscribe_.denies_part_of(subject, queue);
+  return acl_ != nullptr || (is_mqtt_ && !may_subscribe(subject, queue)) ||
+         (has_wildcard(subject) && subscribe_.denies_part_of(subject, queue));
 }
 
 bool PermissionSet::is_delivery_denied(std::string_view subject, std::string_view queue) const {
-  return subscribe_.denies_message(subject, queue);
+  return is_mqtt_ ? !may_receive(subject, queue) : subscribe_.denies_message(subject, queue);
 }
 
 void PermissionSet::remember_reply(std::string_view reply, Instant now, MemoryBudget& memory,
                                    bool is_restricted) {
-  if (!responses_.has_value() || may_publish(reply)) {
+  if (!responses_.has_value() || may_publish(reply) ||
+      (acl_ != nullptr && !acl_->may_write(reply))) {
     return;
   }
   if (reply_memory_ == nullptr) {

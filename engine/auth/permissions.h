@@ -4,6 +4,7 @@
 // and the denied messages are filtered at delivery. With allow_responses and no publish allow
 // list, only responses may be published. On a link to another server, the publish lists say what
 // may be forwarded, and can then have queue entries too.
+// An MQTT filter may also be wider than the allow list, and an ACL file narrows both lists.
 // Publish verdicts are cached per connection, bounded.
 #pragma once
 
@@ -14,6 +15,7 @@
 #include <vector>
 
 #include "engine/auth/subject_rules.h"
+#include "engine/auth/topic_acl.h"
 #include "engine/base/lookup.h"
 #include "engine/base/memory_budget.h"
 #include "engine/base/sorted.h"
@@ -29,19 +31,27 @@ std::uint64_t permission_bytes(const std::optional<Permissions>& permissions);
 class PermissionSet {
  public:
   explicit PermissionSet(const Permissions& permissions,
-                         DollarSubjects dollar_subjects = DollarSubjects::match_wildcards);
+                         DollarSubjects dollar_subjects = DollarSubjects::match_wildcards,
+                         std::unique_ptr<TopicAcl> acl = nullptr);
+
+  const TopicAcl* acl() const { return acl_.get(); }
+  std::uint64_t acl_bytes() const { return acl_ == nullptr ? 0 : acl_->memory_bytes(); }
 
   // By the lists alone.
   bool may_publish(std::string_view subject);
   // By a remembered reply; counts the use. To be asked when may_publish() said no.
   bool may_respond(std::string_view subject, Instant now);
   bool may_subscribe(std::string_view subject, std::string_view queue) const;
+  // For MQTT filters. An ACL file refuses none, as in Mosquitto.
+  bool may_subscribe_to_part(std::string_view subject, std::string_view queue) const {
+    return subscribe_.permits_part_of(subject, queue);
+  }
   // Whether some permitted subscription in `queue` could receive the message.
   bool may_receive(std::string_view subject, std::string_view queue) const;
   // For links: may_subscribe() and may_receive() of the other server, by the publish lists.
   bool accepts_interest(std::string_view subject, std::string_view queue);
   bool may_forward(std::string_view subject, std::string_view queue);
-  // An accepted wildcard subscription that some deny pattern cuts into.
+  // An accepted wildcard subscription that some deny pattern cuts into, or a wide MQTT filter.
   bool needs_filter(std::string_view subject, std::string_view queue) const;
   bool is_delivery_denied(std::string_view subject, std::string_view queue) const;
   // A message with `reply` was delivered: with allow_responses the reply becomes publishable.
@@ -76,6 +86,8 @@ class PermissionSet {
   bool publishes_only_responses_ = false;
   // Nothing but subjects that begin with '$' is denied: the rest needs no look-up.
   bool denies_reserved_only_ = false;
+  bool is_mqtt_ = false;
+  std::unique_ptr<TopicAcl> acl_;
   SubjectRules publish_;
   SubjectRules subscribe_;
   std::optional<ResponsePermission> responses_;

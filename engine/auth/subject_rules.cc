@@ -76,10 +76,22 @@ bool SubjectRules::permits_subscription(std::string_view pattern, std::string_vi
       by_queue_entry = by_queue_entry || entry.applies_to(queue);
     }
   }
-  return (needs_queue_entry ? by_queue_entry : by_plain_entry) &&
-         std::ranges::none_of(deny_, [&](const Entry& entry) {
-           return entry.applies_to(queue) && is_subset(pattern, entry.subject);
-         });
+  return (needs_queue_entry ? by_queue_entry : by_plain_entry) && !denies_all_of(pattern, queue);
+}
+
+bool SubjectRules::permits_part_of(std::string_view pattern, std::string_view queue) const {
+  const auto overlaps = [&](const Entry& entry) {
+    return can_allow(entry, pattern) && entry.applies_to(queue) &&
+           subjects_overlap(entry.subject, pattern);
+  };
+  return (allow_.empty() || std::ranges::any_of(allow_, overlaps)) &&
+         !denies_all_of(pattern, queue);
+}
+
+bool SubjectRules::denies_all_of(std::string_view pattern, std::string_view queue) const {
+  return std::ranges::any_of(deny_, [&](const Entry& entry) {
+    return entry.applies_to(queue) && is_subset(pattern, entry.subject);
+  });
 }
 
 bool SubjectRules::denies_part_of(std::string_view pattern, std::string_view queue) const {

@@ -28,6 +28,8 @@ class SubjectRules {
   // The pattern must lie inside an allow entry, and not inside a deny entry. As in nats-server,
   // if queue entries allow the pattern, a queue member needs one of those.
   bool permits_subscription(std::string_view pattern, std::string_view queue) const;
+  // Whether the pattern overlaps an allow entry, and does not lie inside a deny entry.
+  bool permits_part_of(std::string_view pattern, std::string_view queue) const;
   bool denies_part_of(std::string_view pattern, std::string_view queue) const;
 
   bool has_queue_entries() const { return has_queue_entries_; }
@@ -41,6 +43,7 @@ class SubjectRules {
   };
 
   std::vector<Entry> parse(const std::vector<std::string>& list);
+  bool denies_all_of(std::string_view pattern, std::string_view queue) const;
   bool can_allow(const Entry& entry, std::string_view subject) const;
 
   bool has_queue_entries_ = false;

@@ -513,7 +513,7 @@ void JetStream::on_request(ApiCall& call, std::string_view subject) {
   for (const std::span<const ApiEndpoint> part :
        {lifecycle_endpoints(), with_logs([](const auto& logs) { return logs.summary_endpoints(); }),
         cluster_endpoints(), placement_endpoints(), stream_endpoints(), consumer_endpoints(),
-        transfer_endpoints()}) {
+        transfer_endpoints(), mqtt_endpoints()}) {
     for (const ApiEndpoint& endpoint : part) {
       if (call.is_for(endpoint, subject)) {
         context_.work += 100;

@@ -4,22 +4,24 @@
 #include <array>
 
 #include "engine/auth/login.h"
+#include "engine/auth/mosquitto_users.h"
 
 namespace rubus {
 
 namespace {
 
 // MQTT over WebSocket follows the mqtt block.
-const ListenerOptions* listener_block(const Options& options, ConnectionType type) {
+const ListenerOptions* listener_block(const Options& options, ConnectionType type,
+                                      std::size_t mqtt_listener) {
   if (type == ConnectionType::websocket) {
     return &options.websocket.listener;
   }
   const bool is_mqtt = type == ConnectionType::mqtt || type == ConnectionType::mqtt_websocket;
-  return is_mqtt ? &options.mqtt_listener : nullptr;
+  return is_mqtt ? &options.mqtt_listener_at(mqtt_listener) : nullptr;
 }
 
-bool maps_certificates(const Options& options, ConnectionType type) {
-  const ListenerOptions* const listener = listener_block(options, type);
+bool maps_certificates(const Options& options, ConnectionType type, std::size_t mqtt_listener) {
+  const ListenerOptions* const listener = listener_block(options, type, mqtt_listener);
   return listener != nullptr ? listener->tls.map
                              : type == ConnectionType::standard && options.tls.map;
 }
@@ -28,9 +30,12 @@ bool maps_certificates(const Options& options, ConnectionType type) {
 bool is_certificate_user(const Options& options, const User& user) {
   constexpr std::array types = {ConnectionType::standard, ConnectionType::websocket,
                                 ConnectionType::mqtt, ConnectionType::mqtt_websocket};
+  const bool maps_on_more = std::ranges::any_of(
+      options.more_mqtt_listeners, [](const ListenerOptions& each) { return each.tls.map; });
   return user.password.empty() && user.nkey.empty() &&
          std::ranges::any_of(types, [&](ConnectionType type) {
-           return allows_type(user, type) && maps_certificates(options, type);
+           return allows_type(user, type) && (maps_certificates(options, type, 0) ||
+                                              (maps_on_more && type == ConnectionType::mqtt));
          });
 }
 
@@ -71,14 +76,16 @@ void apply_leaf_block(const Options& options, ConnectionType type, Authorization
 
 }  // namespace
 
-std::shared_ptr<const Options> listener_rules(const Options& options, ConnectionType type) {
+std::shared_ptr<const Options> listener_rules(const Options& options, ConnectionType type,
+                                              std::size_t mqtt_listener) {
   auto rules = std::make_shared<Options>();
-  rules->tls.map = maps_certificates(options, type);
+  rules->tls.map = maps_certificates(options, type, mqtt_listener);
   Authorization& authorization = rules->authorization = options.authorization;
   if (options.tls.map) {
     authorization.admits_anonymous = authorization.ignores_unknown_credentials = false;
   }
-  if (const ListenerOptions* const listener = listener_block(options, type)) {
+  const ListenerOptions* const listener = listener_block(options, type, mqtt_listener);
+  if (listener != nullptr) {
     apply_listener_block(*listener, authorization);
   } else if (type != ConnectionType::standard) {
     apply_leaf_block(options, type, authorization);
@@ -93,6 +100,10 @@ std::shared_ptr<const Options> listener_rules(const Options& options, Connection
                                     !is_certificate_user(options, user));
     user.connection_types =
         is_allowed ? 0 : 1U << static_cast<unsigned>(ConnectionType::in_process);
+  }
+  if (listener != nullptr && listener->mosquitto.is_enabled) {
+    add_mosquitto_users(listener->mosquitto, authorization);
+    rules->mqtt_listener.mosquitto.certificate_name = listener->mosquitto.certificate_name;
   }
   return rules;
 }

@@ -8,7 +8,9 @@
 
 namespace rubus {
 
-// Only `authorization` and `tls.map` of the result are meaningful: the input of decide_login().
-std::shared_ptr<const Options> listener_rules(const Options& options, ConnectionType type);
+// The input of decide_login(). Of the result, only `authorization`, `tls.map` and the certificate
+// name of `mqtt_listener` are meaningful. `mqtt_listener` is an index for mqtt_listener_at().
+std::shared_ptr<const Options> listener_rules(const Options& options, ConnectionType type,
+                                              std::size_t mqtt_listener = 0);
 
 }  // namespace rubus

@@ -82,16 +82,20 @@ struct Login::ConfiguredGrant {
   Credentials given;
 };
 
-Login::Login(Logins& logins, ConnectionId connection, ConnectionType type, OnEvent on_event)
+Login::Login(Logins& logins, ConnectionId connection, ConnectionType type, OnEvent on_event,
+             std::uint32_t mqtt_listener)
     : logins_(logins),
       connection_(connection),
       type_(type),
+      mqtt_listener_(mqtt_listener),
       on_event_(std::move(on_event)),
       memory_(logins.step.memory, MemoryUse::clients) {}
 
 Login::~Login() { cancel(); }
 
-const Authorization& Login::authorization() const { return logins_.rules(type_)->authorization; }
+const Authorization& Login::authorization() const {
+  return logins_.rules(type_, mqtt_listener_)->authorization;
+}
 
 const User* Login::user() const {
   if (jwt_user_ != nullptr) {
@@ -145,7 +149,7 @@ LoginStatus Login::begin(LoginRequest request) {
 }
 
 LoginStatus Login::check_configured() {
-  const std::shared_ptr<const Options> rules = logins_.rules(type_);
+  const std::shared_ptr<const Options> rules = logins_.rules(type_, mqtt_listener_);
   const LoginRequest& request = attempt_->request;
   if (!request.has_connect) {
     const User* const fallback = find_no_auth_user(rules->authorization);
@@ -300,8 +304,9 @@ LoginStatus Login::continue_after_job(bool accepted) {
   if (!accepted || !pending.has_value() || pending->is_refused) {
     return settle_configured(false, nullptr);
   }
-  return pending->options == logins_.rules(type_) ? settle_configured(true, pending->user)
-                                                  : check_configured();
+  return pending->options == logins_.rules(type_, mqtt_listener_)
+             ? settle_configured(true, pending->user)
+             : check_configured();
 }
 
 void Login::on_lookup_finished() {
@@ -531,7 +536,7 @@ void Login::recheck_jwt() {
 
 // A connection keeps its login only if the new configuration would still accept it.
 void Login::recheck_configured() {
-  const Options& rules = *logins_.rules(type_);
+  const Options& rules = *logins_.rules(type_, mqtt_listener_);
   const Authorization& now = rules.authorization;
   const User* const before = user();
   if (lacks_valid_account(logins_, before)) {

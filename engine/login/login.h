@@ -49,7 +49,8 @@ class Login {
  public:
   using OnEvent = std::function<void(const LoginEvent&)>;
 
-  Login(Logins& logins, ConnectionId connection, ConnectionType type, OnEvent on_event);
+  Login(Logins& logins, ConnectionId connection, ConnectionType type, OnEvent on_event,
+        std::uint32_t mqtt_listener = 0);
   ~Login();
   Login(const Login&) = delete;
   Login& operator=(const Login&) = delete;
@@ -65,6 +66,7 @@ class Login {
 
   // Null: the client was admitted without a named user, to the default account.
   const User* user() const;
+  std::uint32_t mqtt_listener() const { return mqtt_listener_; }
   // Null unless a JWT admitted the client.
   const std::shared_ptr<const JwtFacts>& jwt_facts() const { return jwt_facts_; }
   // The lower of `limit` and the user's own. Negative means unlimited.
@@ -110,6 +112,7 @@ class Login {
   Logins& logins_;
   const ConnectionId connection_;
   const ConnectionType type_;
+  const std::uint32_t mqtt_listener_;
   bool is_active_ = false;  // admitted, and neither cancelled nor logging in again
   const OnEvent on_event_;
   std::unique_ptr<Attempt> attempt_;             // while pending

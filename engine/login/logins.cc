@@ -8,14 +8,14 @@
 
 namespace rubus {
 
-const std::shared_ptr<const Options>& Logins::rules(ConnectionType type) {
+std::shared_ptr<const Options> Logins::rules(ConnectionType type, std::uint32_t mqtt_listener) {
   if (rules_source_ != step.options) {
     rules_source_ = step.options;
-    rules_ = {};
+    rules_.clear();
   }
-  std::shared_ptr<const Options>& cached = rules_.at(static_cast<std::size_t>(type));
+  std::shared_ptr<const Options>& cached = rules_[std::pair(type, mqtt_listener)];
   if (cached == nullptr) {
-    cached = listener_rules(*step.options, type);
+    cached = listener_rules(*step.options, type, mqtt_listener);
   }
   return cached;
 }

@@ -2,7 +2,6 @@
 // changes and expiry to the Login concerned, and bounds the jobs in progress.
 #pragma once
 
-#include <array>
 #include <cstdint>
 #include <deque>
 #include <memory>
@@ -26,7 +25,7 @@ class Logins {
   Logins& operator=(const Logins&) = delete;
 
   // See listener_rules(). The pointer changes with each reload.
-  const std::shared_ptr<const Options>& rules(ConnectionType type);
+  std::shared_ptr<const Options> rules(ConnectionType type, std::uint32_t mqtt_listener);
 
   // False: the job was not a login's.
   bool on_job_done(const JobDone& done);
@@ -55,7 +54,7 @@ class Logins {
   void notify(const ByAccount& index, const std::string& account, void (Login::*handler)());
 
   std::shared_ptr<const Options> rules_source_;
-  std::array<std::shared_ptr<const Options>, 7> rules_;
+  SortedMap<std::pair<ConnectionType, std::uint32_t>, std::shared_ptr<const Options>> rules_;
   SortedMap<ConnectionId, Login*> tracked_;  // pending, or admitted by a JWT
   ByAccount awaiting_account_;
   ByAccount admitted_;

@@ -32,9 +32,26 @@ bool FilterSet::is_permitted(std::string_view subject, std::string_view group) c
   const PermissionSet* const permissions = session_.permissions();
   const std::string_view parent = parent_subject(subject);
   return !is_mqtt_internal(subject) &&
-         (permissions == nullptr ||
-          (permissions->may_subscribe(subject, group) &&
-           (parent.empty() || permissions->may_subscribe(parent, group))));
+         (permissions == nullptr || permissions->may_subscribe_to_part(subject, group) ||
+          (!parent.empty() && permissions->may_subscribe_to_part(parent, group)));
+}
+
+std::vector<Filter*> FilterSet::under_sys() const {
+  std::vector<Filter*> found;
+  for (auto at = filters_.lower_bound(std::string_view("$SYS/"));
+       at != filters_.end() && StatisticsFeed::is_for(at->first); ++at) {
+    found.push_back(at->second.get());
+  }
+  return found;
+}
+
+void FilterSet::request_statistics(Filter& filter, bool is_new) const {
+  if (StatisticsFeed::is_for(filter.text())) {
+    const RetainHandling handling = filter.options.retain_handling;
+    filter.awaits_statistics = filter.awaits_statistics || handling == RetainHandling::always ||
+                               (is_new && handling == RetainHandling::if_new);
+    session_.schedule_statistics(nanoseconds(1));
+  }
 }
 
 Reason FilterSet::admit(std::string_view text, const ParsedFilter& parsed) {
@@ -63,6 +80,7 @@ Reason FilterSet::put(std::string_view text, const ParsedFilter& parsed,
                       const FilterOptions& options) {
   if (Filter* const known = find(text)) {
     known->options = options;
+    request_statistics(*known, false);
     return Reason::success;
   }
   if (const Reason refusal = admit(text, parsed); is_failure(refusal)) {
@@ -86,6 +104,8 @@ Reason FilterSet::put(std::string_view text, const ParsedFilter& parsed,
   const std::string_view parent = parent_subject(subject);
   filter->subscriptions = {subscribe(subject), parent.empty() ? nullptr : subscribe(parent)};
   mark_denials(*filter);
+  request_statistics(*filter, true);
+  ++step_.mqtt_workspace->statistics.filters;
   const std::string_view key = filter->text();
   filters_.emplace(key, std::move(filter));
   return Reason::success;
@@ -98,6 +118,7 @@ bool FilterSet::remove(std::string_view text) {
   }
   const std::unique_ptr<Filter> filter = std::move(found->second);
   filters_.erase(found);
+  --step_.mqtt_workspace->statistics.filters;
   session_.release_memory(filter_bytes(text, filter->subject(), filter->group()));
   for (Subscription* const subscription : filter->subscriptions) {
     if (subscription != nullptr) {

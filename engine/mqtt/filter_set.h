@@ -25,6 +25,7 @@ class Session;
 struct Filter {
   FilterOptions options;
   bool begins_with_wildcard = false;
+  bool awaits_statistics = false;                // see StatisticsFeed
   std::array<Subscription*, 2> subscriptions{};  // the second may be null
 
   std::string_view text() const { return subscriptions[0]->sid(); }
@@ -44,6 +45,7 @@ class FilterSet {
   // A filter that ends in "/#" has two subjects.
   std::size_t subjects() const { return subjects_; }
   Filter* find(std::string_view text) const;
+  std::vector<Filter*> under_sys() const;
   // Adds the filter or replaces its options. Logs a refusal.
   Reason put(std::string_view text, const ParsedFilter& parsed, const FilterOptions& options);
   bool remove(std::string_view text);
@@ -57,6 +59,7 @@ class FilterSet {
  private:
   bool is_permitted(std::string_view subject, std::string_view group) const;
   Reason admit(std::string_view text, const ParsedFilter& parsed);
+  void request_statistics(Filter& filter, bool is_new) const;
   void mark_denials(const Filter& filter) const;
 
   Session& session_;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/auth/mosquitto_users.h"
 #include "engine/mqtt/message_headers.h"
 #include "engine/mqtt/session.h"
 #include "engine/mqtt/topic.h"
@@ -98,11 +99,26 @@ MaybeError Publisher::translate(const Publish& publish, StateMessage& message) {
   return check_permissions(message);
 }
 
-// The configuration cannot tell later what a JWT, a callout or allow_responses permitted.
+MaybeError Publisher::translate_will(const Publish& will, StateMessage& message) {
+  const MaybeError error = translate(will, message);
+  if (!error.has_value()) {
+    mark_publisher(message);
+  } else if (error->reason == Reason::not_authorized) {
+    message = {};
+    return std::nullopt;
+  }
+  return error;
+}
+
+// The configuration cannot tell later what a JWT, a callout or allow_responses permitted,
+// nor what a guest or a client id was allowed.
 void Publisher::mark_publisher(StateMessage& message) const {
   const User* const user = session_.configured_user();
   PermissionSet* const permissions = session_.permissions();
-  if (user != nullptr && (permissions == nullptr || permissions->may_publish(message.subject))) {
+  const TopicAcl* const acl = permissions == nullptr ? nullptr : permissions->acl();
+  if (user != nullptr && user->name != mosquitto_guest &&
+      (acl == nullptr || acl->may_user_write(message.subject)) &&
+      (permissions == nullptr || permissions->may_publish(message.subject))) {
     std::string& block = context_.step.mqtt_workspace->headers;
     block = std::string(message.headers);
     mqtt_state::add_publisher_mark(block, user->name);

@@ -25,6 +25,8 @@ class Publisher {
   // Applies mappings, permissions and limits. The message points into the workspace, and has no
   // subject if a mapping dropped it.
   MaybeError translate(const Publish& publish, StateMessage& message);
+  // A forbidden will is no error, and leaves the subject empty.
+  MaybeError translate_will(const Publish& will, StateMessage& message);
   // For a translated message that the server may send later: a retained message or a will.
   void mark_publisher(StateMessage& message) const;
   void fan_out(const PublishCommand& command);

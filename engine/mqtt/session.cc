@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/auth/mosquitto_users.h"
+#include "engine/mqtt/client_permissions.h"
 #include "engine/mqtt/close_reasons.h"
 #include "engine/mqtt/packet_text.h"
 #include "engine/text/address_text.h"
@@ -27,8 +29,10 @@ Session::Session(SessionContext& context, const ConnectionOpened& opened, Client
     : ClientConnection(ClientProtocol::mqtt, context, opened, assigned),
       transport_(opened.transport),
       handshake_(std::make_unique<Handshake>(opened.nonce, assigned)),
-      login_(*context.logins, opened.connection, connection_type(opened),
-             [this](const LoginEvent& event) { on_login(event); }) {}
+      login_(
+          *context.logins, opened.connection, connection_type(opened),
+          [this](const LoginEvent& event) { on_login(event); },
+          opened.transport == nullptr ? 0 : opened.transport->mqtt_listener) {}
 
 void Session::open() {
   log(LogLevel::debug, "Client connection created");
@@ -44,7 +48,7 @@ void Session::open() {
   // Without a login there is time for a device on a weak radio link to retransmit its CONNECT.
   const Authorization& rules = login_.authorization();
   const bool is_strict = rules.is_required() || handshake_->overload.has_value() ||
-                         context_.step.options->mqtt_listener.authentication_timeout > Duration();
+                         listener().authentication_timeout > Duration();
   wire_.arm(TimerKind::authentication,
             is_strict ? rules.timeout : std::max(rules.timeout, seconds(10)));
 }
@@ -179,6 +183,7 @@ MaybeError Session::on_publish(const Packet& packet) {
   wire_.traffic.add({1, publish.payload.size(), 0, 0});
   context_.step.counters.traffic.add({1, publish.payload.size(), 0, 0});
   ++statistics().received[publish.qos];
+  statistics().received_bytes += publish.payload.size();
   return publisher_.on_publish(publish);
 }
 
@@ -286,11 +291,10 @@ void Session::open_link() {
   SessionRequest request = handshake_->session_request();
   if (const std::optional<Publish>& will = handshake_->connect().will; will.has_value()) {
     StateMessage message;
-    if (const MaybeError error = publisher_.translate(*will, message)) {
+    if (const MaybeError error = publisher_.translate_will(*will, message)) {
       fail({error->reason, "the will is refused: " + std::string(error->text)});
       return;
     }
-    publisher_.mark_publisher(message);
     will_subject_ = message.subject;
     memory_.add(will_subject_.size());
     request.will = message.subject.empty() ? std::nullopt : std::optional(message);
@@ -399,6 +403,7 @@ bool Session::send_message(const StateDelivery& delivery, const Slice* source) {
     return false;
   }
   const StateMessage& message = delivery.message;
+  statistics().sent_bytes += message.payload.size();
   if (permissions_ != nullptr && !message.reply.empty()) {
     permissions_->remember_reply(message.reply, context_.step.now, context_.step.memory,
                                  message.origin.is_reply_restricted);
@@ -438,18 +443,10 @@ bool Session::reserve_memory(std::uint64_t bytes, std::string_view what) {
   return fits;
 }
 
-// A negative limit becomes a very large one.
-std::uint64_t Session::filters_max() const {
-  return static_cast<std::uint64_t>(
-      login_.subscriptions_max(account_->subscriptions_max(context_.step.options->limits)));
-}
-
 void Session::apply_permissions() {
-  const User* const granted = user();
-  permissions_ =
-      granted != nullptr && granted->permissions.has_value()
-          ? std::make_unique<PermissionSet>(*granted->permissions, DollarSubjects::must_be_named)
-          : nullptr;
+  release_memory(permissions_ == nullptr ? 0 : permissions_->acl_bytes());
+  permissions_ = client_permissions(listener().mosquitto, {user(), username_, client_id_, tls()});
+  memory_.add(permissions_ == nullptr ? 0 : permissions_->acl_bytes());
 }
 
 void Session::apply_limits() {
@@ -471,6 +468,10 @@ void Session::apply_limits() {
 
 void Session::on_options(const Options& /*before*/) {
   login_.recheck();
+  const bool had_acl = permissions_ != nullptr && permissions_->acl() != nullptr;
+  if (!is_closing() && account_ != nullptr && (had_acl || listener().mosquitto.is_enabled)) {
+    on_login({LoginEvent::Kind::permissions_changed});
+  }
   if (!is_closing()) {
     apply_limits();
   }
@@ -487,6 +488,8 @@ void Session::on_timer(const Timer& timer) {
     on_keep_alive_timer();
   } else if (timer.kind == TimerKind::write_deadline) {
     on_write_timer();
+  } else if (timer.kind == statistics_timer && phase_ != Phase::awaiting_connect) {
+    statistics_feed_.on_timer();
   } else if (timer.kind == TimerKind::authentication) {
     close_with_error("no CONNECT within the authentication timeout",
                      CloseReason::authentication_timeout);
@@ -575,6 +578,9 @@ ConnectionRecord Session::record() const {
   ConnectionRecord shown = common_record(transport_ == nullptr ? nullptr : transport_->tls);
   shown.pending_bytes += outbox_.queued_bytes();
   shown.user = user() == nullptr ? username_ : (user()->nkey.empty() ? user()->name : user()->nkey);
+  if (user() != nullptr && listener().mosquitto.is_enabled) {
+    shown.user = acl_user_name(listener().mosquitto, *user(), username_, tls());
+  }
   shown.is_websocket = transport_ != nullptr && transport_->is_websocket;
   shown.mqtt_version = static_cast<std::uint8_t>(client_.version);
   shown.mqtt_client = client_id_;

@@ -20,6 +20,7 @@
 #include "engine/mqtt/live_delivery.h"
 #include "engine/mqtt/outbox.h"
 #include "engine/mqtt/publisher.h"
+#include "engine/mqtt/statistics_feed.h"
 #include "engine/session/client_connection.h"
 
 namespace rubus::mqtt {
@@ -74,8 +75,17 @@ class Session final : public ClientConnection, private SessionClient {
   // Null if a JWT, a callout or the shared secret admitted the client.
   const User* configured_user() const { return login_.jwt_facts() == nullptr ? user() : nullptr; }
   PermissionSet* permissions() const { return permissions_.get(); }
+  const FilterSet& filters() const { return filters_; }
+  const ListenerOptions& listener() const {
+    return context_.step.options->mqtt_listener_at(login_.mqtt_listener());
+  }
+  void schedule_statistics(Duration delay) { wire_.arm(statistics_timer, delay); }
   std::int64_t payload_max() const { return payload_max_; }
-  std::uint64_t filters_max() const;
+  // A negative limit becomes a very large one.
+  std::uint64_t filters_max() const {
+    return static_cast<std::uint64_t>(
+        login_.subscriptions_max(account_->subscriptions_max(context_.step.options->limits)));
+  }
   SessionLink& link() const {
     ensure(link_ != nullptr, "only an open session uses its link");
     return *link_;
@@ -90,6 +100,9 @@ class Session final : public ClientConnection, private SessionClient {
 
  private:
   enum class Phase : std::uint8_t { awaiting_connect, authenticating, opening, ready };
+
+  // It has no other use once CONNECT has arrived.
+  static constexpr TimerKind statistics_timer = TimerKind::authentication;
 
   friend SessionClient;
   void on_session_opened(bool is_present, bool persists,
@@ -137,6 +150,7 @@ class Session final : public ClientConnection, private SessionClient {
   void open_link();
   void apply_permissions();
   void apply_limits();
+  const TlsFacts* tls() const { return transport_ == nullptr ? nullptr : transport_->tls.get(); }
   void on_keep_alive_timer();
   void close_link(SessionEnd how, std::optional<std::uint32_t> expiry);
   void end(CloseReason reason, const MaybeError& told, bool after_flush);
@@ -165,6 +179,7 @@ class Session final : public ClientConnection, private SessionClient {
   Publisher publisher_{*this, context_};
   FilterSet filters_{*this, context_.step, owned_};
   FilterRequests requests_{*this, context_, filters_};
+  StatisticsFeed statistics_feed_{*this, context_.step};
   LiveDelivery live_{*this, context_.delivery};
   Outbox outbox_{context_.step, wire_, client_};
 };

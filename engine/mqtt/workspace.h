@@ -3,7 +3,10 @@
 
 #include <array>
 #include <cstdint>
+#include <functional>
+#include <optional>
 #include <string>
+#include <string_view>
 
 #include "engine/step_context.h"
 
@@ -15,10 +18,22 @@ struct Statistics {
   std::uint64_t invalid_packets = 0;
   std::array<std::uint64_t, 3> received{};  // by QoS
   std::array<std::uint64_t, 3> sent{};
+  std::uint64_t received_bytes = 0;  // of payloads
+  std::uint64_t sent_bytes = 0;
+  std::uint64_t filters = 0;
   std::uint64_t refused_publishes = 0;
   std::uint64_t skipped_too_large = 0;
   std::uint64_t skipped_expired = 0;
   std::uint64_t skipped_invalid_topic = 0;
+};
+
+// Of one account in the whole cluster.
+struct StateFigures {
+  std::uint64_t sessions = 0;
+  std::uint64_t connected = 0;
+  std::uint64_t retained = 0;
+  std::uint64_t messages = 0;
+  std::uint64_t bytes = 0;
 };
 
 struct Workspace {
@@ -27,6 +42,8 @@ struct Workspace {
   Workspace& operator=(const Workspace&) = delete;
 
   Statistics statistics;
+  // Returns nothing if this server has no replica of the state stream.
+  std::function<std::optional<StateFigures>(std::string_view account)> state_figures;
   // Of the message being published.
   std::string subject;
   std::string mapped_subject;

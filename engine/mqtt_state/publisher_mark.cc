@@ -34,6 +34,27 @@ mqtt::StateMessage without_publisher_mark(mqtt::StateMessage message, std::strin
   return message;
 }
 
+void PublisherCheck::index_users() {
+  const auto is_own = [this](std::string_view account) {
+    return account_ == (account.empty() ? "$G" : account);
+  };
+  users_.clear();
+  for (const User& user : options_->authorization.users) {
+    if (is_own(user.account)) {
+      users_.emplace(hash_of(user.name), &user);
+    }
+  }
+  file_users_.clear();
+  for (std::size_t at = 0; at <= options_->more_mqtt_listeners.size(); ++at) {
+    const MosquittoAccess& access = options_->mqtt_listener_at(at).mosquitto;
+    for (const PasswordEntry& entry : access.passwords) {
+      if (is_own(access.account)) {
+        file_users_[hash_of(entry.user)].push_back({&access, entry.user});
+      }
+    }
+  }
+}
+
 bool PublisherCheck::is_denied(const std::shared_ptr<const Options>& options,
                                const mqtt::StateMessage& message) {
   std::string_view line = publisher_line(message.headers);
@@ -42,15 +63,18 @@ bool PublisherCheck::is_denied(const std::shared_ptr<const Options>& options,
   }
   if (options_ != options) {
     options_ = options;
-    users_.clear();
-    for (const User& user : options_->authorization.users) {
-      if (account_ == (user.account.empty() ? "$G" : std::string_view(user.account))) {
-        users_.emplace(hash_of(user.name), &user);
-      }
-    }
+    index_users();
   }
   line.remove_prefix(publisher_line_start.size());
-  const auto found = users_.find(parse_unsigned(line.substr(0, line.find('\r'))).value_or(0));
+  const std::uint64_t mark = parse_unsigned(line.substr(0, line.find('\r'))).value_or(0);
+  const auto may_write = [&](const FileUser& user) {
+    return TopicAcl(*user.access, {user.name, std::nullopt, true}).may_write(message.subject);
+  };
+  if (const auto listed = file_users_.find(mark);
+      listed != file_users_.end() && std::ranges::any_of(listed->second, may_write)) {
+    return false;
+  }
+  const auto found = users_.find(mark);
   if (found == users_.end()) {
     return true;
   }

@@ -10,6 +10,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "engine/base/sorted.h"
 #include "engine/mqtt_state/session_link.h"
@@ -31,9 +32,17 @@ class PublisherCheck {
   bool is_denied(const std::shared_ptr<const Options>& options, const mqtt::StateMessage& message);
 
  private:
+  struct FileUser {
+    const MosquittoAccess* access;
+    std::string_view name;
+  };
+
+  void index_users();
+
   const std::string account_;
   std::shared_ptr<const Options> options_;  // owns the users
   SortedMap<std::uint64_t, const User*> users_;
+  SortedMap<std::uint64_t, std::vector<FileUser>> file_users_;  // one for each listener
 };
 
 }  // namespace rubus::mqtt_state

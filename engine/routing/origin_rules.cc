@@ -101,8 +101,8 @@ OriginKind response_origin(OriginKind own, std::string_view reply, bool is_reply
 
 bool is_logged_request(std::string_view subject) {
   const std::string_view operation = api_operation_of(subject);
-  return !operation.empty() &&
-         starts_with_any(operation, {"STREAM.DELETE.", "STREAM.PURGE.", "ACCOUNT.PURGE."});
+  return !operation.empty() && starts_with_any(operation, {"STREAM.DELETE.", "STREAM.PURGE.",
+                                                           "ACCOUNT.PURGE.", "MQTT.DELETE."});
 }
 
 }  // namespace rubus

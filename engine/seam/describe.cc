@@ -22,15 +22,25 @@ constexpr std::array<std::string_view, std::variant_size_v<Input>> input_names =
     "HostResolved",     "DialFailed",     "ProcessSampled",    "SnapshotAsked",     "SnapshotTaken",
     "ReloadDone",       "DiskDone",       "HistoryLoaded",     "AccountsResolved"};
 
-constexpr std::array<std::string_view, 11> job_names = {
+constexpr std::array<std::string_view, 12> job_names = {
     "bcrypt",           "ed25519",        "callout_request",
     "callout_response", "sign_with_seed", "sign_with_credentials",
     "account_push",     "account_merge",  "account_delete",
-    "account_fetch",    "time_zone"};
+    "account_fetch",    "time_zone",      "mosquitto_hash"};
 
 std::string_view name_of(ResolverKind kind) {
   constexpr std::array<std::string_view, 5> names = {"none", "memory", "full", "cache", "url"};
   return names.at(static_cast<std::size_t>(kind));
+}
+
+std::string_view name_of(AclAccess access) {
+  constexpr std::array<std::string_view, 4> names = {"deny", "read", "write", "readwrite"};
+  return names[static_cast<std::size_t>(access)];
+}
+
+std::string_view name_of(CertificateName name) {
+  constexpr std::array<std::string_view, 3> names = {"none", "common_name", "subject"};
+  return names[static_cast<std::size_t>(name)];
 }
 
 std::string_view name_of(CloseCause cause) {

@@ -88,7 +88,7 @@ void fields(V& visit, S& value) {
 template <class V, Of<TransportFacts> S>
 void fields(V& visit, S& value) {
   auto& [is_websocket, is_compressed, tls, cookie_jwt, cookie_username, cookie_password,
-         cookie_token, forwarded_for, memory_bytes] = value;
+         cookie_token, forwarded_for, memory_bytes, mqtt_listener] = value;
   visit("is_websocket", is_websocket);
   visit("is_compressed", is_compressed);
   visit("tls", tls);
@@ -98,6 +98,7 @@ void fields(V& visit, S& value) {
   visit("cookie_token", cookie_token);
   visit("forwarded_for", forwarded_for);
   visit("memory_bytes", memory_bytes);
+  field_since(6, visit, "mqtt_listener", mqtt_listener);
 }
 
 template <class V, Of<ConnectionOpened> S>
@@ -163,7 +164,7 @@ void fields(V& visit, S& value) {
 template <class V, Of<TlsFacts> S>
 void fields(V& visit, S& value) {
   auto& [version, cipher, emails, dns_names, subject, subject_short, spki_sha256, cert_sha256,
-         verified_chain] = value;
+         verified_chain, common_name] = value;
   visit("version", version);
   visit("cipher", cipher);
   visit("emails", emails);
@@ -173,6 +174,7 @@ void fields(V& visit, S& value) {
   visit("spki_sha256", spki_sha256);
   visit("cert_sha256", cert_sha256);
   field_since(5, visit, "verified_chain", verified_chain);
+  field_since(6, visit, "common_name", common_name);
 }
 
 template <class V, Of<TlsChanged> S>

@@ -10,9 +10,12 @@
 namespace rubus {
 
 inline std::uint64_t handshake_memory(const Options& options, std::uint64_t budget) {
-  const bool has_handshakes =
-      options.websocket.listener.enabled ||
-      (options.mqtt_listener.enabled && options.mqtt_listener.tls.policy != TlsPolicy::off);
+  const auto has_tls = [](const ListenerOptions& listener) {
+    return listener.enabled && listener.tls.policy != TlsPolicy::off;
+  };
+  const bool has_handshakes = options.websocket.listener.enabled ||
+                              has_tls(options.mqtt_listener) ||
+                              std::ranges::any_of(options.more_mqtt_listeners, has_tls);
   return has_handshakes ? std::min(budget / 16, std::uint64_t{128} << 20U) : 0;
 }
 

@@ -44,8 +44,9 @@ struct TransportFacts {
   std::string cookie_username;
   std::string cookie_password;
   std::string cookie_token;
-  std::string forwarded_for;       // from X-Forwarded-For; unverified, so only for log lines
-  std::uint64_t memory_bytes = 0;  // what the shell holds for it; the session charges the budget
+  std::string forwarded_for;        // from X-Forwarded-For; unverified, so only for log lines
+  std::uint64_t memory_bytes = 0;   // what the shell holds for it; the session charges the budget
+  std::uint32_t mqtt_listener = 0;  // for Options::mqtt_listener_at()
 };
 
 struct ConnectionOpened {
@@ -106,6 +107,7 @@ struct TlsFacts {
   std::string spki_sha256;                       // hex
   std::string cert_sha256;                       // hex
   std::vector<std::string> verified_chain = {};  // PEM, the client certificate first
+  std::string common_name = {};
 };
 
 enum class TlsStage : std::uint8_t {

@@ -2,10 +2,41 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
+#include <vector>
 
 #include "engine/base/time.h"
 
 namespace rubus {
+
+enum class AclAccess : std::uint8_t { deny, read, write, readwrite };
+
+// A `topic` or `pattern` line of Mosquitto's ACL file.
+struct AclRule {
+  std::string user;  // empty: anonymous clients, or a pattern
+  std::string filter;
+  AclAccess access = AclAccess::deny;
+};
+
+struct PasswordEntry {
+  std::string user;
+  std::string hash;
+};
+
+enum class CertificateName : std::uint8_t { none, common_name, subject };
+
+// The access settings of one listener, with the meaning that they have in Mosquitto.
+struct MosquittoAccess {
+  bool is_enabled = false;  // one of them is configured
+  bool has_password_file = false;
+  bool has_acl_file = false;
+  bool allows_anonymous = false;
+  CertificateName certificate_name = CertificateName::none;
+  std::string account;                   // empty: $G
+  std::vector<PasswordEntry> passwords;  // sorted by user, each once
+  std::vector<AclRule> rules;            // sorted by user, and then those that deny first
+  std::vector<AclRule> patterns;         // those that deny first
+};
 
 struct MqttOptions {
   Duration max_keepalive;                      // 0: no maximum
@@ -16,6 +47,8 @@ struct MqttOptions {
   std::int64_t max_queued_bytes = 67'108'864;  // per session
   std::int64_t max_retained_messages = 100'000;  // per account
   bool discards_new = false;                     // `discard: new`: a full queue refuses publishers
+  Duration abandoned_session_expiry{};           // 0: never
+  Duration sys_interval = seconds(10);           // 0: no $SYS/broker topics
 };
 
 }  // namespace rubus

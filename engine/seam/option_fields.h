@@ -7,6 +7,11 @@
 
 namespace rubus {
 
+template <>
+inline constexpr unsigned enum_values<AclAccess> = 4;
+template <>
+inline constexpr unsigned enum_values<CertificateName> = 3;
+
 template <class V, Of<ResponsePermission> S>
 void fields(V& visit, S& value) {
   auto& [messages_max, time_to_live] = value;
@@ -72,10 +77,40 @@ void fields(V& visit, S& value) {
   visit("timeout", timeout);
 }
 
+template <class V, Of<AclRule> S>
+void fields(V& visit, S& value) {
+  auto& [user, filter, access] = value;
+  visit("user", user);
+  visit("filter", filter);
+  visit("access", access);
+}
+
+template <class V, Of<PasswordEntry> S>
+void fields(V& visit, S& value) {
+  auto& [user, hash] = value;
+  visit("user", user);
+  visit("hash", hash);
+}
+
+template <class V, Of<MosquittoAccess> S>
+void fields(V& visit, S& value) {
+  auto& [is_enabled, has_password_file, has_acl_file, allows_anonymous, certificate_name, account,
+         passwords, rules, patterns] = value;
+  visit("is_enabled", is_enabled);
+  visit("has_password_file", has_password_file);
+  visit("has_acl_file", has_acl_file);
+  visit("allows_anonymous", allows_anonymous);
+  visit("certificate_name", certificate_name);
+  visit("account", account);
+  visit("passwords", passwords);
+  visit("rules", rules);
+  visit("patterns", patterns);
+}
+
 template <class V, Of<ListenerOptions> S>
 void fields(V& visit, S& value) {
-  auto& [enabled, host, port, tls, token, username, password, no_auth_user,
-         authentication_timeout] = value;
+  auto& [enabled, host, port, tls, token, username, password, no_auth_user, authentication_timeout,
+         mosquitto] = value;
   visit("enabled", enabled);
   visit("host", host);
   visit("port", port);
@@ -85,6 +120,7 @@ void fields(V& visit, S& value) {
   visit("password", password);
   visit("no_auth_user", no_auth_user);
   visit("authentication_timeout", authentication_timeout);
+  field_since(6, visit, "mosquitto", mosquitto);
 }
 
 template <class V, Of<WebSocketOptions> S>
@@ -424,7 +460,8 @@ void fields(V& visit, S& value) {
 template <class V, Of<MqttOptions> S>
 void fields(V& visit, S& value) {
   auto& [max_keepalive, max_topic_alias, max_ack_pending, stream_replicas, max_queued_messages,
-         max_queued_bytes, max_retained_messages, discards_new] = value;
+         max_queued_bytes, max_retained_messages, discards_new, abandoned_session_expiry,
+         sys_interval] = value;
   visit("max_keepalive", max_keepalive);
   visit("max_topic_alias", max_topic_alias);
   visit("max_ack_pending", max_ack_pending);
@@ -433,13 +470,16 @@ void fields(V& visit, S& value) {
   visit("max_queued_bytes", max_queued_bytes);
   visit("max_retained_messages", max_retained_messages);
   visit("discards_new", discards_new);
+  field_since(6, visit, "abandoned_session_expiry", abandoned_session_expiry);
+  field_since(6, visit, "sys_interval", sys_interval);
 }
 
 template <class V, Of<Options> S>
 void fields(V& visit, S& value) {
   auto& [identity, limits, authorization, accounts, system_account, cluster, leaf, jetstream, shard,
          tls, trace, monitor, lame_duck_duration, lame_duck_grace_period, headers,
-         fast_producer_stall, match_cache, memory_budget, websocket, mqtt_listener, mqtt] = value;
+         fast_producer_stall, match_cache, memory_budget, websocket, mqtt_listener,
+         more_mqtt_listeners, mqtt] = value;
   visit("identity", identity);
   visit("limits", limits);
   visit("authorization", authorization);
@@ -460,6 +500,7 @@ void fields(V& visit, S& value) {
   field_since(3, visit, "memory_budget", memory_budget);
   field_since(5, visit, "websocket", websocket);
   field_since(5, visit, "mqtt_listener", mqtt_listener);
+  field_since(6, visit, "more_mqtt_listeners", more_mqtt_listeners);
   field_since(5, visit, "mqtt", mqtt);
 }
 

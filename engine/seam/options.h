@@ -287,6 +287,7 @@ struct ListenerOptions {
   std::string password;
   std::string no_auth_user;
   Duration authentication_timeout;  // 0: the server's
+  MosquittoAccess mosquitto{};      // MQTT only
 };
 
 struct WebSocketOptions {
@@ -419,7 +420,14 @@ struct Options {
   std::uint64_t memory_budget = 0;  // of all shards together; 0: no limit
   WebSocketOptions websocket;
   ListenerOptions mqtt_listener;
+  std::vector<ListenerOptions> more_mqtt_listeners{};
   MqttOptions mqtt;
+
+  // 0 is the first listener, whose settings also apply to MQTT over WebSocket.
+  const ListenerOptions& mqtt_listener_at(std::size_t index) const {
+    return index == 0 || index > more_mqtt_listeners.size() ? mqtt_listener
+                                                            : more_mqtt_listeners[index - 1];
+  }
 };
 
 }  // namespace rubus

@@ -57,6 +57,7 @@ enum class JobKind : std::uint8_t {
   account_delete,  // `secret` is the operator's request; the result is the number deleted
   account_fetch,   // `secret` is an account key; the result is the unverified JWT from the URL
   time_zone,       // `secret` is an IANA name; the result is TimeZone::encode()
+  mosquitto_hash_check,  // `secret` against `hash`
 };
 
 // Slow pure work. bcrypt_check: secret against hash. ed25519_verify: signature (64 bytes) over

@@ -10,6 +10,11 @@ add_library(rubus_config STATIC
   language/config_url.cc
   language/config_value.cc
   language/config_world.cc
+  mosquitto/access_files.cc
+  mosquitto/conversion.cc
+  mosquitto/password_hash.cc
+  mosquitto/set_up.cc
+  mosquitto/text_lines.cc
   directives/config_accounts.cc
   directives/config_authorization.cc
   directives/config_callout.cc
@@ -23,6 +28,7 @@ add_library(rubus_config STATIC
   directives/config_listener.cc
   directives/config_mappings.cc
   directives/config_mqtt.cc
+  directives/config_mqtt_access.cc
   directives/config_operator.cc
   directives/config_peers.cc
   directives/config_prometheus.cc

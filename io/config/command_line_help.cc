@@ -50,6 +50,7 @@ std::string help_text() {
       "       rubus COMMAND [options]\n"
       "\nCommands (see 'rubus COMMAND --help'):\n"
       "    top                 Show live statistics of a running server\n"
+      "    mqtt                Manage MQTT sessions and retained topics; convert a mosquitto.conf\n"
       "    doctor              Check a disk, machine or cluster\n"
       "    inspect             Verify a store and list its contents\n"
       "    incident save       Collect the event history of all servers into a file\n"

@@ -210,6 +210,9 @@ void compare_listener(Refusal& refusal, const std::string& block, const Listener
              fresh.tls.policy != TlsPolicy::off);
   must_equal(refusal, block + " verify_and_map", old.tls.map, fresh.tls.map);
   must_equal(refusal, block + " no_auth_user", old.no_auth_user, fresh.no_auth_user);
+  must_equal(refusal, block + " use_identity_as_username or use_subject_as_username",
+             static_cast<std::int64_t>(old.mosquitto.certificate_name),
+             static_cast<std::int64_t>(fresh.mosquitto.certificate_name));
 }
 
 void compare_listeners(Refusal& refusal, const ServerConfig& old, const ServerConfig& fresh) {
@@ -220,6 +223,12 @@ void compare_listeners(Refusal& refusal, const ServerConfig& old, const ServerCo
   compare_listener(refusal, "Websocket", was.websocket.listener, now.websocket.listener);
   must_equal(refusal, "MQTT listen", old.mqtt.address, fresh.mqtt.address);
   compare_listener(refusal, "MQTT", was.mqtt_listener, now.mqtt_listener);
+  must_equal(refusal, "MQTT listeners", static_cast<std::int64_t>(old.mqtt_listener_count()),
+             static_cast<std::int64_t>(fresh.mqtt_listener_count()));
+  for (std::size_t at = 1; at < old.mqtt_listener_count() && !refusal; ++at) {
+    must_equal(refusal, "MQTT listen", old.mqtt_at(at).address, fresh.mqtt_at(at).address);
+    compare_listener(refusal, "MQTT", was.mqtt_listener_at(at), now.mqtt_listener_at(at));
+  }
 }
 
 // ---- cluster ------------------------------------------------------------------------------------

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string_view>
 
+#include "engine/auth/mosquitto_users.h"
 #include "engine/routing/subject.h"
 #include "io/config/directives/config_peers.h"
 #include "io/config/language/config_text.h"
@@ -60,6 +61,33 @@ std::optional<std::string> websocket_start_error(const ServerConfig& config) {
   return listener_login_error(authorization, websocket.listener, "websocket");
 }
 
+std::optional<std::string> mosquitto_access_error(const Options& options,
+                                                  const ListenerOptions& listener) {
+  const MosquittoAccess& access = listener.mosquitto;
+  if (!access.account.empty() && access.account != global_account &&
+      (access.account == options.system_account ||
+       std::ranges::count(options.accounts, access.account, &AccountOptions::name) == 0)) {
+    return "mqtt account " + go_quote(access.account) +
+           " is not configured, or is the system account";
+  }
+  if (!access.is_enabled) {
+    return std::nullopt;
+  }
+  const std::string keys = "mqtt password_file, acl_file, allow_anonymous and use_*_as_username ";
+  if (options.authorization.operators.is_enabled() || options.authorization.callout.has_value()) {
+    return keys + "are not compatible with operator mode or auth callout";
+  }
+  if (!listener.token.empty() || !listener.username.empty() || !listener.no_auth_user.empty() ||
+      listener.tls.map) {
+    return keys +
+           "are not compatible with the listener's user, token, no_auth_user or verify_and_map";
+  }
+  if (access.certificate_name != CertificateName::none && !listener.tls.verify) {
+    return "mqtt use_identity_as_username and use_subject_as_username require tls with verify";
+  }
+  return std::nullopt;
+}
+
 std::optional<std::string> mqtt_start_error(const ServerConfig& config) {
   const Options& options = config.engine;
   if (!options.mqtt_listener.enabled) {
@@ -73,7 +101,13 @@ std::optional<std::string> mqtt_start_error(const ServerConfig& config) {
                ? "mqtt requires JetStream to be enabled on this server"
                : "mqtt requires JetStream to be enabled if running in standalone mode";
   }
-  return listener_login_error(options.authorization, options.mqtt_listener, "mqtt");
+  std::optional<std::string> error;
+  for (std::size_t at = 0; at < config.mqtt_listener_count() && !error; ++at) {
+    const ListenerOptions& listener = options.mqtt_listener_at(at);
+    error = mosquitto_access_error(options, listener);
+    error = error ? error : listener_login_error(options.authorization, listener, "mqtt");
+  }
+  return error;
 }
 
 // In operator mode accounts arrive later; check_operator_mode() has validated their keys.
@@ -225,14 +259,35 @@ void warn_of_websocket_access(const Options& options, std::vector<std::string>& 
     }
   };
   if (websocket.enabled && mqtt.enabled) {
-    check("MQTT clients", has_secret(mqtt), mqtt.tls.verify && !mqtt.tls.map);
+    check("MQTT clients", has_secret(mqtt) || mqtt.mosquitto.is_enabled,
+          mqtt.tls.verify && !mqtt.tls.map &&
+              mqtt.mosquitto.certificate_name == CertificateName::none);
   }
   if (websocket.enabled && options.leaf.enabled) {
     check("Leaf nodes", !options.leaf.users.empty(), options.leaf.tls.verify);
   }
 }
 
-bool is_plain_text(const std::string& password) { return password.substr(0, 2) != "$2"; }
+void warn_of_open_nats_port(const ServerConfig& config, std::vector<std::string>& warnings) {
+  const Authorization& authorization = config.engine.authorization;
+  if (authorization.is_required() && !authorization.admits_anonymous &&
+      authorization.no_auth_user.empty()) {
+    return;
+  }
+  for (std::size_t at = 0; at < config.mqtt_listener_count(); ++at) {
+    const MosquittoAccess& access = config.engine.mqtt_listener_at(at).mosquitto;
+    if (access.has_password_file || access.has_acl_file) {
+      warnings.emplace_back(
+          "NATS clients need no credentials, and the MQTT password_file and acl_file do not apply "
+          "to them");
+      return;
+    }
+  }
+}
+
+bool is_plain_text(const std::string& password) {
+  return password.substr(0, 2) != "$2" && !looks_like_mosquitto_hash(password);
+}
 
 bool has_plain_text_password(const Options& options) {
   const Authorization& authorization = options.authorization;
@@ -316,6 +371,7 @@ std::vector<std::string> start_warnings(const ServerConfig& config) {
     warnings.emplace_back("Cluster name was dynamically generated, consider setting one");
   }
   warn_of_websocket_access(config.engine, warnings);
+  warn_of_open_nats_port(config, warnings);
   const auto unverified = [&warnings](bool insecure, std::string_view links) {
     if (insecure) {
       warnings.push_back("TLS certificate chain and hostname of " + std::string(links) +

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "engine/base/ensure.h"
+#include "io/config/mosquitto/password_hash.h"
 #include "io/jwt/verified_jwt.h"
 #include "io/process/clock_source.h"
 #include "io/process/time_zones.h"
@@ -37,6 +38,8 @@ bool run_job(const Job& job) {
   switch (job.kind) {
     case JobKind::bcrypt_check:
       return check_bcrypt(job);
+    case JobKind::mosquitto_hash_check:
+      return mosquitto::matches_hash(job.secret, job.hash);
     case JobKind::ed25519_verify:
       return verify_ed25519(job);
     case JobKind::callout_request:

@@ -89,8 +89,7 @@ std::shared_ptr<const TlsContext> ShardLoop::accepting_tls(ConnectionKind kind) 
       return tls_.route;
     case ConnectionKind::leaf:
       return tls_.leaf;
-    case ConnectionKind::mqtt:
-      return tls_.mqtt;
+    case ConnectionKind::mqtt:  // its handshake is complete before a shard gets it
     case ConnectionKind::sibling:
       return nullptr;
   }
@@ -116,6 +115,10 @@ void ShardLoop::set_tls(TlsContexts tls) {
 
 // The settings that a new handshake like the finished one of `socket` would get.
 std::shared_ptr<const TlsContext> ShardLoop::current_tls(const TcpSocket& socket) const {
+  if (socket.kind == ConnectionKind::mqtt && socket.websocket == nullptr) {
+    const std::size_t listener = socket.tls->context().mqtt_listener;
+    return listener < tls_.mqtt.size() ? tls_.mqtt[listener] : nullptr;
+  }
   if (!socket.tls->is_dialed()) {
     return socket.websocket != nullptr ? tls_.websocket : accepting_tls(socket.kind);
   }

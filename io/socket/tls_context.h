@@ -41,7 +41,8 @@ class TlsContext {
   WallTime certificate_end() const;
   const std::vector<std::string>& pinned_certs() const { return pinned_certs_; }
 
-  std::string leaf_remote;  // identifies the remote that it dials, across reloads
+  std::string leaf_remote;        // identifies the remote that it dials, across reloads
+  std::size_t mqtt_listener = 0;  // the listener that it accepts for
 
  private:
   struct Free {
@@ -67,7 +68,7 @@ struct TlsContexts {
   std::shared_ptr<const TlsContext> route;
   std::shared_ptr<const TlsContext> leaf;
   std::shared_ptr<const TlsContext> websocket;
-  std::shared_ptr<const TlsContext> mqtt;
+  std::vector<std::shared_ptr<const TlsContext>> mqtt;  // by listener
   std::shared_ptr<const TlsContext> dialed_route;
   std::vector<std::shared_ptr<const TlsContext>> dialed_leaf;  // by LeafOptions.remotes
 };

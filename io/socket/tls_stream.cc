@@ -84,6 +84,20 @@ std::string cert_sha256(X509* certificate) {
   return text;
 }
 
+// The first one, as in Mosquitto. Empty if it has a NUL, which could pass for a shorter name.
+std::string common_name_of(X509* certificate) {
+  const X509_NAME* const name = X509_get_subject_name(certificate);
+  const int index = X509_NAME_get_index_by_NID(name, NID_commonName, -1);
+  unsigned char* bytes = nullptr;
+  const int size =
+      index < 0
+          ? 0
+          : ASN1_STRING_to_UTF8(&bytes, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(name, index)));
+  const std::string text = size > 0 ? std::string(bytes, bytes + size) : std::string();
+  OPENSSL_free(bytes);
+  return text.find('\0') == std::string::npos ? text : std::string();
+}
+
 std::string subject_text(X509* certificate) {
   BIO* const memory = BIO_new(BIO_s_mem());
   X509_NAME_print_ex(memory, X509_get_subject_name(certificate), 0,
@@ -326,6 +340,7 @@ std::shared_ptr<const TlsFacts> TlsStream::facts() const {
     add_alternative_names(peer, *facts);
     facts->subject = subject_text(peer);
     facts->subject_short = facts->subject;
+    facts->common_name = common_name_of(peer);
     facts->spki_sha256 = spki_sha256(peer);
     facts->cert_sha256 = cert_sha256(peer);
     facts->verified_chain = verified_chain_pem(stream_.get());

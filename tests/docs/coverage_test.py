@@ -14,7 +14,7 @@ ILLUSTRATION = "illustration"  # a diagram, an output or an excerpt of the sourc
 ELSEWHERE = {
     ("README.md", "./dev run"): "tests/fresh/fresh.sh",
     ("README.md", "stream add ORDERS"): "tests/docs/server_test.py",
-    ("docs/mosquitto.md", "authorization {"): "tests/mqtt/system/manual.py",
+    ("docs/mosquitto.md", "password_file"): "tests/mqtt/system/manual.py",
     ("docs/mosquitto.md", "connection rubus"): "tests/mqtt/system/manual.py",
     ("docs/scenarios.md", "scenario 2\n"): "tests/incident/scenarios_test.py",
     ("docs/scheduled-backups.md", "rclone:"): "tests/deploy/backup_test.py",

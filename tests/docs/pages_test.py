@@ -14,7 +14,7 @@ DIRECTIVE_FILES = {
     "Cluster": ["cluster", "peers"],
     "Leaf nodes": ["leafnodes"],
     "WebSocket": ["websocket", "listener"],
-    "MQTT": ["mqtt"],
+    "MQTT": ["mqtt", "mqtt_access"],
     "TLS": ["tls"],
     "Authorization": ["authorization", "callout"],
     "Accounts": ["accounts", "exports", "mappings"],

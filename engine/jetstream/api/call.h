@@ -144,6 +144,7 @@ class ApiCall {
 
 std::span<const ApiEndpoint> stream_endpoints();
 std::span<const ApiEndpoint> consumer_endpoints();
+std::span<const ApiEndpoint> mqtt_endpoints();
 
 // What the server and the account of a request allow.
 StreamRules stream_rules(const ApiCall& call, const StreamConfig& config, bool is_pedantic);

@@ -33,6 +33,10 @@ class CatalogueKeeper;
 class GroupTable;
 class MetaGroup;
 
+namespace mqtt_state {
+class StateService;
+}
+
 // What the subscriptions of JetStream in an account are for; of messages for streams see
 // StreamHost.
 enum class Ear : std::uint32_t { api, domain_api, acknowledgement, flow, transfer };
@@ -132,6 +136,7 @@ struct JetStreamContext {
   // For code that runs only in a cluster. All other code asks `metadata` or its StreamLog.
   const CatalogueKeeper* catalogue = nullptr;
   GroupTable* groups = nullptr;
+  mqtt_state::StateService* mqtt_service = nullptr;  // set once MQTT is in use
 };
 
 }  // namespace rubus

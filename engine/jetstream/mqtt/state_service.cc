@@ -26,6 +26,10 @@ void StateService::start() {
   }
   gateway_id_ =
       hash_of(context_.step.options->identity.server_name) << 32U | random_.next() >> 32U | 1U;
+  context_.mqtt_service = this;
+  context_.step.mqtt_workspace->state_figures = [this](std::string_view account) {
+    return figures_of(account);
+  };
   bus_ = std::make_unique<Bus>(context_);
   intake_ = std::make_unique<StreamIntake>(context_, streams_, *bus_);
   bus_->listen(bus_->gateway_address(gateway_id_));
@@ -57,6 +61,27 @@ mqtt::SessionLink& StateService::open(Account& account, const mqtt::SessionReque
 StreamHost* StateService::find_host(std::string_view account) const {
   const AccountStreams* const streams = streams_.find_account(account);
   return is_serving_ && streams != nullptr ? streams->find(state_stream_name) : nullptr;
+}
+
+bool StateService::remove_session(const StreamHost& host, std::string_view client_id) {
+  const auto found = coordinators_.find(host.account().name());
+  return found != coordinators_.end() && found->second != nullptr && found->second->leads(&host) &&
+         host.serves() && found->second->remove_session(client_id);
+}
+
+std::optional<mqtt::StateFigures> StateService::figures_of(std::string_view account) const {
+  const StreamHost* const host = find_host(account);
+  const SessionTable* const table = host == nullptr ? nullptr : host->state().find_mqtt_sessions();
+  if (table == nullptr) {
+    return std::nullopt;
+  }
+  const Stream& stream = host->stream();
+  mqtt::StateFigures figures{table->sessions().size(), 0, count_retained(stream),
+                             stream.messages().messages(), stream.bytes()};
+  for (const auto& [gateway, record] : table->gateways()) {
+    figures.connected += record.connections.size();
+  }
+  return figures;
 }
 
 bool StateService::run(bool is_serving) {

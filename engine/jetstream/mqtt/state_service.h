@@ -7,6 +7,7 @@
 #include <string>
 
 #include "engine/jetstream/host/stream_table.h"
+#include "engine/mqtt/workspace.h"
 #include "engine/mqtt_state/session_link.h"
 
 namespace rubus::mqtt_state {
@@ -29,6 +30,8 @@ class StateService final : public mqtt::SessionLinks {
   // Returns false if MQTT is not in use.
   bool run(bool is_serving);
   Instant wake_at() const;
+  // False if the session does not exist, or `host` cannot change it now.
+  bool remove_session(const StreamHost& host, std::string_view client_id);
   void count_interest(const Account& account) const;
   // Before the accounts end. Links may still be closed afterwards.
   void stop();
@@ -36,6 +39,7 @@ class StateService final : public mqtt::SessionLinks {
  private:
   void start();
   StreamHost* find_host(std::string_view account) const;
+  std::optional<mqtt::StateFigures> figures_of(std::string_view account) const;
   void find_state_streams();
   void provision();
   void run_coordinators();

@@ -69,11 +69,11 @@ class Replication {
 
   // What concerns every message goes to the leader of the stream alone.
   static constexpr auto api_subjects = std::to_array<std::string_view>(
-      {"$JS.API.*", "$JS.API.STREAM.>", "$JS.API.SERVER.>", "$JS.API.META.>", "$JS.API.ACCOUNT.>",
-       "$JS.API.CONSUMER.CREATE.>", "$JS.API.CONSUMER.DURABLE.>", "$JS.API.CONSUMER.NAMES.>",
-       "$JS.API.CONSUMER.LIST.>", "$JS.API.CONSUMER.INFO.>", "$JS.API.CONSUMER.DELETE.>",
-       "$JS.API.CONSUMER.PAUSE.>", "$JS.API.CONSUMER.RESET.>", "$JS.API.CONSUMER.UNPIN.>",
-       "$JS.API.CONSUMER.LEADER.>", "$JS.API.CONSUMER.PEER.>"});
+      {"$JS.API.*", "$JS.API.STREAM.>", "$JS.API.SERVER.>", "$JS.API.META.>", "$JS.API.MQTT.>",
+       "$JS.API.ACCOUNT.>", "$JS.API.CONSUMER.CREATE.>", "$JS.API.CONSUMER.DURABLE.>",
+       "$JS.API.CONSUMER.NAMES.>", "$JS.API.CONSUMER.LIST.>", "$JS.API.CONSUMER.INFO.>",
+       "$JS.API.CONSUMER.DELETE.>", "$JS.API.CONSUMER.PAUSE.>", "$JS.API.CONSUMER.RESET.>",
+       "$JS.API.CONSUMER.UNPIN.>", "$JS.API.CONSUMER.LEADER.>", "$JS.API.CONSUMER.PEER.>"});
   // The requests whose answers add up what all servers know.
   static std::span<const ApiEndpoint> summary_endpoints();
 

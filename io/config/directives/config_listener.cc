@@ -51,7 +51,7 @@ void read_listener(ListenerReading& block, std::span<const Directive<ListenerRea
   }
   read_map(table, block, field.value, field.report, field.source);
   block.options.enabled = block.shell.is_enabled();
-  if (!block.options.enabled) {
+  if (!block.options.enabled && !block.has_listeners) {
     return field.remark("has no effect: it names no port");
   }
   default_if_zero(block.shell.address.host, ListenAddress{}.host);

@@ -12,6 +12,7 @@ struct ListenerReading {
   ListenerConfig& shell;
   ListenerOptions& options;
   bool no_tls = false;
+  bool has_listeners = false;  // the block needs no port of its own
 };
 
 // Reads the block by the common directives and `own`.

@@ -105,6 +105,7 @@ struct ServerConfig {
   ListenerConfig websocket;
   WebSocketHttp websocket_http;
   ListenerConfig mqtt;
+  std::vector<ListenerConfig> more_mqtt;  // one per engine.more_mqtt_listeners
   // Ports of other servers; what is said there is in engine.cluster and engine.leaf.
   std::optional<ListenAddress> cluster_listen;
   std::optional<ListenAddress> leaf_listen;
@@ -131,6 +132,11 @@ struct ServerConfig {
   std::int64_t record_keep = 3;
   std::vector<ConfigWarning> warnings;
   std::vector<StartRefusal> start_errors;  // found while reading; `-t` passes over them
+
+  std::size_t mqtt_listener_count() const { return mqtt.is_enabled() ? 1 + more_mqtt.size() : 0; }
+  const ListenerConfig& mqtt_at(std::size_t index) const {
+    return index == 0 ? mqtt : more_mqtt[index - 1];
+  }
 };
 
 }  // namespace rubus::io

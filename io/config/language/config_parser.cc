@@ -254,7 +254,7 @@ ConfigParser::Failure ConfigParser::add_copy(const ConfigValue& original,
   }
   ConfigValue copy = original;
   copy.place = place_of(token);
-  copy.used_as_variable = false;
+  copy.used_as_variable = copy.replaces_earlier = false;
   return add(std::move(copy));
 }
 
@@ -338,6 +338,7 @@ void ConfigParser::set(Context& map, std::string key, ConfigValue value) {
   if (added) {
     map.value.entries.push_back({std::move(key), std::move(value)});
   } else {
+    value.replaces_earlier = true;
     map.value.entries[place->second].value = std::move(value);
   }
 }

@@ -38,6 +38,7 @@ struct ConfigValue {
   std::vector<ConfigEntry> entries;  // map
   ConfigPlace place;
   bool used_as_variable = false;  // an unknown key is no error when something refers to it
+  bool replaces_earlier = false;  // the map has had this key before
 
   const ConfigValue* find(std::string_view key) const;
 };

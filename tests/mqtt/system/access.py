@@ -34,7 +34,7 @@ def refused_login_has_no_effect(t):
     for credentials in ({}, {"username": "admin", "password": "x"}, login("x"), login("nats")):
         t.refused(t.open().send(t.encode.connect("id", will=p.Will("w"), **credentials),
                                 t.encode.publish("a")), 5, 0x87)
-    t.refused(t.open().send_connect("id", will=p.Will("closed"), **login("limited")), 5, 0x87)
+    t.connect(will=p.Will("closed"), **login("limited")).drop()
     t.refused(t.open().send_connect("id", **login("c")), 3, 0x88)  # no JetStream
     owner.quiet()
 
@@ -67,14 +67,14 @@ def denied_topics_are_not_delivered_by_any_path(t):
     limited = login("limited")
     live = t.connect(**limited)
     equal(live.subscribe_all([("#", 1), ("open/#", 1), ("$share/g/closed", 1), ("open/secret", 1)]),
-          [0x87, 1, 0x87, 0x87] if t.is_v5 else [0x80, 1, 0x80, 0x80])
-    shared = t.connect(**limited).subscribe("$share/g/open/+")
-    t.persistent(**limited).subscribe("open/#").disconnect()
+          [1, 1, 0x87, 0x87] if t.is_v5 else [1, 1, 0x80, 0x80])
+    shared = t.connect(**limited).subscribe("$share/g/#")
+    t.persistent(**limited).subscribe("#").disconnect()
     t.persistent("inherited", **login("admin")).subscribe("closed").disconnect()
     publisher = t.connect(**login("admin"))
     publisher.publish_all(((name, name) for name in ("closed", "open/secret", "open/a")),
                           retain=True)
-    for client in (live, shared, t.resume(**limited), t.connect(**limited).subscribe("open/+")):
+    for client in (live, shared, t.resume(**limited), t.connect(**limited).subscribe("#")):
         client.receives("open/a")
     heir = t.persistent("inherited", present=None, **limited)
     publisher.publish("closed", qos=0)

@@ -3,9 +3,12 @@
 import re
 from pathlib import Path
 
-from brokers import TOOLS, Mosquitto
+import certificates
+from brokers import TOOLS, Mosquitto, sp
 from case import case, case5
 from raw_client import equal
+
+from system.mosquitto_files import hashed
 
 DOCS = Path(__file__).resolve().parents[3] / "docs"
 
@@ -25,11 +28,21 @@ def table_of_topics_is_right(t):
 def bridge_copies_retained_messages_and_carries_traffic(t):
     config, bridge = re.findall(r"```text\n(.*?)```", (DOCS / "mosquitto.md").read_text(), re.S)
     bridge = bridge if t.is_v5 else bridge.replace("mqttv50", "mqttv311")
-    new, = t.start(top=config[config.index("authorization"):])
+    made, ports = certificates.make(t.workspace()), [sp.free_port(), sp.free_port()]
+    folder = Path(t.workspace())
+    (folder / "passwd").write_text(f"homeassistant:{hashed('change-me')}\nzigbee:{hashed('z')}\n")
+    (folder / "acl").write_text("user homeassistant\ntopic #\nuser zigbee\ntopic zigbee2mqtt/#\n")
+    for written, used in (("/etc/mosquitto", folder), ("server.pem", f'"{made.server_cert}"'),
+                          ("server-key.pem", f'"{made.server_key}"'),
+                          ("port: 1883", f'listen: "127.0.0.1:{ports[0]}"'),
+                          ("port: 8883", f'listen: "127.0.0.1:{ports[1]}"')):
+        config = config.replace(written, str(used))
+    new, = t.start(top=re.sub("^(listen|jetstream).*", "", config, flags=re.M))
+    new.mqtt = ports[0]
     old, = Mosquitto(t, TOOLS / "mqtt/mosquitto").nodes
     topics = [f"zigbee2mqtt/lamp {index}" for index in range(50)]
     t.connect(node=old).publish_all(((topic, "on") for topic in topics), retain=True).disconnect()
-    moved = t.connect(username="zigbee", password="change-me-too").subscribe("zigbee2mqtt/#")
+    moved = t.connect(username="zigbee", password="z").subscribe("zigbee2mqtt/#")
     old.server.stop()
     old.config.write_text(old.config.read_text()
                           + bridge.replace("rubus.example:1883", f"127.0.0.1:{new.mqtt}"))

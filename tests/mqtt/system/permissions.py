@@ -56,7 +56,7 @@ def wildcard_permission_covers_no_dollar_topic(t):
            ("$JS/API/STREAM/DELETE/$MQTT_state", "$SYS/REQ/USER/INFO")], [0x87, 0x87])
     equal(lamp.subscribe_all([("$JS/EVENT/#", 0), ("$SYS/+", 0), ("$own/+", 0)]), [0x87, 0x87, 0])
     lamp.publish("$own/a", "named").receives("named")
-    t.refused(t.open().send_connect("id", will=p.Will("$JS/API/INFO"), **LAMP), 5, 0x87)
+    t.connect(will=p.Will("$JS/API/STREAM/PURGE/$MQTT_state"), **LAMP).drop()
     lamp.subscribe("#").receives("shut")
 
 

@@ -51,6 +51,7 @@ void Coordinator::run() {
     feeds_.run(channels_);
     watch_gateways();
     lifecycle_.expire();
+    remover_.expire_abandoned();
     log_.end_entry();
     execute_batches();
     feeds_.run(channels_);
@@ -128,7 +129,7 @@ Instant Coordinator::wake_at() const {
   if (!log_.host.serves()) {
     return later;
   }
-  Instant first = std::min({feeds_.wake_at(), lifecycle_.wake_at(),
+  Instant first = std::min({feeds_.wake_at(), lifecycle_.wake_at(), remover_.wake_at(),
                             silent_seconds_.empty() ? Instant::never() : tick_at_});
   for (const auto& [gateway, channel] : channels_) {
     if (channel->may_send()) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "engine/jetstream/mqtt/coordinator/lifecycle.h"
+#include "engine/jetstream/mqtt/coordinator/session_remover.h"
 
 namespace rubus::mqtt_state {
 
@@ -18,6 +19,7 @@ class Coordinator {
   bool leads(const StreamHost* host) const;
   void on_request(const Request& request);
   void run();
+  bool remove_session(std::string_view client_id) { return remover_.remove(client_id); }
   Instant wake_at() const;
 
  private:
@@ -36,6 +38,7 @@ class Coordinator {
   Feeds feeds_{log_};
   Router router_{log_, feeds_, channels_};
   Lifecycle lifecycle_{log_, feeds_, router_, channels_};
+  SessionRemover remover_{log_, lifecycle_, channels_};
   // Counted in ticks, so that a pause of this server does not make the others look dead.
   SortedMap<GatewayId, std::int64_t> silent_seconds_;
   Instant tick_at_;
