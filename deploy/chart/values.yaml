@@ -141,6 +141,30 @@ config:
       key: tls.key
       merge: {}
       patch: []
+    # Mosquitto's files, as keys of a Secret. Servers reload them when it changes.
+    files:
+      secretName:
+      dir: /etc/nats-mqtt
+      passwordFile:
+      aclFile:
+    allowAnonymous:
+    abandonedSessionExpiry:  # such as 336h
+    sysInterval:             # such as 10s; 0s turns $SYS/broker off
+    merge: {}
+    patch: []
+
+  # A second MQTT port, with the users of the first. Needs config.mqtt.
+  mqtts:
+    enabled: false
+    port: 8883
+    tls:
+      enabled: true
+      secretName:
+      dir: /etc/nats-certs/mqtts
+      cert: tls.crt
+      key: tls.key
+      merge: {}
+      patch: []
     merge: {}
     patch: []
 
@@ -201,7 +225,7 @@ container:
   # A server that reaches a CPU limit is throttled for up to 100 ms at a time.
   resources: {}
   # Extra fields, such as hostPort.
-  ports: {nats: {}, leafnodes: {}, websocket: {}, mqtt: {}, cluster: {}, monitor: {}}
+  ports: {nats: {}, leafnodes: {}, websocket: {}, mqtt: {}, mqtts: {}, cluster: {}, monitor: {}}
   merge: {}
   patch: []
 
@@ -263,6 +287,7 @@ service:
     leafnodes: {enabled: true}
     websocket: {enabled: true}
     mqtt: {enabled: true}
+    mqtts: {enabled: true}
     cluster: {enabled: false}
     monitor: {enabled: false}
   merge: {}                # merged into the Service, such as spec.type

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """merge, patch and $tplYaml have the upstream chart's effect, and rendering is repeatable."""
 
+import base64
 import pathlib
 import re
 import unittest
@@ -24,6 +25,45 @@ class Manual(unittest.TestCase):
         self.assertTrue(examples)
         for values in examples:
             self.assertNotEqual(render(values), render(), values)
+
+
+class Mqtt(unittest.TestCase):
+    VALUES = """config:
+      jetstream: {enabled: true}
+      mqtt:
+        enabled: true
+        files: {secretName: users, passwordFile: passwd, aclFile: acl}
+        allowAnonymous: false
+        abandonedSessionExpiry: 336h
+        sysInterval: 0
+      mqtts: {enabled: true, tls: {secretName: certificate}}
+    """
+
+    def test_files_and_a_second_port_reach_the_server(self):
+        objects = render(self.VALUES)
+        stored = objects["Secret", "nats-live"]["data"]["live-mqtt.conf"]
+        config = " ".join(base64.b64decode(stored).decode().split())
+        for part in ('password_file: "/etc/nats-mqtt/passwd"', 'acl_file: "/etc/nats-mqtt/acl"',
+                     "allow_anonymous: false", 'abandoned_session_expiry: "336h"',
+                     'sys_interval: "0"',
+                     'listeners: [ { port: 8883 tls { cert_file: "/etc/nats-certs/mqtts/tls.crt"'):
+            self.assertIn(part, config)
+        secrets = {each["name"]: each.get("secret", {}).get("secretName")
+                   for each in pod_spec(objects)["volumes"]}
+        mounted = {each["mountPath"]: secrets.get(each["name"])
+                   for each in container(objects)["volumeMounts"]}
+        self.assertEqual((mounted["/etc/nats-mqtt"], mounted["/etc/nats-certs/mqtts"]),
+                         ("users", "certificate"))
+        ports = {each["name"]: each["port"] for each in objects["Service", "nats"]["spec"]["ports"]}
+        self.assertEqual((ports["mqtt"], ports["mqtts"]), (1883, 8883))
+
+    def test_incomplete_values_are_refused(self):
+        for old, new, words in (("secretName: users, ", "", "config.mqtt.files"),
+                                ("336h", "14d", "abandonedSessionExpiry"),
+                                ("secretName: certificate", "", "mqtts.tls.secretName"),
+                                ("  enabled: true", "  enabled: false", "needs config.mqtt")):
+            with self.assertRaisesRegex(Refused, words):
+                render(self.VALUES.replace(old, new))
 
 
 class Patches(unittest.TestCase):

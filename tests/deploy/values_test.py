@@ -31,7 +31,10 @@ config:
   leafnodes: {enabled: true, tls: {enabled: true, secretName: three}}
   websocket:
     {enabled: true, tls: {enabled: true, secretName: four}, ingress: {enabled: true, hosts: [a]}}
-  mqtt: {enabled: true, tls: {enabled: true, secretName: five}}
+  mqtt:
+    {enabled: true, tls: {enabled: true, secretName: five}, allowAnonymous: false,
+     files: {secretName: six, passwordFile: passwd, aclFile: acl}}
+  mqtts: {enabled: true, tls: {secretName: seven}}
   resolver: {enabled: true}
 container: {image: {repository: mirror/rubus}}
 promExporter: {enabled: true, podMonitor: {enabled: true}}
@@ -78,6 +81,8 @@ SHOWN = {
     "config.resolver.pvc.size": ("79Gi", "storage: 79Gi"),
     "backup.pvc.size": ("80Gi", "storage: 80Gi"),
     "backup.rclone.image.pullPolicy": ("Always", "imagePullPolicy: Always"),
+    "config.mqtt.abandonedSessionExpiry": ("81h", 'abandoned_session_expiry: "81h"'),
+    "config.mqtt.sysInterval": ("82s", 'sys_interval: "82s"'),
     "config.cluster.replicas": (7, "replicas: 7"),
     "global.image.pullPolicy": ("Never", "imagePullPolicy: Never"),
     "container.image.pullPolicy": ("Always", "imagePullPolicy: Always"),
@@ -118,6 +123,8 @@ class Values(unittest.TestCase):
             values["config"]["jetstream"]["import"]["enabled"] = False  # it needs volumes
             values["config"]["mqtt"]["enabled"] = values["config"]["jetstream"]["enabled"]
             values["backup"]["enabled"] = values["config"]["jetstream"]["enabled"]
+        if not values["config"]["mqtt"]["enabled"]:
+            values["config"]["mqtts"]["enabled"] = False
         text = template(values)
         files = re.findall(r"live-\w+\.conf: (\S+)", text)
         return text + "".join(base64.b64decode(each).decode() for each in files)

@@ -73,7 +73,13 @@ config:
     ingress:
       {<<: *optionalObject, hosts: list, path: text, pathType: text, className: text, tlsSecretName: text,
        annotations: use config.websocket.ingress.merge.metadata.annotations}
-  mqtt: *listener
+  mqtt:
+    <<: *listener
+    files: {secretName: text, dir: text, passwordFile: text, aclFile: text}
+    allowAnonymous: choice
+    abandonedSessionExpiry: text
+    sysInterval: text
+  mqtts: *listener
   resolver:
     <<: *part
     enabled: flag
@@ -101,7 +107,7 @@ container:
   resources: &resources {requests: map, limits: map, claims: list}
   ports: &ports
     {nats: map, leafnodes: map, cluster: map, monitor: map,
-     websocket: map, mqtt: map, gateway: map, profiling: map}
+     websocket: map, mqtt: map, mqtts: map, gateway: map, profiling: map}
   securityContext: use container.merge.securityContext
   startupProbe: use container.merge.startupProbe
   readinessProbe: use container.merge.readinessProbe

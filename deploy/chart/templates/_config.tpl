@@ -46,7 +46,9 @@ leafnodes: {{ include "rubus.customize" (list $block .leafnodes "config.leafnode
 websocket: {{ include "rubus.customize" (list $block .websocket "config.websocket") }}
 {{- end }}
 {{- if .mqtt.enabled }}
-mqtt: {{ include "rubus.customize" (list (include "rubus.listener" (list $ "mqtt")) .mqtt "config.mqtt") }}
+mqtt: {{ include "rubus.customize" (list (include "rubus.mqttBlock" $) .mqtt "config.mqtt") }}
+{{- else if .mqtts.enabled }}
+{{- fail "config.mqtts.enabled: is a second MQTT port, so it needs config.mqtt.enabled" }}
 {{- end }}
 {{- if .resolver.enabled }}
 resolver: {{ include "rubus.customize" (list (dict "type" "full" "dir" .resolver.dir) .resolver "config.resolver") }}
@@ -78,6 +80,40 @@ port: {{ $listener.port }}
   {{- end }}
   {{- with include "rubus.caFile" (first $) }}{{ $_ := set $block "ca_file" . }}{{ end }}
 tls: {{ include "rubus.customize" (list $block . (printf "config.%s.tls" (last $))) }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{- define "rubus.mqttBlock" -}}
+{{- $mqtt := .Values.config.mqtt -}}
+{{ include "rubus.listener" (list . "mqtt") }}
+{{- with $mqtt.files }}
+{{- if ne (empty .secretName) (empty (or .passwordFile .aclFile)) }}
+  {{- fail "config.mqtt.files: set secretName together with passwordFile, aclFile or both" }}
+{{- end }}
+{{- if .passwordFile }}
+password_file: {{ print .dir "/" .passwordFile | clean | quote }}
+{{- end }}
+{{- if .aclFile }}
+acl_file: {{ print .dir "/" .aclFile | clean | quote }}
+{{- end }}
+{{- end }}
+{{- if kindIs "bool" $mqtt.allowAnonymous }}
+allow_anonymous: {{ $mqtt.allowAnonymous }}
+{{- end }}
+{{- range $value, $directive := dict "abandonedSessionExpiry" "abandoned_session_expiry" "sysInterval" "sys_interval" }}
+{{- with get $mqtt $value }}
+{{- if not (regexMatch `^(0|(\d+[hms])+)$` .) }}
+  {{- fail (printf "config.mqtt.%s: must be a duration in h, m or s, such as 336h" $value) }}
+{{- end }}
+{{ $directive }}: {{ quote . }}
+{{- end }}
+{{- end }}
+{{- with .Values.config.mqtts }}
+{{- if and .enabled .tls.enabled (not (or .tls.secretName .tls.merge .tls.patch)) }}
+  {{- fail "config.mqtts.tls.secretName: required with TLS; name the Secret that holds the certificate" }}
+{{- else if .enabled }}
+listeners: [{{ include "rubus.customize" (list (include "rubus.listener" (list $ "mqtts")) . "config.mqtts") }}]
 {{- end }}
 {{- end }}
 {{- end }}

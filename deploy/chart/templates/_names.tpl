@@ -93,7 +93,7 @@ rubus/store: {{ include "rubus.hasVolumes" . | empty | ternary "memory" "disk" }
 
 {{/* The enabled listeners as a YAML list of name, port and protocol. */}}
 {{- define "rubus.ports" -}}
-{{- range $name := list "nats" "leafnodes" "websocket" "mqtt" "cluster" "monitor" }}
+{{- range $name := list "nats" "leafnodes" "websocket" "mqtt" "mqtts" "cluster" "monitor" }}
 {{- $listener := get $.Values.config $name }}
 {{- if or (eq $name "nats") $listener.enabled (and (eq $name "cluster") (include "rubus.isCluster" $)) }}
 {{- $protocols := eq $name "monitor" "websocket" | ternary (list "http" "https") (list "tcp" "tls") }}

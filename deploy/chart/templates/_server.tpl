@@ -47,6 +47,11 @@ volumeMounts:
 
 {{- define "rubus.certificates" -}}
 {{- include "rubus.caMount" . }}
+{{- with .Values.config.mqtt }}
+{{- if and .enabled .files.secretName }}
+- {name: mqtt-files, mountPath: {{ .files.dir | quote }}, secret: {secretName: {{ .files.secretName | quote }}}}
+{{- end }}
+{{- end }}
 {{- range $port := include "rubus.ports" . | fromYamlArray }}
 {{- with (get $.Values.config $port.name).tls }}
 {{- if and .enabled .secretName }}

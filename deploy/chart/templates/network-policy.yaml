@@ -14,7 +14,7 @@ spec:
   ingress:
   - ports:
     - port: nats
-    {{- range list "leafnodes" "websocket" "mqtt" }}
+    {{- range list "leafnodes" "websocket" "mqtt" "mqtts" }}
     {{- if (get $.Values.config .).enabled }}
     - port: {{ . }}
     {{- end }}
