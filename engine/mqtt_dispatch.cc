@@ -21,8 +21,8 @@ void SessionClient::on_subscription_changed(StateResult result) {
   static_cast<Session*>(this)->on_subscription_changed(result);
 }
 
-void SessionClient::on_publish_live(const PublishCommand& publish) {
-  static_cast<Session*>(this)->on_publish_live(publish);
+void SessionClient::on_publish_live(const PublishCommand& publish, const MatchResult& wanted) {
+  static_cast<Session*>(this)->on_publish_live(publish, wanted);
 }
 
 void SessionClient::on_published(std::uint16_t packet_id, std::uint8_t qos, StateResult result,
@@ -46,6 +46,10 @@ void SessionClient::on_link_drained() { static_cast<Session*>(this)->on_link_dra
 
 bool SessionClient::wants_deliveries() const {
   return static_cast<const Session*>(this)->wants_deliveries();
+}
+
+std::vector<StateSubscription> SessionClient::retained_subscriptions() const {
+  return static_cast<const Session*>(this)->retained_subscriptions();
 }
 
 void SessionLink::publish(const StateMessage& message, std::uint16_t packet_id) {
@@ -76,6 +80,10 @@ bool SessionLink::received(std::uint16_t packet_id) {
 
 bool SessionLink::is_delivered_by_state(const PublishCommand& publish) const {
   return static_cast<const mqtt_state::Link*>(this)->is_delivered_by_state(publish);
+}
+
+bool SessionLink::takes_live_copy(const PublishCommand& publish) {
+  return static_cast<mqtt_state::Link*>(this)->takes_live_copy(publish);
 }
 
 void SessionLink::on_live_retained(std::string_view subject, std::string_view payload) {

@@ -47,6 +47,7 @@ add_library(rubus_sim_world STATIC
   model/calm.cc
   model/cluster_model.cc
   model/consumer_model.cc
+  model/mqtt_convergence.cc
   model/mqtt_model.cc
   model/naive_subject.cc
   model/permission_model.cc

@@ -48,6 +48,15 @@ void add_mqtt_connections(MetricsText& metrics, std::string_view server_id,
   const std::array<MetricLabel, 1> labels = {{{"server_id", server_id}}};
   metrics.add("rubus_mqtt_connections", MetricKind::gauge, "Connected MQTT clients.", labels,
               counts.connections);
+  metrics.add("rubus_mqtt_degraded", MetricKind::gauge,
+              "Accounts whose MQTT clients this server serves without their replicated state.",
+              labels, counts.degraded_accounts);
+  metrics.add("rubus_mqtt_unstored_retained_messages", MetricKind::gauge,
+              "Retained MQTT messages that wait in memory until they can be stored.", labels,
+              counts.unstored_retained);
+  metrics.add("rubus_mqtt_resync_disconnects_total", MetricKind::counter,
+              "MQTT subscribers that were disconnected because they may have missed a message.",
+              labels, counts.resync_disconnects);
   metrics.add("rubus_mqtt_refused_connections_total", MetricKind::counter,
               "MQTT CONNECT packets that were refused.", labels, counts.refused_connections);
   metrics.add("rubus_mqtt_invalid_packets_total", MetricKind::counter,

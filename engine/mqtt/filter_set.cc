@@ -149,6 +149,18 @@ void FilterSet::mark_denials(const Filter& filter) const {
   }
 }
 
+std::vector<StateSubscription> FilterSet::for_retained() const {
+  std::vector<StateSubscription> found;
+  for (const auto& [text, filter] : filters_) {
+    const FilterOptions& options = filter->options;
+    if (filter->group().empty() && options.retain_handling != RetainHandling::never) {
+      found.push_back({std::string(text), std::string(filter->subject()), options.identifier,
+                       options.qos, false, options.no_local, options.retain_as_published});
+    }
+  }
+  return found;
+}
+
 std::vector<std::string> FilterSet::recheck() {
   std::vector<std::string> denied;
   for (const auto& [text, filter] : filters_) {

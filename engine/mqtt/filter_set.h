@@ -15,6 +15,7 @@
 #include "engine/base/sorted.h"
 #include "engine/mqtt/packet_decoder.h"
 #include "engine/mqtt/topic.h"
+#include "engine/mqtt_state/session_link.h"
 #include "engine/routing/subscription.h"
 #include "engine/step_context.h"
 
@@ -51,6 +52,8 @@ class FilterSet {
   bool remove(std::string_view text);
   void clear();
 
+  // The filters that are not shared and take retained messages.
+  std::vector<StateSubscription> for_retained() const;
   // After a change of permissions: returns the filters that are no longer permitted.
   std::vector<std::string> recheck();
   // For stored messages, which may have been queued under other permissions.

@@ -5,30 +5,66 @@
 
 #include "engine/mqtt/message_headers.h"
 #include "engine/mqtt/session.h"
+#include "engine/routing/subject.h"
+#include "engine/wire/header_edit.h"
 
 namespace rubus::mqtt {
+
+namespace {
+
+// A batched direct get has the first header too.
+bool is_republished(const PublishCommand& publish) {
+  const std::string_view headers = publish.body.substr(0, publish.header_size);
+  return !header_value(headers, "Nats-Last-Sequence").empty() &&
+         header_value(headers, "Nats-Num-Pending").empty();
+}
+
+}  // namespace
+
+bool LiveDelivery::is_for_others(const Filter& filter, const PublishCommand& publish) const {
+  // A consumer's delivery shows the subject of the stored message, not the one that matched.
+  if (!publish.reply.empty() && publish.reply.starts_with("$JS.ACK.")) [[unlikely]] {
+    return has_wildcard(filter.subject());
+  }
+  if (!filter.begins_with_wildcard) {
+    return false;
+  }
+  const std::string_view subject = publish.subject;
+  if (subject.starts_with('$')) {
+    return true;
+  }
+  const bool is_response = (subject.starts_with('_') && is_hidden_from_wildcards(subject)) ||
+                           (publish.origin.kind <= OriginKind::output && !is_republished(publish));
+  return is_response && !session_.awaits_response_on(subject);
+}
 
 bool LiveDelivery::offer(Subscription& subscription, const PublishCommand& publish, bool is_own) {
   const Filter& filter = *subscription.filter;
   const FilterOptions& options = filter.options;
-  if ((is_own && options.no_local) ||
-      (filter.begins_with_wildcard && publish.subject.starts_with('$')) ||
+  if ((is_own && options.no_local) || is_for_others(filter, publish) ||
       (subscription.filters_denied &&
        session_.permissions()->is_delivery_denied(publish.subject, filter.group()))) {
     return false;
   }
-  if (subscription.is_queue() && session_.link().is_delivered_by_state(publish)) {
+  const bool is_shared = subscription.is_queue();
+  if (publish.header_size > SessionLink::plain_header_bytes &&
+      (is_shared ? session_.link().is_delivered_by_state(publish)
+                 : !session_.link().takes_live_copy(publish))) {
     return true;
   }
+  // MQTT 3 has no response topics. A shared subscription that declined would pass the message on.
+  const bool is_taken = publish.reply.empty() || is_shared ||
+                        (session_.client().is_v5() && !filter.begins_with_wildcard);
   ++subscription.delivered;
-  if (!subscription.is_queue() && session_.subscriptions() > 1) {
+  if (!is_shared && session_.subscriptions() > 1) {
     collect(options, publish);
-    return true;
+    return is_taken;
   }
   if (session_.has_queued_messages()) [[unlikely]] {
     delivery_.finish_later(session_);
   }
-  return send(publish, options, std::span(&options.identifier, options.identifier == 0 ? 0U : 1U));
+  const std::span identifiers(&options.identifier, options.identifier == 0 ? 0U : 1U);
+  return send(publish, options, identifiers) && is_taken;
 }
 
 void LiveDelivery::collect(const FilterOptions& options, const PublishCommand& publish) {

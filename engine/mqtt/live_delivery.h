@@ -2,6 +2,7 @@
 //
 // Overlapping filters yield one copy, with the highest QoS and every subscription identifier. A
 // connection with several filters therefore collects the offers and sends when the fan-out ends.
+// Wildcards match only what was published: no stream deliveries, and no replies to others (ADR 88).
 #pragma once
 
 #include <cstdint>
@@ -19,7 +20,7 @@ class LiveDelivery {
  public:
   LiveDelivery(Session& session, Delivery& delivery) : session_(session), delivery_(delivery) {}
 
-  // False if the subscription does not take the message.
+  // False if the subscription does not take the message, or only watches a request go by.
   bool offer(Subscription& subscription, const PublishCommand& publish, bool is_own);
   void finish();
 
@@ -34,6 +35,7 @@ class LiveDelivery {
     std::vector<std::uint32_t> identifiers;
   };
 
+  bool is_for_others(const Filter& filter, const PublishCommand& publish) const;
   void collect(const FilterOptions& options, const PublishCommand& publish);
   bool send(const PublishCommand& publish, const FilterOptions& options,
             std::span<const std::uint32_t> identifiers);

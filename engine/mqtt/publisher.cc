@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "engine/auth/mosquitto_users.h"
+#include "engine/base/checksum.h"
 #include "engine/mqtt/message_headers.h"
 #include "engine/mqtt/session.h"
 #include "engine/mqtt/topic.h"
@@ -50,7 +51,10 @@ MaybeError Publisher::on_publish(const Publish& publish) {
     }
     return std::nullopt;
   }
-  if (publish.qos == 0 && !message.retain && !session_.link().has_pending_publishes()) [[likely]] {
+  if (!message.reply.empty()) [[unlikely]] {
+    remember_response_topic(message.reply);
+  }
+  if (publish.qos == 0 && !message.retain && session_.link().begin_direct_publish()) [[likely]] {
     publish_now(message);
   } else {
     submitted_ += publish.qos > 0 ? 1U : 0U;
@@ -61,6 +65,22 @@ MaybeError Publisher::on_publish(const Publish& publish) {
     session_.check_link();
   }
   return std::nullopt;
+}
+
+void Publisher::remember_response_topic(std::string_view subject) {
+  if (awaits(subject)) {
+    return;
+  }
+  if (response_topics_.size() == response_topics_max) {
+    response_topics_.pop_front();
+  }
+  response_topics_.push_back(hash_of(subject, context_.step.table_seed));
+}
+
+bool Publisher::awaits(std::string_view subject) const {
+  return !response_topics_.empty() &&
+         std::find(response_topics_.begin(), response_topics_.end(),
+                   hash_of(subject, context_.step.table_seed)) != response_topics_.end();
 }
 
 MaybeError Publisher::translate(const Publish& publish, StateMessage& message) {
@@ -234,14 +254,14 @@ void Publisher::publish_now(const StateMessage& message) {
   } else {
     write_line_tail(context_.step.mqtt_workspace->line_tail, command);
   }
-  fan_out(command);
+  Account& account = session_.bound_account();
+  fan_out(command, account.cache().find(account.index(), command.subject)->result);
 }
 
-void Publisher::fan_out(const PublishCommand& command) {
-  Account& account = session_.bound_account();
-  const MatchResult& wanted = account.cache().find(account.index(), command.subject)->result;
+void Publisher::fan_out(const PublishCommand& command, const MatchResult& wanted) {
   if (!wanted.empty()) {
-    context_.delivery.fan_out(account, MessageSource::of(session_), command, wanted);
+    context_.delivery.fan_out(session_.bound_account(), MessageSource::of(session_), command,
+                              wanted);
   }
 }
 

@@ -29,7 +29,9 @@ class Publisher {
   MaybeError translate_will(const Publish& will, StateMessage& message);
   // For a translated message that the server may send later: a retained message or a will.
   void mark_publisher(StateMessage& message) const;
-  void fan_out(const PublishCommand& command);
+  void fan_out(const PublishCommand& command, const MatchResult& wanted);
+  // Whether the client has recently named this subject as its response topic.
+  bool awaits(std::string_view subject) const;
   void on_stored(std::uint16_t packet_id, std::uint8_t qos, const Error& result);
   bool is_congested() const { return deferred_.size() >= deferred_max; }
 
@@ -47,6 +49,7 @@ class Publisher {
 
  private:
   static constexpr std::size_t deferred_max = 16;
+  static constexpr std::size_t response_topics_max = 32;
 
   // The answer to a message that was not submitted. It waits for those that were.
   struct DeferredAnswer {
@@ -59,6 +62,7 @@ class Publisher {
   MaybeError resolve_topic(const Publish& publish);
   MaybeError check_size(const StateMessage& message) const;
   MaybeError check_permissions(StateMessage& message);
+  void remember_response_topic(std::string_view subject);
   void publish_now(const StateMessage& message);
   void answer(std::uint16_t packet_id, std::uint8_t qos, const Error& result);
   void answer_deferred();
@@ -69,6 +73,7 @@ class Publisher {
   std::uint64_t submitted_ = 0;                    // above QoS 0
   std::uint64_t stored_ = 0;
   SlimDeque<DeferredAnswer> deferred_;
+  SlimDeque<std::uint64_t> response_topics_;  // hashes of their subjects, oldest first
 };
 
 }  // namespace rubus::mqtt

@@ -352,8 +352,8 @@ void Session::on_shards_synced() {
   wake();
 }
 
-void Session::on_publish_live(const PublishCommand& publish) {
-  publisher_.fan_out(publish);
+void Session::on_publish_live(const PublishCommand& publish, const MatchResult& wanted) {
+  publisher_.fan_out(publish, wanted);
   if (stall_requested_ || is_throttled_) {
     settle_intake(true, framer_.missing_bytes());
   }

@@ -70,6 +70,7 @@ class Session final : public ClientConnection, private SessionClient {
   const ClientLimits& client() const { return client_; }
   bool is_bridge() const { return is_bridge_; }
   bool is_persistent() const { return is_persistent_; }
+  bool awaits_response_on(std::string_view subject) const { return publisher_.awaits(subject); }
   bool has_queued_messages() const { return outbox_.queued_bytes() > 0; }
   Account& bound_account() const { return *account_; }
   // Null if a JWT, a callout or the shared secret admitted the client.
@@ -109,7 +110,7 @@ class Session final : public ClientConnection, private SessionClient {
                          const std::vector<StateSubscription>& stored);
   void on_session_lost(StateResult result, std::string_view reason);
   void on_subscription_changed(StateResult result);
-  void on_publish_live(const PublishCommand& publish);
+  void on_publish_live(const PublishCommand& publish, const MatchResult& wanted);
   void on_published(std::uint16_t packet_id, std::uint8_t qos, StateResult result,
                     std::string_view reason);
   void on_released(std::uint16_t packet_id, StateResult result);
@@ -117,6 +118,7 @@ class Session final : public ClientConnection, private SessionClient {
   void on_send_pubrel(std::uint16_t packet_id);
   void on_link_drained();
   bool wants_deliveries() const;
+  std::vector<StateSubscription> retained_subscriptions() const { return filters_.for_retained(); }
 
   bool is_waiting() const {
     return phase_ == Phase::authenticating || phase_ == Phase::opening || is_throttled_ ||

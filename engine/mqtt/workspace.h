@@ -25,6 +25,9 @@ struct Statistics {
   std::uint64_t skipped_too_large = 0;
   std::uint64_t skipped_expired = 0;
   std::uint64_t skipped_invalid_topic = 0;
+  std::uint64_t degraded_accounts = 0;  // served without their replicated state
+  std::uint64_t unstored_retained = 0;
+  std::uint64_t resync_disconnects = 0;
 };
 
 // Of one account in the whole cluster.

@@ -44,7 +44,7 @@ class FilterTable {
 
  private:
   SubjectIndex& index_of(std::string_view subject) {
-    return subject.starts_with('$') ? reserved_ : ordinary_;
+    return mqtt::is_hidden_from_wildcards(subject) ? reserved_ : ordinary_;
   }
 
   SubjectIndex ordinary_;

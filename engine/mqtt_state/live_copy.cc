@@ -12,8 +12,12 @@ constexpr std::string_view version_line = "NATS/1.0\r\n";
 constexpr std::string_view mark_name = "Nmqtt-Stored:";
 constexpr std::string_view block_end = "\r\n\r\n";
 constexpr char cancelled = '-';
+// By the bits of StoredFor. Feature level 3 knows the first four.
+constexpr std::string_view mark_letters = "-qsbABCDEFGHIJKL";
 constexpr std::size_t binding_size = 10;
 constexpr std::size_t mark_size = mark_name.size() + 1 + binding_size + block_end.size();
+
+static_assert(mark_size == mqtt::SessionLink::plain_header_bytes);
 
 std::string binding_of(const StepContext& step, const Account& account, std::string_view subject) {
   std::uint64_t hash = hash_of(subject, hash_of(account.name(), cluster_scope(step)));
@@ -57,7 +61,11 @@ StoredFor read_stored_mark(const StepContext& step, const Account& account,
   if (value.substr(1) != binding_of(step, account, publish.subject)) {
     return {};
   }
-  return {value[0] != 's', value[0] != 'q'};
+  const std::size_t bits = mark_letters.find(value[0]);
+  if (bits == std::string_view::npos) {
+    return {};
+  }
+  return {(bits & 1U) != 0, (bits & 2U) != 0, (bits & 4U) != 0, (bits & 8U) != 0};
 }
 
 bool is_well_formed(const mqtt::StateMessage& message) {
@@ -73,12 +81,13 @@ LiveCopy::LiveCopy(StepContext& step, Account& account, const mqtt::StateMessage
   std::string body;
   body.reserve(version_line.size() + message.headers.size() + mark_size + message.payload.size() +
                2);
-  if (stored.sessions || stored.stream) {
-    const char only = stored.sessions ? 'q' : 's';
+  const std::size_t bits = (stored.sessions ? 1U : 0U) | (stored.stream ? 2U : 0U) |
+                           (stored.is_ordered ? 4U : 0U) | (stored.is_provisional ? 8U : 0U);
+  if (bits != 0) {
     body.append(message.headers.empty() ? version_line
                                         : message.headers.substr(0, message.headers.size() - 2))
         .append(mark_name)
-        .append(1, stored.sessions && stored.stream ? 'b' : only)
+        .append(1, mark_letters[bits])
         .append(binding_of(step, account, message.subject))
         .append(block_end);
   } else {
@@ -96,9 +105,17 @@ LiveCopy::LiveCopy(StepContext& step, Account& account, const mqtt::StateMessage
   write_line_tail(tail_, command_);
 }
 
-void LiveCopy::fan_out(Delivery& delivery) const {
-  delivery.fan_out(account_, MessageSource::of_engine(), command_,
-                   account_.cache().find(account_.index(), command_.subject)->result);
+const MatchResult& LiveCopy::receivers() const {
+  return account_.cache().find(account_.index(), command_.subject)->result;
+}
+
+void LiveCopy::fan_out(Delivery& delivery, const MatchResult& wanted,
+                       mqtt::SessionClient* client) const {
+  if (client != nullptr) {
+    client->on_publish_live(command_, wanted);
+  } else {
+    delivery.fan_out(account_, MessageSource::of_engine(), command_, wanted);
+  }
 }
 
 }  // namespace rubus::mqtt_state

@@ -1,6 +1,6 @@
 // The live copy of a message that has passed the coordinator.
 //
-// Its last header, Nmqtt-Stored, tells the receivers that get the message by a durable path to skip
+// Its last header, Nmqtt-Stored, tells the receivers that get the message by another path to skip
 // this copy. The value is bound to the cluster, account and subject, so it has no effect once an
 // import or a leaf node has carried the message elsewhere. A client or leaf node may send a copy
 // back, so the server cancels the mark of every message that comes from one.
@@ -20,6 +20,8 @@ namespace rubus::mqtt_state {
 struct StoredFor {
   bool sessions = false;
   bool stream = false;
+  bool is_ordered = false;      // MQTT subscribers get it from the coordinator (ADR 86)
+  bool is_provisional = false;  // retained, but not stored yet (ADR 87)
 };
 
 // Equal on all servers that share their MQTT state.
@@ -44,7 +46,12 @@ class LiveCopy {
   LiveCopy& operator=(const LiveCopy&) = delete;
 
   const PublishCommand& command() const { return command_; }
-  void fan_out(Delivery& delivery) const;
+  const MatchResult& receivers() const;
+  // As a message of that client, or of the server if it is null.
+  void fan_out(Delivery& delivery, const MatchResult& wanted, mqtt::SessionClient* client) const;
+  void fan_out(Delivery& delivery, mqtt::SessionClient* client = nullptr) const {
+    fan_out(delivery, receivers(), client);
+  }
 
  private:
   Account& account_;

@@ -1,6 +1,8 @@
-// What gateways, coordinators and stream leaders send each other (ADR 58). Feature level 3.
+// What gateways, coordinators and stream leaders send each other (ADR 58). Feature level 3,
+// and level 4 for what ADR 86 and 87 add.
 #pragma once
 
+#include "engine/meta/feature_level.h"
 #include "engine/mqtt_state/codec.h"
 
 namespace rubus::mqtt_state {
@@ -8,6 +10,8 @@ namespace rubus::mqtt_state {
 inline constexpr std::string_view state_stream_name = "$MQTT_state";
 // After this long without contact, both sides consider a gateway's connections lost.
 inline constexpr std::int64_t gateway_timeout_seconds = 10;
+// From OrderedPublish, Live and SyncRound on, and the log changes that go with them.
+inline constexpr FeatureLevel ordered_delivery_level = 4;
 inline constexpr std::uint64_t packet_ids = 0xFFFF;
 inline constexpr std::size_t batch_commands_max = 2048;
 
@@ -79,8 +83,50 @@ struct FetchRetained {
   static auto fields(auto& v) { return std::tie(v.number, v.subscription, v.from); }
 };
 
-using Action = std::variant<Connect, Disconnect, Publish, Release, Subscribe, Unsubscribe,
-                            Acknowledge, Resume, FetchRetained>;
+// A publish whose live copies for MQTT subscribers the coordinator sends.
+struct OrderedPublish {
+  Publish publish;
+  std::uint64_t serial = 0;  // ascending within a gateway
+  std::uint64_t time = 0;    // when the client sent it, in milliseconds since 1970
+  OriginKind origin = OriginKind::request;
+  bool is_reply_restricted = true;
+  static auto fields(auto& v) {
+    return std::tie(v.publish, v.serial, v.time, v.origin, v.is_reply_restricted);
+  }
+};
+struct TimedDisconnect {
+  Disconnect disconnect;
+  std::uint64_t will_time = 0;  // of the connection's last publish
+  static auto fields(auto& v) { return std::tie(v.disconnect, v.will_time); }
+};
+// For a connection that its gateway admitted during an outage. It never displaces a later one.
+struct Adopt {
+  Connect connect;
+  static auto fields(auto& v) { return std::tie(v.connect); }
+};
+// A retained message that could not be stored when it was published. It needs no session.
+struct Backfill {
+  std::string message;  // an encoded StateMessage
+  std::uint64_t time = 0;
+  std::uint64_t seen_sequence = 0;  // stream messages below it were stored before this one was sent
+  static auto fields(auto& v) { return std::tie(v.message, v.time, v.seen_sequence); }
+};
+// Without this command a channel gets every Live event.
+struct Listen {
+  bool wants_all = true;  // false: its subscribers get QoS 1 and 2 messages from their queues
+  static auto fields(auto& v) { return std::tie(v.wants_all); }
+};
+
+using Action =
+    std::variant<Connect, Disconnect, Publish, Release, Subscribe, Unsubscribe, Acknowledge, Resume,
+                 FetchRetained, OrderedPublish, TimedDisconnect, Adopt, Backfill, Listen>;
+
+// Null unless the action is a Publish or an OrderedPublish.
+inline const Publish* publish_of(const Action& action) {
+  const auto* const ordered = std::get_if<OrderedPublish>(&action);
+  return ordered == nullptr ? std::get_if<Publish>(&action) : &ordered->publish;
+}
+
 struct Command {
   ConnectionNumber connection = 0;
   Action action;
@@ -103,6 +149,8 @@ enum class Verdict : std::uint8_t {
   too_many_retained,
   too_many_fetches,
   queue_full,
+  outdated,  // of a Backfill
+  unheard,   // done, and no gateway has subscribers for a Live event
 };
 
 // ---- events, from a coordinator -----------------------------------------------------------------
@@ -145,8 +193,42 @@ struct FetchProgress {
 struct Paused {};
 struct Evicted {};
 
-using Notice =
-    std::variant<Welcome, Outcome, BatchEnded, Deliver, SendPubrel, FetchProgress, Paused, Evicted>;
+struct ConnectionKey {
+  GatewayId gateway = 0;
+  ConnectionNumber connection = 0;
+  static auto fields(auto& v) { return std::tie(v.gateway, v.connection); }
+};
+// A message for the subscribers that do not get it from a queue. Also stored in the log.
+struct LiveMessage {
+  std::string message;         // an encoded StateMessage
+  std::uint64_t position = 0;  // ascending in the log; 0: not logged
+  ConnectionKey publisher;
+  std::uint64_t serial = 0;  // of its OrderedPublish, or 0
+  OriginKind origin = OriginKind::request;
+  bool is_reply_restricted = true;
+  bool is_routed = false;
+  std::vector<ConnectionKey> queued_for;  // get it at QoS 0, behind the rest of their queues
+  static auto fields(auto& v) {
+    return std::tie(v.message, v.position, v.publisher, v.serial, v.origin, v.is_reply_restricted,
+                    v.is_routed, v.queued_for);
+  }
+};
+struct Live {
+  LiveMessage live;
+  bool is_replayed = false;  // an earlier channel may have had it
+  static auto fields(auto& v) { return std::tie(v.live, v.is_replayed); }
+};
+// The gateway has had every Live event up to `position` that it needs.
+struct Watermark {
+  std::uint64_t position = 0;
+  std::uint64_t sequence = 0;  // the end of the state stream
+  static auto fields(auto& v) { return std::tie(v.position, v.sequence); }
+};
+// The gateway may have missed Live events that cannot be replayed.
+struct Missed {};
+
+using Notice = std::variant<Welcome, Outcome, BatchEnded, Deliver, SendPubrel, FetchProgress,
+                            Paused, Evicted, Live, Watermark, Missed>;
 struct Event {
   ConnectionNumber connection = 0;
   Notice notice;
@@ -196,9 +278,23 @@ struct StoreReply {
   static auto fields(auto& v) { return std::tie(v.stream, v.batch, v.errors); }
 };
 
+// Between gateways; see RouteSync.
+struct SyncRound {
+  GatewayId sender = 0;
+  std::uint64_t round = 0;
+  bool is_reply = false;
+  static auto fields(auto& v) { return std::tie(v.sender, v.round, v.is_reply); }
+};
+// The sender still has retained messages to store, or it has just admitted this client on its own.
+struct OutageNotice {
+  GatewayId sender = 0;
+  std::string_view client_id;
+  static auto fields(auto& v) { return std::tie(v.sender, v.client_id); }
+};
+
 struct Envelope {
   std::string_view account;
-  std::variant<Request, Frame, StoreRequest, StoreReply> content;
+  std::variant<Request, Frame, StoreRequest, StoreReply, SyncRound, OutageNotice> content;
   static auto fields(auto& v) { return std::tie(v.account, v.content); }
 };
 

@@ -30,8 +30,7 @@ bool is_restorable(const StateSubscription& subscription) {
 
 bool is_restorable(const Enqueued& queued) {
   const QueueItem& item = queued.item;
-  return (item.qos == 1 || item.qos == 2) && item.stage == Stage::queued &&
-         is_saved_identifier(item.identifier) &&
+  return item.qos <= 2 && item.stage == Stage::queued && is_saved_identifier(item.identifier) &&
          std::ranges::all_of(queued.more_identifiers, [](std::uint32_t each) {
            return each != 0 && is_saved_identifier(each);
          });

@@ -100,8 +100,19 @@ struct WillFired {
 };
 // For the oldest fired will.
 struct WillPublished {};
+// Every gateway has received the LiveMessages up to this position, or is marked as lagging.
+struct LiveSettled {
+  std::uint64_t position = 0;
+  static auto fields(auto& v) { return std::tie(v.position); }
+};
+// While it is set, publishers are acknowledged although this gateway may lack their messages.
+struct GatewayLagging {
+  GatewayId gateway = 0;
+  bool is_lagging = false;
+  static auto fields(auto& v) { return std::tie(v.gateway, v.is_lagging); }
+};
 
 using Change = std::variant<SessionCreated, SessionChanged, BatchApplied, GatewayRemoved, WillFired,
-                            WillPublished>;
+                            WillPublished, LiveMessage, LiveSettled, GatewayLagging>;
 
 }  // namespace rubus::mqtt_state

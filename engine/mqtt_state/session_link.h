@@ -18,7 +18,8 @@
 
 namespace rubus {
 class Account;
-}
+struct MatchResult;
+}  // namespace rubus
 
 namespace rubus::mqtt {
 
@@ -36,9 +37,15 @@ struct StateMessage {
   MessageOrigin origin = {OriginKind::request, true};
 };
 
+// A filter that begins with a wildcard matches neither '$' topics nor the inboxes of NATS clients.
+inline bool is_hidden_from_wildcards(std::string_view subject) {
+  return subject.starts_with('$') || subject.starts_with("_INBOX.") || subject == "_INBOX" ||
+         subject.starts_with("_R_.") || subject == "_R_";
+}
+
 struct StateSubscription {
   std::string filter;   // as the client wrote it, with any $share prefix; unique in a session
-  std::string subject;  // "a.>" also matches "a"; a leading wildcard does not match a leading '$'
+  std::string subject;  // "a.>" also matches "a"; see is_hidden_from_wildcards()
   std::uint32_t identifier = 0;  // 0: none
   std::uint8_t qos = 0;
   bool is_shared = false;
@@ -87,8 +94,8 @@ class SessionClient {
   void on_session_lost(StateResult result, std::string_view reason);
   // One for each subscribe() and unsubscribe(), in order, before the retained messages.
   void on_subscription_changed(StateResult result);
-  // Fan the message out now. After close() the link does that itself.
-  void on_publish_live(const PublishCommand& publish);
+  // Fan the client's message out to `wanted` now. After close() the link does that itself.
+  void on_publish_live(const PublishCommand& publish, const MatchResult& wanted);
   // One for each publish() above QoS 0, in order: send PUBACK or PUBREC.
   void on_published(std::uint16_t packet_id, std::uint8_t qos, StateResult result,
                     std::string_view reason);
@@ -101,6 +108,8 @@ class SessionClient {
   void on_link_drained();
   // False while the client has a backlog. Retained and queued messages then wait.
   bool wants_deliveries() const;
+  // The subscriptions that are not shared and take retained messages.
+  std::vector<StateSubscription> retained_subscriptions() const;
 
  protected:
   ~SessionClient() = default;
@@ -115,9 +124,14 @@ enum class SessionEnd : std::uint8_t {
 // Only close() may be called before on_session_opened().
 class SessionLink {
  public:
-  // For every message with QoS 1 or 2 or the retain flag, and for all others while
-  // has_pending_publishes(), which keeps their order. The link detects repeated QoS 2 packet ids.
+  // For every message with QoS 1 or 2 or the retain flag, and for all others unless
+  // begin_direct_publish(), which keeps their order. The link detects repeated QoS 2 packet ids.
   void publish(const StateMessage& message, std::uint16_t packet_id);
+  // True if the caller fans out a plain QoS 0 message itself, at once.
+  bool begin_direct_publish() {
+    has_published_directly_ = has_published_directly_ || is_direct_;
+    return is_direct_;
+  }
   bool has_pending_publishes() const { return pending_publishes_ != 0; }
   void release(std::uint16_t packet_id);  // PUBREL
   // Ask after publish(), release(), subscribe() and unsubscribe(). If true, stop reading until
@@ -135,8 +149,12 @@ class SessionLink {
   // True if the session state delivers this live message. Shared subscriptions must then skip it,
   // and so must a persistent session if one of its other matching subscriptions is above QoS 0.
   bool is_delivered_by_state(const PublishCommand& publish) const;
-  // Call for a live delivery that was published with the retain flag. It can overtake the message
-  // that it replaces, which the link then withholds.
+  // For a subscription that is not shared: false if the connection gets another copy of this live
+  // message instead. Only a message with headers longer than `plain_header_bytes` can be skipped.
+  bool takes_live_copy(const PublishCommand& publish);
+  static constexpr std::uint32_t plain_header_bytes = 28;
+  // Call for a live delivery that was published with the retain flag. One that came over a route
+  // can overtake the message that it replaces, which the link then withholds.
   void on_live_retained(std::string_view subject, std::string_view payload);
 
   // The last call; safe inside a fan-out. Earlier publishes still complete. `expiry` replaces the
@@ -146,6 +164,8 @@ class SessionLink {
  protected:
   ~SessionLink() = default;
   std::uint32_t pending_publishes_ = 0;
+  bool is_direct_ = true;
+  bool has_published_directly_ = false;  // since the last route sync on its behalf
 };
 
 class SessionLinks {

@@ -15,6 +15,10 @@ std::uint64_t bytes_of(const std::vector<std::uint32_t>& identifiers) {
   return 64 + 4 * identifiers.size();
 }
 
+std::uint64_t bytes_of(const LiveMessage& live) {
+  return 128 + live.message.size() + 16 * live.queued_for.size();
+}
+
 void write_session(Encoder& out, const Session& session) {
   const auto put = [&](auto change) {
     out.put(Change(SessionChanged{session.number, std::move(change)}));
@@ -84,12 +88,18 @@ std::string SessionTable::snapshot() const {
   Encoder out(bytes);
   for (const auto& [id, gateway] : gateways_) {
     out.put(Change(BatchApplied{id, gateway.batch, gateway.verdicts}));
+    if (gateway.is_lagging) {
+      out.put(Change(GatewayLagging{id, true}));
+    }
   }
   for (const auto& [number, session] : sessions_) {
     write_session(out, *session);
   }
   for (const WillFired& will : fired_wills_) {
     out.put(Change(will));
+  }
+  for (const LiveMessage& live : unsettled_) {
+    out.put(Change(live));
   }
   return bytes;
 }
@@ -185,6 +195,25 @@ bool SessionTable::execute(const WillPublished& /*change*/) {
   }
   other_bytes_ -= fired_wills_.front().message.size();
   fired_wills_.pop_front();
+  return true;
+}
+
+bool SessionTable::execute(const LiveMessage& change) {
+  other_bytes_ += bytes_of(change);
+  unsettled_.push_back(change);
+  return true;
+}
+
+bool SessionTable::execute(const LiveSettled& change) {
+  for (; !unsettled_.empty() && unsettled_.front().position <= change.position;
+       unsettled_.pop_front()) {
+    other_bytes_ -= bytes_of(unsettled_.front());
+  }
+  return true;
+}
+
+bool SessionTable::execute(const GatewayLagging& change) {
+  gateways_[change.gateway].is_lagging = change.is_lagging;
   return true;
 }
 

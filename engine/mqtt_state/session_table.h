@@ -57,6 +57,7 @@ struct GatewayRecord {
   std::uint64_t batch = 0;  // the last one that must not be executed again
   std::vector<Verdict> verdicts;
   SortedMap<ConnectionNumber, Session*> connections;
+  bool is_lagging = false;
 };
 
 class SessionTable {
@@ -84,6 +85,7 @@ class SessionTable {
   const SortedMap<GatewayId, GatewayRecord>& gateways() const { return gateways_; }
   const Deadlines& deadlines() const { return deadlines_; }
   const SlimDeque<WillFired>& fired_wills() const { return fired_wills_; }
+  const SlimDeque<LiveMessage>& unsettled() const { return unsettled_; }
   FilterTable& filters() { return filters_; }
   bool is_referenced(std::uint64_t sequence) const { return references_.contains(sequence); }
 
@@ -107,6 +109,9 @@ class SessionTable {
   bool execute(const GatewayRemoved& change);
   bool execute(const WillFired& change);
   bool execute(const WillPublished& change);
+  bool execute(const LiveMessage& change);
+  bool execute(const LiveSettled& change);
+  bool execute(const GatewayLagging& change);
   bool execute(Session& session, const SessionConnected& change);
   bool execute(Session& session, const SessionDisconnected& change);
   bool execute(Session& session, const SessionRemoved& change);
@@ -131,6 +136,7 @@ class SessionTable {
   SortedMap<GatewayId, GatewayRecord> gateways_;
   Deadlines deadlines_;
   SlimDeque<WillFired> fired_wills_;
+  SlimDeque<LiveMessage> unsettled_;                    // a new leader sends them again
   SortedMap<std::uint64_t, std::uint32_t> references_;  // by sequence
   std::vector<std::uint64_t> unreferenced_;
   std::uint64_t persistent_sessions_ = 0;

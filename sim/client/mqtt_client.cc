@@ -88,6 +88,7 @@ void MqttClient::connect() {
 
 void MqttClient::on_connection_lost() {
   is_connected_ = false;
+  is_subscribed_ = is_subscribed_ && !settings_.subscribes_again;
   unsent_.clear();
   unread_.clear();
   if (!settings_.is_persistent) {
@@ -96,6 +97,11 @@ void MqttClient::on_connection_lost() {
 }
 
 void MqttClient::publish(const MqttMessage& message) {
+  if (message.qos == 0) {
+    send(mqtt_publish | (message.retain ? 1U : 0U),
+         with_length(message.topic) + properties() + number_text(message.number));
+    return;
+  }
   // Reusing ids at once exposes a server that mistakes a new message for a retransmission.
   std::uint32_t id = 1;
   while (std::ranges::count(outgoing_, id, &Outgoing::id) > 0) {
@@ -183,7 +189,7 @@ void MqttClient::on_publish(std::uint32_t first_byte, std::string_view body, Mqt
   take_bytes(body, settings_.is_version_5 ? take_variable_integer(body) : 0);
   message.number = parse_unsigned(body).value_or(0);
   if (message.qos == 0) {
-    events.violation = "received " + message.topic + " at QoS 0, which no client uses";
+    events.delivered.push_back(std::move(message));
     return;
   }
   send(message.qos == 2 ? mqtt_pubrec : mqtt_puback, two_bytes(id));

@@ -27,7 +27,8 @@ struct MqttSettings {
   MqttMessage will = {};  // none if its topic is empty
   bool is_version_5 = false;
   std::uint32_t receive_maximum = 0xFFFF;
-  std::size_t will_padding = 0;  // zeros before the will's number
+  bool subscribes_again = false;  // on every connection, even of a persistent session
+  std::size_t will_padding = 0;   // zeros before the will's number
 };
 
 struct MqttEvents {

@@ -30,13 +30,16 @@ Scenario mqtt_scenario(std::uint64_t seed) {
   scenario.links.emplace_back().split = below(4) == 0 ? SplitMode::random : SplitMode::whole;
 
   // Faults of any number of servers, then of one against the others, then of one path.
-  constexpr std::array kinds = {FaultKind::crash,   FaultKind::power_off, FaultKind::stop,
-                                FaultKind::freeze,  FaultKind::partition, FaultKind::partition,
-                                FaultKind::one_way, FaultKind::cut,       FaultKind::half_open,
-                                FaultKind::clog};
+  constexpr std::array kinds = {FaultKind::crash,     FaultKind::power_off, FaultKind::stop,
+                                FaultKind::freeze,    FaultKind::outage,    FaultKind::full,
+                                FaultKind::partition, FaultKind::partition, FaultKind::one_way,
+                                FaultKind::lame_duck, FaultKind::cut,       FaultKind::half_open,
+                                FaultKind::clog,      FaultKind::slow};
+  constexpr std::size_t server_kinds = 6;
+  constexpr std::size_t first_path_kind = 10;
   std::int64_t at_us = 1'000'000;
   for (std::int64_t left = 2 + below(4); left > 0; --left) {
-    const std::size_t kind = random.below(servers == 1 ? 4 : kinds.size());
+    const std::size_t kind = random.below(servers == 1 ? server_kinds : kinds.size());
     ScenarioStep& step = scenario.steps.emplace_back();
     step.at_us = at_us + 100'000 + below(5'000'000);
     step.kind = StepKind::fault;
@@ -44,8 +47,11 @@ Scenario mqtt_scenario(std::uint64_t seed) {
     // Some faults outlast the time after which the cluster gives up a server's clients.
     step.fault.us = 50'000 + below(3'000'000);
     step.fault.us += below(6) == 0 ? 9'000'000 : 0;
+    step.fault.extra_us = step.fault.kind == FaultKind::slow ? 1'000 + below(200'000) : 0;
     const std::uint64_t first = random.below(servers);
-    const std::uint64_t count = kind < 4 ? 1 + random.below(servers) : kind < 7 ? 1 : 2;
+    const std::uint64_t count = kind < server_kinds      ? 1 + random.below(servers)
+                                : kind < first_path_kind ? 1
+                                                         : 2;
     for (std::uint64_t node = first; node < first + count; ++node) {
       step.fault.nodes.push_back(static_cast<std::uint32_t>(node % servers));
     }

@@ -12,6 +12,7 @@ namespace {
 
 constexpr const char* retained_topic = "data/retained";
 constexpr const char* status_topic = "device/status";
+constexpr const char* state_filter = "state/shared/+";
 constexpr std::uint64_t device_offline = 1;
 constexpr std::uint64_t device_online = 2;
 constexpr std::size_t publish_window = 8;
@@ -44,6 +45,7 @@ MqttWorkload::MqttWorkload(Stage& stage, Nodes& nodes)
   add(Role::device, {.id = "device",
                      .is_persistent = random_.below(2) == 0,
                      .will = {status_topic, device_offline, 1, true}});
+  add_writers_and_watchers();
   if (has_stream_) {
     add_stream();
   }
@@ -61,6 +63,42 @@ void MqttWorkload::add_subscriber(const std::string& receiver, const MqttSetting
                                   const MqttModel::Guarantees& guarantees) {
   add(Role::subscriber, settings).receiver = receiver;
   model_.add_receiver(receiver, guarantees);
+}
+
+void MqttWorkload::add_writers_and_watchers() {
+  for (const std::string id : {"a", "b", "c"}) {
+    add(Role::writer, {"writer-" + id, false});
+    add(Role::watcher, {"watcher-" + id, false, state_filter, 1});
+  }
+  add(Role::watcher,
+      {.id = "watcher-kept", .filter = state_filter, .filter_qos = 1, .subscribes_again = true});
+}
+
+// Most topics are written rarely, so that a wrong value is not soon replaced.
+void MqttWorkload::write_state(Actor& actor) {
+  const std::uint64_t topic = random_.below(2) == 0 ? ticks_ / 50 : 0;
+  const MqttMessage message = convergence_.next_message(
+      "state/shared/" + number_text(topic), static_cast<std::uint32_t>(random_.below(2)));
+  note(actor, " publishes ", message);
+  actor.client.publish(message);
+  ++stage_.result.operations;
+}
+
+std::string MqttWorkload::unconverged() const {
+  for (const Actor& actor : actors_) {
+    const MqttSettings& settings = actor.client.settings();
+    if (actor.role != Role::watcher && actor.role != Role::reader) {
+      continue;
+    }
+    if (!actor.client.is_subscribed()) {
+      return settings.id + " could not subscribe";
+    }
+    if (std::string difference = convergence_.first_difference(settings.id, "reader");
+        !difference.empty()) {
+      return difference;
+    }
+  }
+  return {};
 }
 
 void MqttWorkload::add_stream() {
@@ -137,7 +175,7 @@ std::string MqttWorkload::unfinished() const {
     return has_seen_retained_ ? "the connected device is not marked online"
                               : "the retained message is lost";
   }
-  return {};
+  return phase_ == Phase::reading ? unconverged() : std::string();
 }
 
 void MqttWorkload::begin_next_phase() {
@@ -156,6 +194,7 @@ void MqttWorkload::begin_next_phase() {
     phase_ = Phase::reading;
     earliest_phase_end_ = stage_.now + seconds(1);
     disconnect(*std::ranges::find(actors_, Role::observer, &Actor::role), true);
+    add(Role::reader, {"reader", false, state_filter, 1});
     if (has_stream_) {
       read_stream(1);
     }
@@ -182,7 +221,10 @@ void MqttWorkload::act(Actor& actor) {
     disconnect(actor, true);
     return;
   }
-  const bool is_active = phase_ == Phase::publishing && actor.role != Role::never_returns;
+  // A clean watcher that reconnects starts again, which would hide what it has missed.
+  const bool stays = actor.role == Role::never_returns ||
+                     (actor.role == Role::watcher && !client.settings().is_persistent);
+  const bool is_active = phase_ == Phase::publishing && !stays;
   // Exchanges in progress are the moments at which a lost connection matters most.
   if (is_active && random_.below(ticks_per_reconnect_) < (client.unsent().empty() ? 1U : 5U)) {
     disconnect(actor, random_.below(2) == 0);
@@ -198,6 +240,10 @@ void MqttWorkload::act(Actor& actor) {
       client.publish(message);
       ++stage_.result.operations;
     }
+  }
+  if (is_active && actor.role == Role::writer && client.is_connected() &&
+      client.in_flight() < publish_window && random_.below(20) == 0) {
+    write_state(actor);
   }
   if (client.is_connected() && ticks_ % 100 == 0) {
     client.ping();
@@ -236,7 +282,8 @@ void MqttWorkload::disconnect(Actor& actor, bool closes_socket) {
       stage_.now + milliseconds(static_cast<std::int64_t>(random_.below(longest_pause_ms)));
   if (actor.role == Role::never_returns) {
     actor.connect_at = Instant::never();
-    if (actor.client.is_connected()) {
+    // A connection that was admitted during an outage has a durable will only after a PUBACK.
+    if (actor.client.is_connected() && actor.client.in_flight() == 0) {
       model_.on_acknowledged(actor.client.settings().will);
     }
   }
@@ -247,15 +294,24 @@ void MqttWorkload::disconnect(Actor& actor, bool closes_socket) {
 void MqttWorkload::read(Actor& actor) {
   Pipe& pipe = actor.wire->to(0);
   while (actor.wire->ends[0].has_socket && pipe.has_arrived()) {
+    const bool was_subscribed = actor.client.is_subscribed();
     const MqttEvents events = actor.client.receive(pipe.take(pipe.arrived_bytes()));
     actor.heard_at = stage_.now;
     stage_.network.on_space(*actor.wire, 1);
     if (events.has_connected && actor.role == Role::device) {
       actor.client.publish({status_topic, device_online, 1, true});
+    } else if (events.has_connected && actor.role == Role::never_returns) {
+      actor.client.publish({"hello", 1, 1, false});
+    } else if (events.has_connected) {
+      convergence_.on_connected(actor.client.settings().id);
+    }
+    if (!was_subscribed && actor.client.is_subscribed()) {
+      convergence_.on_subscribed(actor.client.settings().id);
     }
     for (const MqttMessage& message : events.acknowledged) {
       note(actor, " has an acknowledgement for ", message);
-      model_.on_acknowledged(message);
+      actor.role == Role::writer ? convergence_.on_acknowledged(message)
+                                 : model_.on_acknowledged(message);
     }
     for (const MqttMessage& message : events.delivered) {
       on_delivered(actor, message);
@@ -269,8 +325,18 @@ void MqttWorkload::read(Actor& actor) {
 void MqttWorkload::on_delivered(const Actor& actor, const MqttMessage& message) {
   note(actor, message.retain ? " receives the retained " : " receives ", message);
   ++stage_.result.messages_read;
-  if (actor.role == Role::observer && message.topic == status_topic) {
+  if (actor.role == Role::watcher || actor.role == Role::reader) {
+    report(convergence_.on_delivered(actor.client.settings().id, message));
+  } else if (actor.role == Role::observer && message.topic == status_topic) {
     has_seen_device_online_ = message.number == device_online;
+  } else if (actor.role == Role::subscriber && message.retain) {
+    // Sent again after its server was cut off. The queue must still bring the message itself.
+    report(message.topic == retained_topic ? std::string() : message.topic + " was retained");
+  } else if (message.qos == 0) {
+    // During an outage a will is announced at QoS 0, before its real copy.
+    report(message.topic.starts_with("data/will/")
+               ? std::string()
+               : actor.client.settings().id + " received " + message.topic + " at QoS 0");
   } else if (actor.role == Role::observer && message.retain) {
     has_seen_retained_ = true;
     if (message.topic != retained_topic || message.number < retained_floor_) {

@@ -3,6 +3,7 @@
 // MqttModel checks what persistent sessions, a shared subscription and a stream receive. A new
 // subscription must see a retained message at least as new as the last acknowledged one. A client
 // that never returns must have its will published; one that returns must end up marked online.
+// MqttConvergence checks watchers of retained topics that have several writers.
 #pragma once
 
 #include <cstdint>
@@ -12,6 +13,7 @@
 #include "engine/base/random.h"
 #include "sim/check/check.h"
 #include "sim/client/mqtt_client.h"
+#include "sim/model/mqtt_convergence.h"
 #include "sim/model/mqtt_model.h"
 #include "sim/world/requester.h"
 
@@ -25,7 +27,16 @@ class MqttWorkload : public PollingWorkload {
 
  private:
   enum class Phase : std::uint8_t { subscribing, publishing, draining, reading, done };
-  enum class Role : std::uint8_t { publisher, subscriber, observer, device, never_returns };
+  enum class Role : std::uint8_t {
+    publisher,
+    subscriber,
+    observer,
+    device,
+    never_returns,
+    writer,
+    watcher,
+    reader
+  };
   struct Actor {
     Role role;
     MqttClient client;
@@ -39,6 +50,9 @@ class MqttWorkload : public PollingWorkload {
   Actor& add(Role role, MqttSettings settings);
   void add_subscriber(const std::string& receiver, const MqttSettings& settings,
                       const MqttModel::Guarantees& guarantees);
+  void add_writers_and_watchers();
+  void write_state(Actor& actor);
+  std::string unconverged() const;
   void add_stream();
   void read_stream(std::uint64_t sequence);
   void tick();
@@ -60,6 +74,7 @@ class MqttWorkload : public PollingWorkload {
   const bool has_stream_;
   Requester stream_client_;
   MqttModel model_;
+  MqttConvergence convergence_;
   std::deque<Actor> actors_;
   Phase phase_ = Phase::subscribing;
   Instant faults_end_;

@@ -1,6 +1,9 @@
 #include "engine/jetstream/mqtt/bus.h"
 
+#include <algorithm>
+
 #include "engine/base/text_number.h"
+#include "engine/links/peer_links.h"
 #include "engine/mqtt_state/live_copy.h"
 
 namespace rubus::mqtt_state {
@@ -58,6 +61,16 @@ void Bus::count_interest(const Account& account) const {
       account_.count_interest(*subscription);
     }
   }
+}
+
+std::size_t Bus::count_routes(std::string_view address) {
+  const std::vector<Subscription*>& peers =
+      account_.cache().find(account_.index(), address)->result.peers;
+  return static_cast<std::size_t>(
+      std::count_if(peers.begin(), peers.end(), [address](const Subscription* each) {
+        return peer_kind_of(*each) == ConnectionKind::route && each->origin == 0 &&
+               each->subject() == address;
+      }));
 }
 
 bool Bus::send(std::string_view address, const Envelope& envelope) {

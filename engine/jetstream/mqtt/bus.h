@@ -21,11 +21,15 @@ class Bus {
   std::string coordinator_address(std::string_view account) const;
   std::string gateway_address(GatewayId gateway) const;
   std::string streams_address() const { return prefix_ + "S"; }
+  std::string all_gateways_address() const { return prefix_ + "A"; }
 
   void listen(const std::string& address);
   void stop_listening(const std::string& address);
   void count_interest(const Account& account) const;
 
+  bool is_heard(std::string_view address) { return context_.post.is_heard(account_, address); }
+  // The other servers that send() would reach.
+  std::size_t count_routes(std::string_view address);
   // False if no server listens.
   bool send(std::string_view address, const Envelope& envelope);
   bool has_received() const { return !received_.empty(); }

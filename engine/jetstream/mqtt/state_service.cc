@@ -8,6 +8,7 @@
 #include "engine/jetstream/mqtt/gateway/gateway.h"
 #include "engine/jetstream/mqtt/state_stream.h"
 #include "engine/jetstream/mqtt/stream_intake.h"
+#include "engine/mqtt/workspace.h"
 
 namespace rubus::mqtt_state {
 
@@ -32,7 +33,9 @@ void StateService::start() {
   };
   bus_ = std::make_unique<Bus>(context_);
   intake_ = std::make_unique<StreamIntake>(context_, streams_, *bus_);
+  route_sync_ = std::make_unique<RouteSync>(context_.step, *bus_, gateway_id_);
   bus_->listen(bus_->gateway_address(gateway_id_));
+  bus_->listen(bus_->all_gateways_address());
   bus_->listen(bus_->streams_address());
 }
 
@@ -52,8 +55,12 @@ mqtt::SessionLink& StateService::open(Account& account, const mqtt::SessionReque
   start();
   std::unique_ptr<Gateway>& gateway = gateways_[account.name()];
   if (gateway == nullptr) {
-    gateway = std::make_unique<Gateway>(context_, *bus_, random_, account, gateway_id_);
+    gateway =
+        std::make_unique<Gateway>(context_, *bus_, *route_sync_, random_, account, gateway_id_);
     create_at_ = {};
+  }
+  if (is_serving_) {
+    gateway->set_feature_level(feature_level(context_));
   }
   return gateway->open(request, client);
 }
@@ -103,11 +110,24 @@ bool StateService::run(bool is_serving) {
     if (is_serving_) {
       intake_->run();
     }
-    for (const auto& [account, gateway] : gateways_) {
-      gateway->run();
-    }
+    run_gateways();
   }
   return true;
+}
+
+void StateService::run_gateways() {
+  mqtt::Statistics& statistics = context_.step.mqtt_workspace->statistics;
+  statistics.degraded_accounts = statistics.unstored_retained = 0;
+  route_sync_->run();
+  for (const auto& [account, gateway] : gateways_) {
+    if (is_serving_) {
+      gateway->set_feature_level(feature_level(context_));
+    }
+    gateway->run();
+    statistics.degraded_accounts += gateway->is_degraded() ? 1U : 0U;
+    statistics.unstored_retained += gateway->unstored_retained();
+  }
+  route_sync_->run();
 }
 
 void StateService::find_state_streams() {
@@ -185,11 +205,15 @@ void StateService::dispatch(std::string_view bytes) {
     if (is_serving_) {
       intake_->on_request(envelope.account, *store);
     }
+  } else if (const auto* const sync = std::get_if<SyncRound>(&envelope.content)) {
+    route_sync_->on_message(*sync);
   } else if (const auto gateway = gateways_.find(envelope.account); gateway != gateways_.end()) {
     if (const auto* const frame = std::get_if<Frame>(&envelope.content)) {
       gateway->second->on_frame(*frame);
     } else if (const auto* const reply = std::get_if<StoreReply>(&envelope.content)) {
       gateway->second->on_reply(*reply);
+    } else if (const auto* const notice = std::get_if<OutageNotice>(&envelope.content)) {
+      gateway->second->on_notice(*notice);
     }
   }
 }
@@ -202,7 +226,7 @@ Instant StateService::wake_at() const {
   if (bus_->has_received() || (is_serving_ && intake_->has_work())) {
     return now;
   }
-  Instant first = Instant::never();
+  Instant first = route_sync_->wake_at();
   for (const auto& [account, coordinator] : coordinators_) {
     const StreamHost* const host = find_host(account);
     if (coordinator == nullptr ? host != nullptr && host->serves() : !coordinator->leads(host)) {

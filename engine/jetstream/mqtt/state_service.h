@@ -15,6 +15,7 @@ namespace rubus::mqtt_state {
 class Bus;
 class Coordinator;
 class Gateway;
+class RouteSync;
 class StreamIntake;
 
 class StateService final : public mqtt::SessionLinks {
@@ -43,6 +44,7 @@ class StateService final : public mqtt::SessionLinks {
   void find_state_streams();
   void provision();
   void run_coordinators();
+  void run_gateways();
   void dispatch(std::string_view bytes);
 
   JetStreamContext& context_;
@@ -52,6 +54,7 @@ class StateService final : public mqtt::SessionLinks {
   bool is_serving_ = false;
   std::unique_ptr<Bus> bus_;
   std::unique_ptr<StreamIntake> intake_;
+  std::unique_ptr<RouteSync> route_sync_;
   SortedMap<std::string, std::unique_ptr<Gateway>> gateways_;
   // For each account that has had a state stream; null unless this server leads it.
   SortedMap<std::string, std::unique_ptr<Coordinator>> coordinators_;

@@ -33,6 +33,8 @@ std::string puback(std::size_t id) { return packet(0x40, word(id)); }
 std::string pubrec(std::size_t id) { return packet(0x50, word(id)); }
 std::string pubrel(std::size_t id) { return packet(0x62, word(id)); }
 std::string pubcomp(std::size_t id) { return packet(0x70, word(id)); }
+std::string accepted() { return packet(0x20, word(0)); }
+std::string suback() { return packet(0x90, word(1) + "\1"); }
 std::string resumed() { return packet(0x20, word(0x100)); }
 
 class MqttSessions : public testing::Test {
@@ -58,6 +60,19 @@ class MqttSessions : public testing::Test {
   int subscriber(const std::string& id) {
     const int client = connect(id);
     greeting = send(client, packet(0x82, word(1) + text("T/#") + "\2"));
+    return client;
+  }
+  // The session is clean. A will is retained. Sets `greeting`.
+  int connect_clean(const std::string& id, const std::string& will = {}) {
+    const int client = stage->shard.open_peer(ConnectionKind::mqtt, {});
+    greeting =
+        send(client, packet(0x10, text("MQTT") + word(will.empty() ? 0x402 : 0x426) + word(0) +
+                                      text(id) + (will.empty() ? "" : text("T/a") + text(will))));
+    return client;
+  }
+  int clean_subscriber(const std::string& id) {
+    const int client = connect_clean(id);
+    greeting = send(client, packet(0x82, word(1) + text("T/#") + "\1"));
     return client;
   }
   void crash() {
@@ -148,7 +163,88 @@ TEST_F(MqttSessions, AStalledDiskDisconnectsNoClient) {
   send(client, publish(qos1, 5, "m"));
   EXPECT_EQ(wait(client, seconds(15)), "");
   stage->shard.stall_disk(false);
-  EXPECT_EQ(wait(client, seconds(1)), puback(5) + publish(qos1, 1, "m"));
+  EXPECT_EQ(wait(client, seconds(1)), publish(qos1, 1, "m") + puback(5));
+}
+
+TEST_F(MqttSessions, CleanClientsWorkWhileTheDiskHangsAndAreStoredAfterwards) {
+  const int watcher = clean_subscriber("watcher");
+  const int device = connect_clean("device");
+  stage->shard.stall_disk(true);
+  send(device, publish(retain, 0, "on") + publish(0, 0, "pressed", "T/b"));
+  EXPECT_EQ(wait(watcher, seconds(4)), publish(0, 0, "on") + publish(0, 0, "pressed", "T/b"));
+
+  const int late = connect_clean("late");
+  EXPECT_EQ(greeting, accepted());
+  EXPECT_EQ(send(late, publish(qos1, 7, "durable", "other") + publish(retain, 0, "off")), "");
+  EXPECT_EQ(wait(watcher, seconds(20)), publish(0, 0, "off"));
+  clean_subscriber("second");
+  EXPECT_EQ(greeting, suback() + publish(retain, 0, "off"));
+  EXPECT_EQ(wait(connect("persistent"), seconds(9)), packet(0x20, word(3)));
+
+  stage->shard.stall_disk(false);
+  EXPECT_EQ(wait(late, seconds(5)), puback(7));
+  EXPECT_EQ(wait(watcher, seconds(1)), publish(0, 0, "on") + publish(0, 0, "off"));
+  crash();
+  clean_subscriber("new");
+  EXPECT_EQ(greeting, suback() + publish(retain, 0, "off"));
+}
+
+TEST_F(MqttSessions, AWillDuringAnOutageLosesOnlyAgainstTheNextConnection) {
+  for (const bool returns : {false, true}) {
+    const int watcher = clean_subscriber("watcher");
+    const int device = connect_clean("device", "offline");
+    send(device, publish(retain, 0, "online"));
+    wait(watcher, seconds(1));
+    stage->shard.stall_disk(true);
+    stage->shard.hang_up(device);
+    EXPECT_EQ(wait(watcher, seconds(4)), publish(0, 0, "offline"));
+    if (returns) {
+      send(connect_clean("device", "offline"), publish(retain, 0, "back"));
+    }
+    stage->shard.stall_disk(false);
+    const std::string last = returns ? "back" : "offline";
+    EXPECT_TRUE(wait(watcher, seconds(5)).ends_with(last));
+    clean_subscriber("new");
+    EXPECT_EQ(greeting, suback() + publish(retain, 0, last));
+  }
+}
+
+TEST_F(MqttSessions, AClientIdHasOneConnectionDuringAnOutage) {
+  const int first = connect_clean("id");
+  stage->shard.stall_disk(true);
+  const int second = connect_clean("id");
+  EXPECT_EQ(wait(second, seconds(4)), accepted());
+  const int third = connect_clean("id");
+  stage->shard.stall_disk(false);
+  wait(third, seconds(5));
+  EXPECT_TRUE(stage->shard.is_closed(first) && stage->shard.is_closed(second));
+  EXPECT_EQ(send(third, publish(qos1 | retain, 1, "m")), puback(1));
+}
+
+TEST_F(MqttSessions, OnePublisherKeepsItsOrderAcrossQosLevels) {
+  const int persistent = subscriber("persistent");
+  const int clean = clean_subscriber("clean");
+  const int writer = connect_clean("writer");
+  send(writer, publish(0, 0, "1") + publish(qos1 | retain, 1, "2") + publish(retain, 0, "3") +
+                   publish(0, 0, "4") + publish(qos1, 2, "5") + publish(0, 0, "6"));
+  const auto expected = [](std::size_t last_id) {
+    return publish(0, 0, "1") + publish(qos1, 1, "2") + publish(0, 0, "3") + publish(0, 0, "4") +
+           publish(qos1, last_id, "5") + publish(0, 0, "6");
+  };
+  EXPECT_EQ(wait(clean, seconds(1)), expected(2));
+  EXPECT_EQ(wait(persistent, seconds(1)), expected(4));  // packet ids are queue positions
+}
+
+TEST_F(MqttSessions, ARetainedMessageAtQos0DoesNotOvertakeABacklog) {
+  options.mqtt.max_ack_pending = 1;
+  stage->shard.reload(options);
+  const int reader = subscriber("s");
+  send(connect("p"),
+       publish(qos1 | retain, 1, "a") + publish(qos1 | retain, 2, "b") + publish(retain, 0, "c"));
+  EXPECT_EQ(wait(reader, seconds(1)), publish(qos1, 1, "a"));
+  EXPECT_EQ(send(reader, puback(1)), publish(qos1, 2, "b"));
+  EXPECT_EQ(send(reader, puback(2)), publish(0, 0, "c"));
+  EXPECT_TRUE(has(info(), R"("messages":1,)"));
 }
 
 TEST_F(MqttSessions, AFullQueueAffectsOnlyItsSession) {
@@ -283,6 +379,16 @@ TEST_F(MqttSessions, TheStateStreamIsHiddenFromSubscribersAndKeepsItsSettings) {
   EXPECT_TRUE(stage->shard.is_closed(client));
   connect("secret");
   EXPECT_EQ(greeting, packet(0x20, word(0)));
+}
+
+TEST_F(MqttSessions, AtFeatureLevel3LiveCopiesComeFromThePublisher) {
+  options.jetstream.max_feature_level = 3;
+  stage.emplace(options);
+  const int watcher = clean_subscriber("watcher");
+  EXPECT_EQ(send(connect("p"), publish(qos1 | retain, 1, "a") + publish(0, 0, "b")), puback(1));
+  EXPECT_EQ(wait(watcher, seconds(1)), publish(qos1, 1, "a") + publish(0, 0, "b"));
+  stage->shard.stall_disk(true);
+  EXPECT_EQ(wait(connect_clean("late"), seconds(9)), packet(0x20, word(3)));
 }
 
 TEST_F(MqttSessions, NeedFeatureLevel3) {

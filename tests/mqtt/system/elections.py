@@ -28,6 +28,19 @@ def election_repeats_nothing_on_a_connection(t):
 
 
 @case5()
+def clean_subscribers_get_everything_once_across_elections(t):
+    nodes = t.start(3)
+    watchers = [t.connect(node=node, propagate=False).subscribe(t / "+") for node in nodes]
+    for turn, node in enumerate(nodes):
+        publisher, payloads = t.connect(node=node), [f"{turn}.{n}" for n in range(20)]
+        publisher.send(*(t.encode.publish(t / "a", text, 1, 1 + n, retain=turn == 1)
+                         for n, text in enumerate(payloads)))
+        step_down(t)
+        for watcher in watchers:
+            watcher.receives(*payloads)
+
+
+@case5()
 def retained_messages_continue_after_an_election(t):
     t.start(3)
     topics = [t / str(n) for n in range(60)]

@@ -58,6 +58,55 @@ def hash_receives_no_internal_traffic(t):
         watcher.quiet()
 
 
+@case5()
+def reading_a_stream_publishes_nothing(t):
+    nodes = t.start(3)
+    t.broker.api("STREAM.CREATE.S", {"name": "S", "subjects": ["home.set"], "allow_direct": True,
+                                     "republish": {"src": "home.set", "dest": "copy.set"}})
+    sender = t.connect().publish("home/set", "open")
+    nats = t.nats().sub("_INBOX.a", "1").sub("custom.a", "2").sub("home.push", "3").sync()
+    for node in nodes:
+        t.broker.propagate(node)
+    watchers = [t.connect(node=node, propagate=False).subscribe("#").subscribe("home/#")
+                for node in nodes]
+    for inbox in ("_INBOX.a", "custom.a"):
+        equal(nats.pub("$JS.API.DIRECT.GET.S", '{"seq":1}', reply=inbox).message().payload, b"open")
+    t.broker.api("CONSUMER.CREATE.S.C", {"stream_name": "S", "config": {
+        "name": "C", "deliver_subject": "home.push"}})
+    equal(nats.message().payload, b"open")
+    for watcher in watchers:
+        watcher.quiet()
+    sender.publish("home/set", "shut")
+    for watcher in watchers:
+        equal(sorted(watcher.message().topic for _ in range(2)), ["copy/set", "home/set"])
+        watcher.quiet()
+
+
+@case5()
+def hash_gets_only_its_own_replies_and_is_no_responder(t):
+    t.start()
+    watcher, asker = t.connect().subscribe("#"), t.connect().subscribe("#")
+    asker.publish("$JS/API/INFO", "", 0, response_topic="my/reply").message(topic="my/reply")
+    nats = t.nats(no_responders=True).sub("_INBOX.a").sync()
+    assert b"503" in nats.pub("nobody", "?", reply="_INBOX.a").message().headers
+    watcher.receives("?")
+
+
+@case5()
+def full_stream_leaves_space_for_retained_messages_and_wills(t):
+    t.start(jetstream="max_file_store: 1MB")
+    device = t.connect(will=p.Will("home/status", "offline", 1, True))
+    device.publish("home/status", "online", retain=True)
+    watcher = t.connect().subscribe("home/status").receives("online")
+    t.broker.api("STREAM.CREATE.S", {"name": "S", "subjects": ["s"]})
+    for size in (100_000, 10_000, 1000, 100, 1):
+        while device.try_publish("s", "x" * size) == 0:
+            pass
+    device.publish("home/door", "open", retain=True).drop()
+    watcher.receives("offline")
+    t.connect().subscribe("home/#").receives("open", "offline")
+
+
 @case("4.8.0-2")
 def full_stream_is_not_acknowledged(t):
     nodes = t.start(3)

@@ -20,8 +20,8 @@ void BatchExecutor::run() {
   for (Command command; commands.next(command);) {
     applied.verdicts.push_back(execute(command));
     report(command, applied.verdicts.back());
-    const auto* const publish = std::get_if<Publish>(&command.action);
-    has_routed_qos_2 = has_routed_qos_2 || (publish != nullptr && publish->message.qos == 2 &&
+    const Publish* const request = publish_of(command.action);
+    has_routed_qos_2 = has_routed_qos_2 || (request != nullptr && request->message.qos == 2 &&
                                             is_routed(applied.verdicts.back()));
     reads_state = reads_state || !(std::holds_alternative<Acknowledge>(command.action) ||
                                    std::holds_alternative<Resume>(command.action));
@@ -29,14 +29,27 @@ void BatchExecutor::run() {
       break;
     }
   }
-  channel_.emit(0, BatchEnded());
   // Any other batch is safe to repeat.
   if (log_.has_urgent_changes() || has_routed_qos_2) {
     log_.apply(std::move(applied));
   } else if (reads_state) {
     log_.confirm_leadership();
   }
+  broadcast_.flush();
   log_.end_entry();
+  emit_outcomes();
+}
+
+// After an outcome its publisher may send QoS 0 messages directly, so the deliveries go first.
+void BatchExecutor::emit_outcomes() {
+  const bool is_ordered = log_.is_ordered();
+  if (is_ordered) {
+    Encoder(outcomes_).put(Event{0, broadcast_.watermark()});
+  }
+  Encoder(outcomes_).put(Event{0, BatchEnded()});
+  const bool waits = is_ordered && may_publish_;
+  channel_.emit_outcomes(std::move(outcomes_), waits ? broadcast_.round_to_await(channel_) : 0,
+                         waits && !has_subscribe_);
 }
 
 void BatchExecutor::repeat_outcomes(Decoder& commands, const std::vector<Verdict>& verdicts) {
@@ -44,27 +57,31 @@ void BatchExecutor::repeat_outcomes(Decoder& commands, const std::vector<Verdict
   for (std::size_t at = 0; at < verdicts.size() && commands.next(command); ++at) {
     report(command, verdicts[at]);
   }
-  channel_.emit(0, BatchEnded());
+  emit_outcomes();
 }
 
 void BatchExecutor::report(const Command& command, Verdict verdict) {
   Outcome outcome;
   outcome.verdict = verdict;
-  if (const auto* const publish = std::get_if<Publish>(&command.action);
-      publish != nullptr && publish->message.qos > 0) {
-    outcome.stream = router_.find_stream(publish->message.subject);
+  const Publish* const request = publish_of(command.action);
+  const bool is_connect = std::holds_alternative<Connect>(command.action) ||
+                          std::holds_alternative<Adopt>(command.action);
+  may_publish_ = may_publish_ || request != nullptr || is_connect;
+  has_subscribe_ = has_subscribe_ || std::holds_alternative<Subscribe>(command.action);
+  if (request != nullptr && request->message.qos > 0) {
+    outcome.stream = router_.find_stream(request->message.subject);
     outcome.metadata_index = router_.metadata_index();
-    outcome.token = publish->token;
+    outcome.token = request->token;
     if (verdict == Verdict::duplicate) {
       // The first attempt may not have reached the stream, which recognizes it by its token.
       const Session* const session = log_.table.find(channel_.gateway(), command.connection);
-      if (session != nullptr && session->incoming.contains(publish->packet_id)) {
-        outcome.token = session->incoming.find(publish->packet_id)->second;
+      if (session != nullptr && session->incoming.contains(request->packet_id)) {
+        outcome.token = session->incoming.find(request->packet_id)->second;
       } else {
         outcome.stream = {};
       }
     }
-  } else if (std::holds_alternative<Connect>(command.action)) {
+  } else if (is_connect) {
     if (const Session* const session = log_.table.find(channel_.gateway(), command.connection)) {
       outcome.is_persistent = session->is_persistent;
       for (const auto& [filter, entry] : session->subscriptions) {
@@ -75,13 +92,23 @@ void BatchExecutor::report(const Command& command, Verdict verdict) {
       outcome.verdict = Verdict::superseded;
     }
   }
-  channel_.emit(command.connection, std::move(outcome));
+  Encoder(outcomes_).put(Event{command.connection, std::move(outcome)});
 }
 
 Verdict BatchExecutor::execute(const Command& command) {
+  if (const auto* const listen = std::get_if<Listen>(&command.action)) {
+    channel_.wants_all = listen->wants_all;
+    return Verdict::done;
+  }
+  if (const auto* const late = std::get_if<Backfill>(&command.action)) {
+    return backfill(*late);
+  }
   Session* const session = log_.table.find(channel_.gateway(), command.connection);
   if (session != nullptr) {
     return std::visit([&](const auto& action) { return on(*session, action); }, command.action);
+  }
+  if (const auto* const adopt = std::get_if<Adopt>(&command.action)) {
+    return lifecycle_.adopt(channel_.gateway(), command.connection, adopt->connect);
   }
   const auto* const connect = std::get_if<Connect>(&command.action);
   return connect == nullptr ? Verdict::superseded
@@ -93,7 +120,50 @@ Verdict BatchExecutor::on(Session& session, const Disconnect& request) {
   return Verdict::done;
 }
 
-Verdict BatchExecutor::on(Session& session, const Publish& request) {
+Verdict BatchExecutor::on(Session& session, const TimedDisconnect& request) {
+  lifecycle_.disconnect(session, request.disconnect, request.will_time);
+  return Verdict::done;
+}
+
+Verdict BatchExecutor::backfill(const Backfill& request) {
+  log_.begin_ordering();
+  StateMessage message;
+  if (!decode(request.message, message) || !is_well_formed(message) || !message.retain ||
+      !log_.admits_publisher(message)) {
+    return Verdict::invalid;
+  }
+  if (router_.is_outdated(message, request)) {
+    return Verdict::outdated;
+  }
+  const Verdict verdict = router_.route(message, {Router::Kind::will, nullptr, request.time});
+  if (verdict == Verdict::done || is_routed(verdict)) {
+    router_.broadcast(message, verdict, {}, Router::Kind::will);
+  }
+  return verdict;
+}
+
+Verdict BatchExecutor::on(Session& session, const OrderedPublish& request) {
+  log_.begin_ordering();
+  const StateMessage& message = request.publish.message;
+  const Verdict verdict = publish(session, request.publish, request.time);
+  if (verdict == Verdict::done && message.qos > 0 && !message.retain &&
+      !broadcast_.has_audience(false)) {
+    return Verdict::unheard;
+  }
+  // A QoS 0 message that cannot be stored still reaches the subscribers.
+  if (verdict == Verdict::done || is_routed(verdict) ||
+      (message.qos == 0 && verdict != Verdict::invalid)) {
+    LiveMessage live;
+    live.publisher = {channel_.gateway(), session.connection};
+    live.serial = request.serial;
+    live.origin = request.origin;
+    live.is_reply_restricted = request.is_reply_restricted;
+    router_.broadcast(message, verdict, std::move(live), Router::Kind::publish);
+  }
+  return verdict;
+}
+
+Verdict BatchExecutor::publish(Session& session, const Publish& request, std::uint64_t time) {
   if (!is_well_formed(request.message)) {
     return Verdict::invalid;
   }
@@ -104,7 +174,7 @@ Verdict BatchExecutor::on(Session& session, const Publish& request) {
   if (is_recorded && !log_.admits(Growth::clients)) {
     return Verdict::no_memory;
   }
-  const Verdict verdict = router_.route(request.message, session, Router::Kind::publish);
+  const Verdict verdict = router_.route(request.message, {Router::Kind::publish, &session, time});
   if (is_recorded && (verdict == Verdict::done || is_routed(verdict))) {
     log_.change(session, IncomingRecorded{request.packet_id, request.token});
   }

@@ -7,8 +7,14 @@ namespace rubus::mqtt_state {
 
 class BatchExecutor {
  public:
-  BatchExecutor(StateLog& log, Feeds& feeds, Router& router, Lifecycle& lifecycle, Channel& channel)
-      : log_(log), feeds_(feeds), router_(router), lifecycle_(lifecycle), channel_(channel) {}
+  BatchExecutor(StateLog& log, Feeds& feeds, Router& router, Lifecycle& lifecycle,
+                Broadcast& broadcast, Channel& channel)
+      : log_(log),
+        feeds_(feeds),
+        router_(router),
+        lifecycle_(lifecycle),
+        broadcast_(broadcast),
+        channel_(channel) {}
 
   // Takes the channel's batch. Call between entries.
   void run();
@@ -16,10 +22,19 @@ class BatchExecutor {
  private:
   void repeat_outcomes(Decoder& commands, const std::vector<Verdict>& verdicts);
   void report(const Command& command, Verdict verdict);
+  void emit_outcomes();
   Verdict execute(const Command& command);
-  static Verdict on(Session& /*session*/, const Connect& /*request*/) { return Verdict::invalid; }
+  Verdict backfill(const Backfill& request);
+  Verdict publish(Session& session, const Publish& request, std::uint64_t time);
+  // For the commands that need no session, or must not have one.
+  template <class Other>
+  static Verdict on(Session& /*session*/, const Other& /*request*/) {
+    return Verdict::invalid;
+  }
+  Verdict on(Session& session, const TimedDisconnect& request);
+  Verdict on(Session& session, const OrderedPublish& request);
   Verdict on(Session& session, const Disconnect& request);
-  Verdict on(Session& session, const Publish& request);
+  Verdict on(Session& session, const Publish& request) { return publish(session, request, 0); }
   Verdict on(Session& session, const Release& request);
   Verdict on(Session& session, const Subscribe& request);
   Verdict on(Session& session, const Unsubscribe& request);
@@ -31,7 +46,11 @@ class BatchExecutor {
   Feeds& feeds_;
   Router& router_;
   Lifecycle& lifecycle_;
+  Broadcast& broadcast_;
   Channel& channel_;
+  std::string outcomes_;        // encoded events
+  bool may_publish_ = false;    // a message or a will
+  bool has_subscribe_ = false;  // whose outcome must precede the retained messages
 };
 
 }  // namespace rubus::mqtt_state

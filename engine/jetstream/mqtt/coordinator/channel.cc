@@ -18,7 +18,13 @@ Channel::Channel(StateLog& log, Bus& bus, const Request& first, std::uint64_t ep
 void Channel::on_request(const Request& request) {
   heard_at_ = log_.context.step.now;
   if (request.epoch == epoch_) {
+    is_confirmed_ = true;
     acknowledged_ = std::clamp(request.received, acknowledged_, sent_);
+    for (; !live_.empty() && live_.front().offset <= acknowledged_; live_.pop_front()) {
+      live_sent_at_ = Instant::never();
+      is_excused = false;
+    }
+    watch_live();
     if (!request.commands.empty() && request.batch > batch_) {
       batch_ = request.batch;
       commands_ = Slice::copy_of(log_.context.step.pool, request.commands);
@@ -28,17 +34,58 @@ void Channel::on_request(const Request& request) {
   send({});
 }
 
+void Channel::emit_live(std::string_view events, std::uint64_t round, bool may_be_replayed) {
+  events_.append(events);
+  const std::uint64_t end = sealed_ + events_.size();
+  live_.push_back({round, end});
+  unlogged_end_ = may_be_replayed ? unlogged_end_ : end;
+}
+
+// Events before the outcomes get a frame of their own, so a frame waits only for earlier ones.
+void Channel::emit_outcomes(std::string events, std::uint64_t round, bool is_last) {
+  if (is_last) {
+    last_events_ += events;
+    last_round_ = round;
+    return;
+  }
+  if (round != 0) {
+    seal_events();
+    round_ = round;
+  }
+  events_ += events;
+}
+
 void Channel::seal() {
+  if (!last_events_.empty()) {
+    emit_outcomes(std::exchange(last_events_, {}), last_round_, false);
+  }
+  seal_events();
+}
+
+void Channel::seal_events() {
   if (!events_.empty()) {
     sealed_ += events_.size();
-    frames_.push_back(
-        {log_.barrier(), Slice::copy_of(log_.context.step.pool, std::exchange(events_, {}))});
+    frames_.push_back({log_.barrier(),
+                       Slice::copy_of(log_.context.step.pool, std::exchange(events_, {})),
+                       std::exchange(round_, 0)});
   }
 }
 
-void Channel::send_committed() {
-  for (; may_send(); frames_.pop_front()) {
-    send(frames_.front().events.view());
+std::optional<std::uint64_t> Channel::next_round() const {
+  return !frames_.empty() && log_.has_passed(frames_.front().barrier)
+             ? std::optional(frames_.front().round)
+             : std::nullopt;
+}
+
+void Channel::send_next() {
+  send(frames_.front().events.view());
+  frames_.pop_front();
+  watch_live();
+}
+
+void Channel::watch_live() {
+  if (!live_.empty() && live_.front().offset <= sent_) {
+    live_sent_at_ = std::min(live_sent_at_, log_.context.step.now);
   }
 }
 

@@ -1,9 +1,11 @@
 // Channel: the coordinator's end of its conversation with one gateway. Not replicated.
 //
 // Events leave in order, each after the state that it reports is committed. They are never sent
-// again: a gateway that misses one opens a new channel.
+// again: a gateway that misses one opens a new channel. The outcomes of a batch also wait
+// until the other gateways have received its Live events, which are counted in rounds (ADR 86).
 #pragma once
 
+#include <limits>
 #include <memory>
 
 #include "engine/jetstream/mqtt/bus.h"
@@ -31,15 +33,35 @@ class Channel {
   bool is_full() const { return backlog() >= window_bytes; }
   // Those that cannot wait must go elsewhere.
   bool is_overfull() const { return backlog() >= 4 * window_bytes; }
-  bool has_unsealed() const { return !events_.empty(); }
-  // Call after StateLog::end_entry().
+  bool has_unsealed() const { return !events_.empty() || !last_events_.empty(); }
+  // Encoded outcomes, which leave in one frame once the other gateways have `round`. If `is_last`,
+  // they follow the other events of this step. Call both after StateLog::end_entry().
+  void emit_outcomes(std::string events, std::uint64_t round, bool is_last);
   void seal();
-  bool may_send() const { return !frames_.empty() && log_.has_passed(frames_.front().barrier); }
-  void send_committed();
+  // The round that the next frame waits for; none if there is no frame, or it awaits a commit.
+  std::optional<std::uint64_t> next_round() const;
+  void send_next();
+
+  // Whether the gateway has answered the Welcome.
+  bool is_confirmed() const { return is_confirmed_; }
+  // `events` are encoded. `may_be_replayed`: the log has them.
+  void emit_live(std::string_view events, std::uint64_t round, bool may_be_replayed);
+  // The gateway has all Live events up to this round.
+  std::uint64_t received_round() const {
+    return live_.empty() ? std::numeric_limits<std::uint64_t>::max() : live_.front().round - 1;
+  }
+  // When the oldest Live event that it has not acknowledged was sent; never() if there is none.
+  Instant live_sent_at() const { return live_sent_at_; }
+  bool would_lose_events() const { return acknowledged_ < unlogged_end_; }
+  bool is_reachable() const { return bus_.is_heard(address_); }
   // Makes a live gateway send a heartbeat at once.
   void probe() { bus_.send(address_, {log_.host.account().name(), Frame()}); }
 
   SlimDeque<SessionNumber> ready;  // sessions that may have something to deliver
+  bool wants_all = true;           // see Listen
+  // Publishers do not wait for this gateway until it acknowledges an event.
+  bool is_excused = false;
+  std::uint64_t excused_round = 0;  // its mark as lagging stays until it has received this round
 
  private:
   static constexpr std::uint64_t window_bytes = std::uint64_t{1} << 20U;
@@ -47,10 +69,17 @@ class Channel {
   struct SealedFrame {
     Barrier barrier;
     Slice events;
+    std::uint64_t round = 0;
+  };
+  struct LiveEnd {
+    std::uint64_t round = 0;
+    std::uint64_t offset = 0;
   };
 
   std::uint64_t backlog() const { return sealed_ + events_.size() - acknowledged_; }
   void send(std::string_view events);
+  void seal_events();
+  void watch_live();
 
   StateLog& log_;
   Bus& bus_;
@@ -61,7 +90,14 @@ class Channel {
   Instant heard_at_;
   std::uint64_t batch_ = 0;
   Slice commands_;
+  bool is_confirmed_ = false;
   std::string events_;
+  std::uint64_t round_ = 0;  // that events_ wait for
+  std::string last_events_;
+  std::uint64_t last_round_ = 0;
+  SlimDeque<LiveEnd> live_;  // not acknowledged
+  Instant live_sent_at_ = Instant::never();
+  std::uint64_t unlogged_end_ = 0;
   SlimDeque<SealedFrame> frames_;
   // Offsets in the events: acknowledged_ <= sent_ <= sealed_.
   std::uint64_t acknowledged_ = 0;

@@ -37,6 +37,7 @@ void Coordinator::on_request(const Request& request) {
     close_channel(request.gateway);
     channels_[request.gateway] =
         std::make_unique<Channel>(log_, bus_, request, random_.next() | 1U);
+    broadcast_.on_opened(*channels_[request.gateway]);
   }
   silent_seconds_[request.gateway] = 0;
   channels_[request.gateway]->on_request(request);
@@ -46,12 +47,20 @@ void Coordinator::run() {
   if (!log_.host.serves()) {
     return;  // it drains for a checkpoint
   }
-  if (log_.host.admission().has_capacity()) {
+  broadcast_.run();
+  const auto hopeless = std::find_if(channels_.begin(), channels_.end(), [](const auto& each) {
+    return each.second->is_excused && each.second->is_overfull();
+  });
+  if (hopeless != channels_.end()) {
+    close_channel(hopeless->first);
+  }
+  if (log_.host.admission().has_capacity() && !broadcast_.awaits_gateways()) {
     // Deliveries first, or busy publishers could use up every step.
     feeds_.run(channels_);
     watch_gateways();
     lifecycle_.expire();
     remover_.expire_abandoned();
+    broadcast_.flush();
     log_.end_entry();
     execute_batches();
     feeds_.run(channels_);
@@ -64,10 +73,13 @@ void Coordinator::run() {
       log_.forget_recent();
     }
   }
+  log_.end_entry();
   lifecycle_.publish_wills();  // before the CONNACK of a successor
   for (const auto& [gateway, channel] : channels_) {
     channel->seal();
-    channel->send_committed();
+    while (broadcast_.may_send(*channel)) {
+      channel->send_next();
+    }
   }
   log_.end_entry();
 }
@@ -78,7 +90,7 @@ void Coordinator::execute_batches() {
     at = at == channels_.end() ? channels_.begin() : at;
     if (at->second->has_batch()) {
       last_served_ = at->first;
-      BatchExecutor(log_, feeds_, router_, lifecycle_, *at->second).run();
+      BatchExecutor(log_, feeds_, router_, lifecycle_, broadcast_, *at->second).run();
       if (!log_.host.admission().has_capacity()) {
         return;
       }
@@ -110,7 +122,9 @@ bool Coordinator::remove_gateway(GatewayId gateway) {
     if (log_.context.work > JetStreamContext::work_max) {
       return false;
     }
-    lifecycle_.disconnect(*connections.begin()->second, {true, std::nullopt});
+    // The wills lose against what the clients have published since they were last heard of.
+    const std::uint64_t heard_at = log_.wall_milliseconds() - 1000 * (gateway_timeout_seconds - 1);
+    lifecycle_.disconnect(*connections.begin()->second, {true, std::nullopt}, heard_at);
   }
   log_.apply(GatewayRemoved{gateway});
   return true;
@@ -119,6 +133,7 @@ bool Coordinator::remove_gateway(GatewayId gateway) {
 void Coordinator::close_channel(GatewayId gateway) {
   if (const Channel* const channel = find_channel(channels_, gateway)) {
     feeds_.close_all(*channel);
+    broadcast_.on_closed(*channel);
     channels_.erase(gateway);
   }
 }
@@ -129,20 +144,24 @@ Instant Coordinator::wake_at() const {
   if (!log_.host.serves()) {
     return later;
   }
+  const bool is_waiting = broadcast_.awaits_gateways();
   Instant first = std::min({feeds_.wake_at(), lifecycle_.wake_at(), remover_.wake_at(),
                             silent_seconds_.empty() ? Instant::never() : tick_at_});
   for (const auto& [gateway, channel] : channels_) {
-    if (channel->may_send()) {
+    if (broadcast_.may_send(*channel)) {
       return now;
     }
-    if (channel->has_batch() || channel->has_unsealed() ||
-        (!channel->ready.empty() && !channel->is_full())) {
+    if (channel->has_unsealed()) {
+      return now;
+    }
+    if (channel->has_batch() || (!channel->ready.empty() && !channel->is_full())) {
       first = now;
     }
   }
   const bool is_congested =
       log_.context.work <= JetStreamContext::work_max && !log_.host.admission().has_capacity();
-  return is_congested ? std::max(first, later) : first;
+  return std::min(broadcast_.wake_at(),
+                  is_congested || is_waiting ? std::max(first, later) : first);
 }
 
 }  // namespace rubus::mqtt_state

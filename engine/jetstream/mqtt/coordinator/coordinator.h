@@ -36,7 +36,8 @@ class Coordinator {
   StateLog log_;
   Channels channels_;
   Feeds feeds_{log_};
-  Router router_{log_, feeds_, channels_};
+  Broadcast broadcast_{log_, bus_, channels_};
+  Router router_{log_, feeds_, channels_, broadcast_};
   Lifecycle lifecycle_{log_, feeds_, router_, channels_};
   SessionRemover remover_{log_, lifecycle_, channels_};
   // Counted in ticks, so that a pause of this server does not make the others look dead.

@@ -156,6 +156,7 @@ bool Feed::send_items(const RecordLoader* loader) {
     }
     delivery.message.qos = item->qos;
     delivery.message.retain = item->retain;
+    delivery.is_duplicate = delivery.is_duplicate && item->qos > 0;
     delivery.identifiers = session_.more_identifiers_at(next_);
     if (item->identifier != 0) {
       delivery.identifiers.insert(delivery.identifiers.begin(), item->identifier);
@@ -227,7 +228,9 @@ bool Feed::send_found(const RecordLoader* loader) {
 
 void Feed::send_retained(StateMessage message, const StateSubscription& subscription) {
   message.qos = std::min(message.qos, subscription.qos);
-  if (session_.is_persistent && message.qos > 0) {
+  // At QoS 0 it must not overtake an older message of its topic.
+  if (session_.is_persistent &&
+      (message.qos > 0 || (log_.is_ordered() && !session_.queue.empty()))) {
     // The session gets a copy, because the original may be replaced while it is in flight.
     if (log_.check_capacity(message) == Verdict::done) {
       QueueItem item = log_.store_queued(message);

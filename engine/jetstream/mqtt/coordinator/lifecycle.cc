@@ -68,6 +68,19 @@ Verdict Lifecycle::connect(GatewayId gateway, ConnectionNumber connection, const
   return is_present ? Verdict::session_present : Verdict::done;
 }
 
+Verdict Lifecycle::adopt(GatewayId gateway, ConnectionNumber connection, const Connect& request) {
+  Connect current = request;
+  if (const Session* const session = log_.table.find(request.client_id)) {
+    if (request.seen_index < session->connect_index &&
+        (session->is_persistent || find_channel(channels_, session->gateway) != nullptr) &&
+        session->gateway != gateway) {
+      return Verdict::superseded;
+    }
+    current.seen_index = session->connect_index;
+  }
+  return connect(gateway, connection, current);
+}
+
 // Returns true while the old gateway may still disconnect the session itself. That puts the old
 // connection's last messages, acknowledgements and will before everything of the new one.
 bool Lifecycle::evict(const Session& session, GatewayId successor, Duration waited) {
@@ -88,24 +101,24 @@ bool Lifecycle::evict(const Session& session, GatewayId successor, Duration wait
                              : waited < eviction_wait && channel->silence() < waited;
 }
 
-void Lifecycle::disconnect(Session& session, const Disconnect& request) {
+void Lifecycle::disconnect(Session& session, const Disconnect& request, std::uint64_t will_time) {
   feeds_.close(session);
   if (!request.keeps_will && !session.will.empty()) {
     log_.change(session, WillCleared());
   }
   const std::uint32_t expiry = session.is_persistent ? request.expiry.value_or(session.expiry) : 0;
   log_.change(session, SessionDisconnected{log_.wall_milliseconds(), expiry, session.sent});
-  settle(session);
+  settle(session, will_time);
 }
 
-void Lifecycle::settle(Session& session) {
+void Lifecycle::settle(Session& session, std::uint64_t will_time) {
   const auto is_due = [&] {
     const std::optional<std::uint64_t> deadline = session.deadline();
     return deadline.has_value() && *deadline <= log_.wall_milliseconds();
   };
   log_.context.work += 200;
   if (is_due()) {
-    fire_will(session);
+    fire_will(session, will_time);
   }
   if (is_due()) {
     log_.context.work += session.queue.size();
@@ -113,7 +126,7 @@ void Lifecycle::settle(Session& session) {
   }
 }
 
-void Lifecycle::fire_will(Session& session) {
+void Lifecycle::fire_will(Session& session, std::uint64_t will_time) {
   if (session.will.empty()) {
     return;
   }
@@ -121,9 +134,12 @@ void Lifecycle::fire_will(Session& session) {
   log_.context.work += session.will.size() / 4;
   StateMessage will;
   if (decode(session.will, will) && is_well_formed(will) && log_.admits_publisher(will)) {
-    const Verdict verdict = router_.route(will, session, Router::Kind::will);
+    const Verdict verdict = router_.route(will, {Router::Kind::will, &session, will_time});
     if (verdict != Verdict::done && !is_routed(verdict)) {
       log_.count_drop("a limit is reached, so an MQTT will goes to connected subscribers only");
+    }
+    if (log_.is_ordered()) {
+      router_.broadcast(will, verdict, {}, Router::Kind::will);
     }
     log_.apply(WillFired{session.client_id, session.will, is_routed(verdict)});
   }
@@ -151,7 +167,7 @@ void Lifecycle::publish_wills() {
     if (StateMessage will; !is_outdated && decode(fired.message, will)) {
       std::string headers;
       LiveCopy(log_.context.step, log_.host.account(), without_publisher_mark(will, headers),
-               {fired.is_routed, false})
+               {fired.is_routed, false, log_.is_ordered(), false})
           .fan_out(log_.context.delivery);
     }
     log_.apply(WillPublished());

@@ -10,8 +10,9 @@ class Lifecycle {
   Lifecycle(StateLog& log, Feeds& feeds, Router& router, const Channels& channels);
 
   Verdict connect(GatewayId gateway, ConnectionNumber connection, const Connect& request);
-  // May remove the session.
-  void disconnect(Session& session, const Disconnect& request);
+  Verdict adopt(GatewayId gateway, ConnectionNumber connection, const Connect& request);
+  // May remove the session. `will_time` is as in Router::Source.
+  void disconnect(Session& session, const Disconnect& request, std::uint64_t will_time = 0);
   // Fires the wills and ends the sessions that are due, as far as one step allows.
   void expire();
   // Gives committed wills to live subscribers. Call between entries.
@@ -20,8 +21,8 @@ class Lifecycle {
 
  private:
   bool evict(const Session& session, GatewayId successor, Duration waited);
-  void settle(Session& session);
-  void fire_will(Session& session);
+  void settle(Session& session, std::uint64_t will_time = 0);
+  void fire_will(Session& session, std::uint64_t will_time = 0);
 
   StateLog& log_;
   Feeds& feeds_;

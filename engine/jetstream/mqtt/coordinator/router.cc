@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "engine/jetstream/catalogue/meta_group.h"
+#include "engine/mqtt_state/publisher_mark.h"
 
 namespace rubus::mqtt_state {
 
@@ -18,16 +19,17 @@ std::pair<std::string_view, SessionNumber> copy_key(const FilterTable::Entry* ma
 
 }  // namespace
 
-Verdict Router::route(const StateMessage& message, const Session& publisher, Kind kind) {
-  find_targets(message, publisher);
-  if (remove_refusing_targets() && kind == Kind::publish) {
+Verdict Router::route(const StateMessage& message, const Source& source) {
+  queued_for_.clear();
+  find_targets(message, source.session);
+  if (remove_refusing_targets() && source.kind == Kind::publish) {
     return Verdict::queue_full;
   }
   const bool is_retained = message.retain && !message.payload.empty();
   Verdict verdict = is_retained ? check_retained(message) : Verdict::done;
   if (verdict == Verdict::done &&
-      (is_retained || std::any_of(targets_.begin(), targets_.end(),
-                                  [](const Target& each) { return each.is_queued(); }))) {
+      std::any_of(targets_.begin(), targets_.end(),
+                  [](const Target& each) { return each.is_queued(); })) {
     verdict = log_.check_capacity(message);
   }
   if (verdict != Verdict::done) {
@@ -35,8 +37,12 @@ Verdict Router::route(const StateMessage& message, const Session& publisher, Kin
   }
   if (message.retain) {
     log_.store_retained(message);
+    times_.note(message.subject, source.time);
   }
-  verdict = targets_.empty() ? Verdict::done : Verdict::routed;
+  verdict = std::all_of(targets_.begin(), targets_.end(),
+                        [](const Target& each) { return each.is_behind_queue; })
+                ? Verdict::done
+                : Verdict::routed;
   QueueItem item;
   for (Target& target : targets_) {
     Session& session = *target.session;
@@ -47,22 +53,42 @@ Verdict Router::route(const StateMessage& message, const Session& publisher, Kin
     item = item.sequence == 0 ? log_.store_queued(message) : item;
     limits_.discard_for(session, item.size);
     enqueue(target, item);
-    if (limits_.is_falling_behind(session)) {
+    if (target.is_behind_queue) {
+      queued_for_.push_back({session.gateway, session.connection});
+    } else if (limits_.is_falling_behind(session)) {
       verdict = Verdict::routed_slowly;
     }
   }
   return verdict;
 }
 
-void Router::find_targets(const StateMessage& message, const Session& publisher) {
+void Router::broadcast(const StateMessage& message, Verdict verdict, LiveMessage live, Kind kind) {
+  const bool is_for_all = message.qos == 0 || kind == Kind::will;
+  if (broadcast_.has_audience(is_for_all)) {
+    std::string headers;
+    live.message = encode(without_publisher_mark(message, headers));
+    live.is_routed = is_routed(verdict);
+    live.queued_for = std::exchange(queued_for_, {});
+    broadcast_.add(std::move(live), is_for_all);
+  }
+}
+
+// A live copy would overtake what the queue holds.
+bool Router::must_queue_qos_0(const Session& session) const {
+  return log_.is_ordered() && session.is_connected() && !session.queue.empty() &&
+         !limits_.is_full(session);
+}
+
+void Router::find_targets(const StateMessage& message, const Session* publisher) {
   targets_.clear();
-  if (message.qos == 0) {
+  if (message.qos == 0 && (!log_.is_ordered() || log_.table.queued_items() == 0)) {
     return;
   }
   log_.table.filters().match(message.subject, matches_);
   log_.context.work += 10 * matches_.size();
-  std::erase_if(matches_, [&publisher](Match each) {
-    return each->subscription.no_local && &each->session == &publisher;
+  std::erase_if(matches_, [&](Match each) {
+    return (each->subscription.no_local && &each->session == publisher) ||
+           (each->subscription.is_shared && message.qos == 0);
   });
   const auto order = [](Match each) {
     return std::tuple(copy_key(each), each->session.number, each->subscription.identifier);
@@ -75,8 +101,12 @@ void Router::find_targets(const StateMessage& message, const Session& publisher)
     if ((*first)->subscription.is_shared) {
       const Match member = choose_member({first, end});
       add_target(message, {&member, 1});
-    } else if (std::any_of(first, end, [](Match each) { return each->subscription.qos > 0; })) {
+    } else if (message.qos > 0 &&
+               std::any_of(first, end, [](Match each) { return each->subscription.qos > 0; })) {
       add_target(message, {first, end});
+    } else if (must_queue_qos_0((*first)->session)) {
+      add_target(message, {first, end});
+      targets_.back().is_behind_queue = true;
     }
     first = end;
   }
@@ -114,7 +144,7 @@ Router::Match Router::choose_member(std::span<const Match> members) {
 
 bool Router::remove_refusing_targets() {
   return std::erase_if(targets_, [this](const Target& target) {
-           if (!target.is_queued()) {
+           if (!target.is_queued() || target.is_behind_queue) {
              return false;
            }
            limits_.remove_expired(*target.session);
@@ -129,8 +159,11 @@ Verdict Router::check_retained(const StateMessage& message) const {
           stream.messages().subjects().find(retained_subject(message.subject))) {
     // A topic can always be updated within the same multiple of 256 bytes.
     const std::uint64_t freed = stream.messages().at(old->last).size;
-    return size > (freed | 255U) && log_.exceeds_disk_share(2, size - freed) ? Verdict::no_storage
-                                                                             : Verdict::done;
+    if (size <= (freed | 255U)) {
+      return log_.check_capacity(message, true);
+    }
+    return log_.exceeds_disk_share(2, size - freed) ? Verdict::no_storage
+                                                    : log_.check_capacity(message);
   }
   if (std::cmp_greater_equal(count_retained(stream),
                              log_.context.step.options->mqtt.max_retained_messages)) {
@@ -139,7 +172,7 @@ Verdict Router::check_retained(const StateMessage& message) const {
   if (!log_.admits(Growth::streams)) {
     return Verdict::no_memory;
   }
-  return log_.exceeds_disk_share(2, size) ? Verdict::no_storage : Verdict::done;
+  return log_.exceeds_disk_share(2, size) ? Verdict::no_storage : log_.check_capacity(message);
 }
 
 void Router::enqueue(Target& target, QueueItem item) {

@@ -1,7 +1,9 @@
 // Router: decides which sessions, retained topic and user stream take a message, within the limits.
 #pragma once
 
+#include "engine/jetstream/mqtt/coordinator/broadcast.h"
 #include "engine/jetstream/mqtt/coordinator/queue_limits.h"
+#include "engine/jetstream/mqtt/coordinator/retained_times.h"
 #include "engine/stream/filter_index.h"
 
 namespace rubus::mqtt_state {
@@ -12,13 +14,23 @@ inline bool is_routed(Verdict verdict) {
 
 class Router {
  public:
-  Router(StateLog& log, Feeds& feeds, const Channels& channels)
-      : log_(log), feeds_(feeds), channels_(channels) {}
+  Router(StateLog& log, Feeds& feeds, const Channels& channels, Broadcast& broadcast)
+      : log_(log), feeds_(feeds), channels_(channels), broadcast_(broadcast) {}
 
   // Queues and retains the message. A refusal removes only expired messages.
   // A will has no publisher that could try again, so it skips a queue that would refuse it.
   enum class Kind : std::uint8_t { publish, will };
-  Verdict route(const StateMessage& message, const Session& publisher, Kind kind);
+  struct Source {
+    Kind kind = Kind::publish;
+    const Session* session = nullptr;
+    std::uint64_t time = 0;  // of the publish, in milliseconds since 1970; 0: now
+  };
+  Verdict route(const StateMessage& message, const Source& source);
+  // After route(): gives the message to the live subscribers of all gateways.
+  void broadcast(const StateMessage& message, Verdict verdict, LiveMessage live, Kind kind);
+  bool is_outdated(const StateMessage& message, const Backfill& backfill) const {
+    return times_.is_outdated(message.subject, backfill);
+  }
   // Empty if no user stream takes the subject.
   std::string_view find_stream(std::string_view subject);
   std::uint64_t metadata_index() const { return indexed_at_; }
@@ -32,10 +44,13 @@ class Router {
     bool retain = false;
     std::vector<std::uint32_t> identifiers;
 
-    bool is_queued() const { return session->is_persistent && qos > 0; }
+    bool is_behind_queue = false;  // at QoS 0
+
+    bool is_queued() const { return session->is_persistent && (qos > 0 || is_behind_queue); }
   };
 
-  void find_targets(const StateMessage& message, const Session& publisher);
+  void find_targets(const StateMessage& message, const Session* publisher);
+  bool must_queue_qos_0(const Session& session) const;
   void add_target(const StateMessage& message, std::span<const Match> matches);
   Match choose_member(std::span<const Match> members);
   Verdict check_retained(const StateMessage& message) const;
@@ -47,7 +62,10 @@ class Router {
   StateLog& log_;
   Feeds& feeds_;
   const Channels& channels_;
+  Broadcast& broadcast_;
   QueueLimits limits_{log_, feeds_};
+  RetainedTimes times_{log_};
+  std::vector<ConnectionKey> queued_for_;  // of the last message
   std::vector<Match> matches_;
   std::vector<Target> targets_;
   std::uint64_t turns_ = 0;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "engine/base/text_number.h"
+#include "engine/jetstream/catalogue/feature_gate.h"
 #include "engine/jetstream/host/publish_admission.h"
 
 namespace rubus::mqtt_state {
@@ -10,6 +11,8 @@ namespace rubus::mqtt_state {
 namespace {
 
 constexpr std::string_view queued_subject = "queued";
+// The state may grow to this fraction of each storage limit, however much other streams hold.
+constexpr std::int64_t assured_share = 8;
 
 std::size_t size_of(const StateMessage& message) {
   return message.subject.size() + message.reply.size() + message.headers.size() +
@@ -128,13 +131,19 @@ void StateLog::remove_unreferenced() {
   }
 }
 
-Verdict StateLog::check_capacity(const StateMessage& message) const {
+bool StateLog::is_ordered() const {
+  return is_ordered_ || feature_level(context) >= ordered_delivery_level;
+}
+
+Verdict StateLog::check_capacity(const StateMessage& message, bool is_replacement) const {
   if (!admits(Growth::modest)) {
     ++context.step.counters.memory_refusals;
     return Verdict::no_memory;
   }
   const std::uint64_t size = size_of(message) + 64;  // with its frame
-  return host.admission().has_storage_for(size) && !exceeds_disk_share(1, size)
+  const bool is_assured = host.streams().is_enabled && !host.log().is_out_of_space() &&
+                          (is_replacement || !exceeds_disk_share(assured_share, size));
+  return is_assured || (host.admission().has_storage_for(size) && !exceeds_disk_share(1, size))
              ? Verdict::done
              : Verdict::no_storage;
 }

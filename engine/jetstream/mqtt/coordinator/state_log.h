@@ -43,7 +43,12 @@ class StateLog {
   // Deletes the messages of a batch that a crash cut off from its changes.
   void remove_unreferenced();
   bool admits(Growth growth) const { return host.log().admits(growth); }
-  Verdict check_capacity(const StateMessage& message) const;
+  // `is_replacement`: it takes the place of a message of about its size.
+  Verdict check_capacity(const StateMessage& message, bool is_replacement = false) const;
+  // Whether the coordinator sends live copies (ADR 86). Once true, it stays so.
+  bool is_ordered() const;
+  // A gateway may learn of the new feature level before this server does.
+  void begin_ordering() { is_ordered_ = true; }
   // Whether the stream, with `added` more bytes, takes more than this fraction of what the server
   // and the account allow it.
   bool exceeds_disk_share(std::int64_t divisor, std::uint64_t added = 0) const;
@@ -85,6 +90,7 @@ class StateLog {
   PublisherCheck publishers_{host.account().name()};
   std::string changes_;
   bool is_urgent_ = false;
+  bool is_ordered_ = false;
   Barrier barrier_;
   SortedMap<std::uint64_t, StoredRecord> recent_;
   std::uint64_t recent_bytes_ = 0;

@@ -2,20 +2,27 @@
 
 #include <algorithm>
 
+#include "engine/jetstream/catalogue/meta_group.h"
+#include "engine/text/quoted.h"
+
 namespace rubus::mqtt_state {
 
 namespace {
 
 constexpr std::size_t batch_bytes_max = std::size_t{256} << 10U;
+constexpr Duration outage_notice_interval = seconds(1);
 
 }  // namespace
 
-Gateway::Gateway(JetStreamContext& jetstream, Bus& bus, RandomStream& random, Account& account,
-                 GatewayId id)
+Gateway::Gateway(JetStreamContext& jetstream, Bus& bus, RouteSync& route_sync, RandomStream& random,
+                 Account& account, GatewayId id)
     : context_{jetstream,
                jetstream.step,
                account,
                random,
+               bus,
+               route_sync,
+               id,
                {jetstream.step, bus, account, id},
                {jetstream.step, bus, account, id,
                 [this](StreamWrites::Ticket ticket, StateResult result, std::string_view reason) {
@@ -31,6 +38,24 @@ mqtt::SessionLink& Gateway::open(const mqtt::SessionRequest& request, mqtt::Sess
   }
   const ConnectionNumber number = ++links_made_;
   return *(links_[number] = std::make_unique<Link>(context_, number, request, client));
+}
+
+bool Gateway::is_idle() const {
+  return links_.empty() && context_.commands.empty() && !context_.is_degraded &&
+         context_.unstored.size() == 0 && !context_.uplink.owes_acknowledgement();
+}
+
+// Below level 3 MQTT cannot run at all, so this server has not learned the level yet.
+void Gateway::set_feature_level(FeatureLevel level) {
+  context_.is_ordered = context_.is_ordered || level >= ordered_delivery_level;
+  context_.has_peers = context_.jetstream.metadata->allows_peers();
+  may_degrade_ = context_.is_ordered || level < feature::mqtt_sessions;
+  if (!may_degrade_ && context_.unstored.size() > 0) {
+    context_.jetstream.drops.add(context_.account.name(), state_stream_name,
+                                 "retained MQTT messages of an outage require feature level 4",
+                                 context_.unstored.size());
+    context_.unstored.clear();
+  }
 }
 
 Link* Gateway::find(ConnectionNumber number) const {
@@ -62,16 +87,35 @@ void Gateway::on_event(Event& event) {
   } else if (std::holds_alternative<BatchEnded>(event.notice)) {
     context_.uplink.end_batch();
   } else if (std::holds_alternative<Welcome>(event.notice)) {
+    told_wants_all_.reset();
     for (const auto& [number, each] : links_) {
       each->on_new_channel();
+    }
+  } else if (const auto* const live = std::get_if<Live>(&event.notice)) {
+    const ConnectionKey& publisher = live->live.publisher;
+    const Link* const own = publisher.gateway == context_.id ? find(publisher.connection) : nullptr;
+    context_.live.on_live(*live, own == nullptr ? nullptr : own->client());
+    context_.uplink.acknowledge();
+  } else if (const auto* const watermark = std::get_if<Watermark>(&event.notice)) {
+    context_.is_ordered = may_degrade_ = true;
+    context_.live.on_watermark(*watermark);
+  } else if (std::holds_alternative<Missed>(event.notice)) {
+    for (const auto& [number, each] : links_) {
+      each->on_missed();
     }
   } else if (Link* const link = find(event.connection)) {
     link->on_notice(event.notice);
   } else if (std::holds_alternative<Evicted>(event.notice)) {
     // This server closed the connection to shut down, and the client has moved.
-    context_.commands.push_back(
-        {encode(Command{event.connection, Disconnect()}), std::nullopt, true, {}});
+    submit({event.connection, Disconnect()}, false);
   }
+}
+
+// For the commands that no link waits for.
+void Gateway::submit(const Command& command, bool is_first) {
+  PendingCommand pending{encode(command), std::nullopt, true, {}};
+  is_first ? context_.commands.push_front(std::move(pending))
+           : context_.commands.push_back(std::move(pending));
 }
 
 void Gateway::complete_first(Outcome& outcome) {
@@ -79,7 +123,9 @@ void Gateway::complete_first(Outcome& outcome) {
   context_.commands.pop_front();
   Command command;
   ensure(decode(pending.bytes, command), "a gateway can read its own commands");
-  if (Link* const link = find(command.connection)) {
+  if (std::holds_alternative<Backfill>(command.action)) {
+    on_backfilled(command, outcome.verdict);
+  } else if (Link* const link = find(command.connection)) {
     link->on_outcome(pending, command.action, outcome);
   }
 }
@@ -97,20 +143,131 @@ void Gateway::complete_local() {
 }
 
 void Gateway::run() {
+  set_degraded(may_degrade_ && context_.uplink.is_stalled());
+  answer_local_commands();
   fire_timers();
   context_.stream_writes.run();
   complete_local();
-  if (!context_.commands.empty() && context_.uplink.is_open() && !context_.uplink.has_batch()) {
+  reconcile();
+  if (may_begin_batch()) {
     begin_batch();
   }
   if (!is_idle() && !context_.uplink.run()) {
     for (const auto& [number, link] : links_) {
-      if (!link->is_connecting()) {
+      if (!link->is_connecting() && (link->is_persistent() || !may_degrade_)) {
         link->lose(StateResult::unavailable, "this server cannot reach the leader of $MQTT_state");
       }
     }
   }
 }
+
+// ---- outages ------------------------------------------------------------------------------------
+
+void Gateway::set_degraded(bool is_now) {
+  if (std::exchange(context_.is_degraded, is_now) == is_now) {
+    return;
+  }
+  const std::string account = "MQTT state of account " + in_quotes(context_.account.name());
+  if (is_now) {
+    context_.step.log(LogLevel::warning,
+                      account + " cannot commit: serving clean sessions at QoS 0 until it can");
+    context_.live.on_answered_early(context_.serials);
+    // An answer may append commands, which are then answered as local ones.
+    for (std::size_t at = 0, end = context_.commands.size(); at < end; ++at) {
+      PendingCommand& pending = context_.commands[at];
+      Command command;
+      Link* const link = decode(pending.bytes, command) ? find(command.connection) : nullptr;
+      if (link != nullptr && !pending.is_answered) {
+        pending.is_answered = link->answer_early(pending, command.action);
+      }
+    }
+  } else {
+    context_.step.log(LogLevel::info, account + " commits again");
+    // The coordinator did not know that this gateway had subscribers, and has served the others.
+    if (context_.has_peers &&
+        (told_wants_all_ == false || context_.clients.size() == context_.unregistered)) {
+      for (const auto& [number, link] : links_) {
+        link->on_missed();
+      }
+    }
+  }
+  for (const auto& [number, link] : links_) {
+    link->on_mode_changed();
+  }
+}
+
+bool Gateway::has_local_work() const {
+  return !context_.local_commands.empty() &&
+         context_.route_sync.has_passed(context_.local_commands.front().sync_round);
+}
+
+void Gateway::answer_local_commands() {
+  while (has_local_work()) {
+    const PendingCommand pending = std::move(context_.local_commands.front());
+    context_.local_commands.pop_front();
+    Command command;
+    ensure(decode(pending.bytes, command), "a gateway can read its own commands");
+    Link* const link = find(command.connection);
+    ensure(link != nullptr, "a link outlives its commands");
+    link->on_local_command(pending, command.action);
+  }
+}
+
+void Gateway::on_notice(const OutageNotice& notice) {
+  if (notice.client_id.empty()) {
+    context_.live.postpone_refresh();
+  } else if (const auto found = context_.clients.find(notice.client_id);
+             found != context_.clients.end() && notice.sender != context_.id) {
+    found->second->replace(mqtt::SessionEnd::discard_will);  // it could overtake the new client
+  }
+}
+
+// Backfills wait for the adoptions, which end earlier connections and release held publishes.
+Instant Gateway::reconcile_at() const {
+  if (context_.is_degraded) {
+    return notice_at_;
+  }
+  Instant first = context_.unstored.size() > 0 ? notice_at_ : context_.live.refresh_at();
+  if (context_.is_ordered && context_.unregistered == 0) {
+    first = std::min(first, context_.unstored.backfill_at());
+  }
+  return first;
+}
+
+void Gateway::reconcile() {
+  const Instant now = context_.step.now;
+  if (now < reconcile_at()) {
+    return;
+  }
+  if (!context_.is_degraded && context_.unstored.size() == 0) {
+    context_.live.on_refreshed();
+    for (const auto& [number, link] : links_) {
+      link->refresh_retained();
+    }
+  } else if (now >= notice_at_) {
+    notice_at_ = now + outage_notice_interval;
+    context_.bus.send(context_.bus.all_gateways_address(),
+                      {context_.account.name(), OutageNotice{context_.id, {}}});
+  } else {
+    for (const Command& command : context_.unstored.take_backfills()) {
+      submit(command, false);
+    }
+  }
+}
+
+void Gateway::on_backfilled(const Command& command, Verdict verdict) {
+  const auto& backfill = *std::get_if<Backfill>(&command.action);
+  context_.unstored.on_outcome(backfill, verdict);
+  if (verdict == Verdict::too_many_retained) {
+    context_.jetstream.drops.add(context_.account.name(), state_stream_name,
+                                 "max_retained_messages is reached");
+  } else if (Link* const link = find(command.connection);
+             link != nullptr && verdict == Verdict::outdated) {
+    link->on_outdated(backfill);
+  }
+}
+
+// ---- timers and batches -------------------------------------------------------------------------
 
 void Gateway::fire_timers() {
   while (!context_.timers.empty() && context_.timers.begin()->first <= context_.step.now) {
@@ -125,16 +282,46 @@ void Gateway::fire_timers() {
   }
 }
 
+bool Gateway::may_begin_batch() const {
+  return !context_.commands.empty() && context_.uplink.is_open() && !context_.uplink.has_batch() &&
+         context_.route_sync.has_passed(context_.commands.front().sync_round);
+}
+
+// Keeps the order of one publisher's messages, which reach subscribers by two paths (ADR 86).
+bool Gateway::is_ready(PendingCommand& command) {
+  if (Link* const link = find(command.publisher)) {
+    if (command.verdict == Verdict::done && !command.is_answered &&
+        command.serial < link->last_ordered_serial()) {
+      command.verdict.reset();  // plain QoS 0, which a later message would overtake
+    }
+    if (!command.verdict.has_value() && link->take_direct_publishes()) {
+      command.sync_round = context_.route_sync.request();
+    }
+  }
+  return context_.route_sync.has_passed(command.sync_round);
+}
+
 void Gateway::begin_batch() {
   std::string batch;
-  std::size_t count = 0;
-  for (const PendingCommand& command : context_.commands) {
+  std::size_t count = 1;  // for a Listen
+  for (PendingCommand& command : context_.commands) {
+    if (!is_ready(command)) {
+      break;
+    }
     if (!command.verdict.has_value()) {
       batch += command.bytes;
       if (++count == batch_commands_max || batch.size() >= batch_bytes_max) {
         break;
       }
     }
+  }
+  if (batch.empty()) {
+    return;
+  }
+  if (const bool wants_all = context_.listeners > 0;
+      context_.is_ordered && std::exchange(told_wants_all_, wants_all) != wants_all) {
+    submit({0, Listen{wants_all}}, true);
+    batch.insert(0, context_.commands.front().bytes);
   }
   context_.uplink.begin_batch(batch);
 }
@@ -143,11 +330,12 @@ Instant Gateway::wake_at() const {
   if (is_idle()) {
     return Instant::never();
   }
-  if (!context_.commands.empty() && (context_.commands.front().verdict.has_value() ||
-                                     (context_.uplink.is_open() && !context_.uplink.has_batch()))) {
+  if (may_begin_batch() || has_local_work() ||
+      context_.is_degraded != (may_degrade_ && context_.uplink.is_stalled()) ||
+      (!context_.commands.empty() && context_.commands.front().verdict.has_value())) {
     return context_.step.now;
   }
-  return std::min({context_.uplink.wake_at(), context_.stream_writes.wake_at(),
+  return std::min({context_.uplink.wake_at(), context_.stream_writes.wake_at(), reconcile_at(),
                    context_.timers.empty() ? Instant::never() : context_.timers.begin()->first});
 }
 

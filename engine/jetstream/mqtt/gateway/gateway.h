@@ -1,4 +1,5 @@
-// Gateway: connects this server's MQTT clients of one account to the coordinator.
+// Gateway: connects this server's MQTT clients of one account to the coordinator. While that
+// makes no progress the gateway is degraded, and serves clean sessions on its own (ADR 87).
 #pragma once
 
 #include "engine/jetstream/mqtt/gateway/link.h"
@@ -7,15 +8,20 @@ namespace rubus::mqtt_state {
 
 class Gateway {
  public:
-  Gateway(JetStreamContext& jetstream, Bus& bus, RandomStream& random, Account& account,
-          GatewayId id);
+  Gateway(JetStreamContext& jetstream, Bus& bus, RouteSync& route_sync, RandomStream& random,
+          Account& account, GatewayId id);
 
   mqtt::SessionLink& open(const mqtt::SessionRequest& request, mqtt::SessionClient& client);
-  bool is_idle() const { return links_.empty() && context_.commands.empty(); }
+  bool is_idle() const;
+  bool is_degraded() const { return context_.is_degraded; }
+  std::size_t unstored_retained() const { return context_.unstored.size(); }
+  // Not called while this server's store is closed.
+  void set_feature_level(FeatureLevel level);
   void close_links(std::string_view reason);
 
   void on_frame(const Frame& frame);
   void on_reply(const StoreReply& reply) { context_.stream_writes.on_reply(reply); }
+  void on_notice(const OutageNotice& notice);
   void run();
   Instant wake_at() const;
 
@@ -25,11 +31,23 @@ class Gateway {
   void complete_first(Outcome& outcome);
   void complete_local();
   void fire_timers();
+  bool may_begin_batch() const;
+  bool is_ready(PendingCommand& command);
   void begin_batch();
+  void submit(const Command& command, bool is_first);
+  void set_degraded(bool is_now);
+  bool has_local_work() const;
+  void answer_local_commands();
+  Instant reconcile_at() const;
+  void reconcile();
+  void on_backfilled(const Command& command, Verdict verdict);
 
   GatewayContext context_;
   SortedMap<ConnectionNumber, std::unique_ptr<Link>> links_;
   ConnectionNumber links_made_ = 0;
+  bool may_degrade_ = true;
+  std::optional<bool> told_wants_all_;  // the last Listen on this channel
+  Instant notice_at_;
 };
 
 }  // namespace rubus::mqtt_state

@@ -1,12 +1,18 @@
 // GatewayContext: what the links of one account on this server share.
 #pragma once
 
+#include <algorithm>
 #include <deque>
 
+#include "engine/jetstream/mqtt/gateway/live_receiver.h"
+#include "engine/jetstream/mqtt/gateway/route_sync.h"
 #include "engine/jetstream/mqtt/gateway/stream_writes.h"
+#include "engine/jetstream/mqtt/gateway/unstored_retained.h"
 #include "engine/jetstream/mqtt/gateway/uplink.h"
 
 namespace rubus::mqtt_state {
+
+class Link;
 
 struct PendingCommand {
   std::string bytes;  // an encoded Command
@@ -14,8 +20,13 @@ struct PendingCommand {
   std::optional<Verdict> verdict;
   bool is_silent = false;  // the client did not ask for it
   MessageOrigin origin;    // of a Publish, whose encoding leaves it out
+  // Of a message or will that the coordinator may order: its link, and a number that ascends there.
+  ConnectionNumber publisher = 0;
+  std::uint64_t serial = 0;
+  std::uint64_t sync_round = 0;  // of RouteSync; it is not sent before then
+  bool is_answered = false;      // without the coordinator, during an outage
 
-  std::uint64_t memory_bytes() const { return bytes.size() + 128; }
+  std::uint64_t memory_bytes() const { return bytes.size() + 160; }
 };
 
 struct GatewayContext {
@@ -23,11 +34,30 @@ struct GatewayContext {
   StepContext& step;
   Account& account;
   RandomStream& random;
+  Bus& bus;
+  RouteSync& route_sync;
+  const GatewayId id;
   Uplink uplink;
   StreamWrites stream_writes;
   MemoryCharge pending_memory;  // of commands, and of publishes until they are acknowledged
   std::deque<PendingCommand> commands = {};
   SortedSet<std::pair<Instant, ConnectionNumber>> timers = {};
+  LiveReceiver live{jetstream, account, id};
+  bool is_ordered = false;  // the feature level allows ADR 86
+  bool has_peers = true;    // until the metadata says otherwise
+  std::uint64_t serials = 0;
+  std::size_t listeners = 0;  // links that need every Live event
+
+  // See ADR 87.
+  bool is_degraded = false;
+  std::deque<PendingCommand> local_commands = {};  // answered here, whatever `commands` waits for
+  UnstoredRetained unstored{step};
+  SortedMap<std::string_view, Link*> clients = {};  // open links by client id
+  std::size_t unregistered = 0;                     // those that the coordinator does not know yet
+
+  std::uint64_t wall_milliseconds() const {
+    return static_cast<std::uint64_t>(std::max<std::int64_t>(step.wall.nanoseconds, 0)) / 1'000'000;
+  }
 
   bool is_full() const {
     return pending_memory.bytes() > step.memory.share(32, std::uint64_t{8} << 20U);

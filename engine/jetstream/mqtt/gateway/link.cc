@@ -2,6 +2,9 @@
 
 #include <algorithm>
 
+#include "engine/jetstream/mqtt/gateway/provisional.h"
+#include "engine/jetstream/mqtt/gateway/verdict_text.h"
+#include "engine/mqtt/workspace.h"
 #include "engine/mqtt_state/live_copy.h"
 #include "engine/mqtt_state/publisher_mark.h"
 #include "engine/routing/origin_rules.h"
@@ -13,45 +16,9 @@ namespace {
 constexpr Duration connect_timeout = seconds(8);
 constexpr Duration poll_interval = milliseconds(10);
 constexpr Duration slow_subscriber_delay = milliseconds(100);
-constexpr std::uint64_t pending_bytes_max = std::uint64_t{256} << 10U;
-constexpr std::size_t fetches_max = 16'384;
-constexpr std::uint64_t link_bytes = 320;
+constexpr std::uint64_t link_bytes = 480;
 constexpr std::uint64_t incoming_bytes = 4;
-constexpr std::size_t live_retained_max = 16'384;
-constexpr std::uint64_t live_retained_bytes = 32;
-
-std::pair<StateResult, std::string_view> describe(Verdict verdict) {
-  switch (verdict) {
-    case Verdict::done:
-    case Verdict::session_present:
-    case Verdict::routed:
-    case Verdict::routed_slowly:
-    case Verdict::duplicate:
-      return {StateResult::success, {}};
-    case Verdict::superseded:
-      return {StateResult::taken_over, "the session was taken over or has ended"};
-    case Verdict::unknown_packet_id:
-      return {StateResult::packet_id_not_found, {}};
-    case Verdict::no_memory:
-    case Verdict::too_many_fetches:
-      return {StateResult::quota_exceeded, "the memory budget is used up"};
-    case Verdict::no_storage:
-      return {StateResult::quota_exceeded, "JetStream storage for MQTT is used up"};
-    case Verdict::too_many_retained:
-      return {StateResult::quota_exceeded, "max_retained_messages is reached"};
-    case Verdict::queue_full:
-      return {StateResult::quota_exceeded, "the queue of a subscriber is full"};
-    case Verdict::retry:
-    case Verdict::invalid:
-      break;
-  }
-  return {StateResult::refused, "the request is not valid"};
-}
-
-std::uint16_t window_of(const mqtt::SessionRequest& request, const MqttOptions& options) {
-  return static_cast<std::uint16_t>(std::max<std::int64_t>(
-      1, std::min<std::int64_t>(request.receive_maximum, options.max_ack_pending)));
-}
+constexpr std::string_view replaced_reason = "another connection uses the same client identifier";
 
 }  // namespace
 
@@ -67,40 +34,31 @@ Link::Link(GatewayContext& context, ConnectionNumber number, const mqtt::Session
                      context.step.now + connect_timeout,
                      std::nullopt,
                      false})),
-      window_(window_of(request, context.step.options->mqtt)),
+      window_(static_cast<std::uint16_t>(
+          std::clamp<std::int64_t>(context.step.options->mqtt.max_ack_pending, 1,
+                                   std::max<std::int64_t>(request.receive_maximum, 1)))),
       is_version_5_(request.is_version_5),
       has_will_(request.will.has_value()),
+      client_id_(request.client_id),
+      will_(request.will_delay == 0 || request.expiry == 0 ? connecting_->request.will
+                                                           : std::string()),
+      published_at_(context.wall_milliseconds()),
       memory_(context.step.memory, MemoryUse::clients) {
-  memory_.set(link_bytes + request.client_id.size() + connecting_->request.will.size());
+  memory_.set(link_bytes + 2 * (client_id_.size() + connecting_->request.will.size()));
+  set_listening(!request.clean_start);  // the session may have QoS 0 subscriptions
   wake_at(context_.step.now);
 }
 
-void Link::submit(Action action, std::optional<Verdict> verdict, bool is_silent) {
-  std::string bytes;
-  MessageOrigin origin;
-  if (const auto* const request = std::get_if<Publish>(&action)) {
-    const StateMessage& message = request->message;
-    origin = message.origin;
-    bytes.reserve(message.subject.size() + message.reply.size() + message.headers.size() +
-                  message.payload.size() + 48);
-  }
-  Encoder(bytes).put(Command{number_, std::move(action)});
-  context_.commands.push_back({std::move(bytes), verdict, is_silent, origin});
-  pending_bytes_ += context_.commands.back().memory_bytes();
-  context_.pending_memory.add(context_.commands.back().memory_bytes());
-}
-
 void Link::discharge(std::uint64_t bytes) {
-  pending_bytes_ -= bytes;
-  context_.pending_memory.set(context_.pending_memory.bytes() - bytes);
-  if (is_finished() ||
-      (owes_drained_ && pending_bytes_ <= (context_.is_full() ? 0 : pending_bytes_max / 2))) {
+  commands_.discharge(bytes);
+  if (client_ == nullptr ||
+      (owes_drained_ && commands_.bytes() <= commands_.limit(is_local()) / 2)) {
     wake_at(context_.step.now);
   }
 }
 
 bool Link::is_congested() {
-  owes_drained_ = owes_drained_ || pending_bytes_ > (context_.is_full() ? 0 : pending_bytes_max);
+  owes_drained_ = owes_drained_ || commands_.bytes() > commands_.limit(is_local());
   return owes_drained_;
 }
 
@@ -115,9 +73,10 @@ void Link::wake_at(Instant at) {
 void Link::on_timer() {
   wake_at_ = Instant::never();
   try_connect();
+  publish_will_if_local();
   send_replies();
   resume_if_wanted();
-  if (client_ != nullptr && pending_bytes_ <= pending_bytes_max / 2 &&
+  if (client_ != nullptr && commands_.bytes() <= LinkCommands::bytes_max / 2 &&
       std::exchange(owes_drained_, false)) {
     client_->on_link_drained();
   }
@@ -128,15 +87,22 @@ void Link::on_outcome(const PendingCommand& pending, const Action& action, Outco
   if (outcome.verdict == Verdict::superseded) {
     lose(result, reason);
   }
-  if (const auto* const published = std::get_if<Publish>(&action)) {
-    on_routed(*published, pending.origin, outcome, pending.memory_bytes());
+  if (publish_of(action) != nullptr) {
+    on_routed(pending, action, outcome);
     return;
   }
-  if (pending.is_silent) {
+  if (std::holds_alternative<TimedDisconnect>(action) ||
+      std::holds_alternative<Disconnect>(action)) {
+    owes_will_ = owes_will_ && is_connecting();
+  } else if (pending.is_answered) {
+    if (result != StateResult::success && !pending.verdict.has_value()) {
+      lose(result, reason);
+    }
+  } else if (pending.is_silent) {
     send_first_reply();
     send_replies();
   } else if (client_ != nullptr) {
-    if (std::holds_alternative<Connect>(action)) {
+    if (std::holds_alternative<Connect>(action) || std::holds_alternative<Adopt>(action)) {
       on_connected(outcome);
     } else if (const auto* const released = std::get_if<Release>(&action)) {
       client_->on_released(released->packet_id, result);
@@ -150,17 +116,20 @@ void Link::on_outcome(const PendingCommand& pending, const Action& action, Outco
 
 void Link::on_notice(const Notice& notice) {
   if (std::holds_alternative<Evicted>(notice)) {
-    lose(StateResult::taken_over, "another connection uses the same client identifier");
+    lose(StateResult::taken_over, replaced_reason);
   }
   if (client_ == nullptr || is_connecting()) {
     return;
   }
   if (const auto* const delivery = std::get_if<Deliver>(&notice)) {
-    deliver(*delivery);
+    if (delivery->position.has_value() || !delivery->message.retain ||
+        !fetches_.is_overtaken(delivery->message)) {
+      queue_.deliver(*delivery);
+    }
   } else if (const auto* const pubrel = std::get_if<SendPubrel>(&notice)) {
-    send_pubrel(pubrel->position);
+    queue_.send_pubrel(pubrel->position);
   } else if (const auto* const progress = std::get_if<FetchProgress>(&notice)) {
-    on_fetch_progress(*progress);
+    fetches_.on_progress(*progress);
   } else if (std::holds_alternative<Paused>(notice)) {
     is_paused_ = true;
     resume_if_wanted();
@@ -170,28 +139,58 @@ void Link::on_notice(const Notice& notice) {
 // ---- connection ---------------------------------------------------------------------------------
 
 void Link::try_connect() {
+  if (client_ != nullptr && !is_opened_ && context_.is_degraded &&
+      connecting_->request.clean_start && connecting_->request.expiry == 0) {
+    open_locally();
+  }
   if (client_ == nullptr || !is_connecting()) {
     return;
   }
   const Instant now = context_.step.now;
-  if (now >= connecting_->deadline) {
-    lose(StateResult::unavailable, "the stream $MQTT_state has no leader or cannot be written");
+  if (!is_opened_) {
+    if (now >= connecting_->deadline) {
+      lose(StateResult::unavailable, "the stream $MQTT_state has no leader or cannot be written");
+      return;
+    }
+    wake_at(connecting_->deadline);
+  }
+  if (connecting_->is_submitted || !context_.uplink.is_open() || context_.is_degraded) {
     return;
   }
-  wake_at(connecting_->deadline);
-  if (connecting_->is_submitted || !context_.uplink.is_open()) {
-    return;
-  }
-  if (context_.is_full() && context_.step.memory.is_loaded()) {
+  if (context_.is_full() && context_.step.memory.is_loaded() && !is_opened_) {
     wake_at(now + poll_interval * 10);
     return;
   }
   Connect& request = connecting_->request;
-  request.seen_index = context_.uplink.commit_index();
+  const bool is_adopted = is_opened_ && context_.is_ordered;
+  request.seen_index = is_adopted ? request.seen_index : context_.uplink.commit_index();
   request.waited_milliseconds = static_cast<std::uint32_t>(
       (now - connecting_->first_retry_at.value_or(now)).nanoseconds / 1'000'000);
   connecting_->is_submitted = true;
-  submit(request);
+  commands_.push(context_.commands, is_adopted ? Action(Adopt{request}) : Action(request));
+}
+
+void Link::open(bool is_present, const std::vector<StateSubscription>& subscriptions) {
+  is_opened_ = true;
+  context_.clients.erase(client_id_);
+  context_.clients.emplace(client_id_, this);
+  set_listening(std::any_of(subscriptions.begin(), subscriptions.end(),
+                            [](const StateSubscription& each) { return each.qos == 0; }));
+  client_->on_session_opened(is_present, is_persistent_, subscriptions);
+}
+
+void Link::open_locally() {
+  if (const auto old = context_.clients.find(client_id_); old != context_.clients.end()) {
+    old->second->replace(mqtt::SessionEnd::publish_will);
+  }
+  context_.bus.send(context_.bus.all_gateways_address(),
+                    {context_.account.name(), OutageNotice{context_.id, client_id_}});
+  if (client_ != nullptr) {
+    connecting_->request.seen_index = context_.uplink.commit_index();
+    commands_.hold();
+    ++context_.unregistered;
+    open(false, {});
+  }
 }
 
 void Link::on_connected(Outcome& outcome) {
@@ -208,11 +207,16 @@ void Link::on_connected(Outcome& outcome) {
     return;
   }
   connecting_.reset();
-  memory_.set(link_bytes);
+  memory_.set(link_bytes + client_id_.size() + will_.size() + incoming_bytes * incoming_.size());
   is_persistent_ = outcome.is_persistent;
-  submit(Resume{window_});
-  client_->on_session_opened(outcome.verdict == Verdict::session_present, is_persistent_,
-                             outcome.subscriptions);
+  commands_.push(context_.commands, Resume{window_});
+  if (!is_opened_) {
+    open(outcome.verdict == Verdict::session_present, outcome.subscriptions);
+    return;
+  }
+  --context_.unregistered;
+  commands_.release_held();
+  update_publishing();
 }
 
 void Link::on_new_channel() {
@@ -220,23 +224,48 @@ void Link::on_new_channel() {
     wake_at(context_.step.now);
   } else if (client_ != nullptr) {
     is_paused_ = false;
-    submit(Resume{window_});
-    for (const FetchRetained& fetch : fetches_) {
-      submit(fetch);
+    commands_.submit(Resume{window_});
+    for (const FetchRetained& fetch : fetches_.unfinished()) {
+      commands_.submit(fetch);
     }
   }
+}
+
+void Link::on_mode_changed() {
+  update_publishing();
+  wake_at(context_.step.now);
 }
 
 void Link::lose(StateResult result, std::string_view reason) {
   if (mqtt::SessionClient* const client = client_) {
     close(mqtt::SessionEnd::publish_will, std::nullopt);
+    // The client has moved, or will. Only the coordinator can tell whether its will is still due.
+    owes_will_ = owes_will_ && !is_persistent_ && result != StateResult::taken_over;
     client->on_session_lost(result, reason);
   }
+}
+
+void Link::replace(mqtt::SessionEnd end) {
+  mqtt::SessionClient* const client = client_;
+  close(end, std::nullopt);
+  client->on_session_lost(StateResult::taken_over, replaced_reason);
+  publish_will_if_local();
 }
 
 void Link::close(mqtt::SessionEnd end, std::optional<std::uint32_t> expiry) {
   client_ = nullptr;
   wake_at(context_.step.now);
+  set_listening(false);
+  if (const auto own = context_.clients.find(client_id_);
+      own != context_.clients.end() && own->second == this) {
+    context_.clients.erase(own);
+  }
+  owes_will_ = is_opened_ && !will_.empty() && end == mqtt::SessionEnd::publish_will;
+  if (is_opened_ && is_connecting()) {  // nothing that it holds was acknowledged
+    --context_.unregistered;
+    commands_.drop_held();
+    submitted_publishes_ = 0;
+  }
   // After a shutdown the session stays connected until the coordinator misses this gateway.
   if (is_connecting() ? connecting_->is_submitted
                       : !(end == mqtt::SessionEnd::server_shutdown && has_will_)) {
@@ -247,17 +276,91 @@ void Link::close(mqtt::SessionEnd end, std::optional<std::uint32_t> expiry) {
 
 // A will must not overtake the live copies of the client's last messages.
 void Link::disconnect_if_due() {
-  if (disconnect_.has_value() && !(disconnect_->keeps_will && has_pending_publishes())) {
-    submit(*disconnect_);
-    disconnect_.reset();
+  if (!disconnect_.has_value() ||
+      (disconnect_->keeps_will && submitted_publishes_ + local_publishes_ > 0)) {
+    return;
   }
+  if (disconnect_->keeps_will && context_.is_ordered) {
+    commands_.submit(TimedDisconnect{*disconnect_, published_at_}).publisher = number_;
+  } else {
+    commands_.submit(*disconnect_);
+  }
+  disconnect_.reset();
+}
+
+// The will counts as published with the connection's last message, so it replaces that one but
+// none of the client's next connection.
+void Link::publish_will_if_local() {
+  if (owes_will_ && is_local() && local_publishes_ == 0) {
+    owes_will_ = false;
+    publish_will_provisionally(context_, will_, published_at_, !is_connecting());
+  }
+}
+
+// Its own will has won against its status. A new connection makes the client publish that again.
+void Link::on_outdated(const Backfill& backfill) {
+  StateMessage will;
+  StateMessage lost;
+  if (decode(will_, will) && decode(backfill.message, lost) && will.subject == lost.subject) {
+    lose(StateResult::unavailable, "its status was replaced during an outage of $MQTT_state");
+  }
+}
+
+bool Link::answer_early(const PendingCommand& pending, const Action& action) {
+  if (const Publish* const request = publish_of(action)) {
+    StateMessage message = request->message;
+    message.origin = pending.origin;
+    if (message.qos == 0) {
+      publish_provisionally(context_, message, client_);
+    }
+    return message.qos == 0;
+  }
+  if (is_persistent_ || client_ == nullptr) {
+    return false;
+  }
+  if (const auto* const fetch = std::get_if<FetchRetained>(&action)) {
+    send_unstored_retained(context_, fetch->subscription, client_);
+  } else if (std::holds_alternative<Subscribe>(action) ||
+             std::holds_alternative<Unsubscribe>(action)) {
+    client_->on_subscription_changed(describe(pending.verdict.value_or(Verdict::done)).first);
+  } else {
+    return false;
+  }
+  return true;
+}
+
+void Link::on_local_command(const PendingCommand& pending, const Action& action) {
+  if (publish_of(action) != nullptr) {
+    --local_publishes_;
+    has_published_directly_ = true;
+    update_publishing();
+  }
+  answer_early(pending, action);
+  disconnect_if_due();
+  discharge(pending.memory_bytes());
 }
 
 // ---- publishing ---------------------------------------------------------------------------------
 
+void Link::update_publishing() {
+  pending_publishes_ = local_publishes_ + (is_local() ? 0 : submitted_publishes_);
+  is_direct_ = pending_publishes_ == 0 && (is_local() || !may_overtake_queue_);
+}
+
 void Link::publish(const StateMessage& message, std::uint16_t packet_id) {
+  published_at_ = context_.wall_milliseconds();
+  if (message.qos == 0 && (is_local() || local_publishes_ > 0)) {
+    if (message.retain) {
+      keep_retained(context_, message.subject,
+                    {{encode(message), published_at_, context_.live.seen_sequence()}, number_});
+    }
+    commands_.push(context_.local_commands, Publish{message, 0, 0});
+    ++local_publishes_;
+    update_publishing();
+    return;
+  }
   std::optional<Verdict> verdict;
-  if (message.qos == 0 && !message.retain) {
+  if (message.qos == 0 && !message.retain && !may_overtake_queue_) {
     verdict = Verdict::done;
   } else if (message.qos == 2 && !is_persistent_) {
     if (incoming_.insert(packet_id).second) {
@@ -266,35 +369,66 @@ void Link::publish(const StateMessage& message, std::uint16_t packet_id) {
       verdict = Verdict::duplicate;
     }
   }
-  ++pending_publishes_;
-  submit(Publish{message, packet_id, message.qos == 2 ? context_.random.next() : 0}, verdict);
+  if (message.retain && !verdict.has_value()) {
+    context_.unstored.erase(message.subject);
+  }
+  ++submitted_publishes_;
+  const Publish request{message, packet_id, message.qos == 2 ? context_.random.next() : 0};
+  if (context_.is_ordered) {
+    // A held command leaves after later ones of other links, so its serial cannot detect repeats.
+    const std::uint64_t serial = ++context_.serials;
+    PendingCommand& pending =
+        commands_.submit(OrderedPublish{request, is_connecting() ? 0 : serial, published_at_,
+                                        message.origin.kind, message.origin.is_reply_restricted},
+                         verdict);
+    pending.publisher = number_;
+    pending.serial = serial;
+    last_ordered_serial_ = verdict.has_value() ? last_ordered_serial_ : serial;
+    may_overtake_queue_ = message.qos > 0;
+  } else {
+    commands_.submit(request, verdict);
+  }
+  update_publishing();
 }
 
-void Link::on_routed(Publish request, MessageOrigin origin, Outcome& outcome, std::uint64_t bytes) {
+void Link::on_routed(const PendingCommand& pending, const Action& action, Outcome& outcome) {
+  Publish request = *publish_of(action);
   StateMessage& message = request.message;
-  message.origin = origin;
-  if (!may_be_stored(origin.kind)) {
+  message.origin = pending.origin;
+  if (!may_be_stored(message.origin.kind)) {
     outcome.stream = {};
+  }
+  const auto [result, reason] = describe(outcome.verdict);
+  const bool is_accepted = result == StateResult::success;
+  const bool is_slow = outcome.verdict == Verdict::routed_slowly;
+  const bool is_queued = is_slow || outcome.verdict == Verdict::routed;
+  const bool is_only_live = message.qos == 0 && result == StateResult::quota_exceeded;
+  const auto* const ordered =
+      pending.verdict.has_value() ? nullptr : std::get_if<OrderedPublish>(&action);
+  if (is_only_live && ordered != nullptr && message.retain &&
+      outcome.verdict != Verdict::too_many_retained) {
+    keep_retained(context_, message.subject, {{encode(message), ordered->time, 0}, 0});
+  } else if (is_only_live && message.retain) {
+    context_.jetstream.drops.add(context_.account.name(), state_stream_name, reason);
   }
   std::string headers;
   if (message.retain) {
     message = without_publisher_mark(message, headers);
   }
-  const auto [result, reason] = describe(outcome.verdict);
-  const bool is_accepted = result == StateResult::success;
-  const bool is_slow = outcome.verdict == Verdict::routed_slowly;
-  const bool is_only_live = message.qos == 0 && result == StateResult::quota_exceeded;
-  --pending_publishes_;
-  if (is_only_live) {
-    context_.jetstream.drops.add(context_.account.name(), state_stream_name, reason);
+  if (--submitted_publishes_ == 0 && !(is_queued && context_.has_peers)) {
+    may_overtake_queue_ = false;
   }
-  if (is_only_live || (is_accepted && outcome.verdict != Verdict::duplicate)) {
-    const LiveCopy copy(context_.step, context_.account, message,
-                        {is_slow || outcome.verdict == Verdict::routed, !outcome.stream.empty()});
-    client_ != nullptr ? client_->on_publish_live(copy.command())
-                       : copy.fan_out(context_.jetstream.delivery);
+  update_publishing();
+  if (!pending.is_answered &&
+      (is_only_live || (is_accepted && outcome.verdict != Verdict::duplicate))) {
+    has_published_directly_ = has_published_directly_ || ordered == nullptr;
+    const bool is_broadcast = ordered != nullptr && outcome.verdict != Verdict::unheard;
+    LiveCopy(context_.step, context_.account, message,
+             {is_queued, !outcome.stream.empty(), is_broadcast, false})
+        .fan_out(context_.jetstream.delivery, client_);
   }
   disconnect_if_due();
+  const std::uint64_t bytes = pending.memory_bytes();
   if (message.qos == 0) {
     discharge(bytes);
     return;
@@ -359,71 +493,91 @@ void Link::submit_release(std::uint16_t packet_id, bool is_silent) {
   } else if (!is_persistent_) {
     verdict = Verdict::unknown_packet_id;
   }
-  submit(Release{packet_id}, verdict, is_silent);
+  commands_.submit(Release{packet_id}, verdict).is_silent = is_silent;
 }
 
 // ---- receiving ----------------------------------------------------------------------------------
 
+void Link::set_listening(bool is_listening) {
+  context_.listeners -= std::exchange(is_listening_, is_listening) ? 1U : 0U;
+  context_.listeners += is_listening ? 1U : 0U;
+}
+
+void Link::submit_for_subscription(const Action& action, std::optional<Verdict> verdict) {
+  const bool is_answered_here = is_local() && !is_persistent_;
+  PendingCommand* answered = &commands_.submit(action, verdict);
+  if (is_answered_here) {
+    answered->is_answered = true;
+    answered = &commands_.push(context_.local_commands, action);
+    answered->verdict = verdict;
+  }
+  if (std::holds_alternative<Subscribe>(action) && !verdict.has_value()) {
+    answered->sync_round = context_.route_sync.request();
+  }
+}
+
 void Link::subscribe(const StateSubscription& subscription, bool sends_retained) {
-  if (sends_retained && !fetches_.empty() &&
-      (fetches_.size() >= fetches_max || !context_.step.memory.admits_client_state(0))) {
-    submit(Subscribe{subscription}, Verdict::too_many_fetches);
+  if (sends_retained && fetches_.is_full()) {
+    submit_for_subscription(Subscribe{subscription}, Verdict::too_many_fetches);
     return;
   }
-  submit(Subscribe{subscription});
+  set_listening(is_listening_ ||
+                (!subscription.is_shared && (!is_persistent_ || subscription.qos == 0)));
+  submit_for_subscription(Subscribe{subscription});
   if (sends_retained) {
-    fetches_.push_back({++fetches_made_, subscription, 0});
-    fetch_index_.emplace(hash_of(subscription.filter, context_.step.table_seed), fetches_made_);
-    memory_.add(fetches_.back().memory_bytes());
-    submit(fetches_.back());
+    submit_for_subscription(fetches_.add(subscription));
   }
 }
 
 void Link::unsubscribe(std::string_view filter) {
-  const std::uint64_t hash = hash_of(filter, context_.step.table_seed);
-  for (auto at = fetch_index_.lower_bound(std::pair(hash, std::uint64_t{0}));
-       at != fetch_index_.end() && at->first == hash; at = fetch_index_.erase(at)) {
-    // On a new channel the fetch then finds nothing.
-    fetches_[static_cast<std::size_t>(at->second - fetches_.front().number)].from =
-        ~std::uint64_t{0};
-  }
-  submit(Unsubscribe{filter});
+  fetches_.cancel(filter);
+  submit_for_subscription(Unsubscribe{filter});
 }
 
-void Link::on_fetch_progress(const FetchProgress& progress) {
-  if (fetches_.empty() || fetches_.front().number != progress.number) {
+void Link::on_missed() {
+  if (is_persistent_) {
+    refresh_retained();  // its queue has the rest
+  } else if (is_opened_ && is_listening_) {
+    ++context_.step.mqtt_workspace->statistics.resync_disconnects;
+    lose(StateResult::unavailable, "it may have missed messages while this server was cut off");
+  }
+}
+
+void Link::refresh_retained() {
+  if (client_ == nullptr || !is_opened_) {
     return;
   }
-  if (progress.next.has_value()) {
-    fetches_.front().from = std::max(fetches_.front().from, *progress.next);
-  } else {
-    memory_.set(memory_.bytes() - fetches_.front().memory_bytes());
-    fetch_index_.erase(std::pair(
-        hash_of(fetches_.front().subscription.filter, context_.step.table_seed), progress.number));
-    fetches_.pop_front();
+  if (fetches_.is_full()) {
+    lose(StateResult::quota_exceeded, "it cannot be sent the retained messages again");
+    return;
   }
-  if (fetches_.empty()) {
-    memory_.set(memory_.bytes() - live_retained_.size() * live_retained_bytes);
-    live_retained_.clear();
+  for (const StateSubscription& subscription : client_->retained_subscriptions()) {
+    commands_.submit(fetches_.add(subscription));
   }
+}
+
+bool Link::takes_live_copy(const PublishCommand& publish) {
+  if (context_.live.is_delivering()) {
+    return !context_.live.is_queued_for(number_);
+  }
+  const StoredFor mark = read_stored_mark(context_.step, context_.account, publish);
+  // The coordinator's copy may still come, and only QoS 0 is exempt from exactly-once delivery.
+  if (mark.is_ordered && !(is_local() && publish.body.starts_with(qos_0_headers))) {
+    return false;
+  }
+  is_copy_unordered_ = mark.is_ordered || mark.is_provisional;
+  return true;
 }
 
 void Link::on_live_retained(std::string_view subject, std::string_view payload) {
-  if (fetches_.empty()) {
+  if (context_.live.is_delivering()) {
     return;
   }
-  memory_.set(memory_.bytes() - live_retained_.size() * live_retained_bytes);
-  if (live_retained_.size() >= live_retained_max || !context_.step.memory.admits_client_state(0)) {
-    live_retained_.clear();  // only recent ones matter: the coordinator skips replaced messages
+  if (is_copy_unordered_) {
+    context_.live.note_unordered(subject);
+  } else {
+    fetches_.on_live_retained(subject, payload);
   }
-  live_retained_[hash_of(subject, context_.step.table_seed)] = {fetches_made_, hash_of(payload)};
-  memory_.add(live_retained_.size() * live_retained_bytes);
-}
-
-bool Link::is_overtaken(const StateMessage& retained) const {
-  const auto live = live_retained_.find(hash_of(retained.subject, context_.step.table_seed));
-  return live != live_retained_.end() && fetches_.front().number <= live->second.first &&
-         hash_of(retained.payload) != live->second.second;
 }
 
 void Link::resume_if_wanted() {
@@ -432,78 +586,10 @@ void Link::resume_if_wanted() {
   }
   if (client_->wants_deliveries()) {
     is_paused_ = false;
-    submit(Resume{0});  // keeps the window
+    commands_.submit(Resume{0});  // keeps the window
   } else {
     wake_at(context_.step.now + poll_interval);
   }
-}
-
-// False if this connection has had the item before.
-bool Link::begin_delivery(std::uint64_t position) {
-  if (position >= next_position_) {
-    next_position_ = position + 1;
-    in_flight_[position] = Flight::sent;
-    return true;
-  }
-  if (!in_flight_.contains(position)) {
-    submit(Acknowledge{position, true});  // an earlier coordinator did not commit the first one
-  }
-  return false;
-}
-
-void Link::deliver(const Deliver& delivery) {
-  const std::optional<std::uint64_t> position = delivery.position;
-  if (position.has_value() ? !begin_delivery(*position)
-                           : delivery.message.retain && is_overtaken(delivery.message)) {
-    return;
-  }
-  const std::uint16_t packet_id = position.has_value() ? packet_id_of(*position) : std::uint16_t{0};
-  const bool is_sent = client_->on_delivery(
-      {delivery.message, delivery.identifiers, packet_id, delivery.is_duplicate});
-  if (!is_sent && client_ != nullptr) {
-    context_.jetstream.drops.add(
-        context_.account.name(), state_stream_name,
-        "an MQTT client may not receive the message, or it is too large for it");
-    acknowledge(packet_id);
-  }
-}
-
-void Link::send_pubrel(std::uint64_t position) {
-  begin_delivery(position);
-  const auto found = in_flight_.find(position);
-  if (found != in_flight_.end() &&
-      std::exchange(found->second, Flight::released) != Flight::released) {
-    client_->on_send_pubrel(packet_id_of(position));
-  }
-}
-
-std::optional<std::uint64_t> Link::find_in_flight(std::uint16_t packet_id) const {
-  if (in_flight_.empty() || packet_id == 0) {
-    return std::nullopt;
-  }
-  const std::uint64_t last = next_position_ - 1;
-  const std::uint64_t position = last - (packet_ids + packet_id_of(last) - packet_id) % packet_ids;
-  return in_flight_.contains(position) ? std::optional(position) : std::nullopt;
-}
-
-bool Link::acknowledge(std::uint16_t packet_id) {
-  const std::optional<std::uint64_t> position = find_in_flight(packet_id);
-  if (position.has_value()) {
-    in_flight_.erase(*position);
-    submit(Acknowledge{*position, true});
-  }
-  return position.has_value();
-}
-
-bool Link::received(std::uint16_t packet_id) {
-  const std::optional<std::uint64_t> position = find_in_flight(packet_id);
-  if (position.has_value() &&
-      std::exchange(in_flight_[*position], Flight::received) != Flight::received) {
-    submit(Acknowledge{*position, false});
-  }
-  // A PUBREC from before the reconnect must not get a PUBREL: the message is about to be sent
-  // again.
-  return position.has_value() || is_persistent_;
 }
 
 bool Link::is_delivered_by_state(const PublishCommand& publish) const {

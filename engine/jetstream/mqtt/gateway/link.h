@@ -1,8 +1,12 @@
 // Link: the gateway's state of one MQTT connection. It outlives the connection until its commands
 // are answered.
+//
+// A link is local while its gateway is degraded, or has admitted it without the coordinator. It
+// then answers QoS 0 publishes and the subscriptions of a clean session itself (ADR 87).
 #pragma once
 
-#include "engine/jetstream/mqtt/gateway/gateway_context.h"
+#include "engine/jetstream/mqtt/gateway/queue_receiver.h"
+#include "engine/jetstream/mqtt/gateway/retained_fetches.h"
 
 namespace rubus::mqtt_state {
 
@@ -16,9 +20,12 @@ class Link final : public mqtt::SessionLink {
   bool is_congested();
   void subscribe(const StateSubscription& subscription, bool sends_retained);
   void unsubscribe(std::string_view filter);
-  bool acknowledge(std::uint16_t packet_id);
-  bool received(std::uint16_t packet_id);
+  bool acknowledge(std::uint16_t packet_id) { return queue_.acknowledge(packet_id); }
+  // A PUBREC from before the reconnect must not get a PUBREL: the message is about to be sent
+  // again.
+  bool received(std::uint16_t packet_id) { return queue_.received(packet_id) || is_persistent_; }
   bool is_delivered_by_state(const PublishCommand& publish) const;
+  bool takes_live_copy(const PublishCommand& publish);
   void on_live_retained(std::string_view subject, std::string_view payload);
   void close(mqtt::SessionEnd end, std::optional<std::uint32_t> expiry);
 
@@ -28,8 +35,25 @@ class Link final : public mqtt::SessionLink {
   void on_new_channel();
   void on_timer();
   void lose(StateResult result, std::string_view reason);
+  // Until the coordinator has the connection.
   bool is_connecting() const { return connecting_ != nullptr; }
-  bool is_finished() const { return client_ == nullptr && pending_bytes_ == 0; }
+  bool is_persistent() const { return is_persistent_; }
+  bool is_finished() const { return client_ == nullptr && commands_.bytes() == 0 && !owes_will_; }
+  mqtt::SessionClient* client() const { return client_; }
+
+  std::uint64_t last_ordered_serial() const { return last_ordered_serial_; }
+  bool take_direct_publishes() { return std::exchange(has_published_directly_, false); }
+  // Live events are lost: a clean subscriber must start again.
+  void on_missed();
+  void refresh_retained();
+
+  void on_mode_changed();
+  // False if the command needs the coordinator.
+  bool answer_early(const PendingCommand& pending, const Action& action);
+  void on_local_command(const PendingCommand& pending, const Action& action);
+  // Another connection with this client id was admitted without the coordinator.
+  void replace(mqtt::SessionEnd end);
+  void on_outdated(const Backfill& backfill);
 
  private:
   struct Connecting {
@@ -38,7 +62,6 @@ class Link final : public mqtt::SessionLink {
     std::optional<Instant> first_retry_at;
     bool is_submitted = false;
   };
-  enum class Flight : std::uint8_t { sent, received, released };
   // A PUBACK or PUBREC that waits for a stream, for a slow subscriber, or for an earlier one.
   struct Reply {
     std::uint16_t packet_id = 0;
@@ -50,23 +73,23 @@ class Link final : public mqtt::SessionLink {
     bool awaits_stream = false;
   };
 
-  void submit(Action action, std::optional<Verdict> verdict = std::nullopt, bool is_silent = false);
+  bool is_local() const { return context_.is_degraded || (is_opened_ && is_connecting()); }
+  void submit_for_subscription(const Action& action, std::optional<Verdict> verdict = std::nullopt);
+  void update_publishing();
+  void set_listening(bool is_listening);
+  void open(bool is_present, const std::vector<StateSubscription>& subscriptions);
+  void open_locally();
+  void publish_will_if_local();
   void submit_release(std::uint16_t packet_id, bool is_silent);
   void wake_at(Instant at);
   void try_connect();
   void on_connected(Outcome& outcome);
-  void on_routed(Publish request, MessageOrigin origin, Outcome& outcome, std::uint64_t bytes);
+  void on_routed(const PendingCommand& pending, const Action& action, Outcome& outcome);
   void send_replies();
   void discharge(std::uint64_t bytes);
   void disconnect_if_due();
   void resume_if_wanted();
-  std::optional<std::uint64_t> find_in_flight(std::uint16_t packet_id) const;
   void send_first_reply();
-  bool begin_delivery(std::uint64_t position);
-  bool is_overtaken(const StateMessage& retained) const;
-  void deliver(const Deliver& delivery);
-  void send_pubrel(std::uint64_t position);
-  void on_fetch_progress(const FetchProgress& progress);
 
   GatewayContext& context_;
   const ConnectionNumber number_;
@@ -76,26 +99,33 @@ class Link final : public mqtt::SessionLink {
   const std::uint16_t window_;
   const bool is_version_5_;
   const bool has_will_;
+  const std::string client_id_;
+  std::string will_;  // encoded; empty if it has a delay
+  bool owes_will_ = false;
+  std::uint64_t published_at_;  // or opened; milliseconds since 1970
+  bool is_opened_ = false;
+  bool is_listening_ = false;
+  bool is_copy_unordered_ = false;  // the last one that takes_live_copy() saw
+  // Its last message may still be on the way to a queue's subscriber, so the next may not be
+  // direct.
+  bool may_overtake_queue_ = false;
+  std::uint32_t submitted_publishes_ = 0;
+  std::uint32_t local_publishes_ = 0;
+  std::uint64_t last_ordered_serial_ = 0;
   bool is_persistent_ = false;
   bool is_paused_ = false;
   bool owes_drained_ = false;
   bool has_stream_gap_ = false;  // a message may be missing, so later ones must not be stored
   Instant wake_at_ = Instant::never();
-  std::uint64_t pending_bytes_ = 0;
+  LinkCommands commands_{context_, number_};
   MemoryCharge memory_;
 
   SlimDeque<Reply> replies_;
   std::uint64_t first_reply_ = 0;
   SortedSet<std::uint16_t> incoming_;  // QoS 2 ids of a session that is not persistent
 
-  std::uint64_t next_position_ = 0;
-  SortedMap<std::uint64_t, Flight> in_flight_;  // by position
-  std::uint64_t fetches_made_ = 0;
-  SlimDeque<FetchRetained> fetches_;
-  SortedSet<std::pair<std::uint64_t, std::uint64_t>> fetch_index_;  // hash of the filter, number
-  // While fetches are unfinished, by hash of the subject: the last fetch before a live retained
-  // message, and the hash of its payload.
-  SortedMap<std::uint64_t, std::pair<std::uint64_t, std::uint64_t>> live_retained_;
+  QueueReceiver queue_{context_, commands_, client_};
+  RetainedFetches fetches_{context_.step};
 };
 
 }  // namespace rubus::mqtt_state

@@ -1,5 +1,7 @@
 #include "engine/jetstream/mqtt/gateway/uplink.h"
 
+#include <algorithm>
+
 namespace rubus::mqtt_state {
 
 namespace {
@@ -7,6 +9,8 @@ namespace {
 constexpr Duration open_interval = milliseconds(50);
 constexpr Duration retry_interval = milliseconds(250);
 constexpr Duration heartbeat_interval = seconds(1);
+// Longer than an election and the start of a coordinator.
+constexpr Duration stall_max = seconds(3);
 constexpr std::uint64_t acknowledge_bytes = std::uint64_t{256} << 10U;
 
 }  // namespace
@@ -29,6 +33,12 @@ bool Uplink::on_frame(const Frame& frame) {
       (!is_open() || step_.now >= batch_sent_at_ + retry_interval)) {
     must_send_batch_ = true;
   }
+  if (!is_open()) {
+    acknowledge();
+  }
+  if (!has_batch()) {
+    note_progress();
+  }
   epoch_ = frame.epoch;
   silence_ = {};
   commit_index_ = frame.commit_index;
@@ -47,14 +57,35 @@ void Uplink::begin_batch(std::string_view commands) {
   send_at_ = step_.now;
 }
 
+void Uplink::end_batch() {
+  commands_ = {};
+  note_progress();
+}
+
+void Uplink::note_progress() {
+  stall_ = {};
+  waiting_since_.reset();
+}
+
+bool Uplink::is_stalled() const { return stall_ >= stall_max; }
+
+void Uplink::acknowledge() {
+  owes_acknowledgement_ = true;
+  send_at_ = step_.now;
+}
+
 bool Uplink::run() {
   if (step_.now < send_at_) {
     return true;
   }
   if (silence_ >= seconds(gateway_timeout_seconds)) {
-    restart();
+    silence_ = {};
+    reopen();
     return false;
   }
+  stall_ = stall_ + std::min(step_.now - waiting_since_.value_or(step_.now), heartbeat_interval);
+  waiting_since_ = step_.now;
+  owes_acknowledgement_ = false;
   Request request{gateway_, channel_, epoch_, received_, batch_, {}};
   if (std::exchange(must_send_batch_, false)) {
     request.commands = commands_.view();
@@ -70,6 +101,7 @@ bool Uplink::run() {
 }
 
 void Uplink::restart() {
+  note_progress();
   silence_ = {};
   reopen();
 }

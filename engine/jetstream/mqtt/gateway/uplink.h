@@ -24,7 +24,12 @@ class Uplink {
 
   bool has_batch() const { return !commands_.empty(); }
   void begin_batch(std::string_view commands);
-  void end_batch() { commands_ = {}; }
+  void end_batch();
+  // Publishers wait until the coordinator knows that this gateway has the events so far.
+  void acknowledge();
+  bool owes_acknowledgement() const { return owes_acknowledgement_; }
+  // True after several seconds without an outcome or, if there is no batch, without an answer.
+  bool is_stalled() const;
 
   // Sends what is due. Returns false once the coordinator has been silent for too long.
   bool run();
@@ -34,6 +39,7 @@ class Uplink {
 
  private:
   void reopen();
+  void note_progress();
 
   StepContext& step_;
   Bus& bus_;
@@ -51,6 +57,9 @@ class Uplink {
   Instant batch_sent_at_;
   Instant send_at_;
   Duration silence_;  // the sum of the unanswered intervals, which excludes pauses of this server
+  Duration stall_;    // likewise, since the last progress
+  std::optional<Instant> waiting_since_;  // the last request, if there was no progress after it
+  bool owes_acknowledgement_ = false;
 };
 
 }  // namespace rubus::mqtt_state

@@ -1,0 +1,54 @@
+#include "engine/jetstream/mqtt/gateway/link_commands.h"
+
+#include <algorithm>
+#include <iterator>
+
+namespace rubus::mqtt_state {
+
+PendingCommand& LinkCommands::push(std::deque<PendingCommand>& queue, Action action) {
+  PendingCommand pending;
+  if (const Publish* const request = publish_of(action)) {
+    const StateMessage& message = request->message;
+    pending.origin = message.origin;
+    pending.bytes.reserve(message.subject.size() + message.reply.size() + message.headers.size() +
+                          message.payload.size() + 64);
+  }
+  Encoder(pending.bytes).put(Command{number_, std::move(action)});
+  bytes_ += pending.memory_bytes();
+  context_.pending_memory.add(pending.memory_bytes());
+  return queue.emplace_back(std::move(pending));
+}
+
+PendingCommand& LinkCommands::submit(Action action, std::optional<Verdict> verdict) {
+  PendingCommand& pending = push(held_ != nullptr ? *held_ : context_.commands, std::move(action));
+  pending.verdict = verdict;
+  return pending;
+}
+
+void LinkCommands::discharge(std::uint64_t answered_bytes) {
+  bytes_ -= answered_bytes;
+  context_.pending_memory.set(context_.pending_memory.bytes() - answered_bytes);
+}
+
+// Commands pile up during an outage, which must not stop the clients that have few.
+std::uint64_t LinkCommands::limit(bool is_local) const {
+  constexpr std::uint64_t local_bytes_min = std::uint64_t{16} << 10U;
+  if (!context_.is_full()) {
+    return bytes_max;
+  }
+  return is_local && !context_.step.memory.is_loaded() ? local_bytes_min : 0;
+}
+
+void LinkCommands::release_held() {
+  std::move(held_->begin(), held_->end(), std::back_inserter(context_.commands));
+  held_.reset();
+}
+
+void LinkCommands::drop_held() {
+  for (const PendingCommand& pending : *held_) {
+    discharge(pending.memory_bytes());
+  }
+  held_.reset();
+}
+
+}  // namespace rubus::mqtt_state

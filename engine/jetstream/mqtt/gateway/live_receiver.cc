@@ -1,0 +1,95 @@
+#include "engine/jetstream/mqtt/gateway/live_receiver.h"
+
+#include <algorithm>
+
+#include "engine/base/checksum.h"
+#include "engine/mqtt_state/live_copy.h"
+#include "engine/session/client_connection.h"
+
+namespace rubus::mqtt_state {
+
+namespace {
+
+constexpr std::size_t publishing_gateways_max = 256;
+constexpr std::size_t unordered_topics_max = 1024;
+constexpr Duration refresh_delay = milliseconds(2500);  // more than two OutageNotice intervals
+
+}  // namespace
+
+// A new leader executes a batch again if it was not logged. A retained message may then have
+// another place in the order, so it is delivered again.
+bool LiveReceiver::is_repeated(const LiveMessage& live, const StateMessage& message) {
+  if (live.serial == 0) {
+    return false;
+  }
+  if (serials_.size() >= publishing_gateways_max) {
+    serials_.clear();
+  }
+  std::uint64_t& highest = serials_[live.publisher.gateway];
+  const bool is_known =
+      live.serial <= highest ||
+      (live.publisher.gateway == self_ && message.qos == 0 && live.serial <= answered_serial_);
+  highest = std::max(highest, live.serial);
+  return is_known && !message.retain;
+}
+
+void LiveReceiver::on_live(const Live& event, mqtt::SessionClient* publisher) {
+  const LiveMessage& live = event.live;
+  if (event.is_replayed && live.position <= position_) {
+    return;
+  }
+  position_ = live.position == 0 ? position_ : live.position;
+  StateMessage message;
+  if (!decode(live.message, message) || !is_well_formed(message) || is_repeated(live, message)) {
+    return;
+  }
+  if (message.retain && !unordered_.empty()) {
+    unordered_.erase(hash_of(message.subject, jetstream_.step.table_seed));
+  }
+  // Shared subscriptions, NATS clients and other accounts get the copy that travels over routes.
+  subscribers_.plain.clear();
+  for (Subscription* const each :
+       account_.cache().find(account_.index(), message.subject)->result.plain) {
+    if (each->kind == SubscriptionKind::client &&
+        each->session->protocol() == ClientProtocol::mqtt) {
+      subscribers_.plain.push_back(each);
+    }
+  }
+  if (subscribers_.empty()) {
+    return;
+  }
+  for (const ConnectionKey& key : live.queued_for) {
+    if (key.gateway == self_) {
+      queued_for_.insert(key.connection);
+    }
+  }
+  message.origin = {live.origin, live.is_reply_restricted};
+  is_delivering_ = true;
+  LiveCopy(jetstream_.step, account_, message, {live.is_routed, false, true, false})
+      .fan_out(jetstream_.delivery, subscribers_, publisher);
+  is_delivering_ = false;
+  queued_for_.clear();
+}
+
+void LiveReceiver::on_watermark(const Watermark& watermark) {
+  position_ = std::max(position_, watermark.position);
+  seen_sequence_ = watermark.sequence;
+}
+
+void LiveReceiver::note_unordered(std::string_view subject) {
+  if (unordered_.size() < unordered_topics_max) {
+    unordered_.insert(hash_of(subject, jetstream_.step.table_seed));
+  } else {
+    has_overflowed_ = true;
+  }
+  postpone_refresh();
+}
+
+void LiveReceiver::postpone_refresh() { refresh_at_ = jetstream_.step.now + refresh_delay; }
+
+void LiveReceiver::on_refreshed() {
+  unordered_.clear();
+  has_overflowed_ = false;
+}
+
+}  // namespace rubus::mqtt_state

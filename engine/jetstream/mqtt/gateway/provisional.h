@@ -1,0 +1,24 @@
+// What a gateway does for a connection while the coordinator cannot: it delivers QoS 0 messages and
+// wills to the reachable subscribers, and keeps retained messages for later (ADR 87).
+#pragma once
+
+#include "engine/jetstream/mqtt/gateway/gateway_context.h"
+
+namespace rubus::mqtt_state {
+
+inline constexpr std::string_view qos_0_headers = "NATS/1.0\r\nNmqtt-Pub:0";
+
+// `publisher` is null if the connection has closed.
+void publish_provisionally(GatewayContext& context, const StateMessage& message,
+                           mqtt::SessionClient* publisher);
+// At QoS 0. If `is_registered`, the coordinator publishes the will again, and stores it.
+void publish_will_provisionally(GatewayContext& context, std::string_view encoded,
+                                std::uint64_t time, bool is_registered);
+// Logs and counts a message for which there is no memory.
+void keep_retained(GatewayContext& context, std::string_view subject,
+                   UnstoredRetained::Entry entry);
+// `client` is reset if the connection closes meanwhile.
+void send_unstored_retained(GatewayContext& context, const StateSubscription& subscription,
+                            mqtt::SessionClient* const& client);
+
+}  // namespace rubus::mqtt_state

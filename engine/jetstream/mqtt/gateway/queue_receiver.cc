@@ -1,0 +1,75 @@
+#include "engine/jetstream/mqtt/gateway/queue_receiver.h"
+
+namespace rubus::mqtt_state {
+
+// False if this connection has had the item before.
+bool QueueReceiver::begin_delivery(std::uint64_t position) {
+  if (position >= next_position_) {
+    next_position_ = position + 1;
+    in_flight_[position] = Flight::sent;
+    return true;
+  }
+  if (!in_flight_.contains(position)) {
+    commands_.submit(
+        Acknowledge{position, true});  // an earlier coordinator did not commit the first one
+  }
+  return false;
+}
+
+void QueueReceiver::deliver(const Deliver& delivery) {
+  const std::optional<std::uint64_t> position = delivery.position;
+  if (position.has_value() && !begin_delivery(*position)) {
+    return;
+  }
+  const std::uint16_t packet_id = position.has_value() ? packet_id_of(*position) : std::uint16_t{0};
+  const bool is_qos_0 = delivery.message.qos == 0;
+  const bool is_sent =
+      client_->on_delivery({delivery.message, delivery.identifiers,
+                            is_qos_0 ? std::uint16_t{0} : packet_id, delivery.is_duplicate});
+  if (!is_sent && client_ != nullptr) {
+    context_.jetstream.drops.add(
+        context_.account.name(), state_stream_name,
+        "an MQTT client may not receive the message, or it is too large for it");
+  }
+  if ((!is_sent || is_qos_0) && client_ != nullptr) {
+    acknowledge(packet_id);
+  }
+}
+
+void QueueReceiver::send_pubrel(std::uint64_t position) {
+  begin_delivery(position);
+  const auto found = in_flight_.find(position);
+  if (found != in_flight_.end() &&
+      std::exchange(found->second, Flight::released) != Flight::released) {
+    client_->on_send_pubrel(packet_id_of(position));
+  }
+}
+
+std::optional<std::uint64_t> QueueReceiver::find_in_flight(std::uint16_t packet_id) const {
+  if (in_flight_.empty() || packet_id == 0) {
+    return std::nullopt;
+  }
+  const std::uint64_t last = next_position_ - 1;
+  const std::uint64_t position = last - (packet_ids + packet_id_of(last) - packet_id) % packet_ids;
+  return in_flight_.contains(position) ? std::optional(position) : std::nullopt;
+}
+
+bool QueueReceiver::acknowledge(std::uint16_t packet_id) {
+  const std::optional<std::uint64_t> position = find_in_flight(packet_id);
+  if (position.has_value()) {
+    in_flight_.erase(*position);
+    commands_.submit(Acknowledge{*position, true});
+  }
+  return position.has_value();
+}
+
+bool QueueReceiver::received(std::uint16_t packet_id) {
+  const std::optional<std::uint64_t> position = find_in_flight(packet_id);
+  if (position.has_value() &&
+      std::exchange(in_flight_[*position], Flight::received) != Flight::received) {
+    commands_.submit(Acknowledge{*position, false});
+  }
+  return position.has_value();
+}
+
+}  // namespace rubus::mqtt_state

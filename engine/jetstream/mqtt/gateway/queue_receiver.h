@@ -1,0 +1,34 @@
+// QueueReceiver: passes the coordinator's deliveries to one connection, each queue item once, and
+// turns the client's acknowledgements into commands.
+#pragma once
+
+#include "engine/jetstream/mqtt/gateway/link_commands.h"
+
+namespace rubus::mqtt_state {
+
+class QueueReceiver {
+ public:
+  // `client` is reset when the connection closes.
+  QueueReceiver(GatewayContext& context, LinkCommands& commands, mqtt::SessionClient* const& client)
+      : context_(context), commands_(commands), client_(client) {}
+
+  void deliver(const Deliver& delivery);
+  void send_pubrel(std::uint64_t position);
+  // Both return false if the packet id is not in flight.
+  bool acknowledge(std::uint16_t packet_id);
+  bool received(std::uint16_t packet_id);
+
+ private:
+  enum class Flight : std::uint8_t { sent, received, released };
+
+  bool begin_delivery(std::uint64_t position);
+  std::optional<std::uint64_t> find_in_flight(std::uint16_t packet_id) const;
+
+  GatewayContext& context_;
+  LinkCommands& commands_;
+  mqtt::SessionClient* const& client_;
+  std::uint64_t next_position_ = 0;
+  SortedMap<std::uint64_t, Flight> in_flight_;  // by position
+};
+
+}  // namespace rubus::mqtt_state

@@ -1,0 +1,80 @@
+#include "engine/jetstream/mqtt/gateway/retained_fetches.h"
+
+#include <algorithm>
+
+#include "engine/base/checksum.h"
+
+namespace rubus::mqtt_state {
+
+namespace {
+
+constexpr std::size_t fetches_max = 16'384;
+constexpr std::size_t live_retained_max = 16'384;
+constexpr std::uint64_t live_retained_bytes = 32;
+
+}  // namespace
+
+bool RetainedFetches::is_full() const {
+  return !fetches_.empty() &&
+         (fetches_.size() >= fetches_max || !step_.memory.admits_client_state(0));
+}
+
+const FetchRetained& RetainedFetches::add(const StateSubscription& subscription) {
+  fetches_.push_back({++made_, subscription, 0});
+  index_.emplace(hash_of(subscription.filter, step_.table_seed), made_);
+  memory_.add(fetches_.back().memory_bytes());
+  return fetches_.back();
+}
+
+void RetainedFetches::cancel(std::string_view filter) {
+  const std::uint64_t hash = hash_of(filter, step_.table_seed);
+  for (auto at = index_.lower_bound(std::pair(hash, std::uint64_t{0}));
+       at != index_.end() && at->first == hash; at = index_.erase(at)) {
+    // On a new channel the fetch then finds nothing.
+    fetches_[static_cast<std::size_t>(at->second - fetches_.front().number)].from =
+        ~std::uint64_t{0};
+  }
+}
+
+void RetainedFetches::on_progress(const FetchProgress& progress) {
+  if (fetches_.empty() || fetches_.front().number != progress.number) {
+    return;
+  }
+  FetchRetained& first = fetches_.front();
+  if (progress.next.has_value()) {
+    first.from = std::max(first.from, *progress.next);
+    return;
+  }
+  memory_.set(memory_.bytes() - first.memory_bytes());
+  index_.erase(std::pair(hash_of(first.subscription.filter, step_.table_seed), progress.number));
+  fetches_.pop_front();
+  if (fetches_.empty()) {
+    forget_live_retained();
+  }
+}
+
+void RetainedFetches::forget_live_retained() {
+  memory_.set(memory_.bytes() - live_retained_.size() * live_retained_bytes);
+  live_retained_.clear();
+}
+
+void RetainedFetches::on_live_retained(std::string_view subject, std::string_view payload) {
+  if (fetches_.empty()) {
+    return;
+  }
+  if (live_retained_.size() >= live_retained_max || !step_.memory.admits_client_state(0)) {
+    forget_live_retained();  // only recent ones matter: the coordinator skips replaced messages
+  }
+  const std::pair live(made_, hash_of(payload));
+  if (live_retained_.insert_or_assign(hash_of(subject, step_.table_seed), live).second) {
+    memory_.add(live_retained_bytes);
+  }
+}
+
+bool RetainedFetches::is_overtaken(const StateMessage& retained) const {
+  const auto live = live_retained_.find(hash_of(retained.subject, step_.table_seed));
+  return live != live_retained_.end() && fetches_.front().number <= live->second.first &&
+         hash_of(retained.payload) != live->second.second;
+}
+
+}  // namespace rubus::mqtt_state

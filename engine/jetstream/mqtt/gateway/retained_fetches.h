@@ -1,0 +1,38 @@
+// RetainedFetches: the requests of one connection for retained messages, until they are finished.
+#pragma once
+
+#include "engine/base/slim_deque.h"
+#include "engine/base/sorted.h"
+#include "engine/mqtt_state/protocol.h"
+#include "engine/step_context.h"
+
+namespace rubus::mqtt_state {
+
+class RetainedFetches {
+ public:
+  explicit RetainedFetches(StepContext& step) : step_(step) {}
+
+  const SlimDeque<FetchRetained>& unfinished() const { return fetches_; }
+  bool is_full() const;
+  const FetchRetained& add(const StateSubscription& subscription);
+  void cancel(std::string_view filter);
+  void on_progress(const FetchProgress& progress);
+
+  // A live copy that came over a route can overtake the retained message that it replaces.
+  void on_live_retained(std::string_view subject, std::string_view payload);
+  bool is_overtaken(const StateMessage& retained) const;
+
+ private:
+  void forget_live_retained();
+
+  StepContext& step_;
+  std::uint64_t made_ = 0;
+  SlimDeque<FetchRetained> fetches_;
+  SortedSet<std::pair<std::uint64_t, std::uint64_t>> index_;  // hash of the filter, number
+  // While fetches are unfinished, by hash of the subject: the last fetch before a live retained
+  // message, and the hash of its payload.
+  SortedMap<std::uint64_t, std::pair<std::uint64_t, std::uint64_t>> live_retained_;
+  MemoryCharge memory_{step_.memory, MemoryUse::clients};
+};
+
+}  // namespace rubus::mqtt_state
