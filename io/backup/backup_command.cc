@@ -118,7 +118,6 @@ class BackupRun {
   bool add(const ListedStream& listed) {
     SavedStream stream;
     stream.name = listed.name;
-    stream.origins = listed.origins;
     try {
       client_.retry([&](int attempt) { try_to_add(stream, attempt); });
       return true;
@@ -146,7 +145,6 @@ class BackupRun {
     if (stream.folder.empty()) {
       directory_.create_folder(generation_, stream);
     }
-    stream.created = survey->created;
     stream.fingerprint = survey->fingerprint;
     save_stream(client_, directory_.path_of(stream), stream, attempt);
     generation_.streams.push_back(stream);

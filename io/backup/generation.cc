@@ -84,8 +84,6 @@ std::string generation_json(const Generation& generation) {
     json.text("folder", stream.folder);
     json.text("checksum", stream.checksum);
     json.text_if_set("fingerprint", stream.fingerprint);
-    json.text_if_set("created", stream.created);
-    json.texts_if_any("origins", stream.origins);
     json.number("messages", stream.messages);
     json.number("consumers", stream.consumers);
     json.number("archive_bytes", stream.archive_bytes);
@@ -105,8 +103,6 @@ std::optional<Generation> read_generation(std::string_view json) {
                                {"folder", &stream.folder},
                                {"checksum", &stream.checksum},
                                {"fingerprint", &stream.fingerprint},
-                               {"created", &stream.created},
-                               {"origins", &stream.origins},
                                {"messages", &stream.messages},
                                {"consumers", &stream.consumers},
                                {"archive_bytes", &stream.archive_bytes}};

@@ -13,11 +13,10 @@ namespace rubus::io {
 
 struct SavedStream {
   std::string name;
-  std::string folder;                // "ORDERS/000012-20260301T020000Z", below streams/
-  std::string checksum;              // of backup.json and the archive
-  std::string fingerprint;           // of the stream before it was copied; empty if unknown
-  std::string created;               // the stream's creation time, as the server wrote it
-  std::vector<std::string> origins;  // streams of this account that it mirrors or sources
+  std::string folder;       // "ORDERS/000012-20260301T020000Z", below streams/
+  std::string checksum;     // of backup.json and the archive
+  std::string fingerprint;  // of the stream before it was copied; empty if unknown
+  std::string created;      // of a stream that may be put back; not in the manifest
   std::uint64_t messages = 0;
   std::uint64_t consumers = 0;
   std::uint64_t archive_bytes = 0;

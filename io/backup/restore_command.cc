@@ -100,7 +100,7 @@ class RestoreRun {
  public:
   RestoreRun(const BackupDirectory& directory, const Generation& generation,
              const RestoreOptions& options)
-      : directory_(directory), generation_(generation), options_(options) {
+      : directory_(directory), options_(options) {
     for (const SavedStream& stream : generation.streams) {
       if (options.streams.empty() || options.streams.contains(stream.name)) {
         selected_.push_back(&stream);
@@ -121,7 +121,6 @@ class RestoreRun {
       existing.insert(stream.name);
     }
     refuse_conflicts(existing);
-    const std::set<std::string> origins = origins_restored_together(existing);
     bool is_reachable = true;
     return for_each_stream([&](const SavedStream& stream) {
       const bool exists = existing.contains(stream.name);
@@ -131,10 +130,8 @@ class RestoreRun {
       if (!is_reachable) {
         throw BackupError("no server is reachable");
       }
-      RestoreSettings settings = options_.settings;
-      settings.keeps_creation_time = origins.contains(stream.name);
       try {
-        restore_one(client, stream, settings, exists);
+        restore_one(client, stream, exists);
       } catch (const BackupError&) {
         is_reachable = client.is_reachable();
         throw;
@@ -155,35 +152,15 @@ class RestoreRun {
     }
   }
 
-  // An origin with a new creation time is copied again from its start. It keeps the old one if
-  // every stream that copies it is restored too, from a state that is not ahead of it.
-  std::set<std::string> origins_restored_together(const std::set<std::string>& existing) const {
-    std::set<std::string> origins;
-    std::set<std::string> excluded;
-    std::set<std::string> earlier;
-    for (const SavedStream& stream : generation_.streams) {
-      const bool is_restored =
-          (options_.streams.empty() || options_.streams.contains(stream.name)) &&
-          (options_.overwrites || !existing.contains(stream.name));
-      for (const std::string& origin : stream.origins) {
-        (is_restored && !earlier.contains(origin) ? origins : excluded).insert(origin);
-      }
-      earlier.insert(stream.name);
-    }
-    std::erase_if(origins, [&](const std::string& name) { return excluded.contains(name); });
-    return origins;
-  }
-
-  void restore_one(BackupClient& client, const SavedStream& stream, const RestoreSettings& settings,
-                   bool exists) const {
+  void restore_one(BackupClient& client, const SavedStream& stream, bool exists) const {
     const std::filesystem::path folder = directory_.path_of(stream);
     verify_saved_stream(folder, stream, exists);
     if (!exists) {
-      restore_stream(client, folder, stream, settings);
+      restore_stream(client, folder, stream, options_.settings);
       return;
     }
     const bool is_writable = ::access(directory_.root().c_str(), W_OK) == 0;
-    replace_stream(client, folder, stream, settings,
+    replace_stream(client, folder, stream, options_.settings,
                    is_writable ? directory_.root() : std::filesystem::temp_directory_path());
   }
 
@@ -206,7 +183,6 @@ class RestoreRun {
   }
 
   const BackupDirectory& directory_;
-  const Generation& generation_;
   const RestoreOptions& options_;
   std::vector<const SavedStream*> selected_;
 };
