@@ -63,8 +63,9 @@ class References(unittest.TestCase):
                 self.assert_within(words(first_column(text)), sum(known, []), "no such directive")
 
     def test_the_metrics_are_those_in_the_code(self):
-        # rubus_origins, rubus_credit and rubus_core_only are keys of INFO.
-        metric = r'"(rubus_(?!(?:origins|credit|core_only)\b)\w+)"'
+        # rubus_origins, rubus_credit and rubus_core_only are keys of INFO; rubus_sources is one of
+        # a backup.
+        metric = r'"(rubus_(?!(?:origins|credit|core_only|sources)\b)\w+)"'
         self.assert_same(re.findall(metric, sources("engine/**/*.cc")),
                          first_column(section("docs/metrics.md", "Rubus metrics")), "metrics.md")
 
@@ -91,7 +92,7 @@ class References(unittest.TestCase):
                          "monitoring.md")
 
     def test_the_alerts_are_those_of_the_chart(self):
-        self.assert_same(re.findall(r"alert: (\w+)", read("deploy/chart/files/rules.yaml")),
+        self.assert_same(re.findall(r"alert: (\w+)", sources("deploy/chart/files/*rules.yaml")),
                          first_column(section("docs/monitoring.md", "Alerts")), "monitoring.md")
 
     def test_the_commands_are_those_in_the_code(self):
@@ -139,7 +140,7 @@ class Pages(unittest.TestCase):
         self.assertEqual([page for page in cited if not (ROOT / page).exists()], [])
 
     def test_the_readme_lists_every_page(self):
-        listed = re.findall(r"\(docs/(\w+\.md)\)", section("README.md", "Documentation"))
+        listed = re.findall(r"\(docs/([\w-]+\.md)\)", section("README.md", "Documentation"))
         self.assertEqual({*listed, "README.md"}, {page.name for page in ROOT.glob("docs/*.md")})
 
     def test_charts_match_their_tables(self):

@@ -18,7 +18,7 @@ const MatchResult& PushTarget::without_own_stream(const MatchResult& all) {
   };
   if (std::ranges::none_of(all.services, is_stream) ||
       !subjects_collide(stream_.config().subjects, {&consumer_.config().deliver_subject, 1})) {
-    return all;
+    return all;  // NOLINT(bugprone-return-const-ref-from-parameter): the route's cached result
   }
   if (others_ == nullptr) {
     others_ = std::make_unique<MatchResult>();
