@@ -52,7 +52,7 @@ void Channel::emit_outcomes(std::string events, std::uint64_t round, bool is_las
     seal_events();
     round_ = round;
   }
-  events_ += events;
+  events_ = std::move(events_) + std::move(events);
 }
 
 void Channel::seal() {
