@@ -9,6 +9,7 @@
 #include "engine/jetstream/api/requests.h"
 #include "engine/jetstream/catalogue/feature_gate.h"
 #include "engine/jetstream/catalogue/meta_group.h"
+#include "engine/jetstream/host/publish_admission.h"
 #include "engine/jetstream/host/stream_table.h"
 #include "engine/stream/stream_config_rules.h"
 #include "engine/text/base64_text.h"
