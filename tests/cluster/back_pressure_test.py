@@ -45,7 +45,7 @@ class BackPressure(StreamCase):
             file.write(f'leafnodes {{ listen: "127.0.0.1:{port}" }}')
         hubs[0].kill()
         admin = hubs[0].start().connect()
-        self.ask(admin, "INFO", until=lambda answer: "error" not in answer)
+        sp.wait_until(lambda: all(hub.server.get("/healthz")[0] == 200 for hub in hubs), "health")
         self.create(admin, replicas=1, placement={"tags": ["n:1"]})
         remote = f'leafnodes {{ remotes: [{{url: "nats://127.0.0.1:{port}"}}] }}'
         edge = self.node().configure(cluster=None, top=remote).start()
