@@ -44,14 +44,14 @@ void make_feeds_durable(StreamReplica& replica, ConsumerHosts& consumers,
                         const StreamConfig& updated) {
   // A copy that has reconnected has two for a while. The one with a subscriber goes first.
   std::vector<ConsumerHost*> temporaries;
+  std::vector<ConsumerHost*> unbound;
   for (const auto& [name, consumer] : consumers) {
     const ConsumerConfig& config = consumer->state().config();
     if (config.is_direct && config.is_sourcing && config.name.find('-', 1) != std::string::npos) {
-      temporaries.push_back(consumer.get());
+      (consumer->is_bound() ? temporaries : unbound).push_back(consumer.get());
     }
   }
-  std::stable_partition(temporaries.begin(), temporaries.end(),
-                        [](ConsumerHost* each) { return each->is_bound(); });
+  temporaries.insert(temporaries.end(), unbound.begin(), unbound.end());
   for (ConsumerHost* const temporary : temporaries) {
     std::optional<ConsumerConfig> config =
         durable_feed_config(*temporary, replica.stream(), updated);
