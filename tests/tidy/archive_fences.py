@@ -8,6 +8,7 @@ that can be written, because every state belongs to a shard.
 import os
 import re
 import subprocess
+import tempfile
 
 from tree import Finding, PURE_FOLDERS, read_list
 
@@ -62,28 +63,28 @@ def check_symbols(archives, list_path, prefix=""):
                               f"takes {name} from outside; not on allowed_symbols.txt")
 
 
-def _candidate_rows(archive, prefix):
-    """Member and function headings, and rows that may be impure. grep sorts out the millions of
-    others many times faster than Python."""
-    wanted = "file format|>:$|rd(tsc|rand|seed|pmc|pid)|cpuid|xgetbv|sys(call|enter)|" \
-             "\t(svc|hvc|smc|mrs|int)[ \t]|cnt(vct|pct|frq)"
-    script = 'set -o pipefail; "$0" -d --no-show-raw-insn "$1" | grep -E "$2"'
-    return _run(["bash", "-c", script, prefix + "objdump", archive, wanted]).splitlines()
+def _disassembly(archive, prefix):
+    """Of the members linked into one section: objdump's time grows with sections times symbols."""
+    with tempfile.TemporaryDirectory() as folder:
+        script, linked = os.path.join(folder, "script"), os.path.join(folder, "linked.o")
+        with open(script, "w", encoding="ascii") as file:
+            file.write("SECTIONS { .text : { *(.text .text.*) } }")
+        _run([prefix + "ld", "-r", "-S", "--force-group-allocation", "-T", script,
+              "--whole-archive", archive, "-o", linked])
+        return _run([prefix + "objdump", "-d", "--no-show-raw-insn", linked])
 
 
 def check_instructions(archives, prefix=""):
     for archive in archives:
-        member, function = "?", "?"
-        for row in _candidate_rows(archive, prefix):
-            if ":     file format" in row:
-                member = row.split(":", 1)[0]
-            elif row.endswith(">:") and row[:1].isalnum():
+        function = "?"
+        for row in _disassembly(archive, prefix).splitlines():
+            if row.endswith(">:") and row[:1].isalnum():
                 function = row.split("<", 1)[1][:-2]
             elif "\t" in row:
                 instruction = row.split("\t", 1)[1].split("<", 1)[0]
                 if _IMPURE.search(instruction):
                     name = _run([prefix + "c++filt", function]).strip()
-                    yield Finding(_named(archive, member), 0, "instruction",
+                    yield Finding(os.path.basename(archive), 0, "instruction",
                                   f"{' '.join(instruction.split())} in {name}")
 
 
