@@ -1,5 +1,8 @@
 #include "sim/tasks/memory_steps.h"
 
+#include <charconv>
+#include <system_error>
+
 #include <algorithm>
 
 #include "engine/base/text_number.h"
@@ -26,7 +29,11 @@ std::uint64_t metric_sum(std::string_view metrics, const std::string& name,
   for (std::size_t at = 0; (at = metrics.find("\n" + name, at)) != std::string_view::npos;) {
     const std::size_t end = metrics.find('\n', ++at);
     const std::string_view line = metrics.substr(at, end - at);
-    sum += mentions(line, label) ? parse_unsigned(line.substr(line.rfind(' ') + 1)).value_or(0) : 0;
+    const std::string_view text = line.substr(line.rfind(' ') + 1);
+    double value = 0;  // from a million on, it has an exponent
+    require(std::from_chars(text.data(), text.data() + text.size(), value).ec == std::errc(),
+            "a metric is not a number: " + std::string(line));
+    sum += mentions(line, label) ? static_cast<std::uint64_t>(value) : 0;
   }
   return sum;
 }

@@ -112,7 +112,9 @@ RC_GTEST_PROP(PermissionLaws, clients_receive_what_the_model_permits, (bool is_m
   const bool is_accepted = client.may_subscribe(pattern, queue);
   RC_ASSERT(is_accepted == model.subscribes(pattern, queue));
   for (const std::string& subject : subjects_of(pattern)) {
-    const bool is_permitted = model.receives(subject, queue);
+    // An MQTT filter may be wider than the permissions, so queue entries apply to each message.
+    const bool is_permitted = is_mqtt && !queue.empty() ? model.subscribes(subject, queue)
+                                                        : model.receives(subject, queue);
     RC_ASSERT(client.may_receive(subject, queue) == is_permitted);
     // An MQTT filter that begins with a wildcard matches no such subject.
     const bool matches = !is_mqtt || subject[0] != '$' || pattern[0] == '$';
