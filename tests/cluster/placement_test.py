@@ -179,11 +179,16 @@ class Placement(StreamCase):
                 return collections.Counter(each["cluster"].get("leader")
                                            for each in answer.get("streams", []))
             return count(self.ask(self.client, "STREAM.LIST", until=lambda a: until(count(a))))
-        before = leaders(lambda led: led["n1"] + led["n2"] == 12)
+        leaders(lambda led: led["n1"] + led["n2"] == 12)
+        for number in range(12):  # elections may have ended in any way
+            chosen = "n1" if number < 8 else "n2"
+            while self.leader(self.client, f"S{number}").name != chosen:
+                self.call(self.client, f"STREAM.LEADER.STEPDOWN.S{number}",
+                          placement={"preferred": chosen})
         nodes[2].start()
         after = leaders(lambda led: led.total() == 12 and not led[None] and
                         led["n2"] - led["n3"] < 2)
-        self.assertEqual(after["n1"], before["n1"])
+        self.assertEqual(after, {"n1": 8, "n2": 2, "n3": 2})
 
     def test_three_replicas_with_a_server_down(self):
         nodes = self.start()
