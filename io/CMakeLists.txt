@@ -79,6 +79,7 @@ add_library(rubus_io STATIC
   shard/shard_loop_siblings.cc
   shard/shard_loop_tls.cc
   shard/sibling_pipe.cc
+  shard/refused_sockets.cc
   shard/tcp_socket.cc
   shard/websocket_link.cc
   monitor/dashboard.cc

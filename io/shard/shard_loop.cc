@@ -236,7 +236,11 @@ void ShardLoop::close(TcpSocket& socket, CloseCause cause) {
   free_slots_.push_back(connection.slot);
   --open_;
   note_gone(self->kind);
-  self->close();
+  if (self->state.is_refused && cause == CloseCause::peer_closed) {
+    refused_.keep(self->release(), now_monotonic());
+  } else {
+    self->close();
+  }
   closed_.push_back(std::move(self));
 }
 
@@ -518,7 +522,7 @@ void ShardLoop::forget_idle_memory(Instant now) {
 }
 
 void ShardLoop::set_timer(Instant wake_at) {
-  wake_at_ = wake_at;
+  wake_at_ = std::min(wake_at, refused_.next_due());
   if (!lingering_.empty()) {
     wake_at_ = std::min(wake_at_, lingering_.front().until);
   }

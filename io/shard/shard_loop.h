@@ -29,6 +29,7 @@
 #include "engine/seam/output.h"
 #include "io/process/entropy_source.h"
 #include "io/process/process_facts.h"
+#include "io/shard/refused_sockets.h"
 #include "io/shard/tcp_socket.h"
 #include "io/socket/dialer.h"
 #include "io/socket/handshake_pool.h"
@@ -232,6 +233,7 @@ class ShardLoop {
   Block* read_block_ = nullptr;      // the next default-sized read goes here
   Instant tidy_at_;                  // when idle memory is looked for again
   std::uint64_t turn_ = 1;
+  RefusedSockets refused_;
 
   boost::asio::steady_timer timer_;
   Instant timer_at_ = Instant::never();  // when timer_ fires

@@ -127,6 +127,7 @@ void ShardLoop::perform_close(const CloseConnection& wish) {
   if (socket->websocket != nullptr) {
     socket->websocket->set_close_reason(wish.reason);
   }
+  socket->state.is_refused = refuses_login(wish.reason);
   close_after_flush(*socket);
 }
 
@@ -139,6 +140,7 @@ void ShardLoop::close_after_flush(TcpSocket& socket) {
 }
 
 void ShardLoop::close_overdue(Instant now) {
+  refused_.close_due(now);
   while (!lingering_.empty()) {
     TcpSocket* const socket = find(lingering_.front().connection);
     if (socket != nullptr) {

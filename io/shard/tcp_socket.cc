@@ -111,6 +111,12 @@ void TcpSocket::wait_writable() {
   }
 }
 
+int TcpSocket::release() {
+  closed_ = true;
+  boost::system::error_code ignored;
+  return socket_.release(ignored);
+}
+
 void TcpSocket::close() {
   closed_ = true;
   boost::system::error_code ignored;

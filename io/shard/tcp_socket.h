@@ -73,6 +73,8 @@ class TcpSocket {
   bool is_waiting_writable() const { return waiting_write_; }
 
   void close();
+  // Like close(), but the caller takes over the descriptor.
+  int release();
   bool is_closed() const { return closed_; }
   bool may_be_destroyed() const { return !waiting_read_ && !waiting_write_; }
   // A closed socket with answers outstanding owns itself until they came.
@@ -90,6 +92,7 @@ class TcpSocket {
     bool queued_ready = false;              // stands in the loop's list of readable sockets
     bool queued_flush = false;              // stands in the loop's list of sockets to flush
     bool closing = false;                   // close as soon as everything has left
+    bool is_refused = false;                // closing because the login was refused
     TlsPhase phase = TlsPhase::plain;
     std::size_t clear_bytes_left = 0;  // of clear_first
   };

@@ -178,6 +178,15 @@ class Unharmed(ProcessCase):
         self.assertTrue(client.is_closed())
         self.pair.exchange()
 
+    def test_a_refused_client_can_finish_writing_its_login(self):
+        server, _ = self.start_with("authorization { token: right }")
+        client = self.connect(server, {"auth_token": "wrong"})
+        self.assertEqual(client.line_but_ping(), "-ERR 'Authorization Violation'")
+        self.assertTrue(client.is_closed())
+        for piece in (b"PI", b"NG", b"\r\n"):  # a closed socket would answer the first with a reset
+            client.socket.sendall(piece)
+        self.assertEqual(client.socket.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR), 0)
+
     def test_a_thousand_connections_that_come_and_go_leave_nothing_behind(self):
         before = self.server.get_json("/varz")
         for _ in range(10):
