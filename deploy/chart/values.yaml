@@ -67,6 +67,8 @@ config:
     memoryStore:
       enabled: false
       maxSize: 1Gi         # needs a memory limit of about twice this
+    # Such as {stream: "SENSORS*", durability: replicated}; read docs/jetstream.md first.
+    policies: []
     # Set to true to confirm disabling volumes. The claims are kept, but their streams go offline.
     leaveStreamsBehind: false
     # Imports the streams of the upstream release that this one replaces (docs/kubernetes.md).

@@ -40,11 +40,12 @@ inline constexpr FeatureLevel mqtt_sessions = 3;  // EntryKind::mqtt and its che
 inline constexpr FeatureLevel memory_reports = 4;
 // Checkpoints with listed subjects, merged index pages, summary blocks and unfinished counts.
 inline constexpr FeatureLevel paged_index = 4;
-inline constexpr FeatureLevel snapshot_skips = 4;    // NodeFrame::snapshot_skip
-inline constexpr FeatureLevel reply_addresses = 4;   // restricted replies in metadata commands
-inline constexpr FeatureLevel selecting_resets = 4;  // ConsumerEvent::selects_last_per_subject
-inline constexpr FeatureLevel leader_relay = 4;      // LEADER lines on routes
-inline constexpr FeatureLevel catalogue_parts = 4;   // a checkpoint part for each stream
+inline constexpr FeatureLevel snapshot_skips = 4;         // NodeFrame::snapshot_skip
+inline constexpr FeatureLevel reply_addresses = 4;        // restricted replies in metadata commands
+inline constexpr FeatureLevel selecting_resets = 4;       // ConsumerEvent::selects_last_per_subject
+inline constexpr FeatureLevel leader_relay = 4;           // LEADER lines on routes
+inline constexpr FeatureLevel catalogue_parts = 4;        // a checkpoint part for each stream
+inline constexpr FeatureLevel replicated_durability = 4;  // StreamConfig::durability
 }  // namespace feature
 
 }  // namespace rubus

@@ -175,6 +175,11 @@ class AccountsWriter {
     if (with_config_) {
       write_stream_config(json_, "config", stream.config(), nullptr);
     }
+    if (stream.config().durability != Durability::fsync) {
+      json_.begin_object("rubus_settings");
+      json_.text("durability", name_of(stream.config().durability));
+      json_.end_object();
+    }
     write_stream_state(json_, walk_.stream(), {});
     if (const StreamSources* const sources = walk_.stream().sources()) {
       sources->write_info(json_);

@@ -433,11 +433,19 @@ void fields(V& visit, S& value) {
   field_since(4, visit, "max_ha_assets", max_ha_assets);
 }
 
+template <class V, Of<StreamPolicy> S>
+void fields(V& visit, S& value) {
+  auto& [account, stream, has_replicated_durability] = value;
+  visit("account", account);
+  visit("stream", stream);
+  visit("has_replicated_durability", has_replicated_durability);
+}
+
 template <class V, Of<JetstreamOptions> S>
 void fields(V& visit, S& value) {
   auto& [enabled, strict, domain, max_memory_bytes, max_file_bytes, store_dir, sync_interval,
          sync_always, limits, append_only, max_feature_level, unique_tag, has_scoped_acks,
-         writes_tar_backups, time_zones, has_index_cache, balances_leaders] = value;
+         writes_tar_backups, time_zones, has_index_cache, balances_leaders, policies] = value;
   visit("enabled", enabled);
   visit("strict", strict);
   visit("domain", domain);
@@ -455,6 +463,7 @@ void fields(V& visit, S& value) {
   field_since(6, visit, "time_zones", time_zones);
   field_since(6, visit, "has_index_cache", has_index_cache);
   field_since(6, visit, "balances_leaders", balances_leaders);
+  field_since(6, visit, "policies", policies);
 }
 
 template <class V, Of<MqttOptions> S>

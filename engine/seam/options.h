@@ -341,6 +341,15 @@ struct JetstreamLimits {
   std::int64_t max_ha_assets = 0;  // replicated streams per server
 };
 
+// Settings for streams whose metadata does not have them. In the names, `*` stands for any text.
+struct StreamPolicy {
+  std::string account = "*";
+  std::string stream;
+  bool has_replicated_durability = false;
+
+  bool operator==(const StreamPolicy&) const = default;
+};
+
 struct JetstreamOptions {
   bool enabled = false;
   bool strict = true;  // requests with unknown fields are refused
@@ -359,6 +368,7 @@ struct JetstreamOptions {
   std::string time_zones{};         // the names that the system knows, each between spaces
   bool has_index_cache = true;      // tests turn it off, so that small streams page too
   bool balances_leaders = true;
+  std::vector<StreamPolicy> policies{};  // the first that matches applies
 };
 
 // What clients and monitoring are told about this server; decides nothing.

@@ -10,6 +10,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -27,6 +28,12 @@ constexpr std::uint64_t chosen_sequence_max = std::uint64_t{1} << 52U;
 
 // Sorted by key, each once.
 using Metadata = std::vector<std::pair<std::string, std::string>>;
+
+enum class Durability : std::uint8_t { fsync, replicated };
+
+constexpr std::string_view name_of(Durability durability) {
+  return durability == Durability::replicated ? "replicated" : "fsync";
+}
 
 struct Placement {
   std::string cluster;
@@ -114,6 +121,8 @@ struct StreamConfig {
   Metadata metadata;
   // Internal, and only in the stored form: the stream is hidden and enforces no limits (ADR 45).
   bool is_restoring = false;
+  // Also only in the stored form: the result of `rubus.durability` and the policies (ADR 85).
+  Durability durability = Durability::fsync;
 
   std::span<const SourceConfig> origins() const {
     return mirror.has_value() ? std::span(&*mirror, 1) : std::span(sources);

@@ -21,6 +21,7 @@ constexpr std::array<std::string_view, 3> persist_modes = {"", "default", "async
 
 // Starts the stored form of such a stream. Requests cannot set it.
 constexpr std::string_view restoring_prefix = R"({"_restoring":true,)";
+constexpr std::string_view replicated_prefix = R"({"_durability":"replicated",)";
 
 void write_placement(JsonWriter& json, const Placement& placement) {
   json.begin_object("placement");
@@ -185,10 +186,18 @@ void write_stream_config(JsonWriter& json, std::string_view key, const StreamCon
   json.end_object();
 }
 
-std::string stored_text(const StreamConfig& config) {
+std::string client_text(const StreamConfig& config) {
   std::string text;
   JsonWriter json(text, JsonStyle::compact);
   write_stream_config(json, {}, config, nullptr);
+  return text;
+}
+
+std::string stored_text(const StreamConfig& config) {
+  std::string text = client_text(config);
+  if (config.durability == Durability::replicated) {
+    text.replace(0, 1, replicated_prefix);
+  }
   if (config.is_restoring) {
     text.replace(0, 1, restoring_prefix);
   }
@@ -198,9 +207,17 @@ std::string stored_text(const StreamConfig& config) {
 bool read_stored(std::string_view text, StreamConfig& config) {
   StreamRequest request;
   std::string plain;
-  if (text.starts_with(restoring_prefix)) {
-    text = plain.append("{").append(text.substr(restoring_prefix.size()));
-    request.config.is_restoring = true;
+  const auto take_prefix = [&](std::string_view prefix) {
+    if (!text.starts_with(prefix)) {
+      return false;
+    }
+    plain = "{" + std::string(text.substr(prefix.size()));
+    text = plain;
+    return true;
+  };
+  request.config.is_restoring = take_prefix(restoring_prefix);
+  if (take_prefix(replicated_prefix)) {
+    request.config.durability = Durability::replicated;
   }
   if (text.empty() || read_stream_request(text, true, request).has_value()) {
     return false;

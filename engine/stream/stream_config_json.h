@@ -33,5 +33,7 @@ void write_stream_config(JsonWriter& json, std::string_view key, const StreamCon
 std::string stored_text(const StreamConfig& config);
 // False: not a text of stored_text(), by this version or an earlier one.
 bool read_stored(std::string_view text, StreamConfig& config);
+// Without the internal fields, for archives and requests to other servers.
+std::string client_text(const StreamConfig& config);
 
 }  // namespace rubus

@@ -68,7 +68,7 @@ void StoredStream::look_into(const std::string& folder, const std::string& name,
   for (const auto& [log, stream] : streams) {
     if (logs->is_open() && stream.config.name == name &&
         (account.empty() || stream.account == account)) {
-      found_.push_back({log, stream.account, stored_text(stream.config)});
+      found_.push_back({log, stream.account, client_text(stream.config)});
     }
   }
   if (found_.size() > before) {

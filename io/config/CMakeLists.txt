@@ -31,6 +31,7 @@ add_library(rubus_config STATIC
   directives/config_mqtt_access.cc
   directives/config_operator.cc
   directives/config_peers.cc
+  directives/config_policies.cc
   directives/config_prometheus.cc
   directives/config_reader.cc
   directives/config_resolver.cc

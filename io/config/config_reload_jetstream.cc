@@ -87,6 +87,9 @@ std::vector<std::string> jetstream_reload_lines(const ServerConfig& old,
     lines.push_back(std::string("Reloaded: JetStream balance_leaders = ") +
                     (now.balances_leaders ? "true" : "false"));
   }
+  if (was.policies != now.policies) {
+    lines.emplace_back("Reloaded: JetStream policies, for streams created or updated from now on");
+  }
   if (all_of(was.limits) != all_of(now.limits)) {
     lines.emplace_back("Reloaded: JetStream limits");
   }

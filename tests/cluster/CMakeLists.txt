@@ -58,6 +58,7 @@ if(TARGET rubus)
       WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
   endif()
   add_stream_test(cluster_placement placement)
+  add_stream_test(cluster_settings settings)
   add_stream_test(cluster_accounts accounts)
   add_stream_test(cluster_accounts_2_shards accounts --shards 2 ReloadedLimits Messages
                   -k limit -k pong -k consumes -k puts -k trace -k abandoned)

@@ -56,6 +56,7 @@ SHAPED = {
     "container.resources": lambda text: {"limits": {text: "1"}},
     "natsBox.container.resources": lambda text: {"limits": {text: "1"}},
     "config.websocket.ingress.hosts": lambda text: [text],
+    "config.jetstream.policies": lambda text: [{"stream": text, "durability": "fsync"}],
     "config.jetstream.import.args": lambda text: [text],
     "config.jetstream.import.accounts": lambda text: {text: {}},
     "backup.args": lambda text: [text],

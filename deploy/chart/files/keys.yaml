@@ -59,6 +59,7 @@ config:
       storageClassName: use config.jetstream.fileStore.pvc.storageClassName
     memoryStore: {enabled: flag, maxSize: size, size: use config.jetstream.memoryStore.maxSize}
     leaveStreamsBehind: flag
+    policies: list
     import: {<<: *part, enabled: choice, url: text, args: list, accounts: {"*": env}}
     pvc: use config.jetstream.fileStore.pvc
     size: use config.jetstream.fileStore.pvc.size

@@ -169,6 +169,9 @@ max_file_store: {{ include "rubus.bytes" .maxSize | default (printf "<< %s >>" .
 max_file_store: {{ div (mul (include "rubus.bytes" $size) 3) 4 }}
 {{- end }}
 {{- end }}
+{{- with .Values.config.jetstream.policies }}
+policies: {{ toJson . }}
+{{- end }}
 {{- with .Values.config.jetstream.memoryStore }}
 {{- if not .enabled }}
 max_memory_store: 0

@@ -1,5 +1,6 @@
 // $JS.API.CONSUMER.…: consumers are made, changed, shown, paused and removed.
 #include "engine/jetstream/api/consumer.h"
+#include "engine/jetstream/api/extension_settings.h"
 
 #include <algorithm>
 
@@ -251,6 +252,7 @@ void make(ApiCall& call, const ConsumerAddress& address) {
   if (name.empty()) {
     name = call.context.tokens.token(made_up_name_size);
   }
+  log_unknown_consumer_settings(call.context, home->stream().config().name, name, config.metadata);
   if (ConsumerHost* const known = home->find_consumer(name); known != nullptr) {
     change(call, *home, *known, request);
     return;

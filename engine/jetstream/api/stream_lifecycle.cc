@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "engine/base/text_number.h"
+#include "engine/jetstream/api/extension_settings.h"
 #include "engine/jetstream/api/page.h"
 #include "engine/jetstream/api/stream_assignment.h"
 #include "engine/jetstream/catalogue/feature_gate.h"
@@ -185,7 +186,10 @@ void create_stream(ApiCall& call) {
     if (std::optional<StreamWanted> wanted = assign_new_stream(call, std::move(request.config))) {
       propose_assignment(call, *std::move(wanted), StreamAnswer::created);
     }
-  } else if (existing->config == request.config) {
+    return;
+  }
+  request.config.durability = existing->config.durability;  // a policy may have changed since
+  if (existing->config == request.config) {
     propose_assignment(call, current_assignment(group, *existing), StreamAnswer::found);
   } else {
     call.refuse(api_errors::stream_name_in_use);
@@ -220,7 +224,9 @@ void update_stream(ApiCall& call) {
   std::optional<StreamWanted> wanted =
       find_assignment(call, call.streams.account.name(), call.name(0));
   if (!wanted.has_value() || call.refuses(check_mqtt_state(&wanted->config, request.config)) ||
-      call.refuses(check_update(wanted->config, request.config))) {
+      call.refuses(check_update(wanted->config, request.config)) ||
+      call.refuses(
+          resolve_settings(call.context, wanted->account, &wanted->config, request.config))) {
     return;
   }
   const StreamConfig before = std::exchange(wanted->config, std::move(request.config));
@@ -353,7 +359,8 @@ std::optional<StreamWanted> assign_new_stream(ApiCall& call, StreamConfig config
   }
   StreamWanted wanted{
       {}, call.streams.account.name(), call.context.step.wall, std::move(config), {}, {}};
-  if (call.refuses(check_tier(call, wanted.config)) ||
+  if (call.refuses(resolve_settings(call.context, wanted.account, nullptr, wanted.config)) ||
+      call.refuses(check_tier(call, wanted.config)) ||
       call.refuses(check_config_memory(call, nullptr, wanted.config)) ||
       call.refuses(check_reservation(call, wanted)) ||
       call.refuses(

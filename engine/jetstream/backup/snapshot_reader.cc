@@ -59,7 +59,7 @@ SnapshotReader::SnapshotReader(JetStreamContext& context, StreamHost& host, bool
       state_(archive_state(context.step.options->jetstream, host, consumers_.size())),
       writer_(archive_format(context.step.options->jetstream, host.stream().config()),
               {host.stream().config().name, host.stream().created(),
-               stored_text(host.stream().config())},
+               client_text(host.stream().config())},
               state_) {
   for (const archive::SavedConsumer& consumer : consumers_) {
     consumer_bytes_ += consumer.memory_bytes();

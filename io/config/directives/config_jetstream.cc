@@ -211,6 +211,10 @@ constexpr Directive<JetStreamBlock> jetstream_table[] = {
      [](JetStreamBlock& block, const Field& field) {
        field.into(block.config.engine.jetstream.balances_leaders);
      }},
+    {"policies",
+     [](JetStreamBlock& block, const Field& field) {
+       block.config.engine.jetstream.policies = read_stream_policies(field);
+     }},
     {"max_memory_store max_mem_store max_mem",
      [](JetStreamBlock& block, const Field& field) {
        read_room(field, "max_mem_store", block.config.engine.jetstream.max_memory_bytes);

@@ -106,6 +106,7 @@ void read_leafnodes(ConfigReading& reading, const Field& field);
 void read_prometheus(ConfigReading& reading, const Field& field);
 void read_shards(ConfigReading& reading, const Field& field);
 void read_memory_budget(ConfigReading& reading, const Field& field);
+std::vector<StreamPolicy> read_stream_policies(const Field& field);
 void read_jetstream(ConfigReading& reading, const Field& field);
 void read_store_dir(ServerConfig& config, const Field& field);
 void read_websocket(ConfigReading&, const Field& field);
