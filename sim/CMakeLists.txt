@@ -109,6 +109,7 @@ add_library(rubus_sim_tasks STATIC
   tasks/access_tasks.cc
   tasks/backup_steps.cc
   tasks/copy_tasks.cc
+  tasks/durability_tasks.cc
   tasks/feature_tasks.cc
   tasks/flush_tasks.cc
   tasks/leader_tasks.cc

@@ -118,7 +118,7 @@ void Scribe::move(std::uint64_t log, std::uint64_t first, std::uint64_t sequence
 
 void Scribe::append_vote(const SaveVote& vote) {
   keep_vote(vote);
-  journal_.note_vote({vote.log, vote.term, vote.vote});
+  journal_.note_vote({vote.log, vote.term, vote.vote, vote.is_marked});
   journal_.hurry();
 }
 
@@ -128,7 +128,7 @@ void Scribe::keep_vote(const SaveVote& vote) {
   record.term = vote.term;
   record.log = vote.log.value;
   record.index = vote.vote;
-  record.sequence = vote.is_whole ? 1 : 0;
+  record.sequence = (vote.is_whole ? 1U : 0U) | (vote.is_marked ? 2U : 0U);
   append(record, {});
 }
 

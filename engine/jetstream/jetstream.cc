@@ -63,6 +63,7 @@ void JetStream::stop() {
   transfers_.clear();
   stop_listening();
   streams_.clear();
+  held_.clear();
 }
 
 void JetStream::stop_listening() {
@@ -210,6 +211,7 @@ void JetStream::shut_down() {
     for (const auto& [number, home] : streams_.all()) {
       home->consumers().shut_down();
     }
+    with_logs([](auto& logs) { logs.shut_down(); });
   }
 }
 

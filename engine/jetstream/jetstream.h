@@ -25,6 +25,7 @@
 #include "engine/jetstream/memory_census.h"
 #include "engine/jetstream/scrub.h"
 #include "engine/jetstream/standalone.h"
+#include "engine/raft/raft_state.h"
 #include "engine/routing/message_source.h"
 #include "engine/routing/service.h"
 #include "engine/seam/store.h"
@@ -194,7 +195,8 @@ class JetStream {
   std::vector<std::unique_ptr<Service>> services_;
   std::vector<Subscription*> subscriptions_;
   std::unique_ptr<Replication> replication_;
-  std::optional<Scrub> scrub_;  // from StoreReady on
+  std::vector<HeldEntries> held_;  // while the store is closed
+  std::optional<Scrub> scrub_;     // from StoreReady on
 
   StoreFault store_fault_ = StoreFault::damaged;
   std::uint64_t store_outages_ = 0;

@@ -112,6 +112,9 @@ void JetStream::begin_serving(const StoreReady& ready) {
                       "JetStream found corrupt data in its store: " + ready.damage);
   }
   with_logs([&ready](auto& logs) { logs.begin(ready); });
+  if (replication_ != nullptr) {
+    replication_->groups().restore_held(std::exchange(held_, {}));
+  }
   take_up();
 }
 
@@ -214,6 +217,7 @@ void JetStream::unload_store() {
     put_off_.clear();
     put_off_bytes_ = 0;
     members_.introduce({});
+    replication_->groups().keep_held(held_);
     replication_.reset();
     replication_ = std::make_unique<Replication>(context_, streams_, members_, ++unloads_);
   }

@@ -46,6 +46,7 @@ class Standalone {
   // Without peers there is nothing to send or to hand over.
   void begin_step() {}
   void end_step() {}
+  void shut_down() {}
   static bool hand_over_all() { return false; }
   template <class V>
   void visit(V& /*v*/) const {}

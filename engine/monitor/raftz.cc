@@ -176,6 +176,9 @@ void add_raft_server_metrics(MetricsText& metrics, const JetStream& jetstream,
   if (shows_raft_groups(jetstream)) {
     metrics.add("rubus_raft_elections_won_total", MetricKind::counter,
                 "Elections that this server has won.", labels, step.observer->elections());
+    metrics.add("rubus_raft_declared_losses_total", MetricKind::counter,
+                "Elections that this server won although acknowledged messages may be lost.",
+                labels, jetstream.context().groups->declared_losses());
     add_raft_group_metrics(metrics, jetstream, jetstream.context().catalogue->group(), server_id);
   }
 }

@@ -27,6 +27,8 @@ std::pair<EventKind, std::string_view> kind_and_reason(RaftEventKind kind) {
       return {EventKind::elected, "election timeout"};
     case RaftEventKind::elected_after_transfer:
       return {EventKind::elected, "leadership transfer"};
+    case RaftEventKind::elected_after_loss:
+      return {EventKind::elected, "acknowledged messages may be lost"};
     case RaftEventKind::following:
       return {EventKind::following, ""};
     case RaftEventKind::stepped_down_for_term:

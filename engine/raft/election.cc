@@ -84,6 +84,7 @@ void Election::cancel() {
   is_transfer_ = false;
   granted_.clear();
   denied_.clear();
+  stale_.clear();
   unsent_vote_ = {};
   draw_timeout();
 }
@@ -109,6 +110,9 @@ void Election::become_candidate(bool is_transfer) {
 void Election::request_votes() {
   const bool is_pre_vote = role_ == RaftRole::trial;
   granted_ = {state_.context.self};
+  if (state_.marker.is_stale()) {
+    stale_ = granted_;
+  }
   for (const MemberId voter : state_.log.membership().voters) {
     if (voter != state_.context.self) {
       state_.send(voter, state_.term() + (is_pre_vote ? 1 : 0),
@@ -117,18 +121,42 @@ void Election::request_votes() {
   }
 }
 
-Election::Result Election::count(MemberId voter, bool is_granted) {
+std::size_t Election::count_voters(const SortedSet<MemberId>& ballots) const {
+  return static_cast<std::size_t>(std::ranges::count_if(
+      state_.log.membership().voters, [&](MemberId id) { return ballots.contains(id); }));
+}
+
+Election::Result Election::count(MemberId voter, const VoteReply& reply) {
   ensure(role_ != RaftRole::follower, "votes are counted during a campaign");
-  (is_granted ? granted_ : denied_).insert(voter);
+  (reply.is_granted ? granted_ : denied_).insert(voter);
+  if (reply.is_granted && reply.is_stale) {
+    stale_.insert(voter);
+  }
   const Membership& members = state_.log.membership();
-  const auto voters_in = [&members](const SortedSet<MemberId>& ballots) {
-    return static_cast<std::size_t>(
-        std::ranges::count_if(members.voters, [&](MemberId id) { return ballots.contains(id); }));
-  };
-  if (voters_in(granted_) >= members.quorum()) {
+  const std::size_t granted = count_voters(granted_);
+  if (granted < members.quorum()) {
+    return count_voters(denied_) >= members.quorum() ? Result::lost : Result::open;
+  }
+  // A quorum plus one held each entry that was committed from memory, so one of so many has it.
+  const std::size_t intact_needed = members.voters.size() - members.quorum();
+  if (granted - count_voters(stale_) >= intact_needed) {
     return Result::won;
   }
-  return voters_in(denied_) >= members.quorum() ? Result::lost : Result::open;
+  const bool has_all_votes = std::ranges::all_of(members.voters, [this](MemberId id) {
+    return granted_.contains(id) || (excused_.contains(id) && !denied_.contains(id));
+  });
+  return has_all_votes ? Result::won_after_loss : Result::open;
+}
+
+void Election::report_awaited_voters() const {
+  if (stale_.empty() || count_voters(granted_) < state_.log.membership().quorum()) {
+    return;
+  }
+  for (const MemberId voter : state_.log.membership().voters) {
+    if (!granted_.contains(voter) && !denied_.contains(voter)) {
+      state_.context.news.emplace_back(VoterAwaited{state_.id, voter});
+    }
+  }
 }
 
 void Election::answer(MemberId candidate, std::uint64_t term, const VoteRequest& request) {
@@ -146,7 +174,7 @@ void Election::answer(MemberId candidate, std::uint64_t term, const VoteRequest&
   }
   if (request.is_trial || !is_granted) {
     state_.send(candidate, is_granted ? term : state_.term(),
-                VoteReply{request.is_trial, is_granted});
+                VoteReply{request.is_trial, is_granted, state_.marker.is_stale()});
     return;
   }
   ensure(term == state_.term(), "a member enters a term before it votes in it");
@@ -160,14 +188,14 @@ void Election::answer(MemberId candidate, std::uint64_t term, const VoteRequest&
 
 Election::Result Election::finish_step() {
   if (unsent_vote_.value != 0 && state_.is_vote_durable()) {
-    state_.send(std::exchange(unsent_vote_, {}), VoteReply{false, true});
+    state_.send(std::exchange(unsent_vote_, {}), VoteReply{false, true, state_.marker.is_stale()});
   }
   if (role_ != RaftRole::candidate || granted_.contains(state_.context.self) ||
       !state_.is_vote_durable()) {
     return Result::open;
   }
   request_votes();
-  return count(state_.context.self, true);
+  return count(state_.context.self, {false, true, state_.marker.is_stale()});
 }
 
 }  // namespace rubus

@@ -10,7 +10,7 @@ enum class RaftRole : std::uint8_t { follower, trial, candidate, leader };
 
 class Election {
  public:
-  enum class Result : std::uint8_t { open, won, lost };
+  enum class Result : std::uint8_t { open, won, won_after_loss, lost };
 
   explicit Election(RaftState& state) : state_(state), timer_start_(state.context.now) { cancel(); }
 
@@ -35,7 +35,10 @@ class Election {
   void start_pre_vote();
   // The caller has entered a new term.
   void become_candidate(bool is_transfer);
-  Result count(MemberId voter, bool is_granted);
+  Result count(MemberId voter, const VoteReply& reply);
+  // Call before a campaign is given up: tells the application whose votes it lacked for a loss.
+  void report_awaited_voters() const;
+  void excuse(MemberId voter) { excused_.insert(voter); }
   RaftRole role() const { return role_; }
   bool is_transfer() const { return is_transfer_; }
 
@@ -47,6 +50,7 @@ class Election {
   void draw_timeout();
   void delay_early_pre_vote();
   void request_votes();
+  std::size_t count_voters(const SortedSet<MemberId>& ballots) const;
 
   RaftState& state_;
   Instant timer_start_;  // the last leader contact, granted vote or campaign
@@ -57,6 +61,8 @@ class Election {
   RaftRole role_ = RaftRole::follower;  // a leader stays a candidate here
   SortedSet<MemberId> granted_;         // empty until the requests have been sent
   SortedSet<MemberId> denied_;
+  SortedSet<MemberId> stale_;    // of those that granted
+  SortedSet<MemberId> excused_;  // removed from the cluster, so that a loss needs no vote of theirs
   bool is_transfer_ = false;
   bool goes_first_ = false;
   MemberId unsent_vote_;  // the candidate that gets a reply once the vote is durable

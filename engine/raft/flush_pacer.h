@@ -20,6 +20,11 @@ class FlushPacer {
     must_release_ = must_release_ || !is_paced;
     return is_paced;
   }
+  // For an urgent entry that needs no flush. Only its commit is awaited.
+  void on_lazy_entry() {
+    last_batch_ = {log_.last_index() + 1, context_.now};
+    must_release_ = must_release_ || held_ > 0;
+  }
   void stop_holding() { must_release_ = true; }
   // Call after the commit index has advanced.
   void finish_step();

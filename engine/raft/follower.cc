@@ -6,7 +6,8 @@ namespace rubus {
 
 void Follower::follow(MemberId leader) {
   leader_ = leader;
-  matched_ = acknowledged_ = 0;
+  matched_ = acknowledged_ = reported_held_ = 0;
+  state_.marker.release();
   owes_reply_ = false;
   incoming_ = {};  // the application discards its pieces when it hears of another leader
   repair_.restart();
@@ -31,6 +32,11 @@ void Follower::on(AppendRequest& request) {
     const LogPosition hint = log_.tail().last_at_most(before.index, before.term);
     state_.send(leader_, AppendReply{before.index, true, hint, state_.is_whole()});
     return;
+  }
+  if (!request.wants_held) {
+    state_.marker.release();
+  } else if (std::ranges::any_of(entries, &RaftEntry::sequence)) {
+    state_.marker.use(state_.context.now);
   }
   // If nothing fits, there is no reply: it would make the leader send the same entries at once.
   const std::size_t storable = count_storable(request);
@@ -115,10 +121,14 @@ void Follower::learn_commit(std::uint64_t index) {
 void Follower::acknowledge() {
   const std::uint64_t durable = std::min(matched_, log_.durable());
   owes_reply_ = repair_.finish(durable) || owes_reply_;
-  if (leader_.value != 0 && state_.is_vote_durable() && (owes_reply_ || durable > acknowledged_)) {
+  state_.update_marker();
+  const std::uint64_t held = state_.may_report_held() ? matched_ : 0;
+  if (leader_.value != 0 && state_.is_vote_durable() &&
+      (owes_reply_ || durable > acknowledged_ || held > reported_held_)) {
     owes_reply_ = false;
     acknowledged_ = durable;
-    state_.send(leader_, AppendReply{durable, false, {}, state_.is_whole()});
+    reported_held_ = held;
+    state_.send(leader_, AppendReply{durable, false, {}, state_.is_whole(), held});
   }
 }
 

@@ -23,7 +23,10 @@ class Follower {
   void expect_snapshot_messages() { incoming_.has_messages = true; }
   void acknowledge();
   // Call after entries have been applied.
-  void note_progress() { kept_up_at_ = lag() == 0 ? std::max(kept_up_at_, told_at_) : kept_up_at_; }
+  void note_progress() {
+    kept_up_at_ =
+        lag() == 0 && !state_.marker.is_stale() ? std::max(kept_up_at_, told_at_) : kept_up_at_;
+  }
   void note_own_leadership() { kept_up_at_ = state_.context.now; }
 
   MemberId leader() const { return leader_; }
@@ -55,6 +58,7 @@ class Follower {
   MemberId leader_;
   std::uint64_t matched_ = 0;  // the log equals the leader's up to here
   std::uint64_t acknowledged_ = 0;
+  std::uint64_t reported_held_ = 0;
   bool owes_reply_ = false;
   IncomingSnapshot incoming_;
   std::uint64_t leader_commit_ = 0;  // as a leader last reported it, at told_at_

@@ -73,6 +73,20 @@ class FollowerProgress {
     }
     in_flight_.erase(in_flight_.begin(), open);
   }
+  // Held messages no longer count against the window, but their bytes do until they are durable.
+  void note_held(std::uint64_t index) {
+    constexpr std::uint64_t merged_bytes_max = 64U << 10U;
+    held = std::max(held, index);
+    std::size_t kept = 0;
+    for (const Sent each : in_flight_) {
+      if (kept > 0 && each.last <= held && in_flight_[kept - 1].bytes < merged_bytes_max) {
+        in_flight_[kept - 1] = {each.last, in_flight_[kept - 1].bytes + each.bytes};
+      } else {
+        in_flight_[kept++] = each;
+      }
+    }
+    in_flight_.resize(kept);
+  }
   // A learner that had caught up has to do so again.
   void lose_match(std::uint64_t last, Instant now) {
     match = 0;
@@ -82,6 +96,7 @@ class FollowerProgress {
   }
   void change(State to, std::uint64_t next_index) {
     state = to;
+    held = 0;
     next = std::max(match + 1, next_index);
     is_asked = false;
     reading = {};
@@ -94,6 +109,7 @@ class FollowerProgress {
   bool is_asked = false;    // while probing, or for a piece of a snapshot
   bool is_counted = true;   // false: its log is damaged
   std::uint64_t match = 0;  // up to here its log is ours, and durable
+  std::uint64_t held = 0;   // the same, but perhaps only in its memory
   std::uint64_t next;       // to be sent
   std::uint64_t round = 0;  // newest Beat that it answered
   ReadTicket reading;       // 0: nothing is being read for it

@@ -137,7 +137,7 @@ void GroupTable::begin_step(Instant now, StoreWishes& store) {
 
 void GroupTable::tell_disconnected(MemberId peer) {
   for (auto& [id, row] : rows_) {
-    if (row->group.leader() == peer) {
+    if (row->group.leader() == peer || row->group.is_marked()) {
       touch(*row);
       row->group.on_disconnected(peer);
     }
@@ -353,6 +353,31 @@ void GroupTable::on(const StoreFailed& /*event*/) {
   for (auto& [id, row] : rows_) {
     row->group.on_store_failed();
     touch(*row);
+  }
+}
+
+void GroupTable::shut_down() {
+  context_.is_stopping = true;
+  for (auto& [id, row] : rows_) {
+    if (row->group.is_marked()) {
+      touch(*row);
+    }
+  }
+}
+
+void GroupTable::keep_held(std::vector<HeldEntries>& kept) const {
+  for (const auto& [id, row] : rows_) {
+    if (std::optional<HeldEntries> held = row->group.held_entries()) {
+      kept.push_back(std::move(*held));
+    }
+  }
+}
+
+void GroupTable::restore_held(std::vector<HeldEntries> kept) {
+  for (HeldEntries& held : kept) {
+    if (Row* const row = row_of(held.log)) {
+      row->group.restore(std::move(held));
+    }
   }
 }
 

@@ -84,6 +84,13 @@ class GroupTable {
   bool lacks_space(MemberId member) const { return context_.without_space.contains(member); }
   void set_store_behind(bool is_behind) { context_.is_store_behind = is_behind; }
   void set_memory_short(bool is_short) { context_.is_memory_short = is_short; }
+  // Markers are cleared for good, so that a clean restart leaves no member stale.
+  void shut_down();
+  void set_loss_entry(std::string bytes) { context_.loss_entry = std::move(bytes); }
+  std::uint64_t declared_losses() const { return context_.declared_losses; }
+  // Adds what the groups must keep while the store is closed. The table that follows takes it back.
+  void keep_held(std::vector<HeldEntries>& kept) const;
+  void restore_held(std::vector<HeldEntries> kept);
   // What groups have to say to the application since the last round.
   std::vector<RaftNews> end_round();
   void end_step();

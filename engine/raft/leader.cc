@@ -4,19 +4,37 @@
 
 namespace rubus {
 
-Leader::Leader(RaftState& state) : replicator(state), reads(state), state_(state) {
+Leader::Leader(RaftState& state, bool is_after_loss)
+    : replicator(state),
+      reads(state),
+      memory(state, replicator),
+      has_declared_loss(is_after_loss),
+      state_(state) {
   update_members();
   // Entries of earlier terms are committed only together with one of this term (3.6.2, 6.4).
-  log_.append(own_entry(context_, {state_.term(), first_index_}, nullptr));
+  const LogPosition first{state_.term(), first_index_};
+  log_.append(is_after_loss ? RaftEntry{first, 0, context_.keep(context_.loss_entry), {}}
+                            : own_entry(context_, first, nullptr));
+  memory.require_disks();
 }
 
 std::uint64_t Leader::propose(std::string_view text, Slice body, std::uint64_t sequence,
                               bool is_urgent) {
   newer_bytes_ += text.size() + body.size() + raft_entry_overhead;
   const LogPosition at{state_.term(), log_.last_index() + 1};
-  const bool is_held = is_urgent && pacer_.on_urgent_entry(sequence != 0);
+  const bool is_lazy = is_urgent && sequence != 0 && memory.is_lazy();
+  if (is_lazy) {
+    pacer_.on_lazy_entry();
+  }
+  if (sequence != 0 && memory.wants_held()) {
+    state_.marker.use(context_.now);
+  }
+  const bool is_held = is_lazy || (is_urgent && pacer_.on_urgent_entry(sequence != 0));
   log_.append_applied({at, sequence, {}, std::move(body), is_urgent}, text,
                       !replicator.followers().empty(), is_held);
+  if (is_urgent && sequence == 0) {
+    memory.require_disks();
+  }
   return at.index;
 }
 
@@ -43,9 +61,15 @@ ChangeVerdict Leader::change(MembershipStep step, MemberId member) {
   if (was_member == (step == MembershipStep::add_learner) || !is_sound(next)) {
     return ChangeVerdict::pointless;
   }
+  // The new quorums say nothing about entries that the old members hold only in memory.
+  if (memory.is_ahead_of_disks()) {
+    memory.suspend();
+    return ChangeVerdict::change_is_open;
+  }
   pacer_.stop_holding();
   log_.append_applied({{state_.term(), log_.last_index() + 1}, 0, {}, {}}, own_entry_bytes(&next),
                       true, false);
+  memory.require_disks();
   update_members();
   return ChangeVerdict::accepted;
 }
@@ -111,15 +135,22 @@ bool Leader::on_time() {
     if (log_.durable() >= pacer_.awaited()) {
       replicator.demote_overdue(pacer_.awaited());
     }
-    replicator.hurry_lazy_followers();
+    memory.on_overdue(pacer_.awaited());
+    hurry();
     pacer_.restart_wait();
   }
   replicator.retry_unanswered();
   return context_.now < quorum_check_at_ || check_quorum();
 }
 
+void Leader::hurry() {
+  log_.flush();
+  replicator.hurry_lazy_followers();
+}
+
 Instant Leader::hurry_at() const {
-  return replicator.has_lazy_follower() ? pacer_.overdue_at() : Instant::never();
+  return replicator.has_lazy_follower() || memory.is_lazy() ? pacer_.overdue_at()
+                                                            : Instant::never();
 }
 
 Instant Leader::due_at() const {
@@ -151,13 +182,21 @@ bool Leader::check_quorum() {
 }
 
 void Leader::advance_commit() {
+  const bool was_lazy = memory.is_lazy();
+  const std::uint64_t on_disks = replicator.quorum_of(log_.durable(), &FollowerProgress::match);
+  const std::uint64_t reached = memory.update(on_disks, transferee_.value != 0);
+  if (was_lazy && !memory.is_lazy()) {
+    hurry();
+  }
   // Followers can commit without the leader's disk, but under load only one batch ahead of it.
   // Otherwise nothing would bound its write buffer, or slow publishers for its compaction.
   const bool is_bulk = log_.committed() > log_.durable() + 128 && uncommitted_bytes() >= 16U << 10U;
   if (is_bulk || (context_.is_memory_short && log_.committed() > log_.durable())) {
+    if (memory.wants_held()) {
+      log_.flush();
+    }
     return;
   }
-  const std::uint64_t reached = replicator.quorum_of(log_.durable(), &FollowerProgress::match);
   // A quorum is not enough for an entry of an earlier term: a later leader may lack it (fig. 3.7).
   if (reached > log_.committed() && log_.tail().term_at(reached) == state_.term()) {
     log_.commit_to(reached);
@@ -170,6 +209,7 @@ void Leader::advance_commit() {
 
 bool Leader::finish_step() {
   advance_commit();
+  state_.update_marker();
   if (!state_.is_voter() && !log_.is_changing_members()) {
     state_.report(RaftEventKind::stepped_down_after_removal);
     name_successor();
@@ -182,8 +222,13 @@ bool Leader::finish_step() {
   const Beat heartbeat{log_.committed(), reads.round()};
   heartbeat_at_ = wants_heartbeat_ ? context_.now : heartbeat_at_;
   pacer_.finish_step();
-  replicator.replicate(pacer_.released(), pacer_.is_slow() && transferee_.value == 0,
-                       std::exchange(wants_heartbeat_, false) ? &heartbeat : nullptr);
+  ReplicationMode mode{pacer_.released(), ReplicationMode::Lazy::none, memory.wants_held()};
+  if (memory.is_lazy()) {
+    mode.lazy = ReplicationMode::Lazy::all;
+  } else if (pacer_.is_slow() && transferee_.value == 0) {
+    mode.lazy = ReplicationMode::Lazy::spare;
+  }
+  replicator.replicate(mode, std::exchange(wants_heartbeat_, false) ? &heartbeat : nullptr);
   const FollowerProgress* const target = replicator.find(transferee_);
   if (target != nullptr && !is_transferee_told_ && target->match == log_.last_index()) {
     is_transferee_told_ = true;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "engine/raft/flush_pacer.h"
+#include "engine/raft/memory_commit.h"
 #include "engine/raft/read_index.h"
 #include "engine/raft/replicator.h"
 
@@ -19,7 +20,7 @@ enum class ChangeVerdict : std::uint8_t {
 
 class Leader {
  public:
-  explicit Leader(RaftState& state);
+  Leader(RaftState& state, bool is_after_loss);
 
   std::uint64_t propose(std::string_view text, Slice body, std::uint64_t sequence, bool is_urgent);
   std::uint64_t uncommitted_bytes() const { return older_bytes_ + newer_bytes_; }
@@ -43,10 +44,13 @@ class Leader {
 
   Replicator replicator;
   ReadIndex reads;
+  MemoryCommit memory;
+  const bool has_declared_loss;
 
  private:
   void update_members();
   Instant hurry_at() const;
+  void hurry();
   void advance_commit();
   bool check_quorum();
 

@@ -1,4 +1,4 @@
-// LogRepair: decides when a log that lost durable entries is whole again (CTRL, FAST '18).
+// LogRepair: decides when a log that may lack reported entries has them again (CTRL, FAST '18).
 //
 // That is when it has everything that the leader had when this process asked. What the member
 // acknowledged to that leader lies below that index. The leader also has all entries committed
@@ -16,7 +16,7 @@ class LogRepair {
   void begin() { ticket_ = state_.random.next(); }
   void restart() { target_ = 0; }
   Instant due_at(MemberId leader) const {
-    const bool must_ask = !state_.is_whole() && leader.value != 0 && target_ == 0;
+    const bool must_ask = state_.needs_repair() && leader.value != 0 && target_ == 0;
     return must_ask ? asked_at_ + state_.context.settings.retry_interval : Instant::never();
   }
   void on_time(MemberId leader) {
@@ -25,10 +25,11 @@ class LogRepair {
       state_.send(leader, RepairRequest{ticket_});
     }
   }
-  void on(const RepairReply& reply) { target_ = reply.ticket == ticket_ ? reply.last : target_; }
+  void on(const RepairReply& reply) { target_ = reply.last; }
+  std::uint64_t ticket() const { return ticket_; }
   // The log is durable and equals the leader's up to `index`. Returns true if that repairs it.
   bool finish(std::uint64_t index) {
-    if (state_.is_whole() || target_ == 0 || index < target_ || !state_.is_vote_durable()) {
+    if (!state_.needs_repair() || target_ == 0 || index < target_ || !state_.is_vote_durable()) {
       return false;
     }
     state_.mark_repaired();

@@ -62,10 +62,11 @@ void LogTail::restart(LogPosition base) {
   bytes_ = 0;
 }
 
-void LogTail::trim(std::uint64_t index, std::uint64_t bytes_max) {
+void LogTail::trim(std::uint64_t index, std::uint64_t bytes_max, std::uint64_t pinned_after) {
   constexpr std::uint64_t cached_entry_bytes = 128;
-  while (!entries_.empty() && (entries_.front().at.index < index ||
-                               bytes_ + entries_.size() * cached_entry_bytes > bytes_max)) {
+  while (!entries_.empty() && entries_.front().at.index <= pinned_after &&
+         (entries_.front().at.index < index ||
+          bytes_ + entries_.size() * cached_entry_bytes > bytes_max)) {
     bytes_ -= entries_.front().size();
     entries_.pop_front();
   }

@@ -52,7 +52,8 @@ class LogTail {
                                           : &entries_[static_cast<std::size_t>(index - first)];
   }
   // Entries before `index` are needed by nobody, and no more than `bytes_max` stay in memory.
-  void trim(std::uint64_t index, std::uint64_t bytes_max);
+  // Entries after `pinned_after` stay in any case.
+  void trim(std::uint64_t index, std::uint64_t bytes_max, std::uint64_t pinned_after = index_max);
   // Entries up to `index` will never be asked for again.
   void forget_until(std::uint64_t index);
 

@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -58,6 +59,9 @@ class RaftContext {
   Instant now;
   StoreWishes* store = nullptr;
   bool is_memory_short = false;
+  bool is_stopping = false;
+  std::string loss_entry;  // the application's entry with which a leader declares a loss
+  std::uint64_t declared_losses = 0;
   bool is_store_behind = false;  // a follower then asks for no further piece of a snapshot
   SpaceLeft space_left = SpaceLeft::for_replication;
   // Members that are full or unreachable, this one included. Empty while none is full.

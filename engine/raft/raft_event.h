@@ -16,6 +16,7 @@ enum class RaftEventKind : std::uint8_t {
   voted,  // peer: the candidate
   elected_after_timeout,
   elected_after_transfer,
+  elected_after_loss,
   following,  // peer: the leader
   stepped_down_for_term,
   stepped_down_for_transfer,  // peer: the transferee

@@ -14,6 +14,7 @@ namespace {
 
 constexpr std::uint8_t version = 1;
 // Kinds of letters are the places of their bodies in RaftBody, from 1 on.
+constexpr std::uint8_t held_append_kind = 39;  // an AppendRequest with wants_held
 constexpr std::uint8_t pulse_kind = 40;
 constexpr std::uint8_t pulse_reply_kind = 41;
 constexpr std::size_t copied_bytes_max = 4096;
@@ -33,6 +34,9 @@ void write(PackWriter& head, const VoteRequest& body) {
 void write(PackWriter& head, const VoteReply& body) {
   head.truth(body.is_trial);
   head.truth(body.is_granted);
+  if (body.is_stale) {
+    head.truth(true);
+  }
 }
 void write(PackWriter& head, const AppendRequest& body) {
   write(head, body.before);
@@ -50,6 +54,9 @@ void write(PackWriter& head, const AppendReply& body) {
   head.truth(body.is_refused);
   write(head, body.hint);
   head.truth(body.is_counted);
+  if (body.held > body.index) {
+    head.number(body.held);
+  }
 }
 void write(PackWriter& head, const Beat& body) {
   head.number(body.commit);
@@ -77,7 +84,10 @@ void write(PackWriter& head, const RepairReply& body) {
 }
 
 void write(PackWriter& head, const RaftLetter& letter) {
-  head.byte(static_cast<std::uint8_t>(letter.message.body.index() + 1));
+  const auto* const append = std::get_if<AppendRequest>(&letter.message.body);
+  head.byte(append != nullptr && append->wants_held
+                ? held_append_kind
+                : static_cast<std::uint8_t>(letter.message.body.index() + 1));
   head.number(letter.group.value);
   head.number(letter.message.term);
   std::visit([&head](const auto& body) { write(head, body); }, letter.message.body);
@@ -145,6 +155,7 @@ void read(Reader& reader, VoteRequest& body) {
 void read(Reader& reader, VoteReply& body) {
   body.is_trial = reader.head.truth();
   body.is_granted = reader.head.truth();
+  body.is_stale = !reader.head.rest().empty() && reader.head.truth();
 }
 void read(Reader& reader, AppendRequest& body) {
   read(reader, body.before);
@@ -174,6 +185,7 @@ void read(Reader& reader, AppendReply& body) {
   body.is_refused = reader.head.truth();
   read(reader, body.hint);
   body.is_counted = reader.head.truth();
+  body.held = reader.head.rest().empty() ? 0 : reader.head.number();
 }
 void read(Reader& reader, Beat& body) {
   body.commit = reader.head.number();
@@ -281,7 +293,13 @@ bool read_frame(const Slice& bytes, RaftFrame& frame) {
     RaftLetter& letter = frame.emplace<RaftLetter>();
     letter.group = {reader.head.number()};
     letter.message.term = reader.head.number();
-    read_body(reader, kind, letter.message.body);
+    if (kind == held_append_kind) {
+      AppendRequest& append = letter.message.body.emplace<AppendRequest>();
+      append.wants_held = true;
+      read(reader, append);
+    } else {
+      read_body(reader, kind, letter.message.body);
+    }
     if (letter.group.value == 0 || letter.message.term > term_max) {
       return false;
     }

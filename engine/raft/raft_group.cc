@@ -69,6 +69,7 @@ void RaftGroup::campaign(bool is_transfer) {
                                                          : RaftEventKind::leader_timed_out;
     state_.report(kind, leader()).silence = context_.now - election_.timer_start();
   }
+  election_.report_awaited_voters();
   become_follower({});
   election_.reset_timer();
   if (is_transfer || state_.is_sole_voter()) {
@@ -83,20 +84,26 @@ void RaftGroup::become_candidate(bool is_transfer) {
   election_.become_candidate(is_transfer);
 }
 
-void RaftGroup::become_leader() {
+void RaftGroup::become_leader(bool is_after_loss) {
   ensure(!leader_ && vote() == context_.self, "a leader has voted for itself");
-  state_.report(election_.is_transfer() ? RaftEventKind::elected_after_transfer
-                                        : RaftEventKind::elected_after_timeout);
-  leader_.emplace(state_);
+  const auto usual = election_.is_transfer() ? RaftEventKind::elected_after_transfer
+                                             : RaftEventKind::elected_after_timeout;
+  state_.report(is_after_loss ? RaftEventKind::elected_after_loss : usual);
+  context_.declared_losses += is_after_loss ? 1 : 0;
+  state_.marker.mark_intact();
+  leader_.emplace(state_, is_after_loss);
 }
 
 void RaftGroup::on_result(Election::Result result) {
+  if (result == Election::Result::open) {
+    return;
+  }
   if (result == Election::Result::lost) {
     become_follower({});
-  } else if (result == Election::Result::won && role() == RaftRole::trial) {
+  } else if (role() == RaftRole::trial) {
     become_candidate(false);
-  } else if (result == Election::Result::won) {
-    become_leader();
+  } else {
+    become_leader(result == Election::Result::won_after_loss);
   }
 }
 
@@ -118,7 +125,7 @@ void RaftGroup::lead_by_decision(const Membership& members) {
   ensure(durable_vote() == context_.self, "a term has one leader");
   state_.set_whole(true);
   state_.log.append(own_entry(context_, {term(), log().last().index + 1}, &members));
-  become_leader();
+  become_leader(false);
 }
 
 // ---- events -------------------------------------------------------------------------------------
@@ -143,7 +150,7 @@ void RaftGroup::on_message(MemberId from, RaftMessage& message) {
                               std::holds_alternative<SnapshotPiece>(body);
   if (is_pre_vote) {
     if (role() == RaftRole::trial && (!ballot->is_granted || message.term == term() + 1)) {
-      on_result(election_.count(from, ballot->is_granted));
+      on_result(election_.count(from, *ballot));
     }
   } else if (message.term < term()) {
     if (is_from_leader) {
@@ -190,18 +197,25 @@ void RaftGroup::on_other_message(MemberId from, const RaftBody& body) {
     leader_->on_message(from, body);
   } else if (const auto* const ballot = std::get_if<VoteReply>(&body)) {
     if (role() == RaftRole::candidate) {
-      on_result(election_.count(from, ballot->is_granted));
+      on_result(election_.count(from, *ballot));
     }
   } else if (from != leader()) {
     return;
   } else if (const auto* const reply = std::get_if<RepairReply>(&body)) {
-    follower_.repair().on(*reply);
+    if (reply->ticket == follower_.repair().ticket()) {
+      follower_.repair().on(*reply);
+    }
   } else if (std::holds_alternative<TakeOver>(body) && election_.may_campaign()) {
     campaign(true);
   }
 }
 
 void RaftGroup::on_disconnected(MemberId peer) {
+  if (leader_ && membership().is_voter(peer)) {
+    leader_->memory.suspend();
+  } else if (peer == leader()) {
+    state_.marker.release();
+  }
   // A campaign would discard the pieces of a snapshot, whose transfer may yet resume.
   if (!leader_ && peer == leader() && !is_receiving_snapshot()) {
     election_.on_leader_disconnected(peer);
@@ -236,12 +250,13 @@ Instant RaftGroup::due_at() const {
   if (has_failed_) {
     return Instant::never();
   }
-  return leader_ ? leader_->due_at()
-                 : std::min(election_.timeout_at(), follower_.repair().due_at(leader()));
+  return std::min(state_.marker.due_at(),
+                  leader_ ? leader_->due_at()
+                          : std::min(election_.timeout_at(), follower_.repair().due_at(leader())));
 }
 
 bool RaftGroup::is_idle() const {
-  return is_whole() && leader().value != 0 &&
+  return is_whole() && !is_marked() && leader().value != 0 &&
          (leader_ ? is_ready() && leader_->is_idle() : follower_.is_idle());
 }
 
@@ -273,7 +288,7 @@ void RaftGroup::finish_step() {
   for (const FollowerProgress& each : followers()) {
     needed = is_there(each) ? std::min(needed, each.match + 1) : needed;
   }
-  state_.log.trim_cache(needed);
+  state_.log.trim_cache(needed, is_marked());
 }
 
 // ---- the application ----------------------------------------------------------------------------

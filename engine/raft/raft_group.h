@@ -41,7 +41,7 @@ class RaftGroup {
   // ---- events; after those of a step finish_step() ----------------------------------------------
   void on_message(MemberId from, RaftMessage& message);
   void on_time();
-  // The connection to that member has closed. Nothing happens unless it is the leader.
+  // The connection to that member has closed.
   void on_disconnected(MemberId peer);
   void on(const EntriesDurable& durable) { state_.log.on(durable); }
   void on(const VoteDurable& durable) { state_.on(durable); }
@@ -84,6 +84,26 @@ class RaftGroup {
   void apply_from(std::uint64_t index) { state_.log.apply_from(index); }
   // A Beat to everybody; otherwise pulses stand for it.
   void beat();
+
+  // ---- commits from memory (engine/decisions/0075-replicated-durability.md) ---------------------
+  // Holds for the rest of this leadership. Urgent entries without a sequence still need disks.
+  void set_commits_from_memory(bool is_enabled) {
+    if (leader_) {
+      leader_->memory.set_enabled(is_enabled);
+    }
+  }
+  // Answer to VoterAwaited, if that member will never return.
+  void excuse_voter(MemberId voter) { election_.excuse(voter); }
+  // Before the store is closed, and after begin() on the reopened one.
+  std::optional<HeldEntries> held_entries() const { return state_.held_entries(); }
+  void restore(HeldEntries held) { state_.restore(std::move(held)); }
+  bool is_marked() const { return !state_.marker.is_off(); }
+  bool is_stale() const { return state_.marker.is_stale(); }
+  bool has_declared_loss() const { return leader_ && leader_->has_declared_loss; }
+  // True if a quorum has entries on disk that this member's disk lacks.
+  bool trails_quorum() const {
+    return (leader_ ? leader_->memory.on_disks() : commit()) > log().durable();
+  }
 
   // ---- checkpoints and snapshots ----------------------------------------------------------------
   // What a checkpoint of `index`, which is applied, has to keep for the group.
@@ -176,7 +196,7 @@ class RaftGroup {
   void enter_term(std::uint64_t term);
   void become_follower(MemberId leader);
   void become_candidate(bool is_transfer);
-  void become_leader();
+  void become_leader(bool is_after_loss);
   void campaign(bool is_transfer);
   void on_result(Election::Result result);
   void on_vote_request(MemberId from, std::uint64_t term, const VoteRequest& request);

@@ -105,9 +105,21 @@ ReadTicket RaftLog::read(std::uint64_t first, std::uint64_t last, bool is_vital)
   return ticket;
 }
 
-void RaftLog::trim_cache(std::uint64_t needed) {
+void RaftLog::trim_cache(std::uint64_t needed, bool keeps_unflushed) {
   tail_.trim(std::min(needed, applied_ + 1),
-             context_.settings.cached_bytes_max / (context_.is_memory_short ? 64 : 1));
+             context_.settings.cached_bytes_max / (context_.is_memory_short ? 64 : 1),
+             keeps_unflushed ? durable() : index_max);
+}
+
+void RaftLog::restore_unflushed(std::vector<RaftEntry> entries) {
+  for (RaftEntry& entry : entries) {
+    if (entry.at.index > committed_ && !tail_.has(entry.at)) {
+      if (entry.at.index <= last_index()) {
+        truncate(entry.at.index - 1);
+      }
+      append(std::move(entry));
+    }
+  }
 }
 
 void RaftLog::apply() {

@@ -28,7 +28,12 @@ class RaftLog {
   void commit_to(std::uint64_t index);
   ReadTicket read(std::uint64_t first, std::uint64_t last, bool is_vital);
   // Entries before `needed` may leave the cache.
-  void trim_cache(std::uint64_t needed);
+  void trim_cache(std::uint64_t needed, bool keeps_unflushed);
+  bool caches_unflushed() const {
+    return durable() == last_index() || tail_.find(durable() + 1) != nullptr;
+  }
+  // Appends again what an earlier instance had in its cache, replacing entries that differ.
+  void restore_unflushed(std::vector<RaftEntry> entries);
   void note_corrupt(std::uint64_t index) { corrupt_ = std::max(corrupt_, index); }
 
   void apply();

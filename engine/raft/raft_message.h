@@ -31,18 +31,21 @@ struct VoteRequest {
 struct VoteReply {
   bool is_trial = false;
   bool is_granted = false;
+  bool is_stale = false;  // see HoldMarker
 };
 
 struct AppendRequest {
   LogPosition before;  // the entry before the first
   std::uint64_t commit = 0;
   std::vector<RaftEntry> entries;  // none: flush, and say how far the log is the leader's
+  bool wants_held = false;         // report entries that are only in memory, too
 };
 struct AppendReply {
   std::uint64_t index = 0;  // up to here the log is the leader's and durable; or `before`, refused
   bool is_refused = false;
   LogPosition hint;        // if refused: the last own entry that may be the leader's
   bool is_counted = true;  // false: of a damaged log, which acknowledges nothing
+  std::uint64_t held = 0;  // if above `index`: up to here the log is the leader's, in memory
 };
 
 // Of a leader that has nothing to write.
@@ -160,8 +163,14 @@ struct SnapshotArrived {
   Slice bytes;
 };
 
+// Too few voters are intact, so an election needs this one's vote, or RaftGroup::excuse_voter().
+struct VoterAwaited {
+  GroupId group;
+  MemberId voter;
+};
+
 using RaftNews = std::variant<LeaderChanged, EntriesCommitted, CommitAdvanced, EntriesUndone,
                               MembershipCommitted, ReadAnswered, SnapshotWanted, CheckpointNeeded,
-                              SnapshotArrived>;
+                              SnapshotArrived, VoterAwaited>;
 
 }  // namespace rubus

@@ -16,6 +16,7 @@ void RaftState::restore(const SaveVote& found) {
   term_ = found.term;
   vote_ = {found.vote};
   is_whole_ = found.is_whole;
+  marker.restore(found.is_marked);
 }
 
 void RaftState::begin() {
@@ -40,12 +41,53 @@ void RaftState::set_whole(bool is_whole) {
 }
 
 void RaftState::mark_repaired() {
-  set_whole(true);
-  saved_.first = 0;  // the vote is unchanged, but no reply may leave before this is durable too
+  marker.mark_intact();
+  if (!is_whole_) {
+    set_whole(true);
+    saved_.first = 0;  // the vote is unchanged, but no reply may leave before this is durable too
+  }
+}
+
+void RaftState::on(const VoteDurable& durable) {
+  saved_ = {durable.term, {durable.vote}};
+  marker.on_saved(durable.is_marked);
+}
+
+void RaftState::update_marker() {
+  if (marker.update(context, is_whole_)) {
+    save();
+  }
+  if (context.is_memory_short && !marker.is_off()) {
+    log.flush();  // unflushed entries are pinned in the cache
+  }
+}
+
+std::optional<HeldEntries> RaftState::held_entries() const {
+  // While a snapshot replaces the log, neither the cache nor the disk need have what was reported.
+  if (marker.is_off() || marker.is_stale() || log.durable() == 0) {
+    return std::nullopt;
+  }
+  // If the cache has a gap after the durable entries, nothing beyond them was reported.
+  HeldEntries held{log.id(), term_, log.durable(), {}};
+  while (const RaftEntry* const entry = log.tail().find(held.durable + held.entries.size() + 1)) {
+    held.entries.push_back(*entry);
+  }
+  return held;
+}
+
+void RaftState::restore(HeldEntries held) {
+  if (!marker.is_stale() || !is_whole_ || log.last_index() < held.durable) {
+    return;
+  }
+  if (held.term > term_) {
+    set_vote(held.term, {});  // a vote in that term was not durable, so nobody was told of it
+  }
+  log.restore_unflushed(std::move(held.entries));
+  marker.mark_intact();
 }
 
 void RaftState::save() {
-  const SaveVote request{log.id(), term_, vote_.value, is_whole_};
+  const SaveVote request{log.id(), term_, vote_.value, is_whole_, marker.is_set()};
   std::vector<StoreWish>& requests = context.store->list;
   SaveVote* const last = requests.empty() ? nullptr : std::get_if<SaveVote>(&requests.back());
   if (last != nullptr && last->log == log.id()) {

@@ -2,11 +2,22 @@
 // work on it and send their messages through it.
 #pragma once
 
+#include <optional>
+
 #include "engine/base/random.h"
+#include "engine/raft/hold_marker.h"
 #include "engine/raft/raft_log.h"
 #include "engine/seam/memory_log_id.h"
 
 namespace rubus {
+
+// What a marked member keeps in memory while its store is closed, so that it does not become stale.
+struct HeldEntries {
+  LogId log;
+  std::uint64_t term = 0;
+  std::uint64_t durable = 0;
+  std::vector<RaftEntry> entries;  // those after `durable`
+};
 
 class RaftState {
  public:
@@ -18,12 +29,19 @@ class RaftState {
   void set_vote(std::uint64_t term, MemberId vote);
   void set_whole(bool is_whole);
   void mark_repaired();
-  void on(const VoteDurable& durable) { saved_ = {durable.term, {durable.vote}}; }
+  void on(const VoteDurable& durable);
+  // Sets or clears the marker as needed.
+  void update_marker();
+  bool may_report_held() const { return marker.allows_holding() && log.caches_unflushed(); }
+  // Nothing, if this member has no marker or cannot vouch for what it reported.
+  std::optional<HeldEntries> held_entries() const;
+  void restore(HeldEntries held);
 
   std::uint64_t term() const { return term_; }
   MemberId vote() const { return vote_; }
   bool is_vote_durable() const { return saved_ == std::pair(term_, vote_); }
   bool is_whole() const { return is_whole_; }
+  bool needs_repair() const { return !is_whole_ || marker.is_stale(); }
   bool is_voter() const { return log.membership().is_voter(context.self); }
   bool is_sole_voter() const { return log.membership().voters.size() == 1 && is_voter(); }
   bool can_store_messages() const {
@@ -42,6 +60,7 @@ class RaftState {
   RaftContext& context;
   const GroupId id;
   RaftLog log;
+  HoldMarker marker;
   RandomStream random;
 
  private:

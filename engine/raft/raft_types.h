@@ -63,6 +63,7 @@ struct RaftSettings {
   std::uint32_t in_flight_messages_max = 64;  // towards one follower
   std::uint64_t in_flight_bytes_max = 4U << 20U;
   std::uint64_t uncommitted_bytes_max = 16U << 20U;  // then nothing more is proposed
+  std::uint64_t memory_commit_entries_max = 65'536;  // committed, but not on a quorum's disks
   std::uint64_t cached_bytes_max = 2U << 20U;  // of entries in memory for those who are behind
 };
 

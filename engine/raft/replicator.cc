@@ -48,11 +48,14 @@ void Replicator::on(MemberId from, const AppendReply& reply) {
     on_rejected(*follower, reply);
     return;
   }
-  if (reply.index > log_.last_index()) {
+  if (std::max(reply.index, reply.held) > log_.last_index()) {
     return;  // no follower can have more of this log than its leader
   }
   follower->lazy_since = reply.index > follower->match ? context_.now : follower->lazy_since;
   follower->note_match(reply.index);
+  if (reply.held > reply.index) {
+    follower->note_held(reply.held);
+  }
   if (follower->state == ProgressState::probing ||
       (follower->state == ProgressState::snapshot &&
        follower->match >= follower->snapshot.at.index)) {
@@ -98,11 +101,12 @@ void Replicator::on(MemberId from, const BeatReply& reply, std::uint64_t current
   }
 }
 
-void Replicator::replicate(std::uint64_t released, bool allows_lazy, const Beat* heartbeat) {
-  allows_lazy_ = allows_lazy;
+void Replicator::replicate(const ReplicationMode& mode, const Beat* heartbeat) {
+  mode_ = mode;
   for (FollowerProgress& to : followers_) {
     while (to.may_send(context_.settings) &&
-           (to.state == ProgressState::probing || to.next <= released) && send_from_cache(to)) {
+           (to.state == ProgressState::probing || to.next <= mode.released) &&
+           send_from_cache(to)) {
     }
     if (heartbeat != nullptr) {
       state_.send(to.id, *heartbeat);
@@ -172,12 +176,13 @@ void Replicator::send(FollowerProgress& to, std::vector<RaftEntry> entries) {
     }
   }
   to.note_sent(before.index + entries.size(), bytes, context_.now);
-  state_.send(to.id, AppendRequest{before, log_.committed(), std::move(entries)});
+  state_.send(to.id, AppendRequest{before, log_.committed(), std::move(entries), mode_.wants_held});
 }
 
 // The follower flushes, and its reply shows whether anything was lost.
 void Replicator::send_empty(const FollowerProgress& to) {
-  state_.send(to.id, AppendRequest{log_.tail().at(to.next - 1), log_.committed(), {}});
+  state_.send(to.id,
+              AppendRequest{log_.tail().at(to.next - 1), log_.committed(), {}, mode_.wants_held});
 }
 
 bool Replicator::can_commit_promptly(const FollowerProgress& follower) const {
@@ -189,7 +194,10 @@ bool Replicator::can_commit_promptly(const FollowerProgress& follower) const {
 
 // Groups share a server's journal, so all of them prefer the same followers: the lowest ids.
 bool Replicator::may_flush_lazily(const FollowerProgress& follower) const {
-  if (!allows_lazy_ || !can_commit_promptly(follower)) {
+  if (mode_.lazy == ReplicationMode::Lazy::all) {
+    return !follower.is_window_half_full(context_.settings);
+  }
+  if (mode_.lazy == ReplicationMode::Lazy::none || !can_commit_promptly(follower)) {
     return false;
   }
   const auto is_preferred = [&](const FollowerProgress& other) {

@@ -12,6 +12,15 @@ namespace rubus {
 // Counted for each entry besides its bytes, so that many empty entries are bounded too.
 inline constexpr std::uint64_t raft_entry_overhead = 32;
 
+struct ReplicationMode {
+  // Which voters are told that messages are not urgent. `spare`: those that a quorum does not need.
+  enum class Lazy : std::uint8_t { none, spare, all };
+
+  std::uint64_t released = 0;  // followers that have everything up to here wait
+  Lazy lazy = Lazy::none;
+  bool wants_held = false;
+};
+
 class Replicator {
  public:
   explicit Replicator(RaftState& state) : state_(state) {}
@@ -24,9 +33,7 @@ class Replicator {
   void on(EntriesRead& read);
   void send_snapshot(MemberId to, LogPosition at, std::uint64_t offset, Slice bytes, bool is_last);
   // Sends each follower what its window allows, and then the heartbeat, if there is one.
-  // Followers that have everything up to `released` wait. With `allows_lazy`, voters that the
-  // commit does not need are told that messages are not urgent.
-  void replicate(std::uint64_t released, bool allows_lazy, const Beat* heartbeat);
+  void replicate(const ReplicationMode& mode, const Beat* heartbeat);
   bool has_lazy_follower() const;
   void hurry_lazy_followers();
   // Followers that were to flush up to `index` at once, and have not, become the lazy ones.
@@ -53,7 +60,7 @@ class Replicator {
   RaftState& state_;
   RaftContext& context_ = state_.context;
   RaftLog& log_ = state_.log;
-  bool allows_lazy_ = false;
+  ReplicationMode mode_;
   std::vector<FollowerProgress> followers_;  // every other member, sorted by id
 };
 

@@ -136,6 +136,7 @@ struct SaveVote {
   std::uint64_t term = 0;
   std::uint64_t vote = 0;  // for whom in this term; 0: nobody
   bool is_whole = true;    // false: entries that were durable are missing, until this is true again
+  bool is_marked = false;  // entries that were not durable may have been reported (ADR 75)
 };
 
 // The entries above `after` are no more. The next is `after` + 1, also if the log ended before:
@@ -258,6 +259,7 @@ struct VoteDurable {
   LogId log;
   std::uint64_t term = 0;
   std::uint64_t vote = 0;
+  bool is_marked = false;
 };
 
 struct EntriesRead {

@@ -28,6 +28,8 @@ enum class EntryKind : std::uint8_t {
   consumer_restored = 30,  // a consumer begins at the position from a backup
   // From feature level 3 on.
   mqtt = 40,  // changes of MQTT sessions
+  // From feature level 4 on.
+  loss_declared = 50,  // acknowledged messages may be lost; so many sequences are skipped
 };
 
 }  // namespace rubus

@@ -20,7 +20,11 @@ bool Ledger::note_vote(const Record& record, Place place) {
     segments_.release(shared.vote_place.segment, 1, head_bytes);
   }
   shared.vote_place = place;
-  shared.vote = {{record.log}, record.term, record.index, record.sequence != 0};
+  shared.vote = {{record.log},
+                 record.term,
+                 record.index,
+                 (record.sequence & 1U) != 0,
+                 (record.sequence & 2U) != 0};
   return true;
 }
 

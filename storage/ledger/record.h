@@ -52,7 +52,7 @@ enum class RecordKind : std::uint8_t {
   contents = 10,  // last in a full segment, its body before it: see contents.h
   superblock = 11,  // see superblock.h
   // Of logs that several nodes share:
-  vote = 12,  // as SaveVote says. index: for whom, sequence: 1 if the log is whole
+  vote = 12,  // as SaveVote says. index: for whom, sequence: 1 if whole, plus 2 if marked
   // The two that follow speak of what lies before them; or, if they were said again while a segment
   // was cleaned, of what lies before that one: it is named.
   cut = 13,     // the entries above `index` are no more. sequence: 0, or that segment

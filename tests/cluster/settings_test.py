@@ -1,6 +1,8 @@
 """Settings that nats-server lacks: `rubus.*` metadata and server policies."""
 
 import json
+import re
+import signal
 
 from cluster_case import main, sp
 from streams_test import StreamCase
@@ -60,6 +62,25 @@ class Settings(StreamCase):
         self.assertEqual(created["config"]["metadata"]["rubus.durabilty"], "replicated")
         sp.wait_until(lambda: 'unknown setting "rubus.durabilty"' in self.logs(), "the warning")
         self.wait_replicated()
+
+    def test_a_kill_of_all_servers_is_declared_and_reuses_no_sequence(self):
+        self.configure("CREATE", "S", subjects=["s.>"], metadata=REPLICATED)
+        self.wait_replicated("S")
+        last = [self.publish(self.client, "s.x", f"m{n}")[0]["seq"] for n in range(100)][-1]
+        for node in self.nodes:
+            node.server.signal(signal.SIGSTOP)
+        for node in self.nodes:
+            node.kill()
+        for node in self.nodes[:2]:
+            node.start()
+        self.wait_log(self.nodes[:2], "waits for server 'n3'")
+        self.nodes[2].start()
+        warning = self.wait_log(self.nodes, "may have lost acknowledged messages")
+        kept = int(re.search(r"after sequence (\d+)", warning)[1])
+        self.assertLessEqual(kept, last)
+        client = self.nodes[0].connect()
+        self.assertEqual(self.publish(client, "s.x", "new", "new")[0]["seq"], kept + 65537)
+        self.assertEqual(self.ask(client, "STREAM.INFO.S")["state"]["messages"], kept + 1)
 
 
 if __name__ == "__main__":

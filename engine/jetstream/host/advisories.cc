@@ -65,6 +65,13 @@ void StreamAdvisories::leader_elected(const StreamLog& log, const Consumer* cons
   }
 }
 
+void StreamAdvisories::possible_loss(std::uint64_t last_kept, std::uint64_t next) const {
+  advise("STREAM.POSSIBLE_LOSS", {}, "stream_possible_loss", [&](JsonWriter& json) {
+    json.number("last_kept_seq", last_kept);
+    json.number("next_seq", next);
+  });
+}
+
 void StreamAdvisories::batch_abandoned(std::string_view batch, std::string_view reason) const {
   advise("STREAM.BATCH_ABANDONED", {}, "stream_batch_abandoned", [&](JsonWriter& json) {
     json.text("batch", batch);

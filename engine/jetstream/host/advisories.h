@@ -25,6 +25,7 @@ class StreamAdvisories {
   void consumer_action(const Consumer& consumer, std::string_view action) const;
   // This node leads it from now on. Without replicas there is no election to announce.
   void leader_elected(const StreamLog& log, const Consumer* consumer = nullptr) const;
+  void possible_loss(std::uint64_t last_kept, std::uint64_t next) const;
   void batch_abandoned(std::string_view batch, std::string_view reason) const;
   void consumer_pause(const Consumer& consumer) const;
   void max_deliver(const Consumer& consumer, const PendingMessage& message) const;

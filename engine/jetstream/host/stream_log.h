@@ -67,9 +67,7 @@ class StreamLog {
     return group_ != nullptr && group_->is_receiving_snapshot();
   }
   // True if the other members commit entries that this server's disk does not have yet.
-  bool trails_quorum() const {
-    return group_ != nullptr && group_->commit() > group_->log().durable();
-  }
+  bool trails_quorum() const { return group_ != nullptr && group_->trails_quorum(); }
   // Starts a ReadIndex round. Requires has_followers().
   void confirm_leadership(ReadTicket ticket) { use_group().read(ticket); }
   // Asks for a leadership transfer at the end of the round. False if no member can take over.

@@ -450,6 +450,9 @@ void Replication::begin_leading(GroupId id) {
                                           stream->account + " > " + stream->config.name + "'");
   }
   if (home != nullptr) {
+    if (group->has_declared_loss()) {
+      durability_.announce_loss(*home);
+    }
     home->lead();
     home->advisories().leader_elected(home->log());
     for (const auto& [name, consumer] : home->consumers()) {

@@ -36,6 +36,7 @@
 #include "engine/jetstream/replication/metadata_barrier.h"
 #include "engine/jetstream/replication/metadata_snapshots.h"
 #include "engine/jetstream/replication/oversized_replicas.h"
+#include "engine/jetstream/replication/replicated_durability.h"
 #include "engine/jetstream/replication/report_exchange.h"
 #include "engine/jetstream/replication/roll_call.h"
 #include "engine/jetstream/replication/snapshot_desk.h"
@@ -116,6 +117,7 @@ class Replication {
   // Somebody else shall lead in a moment: one of them, or whoever is nearest. False: there is
   // nobody.
   bool hand_over(GroupId group, MemberId to) { return transfers_.start(group, to); }
+  void shut_down() { groups_.shut_down(); }
   // Before this server goes. False: it leads nothing any more.
   bool hand_over_all() {
     reports_.set_stopping();
@@ -139,6 +141,7 @@ class Replication {
   void on_news(SnapshotWanted& news);
   void on_news(CheckpointNeeded& news);
   void on_news(SnapshotArrived& news);
+  void on_news(VoterAwaited& news) { durability_.on(news, catalogue_.certain()); }
 
   // Both require a local group. The reference is valid until a record is added or erased.
   GroupRecord& record(GroupId group);
@@ -201,6 +204,7 @@ class Replication {
   CheckpointPacer pacer_{context_.step};
   MemoryCharge reply_memory_{context_.step.memory, MemoryUse::queues};  // of records_
   MetadataBarrier barrier_{context_};
+  ReplicatedDurability durability_{context_, groups_};
   SortedMap<GroupId, GroupRecord> records_;
   SortedSet<GroupId> waiting_;     // includes every group whose record is_waiting()
   SortedSet<GroupId> reassigned_;  // their local replica may have to begin or end

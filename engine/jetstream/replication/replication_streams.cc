@@ -303,6 +303,7 @@ void Replication::bring_in_line(GroupId id) {
     hand_over(id, {});
     return;
   }
+  durability_.on_assignment_applied(id, home_of(id));
   settle_members(*groups_.use(id), *wanted);
 }
 

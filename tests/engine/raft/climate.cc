@@ -20,6 +20,10 @@ Climate::Climate(std::uint64_t seed) {
   has_changes = random.below(2) == 0;
   has_damage = random.below(3) == 0;
   newcomers_join = random.below(2) == 0;
+  // A corrupt log cannot vote, so a declared loss would wait for an operator to remove it.
+  commits_from_memory = members >= 3 && random.below(5) < 2;
+  has_damage = has_damage && !commits_from_memory;
+  loss = commits_from_memory ? loss / 4 : loss;
   for (std::uint64_t& weight : weights_) {
     weight = one_of(std::array<std::uint64_t, 6>{0, 1, 1, 2, 2, 8});
   }
@@ -50,6 +54,7 @@ RaftSettings draw_settings(std::uint64_t seed) {
   settings.message_bytes_max = 1 + static_cast<std::uint32_t>(random.below(300));
   settings.cached_bytes_max = random.below(400);
   settings.uncommitted_bytes_max = 100 + random.below(2000);
+  settings.memory_commit_entries_max = 2 + random.below(60);
   return settings;
 }
 

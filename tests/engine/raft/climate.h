@@ -33,9 +33,10 @@ enum class Fault : std::uint8_t {
   come_back,  // a former member gives up its log and waits to be taken in again
   checkpoint,
   fail_disk,
+  outage,     // every store closes, but the processes live on
   disconnect  // connections close, though the member is alive
 };
-inline constexpr std::size_t fault_kinds = 19;
+inline constexpr std::size_t fault_kinds = 20;
 
 struct Climate {
   explicit Climate(std::uint64_t seed);
@@ -51,6 +52,7 @@ struct Climate {
   std::uint64_t between_ms = 500;  // faults
   bool has_changes = false;        // of members
   bool has_damage = false;
+  bool commits_from_memory = false;
   bool newcomers_join = false;  // as replicas of a stream do; new nodes of a cluster just begin
 
  private:

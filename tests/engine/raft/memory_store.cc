@@ -98,7 +98,7 @@ void MemoryStore::flush(std::size_t writes, std::vector<StoreEvent>& events) {
         newest[saved->log.value] = {saved->log, saved->index, log.cuts};
       }
     } else if (const auto* const vote = std::get_if<SaveVote>(&write)) {
-      events.emplace_back(VoteDurable{vote->log, vote->term, vote->vote});
+      events.emplace_back(VoteDurable{vote->log, vote->term, vote->vote, vote->is_marked});
     }
   }
   for (const auto& [log, durable] : newest) {

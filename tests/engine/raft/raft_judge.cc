@@ -113,6 +113,9 @@ void RaftJudge::look_at(const Member& member, const RaftLetter& letter, const Ke
       complain(name(member) + " acknowledges " + place(reply->index, log.term_at(reply->index)) +
                ", which is not on its disk");
     }
+    if (reply->held > reply->index && (!disk.vote.is_marked || member.group->is_stale())) {
+      complain(name(member) + " reports entries in memory without a marker, or while it is stale");
+    }
   }
 }
 
@@ -159,6 +162,67 @@ void RaftJudge::look_at_future(std::uint64_t index, const Membership& members, c
   }
 }
 
+bool RaftJudge::is_on_quorum_disks(std::uint64_t index, const Membership& members,
+                                   const Members& all) const {
+  const auto count = std::ranges::count_if(members.voters, [&](MemberId id) {
+    const KeptLog& log = all[id.value - 1]->store.disk(RaftWorld::log);
+    const bool had_it = !log.vote.is_whole && log.was_damaged;
+    return had_it || log.has(index, history_[index - 1]);
+  });
+  return static_cast<std::size_t>(count) >= members.quorum();
+}
+
+bool RaftJudge::has_history(const RaftGroup& group, std::uint64_t index) const {
+  return index <= group.log().base().index || group.log().has({history_[index - 1], index});
+}
+
+void RaftJudge::look_at_memory_commit(const Member& member, std::uint64_t index,
+                                      const Members& all) {
+  const KeptEntry* const entry = all[member.id.value - 1]->store.now(RaftWorld::log).find(index);
+  if (!allows_memory_commits || (entry != nullptr && entry->sequence == 0)) {
+    complain(place(index, history_[index - 1]) + " is committed but not on a quorum's disks");
+  }
+  holders_ = member.group->membership();
+  look_at_holders(all);
+  if (index > on_disks_ + member.context->settings.memory_commit_entries_max) {
+    complain("commits from memory run too far ahead of the disks");
+  }
+}
+
+void RaftJudge::look_at_holders(const Members& all) {
+  const std::uint64_t last = committed();
+  while (on_disks_ < last && is_on_quorum_disks(on_disks_ + 1, holders_, all)) {
+    ++on_disks_;
+  }
+  const auto holds_last = [&](MemberId id) {
+    Member& each = *all[id.value - 1];
+    const KeptLog& disk = each.store.disk(RaftWorld::log);
+    return disk.has(last, history_[last - 1]) ||
+           (disk.vote.is_marked &&
+            (!each.is_up() || each.group->is_stale() || has_history(*each.group, last)));
+  };
+  if (on_disks_ < last && static_cast<std::size_t>(std::ranges::count_if(
+                              holders_.voters, holds_last)) <= holders_.quorum()) {
+    complain("too few members hold the committed " + place(last, history_[last - 1]));
+  }
+}
+
+// The history becomes the part of it that the new leader has.
+void RaftJudge::look_at_loss(const Member& member, const Members& all) {
+  const Membership& members = member.group->membership();
+  const auto lost = std::ranges::count_if(
+      members.voters, [&all](MemberId id) { return all[id.value - 1]->lost_memory; });
+  if (static_cast<std::size_t>(lost) <= members.quorum()) {
+    complain(name(member) + " declares a loss although only " + std::to_string(lost) +
+             " members lost their memory");
+  }
+  while (committed() > on_disks_ && !has_history(*member.group, committed())) {
+    history_.pop_back();
+    committed_in_.pop_back();
+  }
+  states_.erase(states_.upper_bound(committed()), states_.end());
+}
+
 void RaftJudge::extend_history(const Member& member, const Members& all) {
   const RaftGroup& group = *member.group;
   std::uint64_t& seen = commits_[member.id.value];
@@ -183,17 +247,12 @@ void RaftJudge::extend_history(const Member& member, const Members& all) {
     }
     history_.push_back(term);
     committed_in_.push_back(group.term());
-    const Membership& voters = group.membership();
-    const auto has_it = [&](MemberId id) {
-      const KeptLog& log = all[id.value - 1]->store.disk(RaftWorld::log);
-      const bool had_it = !log.vote.is_whole && log.was_damaged;
-      return had_it || log.has(index, term);
-    };
-    const auto count = std::count_if(voters.voters.begin(), voters.voters.end(), has_it);
-    if (static_cast<std::size_t>(count) < voters.quorum()) {
-      complain(place(index, term) + " is committed but not on a quorum's disks");
+    if (is_on_quorum_disks(index, group.membership(), all)) {
+      on_disks_ = index;
+      look_at_future(index, group.membership(), all);
+    } else {
+      look_at_memory_commit(member, index, all);
     }
-    look_at_future(index, voters, all);
   }
   seen = group.commit();
 }
@@ -225,11 +284,12 @@ void RaftJudge::look_at_beliefs(const Member& member, const KeptLog& disk) {
 
 void RaftJudge::look_at(const Member& member, const Members& all) {
   const RaftGroup& group = *member.group;
+  if (group.has_declared_loss() && !leaders_.contains(group.term())) {
+    look_at_loss(member, all);
+  }
   extend_history(member, all);
-  const std::uint64_t last = committed();
-  const auto has_history = [this](const RaftGroup& each, std::uint64_t index) {
-    return index <= each.log().base().index || each.log().has({history_[index - 1], index});
-  };
+  look_at_holders(all);
+  const std::uint64_t last = on_disks_;
   if (group.role() == RaftRole::leader) {
     const auto [found, is_new] = leaders_.try_emplace(group.term(), member.id.value);
     if (found->second != member.id.value) {

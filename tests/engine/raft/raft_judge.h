@@ -7,9 +7,11 @@
 //   acknowledgements) rest on the disk and are kept; whoever lost something promises nothing · only
 //   the leader of a term is obeyed in it · the newest membership of a log is in force · reads are
 //   not old.
-// "Nobody without it" stands for MoreUpToDateCorrectInv, which is too strong word by word: a member
-// that is catching up knows as committed what a stale log of a later term lacks. The first
-// complaint is kept.
+// With commits from memory: a committed entry that is not on a quorum's disks is a message within
+// the window, and a quorum plus one hold it under a marker or are stale · only a declared loss
+// takes such entries back, and only after more than a quorum lost their memory. "Nobody without it"
+// stands for MoreUpToDateCorrectInv, which is too strong word by word: a member that is catching up
+// knows as committed what a stale log of a later term lacks. The first complaint is kept.
 #pragma once
 
 #include <cstddef>
@@ -44,6 +46,8 @@ class RaftJudge {
   // of the committed. Without `has_votes` it also forgets for whom it voted.
   void note_loss(const Member& member, const KeptLog& disk, bool has_votes);
 
+  bool allows_memory_commits = false;
+
   std::uint64_t committed() const { return history_.size(); }
   void complain(const std::string& what) { complaint_ = complaint_.empty() ? what : complaint_; }
   const std::string& complaint() const { return complaint_; }
@@ -57,6 +61,11 @@ class RaftJudge {
   void look_at_entry(const AppendEntry& entry, const std::string& bytes, std::uint64_t term_before);
   void look_at_future(std::uint64_t index, const Membership& members, const Members& all);
   void extend_history(const Member& member, const Members& all);
+  bool is_on_quorum_disks(std::uint64_t index, const Membership& members, const Members& all) const;
+  bool has_history(const RaftGroup& group, std::uint64_t index) const;
+  void look_at_memory_commit(const Member& member, std::uint64_t index, const Members& all);
+  void look_at_holders(const Members& all);
+  void look_at_loss(const Member& member, const Members& all);
   void look_at_beliefs(const Member& member, const KeptLog& disk);
 
   std::map<std::uint64_t, std::uint64_t> leaders_;                          // by term
@@ -69,6 +78,8 @@ class RaftJudge {
   std::map<std::uint64_t, int> starts_;
   std::map<std::uint64_t, std::uint64_t> owed_;  // by member that lost something: an index
   std::map<std::pair<std::uint64_t, std::uint64_t>, Membership> memberships_;  // by index and term
+  std::uint64_t on_disks_ = 0;  // committed entries up to here are on a quorum's disks
+  Membership holders_;          // that committed the later ones
   std::string complaint_;
 };
 

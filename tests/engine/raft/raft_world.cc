@@ -66,6 +66,9 @@ std::string text_of(const RaftMessage& message) {
     text += reply->is_refused ? " refused" : "";
     text += reply->is_counted ? "" : " damaged";
     number("index", reply->index);
+    if (reply->held > reply->index) {
+      number("held", reply->held);
+    }
   } else if (const auto* const piece = std::get_if<SnapshotPiece>(&message.body)) {
     number("at", piece->snapshot.at.index);
     number("offset", piece->offset);
@@ -103,6 +106,7 @@ void RaftWorld::start(Member& member) {
   member.context = std::make_unique<RaftContext>(
       settings_, pool_, member.id,
       hash_of("start " + std::to_string(member.starts), seed_ + member.id.value));
+  member.context->loss_entry = "loss";
   member.context->now = now;
   member.context->store = &wishes_;
   member.group = std::make_unique<RaftGroup>(*member.context, group_id, log);
@@ -129,6 +133,9 @@ void RaftWorld::start(Member& member) {
     if (member.joins && each.term() == 0) {
       each.join();
     }
+    if (std::optional<HeldEntries> held = std::exchange(member.held, std::nullopt)) {
+      each.restore(std::move(*held));
+    }
   });
 }
 
@@ -140,10 +147,14 @@ void RaftWorld::begin_anew(Member& member) {
   start(member);
 }
 
-void RaftWorld::crash(Member& member, std::size_t survivors) {
+void RaftWorld::crash(Member& member, std::size_t survivors, bool is_outage) {
+  member.held = is_outage ? member.group->held_entries() : std::nullopt;
+  const bool keeps_memory = is_outage && member.group->log().durable() != 0;
   member.group.reset();
   member.context.reset();
   member.store.crash(survivors);
+  member.lost_memory =
+      member.store.disk(log).vote.is_marked && (member.lost_memory || !keeps_memory);
   member.states.clear();
   member.incoming.clear();
   member.reads.clear();
@@ -195,6 +206,7 @@ void RaftWorld::finish(Member& member) {
     }
   }
   judge.look_at(member, members_);
+  member.lost_memory = member.lost_memory && member.group->is_stale();
 }
 
 void RaftWorld::take_letters(Member& member) {
@@ -257,6 +269,7 @@ void RaftWorld::apply(Member& member, std::uint64_t index, std::string_view byte
 bool RaftWorld::propose(Member& member, std::string_view text) {
   bool is_taken = false;
   step(member, [&](RaftGroup& each) {
+    each.set_commits_from_memory(judge.allows_memory_commits);
     is_taken = each.may_propose();
     if (is_taken) {
       const std::size_t half = text.size() / 2;

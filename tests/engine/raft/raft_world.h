@@ -10,6 +10,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -41,6 +42,8 @@ struct Member {
   std::unique_ptr<RaftGroup> group;
   int starts = 0;
   bool joins = false;
+  std::optional<HeldEntries> held;  // while its store is closed
+  bool lost_memory = false;         // it stopped with its marker set, and has been stale since
   std::map<std::uint64_t, std::uint64_t> states;  // hash of the application by index
   std::string incoming;                           // of a snapshot
   std::map<std::uint64_t, bool> reads;            // answers by ticket
@@ -70,7 +73,8 @@ class RaftWorld {
   void step(Member& member, const std::function<void(RaftGroup&)>& deed);
   void deliver(Flight flight);
   void flush(Member& member, std::size_t writes);
-  void crash(Member& member, std::size_t survivors);
+  // With `is_outage` only its store closes, and it keeps what it holds.
+  void crash(Member& member, std::size_t survivors, bool is_outage = false);
   void start(Member& member);
   void disconnect(Member& member, MemberId peer);
   // The one with the latest term. Null: there is none.
@@ -104,6 +108,7 @@ class RaftWorld {
   // What another leader had begun to send is worth nothing.
   static void on(Member& member, const LeaderChanged& /*news*/) { member.incoming.clear(); }
   void on(Member& /*member*/, const MembershipCommitted& /*news*/) {}
+  void on(Member& /*member*/, const VoterAwaited& /*news*/) {}
   void apply(Member& member, std::uint64_t index, std::string_view bytes);
   void write_checkpoint(Member& member);
 

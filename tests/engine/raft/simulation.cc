@@ -63,7 +63,7 @@ class Simulation {
   void propose_to(Member& member);
   void commit_fault();
   void carry_out(Fault fault, RandomStream& random);
-  void crash(Member& member, RandomStream& random);
+  void crash(Member& member, RandomStream& random, bool is_outage = false);
   void disconnect(const Member& member, RandomStream& random);
   void pause(Member& member, RandomStream& random);
   void change_members(Fault fault, const Member& one, RandomStream& random);
@@ -108,6 +108,7 @@ Simulation::Simulation(const Plan& plan)
       has_changes_(climate_.has_changes),
       has_damage_(climate_.has_damage),
       world_(plan.seed, draw_settings(plan.seed)) {
+  world_.judge.allows_memory_commits = climate_.commits_from_memory;
   world_.reads_are_late = climate_.reads_are_late;
   if (plan_.has_trace) {
     world_.trace = [this](const std::string& line) {
@@ -244,11 +245,11 @@ void Simulation::commit_fault() {
   at(world_.now + until_next, [this] { commit_fault(); });
 }
 
-void Simulation::crash(Member& member, RandomStream& random) {
+void Simulation::crash(Member& member, RandomStream& random, bool is_outage) {
   if (member.is_up()) {
     writing_.erase(member.id.value);
     asleep_until_.erase(member.id.value);
-    world_.crash(member, random.below(member.store.waiting() + 1));
+    world_.crash(member, random.below(member.store.waiting() + 1), is_outage);
     at(world_.now + milliseconds(static_cast<std::int64_t>(random.below(1500))), [this, &member] {
       if (!member.is_up()) {
         world_.start(member);
@@ -409,8 +410,9 @@ void Simulation::carry_out(Fault fault, RandomStream& random) {
       disconnect(one, random);
       break;
     case Fault::crash_all:
+    case Fault::outage:
       for (const std::unique_ptr<Member>& each : world_.members()) {
-        crash(*each, random);
+        crash(*each, random, fault == Fault::outage);
       }
       break;
     case Fault::cut:
@@ -493,7 +495,8 @@ void Simulation::check_end() {
   for (const std::unique_ptr<Member>& each : world_.members()) {
     const bool is_member =
         group.membership().is_voter(each->id) || group.membership().is_learner(each->id);
-    if (is_member && (each->group->applied() != group.commit() || !each->group->is_whole())) {
+    if (is_member && (each->group->applied() != group.commit() || !each->group->is_whole() ||
+                      each->group->is_stale())) {
       world_.judge.complain("all is well again, but member " + std::to_string(each->id.value) +
                             " stays behind");
     }

@@ -16,6 +16,9 @@ bool LogReplay::replay(const StoredEntry& entry) {
     drop_batch();
     return reader.is_done();
   }
+  if (kind == EntryKind::loss_declared) {
+    drop_batch();
+  }
   if (!is_in_batch() && kind == EntryKind::batch) {
     batch_left_ = reader.number();
     return reader.is_done();
@@ -83,6 +86,11 @@ bool LogReplay::dispatch(const StoredEntry& entry) {
       return decode_and_apply<SkippedEntry>(reader);
     case EntryKind::sequences_skipped:
       return decode_and_apply<SkipToEntry>(reader);
+    case EntryKind::loss_declared: {
+      LossDeclaredEntry loss;
+      return loss.read(reader) && reader.is_done() && loss.number <= chosen_sequence_max &&
+             state_.apply(SkipToEntry{state_.stream().last_sequence() + 1 + loss.number});
+    }
     case EntryKind::source_position:
       return decode_and_apply<SourcePosition>(reader);
     case EntryKind::stream_config:

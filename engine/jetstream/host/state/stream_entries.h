@@ -69,6 +69,7 @@ struct NumberEntry {
 };
 using BatchEntry = NumberEntry<EntryKind::batch>;  // the number of entries that follow
 using SkipToEntry = NumberEntry<EntryKind::sequences_skipped>;
+using LossDeclaredEntry = NumberEntry<EntryKind::loss_declared>;
 using ConsumerDeletedEntry = NumberEntry<EntryKind::consumer_deleted>;
 
 template <EntryKind Kind>

@@ -1,0 +1,174 @@
+// Streams with rubus.durability=replicated: what they survive, and what a declared loss looks like.
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "engine/base/text_number.h"
+#include "sim/tasks/task.h"
+
+namespace rubus::sim {
+namespace {
+
+constexpr std::uint64_t skipped_sequences = 65'536;
+
+// Returns the sequence, or 0 without an acknowledgement.
+std::uint64_t try_publish(TaskWorld& world, const std::string& payload = "x") {
+  return number_in(world.request("S.x", payload).payload(), "seq");
+}
+
+std::uint64_t publish_eventually(TaskWorld& world) {
+  std::uint64_t sequence = 0;
+  world.eventually(seconds(30), "publishing does not resume",
+                   [&] { return (sequence = try_publish(world)) != 0; });
+  return sequence;
+}
+
+std::uint64_t count_synced_writes(TaskWorld& world) {
+  std::uint64_t writes = 0;
+  for (Node& node : world.nodes()) {
+    writes += node.disk(0).synced_writes();
+  }
+  return writes;
+}
+
+std::uint64_t count_declared_losses(TaskWorld& world) {
+  std::uint64_t losses = 0;
+  for (Node& node : world.nodes()) {
+    const std::string metrics = world.monitor(node, "/metrics");
+    const std::size_t line = metrics.find("\nrubus_raft_declared_losses_total{");
+    require(line != std::string::npos, "a server does not report declared losses");
+    losses += static_cast<std::uint64_t>(metrics[metrics.find('\n', line + 1) - 1] - '0');
+  }
+  return losses;
+}
+
+void create_replicated_stream(TaskWorld& world) {
+  world.create_stream("S", R"(,"metadata":{"rubus.durability":"replicated"})");
+  world.api("CONSUMER.CREATE.S.C",
+            R"({"stream_name":"S","config":{"durable_name":"C","ack_policy":"explicit"}})");
+}
+
+// Afterwards the newest acknowledged messages are on no disk. Returns the last sequence.
+std::uint64_t hold_messages(TaskWorld& world) {
+  for (int attempt = 0; attempt < 200; ++attempt) {
+    const std::uint64_t writes = count_synced_writes(world);
+    const Instant began = world.now();
+    const bool is_stored = world.publish({{"S.x", 100}}).stored == 1;
+    if (attempt >= 10 && is_stored && count_synced_writes(world) == writes &&
+        world.now() - began < microseconds(world.knobs().disk_us / 2)) {
+      return number_in(world.api("STREAM.INFO.S"), "last_seq");
+    }
+  }
+  throw TaskFailure("every acknowledgement waits for a flush");
+}
+
+void require_no_loss(TaskWorld& world, std::uint64_t last) {
+  require(publish_eventually(world) - last < 100, "sequences were skipped without a loss");
+  world.end_faults();
+  world.verify("S");
+  wait_for_replicas(world, "S");
+  require(count_declared_losses(world) == 0, "a loss was declared");
+}
+
+void saves_flushes(TaskWorld& world) {
+  create_replicated_stream(world);
+  hold_messages(world);
+  const std::uint64_t before = count_synced_writes(world);
+  for (int message = 0; message < 200; ++message) {
+    require(world.publish({{"S.x", 100}}).stored == 1, "a message is not acknowledged");
+  }
+  const std::uint64_t writes = count_synced_writes(world) - before;
+  require(writes <= 15, "200 messages caused " + number_text(writes) + " flushes");
+  // Held messages reach the disks by themselves, so that even a declared loss keeps them.
+  world.wait(milliseconds(300));
+  world.inject({FaultKind::power_off, {0, 1, 2}, {}, 500'000, 0});
+  publish_eventually(world);
+  world.verify("S");
+}
+
+template <FaultKind Kind, std::size_t Nodes>
+void survives(TaskWorld& world) {
+  create_replicated_stream(world);
+  const std::uint32_t first = world.leader_of("S") + static_cast<std::uint32_t>(draw(world, 2));
+  std::vector<std::uint32_t> nodes = {first % 3, (first + 1) % 3, (first + 2) % 3};
+  nodes.resize(Nodes);
+  const std::uint64_t last = hold_messages(world);
+  world.inject({Kind, nodes, {}, 2'000'000, 0});
+  world.wait(seconds(3));
+  require_no_loss(world, last);
+}
+
+// Everything that the consumer can get is a prefix of the old messages, and then the new ones.
+void require_declared_loss(TaskWorld& world, std::uint64_t last) {
+  const std::uint64_t next = publish_eventually(world);
+  world.end_faults();
+  const std::string info = world.api("STREAM.INFO.S");
+  const std::uint64_t messages = number_in(info, "messages");
+  require(next > last, "a sequence was used twice");
+  require(number_in(info, "last_seq") == messages + skipped_sequences,
+          "the stream is not a prefix, one gap and new messages: " + info);
+  require(next - skipped_sequences <= last, "the power cut lost nothing, so the test is too weak");
+  require(number_in(world.api("CONSUMER.INFO.S.C"), "num_pending") == messages,
+          "the consumer disagrees with the stream");
+  wait_for_replicas(world, "S");
+  require(count_declared_losses(world) == 1, "the loss was not declared once");
+}
+
+void power_cut(TaskWorld& world) {
+  create_replicated_stream(world);
+  const std::uint64_t last = hold_messages(world);
+  world.inject({FaultKind::power_off, {0, 1}, {}, 500'000, 0});
+  world.inject({FaultKind::power_off, {2}, {}, 12'000'000, 0});
+  world.wait(seconds(6));
+  require(try_publish(world) == 0, "the stream does not wait for its third replica");
+  require_declared_loss(world, last);
+}
+
+// The wiped server returns as a new member, and the cluster removes its former self.
+void power_cut_and_lost_volume(TaskWorld& world) {
+  create_replicated_stream(world);
+  const std::uint64_t last = hold_messages(world);
+  world.inject({FaultKind::power_off, {0, 1}, {}, 500'000, 0});
+  world.inject({FaultKind::wipe, {2}, {}, 3'000'000, 0});
+  world.wait(seconds(4));
+  require_declared_loss(world, last);
+}
+
+void random_faults(TaskWorld& world) {
+  create_replicated_stream(world);
+  std::uint64_t last = 0;
+  for (const Instant end = world.now() + seconds(20); world.now() < end;) {
+    const std::uint64_t sequence = try_publish(world);
+    require(sequence == 0 || sequence > last, "a sequence was used twice");
+    last = std::max(last, sequence);
+    world.wait(milliseconds(sequence == 0 ? 200 : draw(world, 100)));
+  }
+  world.end_faults();
+  require(publish_eventually(world) > last, "a sequence was used twice");
+  wait_for_replicas(world, "S");
+}
+
+}  // namespace
+
+std::vector<Task> durability_tasks() {
+  std::vector<Task> tasks = {
+      {.name = "durability/saves_flushes", .play = saves_flushes},
+      {.name = "durability/one_crash", .play = survives<FaultKind::crash, 1>},
+      {.name = "durability/two_power_cuts", .play = survives<FaultKind::power_off, 2>},
+      {.name = "durability/clean_stop", .play = survives<FaultKind::stop, 3>},
+      {.name = "durability/storage_outage", .play = survives<FaultKind::outage, 3>},
+      {.name = "durability/power_cut", .play = power_cut},
+      {.name = "durability/lost_volume", .play = power_cut_and_lost_volume},
+      {.name = "durability/random_faults", .play = random_faults},
+  };
+  for (Task& task : tasks) {
+    task.nodes = {3};
+    task.store_mib = 64;
+    task.memory_mib = 256;
+    task.has_random_faults = task.play == random_faults;
+    task.configure = [](Scenario& scenario) { scenario.knobs.disk_us = 8'000; };
+  }
+  return tasks;
+}
+
+}  // namespace rubus::sim
