@@ -278,6 +278,37 @@ void Replication::give_up(GroupId group) {
   context_.step.store->list.emplace_back(DropLog{log});
 }
 
+void Replication::begin_leading(GroupId id) {
+  const RaftGroup* const group = groups_.find(id);
+  StreamHost* const home = home_of(id);
+  if (group == nullptr || group->role() != RaftRole::leader) {
+    return;
+  }
+  if (!group->is_leading() || (home != nullptr && home->is_busy()) ||
+      streams_.find_oversized(group->log_id()) != nullptr) {
+    wait(id).is_elected = true;
+    return;
+  }
+  if (const CatalogueStream* const stream = catalogue_.certain().find(id)) {
+    context_.step.log(LogLevel::info, "JetStream cluster new stream leader for '" +
+                                          stream->account + " > " + stream->config.name + "'");
+  }
+  if (home != nullptr) {
+    if (group->has_declared_loss()) {
+      durability_.announce_loss(*home);
+    }
+    home->lead();
+    home->advisories().leader_elected(home->log());
+    for (const auto& [name, consumer] : home->consumers()) {
+      home->advisories().leader_elected(home->log(), &consumer->state());
+    }
+  }
+  GroupRecord& known = record(id);
+  known.barrier = home == nullptr ? 0 : barrier_.next();
+  known.is_leading = known.is_unsettled = true;
+  bring_in_line(id);
+}
+
 // Of a stream that this node leads.
 void Replication::bring_in_line(GroupId id) {
   if (!has_current_metadata()) {

@@ -23,7 +23,14 @@ Climate::Climate(std::uint64_t seed) {
   // A corrupt log cannot vote, so a declared loss would wait for an operator to remove it.
   commits_from_memory = members >= 3 && random.below(5) < 2;
   has_damage = has_damage && !commits_from_memory;
-  loss = commits_from_memory ? loss / 4 : loss;
+  if (commits_from_memory) {
+    // Lost and reordered appends make the leader wait for disks, so most of these runs have none.
+    const bool is_orderly = random.below(4) != 0;
+    loss = is_orderly ? 0 : loss / 4;
+    latency_us = is_orderly ? 1 : latency_us;
+    between_ms *= 2;  // the group has to be healthy for a while before it uses memory
+    members = members == 4 ? 5 : members;
+  }
   for (std::uint64_t& weight : weights_) {
     weight = one_of(std::array<std::uint64_t, 6>{0, 1, 1, 2, 2, 8});
   }
@@ -32,6 +39,9 @@ Climate::Climate(std::uint64_t seed) {
     now = std::max(now, weight);
   };
   at_least(Fault::heal, 2);
+  if (commits_from_memory) {
+    at_least(Fault::crash_most, 4);
+  }
   if (has_damage) {
     at_least(Fault::damage, 2);
   }
@@ -55,6 +65,11 @@ RaftSettings draw_settings(std::uint64_t seed) {
   settings.cached_bytes_max = random.below(400);
   settings.uncommitted_bytes_max = 100 + random.below(2000);
   settings.memory_commit_entries_max = 2 + random.below(60);
+  if (Climate(seed).commits_from_memory && random.below(4) != 0) {
+    // With tiny windows, followers would have to flush nearly every message at once.
+    settings.in_flight_messages_max = 64;
+    settings.message_bytes_max = 4096;
+  }
   return settings;
 }
 

@@ -17,6 +17,7 @@ namespace rubus::raft_test {
 enum class Fault : std::uint8_t {
   crash,
   crash_all,
+  crash_most,
   cut,
   cut_one_way,
   isolate,
@@ -36,7 +37,7 @@ enum class Fault : std::uint8_t {
   outage,     // every store closes, but the processes live on
   disconnect  // connections close, though the member is alive
 };
-inline constexpr std::size_t fault_kinds = 20;
+inline constexpr std::size_t fault_kinds = 21;
 
 struct Climate {
   explicit Climate(std::uint64_t seed);

@@ -216,6 +216,12 @@ void RaftWorld::take_letters(Member& member) {
       trace("  " + std::to_string(member.id.value) + " > " + std::to_string(letter.to.value) + " " +
             text_of(letter.message));
     }
+    if (std::holds_alternative<RepairReply>(letter.message.body)) {
+      this->member(letter.to.value).repair_reply = Flight{member.id, letter};
+    } else if (std::holds_alternative<RepairRequest>(letter.message.body) && member.lost_memory &&
+               member.repair_reply.has_value()) {
+      flights.push_back(*member.repair_reply);
+    }
     flights.push_back({member.id, std::move(letter)});
   }
 }
@@ -274,7 +280,7 @@ bool RaftWorld::propose(Member& member, std::string_view text) {
     if (is_taken) {
       const std::size_t half = text.size() / 2;
       // Most entries bring a message, which the leader may hold or send as a lazy entry.
-      const std::uint64_t sequence = text.ends_with('0') ? 0 : each.log().last().index + 1;
+      const std::uint64_t sequence = hash_of(text) % 24 == 0 ? 0 : each.log().last().index + 1;
       const std::uint64_t index = each.propose(
           text.substr(0, half), Slice::copy_of(pool_, text.substr(half)), sequence, true);
       apply(member, index, text);

@@ -42,8 +42,9 @@ struct Member {
   std::unique_ptr<RaftGroup> group;
   int starts = 0;
   bool joins = false;
-  std::optional<HeldEntries> held;  // while its store is closed
-  bool lost_memory = false;         // it stopped with its marker set, and has been stale since
+  std::optional<HeldEntries> held;     // while its store is closed
+  std::optional<Flight> repair_reply;  // the last, of which a late copy arrives in the next run
+  bool lost_memory = false;            // it stopped with its marker set, and has been stale since
   std::map<std::uint64_t, std::uint64_t> states;  // hash of the application by index
   std::string incoming;                           // of a snapshot
   std::map<std::uint64_t, bool> reads;            // answers by ticket

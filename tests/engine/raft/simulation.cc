@@ -410,9 +410,12 @@ void Simulation::carry_out(Fault fault, RandomStream& random) {
       disconnect(one, random);
       break;
     case Fault::crash_all:
+    case Fault::crash_most:
     case Fault::outage:
       for (const std::unique_ptr<Member>& each : world_.members()) {
-        crash(*each, random, fault == Fault::outage);
+        if (fault != Fault::crash_most || chance(random, 70)) {
+          crash(*each, random, fault == Fault::outage);
+        }
       }
       break;
     case Fault::cut:
