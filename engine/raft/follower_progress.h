@@ -64,6 +64,13 @@ class FollowerProgress {
       is_asked = true;
     }
   }
+  void note_size(std::uint64_t bytes, const RaftContext& context) {
+    pulse_after_bulk = bytes >= bulk_frame_bytes ? context.last_pulse + 1 : 0;
+  }
+  // On a slow link, repeating a large frame before it has arrived would only lengthen the queue.
+  bool may_be_in_transit(const RaftContext& context) const {
+    return pulse_after_bulk != 0 && !context.has_answered_pulse(id, pulse_after_bulk);
+  }
   void note_match(std::uint64_t index) {
     match = std::max(match, index);
     next = std::max(next, match + 1);
@@ -96,7 +103,7 @@ class FollowerProgress {
   }
   void change(State to, std::uint64_t next_index) {
     state = to;
-    held = 0;
+    held = pulse_after_bulk = 0;
     next = std::max(match + 1, next_index);
     is_asked = false;
     reading = {};
@@ -115,6 +122,7 @@ class FollowerProgress {
   ReadTicket reading;       // 0: nothing is being read for it
   Instant heard;
   Instant sent;
+  std::uint64_t pulse_after_bulk = 0;  // the pulse that follows the last frame, if that was large
 
   std::uint64_t lazy_until = 0;  // the last urgent message that it was sent as a lazy one
   Instant lazy_since;            // when it fell behind for that reason, or last advanced

@@ -17,9 +17,8 @@ constexpr std::size_t campaigns_max = 32;
 // Then one group campaigns per window.
 constexpr std::size_t elections_max = 64;
 
-// A frame of this size counts as bulk data. It is not queued behind `bulk_queue_bytes_max`, which
+// Bulk data (`bulk_frame_bytes`) is not queued behind `bulk_queue_bytes_max`, which
 // leaves the rest of the connection's queue to heartbeats, votes and small appends.
-constexpr std::size_t bulk_frame_bytes = std::size_t{16} << 10U;
 constexpr std::size_t bulk_queue_bytes_max = std::size_t{6} << 20U;
 
 // Groups wake the node together: a thousand idle ones would do so a thousand times a second.
@@ -298,6 +297,7 @@ bool GroupTable::on_frame(MemberId from, const Slice& bytes) {
   if (const auto* const reply = std::get_if<PulseReply>(&frame)) {
     if (pulses_.on(from, *reply)) {
       context_.answers[from] = context_.now;
+      context_.answered_pulses[from] = reply->number;
     }
     return true;
   }
@@ -434,7 +434,7 @@ void GroupTable::end_step() {
     claim(*rows_.find(id)->second);
   }
   unsaid_.clear();
-  for (auto& [peer, pulse] : pulses_.next_pulses()) {
+  for (auto& [peer, pulse] : pulses_.next_pulses(++context_.last_pulse)) {
     outbox_[peer].emplace_back(std::move(pulse));
   }
 }

@@ -60,14 +60,14 @@ bool PulseDesk::speaks() const {
   });
 }
 
-std::vector<std::pair<MemberId, Pulse>> PulseDesk::next_pulses() {
+std::vector<std::pair<MemberId, Pulse>> PulseDesk::next_pulses(std::uint64_t number) {
   std::vector<std::pair<MemberId, Pulse>> pulses;
   for (auto& [id, peer] : peers_) {
     if (peer.said.empty() && peer.changed.empty()) {
       continue;
     }
     Pulse pulse;
-    pulse.number = ++peer.number;
+    pulse.number = number;
     pulse.sum = peer.said_sum;
     pulse.is_all = std::exchange(peer.is_new, false);
     if (pulse.is_all) {

@@ -31,7 +31,7 @@ class PulseDesk {
   void claim(const LeaderClaim& claim, std::span<const FollowerProgress> followers);
   bool speaks() const;
   // The next pulse to each peer that follows something. Nothing was heard of what was not taken.
-  std::vector<std::pair<MemberId, Pulse>> next_pulses();
+  std::vector<std::pair<MemberId, Pulse>> next_pulses(std::uint64_t number);
   // False: nobody knows this peer.
   bool on(MemberId peer, const PulseReply& reply);
 
@@ -58,7 +58,6 @@ class PulseDesk {
     Claims said;                 // by us
     SortedSet<GroupId> changed;  // since the last pulse
     std::uint64_t said_sum = 0;
-    std::uint64_t number = 0;
     bool is_new = true;  // the next pulse tells all
 
     Claims heard;  // by it

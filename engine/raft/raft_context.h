@@ -51,6 +51,12 @@ class RaftContext {
     return found == answers.end() ? Instant() : found->second;
   }
 
+  // Connections keep the order, so whatever was sent before that pulse has arrived or is lost.
+  bool has_answered_pulse(MemberId member, std::uint64_t number) const {
+    const auto found = answered_pulses.find(member);
+    return found != answered_pulses.end() && found->second >= number;
+  }
+
   const RaftSettings settings;
   BlockPool& blocks;
   MemberId self;  // known before the first group begins
@@ -67,6 +73,8 @@ class RaftContext {
   // Members that are full or unreachable, this one included. Empty while none is full.
   SortedSet<MemberId> without_space;
   SortedMap<MemberId, Instant> answers;
+  std::uint64_t last_pulse = 0;  // its number
+  SortedMap<MemberId, std::uint64_t> answered_pulses;
   std::vector<RaftLetter> letters;
   std::vector<RaftNews> news;
   std::vector<RaftEvent> events;  // of this step

@@ -234,11 +234,20 @@ void RaftGroup::on_time() {
       become_follower({});
     }
   } else if (!has_failed_) {
-    if (context_.now >= election_.timeout_at()) {
+    if (context_.now >= campaign_at()) {
       campaign(false);
     }
     follower_.repair().on_time(leader());
   }
+}
+
+// Heartbeats queue behind a snapshot's pieces, and a campaign would discard those received. This
+// member lacks committed entries, so it could not win. It still votes after the usual timeout.
+Instant RaftGroup::campaign_at() const {
+  const Instant at = election_.timeout_at();
+  return is_receiving_snapshot() && at != Instant::never()
+             ? at + context_.settings.snapshot_piece_timeout
+             : at;
 }
 
 Instant RaftGroup::wake_at() const {
@@ -252,7 +261,7 @@ Instant RaftGroup::due_at() const {
   }
   return std::min(state_.marker.due_at(),
                   leader_ ? leader_->due_at()
-                          : std::min(election_.timeout_at(), follower_.repair().due_at(leader())));
+                          : std::min(campaign_at(), follower_.repair().due_at(leader())));
 }
 
 bool RaftGroup::is_idle() const {

@@ -198,6 +198,7 @@ class RaftGroup {
   void become_candidate(bool is_transfer);
   void become_leader(bool is_after_loss);
   void campaign(bool is_transfer);
+  Instant campaign_at() const;
   void on_result(Election::Result result);
   void on_vote_request(MemberId from, std::uint64_t term, const VoteRequest& request);
   void on_leader_message(MemberId from, RaftBody& body);

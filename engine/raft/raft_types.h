@@ -51,6 +51,9 @@ struct RaftEntry {
 inline constexpr std::uint64_t term_max = (std::uint64_t{1} << 56U) - 1;
 inline constexpr std::uint64_t index_max = term_max;
 
+// A frame of this size delays heartbeats on a slow link.
+inline constexpr std::size_t bulk_frame_bytes = std::size_t{16} << 10U;
+
 struct RaftSettings {
   // Whoever heard a leader within this time helps nobody else to power; a leader that heard no
   // quorum within it steps down; without a word for 5/4 to 9/4 of it a follower campaigns. Leaders
@@ -58,6 +61,8 @@ struct RaftSettings {
   Duration election_timeout = milliseconds(500);
   Duration pulse_interval = milliseconds(100);  // between signs of life
   Duration retry_interval = milliseconds(200);  // then an unanswered message is repeated
+  // Added to the election timeout while a snapshot arrives: 1 MiB at 200 kbit/s.
+  Duration snapshot_piece_timeout = seconds(45);
   std::uint32_t message_bytes_max = 256U << 10U;
   std::uint32_t message_entries_max = 4096;
   std::uint32_t in_flight_messages_max = 64;  // towards one follower

@@ -176,6 +176,7 @@ void Replicator::send(FollowerProgress& to, std::vector<RaftEntry> entries) {
     }
   }
   to.note_sent(before.index + entries.size(), bytes, context_.now);
+  to.note_size(bytes, context_);
   state_.send(to.id, AppendRequest{before, log_.committed(), std::move(entries), mode_.wants_held});
 }
 
@@ -250,6 +251,9 @@ void Replicator::retry_unanswered() {
 
 void Replicator::retry(FollowerProgress& to) {
   to.sent = context_.now;
+  if (to.may_be_in_transit(context_)) {
+    return;
+  }
   // A full follower cannot reach a purge that comes after messages. A snapshot skips them.
   const bool is_stuck = to.next <= log_.checkpoint().at.index &&
                         context_.without_space.contains(to.id) && to.is_reachable(context_);
@@ -294,6 +298,7 @@ void Replicator::send_snapshot(MemberId to, LogPosition at, std::uint64_t offset
   }
   if (at == follower->snapshot.at && offset == follower->offset) {
     follower->sent = context_.now;
+    follower->note_size(bytes.size(), context_);
     state_.send(to, SnapshotPiece{follower->snapshot, offset, is_last, std::move(bytes)});
   }
 }

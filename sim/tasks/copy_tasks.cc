@@ -141,6 +141,25 @@ void store_large_messages(TaskWorld& world, std::size_t count, std::size_t bytes
           "a large message is not stored");
 }
 
+void catch_up_over_a_slow_route(TaskWorld& world) {
+  constexpr std::size_t bytes = 100'000;
+  const int rounds = one_in(world, 4) ? 1 : 10;  // the log is compacted only in the second case
+  world.create_stream("S", R"(,"max_msgs":10)");
+  move_leader(world, "S", 0);
+  Node& replica = world.nodes()[last_node(world)];
+  replica.end(false);
+  for (int round = 0; round < rounds; ++round) {
+    store_large_messages(world, 10, bytes);
+  }
+  set_rate_of_last_node(world, slow_bytes_per_second);
+  replica.start_later(0);
+  world.eventually(seconds(2 * 10 * bytes / slow_bytes_per_second + 20),
+                   "a replica does not catch up", [&] {
+                     const std::string page = world.monitor(replica, "/jsz?streams=true");
+                     return number_in(page, "last_seq") == static_cast<std::uint64_t>(10 * rounds);
+                   });
+}
+
 // Each message and each chunk takes longer than any timeout for silence.
 void copy_over_a_slow_leaf_link(TaskWorld& world) {
   constexpr std::size_t bytes = 400'000;
@@ -247,9 +266,14 @@ void back_up_at_random_points(TaskWorld& world) {
 }
 
 // With small socket buffers, so that a PING waits for several intervals in the server's queue.
-void add_edge(Scenario& scenario) {
+void prepare_slow_links(Scenario& scenario) {
   scenario.knobs.peer_ping_ms = 3000;
   scenario.knobs.peer_socket_bytes = 32'768;
+  scenario.knobs.peer_write_deadline_ms = 10'000;
+}
+
+void add_edge(Scenario& scenario) {
+  prepare_slow_links(scenario);
   scenario.knobs.leaf = 1;
   for (ScenarioNode& node : scenario.nodes) {
     node.routes.resize(scenario.nodes.size() > 2 ? scenario.nodes.size() - 1 : 0);
@@ -272,6 +296,13 @@ std::vector<Task> copy_tasks() {
            .memory_mib = 128,
            .has_random_faults = false,
            .configure = add_edge},
+          {.name = "copies/slow_route",
+           .play = catch_up_over_a_slow_route,
+           .nodes = {3},
+           .store_mib = 8,
+           .memory_mib = 128,
+           .has_random_faults = false,
+           .configure = prepare_slow_links},
           {.name = "copies/backups", .play = back_up_at_random_points}};
 }
 
