@@ -189,6 +189,17 @@ void Account::reweigh(Subscription* subscription, std::uint32_t weight) {
   }
 }
 
+void Account::set_observer(Subscription& subscription, bool is_observer) {
+  if (subscription.is_observer == is_observer) {
+    return;
+  }
+  subscription.is_observer = is_observer;
+  if (interest_ != nullptr) {
+    links_->on_change(*this,
+                      interest_->add(subscription, side_of(subscription), 0, is_observer ? 1 : -1));
+  }
+}
+
 void Account::join(PeerLinks& links) {
   ensure(links_ == nullptr, "an account is joined once");
   links_ = &links;

@@ -45,6 +45,8 @@ class Account {
   void remove(Subscription* subscription);
   // Of a peer's queue subscription.
   void reweigh(Subscription* subscription, std::uint32_t weight);
+  // Of a peer's plain subscription.
+  void set_observer(Subscription& subscription, bool is_observer);
 
   // From now on interest is counted; `links` outlives the account. What is subscribed already is
   // to be counted by count_interest().

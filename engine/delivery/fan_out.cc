@@ -331,8 +331,7 @@ FlowControl::Scope scope_that_pauses(const PeerLink& link) {
                                              : FlowControl::Scope::routes_too;
 }
 
-bool send_over_links(const FanOut& fan, const LeaderChoice& leader) {
-  const bool is_any = !fan.state.links.empty();
+void send_over_links(const FanOut& fan, const LeaderChoice& leader) {
   for (PeerLink* link : fan.state.links) {
     if (link->is_sibling() ? link->is_full_sibling() : is_filling(fan.step, link->wire))
         [[unlikely]] {
@@ -352,7 +351,6 @@ bool send_over_links(const FanOut& fan, const LeaderChoice& leader) {
     }
   }
   fan.state.links.clear();
-  return is_any;
 }
 
 // What imports brought for leaf nodes. Apart for the same reason.
@@ -443,6 +441,7 @@ bool Delivery::fan_out_as(Account& account, const MessageSource& source,
     for (Subscription* remote : wanted.peers) {
       if (remote->peer->may_take(source, *remote, publish.subject)) {
         choose_link(fan, *remote->peer);
+        taken = taken || !remote->is_observer || publish.reply.empty();
         if (const std::optional<GateId> gate = remote->peer->windows.count(*remote, publish)) {
           pause_if_closed(source, *gate);
         }
@@ -458,7 +457,7 @@ bool Delivery::fan_out_as(Account& account, const MessageSource& source,
       step_.reached.mark(served == source.queues.size() ? Reached::queue_from_route
                                                         : Reached::queue_member_missing);
     }
-    taken = send_over_links(fan, leader) || taken;
+    send_over_links(fan, leader);
     if (is_timed_reply(publish.subject)) [[unlikely]] {
       latency->on_remote_response(account, source, publish.subject);
     }

@@ -95,6 +95,9 @@ Reason FilterSet::put(std::string_view text, const ParsedFilter& parsed,
   const auto subscribe = [&](std::string_view pattern) {
     Subscription* const made = Subscription::create(&session_, pattern, queue, text);
     made->filter = filter.get();
+    // MQTT 3 has no response topics. A shared subscription that declined would pass a request on.
+    made->is_observer =
+        queue.empty() && (filter->begins_with_wildcard || !session_.client().is_v5());
     owned_.append(made);
     session_.bound_account().insert(made);
     ++step_.counters.subscriptions;

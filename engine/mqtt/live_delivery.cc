@@ -52,9 +52,7 @@ bool LiveDelivery::offer(Subscription& subscription, const PublishCommand& publi
                  : !session_.link().takes_live_copy(publish))) {
     return true;
   }
-  // MQTT 3 has no response topics. A shared subscription that declined would pass the message on.
-  const bool is_taken = publish.reply.empty() || is_shared ||
-                        (session_.client().is_v5() && !filter.begins_with_wildcard);
+  const bool is_taken = publish.reply.empty() || !subscription.is_observer;
   ++subscription.delivered;
   if (!is_shared && session_.subscriptions() > 1) {
     collect(options, publish);

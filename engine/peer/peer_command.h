@@ -25,7 +25,8 @@ constexpr std::array<std::string_view, 4> origin_kind_words = {"reply", "output"
                                                                "request"};
 constexpr std::array<std::string_view, 2> origin_reply_words = {"open", "restricted"};
 
-// RS+ LS+ RS- LS-. `weight` counts the members of `queue`; it says nothing without one.
+// RS+ LS+ RS- LS-. `weight` counts the members of `queue`. Without a queue, a weight of 0 says that
+// all subscribers are observers (Subscription::is_observer); only peers that read ORIGIN get it.
 struct PeerInterest {
   std::string_view origin;  // cluster of the leafs spoken for; empty: RS, or a leaf connection
   std::string_view account;

@@ -66,6 +66,8 @@ char* write_interest(char* at, const PeerLineForm& form, const PeerInterest& int
     *at++ = ' ';
     at = write_word(at, interest.queue);
     at = write_number(at, interest.weight);
+  } else if (interest.weight == 0 && form.message_origins) {
+    at = write_text(at, " 0");
   }
   return write_line_end(at);
 }

@@ -186,11 +186,13 @@ bool PeerLink::on_interest(const PeerInterest& said) {
   }
   const Key key = key_said(said);
   const std::uint32_t weight = said.queue.empty() ? 1 : std::min(said.weight, weight_max);
+  const bool is_observer = said.queue.empty() && said.weight == 0;
   Subscription* const* const known = is_origin_known(said) ? subscriptions_.find(key) : nullptr;
   if (known != nullptr) {
     if ((*known)->weight != weight) {
       wanted->reweigh(*known, weight);
     }
+    wanted->set_observer(**known, is_observer);
     return true;
   }
   if (interest_max >= 0 && static_cast<std::int64_t>(subscriptions_.size()) >= interest_max) {
@@ -205,6 +207,7 @@ bool PeerLink::on_interest(const PeerInterest& said) {
   made->origin =
       kind_ == ConnectionKind::leaf ? origin : context_.links.acquire_origin(said.origin);
   made->weight = weight;
+  made->is_observer = is_observer;
   owned_.append(made);
   context_.step.memory.charge(MemoryUse::clients, made->memory_bytes());
   subscriptions_.insert(made);

@@ -223,6 +223,8 @@ class PeerLink {
   // How much of an interest this peer can see, not counting leaf clusters told by LS+. `own`: that
   // of its own leaf cluster.
   std::uint64_t visible(const Interest& interest, const LeafInterest& own) const;
+  // True if the peer can be told that all of the `visible_count` subscribers are observers.
+  bool has_only_observers(const Interest& interest, std::uint64_t visible_count) const;
   LeafInterest own_interest(const InterestByOrigin* origins) const;
   // Of one leaf cluster, told by LS+.
   std::uint64_t visible_origin(const LeafInterest& interest) const;

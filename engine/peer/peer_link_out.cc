@@ -57,6 +57,16 @@ std::uint64_t PeerLink::visible(const Interest& interest, const LeafInterest& ow
   return sum;
 }
 
+bool PeerLink::has_only_observers(const Interest& interest, std::uint64_t visible_count) const {
+  const Observers& observers = interest.observers;
+  if (observers.empty() || !form.message_origins || kind_ == ConnectionKind::leaf) {
+    return false;
+  }
+  const std::uint64_t routed = context_.step.options->shard.index == 0 ? observers.routes : 0;
+  return visible_count ==
+         observers.local + (kind_ == ConnectionKind::route ? observers.siblings : routed);
+}
+
 // Nothing without a name: those leaf nodes are strangers to each other.
 LeafInterest PeerLink::own_interest(const InterestByOrigin* origins) const {
   if (origin == 0 || origins == nullptr) {
@@ -102,17 +112,20 @@ void PeerLink::announce_change(Account& of, const InterestChange& change) {
   }
   const bool is_queue = !change.queue.empty();
   const auto tell_change = [&](std::uint64_t before, std::uint64_t after, OriginNumber from) {
-    const bool is_news = is_queue ? before != after : (before == 0) != (after == 0);
+    const bool were_observers = from == 0 && before != 0 && has_only_observers(change.before, before);
+    const bool are_observers = from == 0 && after != 0 && has_only_observers(change.after, after);
+    const bool is_news =
+        is_queue ? before != after : (before == 0) != (after == 0) || were_observers != are_observers;
     if (!is_news || !may_tell(change.subject, change.queue)) {
       return;
     }
     if (after == 0) {
       context_.step.reached.mark(Reached::last_member_gone);
-    } else if (before != 0) {
+    } else if (before != 0 && is_queue) {
       context_.step.reached.mark(Reached::queue_weight_changed);
     }
     tell({context_.links.origin_name(from), of.name(), change.subject, change.queue,
-          weight_told(after)},
+          are_observers ? 0 : weight_told(after)},
          after != 0);
   };
   const bool is_own = origin != 0 && origin == change.origin;
@@ -135,7 +148,8 @@ void PeerLink::announce_all(Account& of) {
       return;
     }
     if (const std::uint64_t weight = visible(interest, own_interest(&origins)); weight != 0) {
-      tell({{}, of.name(), subject, queue, weight_told(weight)}, true);
+      const bool are_observers = has_only_observers(interest, weight);
+      tell({{}, of.name(), subject, queue, are_observers ? 0 : weight_told(weight)}, true);
     }
     if (!tells_origins()) {
       return;

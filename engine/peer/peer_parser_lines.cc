@@ -143,6 +143,11 @@ PeerResult PeerParser::parse_interest(std::string_view argument) {
   }
   const std::size_t subject = origins + accounts;
   const std::size_t behind = is_gone ? 1 : 2;  // a queue, and its weight unless it is gone
+  const bool is_of_observers =
+      verb_ == Verb::route_interest && is_route && words_.size() == subject + 2 && words_.back() == "0";
+  if (is_of_observers) {
+    words_.pop_back();
+  }
   if (words_.size() != subject + 1 && words_.size() != subject + 1 + behind) {
     return end(PeerResult::argument_error);
   }
@@ -150,6 +155,7 @@ PeerResult PeerParser::parse_interest(std::string_view argument) {
   interest_.origin = origins == 1 ? words_[0] : std::string_view();
   interest_.account = accounts == 1 ? words_[origins] : std::string_view();
   interest_.subject = words_[subject];
+  interest_.weight = is_of_observers ? 0 : 1;
   if (words_.size() > subject + 1) {
     interest_.queue = words_[subject + 1];
     if (!is_gone) {

@@ -7,10 +7,11 @@ namespace rubus {
 namespace {
 
 // No clamping: PeerLink bounds the weight of one subscription, and memory their number.
-void add_to(std::uint64_t& count, std::int64_t delta) {
+template <class Count>
+void add_to(Count& count, std::int64_t delta) {
   const std::int64_t sum = static_cast<std::int64_t>(count) + delta;
   ensure(sum >= 0, "no more interest is taken away than was added");
-  count = static_cast<std::uint64_t>(sum);
+  count = static_cast<Count>(sum);
 }
 
 bool is_of_leafs(InterestSide side) {
@@ -48,11 +49,14 @@ auto& count_of(All& all, Leafs& leafs, InterestSide side) {
 bool is_news(const InterestChange& change) {
   const std::uint64_t before = count_of(change.before, change.origin_before, change.side);
   const std::uint64_t after = count_of(change.after, change.origin_after, change.side);
+  if (!change.before.observers.empty() || !change.after.observers.empty()) {
+    return true;
+  }
   return change.queue.empty() ? (before == 0) != (after == 0) : before != after;
 }
 
 const InterestChange& InterestTable::add(const Subscription& subscription, InterestSide side,
-                                         std::int64_t delta) {
+                                         std::int64_t delta, std::int64_t observers_delta) {
   auto place = entries_.find(View{subscription.subject(), subscription.queue()});
   if (place == entries_.end()) {
     ensure(delta >= 0, "only interest that is known is taken away");
@@ -80,6 +84,13 @@ const InterestChange& InterestTable::add(const Subscription& subscription, Inter
     }
   }
   add_to(count_of(interest, interest.leafs, side), delta);
+  if (observers_delta != 0) {
+    Observers& observers = interest.observers;
+    add_to(side == InterestSide::local      ? observers.local
+           : side == InterestSide::siblings ? observers.siblings
+                                            : observers.routes,
+           observers_delta);
+  }
   change_.after = interest;
   if (interest.empty()) {
     change_.origins = nullptr;

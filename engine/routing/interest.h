@@ -36,6 +36,15 @@ struct LeafInterest {
   bool empty() const { return direct == 0 && routed == 0 && hub == 0; }
 };
 
+// The part of an interest that cannot respond to requests.
+struct Observers {
+  std::uint32_t local = 0;
+  std::uint32_t siblings = 0;
+  std::uint32_t routes = 0;
+
+  bool empty() const { return local == 0 && siblings == 0 && routes == 0; }
+};
+
 struct Interest {
   std::uint64_t local = 0;
   std::uint64_t imports = 0;
@@ -43,6 +52,7 @@ struct Interest {
   std::uint64_t siblings = 0;
   std::uint64_t routes = 0;
   LeafInterest leafs;  // all clusters together
+  Observers observers;
 
   bool empty() const {
     return local == 0 && imports == 0 && stand_ins == 0 && siblings == 0 && routes == 0 &&
@@ -73,7 +83,11 @@ class InterestTable {
  public:
   // Adds `delta` (negative: takes away) to one count. The change is valid until the next call.
   const InterestChange& add(const Subscription& subscription, InterestSide side,
-                            std::int64_t delta);
+                            std::int64_t delta) {
+    return add(subscription, side, delta, subscription.is_observer ? delta : 0);
+  }
+  const InterestChange& add(const Subscription& subscription, InterestSide side, std::int64_t delta,
+                            std::int64_t observers_delta);
 
   // In the order of subject and queue.
   template <class Visit>

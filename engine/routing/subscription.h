@@ -48,7 +48,9 @@ struct Subscription {
   std::uint32_t weight = 1;  // of a peer's queue subscription: members behind it
   OriginNumber origin = 0;   // of a peer's: the leaf cluster it speaks for
   SubscriptionKind kind = SubscriptionKind::client;
-  bool filters_denied = false;        // wildcard wider than a deny: check each message
+  bool filters_denied : 1 = false;  // wildcard wider than a deny: check each message
+  // It receives requests, but nobody behind it can respond (ADR 88). Set before it is inserted.
+  bool is_observer : 1 = false;
   std::uint16_t forwarded_units = 0;  // of kind peer: see PublishWindows
 
   // Allocate once; destroy() frees. The control line bounds the texts.

@@ -93,6 +93,23 @@ def hash_gets_only_its_own_replies_and_is_no_responder(t):
 
 
 @case5()
+def wildcard_on_another_server_is_no_responder(t):
+    here, there, _ = t.start(3)
+    watcher = t.connect(node=there).subscribe("+/ask")
+    asker = t.nats(here, no_responders=True).sub("_INBOX.a").sync()
+
+    def has_responder():
+        asker.pub("a.ask", "?", reply="_INBOX.a")
+        watcher.receives("?")
+        return not any("503" in line for line in asker.flush())
+    assert not has_responder()
+    responder = t.nats(there).sub("*.ask").sync()
+    sp.wait_until(has_responder, "the responder's subscription")
+    responder.close()
+    sp.wait_until(lambda: not has_responder(), "the responder to be gone")
+
+
+@case5()
 def full_stream_leaves_space_for_retained_messages_and_wills(t):
     t.start(jetstream="max_file_store: 1MB")
     device = t.connect(will=p.Will("home/status", "offline", 1, True))
