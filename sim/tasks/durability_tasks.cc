@@ -134,6 +134,21 @@ void power_cut_and_lost_volume(TaskWorld& world) {
   require_declared_loss(world, last);
 }
 
+// Four of five hold each message, so any three may lose it.
+void three_power_cuts_of_five(TaskWorld& world) {
+  world.api("STREAM.CREATE.S", R"({"name":"S","subjects":["S.>"],"num_replicas":5,)"
+                               R"("metadata":{"rubus.durability":"replicated"}})");
+  const std::uint32_t first = world.leader_of("S") + static_cast<std::uint32_t>(draw(world, 2));
+  const std::uint64_t last = hold_messages(world);
+  world.inject(
+      {FaultKind::power_off, {first % 5, (first + 1) % 5, (first + 2) % 5}, {}, 2'000'000, 0});
+  world.wait(seconds(3));
+  require(publish_eventually(world) - last < 100, "sequences were skipped without a loss");
+  world.end_faults();
+  world.verify("S");
+  require(count_declared_losses(world) == 0, "a loss was declared");
+}
+
 void random_faults(TaskWorld& world) {
   create_replicated_stream(world);
   std::uint64_t last = 0;
@@ -159,10 +174,11 @@ std::vector<Task> durability_tasks() {
       {.name = "durability/storage_outage", .play = survives<FaultKind::outage, 3>},
       {.name = "durability/power_cut", .play = power_cut},
       {.name = "durability/lost_volume", .play = power_cut_and_lost_volume},
+      {.name = "durability/five_replicas", .play = three_power_cuts_of_five},
       {.name = "durability/random_faults", .play = random_faults},
   };
   for (Task& task : tasks) {
-    task.nodes = {3};
+    task.nodes = {task.play == three_power_cuts_of_five ? 5U : 3U};
     task.store_mib = 64;
     task.memory_mib = 256;
     task.has_random_faults = task.play == random_faults;

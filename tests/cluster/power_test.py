@@ -13,6 +13,7 @@ import json
 import mmap
 import os
 import random
+import re
 import signal
 import subprocess
 import sys
@@ -231,6 +232,51 @@ class OneServer(Powered):
             # What a publisher left in an abandoned connection may follow its next connection's.
             own.sort(key=lambda text, firsts=flood.firsts: bisect.bisect(firsts, int(text[-7:])))
             self.assertEqual(own, sorted(set(own)), "each once, in the order of its connection")
+
+
+class ReplicatedDurability(Powered):
+    SERVERS = 3
+
+    def store(self, acked, count):
+        client = self.nodes[0].connect()
+        for _ in range(count):
+            text = f"m{len(acked)}"
+            sequence = self.publish(client, "s.x", text, text)[0]["seq"]
+            self.assertGreater(sequence, max(acked, default=0), "a sequence was used twice")
+            acked[sequence] = text
+
+    def cut_and_return(self, nodes):
+        cut_power(nodes)
+        for node in nodes:
+            node.launch()
+        for node in nodes:
+            node.server.wait_ready()
+
+    def test_only_a_power_cut_of_all_loses_messages_and_the_log_says_which(self):
+        nodes = [self.node() for _ in range(self.SERVERS)]
+        for node in nodes:
+            node.configure(routes=[each.url for each in nodes], cluster="jetstream_peers: 3",
+                           top=f'jetstream {{ store_dir: "{node.disk.place}" }}').launch()
+        for node in nodes:
+            node.server.wait_ready()
+        self.ask(nodes[0].connect(), "INFO", until=lambda answer: "error" not in answer)
+        self.create(nodes[0].connect(), metadata={"rubus.durability": "replicated"})
+        acked = {}
+        self.store(acked, 100)
+        leader = self.leader(nodes[0].connect())
+        self.cut_and_return([leader, next(node for node in nodes if node is not leader)])
+        self.store(acked, 100)
+        self.assertEqual(self.read_all(nodes[0].connect()), acked)
+        self.store(acked, 100)
+        self.cut_and_return(nodes)
+        warning = self.wait_log(nodes, "may have lost acknowledged messages")
+        kept = int(re.search(r"after sequence (\d+)", warning)[1])
+        self.store(acked, 10)
+        client = nodes[0].connect()
+        found = self.read_messages(client, {"first_seq": 1, "last_seq": 300})
+        self.assertEqual({sequence: text for sequence, (text, _) in found.items()},
+                         {sequence: text for sequence, text in acked.items() if sequence <= kept})
+        self.assertEqual(self.ask(client, "STREAM.INFO.S")["state"]["messages"], kept + 10)
 
 
 class Elsewhere(StreamCase):

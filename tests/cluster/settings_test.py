@@ -63,10 +63,19 @@ class Settings(StreamCase):
         sp.wait_until(lambda: 'unknown setting "rubus.durabilty"' in self.logs(), "the warning")
         self.wait_replicated()
 
+    def commit_batch(self, size):
+        for number in range(1, size + 1):
+            headers = f"NATS/1.0\r\nNats-Batch-Id: b\r\nNats-Batch-Sequence: {number}\r\n"
+            headers += "Nats-Batch-Commit: 1\r\n" * (number == size) + "\r\n"
+            answer = self.request(self.client, "s.batch", "part", headers.encode())
+        return json.loads(answer.payload)["seq"]
+
     def test_a_kill_of_all_servers_is_declared_and_reuses_no_sequence(self):
-        self.configure("CREATE", "S", subjects=["s.>"], metadata=REPLICATED)
+        self.configure("CREATE", "S", subjects=["s.>"], metadata=REPLICATED, allow_atomic=True)
         self.wait_replicated("S")
-        last = [self.publish(self.client, "s.x", f"m{n}")[0]["seq"] for n in range(100)][-1]
+        for number in range(1, 101):
+            self.assertEqual(self.publish(self.client, "s.x", "old", number)[0]["seq"], number)
+        self.assertEqual(self.commit_batch(5), 105)
         for node in self.nodes:
             node.server.signal(signal.SIGSTOP)
         for node in self.nodes:
@@ -74,13 +83,21 @@ class Settings(StreamCase):
         for node in self.nodes[:2]:
             node.start()
         self.wait_log(self.nodes[:2], "waits for server 'n3'")
+        watcher = self.nodes[0].connect().sub("$JS.EVENT.ADVISORY.STREAM.POSSIBLE_LOSS.S").sync()
         self.nodes[2].start()
         warning = self.wait_log(self.nodes, "may have lost acknowledged messages")
         kept = int(re.search(r"after sequence (\d+)", warning)[1])
-        self.assertLessEqual(kept, last)
+        self.assertIn(kept, [*range(101), 105], "a batch is kept whole or not at all")
+        advisory = json.loads(watcher.message().payload)
+        self.assertEqual((advisory["last_kept_seq"], advisory["next_seq"]), (kept, kept + 65537))
         client = self.nodes[0].connect()
-        self.assertEqual(self.publish(client, "s.x", "new", "new")[0]["seq"], kept + 65537)
-        self.assertEqual(self.ask(client, "STREAM.INFO.S")["state"]["messages"], kept + 1)
+        again = [self.publish(client, "s.x", "again", number)[0] for number in range(1, 102)]
+        first_lost = min(kept, 100)
+        self.assertEqual([(each["seq"], each.get("duplicate", False)) for each in again],
+                         [(number, True) for number in range(1, first_lost + 1)] +
+                         [(kept + 65537 + number, False) for number in range(101 - first_lost)])
+        self.assertEqual(self.ask(client, "STREAM.INFO.S")["state"]["messages"],
+                         kept + 101 - first_lost)
 
 
 if __name__ == "__main__":

@@ -64,8 +64,8 @@ class References(unittest.TestCase):
 
     def test_the_metrics_are_those_in_the_code(self):
         # rubus_origins, rubus_credit and rubus_core_only are keys of INFO; rubus_sources is one of
-        # a backup.
-        metric = r'"(rubus_(?!(?:origins|credit|core_only|sources)\b)\w+)"'
+        # a backup, and rubus_settings one of /jsz.
+        metric = r'"(rubus_(?!(?:origins|credit|core_only|sources|settings)\b)\w+)"'
         self.assert_same(re.findall(metric, sources("engine/**/*.cc")),
                          first_column(section("docs/metrics.md", "Rubus metrics")), "metrics.md")
 
