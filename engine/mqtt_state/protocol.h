@@ -2,7 +2,6 @@
 // and level 4 for what ADR 86 and 87 add.
 #pragma once
 
-#include "engine/meta/feature_level.h"
 #include "engine/mqtt_state/codec.h"
 
 namespace rubus::mqtt_state {
@@ -10,8 +9,6 @@ namespace rubus::mqtt_state {
 inline constexpr std::string_view state_stream_name = "$MQTT_state";
 // After this long without contact, both sides consider a gateway's connections lost.
 inline constexpr std::int64_t gateway_timeout_seconds = 10;
-// From OrderedPublish, Live and SyncRound on, and the log changes that go with them.
-inline constexpr FeatureLevel ordered_delivery_level = 4;
 inline constexpr std::uint64_t packet_ids = 0xFFFF;
 inline constexpr std::size_t batch_commands_max = 2048;
 

@@ -112,10 +112,12 @@ void PeerLink::announce_change(Account& of, const InterestChange& change) {
   }
   const bool is_queue = !change.queue.empty();
   const auto tell_change = [&](std::uint64_t before, std::uint64_t after, OriginNumber from) {
-    const bool were_observers = from == 0 && before != 0 && has_only_observers(change.before, before);
+    const bool were_observers =
+        from == 0 && before != 0 && has_only_observers(change.before, before);
     const bool are_observers = from == 0 && after != 0 && has_only_observers(change.after, after);
-    const bool is_news =
-        is_queue ? before != after : (before == 0) != (after == 0) || were_observers != are_observers;
+    const bool is_news = is_queue
+                             ? before != after
+                             : (before == 0) != (after == 0) || were_observers != are_observers;
     if (!is_news || !may_tell(change.subject, change.queue)) {
       return;
     }

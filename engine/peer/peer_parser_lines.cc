@@ -143,8 +143,8 @@ PeerResult PeerParser::parse_interest(std::string_view argument) {
   }
   const std::size_t subject = origins + accounts;
   const std::size_t behind = is_gone ? 1 : 2;  // a queue, and its weight unless it is gone
-  const bool is_of_observers =
-      verb_ == Verb::route_interest && is_route && words_.size() == subject + 2 && words_.back() == "0";
+  const bool is_of_observers = verb_ == Verb::route_interest && is_route &&
+                               words_.size() == subject + 2 && words_.back() == "0";
   if (is_of_observers) {
     words_.pop_back();
   }

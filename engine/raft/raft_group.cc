@@ -259,9 +259,9 @@ Instant RaftGroup::due_at() const {
   if (has_failed_) {
     return Instant::never();
   }
-  return std::min(state_.marker.due_at(),
-                  leader_ ? leader_->due_at()
-                          : std::min(campaign_at(), follower_.repair().due_at(leader())));
+  return std::min(
+      state_.marker.due_at(),
+      leader_ ? leader_->due_at() : std::min(campaign_at(), follower_.repair().due_at(leader())));
 }
 
 bool RaftGroup::is_idle() const {

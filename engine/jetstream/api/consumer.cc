@@ -1,6 +1,5 @@
 // $JS.API.CONSUMER.…: consumers are made, changed, shown, paused and removed.
 #include "engine/jetstream/api/consumer.h"
-#include "engine/jetstream/api/extension_settings.h"
 
 #include <algorithm>
 
@@ -10,6 +9,7 @@
 #include "engine/consumer/consumer_feature_rules.h"
 #include "engine/jetstream/api/asset_info.h"
 #include "engine/jetstream/api/call.h"
+#include "engine/jetstream/api/extension_settings.h"
 #include "engine/jetstream/api/page.h"
 #include "engine/jetstream/api/requests.h"
 #include "engine/jetstream/catalogue/feature_gate.h"

@@ -132,7 +132,7 @@ void StateLog::remove_unreferenced() {
 }
 
 bool StateLog::is_ordered() const {
-  return is_ordered_ || feature_level(context) >= ordered_delivery_level;
+  return is_ordered_ || feature_level(context) >= feature::ordered_mqtt;
 }
 
 Verdict StateLog::check_capacity(const StateMessage& message, bool is_replacement) const {

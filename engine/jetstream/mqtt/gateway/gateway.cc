@@ -47,7 +47,7 @@ bool Gateway::is_idle() const {
 
 // Below level 3 MQTT cannot run at all, so this server has not learned the level yet.
 void Gateway::set_feature_level(FeatureLevel level) {
-  context_.is_ordered = context_.is_ordered || level >= ordered_delivery_level;
+  context_.is_ordered = context_.is_ordered || level >= feature::ordered_mqtt;
   context_.has_peers = context_.jetstream.metadata->allows_peers();
   may_degrade_ = context_.is_ordered || level < feature::mqtt_sessions;
   if (!may_degrade_ && context_.unstored.size() > 0) {
