@@ -58,12 +58,16 @@ class PackReader {
   }
   bool truth() { return byte() != 0; }
   std::uint64_t number() {
+    constexpr std::size_t digits_max = 10;
+    const std::string_view bytes = rest_;  // a copy stays in registers
+    const std::size_t end = bytes.size() < digits_max ? bytes.size() : digits_max;
     std::uint64_t value = 0;
-    for (unsigned shift = 0; shift < 64; shift += 7) {
-      const std::uint8_t next = byte();
-      value |= static_cast<std::uint64_t>(next & 0x7FU) << shift;
-      if ((next & 0x80U) == 0) {
-        return has_failed_ || (shift == 63 && next > 1) ? too_large() : value;
+    for (std::size_t at = 0; at < end; ++at) {
+      const auto next = static_cast<std::uint8_t>(bytes[at]);
+      value |= static_cast<std::uint64_t>(next & 0x7FU) << (7 * at);
+      if (next < 0x80) {
+        rest_ = {bytes.data() + at + 1, bytes.size() - at - 1};
+        return at == digits_max - 1 && next > 1 ? too_large() : value;
       }
     }
     return too_large();

@@ -83,6 +83,7 @@ std::string Contents::write(std::uint32_t frames_end, std::uint64_t& file_bytes,
 }
 
 bool Contents::read_body(std::string_view body, std::uint64_t end) {
+  constexpr std::uint64_t reserved_max = 4096;  // the counts are not trusted
   PackReader reader(body);
   const auto stay_before_end = [&reader, end](std::uint64_t offset, std::uint64_t bytes) {
     if (offset + bytes > end) {
@@ -95,7 +96,9 @@ bool Contents::read_body(std::string_view body, std::uint64_t end) {
     const std::uint64_t first = reader.number();
     entries.push_back({log, first, first + reader.number()});
   }
-  for (std::uint64_t left = reader.count(); left > 0; --left) {
+  const std::uint64_t runs = reader.count();
+  messages.reserve(std::min(runs, reserved_max));
+  for (std::uint64_t left = runs; left > 0; --left) {
     const std::uint64_t log = reader.number();
     Stretch run;
     run.first = reader.number();
@@ -110,7 +113,9 @@ bool Contents::read_body(std::string_view body, std::uint64_t end) {
     stay_before_end(run.place.offset, run.bytes);
     messages.push_back({log, run});
   }
-  for (std::uint64_t left = reader.count(); left > 0; --left) {
+  const std::uint64_t records = reader.count();
+  others.reserve(std::min(records, reserved_max));
+  for (std::uint64_t left = records; left > 0; --left) {
     const Record record = read_record(reader);
     others.push_back({record, small_number(reader)});
     stay_before_end(others.back().offset, std::uint64_t{head_bytes} + record.size);

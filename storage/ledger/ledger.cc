@@ -381,6 +381,8 @@ bool Ledger::is_being_erased(const Record& message, Place place) const {
 // Why entries come first: a log may have been opened and dropped in this segment.
 bool Ledger::note(const Contents& contents) {
   begin_segment(contents.segment, contents.before);
+  contents_.messages.reserve(contents.messages.size());
+  contents_.others.reserve(contents.others.size());
   for (const Contents::Entries& each : contents.entries) {
     Log& log = logs_[each.log];
     if (each.last_index < each.first_index || each.last_index >= term_mask) {

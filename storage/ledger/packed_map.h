@@ -136,6 +136,15 @@ class PackedMap {
     // The last lookup, from which a lookup of a later key in the same block continues.
     std::uint64_t recent_key = 0;
     Iterator recent;
+    // The last result of block_for(), for the keys [hint_first, hint_end).
+    typename Blocks::iterator hint;
+    std::uint64_t hint_first = 0;
+    std::uint64_t hint_end = 0;
+
+    Blocks& change_blocks() {
+      hint_end = 0;
+      return blocks;
+    }
   };
 
   static auto first_above(std::vector<Entry>& entries, std::uint64_t key) {
@@ -147,8 +156,14 @@ class PackedMap {
     return packed_ == nullptr || key >= tail_.front().first;
   }
   typename Blocks::iterator block_for(std::uint64_t key) const {
-    const auto after = packed_->blocks.upper_bound(key);
-    return after == packed_->blocks.begin() ? after : std::prev(after);
+    Packed& all = *packed_;
+    if (key < all.hint_first || key >= all.hint_end) {
+      const auto after = all.blocks.upper_bound(key);
+      all.hint = after == all.blocks.begin() ? after : std::prev(after);
+      all.hint_first = after == all.blocks.begin() ? 0 : all.hint->first;
+      all.hint_end = after == all.blocks.end() ? UINT64_MAX : after->first;
+    }
+    return all.hint;
   }
   auto find_open(std::uint64_t key) const {
     return std::find_if(packed_->open.begin(), packed_->open.end(),
@@ -299,7 +314,7 @@ auto PackedMap<Value, Codec>::open(std::uint64_t key) -> std::vector<Entry>& {
 // A short block joins the one before it, if there is space.
 template <class Value, class Codec>
 void PackedMap<Value, Codec>::close_oldest() {
-  Blocks& blocks = packed_->blocks;
+  Blocks& blocks = packed_->change_blocks();
   std::vector<Entry> entries = std::move(packed_->open.front().entries);
   packed_->open.erase(packed_->open.begin());
   const auto after = blocks.erase(blocks.find(entries.front().first));
@@ -328,7 +343,7 @@ void PackedMap<Value, Codec>::pack(std::vector<Entry>& entries, std::size_t coun
   }
   packed_->recent = {};
   packed_->bytes += bytes.size();
-  packed_->blocks.emplace(entries.front().first, bytes);  // the copy has no spare capacity
+  packed_->change_blocks().emplace(entries.front().first, bytes);  // the copy has no spare capacity
   entries.erase(entries.begin(), entries.begin() + static_cast<std::ptrdiff_t>(count));
 }
 
@@ -348,18 +363,18 @@ void PackedMap<Value, Codec>::rebalance(std::vector<Entry>& changed) {
   if (changed.empty()) {
     remove_newest_open();
   } else if (changed.size() == block_entries || changed.front().first != key) {
-    packed_->blocks.erase(key);
+    packed_->change_blocks().erase(key);
     if (changed.size() == block_entries) {
       pack(changed, block_entries / 2);
     }
     key = changed.front().first;
-    packed_->blocks.emplace(key, std::string());
+    packed_->change_blocks().emplace(key, std::string());
   }
 }
 
 template <class Value, class Codec>
 void PackedMap<Value, Codec>::remove_newest_open() {
-  packed_->blocks.erase(packed_->open.back().key);
+  packed_->change_blocks().erase(packed_->open.back().key);
   packed_->open.pop_back();
   if (packed_->blocks.empty()) {
     packed_.reset();
