@@ -11,6 +11,10 @@
 #include <cstdint>
 #include <string_view>
 
+#if defined(__x86_64__) || defined(__aarch64__)
+static_assert(XXH_VECTOR != XXH_SCALAR, "checksums use SSE2 or NEON, which every such CPU has");
+#endif
+
 namespace rubus {
 
 inline std::uint64_t hash_of(std::string_view bytes) {
