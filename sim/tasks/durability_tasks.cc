@@ -137,6 +137,7 @@ void power_cut_and_lost_volume(TaskWorld& world) {
 // Four of five hold each message, so any three may lose it.
 void three_power_cuts_of_five(TaskWorld& world) {
   world.api("STREAM.CREATE.S", R"({"name":"S","subjects":["S.>"],"num_replicas":5,)"
+                               R"("allow_direct":true,)"
                                R"("metadata":{"rubus.durability":"replicated"}})");
   const std::uint32_t first = world.leader_of("S") + static_cast<std::uint32_t>(draw(world, 2));
   const std::uint64_t last = hold_messages(world);
