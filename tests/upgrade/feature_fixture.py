@@ -18,8 +18,9 @@ SESSIONS = (("v3", packets.V3, 1), ("v5", packets.V5, 2))  # client id, version,
 
 
 class FeatureFixture(UpgradeCase):
-    def mqtt(self, client_id, version=packets.V5, *, clean=False):
-        port = self.nodes[0].server.wait_for(r"Listening for MQTT clients on \S+:(\d+)").group(1)
+    def mqtt(self, client_id, version=packets.V5, *, clean=False, node=None):
+        server = (node or self.nodes[0]).server
+        port = server.wait_for(r"Listening for MQTT clients on \S+:(\d+)").group(1)
         connection = self.enterContext(
             socket.create_connection(("127.0.0.1", int(port)), sp.DEADLINE_S))
         client = RawClient(connection, version).send_connect(
