@@ -166,7 +166,7 @@ PASSING = [
                modelled, lambda c: c.after("MAX_DELIVERIES") and (c.ours or 0) > (c.theirs or 0) or
                c.after(r"STREAM\.UPDATE.*TERMINATED")),
     Deliberate("The temporary consumer of a mirror or source is not announced",
-               r"CONSUMER\.(CREATED|DELETED)\.S\.JS_(MIRROR|SRC)#", ABSENT),
+               r"CONSUMER\.(CREATED|DELETED)\.[SU]\.JS_(MIRROR|SRC)#", ABSENT),
     Deliberate("A purge affects only the purged messages", r"ack_floor\.consumer_seq", modelled,
                lambda c: c.after(DELIVERY, PURGE) and (c.ours or 0) < (c.theirs or 0)),
     Deliberate("Stream leaders spread by themselves", r"STREAM\.LEADER_ELECTED.*\.stream$",

@@ -30,6 +30,8 @@ def flatten(value, path, fields):
     elif value and isinstance(value, list) and isinstance(value[0], dict):
         if path.endswith("alternates"):  # ordered by distance, which is equal here
             value = sorted(value, key=str)
+        if path.endswith("sources") and "config" not in path:  # nats-server lists a Go map
+            value = sorted(value, key=lambda source: source["name"])
         for index, each in enumerate(value):
             flatten(each, f"{path}.{index}", fields)
     else:

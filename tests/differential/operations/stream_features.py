@@ -94,6 +94,18 @@ def read_copy(g):
                      api("STREAM.MSG.GET.T", {"seq": g.stream_sequence()}))
 
 
+@operation(4, "copies")
+def change_sources(g):
+    """The idle stream U comes and goes as a second source. S must keep its position."""
+    if "sources" in g.copy and g.allows("step_down"):
+        if "U" not in g.streams:
+            yield create_stream(g, "U")
+        own = [each for each in g.copy["sources"] if each["name"] == "S"]
+        other = [{"name": "U"}]
+        g.copy["sources"] = g.pick(own + other, other + own) if own == g.copy["sources"] else own
+        yield api("STREAM.UPDATE.T", g.copy)
+
+
 @operation(1.5, "copies")
 def promote_mirror(g):
     if "mirror" in g.copy and g.allows("step_down"):
