@@ -25,11 +25,13 @@ def benchmarks(run):
     for clients in (1, 4):
         run.figure(f"core publish x{clients}, msg/s", cluster.bench(
             cluster.pods[0], f"pub core --clients={clients} --msgs={sizes.flood}"))
-    for mode, replicas, count in (("async", 1, sizes.asynchronous),
-                                  ("async", 3, sizes.asynchronous), ("sync", 3, sizes.synchronous)):
+    for mode, replicas, count, durability in (
+            ("async", 1, sizes.asynchronous, "fsync"), ("async", 3, sizes.asynchronous, "fsync"),
+            ("sync", 3, sizes.synchronous, "fsync"), ("sync", 3, sizes.synchronous, "replicated")):
         with run.reporting():
-            stream = run.stream(num_replicas=replicas)
-            run.figure(f"{mode} R{replicas} x4, msg/s", cluster.bench(
+            stream = run.stream(num_replicas=replicas, metadata={"rubus.durability": durability})
+            name = f"{mode} R{replicas} x4" + ", replicated" * (durability == "replicated")
+            run.figure(f"{name}, msg/s", cluster.bench(
                 cluster.leader(stream), f"js pub {mode} {stream}.data --stream={stream} "
                                         f"--clients=4 --msgs={count} --payload=payload"))
             assert (stored := cluster.stored(stream)) == count, f"stored {stored} of {count}"

@@ -74,16 +74,15 @@ class SeaweedVolumes(LocalVolumes):
     """A master, a volume server, a filer, and one mount with a quota for each pod."""
 
     PORTS = {"master": 9333, "volume": 8080, "filer": 8888}
-    MILLICORES = 600  # for all of them together
     USAGE_LAG_S = 75  # a mount checks its quota about once a minute
 
-    def __init__(self, sandbox, size_mib):
+    def __init__(self, sandbox, size_mib, millicores):
         super().__init__(sandbox, size_mib)
         try:
             os.close(os.open("/dev/fuse", os.O_RDWR))
         except OSError as error:
             raise Unsupported(f"SeaweedFS needs FUSE: {error}") from error
-        self.group = sandbox.cgroup("seaweedfs", self.MILLICORES)
+        self.group = sandbox.cgroup("seaweedfs", millicores)  # for all of them together
         self.processes = {}
         sandbox.cleanup.callback(self._stop)
         for service in self.PORTS:
