@@ -78,6 +78,8 @@ tests:
   - {series: 'rubus_jetstream_lost_streams{job="messaging/nats", server_id="a"}', values: 2x30}
   - {series: 'rubus_jetstream_flushes_total{job="messaging/nats", server_id="a"}', values: 0+60x30}
   - {series: 'rubus_jetstream_flush_seconds_total{job="messaging/nats", server_id="a"}', values: 0+30x30}
+  - {series: 'rubus_mqtt_degraded{job="messaging/nats", server_id="a"}', values: 1x30}
+  - {series: 'rubus_raft_declared_losses_total{job="messaging/nats", server_id="a"}', values: 1x30}
   promql_expr_test:
   - expr: count by (alertname) (ALERTS{alertstate="firing"})
     eval_time: 25m
@@ -89,3 +91,5 @@ tests:
     - {labels: '{alertname="NatsDiskFull"}', value: 1}
     - {labels: '{alertname="NatsStreamsLost"}', value: 1}
     - {labels: '{alertname="NatsDiskSlow"}', value: 1}
+    - {labels: '{alertname="NatsMqttDegraded"}', value: 1}
+    - {labels: '{alertname="NatsMessagesPossiblyLost"}', value: 1}

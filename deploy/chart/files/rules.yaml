@@ -78,3 +78,19 @@ groups:
       severity: warning
     annotations:
       summary: "{{ $labels.server_id }} takes {{ $value | humanizeDuration }} per flush: check its disk."
+  - alert: NatsMqttDegraded
+    expr: rubus_mqtt_degraded{job="$JOB"} > 0
+    for: 1m
+    labels:
+      severity: critical
+    annotations:
+      summary: "{{ $labels.server_id }} cannot store MQTT state: only clean sessions and QoS 0 work."
+  - alert: NatsMessagesPossiblyLost
+    # The counter starts again with the process, and a loss always follows a start.
+    expr: |
+      rubus_raft_declared_losses_total{job="$JOB"} > 0
+      unless rubus_raft_declared_losses_total{job="$JOB"} == rubus_raft_declared_losses_total{job="$JOB"} offset 1h
+    labels:
+      severity: warning
+    annotations:
+      summary: "A stream with replicated durability may have lost messages; the log of {{ $labels.server_id }} names it."

@@ -831,3 +831,20 @@ spec:
       for: 10m
       labels:
         severity: warning
+    - alert: NatsMqttDegraded
+      annotations:
+        summary: '{{ $labels.server_id }} cannot store MQTT state: only clean sessions
+          and QoS 0 work.'
+      expr: rubus_mqtt_degraded{job="messaging/nats"} > 0
+      for: 1m
+      labels:
+        severity: critical
+    - alert: NatsMessagesPossiblyLost
+      annotations:
+        summary: A stream with replicated durability may have lost messages; the log
+          of {{ $labels.server_id }} names it.
+      expr: |
+        rubus_raft_declared_losses_total{job="messaging/nats"} > 0
+        unless rubus_raft_declared_losses_total{job="messaging/nats"} == rubus_raft_declared_losses_total{job="messaging/nats"} offset 1h
+      labels:
+        severity: warning
