@@ -29,6 +29,7 @@ jobs:
           - {name: upgrade, command: ./dev upgrade}
           - {name: backups, command: ./dev backups}
           - {name: programs, command: ./dev programs}
+          - {name: home-assistant, command: ./dev home-assistant}
           - {name: artifacts, command: ./dev artifacts}
           - {name: bramble, command: ./dev bramble}
           # A hosted runner's disk is too small for three full 5 GiB volumes.

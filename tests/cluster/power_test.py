@@ -176,6 +176,17 @@ class Powered(StreamCase):
         self.nodes.append(node)
         return node
 
+    def start_cluster(self, top=""):
+        nodes = [self.node() for _ in range(self.SERVERS)]
+        for node in nodes:
+            node.configure(routes=[each.url for each in nodes],
+                           cluster=f"jetstream_peers: {self.SERVERS}",
+                           top=f'jetstream {{ store_dir: "{node.disk.place}" }}\n{top}').launch()
+        for node in nodes:
+            node.server.wait_ready()
+        self.ask(nodes[0].connect(), "INFO", until=lambda answer: "error" not in answer)
+        return nodes
+
 
 class OneServer(Powered):
     def test_everything_acknowledged_is_there_after_each_power_cut(self):
@@ -253,13 +264,7 @@ class ReplicatedDurability(Powered):
             node.server.wait_ready()
 
     def test_only_a_power_cut_of_all_loses_messages_and_the_log_says_which(self):
-        nodes = [self.node() for _ in range(self.SERVERS)]
-        for node in nodes:
-            node.configure(routes=[each.url for each in nodes], cluster="jetstream_peers: 3",
-                           top=f'jetstream {{ store_dir: "{node.disk.place}" }}').launch()
-        for node in nodes:
-            node.server.wait_ready()
-        self.ask(nodes[0].connect(), "INFO", until=lambda answer: "error" not in answer)
+        nodes = self.start_cluster()
         self.create(nodes[0].connect(), metadata={"rubus.durability": "replicated"})
         acked = {}
         self.store(acked, 100)
@@ -343,7 +348,7 @@ class SeveralServers(Powered, upheaval_test.Upheaval):
             step()
 
 
-if __name__ == "__main__":
+def prepare_mounts():
     try:
         begin()
     except OSError as reason:
@@ -352,4 +357,8 @@ if __name__ == "__main__":
     # So that a killed test leaves no names behind.
     os.makedirs("/run/netns", exist_ok=True)
     mount("none", "/run/netns", "tmpfs")
+
+
+if __name__ == "__main__":
+    prepare_mounts()
     cluster_case.main()

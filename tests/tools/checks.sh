@@ -141,6 +141,9 @@ command_upgrade() {
     say "upgrade from $old"
     RUBUS_OLD=$old python3 tests/upgrade/memory_streams_test.py --servers "$new"
     python3 tests/upgrade/rolling_upgrade.py --old "$old" --new "$new" "$@"
+    if grep -q 'Listening for MQTT clients' "$old"; then  # 7ccc37e has neither MQTT nor sources
+      RUBUS_OLD=$old python3 tests/upgrade/rolling_features_test.py --servers "$new"
+    fi
   done
 }
 
@@ -174,6 +177,16 @@ command_programs() {
   refresh=no install_go_tool kine github.com/k3s-io/kine v0.17.6
   need_python_tools taskiq taskiq-nats==0.7.0 taskiq==0.13.0 nats-py==2.17.0
   python3 tests/programs/leader_changes.py --servers "$server" "$@"
+}
+
+command_home_assistant() {
+  [ $# -eq 0 ] || refuse "home-assistant: takes no arguments, got '$1'"
+  setup_build
+  setup_test_packages
+  setup_home_assistant
+  build release rubus
+  with_tools_as_root python3 tests/programs/home_assistant.py \
+    --servers "$root/build/release/rubus" HomeAssistant
 }
 
 command_artifacts() {

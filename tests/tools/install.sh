@@ -218,6 +218,18 @@ setup_valkey() {
   micromamba create -y -q -p "$tools/valkey" -c conda-forge --override-channels valkey-server >&2
 }
 
+# It needs a newer Python than Debian has.
+setup_home_assistant() {
+  local place=$tools/home-assistant
+  local wanted=(homeassistant==2026.12.2 paho-mqtt==2.1.0 aiohasupervisor==0.11.0)
+  [ "$(cat "$place/installed" 2>/dev/null)" != "${wanted[*]}" ] || return 0
+  setup_micromamba || return 1
+  say "micromamba create and pip install: Home Assistant"
+  micromamba create -y -q -p "$place" -c conda-forge --override-channels python=3.14 pip >&2
+  "$place/bin/python" -m pip install -q --root-user-action ignore "${wanted[@]}" >&2
+  echo "${wanted[*]}" >"$place/installed"
+}
+
 setup_soak() {
   need_packages python3-yaml iproute2 e2fsprogs mount || return 1
   command -v fusermount >/dev/null || need_packages fuse3 || return 1
