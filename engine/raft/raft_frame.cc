@@ -14,6 +14,8 @@ namespace {
 
 constexpr std::uint8_t version = 1;
 // Kinds of letters are the places of their bodies in RaftBody, from 1 on.
+constexpr std::uint8_t stale_vote_kind = 37;   // a VoteReply with is_stale
+constexpr std::uint8_t held_reply_kind = 38;   // an AppendReply, followed by `held`
 constexpr std::uint8_t held_append_kind = 39;  // an AppendRequest with wants_held
 constexpr std::uint8_t pulse_kind = 40;
 constexpr std::uint8_t pulse_reply_kind = 41;
@@ -34,9 +36,6 @@ void write(PackWriter& head, const VoteRequest& body) {
 void write(PackWriter& head, const VoteReply& body) {
   head.truth(body.is_trial);
   head.truth(body.is_granted);
-  if (body.is_stale) {
-    head.truth(true);
-  }
 }
 void write(PackWriter& head, const AppendRequest& body) {
   write(head, body.before);
@@ -83,11 +82,21 @@ void write(PackWriter& head, const RepairReply& body) {
   head.number(body.last);
 }
 
+std::uint8_t kind_of(const RaftBody& body) {
+  if (const auto* const append = std::get_if<AppendRequest>(&body); append && append->wants_held) {
+    return held_append_kind;
+  }
+  if (const auto* const reply = std::get_if<AppendReply>(&body);
+      reply && reply->held > reply->index) {
+    return held_reply_kind;
+  }
+  const auto* const vote = std::get_if<VoteReply>(&body);
+  return vote != nullptr && vote->is_stale ? stale_vote_kind
+                                           : static_cast<std::uint8_t>(body.index() + 1);
+}
+
 void write(PackWriter& head, const RaftLetter& letter) {
-  const auto* const append = std::get_if<AppendRequest>(&letter.message.body);
-  head.byte(append != nullptr && append->wants_held
-                ? held_append_kind
-                : static_cast<std::uint8_t>(letter.message.body.index() + 1));
+  head.byte(kind_of(letter.message.body));
   head.number(letter.group.value);
   head.number(letter.message.term);
   std::visit([&head](const auto& body) { write(head, body); }, letter.message.body);
@@ -155,7 +164,6 @@ void read(Reader& reader, VoteRequest& body) {
 void read(Reader& reader, VoteReply& body) {
   body.is_trial = reader.head.truth();
   body.is_granted = reader.head.truth();
-  body.is_stale = !reader.head.rest().empty() && reader.head.truth();
 }
 void read(Reader& reader, AppendRequest& body) {
   read(reader, body.before);
@@ -185,7 +193,6 @@ void read(Reader& reader, AppendReply& body) {
   body.is_refused = reader.head.truth();
   read(reader, body.hint);
   body.is_counted = reader.head.truth();
-  body.held = reader.head.rest().empty() ? 0 : reader.head.number();
 }
 void read(Reader& reader, Beat& body) {
   body.commit = reader.head.number();
@@ -297,6 +304,14 @@ bool read_frame(const Slice& bytes, RaftFrame& frame) {
       AppendRequest& append = letter.message.body.emplace<AppendRequest>();
       append.wants_held = true;
       read(reader, append);
+    } else if (kind == held_reply_kind) {
+      AppendReply& reply = letter.message.body.emplace<AppendReply>();
+      read(reader, reply);
+      reply.held = reader.head.number();
+    } else if (kind == stale_vote_kind) {
+      VoteReply& vote = letter.message.body.emplace<VoteReply>();
+      vote.is_stale = true;
+      read(reader, vote);
     } else {
       read_body(reader, kind, letter.message.body);
     }

@@ -133,7 +133,10 @@ std::vector<RaftFrame> some_frames(BlockPool& pool) {
       SnapshotPiece{{{6, 70}, membership}, 4096, true, Slice::copy_of(pool, "a state")},
       SnapshotReply{70, 5000},
       RepairRequest{0xFFFF'FFFF'FFFF'FFFFU},
-      RepairReply{1, 2}};
+      RepairReply{1, 2},
+      VoteReply{false, true, true},
+      AppendRequest{{7, 11}, 10, {first}, true},
+      AppendReply{5, false, {}, true, 9}};
   std::vector<RaftFrame> frames;
   for (const RaftBody& body : bodies) {
     frames.emplace_back(RaftLetter{{1000}, {}, {12, body}});
@@ -151,7 +154,7 @@ TEST(RaftFrame, reads_back_as_it_was_written_however_the_bytes_arrive) {
     wanted.push_back(bytes_of(frame, pool));
     all += wanted.back();
   }
-  ASSERT_EQ(wanted.size(), std::variant_size_v<RaftBody> + 2);
+  ASSERT_EQ(wanted.size(), std::variant_size_v<RaftBody> + 5);
   for (std::uint64_t seed = 0; seed < 100; ++seed) {
     RandomStream random(seed, "cuts");
     FrameSplitter splitter(pool, 1U << 20U);

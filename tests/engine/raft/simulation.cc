@@ -65,6 +65,7 @@ class Simulation {
   void carry_out(Fault fault, RandomStream& random);
   void crash(Member& member, RandomStream& random, bool is_outage = false);
   void disconnect(const Member& member, RandomStream& random);
+  void crash_several(Fault fault, RandomStream& random);
   void pause(Member& member, RandomStream& random);
   void change_members(Fault fault, const Member& one, RandomStream& random);
   void change(MembershipStep step, MemberId member);
@@ -259,6 +260,14 @@ void Simulation::crash(Member& member, RandomStream& random, bool is_outage) {
 }
 
 // Some of the others see their connection to it close.
+void Simulation::crash_several(Fault fault, RandomStream& random) {
+  for (const std::unique_ptr<Member>& each : world_.members()) {
+    if (fault != Fault::crash_most || chance(random, 70)) {
+      crash(*each, random, fault == Fault::outage);
+    }
+  }
+}
+
 void Simulation::disconnect(const Member& member, RandomStream& random) {
   for (const std::unique_ptr<Member>& each : world_.members()) {
     if (chance(random, 60) && is_awake(*each)) {
@@ -412,11 +421,7 @@ void Simulation::carry_out(Fault fault, RandomStream& random) {
     case Fault::crash_all:
     case Fault::crash_most:
     case Fault::outage:
-      for (const std::unique_ptr<Member>& each : world_.members()) {
-        if (fault != Fault::crash_most || chance(random, 70)) {
-          crash(*each, random, fault == Fault::outage);
-        }
-      }
+      crash_several(fault, random);
       break;
     case Fault::cut:
       wires_.cut(one.id, other.id);
