@@ -141,6 +141,9 @@ class Reading {
   std::vector<std::string> forms(const std::string& verb) const {
     const std::string account = is_route() && setting_.has_account_token ? "a" : "";
     const std::string origin = is_route() && verb[0] == 'L' ? "o" : "";
+    if (verb == "RS+" && is_route()) {  // 0: that digit, the weight of observers
+      return {account + "s", account + "s0", account + "sqw"};
+    }
     if (verb == "RS+" || verb == "LS+") {
       return {origin + account + "s", origin + account + "sqw"};
     }
@@ -157,7 +160,7 @@ class Reading {
 
   bool interest(const std::string& verb, const Words& words) {
     for (const std::string& form : forms(verb)) {
-      if (form.size() != words.size()) {
+      if (form.size() != words.size() || (form.ends_with('0') && words.back() != "0")) {
         continue;
       }
       std::map<char, std::string> word;
@@ -168,8 +171,9 @@ class Reading {
       std::string line = is_gone ? "-" : "+";
       line += " <" + word['o'] + "> <" + word['a'] + "> <" + word['s'] + "> <" + word['q'] + ">";
       if (!is_gone) {
-        const std::optional<long> weight =
-            form.ends_with('w') ? size_of(word['w']) : std::optional<long>(1);
+        const std::optional<long> weight = form.ends_with('w')
+                                               ? size_of(word['w'])
+                                               : std::optional<long>(form.ends_with('0') ? 0 : 1);
         if (!weight) {
           return end("argument error");
         }
