@@ -143,12 +143,13 @@ void store_large_messages(TaskWorld& world, std::size_t count, std::size_t bytes
 
 void catch_up_over_a_slow_route(TaskWorld& world) {
   constexpr std::size_t bytes = 100'000;
-  const int rounds = one_in(world, 4) ? 1 : 10;  // the log is compacted only in the second case
+  const std::uint64_t rounds =
+      one_in(world, 4) ? 1 : 10;  // the log is compacted only in the second case
   world.create_stream("S", R"(,"max_msgs":10)");
   move_leader(world, "S", 0);
   Node& replica = world.nodes()[last_node(world)];
   replica.end(false);
-  for (int round = 0; round < rounds; ++round) {
+  for (std::uint64_t round = 0; round < rounds; ++round) {
     store_large_messages(world, 10, bytes);
   }
   set_rate_of_last_node(world, slow_bytes_per_second);
@@ -156,7 +157,7 @@ void catch_up_over_a_slow_route(TaskWorld& world) {
   world.eventually(seconds(2 * 10 * bytes / slow_bytes_per_second + 20),
                    "a replica does not catch up", [&] {
                      const std::string page = world.monitor(replica, "/jsz?streams=true");
-                     return number_in(page, "last_seq") == static_cast<std::uint64_t>(10 * rounds);
+                     return number_in(page, "last_seq") == 10 * rounds;
                    });
 }
 

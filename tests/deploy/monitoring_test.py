@@ -57,7 +57,8 @@ class Metrics(unittest.TestCase):
         panels = chart.read_json(DASHBOARD)["panels"]
         asked |= names_in(target["expr"] for panel in panels for target in panel["targets"])
         self.assertGreater(len(asked), 20)
-        with pods.Pods(chart.render(chart.USER_VALUES), SERVER) as running:
+        values = chart.USER_VALUES.replace("config:\n", "config:\n  mqtt: {enabled: true}\n", 1)
+        with pods.Pods(chart.render(values), SERVER) as running:
             running.wait_ready()
             running.wait_nats("stream", "add", "S", "--subjects=s", "--replicas=3", "--defaults")
             running.wait_nats("consumer", "add", "S", "C", "--pull", "--defaults")

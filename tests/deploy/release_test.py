@@ -31,7 +31,7 @@ class Workflows(unittest.TestCase):
                                check=True).stdout
         for name in os.listdir(WORKFLOWS):
             with open(os.path.join(WORKFLOWS, name), encoding="utf-8") as file:
-                for command in re.findall(r"\./dev (\w+)", file.read()):
+                for command in re.findall(r"\./dev ([\w-]+)", file.read()):
                     self.assertIn(f"./dev {command} ", usage)
 
 

@@ -10,6 +10,7 @@ import os
 import select
 import socket
 import struct
+import unittest
 
 import process_case
 import server_process as sp
@@ -178,6 +179,7 @@ class Unharmed(ProcessCase):
         self.assertTrue(client.is_closed())
         self.pair.exchange()
 
+    @unittest.skipIf("nats-server" in process_case.BINARY, "nats-server closes at once")
     def test_a_refused_client_can_finish_writing_its_login(self):
         server, _ = self.start_with("authorization { token: right }")
         client = self.connect(server, {"auth_token": "wrong"})
