@@ -51,10 +51,12 @@ def performance(_: str, options: argparse.Namespace) -> tuple[str, str]:
     for name in BENCHMARKS:
         generator = ["--generator", options.build / "rubus-load"] * (name in ("streams", "core"))
         tables.append(output_of(sys.executable, ROOT / "bench/run.py", name, *generator,
-                                "--server", options.build / "rubus", *["--quick"] * options.quick))
+                                "--server", options.build / "rubus",
+                                "--quick" if options.quick else f"--runs={options.runs}"))
     peer = output_of(TOOLS / "bin/nats-server", "-v").split()[-1].removeprefix("v")
     disk = output_of("findmnt", "-no", "FSTYPE", "-T", os.environ.get("TMPDIR", "/tmp")).split()[-1]
-    return "\n".join(tables), f" and {disk}, beside nats-server {peer}"
+    return "\n".join(tables), (f" and {disk}, beside nats-server {peer}. "
+                               f"Runs for each value: {1 if options.quick else options.runs}")
 
 
 def availability_table(output: str) -> str:
@@ -109,6 +111,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(prog="./dev report", description=__doc__)
     parser.add_argument("page", nargs="?", choices=measurers, help="only this one")
     parser.add_argument("--build", type=Path, default=ROOT / "build/release")
+    parser.add_argument("--runs", type=int, default=3, help="for each median (%(default)s)")
     parser.add_argument("--quick", action="store_true",
                         help="tiny sizes, to try the command; writes to build/report, not to docs")
     options = parser.parse_args()
