@@ -237,6 +237,10 @@ bool RaftWorld::take_news(Member& member) {
 void RaftWorld::deliver(Flight flight) {
   Member& to = member(flight.letter.to.value);
   if (to.is_up()) {
+    // This world has no GroupTable, so a beat's reply stands for that of a pulse.
+    if (std::holds_alternative<BeatReply>(flight.letter.message.body)) {
+      to.context->answered_pulses[flight.from] = ++to.context->last_pulse;
+    }
     step(to, [&flight](RaftGroup& each) { each.on_message(flight.from, flight.letter.message); });
   }
 }
