@@ -11,6 +11,7 @@ from fault_phases import ELECTIONS
 from harness import DEADLINE_S, MIB, log, poll
 from readings import PAYLOAD_BYTES, Readings
 from runner import Phase
+from volumes import takes_synced_write
 
 SLOWEST_COPY_MIB_PER_S = 1
 
@@ -76,6 +77,9 @@ class AgedStream:
         pod = self.cluster.follower(self.stream)
         pod.kill()
         shutil.rmtree(pod.volume / "jetstream")
+        # Unlike a new volume, a SeaweedFS mount stays full until it next checks its quota.
+        poll(lambda: takes_synced_write(pod.volume), "the wiped volume to accept writes",
+             self.deadline_s)
         pod.start()
         self.wait_replicated()
         return pod
