@@ -272,6 +272,7 @@ class ReplicatedDurability(Powered):
         self.cut_and_return([leader, next(node for node in nodes if node is not leader)])
         self.store(acked, 100)
         self.assertEqual(self.read_all(nodes[0].connect()), acked)
+        self.wait_whole(nodes[0].connect())
         self.store(acked, 100)
         self.cut_and_return(nodes)
         warning = self.wait_log(nodes, "may have lost acknowledged messages")

@@ -73,6 +73,7 @@ class Settings(StreamCase):
     def test_a_kill_of_all_servers_is_declared_and_reuses_no_sequence(self):
         self.configure("CREATE", "S", subjects=["s.>"], metadata=REPLICATED, allow_atomic=True)
         self.wait_replicated("S")
+        self.wait_whole(self.client)
         for number in range(1, 101):
             self.assertEqual(self.publish(self.client, "s.x", "old", number)[0]["seq"], number)
         self.assertEqual(self.commit_batch(5), 105)
