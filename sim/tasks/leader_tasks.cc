@@ -1,5 +1,6 @@
 // A leader change is a delay, not an error (ADR 78). Strict clients on the nodes that stay up work
 // through planned changes, or through the crash of a leader.
+#include <algorithm>
 #include <deque>
 #include <set>
 #include <string>
@@ -7,6 +8,7 @@
 #include "engine/base/text_number.h"
 #include "sim/tasks/strict_client.h"
 #include "sim/tasks/task.h"
+#include "sim/world/requester.h"
 
 namespace rubus::sim {
 namespace {
@@ -184,6 +186,64 @@ void vary_shards_and_leaf(Scenario& scenario) {
   }
 }
 
+// Repeats the request until its response has that field, and returns the field.
+std::uint64_t ask_for_number(TaskWorld& world, Requester& client, const std::string& subject,
+                             const std::string& payload, std::string_view field) {
+  std::uint64_t number = 0;
+  client.add({subject, payload, [&](const Frame& frame) {
+                return (number = number_in(frame.payload(), field)) != 0;
+              }});
+  for (const Instant end = world.now() + seconds(20); !client.is_idle(); client.poll()) {
+    require(world.now() < end, "no response to " + client.describe());
+    world.wait(milliseconds(2));
+  }
+  return number;
+}
+
+// The old leader wakes up alone, and finds a request before it notices that.
+void read_from_a_deposed_leader(TaskWorld& world) {
+  world.create_stream("S");
+  const std::uint32_t old = world.leader_of("S");
+  Requester reader(world.stage(), world.nodes(), "reader", old, 1);
+  Requester writer(world.stage(), world.nodes(), "writer", (old + 1) % 3, 1);
+  ask_for_number(world, reader, "S.a", "first", "seq");
+  const Instant ask_at = world.now() + milliseconds(3900);
+  world.inject({FaultKind::partition, {old}, {}, 6'000'000, 0});
+  world.inject({FaultKind::freeze, {old}, {}, 4'000'000, 0});
+  const std::uint64_t written = ask_for_number(world, writer, "S.a", "second", "seq");
+  world.wait(std::max(ask_at - world.now(), Duration()));
+  const std::uint64_t read = ask_for_number(world, reader, "$JS.API.STREAM.INFO.S", {}, "last_seq");
+  require(read == written, "a deposed leader answers with an old state");
+  reader.close();
+  writer.close();
+}
+
+// Publishes that were queued at an isolated leader must not be stored when it leads again.
+void return_to_a_deposed_leader(TaskWorld& world) {
+  world.create_stream("S");
+  const std::uint32_t old = world.leader_of("S");
+  LoadConnection flood(world.stage(), world.nodes()[old], "flood", "_INBOX.flood");
+  flood.allow_disconnect();
+  world.wait(milliseconds(50));
+  // The followers get every entry, so the old leader keeps its state.
+  world.inject({FaultKind::one_way, {(old + 1) % 3, (old + 2) % 3}, {}, 3'000'000, 0});
+  for (int round = 0; round < 100; ++round) {
+    for (int message = 0; message < 20; ++message) {
+      flood.publish("S.a", "_INBOX.flood", std::string(4000, 'x'));
+    }
+    flood.flush();
+    world.wait(milliseconds(3));
+  }
+  flood.close();
+  world.wait(seconds(8));
+  move_leader(world, "S", (old + 1) % 3);
+  const std::uint64_t before = number_in(world.api("STREAM.INFO.S"), "last_seq");
+  move_leader(world, "S", old);
+  world.wait(seconds(1));
+  require(number_in(world.api("STREAM.INFO.S"), "last_seq") == before,
+          "a leader stores publishes of its earlier term");
+}
+
 }  // namespace
 
 std::vector<Task> leader_tasks() {
@@ -196,7 +256,15 @@ std::vector<Task> leader_tasks() {
            .play = crash_the_leader,
            .nodes = {3, 3, 3, 4, 4},
            .has_random_faults = false,
-           .configure = vary_shards}};
+           .configure = vary_shards},
+          {.name = "leaders/deposed",
+           .play = read_from_a_deposed_leader,
+           .nodes = {3},
+           .has_random_faults = false},
+          {.name = "leaders/returned",
+           .play = return_to_a_deposed_leader,
+           .nodes = {3},
+           .has_random_faults = false}};
 }
 
 }  // namespace rubus::sim
