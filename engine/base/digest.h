@@ -4,8 +4,10 @@
 // Not cryptographic; it only has to notice that two runs differ.
 #pragma once
 
+#include <bit>
 #include <cstddef>
 #include <cstdint>
+#include <cstring>
 #include <string_view>
 
 namespace rubus {
@@ -20,17 +22,18 @@ class Digest {
   }
   void add(std::string_view bytes) {
     add(static_cast<std::uint64_t>(bytes.size()));
-    std::uint64_t word = 0;
-    std::size_t filled = 0;
-    for (const char byte : bytes) {
-      word = (word << 8U) | static_cast<unsigned char>(byte);
-      if (++filled == 8) {
-        add(word);
-        word = 0;
-        filled = 0;
-      }
+    const char* at = bytes.data();
+    const char* const end = at + bytes.size();
+    for (; end - at >= 8; at += 8) {
+      std::uint64_t word = 0;
+      std::memcpy(&word, at, sizeof word);
+      add(std::endian::native == std::endian::big ? word : __builtin_bswap64(word));
     }
-    if (filled != 0) {
+    if (at != end) {
+      std::uint64_t word = 0;
+      for (; at != end; ++at) {
+        word = (word << 8U) | static_cast<unsigned char>(*at);
+      }
       add(word);
     }
   }

@@ -153,7 +153,7 @@ def fields(data):
 def read_body(data):
     """An object as sent. Helm writes its own records, which are Secrets, as protocol buffers."""
     if not data.startswith(b"k8s\0"):
-        return yaml.safe_load(data)
+        return yaml.load(data, yaml.CSafeLoader)
     secret = list(fields(dict(fields(data[4:]))[2]))
     metadata = list(fields(dict(secret)[1]))
     entries = [dict(fields(value)) for number, value in secret if number == 2]

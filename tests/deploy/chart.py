@@ -57,7 +57,8 @@ def helm(*arguments, values=None, environment=None):
             command += ["--values", path]
         done = subprocess.run(
             command, capture_output=True, text=True, check=False, timeout=120,
-            env={"HOME": home, "PATH": os.environ["PATH"], **(environment or {})})
+            # Helm runs briefly and spends a quarter of that time collecting garbage.
+            env={"HOME": home, "PATH": os.environ["PATH"], "GOGC": "off", **(environment or {})})
     if done.returncode != 0:
         raise Refused(done.stderr)
     return done.stdout
@@ -124,7 +125,7 @@ def live_config(objects):
 
 def read_yaml(path):
     with open(path, encoding="utf-8") as file:
-        return yaml.safe_load(file)
+        return yaml.load(file, yaml.CSafeLoader)
 
 
 def read_json(path):

@@ -18,6 +18,8 @@ ROOT = os.path.dirname(os.path.dirname(HERE))
 TIDY = os.path.join(HERE, "tidy.py")
 COPIED = ("engine/base", "engine/seam", ".clang-format", "tests/tidy")
 CROSS = "aarch64-linux-gnu-"
+CCACHE = (["env", "CCACHE_SLOPPINESS=include_file_mtime,include_file_ctime", "ccache"]
+          if shutil.which("ccache") else [])
 
 # what is planted into an archive: (name, rule, what the finding must hold, C++ text)
 ARCHIVE_SINS = [
@@ -234,8 +236,10 @@ class Scratch:
         os.makedirs(os.path.join(self.root, "build"), exist_ok=True)
         for source in sources:
             objects.append(os.path.join(self.root, "build", os.path.basename(source) + ".o"))
-            subprocess.run([prefix + "g++", "-std=c++20", "-O1", "-D_GLIBCXX_ASSERTIONS", "-w",
-                            "-I", self.root, "-c", source, "-o", objects[-1]], check=True)
+            # Relative paths, so that ccache recognizes the source in the next scratch folder.
+            subprocess.run([*CCACHE, prefix + "g++", "-std=c++20", "-O1", "-D_GLIBCXX_ASSERTIONS",
+                            "-w", "-I.", "-c", os.path.relpath(source, self.root), "-o",
+                            os.path.relpath(objects[-1], self.root)], cwd=self.root, check=True)
         library = os.path.join(self.root, "build", "librubus_engine.a")
         if os.path.exists(library):
             os.remove(library)

@@ -1,7 +1,9 @@
 """Rules on the text: banned words, format, header shape, tests that nobody runs, the fixed top
 level."""
 
+import hashlib
 import os
+import pathlib
 import re
 import shutil
 import subprocess
@@ -113,8 +115,13 @@ def check_format(tree, notes):
     if not tree.has(".clang-format"):
         notes.append("format: not checked, no .clang-format")
         return
-    paths = tree.cpp()
-    seen = set()
+    # The formatter takes ten seconds for the tree, so the build folder remembers clean files.
+    digests = {path: hashlib.sha256((tree.text(".clang-format") + tree.text(path)).encode())
+               .hexdigest() for path in tree.cpp()}
+    record = pathlib.Path(tree.root, "build", "formatted.txt")
+    clean = set(record.read_text().split()) if record.exists() else set()
+    paths = [path for path, digest in digests.items() if digest not in clean]
+    seen, has_finished = set(), True
     for begin in range(0, len(paths), 40):
         done = subprocess.run([tool, "--dry-run", "-Werror", *paths[begin:begin + 40]],
                               cwd=tree.root, capture_output=True, text=True, check=False)
@@ -122,3 +129,6 @@ def check_format(tree, notes):
             if match.group(1) not in seen:
                 seen.add(match.group(1))
                 yield Finding(match.group(1), match.group(2), "format", "run ./dev format")
+        has_finished = has_finished and done.returncode == 0
+    if has_finished and record.parent.is_dir():
+        record.write_text("\n".join(digests.values()))
