@@ -16,6 +16,8 @@ else
 fi
 mkdir -p "$found" "$grown"
 arguments=("$grown")
+# Unless a time is given, the test of a fast parser ends early.
+[ -n "${RUBUS_FUZZ_SECONDS:-}" ] || arguments+=(-runs=10000)
 [ ! -d "fuzz/corpus/$name" ] || arguments+=("fuzz/corpus/$name")
 [ ! -f "fuzz/dictionaries/$name.dict" ] || arguments+=("-dict=fuzz/dictionaries/$name.dict")
 
