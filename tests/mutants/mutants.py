@@ -30,6 +30,7 @@ PROGRAMS = {"sim": "rubus-sim", "raft": "component_simulation", "store": "compon
             "recover": "component_simulation"}
 BOTH_JOURNAL_MODES = ["store in_place", "store append_only"]  # what "seek: store" stands for
 STUCK_AFTER = 300  # seconds, for that many seeds
+USAGE_ERROR = 2  # the exit status for a wrong command line, which detects no mutant
 CHOICE = """#include <cstdlib>
 namespace rubus {
 extern const int mutant;
@@ -202,6 +203,8 @@ class Search:
         found = re.search(r"^seed (\d+): (.*)", text, re.M)
         if found:
             self.seeds, self.told = int(found.group(1)), found.group(2)
+        elif status == USAGE_ERROR:
+            sys.exit(f"the simulator does not accept '{self.seeker}': {text.strip()[-150:]}")
         elif status != 0:
             self.told = (f"does not end, from seed {first} on" if status is None else
                          f"ends with {status}, from seed {first} on: {text.strip()[-150:]}")
