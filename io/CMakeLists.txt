@@ -104,6 +104,7 @@ add_library(rubus_io STATIC
   commands/stored_stream.cc
   commands/stream_commands.cc
   commands/stream_copy.cc
+  commands/stream_redrive.cc
   commands/stream_text.cc
   backup/archive_check.cc
   backup/backup_client.cc

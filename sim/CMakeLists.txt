@@ -108,6 +108,7 @@ target_link_libraries(rubus_sim_world PUBLIC rubus_flags rubus_shard rubus_sim_d
 add_library(rubus_sim_tasks STATIC
   tasks/access_tasks.cc
   tasks/backup_steps.cc
+  tasks/consumer_setting_tasks.cc
   tasks/copy_tasks.cc
   tasks/durability_tasks.cc
   tasks/feature_tasks.cc

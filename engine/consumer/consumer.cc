@@ -1,12 +1,16 @@
 #include "engine/consumer/consumer.h"
 
 #include <algorithm>
+#include <iterator>
 
 #include "engine/base/ensure.h"
+#include "engine/consumer/key_order.h"
 
 namespace rubus {
 
 namespace {
+
+using End = LeavingMessages::End;
 
 constexpr std::uint64_t dead_letter_checkpoint_bytes = 12;
 
@@ -16,37 +20,7 @@ MessageFilter filter_for(const ConsumerConfig& config, const Stream& stream) {
   return {stream.messages(), std::move(patterns)};
 }
 
-void write_pending(PackWriter& writer, const PendingMessage& message) {
-  writer.number(message.sequence);
-  writer.number(message.consumer_sequence);
-  writer.number(message.deliveries);
-}
-
-PendingMessage read_pending(PackReader& reader) {
-  PendingMessage message;
-  message.sequence = reader.number();
-  message.consumer_sequence = reader.number();
-  message.deliveries = static_cast<std::uint32_t>(reader.number());
-  if (message.consumer_sequence == 0 || message.deliveries == 0) {
-    reader.fail();
-  }
-  return message;
-}
-
 }  // namespace
-
-std::uint64_t consumer_config_bytes(const ConsumerConfig& config) {
-  std::uint64_t bytes = config.description.size() + config.priority_groups.size() * 64 +
-                        config.backoff.size() * 8 + config.deliver_subject.size() +
-                        config.deliver_group.size() + 3 * config.filter_subject.size();
-  for (const auto& [key, value] : config.metadata) {
-    bytes += 64 + key.size() + value.size();
-  }
-  for (const std::string& filter : config.filter_subjects) {
-    bytes += 64 + 2 * filter.size();
-  }
-  return bytes;
-}
 
 bool Consumer::load_start(const ConsumerConfig& config, const Stream& stream) {
   return config.deliver_policy != DeliverPolicy::by_start_time || !config.start_time.has_value() ||
@@ -92,8 +66,7 @@ void Consumer::begin(const Stream& stream) {
       break;
   }
   gapless_from_ = next_;
-  const std::uint64_t first = first_round_.empty() ? next_ : first_round_.front();
-  delivered_ = {0, first - 1, std::nullopt};
+  delivered_ = {0, first_unread() - 1, std::nullopt};
   ack_floor_ = delivered_;
   left_ = first_round_.size() + count_.begin(filter_, next_);
 }
@@ -103,16 +76,7 @@ void Consumer::begin_with_last(const Stream& stream) {
   next_ = messages.end();
   if (config_.deliver_policy == DeliverPolicy::last) {
     std::uint64_t last = 0;
-    const auto look_at = [&last](const StreamSubject& subject) {
-      last = std::max(last, subject.last);
-      return true;
-    };
-    if (filter_.matches_all()) {
-      messages.subjects().for_each_matching(">", look_at);
-    }
-    for (const std::string& pattern : filter_.patterns()) {
-      messages.subjects().for_each_matching(pattern, look_at);
-    }
+    filter_.for_each_subject([&](const StreamSubject& each) { last = std::max(last, each.last); });
     next_ = last == 0 ? next_ : last;
     return;
   }
@@ -132,10 +96,9 @@ bool Consumer::tracks_unmatched() const {
   first_round_.for_each([&](std::uint64_t each) { found = found || is_unmatched(each); });
   pending_.for_each(
       [&](const PendingMessage& each) { found = found || is_unmatched(each.sequence); });
-  for (const auto& [sequence, letter] : dead_letters_) {
-    found = found || is_unmatched(sequence);
-  }
-  return found;
+  return found || std::ranges::any_of(deferred_.held(), is_unmatched) ||
+         std::ranges::any_of(dead_letters_, is_unmatched,
+                             [](const auto& each) { return each.first; });
 }
 
 void Consumer::configure(ConsumerConfig config, const Stream& stream) {
@@ -154,15 +117,38 @@ void Consumer::configure(ConsumerConfig config, const Stream& stream) {
   }
 }
 
-std::uint64_t Consumer::first_unacknowledged() const {
-  return pending_.empty() ? delivered_.stream + 1 : ack_floor_.stream + 1;
+SequencePair Consumer::reported_ack_floor() const {
+  SequencePair floor = ack_floor_;
+  if (!config_.settings.order_by.empty()) {
+    floor.consumer = delivered_.consumer;
+    pending_.for_each([&floor](const PendingMessage& each) {
+      floor.consumer = std::min(floor.consumer, each.consumer_sequence - 1);
+    });
+  }
+  return floor;
 }
 
-void Consumer::reset(std::uint64_t sequence) {
+// Redriven copies stay, because the dead-letter stream may no longer have them.
+void Consumer::forget_delivered(std::uint64_t repeated_from) {
+  const auto is_repeated = [&](std::uint64_t each) {
+    return each >= repeated_from && filter_.messages().has(each);
+  };
+  while (!leaving_.empty()) {
+    const std::uint64_t each = leaving_.all().begin()->first;
+    leaving_.end(each, is_repeated(each) || deferred_.contains(each) ? End::returned : End::lost);
+  }
+  deferred_.restart(is_repeated);
   pending_.clear();
   dead_letters_.clear();
   first_round_ = {};
   cursor_ = {};
+  if (key_order_ != nullptr) {
+    key_order_->clear();
+  }
+}
+
+void Consumer::reset(std::uint64_t sequence) {
+  forget_delivered(sequence);
   next_ = std::max<std::uint64_t>(sequence, 1);
   gapless_from_ = next_;
   delivered_ = {0, next_ - 1, std::nullopt};
@@ -194,19 +180,25 @@ void Consumer::on_removed(const Stream::Removed& removed) {
     if (--left_ == 0 && !first_round_.empty()) {
       first_round_ = {};
     }
+    if (key_order_ != nullptr) {
+      key_order_->on_removed_unread(filter_.messages().subjects().at(removed.subject).name());
+    }
   }
   if (!dead_letters_.empty()) {
     dead_letters_.erase(removed.sequence);
   }
-  if (pending_.empty()) {
+  if (deferred_.release(removed.sequence)) {
+    drop(removed.sequence, End::lost);
+  }
+  if (pending_.empty() || deferred_.contains(removed.sequence)) {
     return;
   }
   if (const std::optional<PendingMessage> message = pending_.find(removed.sequence)) {
-    if (!pending_.exhausted().contains(removed.sequence)) {
+    if (!pending_.exhausted().contains(removed.sequence) && !leaving_.contains(removed.sequence)) {
       given_up_.push_back(
           {removed.is_purged ? GivenUp::Reason::purged : GivenUp::Reason::removed, *message});
     }
-    drop_pending(removed.sequence);
+    drop(removed.sequence, End::lost);
   }
 }
 
@@ -214,13 +206,10 @@ void Consumer::on_emptied(std::uint64_t next) {
   if (!pending_.empty()) {
     given_up_.push_back({GivenUp::Reason::purged, {}});
   }
-  pending_.clear();
-  dead_letters_.clear();
-  first_round_ = {};
+  forget_delivered(std::numeric_limits<std::uint64_t>::max());
   left_ = 0;
   count_ = {};
   next = std::max(next, next_);
-  cursor_ = {};
   next_ = next;
   delivered_.stream = next - 1;
   ack_floor_.consumer = delivered_.consumer;
@@ -239,6 +228,14 @@ void Consumer::collect_due(Instant now) {
 }
 
 std::optional<NextMessage> Consumer::next(const Stream& stream, std::uint64_t last, Instant now) {
+  if (const std::optional<NextMessage> again = next_redelivery(now); again || room() == 0) {
+    return again;
+  }
+  return deferred_.undelivered() > 0 ? NextMessage{deferred_.first(), 1}
+                                     : next_unread(stream, last);
+}
+
+std::optional<NextMessage> Consumer::next_redelivery(Instant now) {
   is_looking_ = false;
   collect_due(now);
   while (!pending_.queued().empty()) {
@@ -248,7 +245,7 @@ std::optional<NextMessage> Consumer::next(const Stream& stream, std::uint64_t la
     }
     exhaust(message);  // a NAK after its last delivery
   }
-  return room() > 0 && left_ > 0 ? next_new(stream, last) : std::nullopt;
+  return std::nullopt;
 }
 
 void Consumer::exhaust(const PendingMessage& message) {
@@ -256,7 +253,10 @@ void Consumer::exhaust(const PendingMessage& message) {
   given_up_.push_back({GivenUp::Reason::deliveries, message});
 }
 
-std::optional<NextMessage> Consumer::next_new(const Stream& stream, std::uint64_t last) {
+std::optional<NextMessage> Consumer::next_unread(const Stream& stream, std::uint64_t last) {
+  if (left_ == 0) {
+    return std::nullopt;
+  }
   const MessageTable& messages = stream.messages();
   while (!first_round_.empty()) {
     const std::uint64_t sequence = first_round_.front();
@@ -282,6 +282,24 @@ bool Consumer::pass_over(const Stream& stream, std::uint64_t sequence) {
   return true;
 }
 
+void Consumer::advance_past(std::uint64_t sequence) {
+  if (!count_.lacks(sequence)) {
+    ensure(left_ > 0, "a message that is handed out was counted");
+    --left_;
+  }
+  count_.pass(sequence);
+  while (!first_round_.empty() && first_round_.front() < sequence) {
+    first_round_.pop_front();  // gone meanwhile
+  }
+  if (first_round_.empty()) {
+    next_ = sequence + 1;
+  } else if (left_ == 0) {
+    first_round_ = {};  // the rest is gone
+  } else {
+    first_round_.pop_front();
+  }
+}
+
 std::uint64_t Consumer::deliver(const NextMessage& message, const EventTime& time) {
   const std::uint64_t consumer_sequence = ++delivered_.consumer;
   delivered_.last_active = time.wall;
@@ -291,20 +309,8 @@ std::uint64_t Consumer::deliver(const NextMessage& message, const EventTime& tim
     pending_.put({message.sequence, before->consumer_sequence, message.deliveries}, time);
     return consumer_sequence;
   }
-  if (!count_.lacks(message.sequence)) {
-    ensure(left_ > 0, "a message that is handed out was counted");
-    --left_;
-  }
-  count_.pass(message.sequence);
-  while (!first_round_.empty() && first_round_.front() < message.sequence) {
-    first_round_.pop_front();  // gone meanwhile
-  }
-  if (first_round_.empty()) {
-    next_ = message.sequence + 1;
-  } else if (left_ == 0) {
-    first_round_ = {};  // the rest is gone
-  } else {
-    first_round_.pop_front();
+  if (deferred_.empty() || !deferred_.take(message.sequence)) {
+    advance_past(message.sequence);
   }
   delivered_.stream = std::max(delivered_.stream, message.sequence);
   if (config_.ack_policy == AckPolicy::none) {
@@ -318,15 +324,29 @@ std::uint64_t Consumer::deliver(const NextMessage& message, const EventTime& tim
 
 // ---- acknowledgements ---------------------------------------------------------------------------
 
-// The floor rises with the oldest pending message, past acknowledged messages and dead letters.
-void Consumer::drop_pending(std::uint64_t sequence) {
+void Consumer::erase_pending(std::uint64_t sequence, End how) {
   pending_.erase(sequence);
+  leaving_.end(sequence, how);
+  deferred_.erase_copy(sequence);
+  if (key_order_ != nullptr) {
+    key_order_->on_finished(sequence);
+  }
+}
+
+// The floor rises with the oldest pending or held message, past acknowledged messages and dead
+// letters. A redriven copy may lie below it.
+void Consumer::drop(std::uint64_t sequence, End how) {
+  erase_pending(sequence, how);
   if (pending_.empty()) {
     ack_floor_.consumer = delivered_.consumer;
     ack_floor_.stream = delivered_.stream;
-  } else if (const PendingMessage first = pending_.first(); sequence < first.sequence) {
+  } else if (const PendingMessage first = pending_.first();
+             sequence < first.sequence && !deferred_.contains(first.sequence)) {
     ack_floor_.consumer = first.consumer_sequence - 1;
     ack_floor_.stream = first.sequence - 1;
+  }
+  if (!deferred_.held().empty()) {
+    ack_floor_.stream = std::min(ack_floor_.stream, *deferred_.held().begin() - 1);
   }
 }
 
@@ -347,7 +367,7 @@ void Consumer::acknowledge(std::uint64_t sequence, WallTime wall,
     acknowledge_up_to(sequence, wall, settled);
   } else if (pending_.contains(sequence)) {
     settled.push_back(sequence);
-    drop_pending(sequence);
+    drop(sequence, End::moved);
     ack_floor_.last_active = wall;
   }
   if (!dead_letters_.empty() && dead_letters_.erase(sequence) > 0) {
@@ -369,8 +389,32 @@ void Consumer::apply(const ConsumerEvent& event, const EventTime& time) {
       break;
     case ConsumerEvent::Kind::dead_letter:
       if (message.has_value()) {
-        dead_letters_[event.sequence] = {message->consumer_sequence, message->deliveries};
-        pending_.erase(event.sequence);  // as in nats-server, the next ack moves the floor
+        if (!deferred_.contains(event.sequence)) {
+          dead_letters_[event.sequence] = {message->consumer_sequence, message->deliveries};
+        }
+        erase_pending(event.sequence, End::returned);  // as in nats-server, the floor stays
+      }
+      break;
+    case ConsumerEvent::Kind::held_back:
+      if ((left_ > 0 || count_.lacks(event.sequence)) && event.sequence >= first_unread()) {
+        advance_past(event.sequence);
+        deferred_.hold(event.sequence);
+      }
+      break;
+    case ConsumerEvent::Kind::leaving:
+      if (message.has_value()) {
+        pending_.stop_timer(event.sequence);
+        leaving_.begin(event.sequence, event.value != 0, event.text);
+      }
+      break;
+    case ConsumerEvent::Kind::released:
+      if (deferred_.release(event.sequence) || leaving_.contains(event.sequence)) {
+        drop(event.sequence, End::lost);
+      }
+      break;
+    case ConsumerEvent::Kind::redriven:
+      if (!message.has_value()) {
+        deferred_.add_copy(event.sequence, static_cast<std::uint64_t>(event.value), event.text);
       }
       break;
     case ConsumerEvent::Kind::reset:
@@ -401,7 +445,7 @@ std::optional<PendingMessage> Consumer::find_pending(std::uint64_t sequence) con
 std::uint64_t Consumer::memory_bytes() const {
   return pending_.memory_bytes() + dead_letters_.size() * (40 + 2 * dead_letter_checkpoint_bytes) +
          first_round_.memory_bytes() + cursor_.memory_bytes() + count_.memory_bytes() +
-         consumer_config_bytes(config_);
+         deferred_.memory_bytes() + leaving_.memory_bytes() + consumer_config_bytes(config_);
 }
 
 std::size_t Consumer::redelivered() const {
@@ -415,14 +459,15 @@ bool Consumer::is_done_with(std::uint64_t sequence, SubjectNumber subject) const
     return true;
   }
   return sequence < next_ && !first_round_.contains(sequence) && !pending_.contains(sequence) &&
-         !dead_letters_.contains(sequence);
+         !dead_letters_.contains(sequence) && !deferred_.contains(sequence);
 }
 
 // ---- checkpoints --------------------------------------------------------------------------------
 
 std::uint64_t Consumer::checkpoint_bytes() const {
   return 64 + first_round_.size() * 4 + pending_.size() * PendingMessages::checkpoint_bytes_each +
-         dead_letters_.size() * dead_letter_checkpoint_bytes;
+         dead_letters_.size() * dead_letter_checkpoint_bytes + deferred_.checkpoint_bytes() +
+         leaving_.checkpoint_bytes();
 }
 
 void Consumer::write(PackWriter& writer) const {
@@ -435,28 +480,24 @@ void Consumer::write(PackWriter& writer) const {
   writer.number(left_);
   writer.number(first_round_.size());
   first_round_.for_each([&writer](std::uint64_t each) { writer.number(each); });
-  writer.number(pending_.size());
-  pending_.for_each([&](const PendingMessage& message) {
-    write_pending(writer, message);
-    writer.truth(pending_.exhausted().contains(message.sequence));
-  });
-  // Releases before feature level 2 stop reading here.
-  pending_.for_each([&writer](const PendingMessage& message) {
-    writer.signed_number(message.since.nanoseconds);
-    writer.signed_number(message.nak_delay.value_or(Duration{-1}).nanoseconds);
-  });
+  pending_.write(writer);
   writer.number(dead_letters_.size());
   for (const auto& [sequence, dead] : dead_letters_) {
     write_pending(writer, {sequence, dead.consumer_sequence, dead.deliveries});
   }
   writer.number(gapless_from_);  // releases before feature level 3 ignore it
-  if (is_counting()) {
+  const bool uses_settings = !deferred_.empty() || leaving_.was_used();
+  if (is_counting() || uses_settings) {
     count_.write(writer);  // from feature level 4 on
+  }
+  if (uses_settings) {
+    deferred_.write(writer);
+    leaving_.write(writer);
   }
 }
 
 ConsumerPosition Consumer::position() const {
-  ConsumerPosition result{delivered_, ack_floor_, {}, {}};
+  ConsumerPosition result{delivered_, reported_ack_floor(), {}, {}};
   result.pending.reserve(pending_.size());
   result.dead_letters.reserve(dead_letters_.size() + pending_.exhausted().size());
   pending_.for_each([&](const PendingMessage& message) {
@@ -496,7 +537,9 @@ void Consumer::restore(const ConsumerPosition& position, const Stream& stream, I
 }
 
 void Consumer::reconcile(const Stream& stream) {
-  const auto is_gone = [&stream](std::uint64_t each) { return !stream.messages().has(each); };
+  const auto is_gone = [&](std::uint64_t each) {
+    return !stream.messages().has(each) && deferred_.find_copy(each) == nullptr;
+  };
   std::vector<std::uint64_t> initial;
   first_round_.for_each([&](std::uint64_t each) {
     if (!is_gone(each)) {
@@ -511,36 +554,12 @@ void Consumer::reconcile(const Stream& stream) {
       gone.push_back(message.sequence);
     }
   });
+  std::ranges::copy_if(deferred_.held(), std::back_inserter(gone), is_gone);
   for (const std::uint64_t sequence : gone) {
-    drop_pending(sequence);
+    deferred_.release(sequence);
+    drop(sequence, End::lost);
   }
   absl::erase_if(dead_letters_, [&is_gone](const auto& each) { return is_gone(each.first); });
-}
-
-// The timers follow the whole list of messages. A second reader spares a copy of that list.
-void Consumer::read_unacknowledged(PackReader& reader, Instant now, WallTime wall) {
-  const std::uint64_t count = reader.count();
-  PackReader listed = reader;
-  for (std::uint64_t left = count; left > 0 && !reader.failed(); --left) {
-    read_pending(reader);
-    reader.truth();
-  }
-  const bool has_timers = !reader.is_done();  // without them each timer restarts
-  for (std::uint64_t left = count; left > 0 && !reader.failed(); --left) {
-    PendingMessage message = read_pending(listed);
-    message.since = has_timers ? WallTime{reader.signed_number()} : wall;
-    if (const std::int64_t delay = has_timers ? reader.signed_number() : -1; delay >= 0) {
-      message.nak_delay = Duration{delay};
-    }
-    pending_.put(message, EventTime::recorded(message.since, now, wall));
-    if (listed.truth()) {
-      pending_.exhaust(message.sequence);
-    }
-  }
-  for (std::uint64_t left = has_timers ? reader.count() : 0; left > 0 && !reader.failed(); --left) {
-    const PendingMessage message = read_pending(reader);
-    dead_letters_[message.sequence] = {message.consumer_sequence, message.deliveries};
-  }
 }
 
 bool Consumer::read(PackReader& reader, Instant now, WallTime wall) {
@@ -558,11 +577,22 @@ bool Consumer::read(PackReader& reader, Instant now, WallTime wall) {
     sequence = reader.number();
   }
   first_round_ = InitialSequences(initial);
-  read_unacknowledged(reader, now, wall);
+  for (std::uint64_t left = pending_.read(reader, now, wall) ? reader.count() : 0;
+       left > 0 && !reader.failed(); --left) {
+    const PendingMessage message = read_pending(reader);
+    dead_letters_[message.sequence] = {message.consumer_sequence, message.deliveries};
+  }
   gapless_from_ = reader.is_done() ? next_ : reader.number();
   count_ = {};
   if (!reader.is_done()) {
     count_.read(reader);
+  }
+  if (!reader.is_done()) {
+    deferred_.read(reader);
+    leaving_.read(reader);
+  }
+  for (const auto& [sequence, entry] : leaving_.all()) {
+    pending_.contains(sequence) ? pending_.stop_timer(sequence) : reader.fail();
   }
   return !reader.failed();
 }

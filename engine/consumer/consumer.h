@@ -21,13 +21,17 @@
 #include "engine/base/time.h"
 #include "engine/consumer/consumer_config.h"
 #include "engine/consumer/consumer_event.h"
+#include "engine/consumer/deferred_messages.h"
 #include "engine/consumer/initial_sequences.h"
+#include "engine/consumer/leaving_messages.h"
 #include "engine/consumer/pending_messages.h"
 #include "engine/stream/match_count.h"
 #include "engine/stream/stream.h"
 #include "engine/stream/subject_filter.h"
 
 namespace rubus {
+
+class KeyOrder;
 
 // Sequences count deliveries of the consumer, and messages of the stream.
 struct SequencePair {
@@ -57,9 +61,6 @@ struct GivenUp {
   PendingMessage message;
 };
 
-// An estimate of what a configuration adds to the memory of a consumer.
-std::uint64_t consumer_config_bytes(const ConsumerConfig& config);
-
 class Consumer {
  public:
   // `saved`: read() or restore() follows.
@@ -79,21 +80,34 @@ class Consumer {
   WallTime created() const { return created_; }
   const SequencePair& delivered() const { return delivered_; }
   const SequencePair& ack_floor() const { return ack_floor_; }
-  std::uint64_t left() const { return left_; }  // to be handed out for the first time
+  // The same for clients. After deliveries out of order it visits every pending message.
+  SequencePair reported_ack_floor() const;
+  // To be handed out for the first time.
+  std::uint64_t left() const { return left_ + deferred_.undelivered(); }
   // While it waits for index pages, left() is an estimate and the leader delivers nothing.
   bool is_counting() const { return !count_.is_done(); }
   bool continue_counting() { return count_.advance(filter_, left_); }
-  bool has_next() const { return left_ > 0 || !pending_.queued().empty(); }
+  bool has_next() const { return left() > 0 || !pending_.queued().empty(); }
   const PendingMessages& pending() const { return pending_; }
-  // No message below it will be delivered for the first time, except as last of its subject.
+  const DeferredMessages& deferred() const { return deferred_; }
+  const LeavingMessages& leaving() const { return leaving_; }
+  // No message below it will be delivered for the first time, unless it is deferred or is the last
+  // of its subject.
   std::uint64_t next_sequence() const { return next_; }
+  // It has delivered, held back or skipped every message below it.
+  std::uint64_t first_unread() const { return first_round_.empty() ? next_ : first_round_.front(); }
   // Where a reset without a sequence starts.
-  std::uint64_t first_unacknowledged() const;
-  std::size_t unacknowledged() const { return pending_.size() - pending_.exhausted().size(); }
+  std::uint64_t first_unacknowledged() const {
+    return (pending_.empty() && deferred_.held().empty() ? delivered_ : ack_floor_).stream + 1;
+  }
+  std::size_t unacknowledged() const {
+    const bool counts_exhausted = !config_.settings.dead_letter.empty();  // they are about to leave
+    return pending_.size() - (counts_exhausted ? 0 : pending_.exhausted().size());
+  }
   std::size_t dead_letters() const { return dead_letters_.size(); }
   // False if it is done with every message of the stream.
   bool needs_messages() const {
-    return left_ > 0 || is_counting() || !pending_.empty() || !dead_letters_.empty();
+    return left() > 0 || is_counting() || !pending_.empty() || !dead_letters_.empty();
   }
   std::size_t redelivered() const;
   std::uint64_t memory_bytes() const;  // an estimate
@@ -115,6 +129,11 @@ class Consumer {
   // into the line. Looks at a bounded number of messages: nothing although is_looking() means to
   // ask again.
   std::optional<NextMessage> next(const Stream& stream, std::uint64_t last, Instant now);
+  // The first and last step of next(), for a leader that chooses by key.
+  std::optional<NextMessage> next_redelivery(Instant now);
+  std::optional<NextMessage> next_unread(const Stream& stream, std::uint64_t last);
+  // Until it is set to null, `order` hears of every message that is finished or removed.
+  void set_key_order(KeyOrder* order) { key_order_ = order; }
   bool is_looking() const { return is_looking_; }
   // It was handed out; returns the number of this delivery.
   std::uint64_t deliver(const NextMessage& message, const EventTime& time);
@@ -133,7 +152,8 @@ class Consumer {
 
   // Of a log that is read again: a delivery of this message can have happened.
   bool may_have_delivered(std::uint64_t sequence) const {
-    return left_ > 0 || is_counting() || pending_.contains(sequence);
+    return left_ > 0 || is_counting() || pending_.contains(sequence) ||
+           deferred_.contains(sequence);
   }
 
   // For a delivery of a message that this replica does not know; see ADR 83.
@@ -196,6 +216,12 @@ class Consumer {
     for (const auto& each : dead_letters_) {
       v("dead_letter", each.first);
     }
+    if (!deferred_.empty() || leaving_.was_used()) {
+      v("deferred", deferred_.undelivered());
+      v("leaving", std::uint64_t{leaving_.all().size()});
+      v("moved", leaving_.moved());
+      v("lost", leaving_.lost());
+    }
   }
 
  private:
@@ -208,11 +234,12 @@ class Consumer {
   void begin_with_last(const Stream& stream);
   void reset(std::uint64_t sequence);
   void exhaust(const PendingMessage& message);
-  void read_unacknowledged(PackReader& reader, Instant now, WallTime wall);
-  std::optional<NextMessage> next_new(const Stream& stream, std::uint64_t last);
+  void forget_delivered(std::uint64_t repeated_from);
+  void advance_past(std::uint64_t sequence);
   void acknowledge_up_to(std::uint64_t sequence, WallTime wall,
                          std::vector<std::uint64_t>& settled);
-  void drop_pending(std::uint64_t sequence);
+  void erase_pending(std::uint64_t sequence, LeavingMessages::End how);
+  void drop(std::uint64_t sequence, LeavingMessages::End how);
 
   const std::uint32_t number_;
   const std::string name_;
@@ -224,8 +251,8 @@ class Consumer {
   SequencePair ack_floor_;
   std::uint64_t next_ = 1;  // what is below it was handed out or was not wanted then
   MatchCursor cursor_;      // not replicated
-  std::uint64_t left_ = 0;
-  MatchCount count_;  // of left_
+  std::uint64_t left_ = 0;  // without the deferred messages
+  MatchCount count_;        // of left_
   bool may_track_unmatched_ = false;
   std::uint64_t gapless_from_ = 1;  // every match from here to next_ was delivered
   InitialSequences first_round_;    // of deliver policy last_per_subject
@@ -233,6 +260,9 @@ class Consumer {
   PendingMessages pending_{config_};
   // Never delivered again, but not acknowledged: they stay in a work queue or interest stream.
   SortedMap<std::uint64_t, DeadLetter> dead_letters_;
+  DeferredMessages deferred_;
+  LeavingMessages leaving_;
+  KeyOrder* key_order_ = nullptr;
   bool is_looking_ = false;
   std::vector<GivenUp> given_up_;
 };

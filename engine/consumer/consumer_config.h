@@ -27,6 +27,14 @@ enum class AckPolicy : std::uint8_t { none, all, explicit_acks, flow_control };
 enum class PriorityPolicy : std::uint8_t { none, overflow, pinned_client, prioritized };
 enum class ReplayPolicy : std::uint8_t { instant, original };
 
+// What `rubus.*` metadata and policies resolve to. Stored, but never shown as configuration.
+struct ConsumerSettings {
+  std::string dead_letter;  // a subject; empty: none
+  std::string order_by;     // for read_order_tokens(); empty: none
+
+  friend bool operator==(const ConsumerSettings&, const ConsumerSettings&) = default;
+};
+
 struct ConsumerConfig {
   std::string durable_name;  // empty: ephemeral
   std::string name;          // as sent or from the subject; empty: one was made up
@@ -63,6 +71,7 @@ struct ConsumerConfig {
   std::vector<std::string> priority_groups;
   PriorityPolicy priority_policy = PriorityPolicy::none;
   Duration priority_timeout;  // of a pin
+  ConsumerSettings settings;
 
   bool is_push() const { return !deliver_subject.empty(); }
   // Exempt from consumer limits and from the rules of work queues.
@@ -73,5 +82,20 @@ struct ConsumerConfig {
 
   friend bool operator==(const ConsumerConfig&, const ConsumerConfig&) = default;
 };
+
+// An estimate of what a configuration adds to the memory of a consumer.
+inline std::uint64_t consumer_config_bytes(const ConsumerConfig& config) {
+  std::uint64_t bytes = config.description.size() + config.priority_groups.size() * 64 +
+                        config.backoff.size() * 8 + config.deliver_subject.size() +
+                        config.deliver_group.size() + 3 * config.filter_subject.size() +
+                        config.settings.dead_letter.size() + config.settings.order_by.size();
+  for (const auto& [key, value] : config.metadata) {
+    bytes += 64 + key.size() + value.size();
+  }
+  for (const std::string& filter : config.filter_subjects) {
+    bytes += 64 + 2 * filter.size();
+  }
+  return bytes;
+}
 
 }  // namespace rubus

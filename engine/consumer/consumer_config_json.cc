@@ -40,7 +40,8 @@ void write_backoff(JsonWriter& json, std::span<const Duration> backoff) {
   json.end_array();
 }
 
-std::string read_config_request(std::string_view json, bool is_strict, ConsumerRequest& request) {
+std::string read_config_request(std::string_view json, bool is_strict, bool is_stored,
+                                ConsumerRequest& request) {
   ConsumerConfig& config = request.config;
   std::int64_t replicas = config.replicas;
   const GoField config_fields[] = {
@@ -87,18 +88,19 @@ std::string read_config_request(std::string_view json, bool is_strict, ConsumerR
       {"config", &config_object},
       {"action", go_word(actions, request.action, "unknown consumer action: ")},
       {"pedantic", &request.pedantic},
+      {"_dead_letter", &config.settings.dead_letter},  // requests cannot set the last two
+      {"_order_by", &config.settings.order_by},
   };
-  std::string complaint = read_go_json(json, is_strict, {"CreateConsumerRequest", fields});
+  const std::span<const GoField> known(fields, std::size(fields) - (is_stored ? 0 : 2));
+  std::string complaint = read_go_json(json, is_strict, {"CreateConsumerRequest", known});
   constexpr std::int64_t replicas_max = std::numeric_limits<std::int32_t>::max();
   config.replicas = static_cast<std::int32_t>(std::clamp(replicas, -replicas_max, replicas_max));
   return complaint;
 }
 
-}  // namespace
-
-std::optional<ApiError> read_consumer_request(std::string_view json, bool is_strict,
-                                              ConsumerRequest& request) {
-  const std::string complaint = read_config_request(json, is_strict, request);
+std::optional<ApiError> read_settled_request(std::string_view json, bool is_strict, bool is_stored,
+                                             ConsumerRequest& request) {
+  const std::string complaint = read_config_request(json, is_strict, is_stored, request);
   if (!complaint.empty()) {
     return api_errors::invalid_json.with(complaint);
   }
@@ -111,6 +113,13 @@ std::optional<ApiError> read_consumer_request(std::string_view json, bool is_str
   }
   settle_metadata(config.metadata);
   return std::nullopt;
+}
+
+}  // namespace
+
+std::optional<ApiError> read_consumer_request(std::string_view json, bool is_strict,
+                                              ConsumerRequest& request) {
+  return read_settled_request(json, is_strict, false, request);
 }
 
 void write_consumer_config(JsonWriter& json, std::string_view key, const ConsumerConfig& config,
@@ -161,13 +170,15 @@ std::string stored_text(const ConsumerConfig& config) {
   JsonWriter json(text, JsonStyle::compact);
   json.begin_object({});
   write_consumer_config(json, "config", config, nullptr);
+  json.text_if_set("_dead_letter", config.settings.dead_letter);
+  json.text_if_set("_order_by", config.settings.order_by);
   json.end_object();
   return text;
 }
 
 bool read_stored(std::string_view text, ConsumerConfig& config) {
   ConsumerRequest request;
-  if (text.empty() || read_consumer_request(text, true, request).has_value()) {
+  if (text.empty() || read_settled_request(text, true, true, request).has_value()) {
     return false;
   }
   config = std::move(request.config);

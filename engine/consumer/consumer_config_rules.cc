@@ -400,6 +400,7 @@ std::optional<ApiError> check_update(const ConsumerConfig& now, ConsumerConfig& 
                                      ConsumerAction action, bool is_bound) {
   ensure(now.max_deliver != 0 && wanted.max_deliver != 0, "only complete ones can be compared");
   wanted.pause_until = now.pause_until;
+  wanted.settings = now.settings;  // resolved afterwards, so a changed policy is no conflict
   if (wanted.is_sourcing && !wanted.durable_name.empty()) {  // it resumes at its ack floor
     wanted.deliver_policy = now.deliver_policy;
     wanted.start_sequence = now.start_sequence;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string_view>
 
 namespace rubus {
 
@@ -14,15 +15,22 @@ struct ConsumerEvent {
     reset = 3,           // delivery starts again at `sequence`
     filter_changed = 4,  // an interest stream removes what no consumer needs any more
     ack_floor = 5,       // a cumulative ack named the redelivery with consumer sequence `value`
+    held_back = 6,       // passed over for now, because its key is blocked
+    leaving = 7,         // on its way to the dead-letter stream; `value` is 1 if it was terminated
+    released = 8,        // a held message no longer matches, or a leaving one cannot be read
+    redriven = 9,        // `text` is a copy of the message, and `value` the stream's last sequence
   };
-  static constexpr Kind last_kind = Kind::ack_floor;
+  static constexpr Kind last_kind = Kind::redriven;
   // The `value` of a reset that skips all but the last stored message of each subject.
   static constexpr std::int64_t selects_last_per_subject = 1;
 
   Kind kind = Kind::nak;
   std::uint64_t sequence = 0;
   std::int64_t value = 0;
+  std::string_view text = {};  // of `leaving`: the client's reason
 
+  bool has_text() const { return kind == Kind::leaving || kind == Kind::redriven; }
+  bool needs_consumer_settings() const { return kind >= Kind::held_back; }
   bool may_release_messages() const { return kind == Kind::reset || kind == Kind::filter_changed; }
 };
 

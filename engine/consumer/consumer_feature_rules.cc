@@ -180,4 +180,12 @@ std::string_view first_level_2_setting(const ConsumerConfig& config) {
   return {};
 }
 
+bool may_list_all_subjects(const ConsumerConfig& config) {
+  return config.deliver_policy == DeliverPolicy::last_per_subject &&
+         (config.filter_subjects.empty()
+              ? config.filter_subject.empty() || has_wildcard(config.filter_subject)
+              : std::ranges::any_of(config.filter_subjects,
+                                    [](const std::string& each) { return has_wildcard(each); }));
+}
+
 }  // namespace rubus

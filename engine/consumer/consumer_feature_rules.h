@@ -39,4 +39,7 @@ inline constexpr ApiErrorKind unknown_priority_group{
 inline constexpr ApiErrorKind invalid_reset{400, 10204, "invalid reset: {err}"};
 }  // namespace api_errors
 
+// True if its start may list the last message of every subject of the stream.
+bool may_list_all_subjects(const ConsumerConfig& config);
+
 }  // namespace rubus

@@ -18,6 +18,23 @@ constexpr Duration postponement_max = seconds(30);
 
 }  // namespace
 
+void write_pending(PackWriter& writer, const PendingMessage& message) {
+  writer.number(message.sequence);
+  writer.number(message.consumer_sequence);
+  writer.number(message.deliveries);
+}
+
+PendingMessage read_pending(PackReader& reader) {
+  PendingMessage message;
+  message.sequence = reader.number();
+  message.consumer_sequence = reader.number();
+  message.deliveries = static_cast<std::uint32_t>(reader.number());
+  if (message.consumer_sequence == 0 || message.deliveries == 0) {
+    reader.fail();
+  }
+  return message;
+}
+
 PendingMessage PendingMessages::describe(const Entries::value_type& each) {
   const Entry& entry = each.second;
   return {each.first, entry.consumer_sequence, entry.deliveries, entry.since,
@@ -133,12 +150,52 @@ std::vector<PendingMessage> PendingMessages::collect_due(Instant now) {
   return at_limit;
 }
 
-void PendingMessages::exhaust(std::uint64_t sequence) {
+void PendingMessages::stop_timer(std::uint64_t sequence) {
   const auto found = entries_.find(sequence);
-  ensure(found != entries_.end(), "only a pending message reaches max_deliver");
+  ensure(found != entries_.end(), "only a pending message has a timer");
   unlist(*found);
   found->second.is_stopped = true;
+}
+
+void PendingMessages::exhaust(std::uint64_t sequence) {
+  stop_timer(sequence);
   exhausted_.insert(sequence);
+}
+
+void PendingMessages::write(PackWriter& writer) const {
+  writer.number(size());
+  for_each([&](const PendingMessage& message) {
+    write_pending(writer, message);
+    writer.truth(exhausted_.contains(message.sequence));
+  });
+  // Releases before feature level 2 stop reading here.
+  for_each([&writer](const PendingMessage& message) {
+    writer.signed_number(message.since.nanoseconds);
+    writer.signed_number(message.nak_delay.value_or(Duration{-1}).nanoseconds);
+  });
+}
+
+// The timers follow the whole list of messages. A second reader spares a copy of that list.
+bool PendingMessages::read(PackReader& reader, Instant now, WallTime wall) {
+  const std::uint64_t count = reader.count();
+  PackReader listed = reader;
+  for (std::uint64_t left = count; left > 0 && !reader.failed(); --left) {
+    read_pending(reader);
+    reader.truth();
+  }
+  const bool has_timers = !reader.is_done();  // without them each timer restarts
+  for (std::uint64_t left = count; left > 0 && !reader.failed(); --left) {
+    PendingMessage message = read_pending(listed);
+    message.since = has_timers ? WallTime{reader.signed_number()} : wall;
+    if (const std::int64_t delay = has_timers ? reader.signed_number() : -1; delay >= 0) {
+      message.nak_delay = Duration{delay};
+    }
+    put(message, EventTime::recorded(message.since, now, wall));
+    if (listed.truth()) {
+      exhaust(message.sequence);
+    }
+  }
+  return has_timers;
 }
 
 }  // namespace rubus

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/base/packed.h"
 #include "engine/base/sorted.h"
 #include "engine/base/time.h"
 #include "engine/consumer/consumer_config.h"
@@ -37,6 +38,10 @@ struct PendingMessage {
   std::optional<Duration> nak_delay = std::nullopt;
 };
 
+// Without `since` and `nak_delay`.
+void write_pending(PackWriter& writer, const PendingMessage& message);
+PendingMessage read_pending(PackReader& reader);
+
 class PendingMessages {
  public:
   static constexpr std::uint64_t checkpoint_bytes_each = 24;
@@ -51,6 +56,10 @@ class PendingMessages {
   bool contains(std::uint64_t sequence) const { return entries_.contains(sequence); }
   std::optional<PendingMessage> find(std::uint64_t sequence) const;
   PendingMessage first() const { return describe(*entries_.begin()); }
+  std::optional<std::uint64_t> first_from(std::uint64_t sequence) const {
+    const auto found = entries_.lower_bound(sequence);
+    return found == entries_.end() ? std::nullopt : std::optional(found->first);
+  }
   template <class Visit>
   void for_each(const Visit& visit) const {
     for (const auto& each : entries_) {
@@ -77,9 +86,14 @@ class PendingMessages {
   // The one with the oldest `since`, so a message that always fails starves no other.
   std::uint64_t next_queued() const { return queue_order_.begin()->second; }
   bool is_last_delivery(std::uint32_t deliveries) const;
+  void stop_timer(std::uint64_t sequence);
   // Stops the timer for good. The message stays here until the log makes it a dead letter.
   void exhaust(std::uint64_t sequence);
   const SortedSet<std::uint64_t>& exhausted() const { return exhausted_; }
+
+  void write(PackWriter& writer) const;
+  // Returns false for the short form of releases before feature level 2, which nothing follows.
+  bool read(PackReader& reader, Instant now, WallTime wall);
 
  private:
   struct Entry {

@@ -10,7 +10,7 @@
 namespace rubus {
 
 // A step is a number whose lowest two bits say what the rest means.
-// For an event the rest is its kind, and its sequence and value follow.
+// For an event the rest is its kind, and its sequence, value and any text follow.
 enum class StepMark : std::uint8_t { consumer, delivered, acknowledged, event };
 
 // A step holds the distance from the previous sequence, with the sign in the lowest bit.
@@ -35,6 +35,7 @@ class ProgressReader {
         event_.kind = static_cast<ConsumerEvent::Kind>(step >> 2U);
         event_.sequence = reader_.number();
         event_.value = reader_.signed_number();
+        event_.text = event_.has_text() ? reader_.text() : std::string_view();
         return !reader_.failed();
       }
       if (mark_ != StepMark::consumer) {

@@ -46,6 +46,8 @@ inline constexpr FeatureLevel selecting_resets = 4;       // ConsumerEvent::sele
 inline constexpr FeatureLevel leader_relay = 4;           // LEADER lines on routes
 inline constexpr FeatureLevel catalogue_parts = 4;        // a checkpoint part for each stream
 inline constexpr FeatureLevel replicated_durability = 4;  // StreamConfig::durability
+// ConsumerConfig::settings, and the ConsumerEvent steps from `held_back` on.
+inline constexpr FeatureLevel consumer_settings = 4;
 // OrderedPublish, Live and SyncRound, and the log changes that go with them.
 inline constexpr FeatureLevel ordered_mqtt = 4;
 }  // namespace feature

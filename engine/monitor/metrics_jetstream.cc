@@ -5,6 +5,8 @@
 
 #include "engine/base/text_number.h"
 #include "engine/jetstream/api/asset_info.h"
+#include "engine/jetstream/host/consuming/dead_letter_mover.h"
+#include "engine/jetstream/host/consuming/ordered_delivery.h"
 #include "engine/jetstream/mqtt/coordinator/state_log.h"
 #include "engine/monitor/jetstream_stats.h"
 #include "engine/monitor/raftz.h"
@@ -139,7 +141,8 @@ void add_consumer(Samples& samples, ConsumerHost& host, bool is_leader, WallTime
   samples.gauge("consumer_ack_floor_stream_seq", "Number of ack floor stream seq from a consumer",
                 consumer.ack_floor().stream);
   samples.gauge("consumer_ack_floor_consumer_seq",
-                "Number of ack floor consumer seq from a consumer", consumer.ack_floor().consumer);
+                "Number of ack floor consumer seq from a consumer",
+                consumer.reported_ack_floor().consumer);
   if (const std::optional<WallTime>& at = consumer.delivered().last_active; at.has_value()) {
     samples.gauge("consumer_last_delivery_seconds",
                   "Seconds since last message delivery to consumer", seconds_text(now - *at));
@@ -147,6 +150,38 @@ void add_consumer(Samples& samples, ConsumerHost& host, bool is_leader, WallTime
   if (const std::optional<WallTime>& at = consumer.ack_floor().last_active; at.has_value()) {
     samples.gauge("consumer_last_ack_seconds", "Seconds since last ack from consumer",
                   seconds_text(now - *at));
+  }
+}
+
+void add_consumer_settings(MetricsText& metrics, const StreamHost& home, const ConsumerHost& host,
+                           std::string_view server_id) {
+  const Consumer& consumer = host.state();
+  const std::array<MetricLabel, 4> labels = {{{"account", home.account().name()},
+                                              {"consumer_name", consumer.name()},
+                                              {"server_id", server_id},
+                                              {"stream_name", home.stream().config().name}}};
+  if (const DeadLetterMover* const mover = host.mover()) {
+    metrics.add("rubus_consumer_dead_letters_total", MetricKind::counter,
+                "Dead letters that their stream has stored.", labels, consumer.leaving().moved());
+    metrics.add("rubus_consumer_dead_letters_lost_total", MetricKind::counter,
+                "Dead letters that were removed before that.", labels, consumer.leaving().lost());
+    metrics.add("rubus_consumer_dead_letters_waiting", MetricKind::gauge,
+                "Dead letters that are not stored yet.", labels,
+                std::uint64_t{consumer.leaving().all().size()});
+    metrics.add("rubus_consumer_dead_letters_failing", MetricKind::gauge,
+                "1 if the last attempt to store one failed.", labels,
+                std::uint64_t{mover->error().empty() ? 0U : 1U});
+  }
+  if (const OrderedDelivery* const order = host.order()) {
+    metrics.add("rubus_consumer_held_back_messages", MetricKind::gauge,
+                "Messages that wait for an earlier one of their key.", labels,
+                std::uint64_t{consumer.deferred().held().size()});
+    metrics.add("rubus_consumer_blocked_keys", MetricKind::gauge,
+                "Keys with an unacknowledged message and others behind it.", labels,
+                order->keys().blocked_keys());
+    metrics.add("rubus_consumer_look_ahead_full", MetricKind::gauge,
+                "1 if blocked keys hold up the other keys.", labels,
+                std::uint64_t{order->is_full() ? 1U : 0U});
   }
 }
 
@@ -248,6 +283,7 @@ bool JetStreamMetrics::add_next(MetricsText& metrics) {
       samples.label_stream(walk_.stream(), context);
       samples.label_consumer(walk_.stream(), context, walk_.consumer().state());
       add_consumer(samples, walk_.consumer(), walk_.stream().leads(), context_.wall);
+      add_consumer_settings(metrics, walk_.stream(), walk_.consumer(), server_id_);
       return true;
     case StreamWalk::Found::nothing:
       break;

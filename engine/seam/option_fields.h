@@ -435,10 +435,13 @@ void fields(V& visit, S& value) {
 
 template <class V, Of<StreamPolicy> S>
 void fields(V& visit, S& value) {
-  auto& [account, stream, has_replicated_durability] = value;
+  auto& [account, stream, has_replicated_durability, consumer, dead_letter, order_by] = value;
   visit("account", account);
   visit("stream", stream);
   visit("has_replicated_durability", has_replicated_durability);
+  visit("consumer", consumer);
+  visit("dead_letter", dead_letter);
+  visit("order_by", order_by);
 }
 
 template <class V, Of<JetstreamOptions> S>

@@ -341,11 +341,14 @@ struct JetstreamLimits {
   std::int64_t max_ha_assets = 0;  // replicated streams per server
 };
 
-// Settings for streams whose metadata does not have them. In the names, `*` stands for any text.
+// Settings for streams or consumers whose metadata lacks them. In names, `*` stands for any text.
 struct StreamPolicy {
   std::string account = "*";
   std::string stream;
   bool has_replicated_durability = false;
+  std::string consumer{};  // empty: the policy is for streams
+  std::string dead_letter{};
+  std::string order_by{};
 
   bool operator==(const StreamPolicy&) const = default;
 };

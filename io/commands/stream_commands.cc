@@ -15,6 +15,7 @@
 #include "io/client/stream_api.h"
 #include "io/commands/message_text.h"
 #include "io/commands/stream_copy.h"
+#include "io/commands/stream_redrive.h"
 #include "io/commands/stream_text.h"
 #include "io/config/language/config_text.h"
 
@@ -102,14 +103,17 @@ int run_info(const std::vector<std::string>& arguments) {
     return print(stream.text + "\n");
   }
   std::vector<std::vector<std::string>> rows = {consumer_heading()};
+  std::string notes;
   const StreamAnswer consumers =
-      api.list("CONSUMER.LIST." + name, "consumers",
-               [&rows](const json::object& consumer) { rows.push_back(consumer_row(consumer)); });
+      api.list("CONSUMER.LIST." + name, "consumers", [&](const json::object& consumer) {
+        rows.push_back(consumer_row(consumer));
+        notes += consumer_notes(consumer);
+      });
   if (!consumers.problem.empty()) {
     return complain_of(command, consumers);
   }
   return print(stream_text(stream.value) +
-               (rows.size() > 1 ? "\n" + table_text(rows) : "Consumers:  none\n"));
+               (rows.size() > 1 ? "\n" + table_text(rows) : "Consumers:  none\n") + notes);
 }
 
 struct NewStream {
@@ -379,6 +383,8 @@ constexpr Verb verbs[] = {
     {"get", run_get, "get STREAM [NUMBER]   Prints a message by sequence number, or the last one"},
     {"next", run_next, "next STREAM CONSUMER  Fetches the next message for a consumer"},
     {"copy", run_stream_copy, "copy STREAM           Copies a stream from another server"},
+    {"redrive", run_stream_redrive,
+     "redrive STREAM        Sends dead letters back to their consumers"},
 };
 
 }  // namespace

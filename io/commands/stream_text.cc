@@ -148,4 +148,36 @@ std::string stream_text(const json::object& stream) {
   return text;
 }
 
+std::string consumer_notes(const boost::json::object& consumer) {
+  const boost::json::object& settings = object_of(consumer, "rubus_settings");
+  const boost::json::object& state = object_of(consumer, "rubus");
+  const auto count = [](const boost::json::object& of, std::string_view key) {
+    return std::to_string(number_of(of, key));
+  };
+  const std::string name = "\n" + visible_text(string_of(consumer, "name"));
+  std::string text;
+  if (const std::string_view subject = string_of(settings, "dead_letter"); !subject.empty()) {
+    text += name + " sends dead letters to " + visible_text(subject) + ": " +
+            count(state, "dead_letters_moved") + " stored, " +
+            count(state, "dead_letters_waiting") + " waiting, " +
+            count(state, "dead_letters_lost") + " lost\n";
+    const std::string_view error = string_of(state, "dead_letter_error");
+    text += error.empty() ? "" : "They wait because " + visible_text(error) + "\n";
+  }
+  if (const std::string_view order = string_of(settings, "order_by"); !order.empty()) {
+    text += name + " orders by " + visible_text(order) + ": " + count(state, "held_back") +
+            " messages wait, " + count(state, "num_blocked_keys") + " keys are blocked" +
+            (truth_of(state, "look_ahead_full") ? ", and they hold up all others\n" : "\n");
+    std::vector<std::vector<std::string>> rows = {
+        {"Key", "Waiting", "Blocked by", "Deliveries", "State"}};
+    each_object(state, "blocked_keys", [&](const boost::json::object& key) {
+      rows.push_back({visible_text(string_of(key, "key")), count(key, "waiting"),
+                      count(key, "stream_seq"), count(key, "deliveries"),
+                      visible_text(string_of(key, "state"))});
+    });
+    text += rows.size() > 1 ? table_text(rows) : "";
+  }
+  return text;
+}
+
 }  // namespace rubus::io

@@ -15,6 +15,8 @@ std::vector<std::string> stream_heading();
 std::vector<std::string> stream_row(const boost::json::object& stream);
 std::vector<std::string> consumer_heading();
 std::vector<std::string> consumer_row(const boost::json::object& consumer);
+// Its dead letters and blocked keys; empty without such settings.
+std::string consumer_notes(const boost::json::object& consumer);
 
 // Several lines: "Name:  value".
 std::string stream_text(const boost::json::object& stream);

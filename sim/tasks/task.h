@@ -28,6 +28,7 @@ Scenario task_scenario(const Task& task, std::uint64_t seed);
 
 std::vector<Task> all_tasks();
 std::vector<Task> access_tasks();
+std::vector<Task> consumer_setting_tasks();
 std::vector<Task> copy_tasks();
 std::vector<Task> durability_tasks();
 std::vector<Task> feature_tasks();

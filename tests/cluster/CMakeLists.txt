@@ -59,6 +59,10 @@ if(TARGET rubus)
   endif()
   add_stream_test(cluster_placement placement)
   add_stream_test(cluster_settings settings)
+  add_stream_test(cluster_consumer_settings consumer_settings)
+  add_stream_test(cluster_workers workers)
+  set_tests_properties(cluster_consumer_settings cluster_workers PROPERTIES
+    FIXTURES_REQUIRED interop_tools)
   add_stream_test(cluster_accounts accounts)
   add_stream_test(cluster_accounts_2_shards accounts --shards 2 ReloadedLimits Messages
                   -k limit -k pong -k consumes -k puts -k trace -k abandoned)

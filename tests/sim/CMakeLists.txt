@@ -48,6 +48,8 @@ rubus_task_test(feature_tasks features/ 1..8)
 rubus_task_test(flush_tasks flushes/ 1..4)
 rubus_task_test(leader_tasks leaders/ 1..6)
 rubus_task_test(operator_tasks operations/ 1..9)
+rubus_task_test(setting_tasks settings/ 1..8)
+rubus_task_test(settings_behind_metadata settings/order_by 15..21)
 rubus_task_test(space_tasks space/ 1..2)
 foreach(task sensors full_bucket full_follower old_keys dead_letters watchers waiting_copies
              unacknowledged many_consumers configurations ttls mqtt_sessions lowered_limit

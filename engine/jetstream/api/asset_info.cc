@@ -7,6 +7,8 @@
 #include "engine/consumer/consumer_config_json.h"
 #include "engine/jetstream/catalogue/catalogue_keeper.h"
 #include "engine/jetstream/catalogue/replicas.h"
+#include "engine/jetstream/host/consuming/dead_letter_mover.h"
+#include "engine/jetstream/host/consuming/ordered_delivery.h"
 #include "engine/jetstream/host/sourcing/stream_sources.h"
 #include "engine/jetstream/host/stream_table.h"
 #include "engine/stream/stream_config_json.h"
@@ -115,6 +117,55 @@ void write_alternates(JsonWriter& json, const JetStreamContext& context, const S
     json.end_object();
   }
   json.end_array();
+}
+
+void write_key_order(JsonWriter& json, const Consumer& consumer, const OrderedDelivery* order) {
+  constexpr std::size_t listed_keys_max = 20;
+  json.number("held_back", std::uint64_t{consumer.deferred().held().size()});
+  if (order == nullptr) {
+    return;
+  }
+  json.truth("look_ahead_full", order->is_full());
+  json.number("num_blocked_keys", order->keys().blocked_keys());
+  json.begin_array("blocked_keys");
+  for (const KeyOrder::BlockedKey& key : order->keys().most_blocked(listed_keys_max)) {
+    const PendingMessage blocker = consumer.pending().find(key.blocker).value_or(PendingMessage());
+    json.begin_object({});
+    json.text("key", key.name);
+    json.number("waiting", key.waiting);
+    json.number("stream_seq", key.blocker);
+    json.number("deliveries", std::uint64_t{blocker.deliveries});
+    json.text("since", time_text(blocker.since));
+    json.text("state", consumer.leaving().contains(key.blocker) ? "dead_letter"
+                       : blocker.nak_delay.has_value()          ? "nak"
+                                                                : "unacknowledged");
+    json.end_object();
+  }
+  json.end_array();
+}
+
+void write_extension_state(JsonWriter& json, const ConsumerHost& host) {
+  const Consumer& consumer = host.state();
+  const ConsumerSettings& settings = consumer.config().settings;
+  if (settings == ConsumerSettings() && consumer.deferred().empty()) {
+    return;
+  }
+  json.begin_object("rubus_settings");
+  json.text_if_set("dead_letter", settings.dead_letter);
+  json.text_if_set("order_by", settings.order_by);
+  json.end_object();
+  json.begin_object("rubus");
+  json.number("redriven", std::uint64_t{consumer.deferred().copies()});
+  if (!settings.dead_letter.empty()) {
+    json.number("dead_letters_waiting", std::uint64_t{consumer.leaving().all().size()});
+    json.number("dead_letters_moved", consumer.leaving().moved());
+    json.number("dead_letters_lost", consumer.leaving().lost());
+    json.text_if_set("dead_letter_error", host.mover() == nullptr ? "" : host.mover()->error());
+  }
+  if (!settings.order_by.empty()) {
+    write_key_order(json, consumer, host.order());
+  }
+  json.end_object();
 }
 
 }  // namespace
@@ -243,7 +294,7 @@ void write_consumer_info(JsonWriter& json, const JetStreamContext& context, cons
                           form == InfoForm::list ? nullptr : &server);
   }
   write_sequences(json, "delivered", state.delivered());
-  write_sequences(json, "ack_floor", state.ack_floor());
+  write_sequences(json, "ack_floor", state.reported_ack_floor());
   json.number("num_ack_pending", std::uint64_t{state.unacknowledged()});
   json.number("num_redelivered", std::uint64_t{state.redelivered()});
   json.number("num_waiting", std::uint64_t{host.waiting()});
@@ -263,6 +314,7 @@ void write_consumer_info(JsonWriter& json, const JetStreamContext& context, cons
     json.number("pause_remaining", (*until - context.step.wall).nanoseconds);
   }
   json.text("ts", go_time_text(context.step.wall));
+  write_extension_state(json, host);
   if (!state.config().priority_groups.empty()) {  // as in nats-server, all groups share one pin
     json.begin_array("priority_groups");
     json.begin_object({});

@@ -7,6 +7,7 @@
 #include "engine/consumer/consumer_config_json.h"
 #include "engine/consumer/consumer_config_rules.h"
 #include "engine/consumer/consumer_feature_rules.h"
+#include "engine/consumer/dead_letter_headers.h"
 #include "engine/jetstream/api/asset_info.h"
 #include "engine/jetstream/api/call.h"
 #include "engine/jetstream/api/extension_settings.h"
@@ -186,6 +187,10 @@ void change(ApiCall& call, StreamHost& home, ConsumerHost& host, ConsumerRequest
       call.refuses(judge_filters(call, home, wanted))) {
     return;
   }
+  if (request.action != ConsumerAction::create &&
+      call.refuses(resolve_settings(call.context, home, host.state().name(), &now, wanted))) {
+    return;
+  }
   const std::uint64_t bytes = consumer_config_bytes(wanted);
   const std::uint64_t added = bytes - std::min(bytes, consumer_config_bytes(now));
   if (added > 0 && call.refuses(check_consumer_memory(call, home, added))) {
@@ -252,7 +257,6 @@ void make(ApiCall& call, const ConsumerAddress& address) {
   if (name.empty()) {
     name = call.context.tokens.token(made_up_name_size);
   }
-  log_unknown_consumer_settings(call.context, home->stream().config().name, name, config.metadata);
   if (ConsumerHost* const known = home->find_consumer(name); known != nullptr) {
     change(call, *home, *known, request);
     return;
@@ -265,7 +269,8 @@ void make(ApiCall& call, const ConsumerAddress& address) {
     call.retry_later(*home);
     return;
   }
-  if (call.refuses(judge_room(call, *home, config)) ||
+  if (call.refuses(resolve_settings(call.context, *home, name, nullptr, config)) ||
+      call.refuses(judge_room(call, *home, config)) ||
       call.refuses(judge_filters(call, *home, config)) ||
       call.refuses(check_beside(config, home->stream().config(), others_of(*home, name)))) {
     return;
@@ -337,7 +342,7 @@ void info(ApiCall& call) {
   StreamHost* const home = call.find_stream();
   ConsumerHost* const host = home == nullptr ? nullptr : call.find_consumer(*home);
   if (host != nullptr) {
-    call.context.work += host->state().unacknowledged();
+    call.context.work += host->state().unacknowledged() + host->state().deferred().held().size();
     call.answer(home, [&](JsonWriter& json) {
       write_consumer_info(json, call.context, *home, *host, InfoForm::info);
     });
@@ -407,6 +412,67 @@ void reset(ApiCall& call) {
   host->pump();
 }
 
+std::optional<ApiError> check_redrive(const ApiCall& call, const StreamHost& home,
+                                      const Consumer& consumer, const RedrivenMessage& message) {
+  constexpr std::size_t copies_max = 1024;
+  constexpr std::uint64_t copy_bytes_max = std::uint64_t{1} << 20U;
+  constexpr ApiErrorKind invalid{400, api_errors::bad_request.error_code, "cannot redrive: {err}"};
+  const std::uint64_t sequence = message.sequence;
+  const DeferredMessages& deferred = consumer.deferred();
+  if (feature_level(call.context) < feature::consumer_settings) {
+    return invalid.with("it requires feature level 4 on every server");
+  }
+  if (consumer.config().ack_policy != AckPolicy::explicit_acks) {
+    return invalid.with("the consumer's ack policy is not explicit");
+  }
+  if (!consumer.filter().matches(read_message(message.bytes).value_or(MessageView()).subject)) {
+    return invalid.with("the consumer's filter does not match the subject");
+  }
+  if (consumer.leaving().contains(sequence) || deferred.copies() >= copies_max ||
+      deferred.copy_bytes() >= copy_bytes_max) {
+    return api_errors::too_many_requests;
+  }
+  // The copy is delivered and acknowledged under that sequence.
+  if (sequence > home.stream().last_sequence() || consumer.find_pending(sequence).has_value() ||
+      deferred.contains(sequence) ||
+      (home.stream().messages().has(sequence) &&
+       (sequence >= consumer.first_unread() ||
+        home.stream().config().retention == Retention::workqueue))) {
+    return invalid.with("the consumer has not finished sequence " + number_text(sequence));
+  }
+  return check_consumer_memory(call, home, 3 * message.bytes.size());
+}
+
+// The request has the headers and payload of a dead letter.
+void redrive(ApiCall& call) {
+  StreamHost* const home = call.find_stream();
+  ConsumerHost* const host = home == nullptr ? nullptr : call.find_consumer(*home);
+  if (host == nullptr) {
+    return;
+  }
+  const std::optional<RedrivenMessage> message = read_dead_letter(call.headers, call.body);
+  if (!message.has_value()) {
+    call.refuse(ApiErrorKind{400, api_errors::bad_request.error_code,
+                             "cannot redrive: the headers are not those of a dead letter"});
+    return;
+  }
+  const Consumer& consumer = host->state();
+  const bool is_duplicate = consumer.deferred().find_copy(message->sequence) != nullptr &&
+                            !consumer.leaving().contains(message->sequence);
+  if (!is_duplicate) {
+    if (call.refuses(check_redrive(call, *home, consumer, *message))) {
+      return;
+    }
+    home->log().charge_consumer(3 * message->bytes.size());
+    host->redrive(message->sequence, message->bytes);
+  }
+  call.answer(home, [is_duplicate](JsonWriter& json) {
+    json.truth("success", true);
+    json.truth_if_set("duplicate", is_duplicate);
+  });
+  host->pump();
+}
+
 void unpin(ApiCall& call) {
   StreamHost* const home = call.find_stream();
   std::string group;
@@ -435,7 +501,7 @@ void unpin(ApiCall& call) {
 
 constexpr std::string_view no_page = R"(,"total":0,"offset":0,"limit":0,"consumers":[])";
 
-constexpr std::array<ApiEndpoint, 11> endpoints = {{
+constexpr std::array<ApiEndpoint, 12> endpoints = {{
     {"CONSUMER.DURABLE.CREATE.*.*", "consumer_create", "", create_durable},
     {"CONSUMER.CREATE.*", "consumer_create", "", create_nameless},
     {"CONSUMER.CREATE.*.*", "consumer_create", "", create_named},
@@ -445,6 +511,7 @@ constexpr std::array<ApiEndpoint, 11> endpoints = {{
     {"CONSUMER.INFO.*.*", "consumer_info", "", info},
     {"CONSUMER.DELETE.*.*", "consumer_delete", "", remove},
     {"CONSUMER.RESET.*.*", "consumer_reset", R"(,"reset_seq":0)", reset},
+    {"CONSUMER.REDRIVE.*.*", "consumer_redrive", "", redrive},
     {"CONSUMER.UNPIN.*.*", "consumer_unpin", "", unpin},
     {"CONSUMER.PAUSE.*.*", "consumer_pause",
      R"(,"paused":false,"pause_until":"0001-01-01T00:00:00Z")", pause},
@@ -467,7 +534,10 @@ std::optional<ApiError> check_restored_consumer(ApiCall& call, const StreamHost&
   unrestricted.retention = stream.retention;
   unrestricted.replicas = stream.replicas;
   std::optional<ApiError> error = complete(config, unrestricted, rules_for(call, stream, false));
-  error = error.has_value() ? error : judge_room(call, host, config);
+  if (!error.has_value()) {
+    resolve_restored_settings(call.context, host, name, config);
+    error = judge_room(call, host, config);
+  }
   call.context.work += host.stream().messages().subjects().size() * config.filter_subjects.size();
   return error.has_value() ? error : check_beside(config, stream, others_of(host, name));
 }

@@ -1,11 +1,19 @@
 #include "engine/jetstream/api/extension_settings.h"
 
 #include <algorithm>
+#include <array>
+#include <initializer_list>
 #include <string>
+#include <vector>
 
+#include "engine/consumer/key_order.h"
 #include "engine/jetstream/catalogue/feature_gate.h"
+#include "engine/jetstream/catalogue/meta_group.h"
 #include "engine/jetstream/context/jetstream_context.h"
+#include "engine/jetstream/host/stream_host.h"
 #include "engine/mqtt_state/protocol.h"
+#include "engine/routing/origin_rules.h"
+#include "engine/routing/subject.h"
 #include "engine/text/quoted.h"
 
 namespace rubus {
@@ -14,6 +22,8 @@ namespace {
 
 constexpr std::string_view setting_prefix = "rubus.";
 constexpr std::string_view durability_key = "rubus.durability";
+constexpr std::string_view dead_letter_key = "rubus.dead_letter";
+constexpr std::string_view order_by_key = "rubus.order_by";
 
 // `*` stands for any text. Stream names cannot contain it.
 bool matches_name(std::string_view pattern, std::string_view name) {
@@ -40,15 +50,19 @@ bool matches_name(std::string_view pattern, std::string_view name) {
 
 // One line for each request, however many keys it has.
 void log_unknown(JetStreamContext& context, const std::string& owner, const Metadata& metadata,
-                 std::string_view known) {
+                 std::initializer_list<std::string_view> known) {
   const auto unknown = std::ranges::find_if(metadata, [known](const auto& entry) {
-    return entry.first.starts_with(setting_prefix) && entry.first != known;
+    return entry.first.starts_with(setting_prefix) && std::ranges::count(known, entry.first) == 0;
   });
   if (unknown != metadata.end()) {
+    std::string names;
+    for (const std::string_view each : known) {
+      names.append(names.empty() ? "" : " and ").append(in_quotes(each));
+    }
     context.step.log(LogLevel::warning,
                      "JetStream " + owner + " has the unknown setting " +
                          in_quotes(std::string_view(unknown->first).substr(0, 100)) +
-                         ", which has no effect; streams know " + in_quotes(durability_key));
+                         ", which has no effect; it can have " + names);
   }
 }
 
@@ -71,7 +85,8 @@ Durability durability_by_policy(JetStreamContext& context, std::string_view acco
                                 const StreamConfig& config, const std::string& owner) {
   const std::vector<StreamPolicy>& policies = context.step.options->jetstream.policies;
   const auto policy = std::ranges::find_if(policies, [&](const StreamPolicy& each) {
-    return matches_name(each.account, account) && matches_name(each.stream, config.name);
+    return each.consumer.empty() && matches_name(each.account, account) &&
+           matches_name(each.stream, config.name);
   });
   if (policy == policies.end() || !policy->has_replicated_durability) {
     return Durability::fsync;
@@ -84,6 +99,94 @@ Durability durability_by_policy(JetStreamContext& context, std::string_view acco
                                        " keeps fsync durability: its policy's 'replicated' " +
                                        std::string(obstacle));
   return Durability::fsync;
+}
+
+// Follows the dead letters of the consumers that this server knows. The hop limit stops the rest.
+bool leads_back(JetStreamContext& context, const StreamHost& home, std::string_view destination) {
+  const StreamConfig& own = home.stream().config();
+  SortedSet<std::string_view> visited;
+  for (std::vector<std::string_view> open{destination}; !open.empty();) {
+    const std::string subject(open.back());
+    open.pop_back();
+    for (const StreamConfig* const target :
+         streams_storing(context, home.account().name(), {subject, subject + ".>"})) {
+      const auto is_target = [target](const SourceConfig& origin) {
+        return origin.api_prefix.empty() && origin.name == target->name;
+      };
+      if (target->name == own.name || std::ranges::any_of(own.origins(), is_target)) {
+        return true;
+      }
+      const StreamHost* const host = home.streams().find(target->name);
+      if (host == nullptr || !visited.insert(target->name).second) {
+        continue;
+      }
+      context.work += host->consumers().size();
+      for (const auto& [name, consumer] : host->state().consumers().by_name()) {
+        if (!consumer->config().settings.dead_letter.empty()) {
+          open.emplace_back(consumer->config().settings.dead_letter);
+        }
+      }
+    }
+  }
+  return false;
+}
+
+// Why the consumer cannot have this value; empty if it can.
+std::string_view obstacle_to_setting(JetStreamContext& context, const StreamHost& home,
+                                     const ConsumerConfig& config, std::string_view key,
+                                     std::string_view value) {
+  constexpr std::size_t value_size_max = 255;
+  if (value.size() > value_size_max) {
+    return "is longer than 255 bytes";
+  }
+  if (key == order_by_key && !read_order_tokens(value).has_value()) {
+    return "must be \"subject\", or token positions from 1 to 64 such as \"2,3\"";
+  }
+  if (key == dead_letter_key &&
+      (!is_valid_literal(value) || !is_valid_destination(value, home.account().is_system()) ||
+       !is_valid_destination(std::string(value) + ".x", home.account().is_system()))) {
+    return "must be a subject without wildcards that is not reserved";
+  }
+  if (config.ack_policy != AckPolicy::explicit_acks || config.feeds_stream()) {
+    return "requires the ack policy explicit";
+  }
+  if (feature_level(context) < feature::consumer_settings) {
+    return "requires feature level 4 on every server";
+  }
+  return key == dead_letter_key && leads_back(context, home, value)
+             ? "forms a cycle: the dead letters would return to this stream"
+             : "";
+}
+
+struct ConsumerSetting {
+  std::string_view key;
+  std::string ConsumerSettings::*value;
+  std::string StreamPolicy::*by_policy;
+};
+
+constexpr std::array<ConsumerSetting, 2> consumer_setting_table = {{
+    {dead_letter_key, &ConsumerSettings::dead_letter, &StreamPolicy::dead_letter},
+    {order_by_key, &ConsumerSettings::order_by, &StreamPolicy::order_by},
+}};
+
+// Policies leave out watchers, ordered consumers and others that acknowledge nothing.
+std::string_view setting_by_policy(const JetStreamContext& context, const StreamHost& home,
+                                   std::string_view name, const ConsumerConfig& config,
+                                   const ConsumerSetting& setting) {
+  for (const StreamPolicy& each : context.step.options->jetstream.policies) {
+    if (!(each.*setting.by_policy).empty() && config.ack_policy != AckPolicy::none &&
+        !config.feeds_stream() && matches_name(each.account, home.account().name()) &&
+        matches_name(each.stream, home.stream().config().name) &&
+        matches_name(each.consumer, name)) {
+      return each.*setting.by_policy;
+    }
+  }
+  return {};
+}
+
+std::string consumer_label(const StreamHost& home, std::string_view name) {
+  return "consumer " + in_quotes(home.account().name() + " > " + home.stream().config().name +
+                                 " > " + std::string(name));
 }
 
 }  // namespace
@@ -107,7 +210,7 @@ std::optional<ApiError> resolve_settings(JetStreamContext& context, std::string_
   } else {
     config.durability = Durability::replicated;
   }
-  log_unknown(context, owner, config.metadata, durability_key);
+  log_unknown(context, owner, config.metadata, {durability_key});
   if (config.durability != (current == nullptr ? Durability::fsync : current->durability)) {
     context.step.log(LogLevel::info, "JetStream " + owner + " gets " +
                                          std::string(name_of(config.durability)) + " durability");
@@ -115,12 +218,51 @@ std::optional<ApiError> resolve_settings(JetStreamContext& context, std::string_
   return std::nullopt;
 }
 
-void log_unknown_consumer_settings(JetStreamContext& context, std::string_view stream,
-                                   std::string_view consumer, const Metadata& metadata) {
-  if (!metadata.empty()) {
-    log_unknown(context,
-                "consumer " + in_quotes(std::string(stream) + " > " + std::string(consumer)),
-                metadata, {});
+std::optional<ApiError> resolve_settings(JetStreamContext& context, const StreamHost& home,
+                                         std::string_view name, const ConsumerConfig* current,
+                                         ConsumerConfig& config) {
+  const std::string owner = consumer_label(home, name);
+  const ConsumerSettings before = current == nullptr ? ConsumerSettings() : current->settings;
+  for (const ConsumerSetting& setting : consumer_setting_table) {
+    const auto given = std::ranges::find(config.metadata, setting.key, [](const auto& entry) {
+      return std::string_view(entry.first);
+    });
+    const bool is_given = given != config.metadata.end();
+    const std::string_view value =
+        is_given ? given->second : setting_by_policy(context, home, name, config, setting);
+    const bool is_new = !value.empty() && value != before.*setting.value;
+    const std::string obstacle(
+        is_new ? obstacle_to_setting(context, home, config, setting.key, value) : "");
+    if (!obstacle.empty() && is_given) {
+      return ApiErrorKind{400, api_errors::consumer_create_failed.error_code, "metadata {err}"}
+          .with(std::string(setting.key) + " " + obstacle);
+    }
+    if (!obstacle.empty()) {
+      context.step.log(LogLevel::warning, "JetStream " + owner + " does not get its policy's " +
+                                              std::string(setting.key) + ", which " + obstacle);
+    }
+    config.settings.*setting.value = obstacle.empty() ? value : "";
+  }
+  log_unknown(context, owner, config.metadata, {dead_letter_key, order_by_key});
+  for (const ConsumerSetting& setting : consumer_setting_table) {
+    if (const std::string& value = config.settings.*setting.value; value != before.*setting.value) {
+      context.step.log(value.empty() ? LogLevel::warning : LogLevel::info,
+                       "JetStream " + owner + (value.empty() ? " loses " : " gets ") +
+                           std::string(setting.key) + " " +
+                           in_quotes(value.empty() ? before.*setting.value : value));
+    }
+  }
+  return std::nullopt;
+}
+
+void resolve_restored_settings(JetStreamContext& context, const StreamHost& home,
+                               std::string_view name, ConsumerConfig& config) {
+  if (const std::optional<ApiError> error =
+          resolve_settings(context, home, name, nullptr, config)) {
+    config.settings = {};
+    context.step.log(LogLevel::warning,
+                     "JetStream " + consumer_label(home, name) +
+                         " is restored without its settings: " + error->description);
   }
 }
 

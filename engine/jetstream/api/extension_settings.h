@@ -5,19 +5,25 @@
 #include <optional>
 #include <string_view>
 
+#include "engine/consumer/consumer_config.h"
 #include "engine/stream/api_error.h"
 #include "engine/stream/stream_config.h"
 
 namespace rubus {
 
+class StreamHost;
 struct JetStreamContext;
 
 // Sets the resolved fields of a complete configuration. `current` is null for a new stream.
 std::optional<ApiError> resolve_settings(JetStreamContext& context, std::string_view account,
                                          const StreamConfig* current, StreamConfig& config);
 
-// Consumers have no such settings, so each `rubus.*` key is logged as unknown.
-void log_unknown_consumer_settings(JetStreamContext& context, std::string_view stream,
-                                   std::string_view consumer, const Metadata& metadata);
+// The same for a consumer.
+std::optional<ApiError> resolve_settings(JetStreamContext& context, const StreamHost& home,
+                                         std::string_view name, const ConsumerConfig* current,
+                                         ConsumerConfig& config);
+// A restore keeps a consumer whose settings are refused, without them, and logs why.
+void resolve_restored_settings(JetStreamContext& context, const StreamHost& home,
+                               std::string_view name, ConsumerConfig& config);
 
 }  // namespace rubus

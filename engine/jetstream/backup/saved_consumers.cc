@@ -61,6 +61,23 @@ ConsumerPosition position_of(const archive::ConsumerState& state) {
   return position;
 }
 
+// The archive's format knows no deferred messages. Ending before the first held one skips none.
+ConsumerPosition portable_position(const Consumer& consumer) {
+  ConsumerPosition position = consumer.position();
+  const DeferredMessages& deferred = consumer.deferred();
+  if (!deferred.held().empty()) {
+    position.delivered.stream = std::min(position.delivered.stream, *deferred.held().begin() - 1);
+  }
+  const auto is_left_out = [&](const PendingMessage& each) {
+    return each.sequence > position.delivered.stream || deferred.contains(each.sequence);
+  };
+  if (!deferred.empty()) {
+    std::erase_if(position.pending, is_left_out);
+    std::erase_if(position.dead_letters, is_left_out);
+  }
+  return position;
+}
+
 // Checked before the position is expanded, which takes as much memory again for a moment.
 bool has_memory_for_position(const StreamHost& host, const archive::ConsumerState& state) {
   constexpr std::uint64_t pending_bytes = 72;
@@ -78,7 +95,7 @@ archive::SavedConsumer save_consumer(const Consumer& consumer) {
   config.name = consumer.name();  // the server names an ephemeral consumer
   JsonWriter json(saved.asset.config, JsonStyle::compact);
   write_consumer_config(json, {}, config, nullptr);
-  const ConsumerPosition position = consumer.position();
+  const ConsumerPosition position = portable_position(consumer);
   archive::ConsumerState& state = saved.state;
   state.delivered = {position.delivered.consumer, position.delivered.stream};
   state.ack_floor = {position.ack_floor.consumer, position.ack_floor.stream};

@@ -180,4 +180,19 @@ std::optional<ApiError> check_subject_overlap(JetStreamContext& context, const C
   return overlaps ? std::optional<ApiError>(api_errors::subjects_overlap) : std::nullopt;
 }
 
+std::vector<const StreamConfig*> streams_storing(const JetStreamContext& context,
+                                                 std::string_view account,
+                                                 const std::vector<std::string>& patterns) {
+  const Catalogue& catalogue = context.metadata->certain();
+  const PatternSet wanted(patterns);
+  std::vector<const StreamConfig*> found;
+  for (const GroupId group : catalogue.stream_index().overlap_candidates(account, patterns)) {
+    const CatalogueStream& stream = *catalogue.find(group);
+    if (stream.account == account && wanted.overlaps(stream.config.subjects)) {
+      found.push_back(&stream.config);
+    }
+  }
+  return found;
+}
+
 }  // namespace rubus

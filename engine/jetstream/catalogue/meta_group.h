@@ -91,4 +91,9 @@ std::optional<ApiError> check_subject_overlap(JetStreamContext& context, const C
                                               const std::string& account,
                                               const StreamConfig& config);
 
+// The streams of the account with a subject that overlaps one of the patterns.
+std::vector<const StreamConfig*> streams_storing(const JetStreamContext& context,
+                                                 std::string_view account,
+                                                 const std::vector<std::string>& patterns);
+
 }  // namespace rubus

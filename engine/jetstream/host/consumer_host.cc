@@ -4,10 +4,12 @@
 
 #include "engine/base/ensure.h"
 #include "engine/base/text_number.h"
+#include "engine/consumer/consumer_feature_rules.h"
 #include "engine/jetstream/catalogue/feature_gate.h"
+#include "engine/jetstream/host/consuming/dead_letter_mover.h"
+#include "engine/jetstream/host/consuming/ordered_delivery.h"
 #include "engine/jetstream/host/stream_replica.h"
 #include "engine/stream/publish_headers.h"
-#include "engine/text/go_text.h"
 #include "engine/wire/header_edit.h"
 
 namespace rubus {
@@ -17,7 +19,7 @@ namespace {
 // Up to this many unacknowledged messages count as Growth::deliveries.
 constexpr std::size_t short_pending_list = 64;
 // Includes one pending message.
-constexpr std::uint64_t consumer_fixed_bytes = 2816;
+constexpr std::uint64_t consumer_fixed_bytes = 3072;
 
 }  // namespace
 
@@ -71,78 +73,14 @@ bool ConsumerHost::load_for_ack(std::uint64_t sequence) const {
 
 void ConsumerHost::on_ack(const AckSubject& subject, const Ack& ack, std::string_view reply) {
   note_activity();
-  const std::uint64_t sequence = *subject.sequence;
-  const PendingMessages& pending = consumer_->pending();
-  std::optional<PendingMessage> message = consumer_->find_pending(sequence);
-  if (message.has_value()) {  // advisories name the delivery that the client refers to
-    message->consumer_sequence = subject.consumer_sequence;
-    message->deliveries = subject.deliveries;
-  } else if ((ack.kind == AckKind::done || ack.kind == AckKind::terminated) &&
-             home_.state().is_outstanding(*consumer_, sequence)) {
-    return;  // a crash or reset undid the delivery: it will be repeated, so confirm nothing
-  }
-  const auto is_active = [&] {
-    return pending.contains(sequence) && !pending.exhausted().contains(sequence);
-  };
-  switch (ack.kind) {
-    case AckKind::done:
-    case AckKind::next:
-      if (!config().sample_frequency.empty() && is_active()) {
-        sample(*message);
-      }
-      acknowledge(subject);
-      break;
-    case AckKind::refused:
-      if (is_active()) {
-        record({ConsumerEvent::Kind::nak, sequence, ack.delay.nanoseconds});
-        home_.advisories().nak(*consumer_, *message);
-      }
-      break;
-    case AckKind::in_progress:
-      if (is_active() && !pending.queued().contains(sequence)) {
-        record({ConsumerEvent::Kind::in_progress, sequence});
-      }
-      break;
-    case AckKind::terminated:
-      if (message.has_value()) {
-        home_.advisories().terminated(*consumer_, *message, ack.detail);
-      }
-      acknowledge(subject);
-      break;
-    case AckKind::unknown:
-      break;
+  if (!acks_.on_ack(subject, ack)) {
+    return;
   }
   if (ack.kind == AckKind::next) {
     ask(ack.detail, reply);
   } else {
     home_.answer(reply, {});
     pump();
-  }
-}
-
-void ConsumerHost::acknowledge(const AckSubject& subject) {
-  const std::uint64_t floor_before = consumer_->ack_floor().stream;
-  home_.writer().record_ack(*consumer_, *subject.sequence);
-  const SequencePair& floor = consumer_->ack_floor();
-  if (config().has_cumulative_acks() && floor.stream != floor_before &&
-      subject.consumer_sequence > floor.consumer && logs_events()) {
-    record({ConsumerEvent::Kind::ack_floor, *subject.sequence,
-            static_cast<std::int64_t>(subject.consumer_sequence)});
-  }
-}
-
-// Samples evenly rather than at random: 25% is every fourth acknowledgement.
-void ConsumerHost::sample(const PendingMessage& message) {
-  if (config().ack_policy != AckPolicy::explicit_acks) {
-    return;
-  }
-  const std::string_view text = config().sample_frequency;
-  std::int64_t percent = 0;
-  go_parse_integer(text.substr(0, text.find('%')), percent);
-  sample_credit_ += std::clamp<std::int64_t>(percent, 0, 100);
-  if (sample_credit_ >= 100) {
-    sample_credit_ -= 100;
-    home_.advisories().ack_sample(*consumer_, message);
   }
 }
 
@@ -168,6 +106,13 @@ void ConsumerHost::update(ConsumerConfig changed) {
         record({ConsumerEvent::Kind::nak, message.sequence});  // its subscriber is gone
       }
     }
+  }
+  if (has_new_filter || changed.settings.order_by != config().settings.order_by) {
+    order_.reset();
+    read_ahead_.clear();
+  }
+  if (changed.settings.dead_letter != config().settings.dead_letter) {
+    mover_.reset();
   }
   const bool has_new_pause = changed.pause_until != config().pause_until;
   home_.writer().put_consumer(
@@ -202,6 +147,13 @@ void ConsumerHost::skip_to_start_sequence() {
   }
 }
 
+void ConsumerHost::redrive(std::uint64_t sequence, std::string_view bytes) {
+  record({ConsumerEvent::Kind::redriven, sequence,
+          static_cast<std::int64_t>(home_.stream().last_sequence()), bytes});
+  home_.flush_lazy_entries();
+  begins_at_ = home_.log().last();
+}
+
 void ConsumerHost::unpin(std::string_view group, std::string_view reason) {
   home_.advisories().unpinned(*consumer_, group, reason);
   pulls_.unpin();
@@ -222,8 +174,40 @@ void ConsumerHost::on_configured() {
 
 void ConsumerHost::begin_serving() { on_configured(); }
 
+void ConsumerHost::apply_settings() {
+  const ConsumerSettings& settings = config().settings;
+  if (!settings.order_by.empty() && order_ == nullptr) {
+    order_ = std::make_unique<OrderedDelivery>(context_, home_, *consumer_);
+    read_ahead_.clear();
+  }
+  if (!settings.dead_letter.empty() && mover_ == nullptr) {
+    mover_ = std::make_unique<DeadLetterMover>(context_, home_, *consumer_);
+  }
+  if (mover_ != nullptr) {
+    mover_->record_confirmed();
+  }
+  if (order_ != nullptr) {
+    order_->follow_commits();
+  }
+}
+
+void ConsumerHost::count_interest() const {
+  if (mover_ != nullptr) {
+    mover_->count_interest();
+  }
+}
+
+void ConsumerHost::end() {
+  pulls_.end_all("409 Consumer Deleted", false);
+  if (mover_ != nullptr) {
+    mover_->on_consumer_deleted();
+  }
+}
+
 void ConsumerHost::end_serving() {
-  announce_given_up();
+  acks_.announce_given_up();
+  order_.reset();
+  mover_.reset();
   pulls_.end_all("409 Leadership Change", false);
   set_unheard(false);
   push_.reset_flow();
@@ -232,7 +216,7 @@ void ConsumerHost::end_serving() {
 }
 
 void ConsumerHost::shut_down() {
-  announce_given_up();
+  acks_.announce_given_up();
   pulls_.end_all("409 Server Shutdown", true);
   is_shut_down_ = true;
 }
@@ -263,6 +247,7 @@ bool ConsumerHost::is_paused() const {
 
 Instant ConsumerHost::next_due() const {
   Instant due = std::min({push_.next_due(), pulls_.next_due(), consumer_->next_due(),
+                          mover_ == nullptr ? Instant::never() : mover_->next_due(),
                           inactivity_.next_check(config().inactive_threshold)});
   if (is_paused()) {
     // Within an hour, because the wall clock may be set.
@@ -290,33 +275,18 @@ void ConsumerHost::on_timer() {
   }
   if (config().inactive_threshold > Duration()) {
     pulls_.prune();
-    is_abandoned_ = inactivity_.has_expired(*consumer_, now(), has_client());
+    is_abandoned_ =
+        inactivity_.has_expired(*consumer_, now(), has_client() || !consumer_->leaving().empty());
   }
   pump();
-}
-
-void ConsumerHost::announce_given_up() {
-  const SortedSet<std::uint64_t>& exhausted = consumer_->pending().exhausted();
-  while (!exhausted.empty() && home_.leads() && !home_.is_busy() && logs_events()) {
-    record({ConsumerEvent::Kind::dead_letter, *exhausted.begin()});
-  }
-  for (const GivenUp& each : std::exchange(consumer_->given_up(), {})) {
-    if (each.reason == GivenUp::Reason::deliveries) {
-      home_.advisories().max_deliver(*consumer_, each.message);
-      continue;
-    }
-    consumer_->set_last_ack_time(context_.step.wall);
-    if (each.reason == GivenUp::Reason::removed) {
-      home_.advisories().terminated(*consumer_, each.message, "Unacknowledged message was deleted");
-    }
-  }
 }
 
 // ---- status -------------------------------------------------------------------------------------
 
 std::uint64_t ConsumerHost::memory_bytes() const {
   return consumer_fixed_bytes + consumer_->memory_bytes() + pulls_.memory_bytes() +
-         read_ahead_.memory_bytes();
+         read_ahead_.memory_bytes() + (order_ == nullptr ? 0 : order_->memory_bytes()) +
+         (mover_ == nullptr ? 0 : mover_->memory_bytes());
 }
 
 std::uint64_t ConsumerHost::count_memory() {
@@ -325,13 +295,8 @@ std::uint64_t ConsumerHost::count_memory() {
 }
 
 std::uint64_t ConsumerHost::estimate_memory(const ConsumerConfig& config, const Stream& stream) {
-  const bool may_list_all_subjects =
-      config.deliver_policy == DeliverPolicy::last_per_subject &&
-      (config.filter_subjects.empty()
-           ? config.filter_subject.empty() || has_wildcard(config.filter_subject)
-           : std::ranges::any_of(config.filter_subjects,
-                                 [](const std::string& each) { return has_wildcard(each); }));
-  const std::uint64_t listed = may_list_all_subjects ? stream.messages().subjects().size() : 0;
+  const std::uint64_t listed =
+      may_list_all_subjects(config) ? stream.messages().subjects().size() : 0;
   return consumer_fixed_bytes + consumer_config_bytes(config) +
          listed * InitialSequences::typical_bytes_each;
 }
@@ -349,7 +314,7 @@ Duration ConsumerHost::overdue() {
   };
   const bool is_due = home_.leads() && consumer_->has_next() && consumer_->room() > 0 &&
                       !is_paused() && now() >= pacer_.holds_until() && is_client_ready() &&
-                      has_memory_for_delivery();
+                      has_memory_for_delivery() && (order_ == nullptr || !order_->is_waiting());
   overdue_since_ = is_due ? std::min(overdue_since_, now()) : Instant::never();
   return is_due ? now() - overdue_since_ : Duration();
 }
@@ -359,7 +324,7 @@ Duration ConsumerHost::overdue() {
 bool ConsumerHost::is_idle() const {
   const bool lacks_client = config().is_push() ? is_unheard_ : pulls_.empty();
   return (lacks_client || !consumer_->has_next()) && !is_delayed_ && home_.serves() &&
-         home_.log().durable() >= begins_at_;
+         home_.log().durable() >= begins_at_ && consumer_->leaving().empty();
 }
 
 void ConsumerHost::pump() {
@@ -368,6 +333,7 @@ void ConsumerHost::pump() {
     return;
   }
   skip_to_start_sequence();  // in case the previous leader logged only the creation
+  apply_settings();
   if (home_.log().durable() >= begins_at_) {
     is_delayed_ = false;
     if (!is_paused()) {
@@ -378,7 +344,14 @@ void ConsumerHost::pump() {
       pulls_.end_no_wait_requests();
     }
   }
-  announce_given_up();
+  acks_.announce_given_up();
+  if (mover_ != nullptr) {
+    mover_->run();
+  }
+  if (order_ != nullptr) {
+    order_->request_commit();
+    is_delayed_ = is_delayed_ || order_->awaits_commit();
+  }
   if (consumer_->left() == 0) {
     pacer_.end_replay();
   }
@@ -461,6 +434,22 @@ bool ConsumerHost::has_memory_for_delivery() const {
                                                                 : Growth::consumers);
 }
 
+std::optional<NextMessage> ConsumerHost::choose_next() {
+  if (order_ == nullptr) {
+    return consumer_->next(home_.stream(), home_.committed(), now());
+  }
+  const OrderedDelivery::Choice choice = order_->choose();
+  is_delayed_ = is_delayed_ || choice.is_delayed;
+  return choice.message;
+}
+
+void ConsumerHost::record_delivery(const NextMessage& next) {
+  if (order_ != nullptr && next.deliveries == 1) {
+    order_->on_delivered(next.sequence);
+  }
+  home_.writer().record_delivery(*consumer_, next);
+}
+
 // False if there is no message, or if it is delayed and something will call pump() again.
 bool ConsumerHost::find_next(Ready& ready) {
   if (context_.handed_out >= JetStreamContext::handed_out_max) {
@@ -472,8 +461,7 @@ bool ConsumerHost::find_next(Ready& ready) {
       is_delayed_ = true;
       return false;
     }
-    const std::optional<NextMessage> next =
-        consumer_->next(home_.stream(), home_.committed(), now());
+    const std::optional<NextMessage> next = choose_next();
     if (!next.has_value()) {
       if (consumer_->is_looking() && home_.state().wants_index_pages()) {
         is_delayed_ = true;
@@ -484,7 +472,9 @@ bool ConsumerHost::find_next(Ready& ready) {
       }
       // With persist_mode async, a message that is not committed yet was acknowledged already.
       is_delayed_ = is_delayed_ || (home_.stream().config().is_async && consumer_->left() > 0);
-      read_ahead_.clear();
+      if (order_ == nullptr || consumer_->left() == 0) {
+        read_ahead_.clear();
+      }
       return false;
     }
     if (next->deliveries == 1 && !has_memory_for_delivery()) {
@@ -495,7 +485,15 @@ bool ConsumerHost::find_next(Ready& ready) {
       is_delayed_ = true;
       return false;
     }
-    const StoredMessage* const stored = read_ahead_.advance_to(next->sequence);
+    StoredMessage redriven;
+    const StoredMessage* stored = &redriven;
+    if (const DeferredMessages::Copy* const copy =
+            consumer_->deferred().find_copy(next->sequence)) {
+      redriven.bytes = Slice::copy_of(context_.step.pool, copy->bytes);
+    } else {
+      stored = order_ == nullptr ? read_ahead_.advance_to(next->sequence)
+                                 : read_ahead_.find(next->sequence);
+    }
     if (stored == nullptr) {
       fetch(next->sequence);
       return false;
@@ -512,7 +510,7 @@ bool ConsumerHost::find_next(Ready& ready) {
       return false;
     }
     // A message that is corrupt on every replica is skipped.
-    home_.writer().record_delivery(*consumer_, *next);
+    record_delivery(*next);
     home_.writer().record_ack(*consumer_, next->sequence);
   }
 }
@@ -556,8 +554,10 @@ void ConsumerHost::fetch(std::uint64_t sequence) {
     return;
   }
   const MessageTable& messages = home_.stream().messages();
-  const std::uint64_t demand = config().is_push() ? ~std::uint64_t{0} : pulls_.demand();
-  read_ahead_.begin_read();
+  const bool is_ordered = order_ != nullptr;
+  const std::uint64_t demand =
+      config().is_push() || is_ordered ? ~std::uint64_t{0} : pulls_.demand();
+  read_ahead_.begin_read(is_ordered);
   read_ticket_ = context_.read(
       home_.log().id(), sequence, home_.committed(),
       ReadAhead::read_size(home_.stream(), *consumer_, demand, context_.step.memory.is_loaded()),
@@ -587,7 +587,7 @@ void ConsumerHost::deliver(const Ready& ready, const MatchResult& subscribers,
   pacer_.on_sent();
   context_.post.hand_out(home_.account(), subscribers,
                          {target, ack_subject_, ready.message, ready.bytes, config().headers_only});
-  home_.writer().record_delivery(*consumer_, ready.next);
+  record_delivery(ready.next);
   // In batches, to keep the accounting off the path of a message. Within one batch of a
   // threshold, each census lets only one more message through.
   if (consumer_->pending().size() > charged_pending_) {

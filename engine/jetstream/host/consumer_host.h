@@ -16,6 +16,7 @@
 #include "engine/consumer/inactivity_timer.h"
 #include "engine/consumer/pacer.h"
 #include "engine/jetstream/context/jetstream_context.h"
+#include "engine/jetstream/host/consuming/ack_handler.h"
 #include "engine/jetstream/readers/consumer_agenda.h"
 #include "engine/jetstream/readers/pull_queue.h"
 #include "engine/jetstream/readers/push_target.h"
@@ -23,6 +24,8 @@
 
 namespace rubus {
 
+class DeadLetterMover;
+class OrderedDelivery;
 class StreamReplica;
 
 class ConsumerHost {
@@ -49,6 +52,8 @@ class ConsumerHost {
   void reset(std::uint64_t sequence);
   // Creation stops at the end of the stream; this moves on to a later opt_start_seq.
   void skip_to_start_sequence();
+  // `bytes` is a copy of the finished message `sequence`. Like a reset, it waits for its commit.
+  void redrive(std::uint64_t sequence, std::string_view bytes);
   void unpin(std::string_view group, std::string_view reason);
 
   // ---- life cycle -------------------------------------------------------------------------------
@@ -61,7 +66,7 @@ class ConsumerHost {
   // This server has become the leader, or is no longer.
   void begin_serving();
   void end_serving();
-  void end() { pulls_.end_all("409 Consumer Deleted", false); }
+  void end();
   void shut_down();
   // Around a leader change that clients are not to notice.
   void on_pause() { push_.send_heartbeat_early(); }
@@ -70,6 +75,7 @@ class ConsumerHost {
   void on_step_down() { pulls_.end_all("409 Leadership Change", false); }
   // For a consumer in JetStreamContext::unheard: resumes delivery if a client has subscribed.
   void look_for_listeners();
+  void count_interest() const;
 
   // ---- status -----------------------------------------------------------------------------------
   std::uint64_t memory_bytes() const;
@@ -79,6 +85,9 @@ class ConsumerHost {
   static std::uint64_t estimate_memory(const ConsumerConfig& config, const Stream& stream);
   std::size_t waiting();  // pull requests whose inbox has a subscriber
   bool is_bound() { return push_.is_bound(); }
+  // Null unless it has the setting and this server leads.
+  const OrderedDelivery* order() const { return order_.get(); }
+  const DeadLetterMover* mover() const { return mover_.get(); }
   const PullQueue::Pin& pin() const { return pulls_.pin(); }
   // The last on_timer() found it unused for its inactive_threshold.
   bool is_abandoned() const { return is_abandoned_; }
@@ -104,9 +113,7 @@ class ConsumerHost {
   void record(const ConsumerEvent& event);
   void note_activity();
   void set_unheard(bool is_unheard);
-  void acknowledge(const AckSubject& subject);
-  void sample(const PendingMessage& message);
-  void announce_given_up();
+  void apply_settings();
 
   void pump_pulls();
   void pump_push();
@@ -118,7 +125,9 @@ class ConsumerHost {
   }
   void wait_for_slow_client();
   bool has_memory_for_delivery() const;
+  std::optional<NextMessage> choose_next();
   bool find_next(Ready& ready);
+  void record_delivery(const NextMessage& next);
   bool prepare(Ready& ready);
   void fetch(std::uint64_t sequence);
   void add_pin_header(Ready& ready) const;
@@ -128,8 +137,11 @@ class ConsumerHost {
   StreamReplica& home_;
   ConsumerAgenda& agenda_;
   std::shared_ptr<Consumer> consumer_;
-  std::uint64_t begins_at_;  // log index of its creation or last reset
+  std::uint64_t begins_at_;  // log index of its creation, or its last reset or redrive
 
+  AckHandler acks_{context_, home_, *consumer_};
+  std::unique_ptr<OrderedDelivery> order_;
+  std::unique_ptr<DeadLetterMover> mover_;
   PullQueue pulls_;
   PushTarget push_;
   ReadAhead read_ahead_;
@@ -141,9 +153,8 @@ class ConsumerHost {
   std::size_t charged_pending_ = 0;  // the most pending messages since the last census
   Instant overdue_since_ = Instant::never();
   Instant congested_since_ = Instant::never();
-  std::int64_t sample_credit_ = 0;  // percent
-  bool is_delayed_ = false;         // the last pump() stopped although messages are available
-  bool is_unheard_ = false;         // listed in context_.unheard
+  bool is_delayed_ = false;  // the last pump() stopped although messages are available
+  bool is_unheard_ = false;  // listed in context_.unheard
   bool was_paused_ = false;
   bool is_abandoned_ = false;
   bool is_shut_down_ = false;

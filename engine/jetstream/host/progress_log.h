@@ -29,6 +29,9 @@ class ProgressLog {
     PackWriter writer(steps_);
     writer.number(event.sequence);
     writer.signed_number(event.value);
+    if (event.has_text()) {
+      writer.text(event.text);
+    }
   }
 
   // Appends an entry even if there are no steps.

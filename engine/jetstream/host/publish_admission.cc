@@ -7,6 +7,7 @@
 #include "engine/accounts/request_info.h"
 #include "engine/base/json_reader.h"
 #include "engine/base/text_number.h"
+#include "engine/consumer/dead_letter_headers.h"
 #include "engine/jetstream/context/account_room.h"
 #include "engine/jetstream/host/message_growth.h"
 #include "engine/jetstream/host/stream_replica.h"
@@ -242,6 +243,10 @@ void PublishAdmission::process(const PublishCommand& publish) {
     return;
   }
   const Result result = store(message, headers, source);
+  if (stream_.config().durability == Durability::replicated &&
+      dead_letter_hops(message.headers()) > 0) {
+    host_.writer().require_disks();  // the reply lets another stream drop its copy
+  }
   if (result.kind == PublishVerdict::Kind::refuse) {
     refuse(reply, result.error);
   } else if (!result.counter_value.empty()) {

@@ -138,6 +138,9 @@ bool StreamHost::has_answered_all() const {
 void StreamHost::count_interest(const Account& of) const {
   if (&of == &account()) {
     subscriptions_.count_interest();
+    for (const auto& [name, consumer] : consumers()) {
+      consumer->count_interest();
+    }
     if (sources_ != nullptr) {
       sources_->count_interest();
     }
@@ -193,7 +196,7 @@ void StreamHost::end_round() {
   ensure(replica_.state_.consumers().changes().empty(), "every consumer has its host");
   replica_.scheduler_.on_end_round();
   replica_.replies().end_round();
-  writer().write_progress();
+  writer().end_round();
   replica_.commits_.end_round();
   if (is_busy()) {
     request_index_work();

@@ -68,6 +68,14 @@ class StreamLog {
   }
   // True if the other members commit entries that this server's disk does not have yet.
   bool trails_quorum() const { return group_ != nullptr && group_->trails_quorum(); }
+  // True if a majority has answered this leader within the election timeout.
+  bool hears_quorum() const {
+    const auto is_heard = [this](const FollowerProgress& each) {
+      return group_->membership().is_voter(each.id) && group_->is_there(each);
+    };
+    return !has_followers() || 2 * (1 + std::ranges::count_if(group_->followers(), is_heard)) >
+                                   static_cast<std::int64_t>(voters());
+  }
   // Starts a ReadIndex round. Requires has_followers().
   void confirm_leadership(ReadTicket ticket) { use_group().read(ticket); }
   // Asks for a leadership transfer at the end of the round. False if no member can take over.

@@ -60,6 +60,14 @@ class StreamReplica {
            writer_.republisher().bytes();
   }
 
+  // Stands for everything that the leader has applied so far, unwritten progress included.
+  std::uint64_t commit_mark() const {
+    return log_.written_bytes() + (writer_.has_unwritten_progress() ? 1 : 0);
+  }
+  bool is_committed(std::uint64_t mark) const {
+    return mark <= log_.written_bytes() - (log_.is_settled() ? 0 : commits_.uncommitted_bytes());
+  }
+
   void wake_at(Instant at) { scheduler_.wake_at(at); }
   void go_on() { scheduler_.wake_next_step(); }
   void flush_lazy_entries();

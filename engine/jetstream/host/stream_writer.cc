@@ -248,8 +248,12 @@ void StreamWriter::record_ack(Consumer& consumer, std::uint64_t sequence) {
 }
 
 void StreamWriter::record_event(Consumer& consumer, const ConsumerEvent& event) {
+  const bool has_settings = consumer.config().settings != ConsumerSettings() ||
+                            !consumer.deferred().empty() || consumer.leaving().was_used();
   apply(EventStep{consumer, event, context_.step.wall});
-  if (state_.is_logged(consumer.config()) && feature_level(context_) >= feature::consumer_events) {
+  // A stream can elect a leader whose metadata is behind. The consumer's state proves the level.
+  const bool is_understood = feature_level(context_) >= feature::consumer_events || has_settings;
+  if (state_.is_logged(consumer.config()) && is_understood) {
     scheduler_.request_end_round();
     progress_.add(consumer.number(), event);
   }

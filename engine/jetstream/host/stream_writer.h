@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <utility>
 
 #include "engine/base/ensure.h"
 #include "engine/jetstream/host/progress_log.h"
@@ -90,10 +91,27 @@ class StreamWriter {
   }
   // Makes consumer progress and all lazy entries part of the next flush.
   void flush() {
-    if (!progress_.empty() || !log_.is_hurried()) {
+    if (needs_flush()) {
+      require_disks();
+    }
+  }
+  // The same, with one entry for everything in this round.
+  void flush_after_round() {
+    if (needs_flush()) {
+      flushes_after_round_ = true;
       scheduler_.request_end_round();
+    }
+  }
+  // Nothing so far commits from memory, whatever the stream's durability.
+  void require_disks() {
+    scheduler_.request_end_round();
+    progress_.append_to(log_, context_.step.wall, true);
+  }
+  void end_round() {
+    if (std::exchange(flushes_after_round_, false) && needs_flush() && log_.may_append()) {
       progress_.append_to(log_, context_.step.wall, true);
     }
+    write_progress();
   }
 
  private:
@@ -111,6 +129,7 @@ class StreamWriter {
   void defer(std::string_view bytes, std::uint64_t sequence) {
     state_.backlog().push({0, 0, sequence, Slice::copy_of(context_.step.pool, bytes)});
   }
+  bool needs_flush() const { return !progress_.empty() || !log_.is_hurried(); }
   void begin_sweep();
   void begin_entry() {
     scheduler_.request_end_round();
@@ -127,6 +146,7 @@ class StreamWriter {
   StreamScheduler& scheduler_;
   ProgressLog progress_;
   Sweep sweep_;
+  bool flushes_after_round_ = false;
   Republisher republisher_;
 };
 

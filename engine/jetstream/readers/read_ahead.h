@@ -27,8 +27,12 @@ class ReadAhead {
   }
 
   bool is_reading() const { return is_reading_; }
-  void begin_read() {
+  // `keeps_last` is for find().
+  void begin_read(bool keeps_last) {
+    std::vector<StoredMessage> last =
+        keeps_last ? std::move(messages_) : std::vector<StoredMessage>();
     clear();
+    previous_ = std::move(last);
     is_reading_ = true;
   }
   // A corrupt message is kept without bytes.
@@ -49,14 +53,28 @@ class ReadAhead {
     const bool is_here = next_ < messages_.size() && messages_[next_].sequence == sequence;
     return is_here ? &messages_[next_] : nullptr;
   }
+  // For deliveries in any order: releases nothing, and also looks in the read before the last.
+  const StoredMessage* find(std::uint64_t sequence) const {
+    for (const std::vector<StoredMessage>* const read : {&messages_, &previous_}) {
+      const auto found = std::ranges::lower_bound(*read, sequence, {}, &StoredMessage::sequence);
+      if (found != read->end() && found->sequence == sequence) {
+        return &*found;
+      }
+    }
+    return nullptr;
+  }
   void clear() {
     messages_ = std::vector<StoredMessage>();
+    previous_ = std::vector<StoredMessage>();
     next_ = 0;
   }
-  std::uint64_t memory_bytes() const { return messages_.size() * sizeof(StoredMessage); }
+  std::uint64_t memory_bytes() const {
+    return (messages_.size() + previous_.size()) * sizeof(StoredMessage);
+  }
 
  private:
   std::vector<StoredMessage> messages_;  // ascending
+  std::vector<StoredMessage> previous_;
   std::size_t next_ = 0;
   bool is_reading_ = false;
 };

@@ -15,18 +15,28 @@ namespace {
 constexpr std::string_view next_operation = "CONSUMER.MSG.NEXT.";
 
 // The stream's name follows each of these.
-constexpr auto stream_operations =
-    std::to_array<std::string_view>({next_operation,     "DIRECT.GET.",
-                                     "STREAM.INFO.",     "STREAM.PURGE.",
-                                     "STREAM.MSG.GET.",  "STREAM.MSG.DELETE.",
-                                     "STREAM.SNAPSHOT.", "STREAM.LEADER.STEPDOWN.",
-                                     "CONSUMER.CREATE.", "CONSUMER.DURABLE.CREATE.",
-                                     "CONSUMER.INFO.",   "CONSUMER.NAMES.",
-                                     "CONSUMER.LIST.",   "CONSUMER.DELETE.",
-                                     "CONSUMER.PAUSE.",  "CONSUMER.RESET.",
-                                     "CONSUMER.UNPIN.",  "CONSUMER.LEADER.STEPDOWN.",
-                                     "MQTT.LIST.",       "MQTT.INFO.",
-                                     "MQTT.DELETE."});
+constexpr auto stream_operations = std::to_array<std::string_view>({next_operation,
+                                                                    "DIRECT.GET.",
+                                                                    "STREAM.INFO.",
+                                                                    "STREAM.PURGE.",
+                                                                    "STREAM.MSG.GET.",
+                                                                    "STREAM.MSG.DELETE.",
+                                                                    "STREAM.SNAPSHOT.",
+                                                                    "STREAM.LEADER.STEPDOWN.",
+                                                                    "CONSUMER.CREATE.",
+                                                                    "CONSUMER.DURABLE.CREATE.",
+                                                                    "CONSUMER.INFO.",
+                                                                    "CONSUMER.NAMES.",
+                                                                    "CONSUMER.LIST.",
+                                                                    "CONSUMER.DELETE.",
+                                                                    "CONSUMER.PAUSE.",
+                                                                    "CONSUMER.RESET.",
+                                                                    "CONSUMER.UNPIN.",
+                                                                    "CONSUMER.REDRIVE.",
+                                                                    "CONSUMER.LEADER.STEPDOWN.",
+                                                                    "MQTT.LIST.",
+                                                                    "MQTT.INFO.",
+                                                                    "MQTT.DELETE."});
 
 }  // namespace
 

@@ -74,7 +74,8 @@ class Replication {
        "$JS.API.ACCOUNT.>", "$JS.API.CONSUMER.CREATE.>", "$JS.API.CONSUMER.DURABLE.>",
        "$JS.API.CONSUMER.NAMES.>", "$JS.API.CONSUMER.LIST.>", "$JS.API.CONSUMER.INFO.>",
        "$JS.API.CONSUMER.DELETE.>", "$JS.API.CONSUMER.PAUSE.>", "$JS.API.CONSUMER.RESET.>",
-       "$JS.API.CONSUMER.UNPIN.>", "$JS.API.CONSUMER.LEADER.>", "$JS.API.CONSUMER.PEER.>"});
+       "$JS.API.CONSUMER.UNPIN.>", "$JS.API.CONSUMER.LEADER.>", "$JS.API.CONSUMER.PEER.>",
+       "$JS.API.CONSUMER.REDRIVE.>"});
   // The requests whose answers add up what all servers know.
   static std::span<const ApiEndpoint> summary_endpoints();
 

@@ -508,6 +508,8 @@ func main() {
 		runJetStream(url, options)
 	case "acknowledged":
 		report("acknowledged", checkAcknowledged(url, options))
+	case "worker":
+		report("worker", runWorker(url, options))
 	case "reconnect":
 		report("reconnect", checkReconnect(url, options))
 	case "login":

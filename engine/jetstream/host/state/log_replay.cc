@@ -178,7 +178,9 @@ bool LogReplay::replay_progress(PackReader& reader) {
     }
     bool is_valid = false;
     if (const ConsumerEvent* const event = steps.event()) {
-      is_valid = supported_feature_level(context_) >= feature::consumer_events &&
+      is_valid = supported_feature_level(context_) >= (event->needs_consumer_settings()
+                                                           ? feature::consumer_settings
+                                                           : feature::consumer_events) &&
                  state_.apply(EventStep{*consumer, *event, wall});
     } else if (steps.is_delivery()) {
       is_valid = replay_delivery(*consumer, steps.sequence(), wall);
@@ -195,7 +197,8 @@ bool LogReplay::replay_progress(PackReader& reader) {
 
 bool LogReplay::replay_delivery(Consumer& consumer, std::uint64_t sequence, WallTime wall) {
   const std::optional<PendingMessage> before = consumer.find_pending(sequence);
-  if (!before.has_value() && state_.may_lack_memory_consumers()) {
+  if (!before.has_value() && !consumer.deferred().contains(sequence) &&
+      state_.may_lack_memory_consumers()) {
     // In a log without its memory consumers (see evict_unneeded_for), replay may lack the message
     // or still hold earlier ones that were gone at the time.
     const MessageTable& messages = state_.stream().messages();
@@ -301,6 +304,11 @@ bool LogReplay::count_progress(PackReader& reader) {
     }
     if (const ConsumerEvent* const event = steps.event()) {
       ensure(state_.apply(EventStep{*consumer, *event, wall}), "an event always applies");
+    } else if (consumer->deferred().contains(steps.sequence())) {  // a copy needs no index
+      if (!(steps.is_delivery() ? replay_delivery(*consumer, steps.sequence(), wall)
+                                : state_.apply(AckStep{*consumer, steps.sequence(), wall}))) {
+        return false;
+      }
     } else if (steps.is_delivery()) {
       consumer->count_delivery(wall);
     } else {

@@ -1,0 +1,49 @@
+// The headers of a dead letter, and the way back to the original message. See ADR 95.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "engine/stream/message_view.h"
+
+namespace rubus {
+
+namespace dead_letter_header {
+inline constexpr std::string_view stream = "Rubus-Dead-Letter-Stream";
+inline constexpr std::string_view consumer = "Rubus-Dead-Letter-Consumer";
+inline constexpr std::string_view subject = "Rubus-Dead-Letter-Subject";
+inline constexpr std::string_view sequence = "Rubus-Dead-Letter-Sequence";
+inline constexpr std::string_view time = "Rubus-Dead-Letter-Time";
+inline constexpr std::string_view deliveries = "Rubus-Dead-Letter-Deliveries";
+inline constexpr std::string_view reason = "Rubus-Dead-Letter-Reason";
+inline constexpr std::string_view detail = "Rubus-Dead-Letter-Detail";
+inline constexpr std::string_view hops = "Rubus-Dead-Letter-Hops";
+}  // namespace dead_letter_header
+
+struct DeadLetterFacts {
+  std::string_view message_id;
+  std::string_view stream;
+  std::string_view consumer;
+  std::uint64_t sequence = 0;
+  std::uint64_t deliveries = 0;
+  bool is_terminated = false;
+  std::string_view detail;
+};
+
+// How often the message has already been a dead letter.
+std::uint64_t dead_letter_hops(std::string_view headers);
+
+// Headers that a stream would act on get the prefix "Rubus-Original-".
+std::string dead_letter_headers(const MessageView& message, const DeadLetterFacts& facts);
+
+struct RedrivenMessage {
+  std::uint64_t sequence = 0;
+  std::string bytes;  // for read_message()
+};
+
+// Nullopt unless the headers give a valid subject, sequence and time.
+std::optional<RedrivenMessage> read_dead_letter(std::string_view headers, std::string_view payload);
+
+}  // namespace rubus

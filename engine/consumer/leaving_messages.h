@@ -1,0 +1,78 @@
+// LeavingMessages: the pending messages that wait until a dead-letter stream has stored them.
+// Invariant: each one that begins to leave is still here, or counts as moved, lost or returned.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "engine/base/packed.h"
+#include "engine/base/sorted.h"
+
+namespace rubus {
+
+class LeavingMessages {
+ public:
+  static constexpr std::size_t detail_size_max = 200;
+
+  struct Entry {
+    std::uint64_t number = 0;    // unique, because a message can fail again after a redrive
+    bool is_terminated = false;  // otherwise it has reached max_deliver
+    std::string detail;          // the reason that the client gave
+  };
+  // `returned`: the consumer will deliver it again, or no longer has a destination.
+  enum class End : std::uint8_t { moved, lost, returned };
+
+  const SortedMap<std::uint64_t, Entry>& all() const { return entries_; }
+  bool empty() const { return entries_.empty(); }
+  bool contains(std::uint64_t sequence) const { return !empty() && entries_.contains(sequence); }
+  bool was_used() const { return begun_ > 0; }
+  std::uint64_t moved() const { return moved_; }
+  std::uint64_t lost() const { return lost_; }
+
+  void begin(std::uint64_t sequence, bool is_terminated, std::string_view detail) {
+    entries_.try_emplace(
+        sequence, Entry{++begun_, is_terminated, std::string(detail.substr(0, detail_size_max))});
+  }
+  // False if the message is not leaving.
+  bool end(std::uint64_t sequence, End how) {
+    if (empty() || entries_.erase(sequence) == 0) {
+      return false;
+    }
+    moved_ += how == End::moved ? 1 : 0;
+    lost_ += how == End::lost ? 1 : 0;
+    return true;
+  }
+
+  std::uint64_t checkpoint_bytes() const { return entries_.size() * (24 + detail_size_max); }
+  std::uint64_t memory_bytes() const { return entries_.size() * 96 + 3 * checkpoint_bytes(); }
+
+  void write(PackWriter& writer) const {
+    for (const std::uint64_t count : {begun_, moved_, lost_, std::uint64_t{entries_.size()}}) {
+      writer.number(count);
+    }
+    for (const auto& [sequence, entry] : entries_) {
+      writer.number(sequence);
+      writer.number(entry.number);
+      writer.truth(entry.is_terminated);
+      writer.text(entry.detail);
+    }
+  }
+  void read(PackReader& reader) {
+    for (std::uint64_t* const count : {&begun_, &moved_, &lost_}) {
+      *count = reader.number();
+    }
+    for (std::uint64_t left = reader.count(); left > 0 && !reader.failed(); --left) {
+      const std::uint64_t sequence = reader.number();
+      entries_[sequence] = {reader.number(), reader.truth(), std::string(reader.text())};
+    }
+  }
+
+ private:
+  SortedMap<std::uint64_t, Entry> entries_;
+  std::uint64_t begun_ = 0;
+  std::uint64_t moved_ = 0;
+  std::uint64_t lost_ = 0;
+};
+
+}  // namespace rubus

@@ -1,0 +1,41 @@
+// AckHandler: turns what clients say about deliveries, and the end of a message's last delivery,
+// into log steps and advisories. Only the leader uses it.
+#pragma once
+
+#include <cstdint>
+
+#include "engine/consumer/ack.h"
+#include "engine/consumer/consumer.h"
+#include "engine/jetstream/context/jetstream_context.h"
+
+namespace rubus {
+
+class StreamReplica;
+
+class AckHandler {
+ public:
+  AckHandler(JetStreamContext& context, StreamReplica& home, Consumer& consumer)
+      : context_(context), home_(home), consumer_(consumer) {}
+
+  // Returns false if a crash or reset undid the delivery. It will be repeated, so the client must
+  // get no confirmation.
+  bool on_ack(const AckSubject& subject, const Ack& ack);
+  // Logs and announces the messages that have reached max_deliver or have left the stream.
+  void announce_given_up();
+
+ private:
+  const ConsumerConfig& config() const { return consumer_.config(); }
+  bool logs_events() const;
+  void record(const ConsumerEvent& event);
+  void acknowledge(const AckSubject& subject);
+  void sample(const PendingMessage& message);
+  void leave_after_last_delivery(std::uint64_t sequence);
+  void return_leaving_messages();
+
+  JetStreamContext& context_;
+  StreamReplica& home_;
+  Consumer& consumer_;
+  std::int64_t sample_credit_ = 0;  // percent
+};
+
+}  // namespace rubus

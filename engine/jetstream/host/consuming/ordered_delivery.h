@@ -1,0 +1,63 @@
+// OrderedDelivery: chooses the next message of a consumer with `rubus.order_by`, on the leader. It
+// holds back the messages of blocked keys through the log, so that it passes each only once.
+// Invariant: a key's next message leaves only after the end of the previous one is committed.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "engine/consumer/consumer.h"
+#include "engine/consumer/key_order.h"
+#include "engine/jetstream/context/jetstream_context.h"
+
+namespace rubus {
+
+class StreamReplica;
+
+class OrderedDelivery {
+ public:
+  static constexpr std::size_t held_max = 100'000;
+
+  struct Choice {
+    std::optional<NextMessage> message = std::nullopt;
+    bool is_delayed = false;  // a commit, an index page or a timer will bring another call
+  };
+
+  OrderedDelivery(JetStreamContext& context, StreamReplica& home, Consumer& consumer);
+  ~OrderedDelivery() { consumer_.set_key_order(nullptr); }
+  OrderedDelivery(const OrderedDelivery&) = delete;
+  OrderedDelivery& operator=(const OrderedDelivery&) = delete;
+
+  // Frees the keys whose last message has ended for good.
+  void follow_commits();
+  // Has the log flushed if messages wait only for that.
+  void request_commit();
+  bool awaits_commit() const { return keys_.awaits_commit(); }
+  Choice choose();
+  // The first delivery of the last choice.
+  void on_delivered(std::uint64_t sequence) { keys_.add_pending(sequence, chosen_key_); }
+
+  const KeyOrder& keys() const { return keys_; }
+  bool is_waiting() const { return is_waiting_; }  // the last choice had no message
+  // The last search ended because no more messages can be held back.
+  bool is_full() const { return is_full_ && !consumer_.deferred().held().empty(); }
+  std::uint64_t memory_bytes() const { return sizeof *this + keys_.memory_bytes(); }
+
+ private:
+  bool has_work_left();
+  bool complete_keys();
+  bool add_copies_before(std::uint64_t sequence);
+  Choice choose_by_key();
+  bool may_hold_back() const;
+
+  JetStreamContext& context_;
+  StreamReplica& home_;
+  Consumer& consumer_;
+  KeyOrder keys_;
+  KeyOrder::Key chosen_key_ = 0;
+  std::size_t charged_held_ = 0;
+  bool is_waiting_ = false;
+  bool is_full_ = false;
+};
+
+}  // namespace rubus

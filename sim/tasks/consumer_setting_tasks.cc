@@ -1,0 +1,252 @@
+// Dead letters and order per key (ADRs 95 and 96), under random faults. The client acts as many
+// workers that acknowledge, refuse, terminate and ignore messages in any order.
+//
+// Order: no message of a key arrives before all earlier ones could have ended, or after a later
+// one. Dead letters: each message that no worker acknowledged is in the target once, or counts as
+// lost.
+#include <algorithm>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "engine/base/text_number.h"
+#include "sim/client/stream_words.h"
+#include "sim/tasks/task.h"
+
+namespace rubus::sim {
+namespace {
+
+constexpr std::uint64_t worker_deliveries_max = 3;
+
+struct Reading {
+  std::string key;
+  bool was_delivered = false;
+  bool was_acknowledged = false;  // the ack was sent, although it may not have arrived
+  bool is_confirmed = false;
+  bool may_be_dead = false;
+};
+
+class Workers {
+ public:
+  Workers(TaskWorld& world, bool is_ordered, bool has_dead_letters)
+      : world_(world), is_ordered_(is_ordered), has_dead_letters_(has_dead_letters) {
+    std::string metadata = R"("owner":"task")";
+    metadata += is_ordered ? R"(,"rubus.order_by":"2")" : "";
+    metadata += has_dead_letters ? R"(,"rubus.dead_letter":"D.in")" : "";
+    world.api("CONSUMER.CREATE.S.C",
+              R"({"stream_name":"S","config":{"durable_name":"C","ack_policy":"explicit",)"
+              R"("ack_wait":400000000,"max_ack_pending":12,"max_deliver":)" +
+                  (has_dead_letters ? number_text(worker_deliveries_max) : "-1") +
+                  R"(,"metadata":{)" + metadata + "}}}");
+  }
+
+  void publish(std::uint64_t count) {
+    for (; count > 0; --count) {
+      const std::string key = "k" + number_text(static_cast<std::uint64_t>(draw(
+                                        world_, 1 + static_cast<std::uint64_t>(draw(world_, 6)))));
+      const std::string id = number_text(++published_);
+      std::uint64_t sequence = 0;
+      world_.eventually(seconds(30), "a publish is not acknowledged", [&] {
+        world_.send({"S." + key + "." + id, "", "NATS/1.0\r\nNats-Msg-Id: " + id + "\r\n\r\n", id});
+        sequence = number_in(world_
+                                 .request("$JS.API.STREAM.MSG.GET.S",
+                                          R"({"last_by_subj":"S.)" + key + "." + id + "\"}")
+                                 .payload(),
+                             "seq");
+        return sequence != 0;
+      });
+      readings_[sequence].key = key;
+    }
+  }
+
+  // Fetches some messages, and answers some of those in hand.
+  void work(bool fails) {
+    for (std::int64_t left = 1 + draw(world_, 4); left > 0; --left) {
+      const Frame frame =
+          world_.request("$JS.API.CONSUMER.MSG.NEXT.S.C", R"({"batch":1,"expires":100000000})");
+      const std::optional<Delivery> delivery = read_delivery(frame.reply);
+      if (!delivery.has_value()) {
+        break;
+      }
+      on_delivery(*delivery, frame);
+    }
+    while (!in_hand_.empty() && !one_in(world_, 4)) {
+      const auto at = in_hand_.begin() + draw(world_, in_hand_.size());
+      const auto [sequence, reply] = *at;
+      in_hand_.erase(at);
+      answer(readings_[sequence], reply, fails ? draw(world_, 10) : 9);
+    }
+  }
+
+  std::string finish() {
+    std::string info;
+    world_.eventually(seconds(120), "the consumer does not finish its messages", [&] {
+      for (int round = 0; round < 8; ++round) {
+        work(false);
+      }
+      info = world_.api("CONSUMER.INFO.S.C");
+      return number_in(info, "num_pending") + number_in(info, "num_ack_pending") == 0;
+    });
+    for (const auto& [sequence, reading] : readings_) {
+      require(reading.was_acknowledged || has_dead_letters_,
+              "the consumer skipped sequence " + number_text(sequence));
+    }
+    return info;
+  }
+
+  // Returns how many there are.
+  std::uint64_t check_dead_letters(std::uint64_t lost) {
+    std::set<std::uint64_t> dead;
+    const std::uint64_t last = number_in(world_.api("STREAM.INFO.D"), "last_seq");
+    for (std::uint64_t at = 1; at <= last; ++at) {
+      Frame letter;
+      world_.eventually(seconds(10), "a dead letter cannot be read", [&] {
+        letter = world_.request("$JS.API.DIRECT.GET.D", R"({"seq":)" + number_text(at) + "}");
+        return mentions(letter.raw, "Rubus-Dead-Letter-Sequence");
+      });
+      const std::uint64_t sequence =
+          parse_unsigned(sim::header_value(letter.raw, "Rubus-Dead-Letter-Sequence")).value_or(0);
+      require(dead.insert(sequence).second, "a dead letter is stored twice: " + letter.raw);
+      require(readings_.contains(sequence) &&
+                  sim::header_value(letter.raw, "Rubus-Dead-Letter-Subject") ==
+                      "S." + readings_[sequence].key + "." + std::string(letter.payload()),
+              "a dead letter is not its original: " + letter.raw);
+    }
+    const auto missing = std::ranges::count_if(readings_, [&dead](const auto& each) {
+      return !each.second.was_acknowledged && !dead.contains(each.first);
+    });
+    require(static_cast<std::uint64_t>(missing) <= lost,
+            "a message is neither acknowledged, nor a dead letter, nor counted as lost");
+    return dead.size();
+  }
+
+ private:
+  void on_delivery(const Delivery& delivery, const Frame& frame) {
+    Reading& reading = readings_[delivery.sequence];
+    const std::string name =
+        "sequence " + number_text(delivery.sequence) + " of key " + reading.key;
+    require(!reading.is_confirmed, name + " arrives after its confirmed ack");
+    for (const auto& [sequence, other] : readings_) {
+      if (is_ordered_ && other.key == reading.key) {
+        require(sequence <= delivery.sequence || !other.was_delivered,
+                name + " arrives after a later one");
+        // Deliveries that faults swallowed count towards max_deliver too.
+        require(sequence >= delivery.sequence || other.was_acknowledged || other.may_be_dead ||
+                    (has_dead_letters_ && is_dead_letter(sequence)),
+                name + " arrives before an earlier one has ended");
+      }
+    }
+    reading.was_delivered = true;
+    in_hand_.emplace_back(delivery.sequence, frame.reply);
+  }
+
+  bool is_dead_letter(std::uint64_t sequence) {
+    const std::string subject = "D.in.S." + readings_[sequence].key + "." + number_text(sequence);
+    std::string answer;
+    world_.eventually(seconds(15), "the dead-letter stream cannot be read", [&] {
+      answer = world_.request("$JS.API.STREAM.MSG.GET.D", R"({"last_by_subj":")" + subject + "\"}")
+                   .payload();
+      return mentions(answer, R"("message":)") || number_in(answer, "code") == 404;
+    });
+    return readings_[sequence].may_be_dead = mentions(answer, R"("message":)");
+  }
+
+  void answer(Reading& reading, const std::string& reply, std::int64_t choice) {
+    if (choice == 0) {
+      return;  // the worker has died
+    }
+    if (choice <= 2) {
+      world_.send({reply, "", "", choice == 1 ? "-NAK" : R"(-NAK {"delay":300000000})"});
+    } else if (choice <= 4 && has_dead_letters_) {
+      world_.send({reply, "", "", "+TERM unreadable"});
+    } else {
+      reading.was_acknowledged = true;
+      if (choice == 5) {
+        const Frame answer = world_.request(reply, "+ACK");
+        reading.is_confirmed = !answer.subject.empty() && status_of(answer) == 0;
+      } else {
+        world_.send({reply, "", "", "+ACK"});
+      }
+    }
+  }
+
+  TaskWorld& world_;
+  const bool is_ordered_;
+  const bool has_dead_letters_;
+  std::uint64_t published_ = 0;
+  std::map<std::uint64_t, Reading> readings_;  // by sequence
+  std::vector<std::pair<std::uint64_t, std::string>> in_hand_;
+};
+
+void work_through_faults(TaskWorld& world, Workers& workers, int rounds) {
+  for (int round = 0; round < rounds; ++round) {
+    workers.publish(static_cast<std::uint64_t>(draw(world, 6)));
+    workers.work(true);
+    if (one_in(world, 12)) {
+      world.faults().power_off_all();
+    } else if (one_in(world, 12) && world.nodes().size() > 1) {
+      world.ask(one_in(world, 2) ? "$JS.API.STREAM.LEADER.STEPDOWN.S"
+                                 : "$JS.API.STREAM.LEADER.STEPDOWN.D",
+                {});
+    }
+  }
+}
+
+constexpr const char* long_window = R"(,"duplicate_window":3600000000000)";
+
+void keep_order_per_key(TaskWorld& world) {
+  world.create_stream("S", long_window);
+  Workers workers(world, true, false);
+  work_through_faults(world, workers, 60);
+  const std::string info = workers.finish();
+  require(number_in(info.substr(info.find("ack_floor")), "stream_seq") ==
+              number_in(world.api("STREAM.INFO.S"), "last_seq"),
+          "the ack floor does not reach the end: " + info);
+}
+
+void create_dead_letter_stream(TaskWorld& world) {
+  world.api("STREAM.CREATE.D",
+            R"({"name":"D","subjects":["D.in.>"],"allow_direct":true,"num_replicas":)" +
+                number_text(std::min<std::uint64_t>(world.nodes().size(), 3)) + long_window + "}");
+}
+
+// The target is missing at first, which must only slow the consumer down.
+void move_dead_letters(TaskWorld& world) {
+  world.create_stream("S", long_window);
+  const bool is_ordered = one_in(world, 2);
+  Workers workers(world, is_ordered, true);
+  work_through_faults(world, workers, 10);
+  create_dead_letter_stream(world);
+  work_through_faults(world, workers, 50);
+  const std::string info = workers.finish();
+  require(number_in(info, "dead_letters_lost") == 0, "a dead letter counts as lost: " + info);
+  const std::uint64_t stored = workers.check_dead_letters(0);
+  require(stored > 0 && stored == number_in(info, "dead_letters_moved"),
+          "the count is wrong: " + info);
+}
+
+void purge_waiting_dead_letters(TaskWorld& world) {
+  world.create_stream("S", long_window);
+  Workers workers(world, false, true);
+  workers.publish(10);
+  world.eventually(seconds(120), "the messages do not become dead letters", [&] {
+    world.request("$JS.API.CONSUMER.MSG.NEXT.S.C", R"({"batch":10,"expires":100000000})");
+    return number_in(world.api("CONSUMER.INFO.S.C"), "dead_letters_waiting") == 10;
+  });
+  world.api("STREAM.PURGE.S", R"({"keep":6})");
+  create_dead_letter_stream(world);
+  const std::string info = workers.finish();
+  require(number_in(info, "dead_letters_lost") == 4 && workers.check_dead_letters(4) == 6,
+          "the losses are not counted: " + info);
+}
+
+}  // namespace
+
+std::vector<Task> consumer_setting_tasks() {
+  return {{.name = "settings/order_by", .play = keep_order_per_key},
+          {.name = "settings/dead_letter", .play = move_dead_letters},
+          {.name = "settings/lost_dead_letters", .play = purge_waiting_dead_letters}};
+}
+
+}  // namespace rubus::sim
