@@ -2,10 +2,13 @@
 """Prints the notices and licence texts of the libraries in a shipped binary.
 
 Usage: licences.py [PACKAGE]...
-Covers the statically linked Debian packages of linked_packages.txt, Boost, and each PACKAGE.
+Covers the statically linked Debian packages of linked_packages.txt, Boost, the console's
+packages, and each PACKAGE.
 """
 
+import json
 import re
+import subprocess
 import sys
 from pathlib import Path
 
@@ -27,6 +30,8 @@ def main() -> None:
     sections = {package: (DOCUMENTS / package / "copyright").read_text(encoding="utf-8")
                 for package in sorted({*linked, *sys.argv[1:]})}
     sections["Boost"] = boost_licence()
+    console = Path(__file__).resolve().parents[1] / "io/console/packages.py"
+    sections |= json.loads(subprocess.check_output([sys.executable, console]))
     # Debian's notices only refer to the texts of the common licences.
     names = re.findall(r"common-licenses/([\w.-]*\w)", "".join(sections.values()))
     for name in sorted(set(names)):

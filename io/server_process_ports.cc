@@ -126,6 +126,7 @@ bool ServerProcess::open_monitor() {
       [this](MonitorAsked input) { shards_.ask(std::move(input)); },
       [this](const std::string& text) { log_.error(text); });
   monitor_->set_memory_budget(memory_budget_of(config_.engine.memory_budget));
+  monitor_->configure_console(config_);
   return open_documents() && open_metrics();
 }
 

@@ -146,6 +146,7 @@ std::optional<std::string> ServerProcess::apply(const ServerConfig& fresh) {
   }
   if (monitor_ != nullptr) {
     monitor_->set_memory_budget(memory_budget_of(config_.engine.memory_budget));
+    monitor_->configure_console(config_);
   }
   config_load_time_ = now_wall();
   if (old.pid_file != config_.pid_file || old.ports_file_dir != config_.ports_file_dir) {

@@ -37,8 +37,10 @@ void TransportPorts::configure(const ServerConfig& config, const TlsContexts& tl
   upgrade.timeout = options.websocket.handshake_timeout > Duration()
                         ? options.websocket.handshake_timeout
                         : std::max(seconds(10), options.websocket.listener.tls.timeout);
+  const std::int32_t dashboard_port = config.monitor.http ? config.monitor.http->port : 0;
   const websocket::UpgradePolicy policy{options.websocket, config.websocket_http,
-                                        options.mqtt_listener.enabled, options.leaf.enabled};
+                                        options.mqtt_listener.enabled, options.leaf.enabled,
+                                        static_cast<std::uint16_t>(std::max(dashboard_port, 0))};
   upgrade.read_head = [policy](std::string_view head) { return answer_upgrade(head, policy); };
   websocket_plan_ = std::make_shared<const HandshakePlan>(std::move(upgrade));
 
@@ -59,6 +61,10 @@ void TransportPorts::start(const ServerConfig& config, Adopt adopt) {
     const bool has_tls = config.websocket.tls.present;
     log_.info(std::string("Listening for websocket clients on ") + (has_tls ? "wss://" : "ws://") +
               host_port_text(config.websocket.address.host, websocket_.port()));
+    if (config.websocket_http.serves_console) {
+      log_.info(std::string("The console is at ") + (has_tls ? "https://" : "http://") +
+                host_port_text(config.websocket.address.host, websocket_.port()) + "/console");
+    }
     if (!has_tls) {
       log_.warning("Websocket not configured with TLS. DO NOT USE IN PRODUCTION!");
     }

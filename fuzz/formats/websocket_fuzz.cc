@@ -98,9 +98,12 @@ void check_upgrade(std::string_view head, bool same_origin) {
   policy.has_mqtt = policy.has_leaf_nodes = policy.options.compression = true;
   policy.options.same_origin = same_origin;
   policy.http.token_cookie = "t";
+  policy.http.serves_console = !same_origin;
+  policy.dashboard_port = 8222;
   const ws::Upgrade upgrade = ws::answer_upgrade(head, policy);
   const std::string& response = upgrade.response;
-  law(upgrade.error.empty() == response.starts_with("HTTP/1.1 101"), "only success is 101");
+  law((upgrade.error.empty() && !upgrade.is_final) == response.starts_with("HTTP/1.1 101"),
+      "only success is 101");
   law(!upgrade.error.empty() || response.find("\r\n\r\n") == response.size() - 4,
       "the answer is one head", response);
   const ws::Upgrade dialed = ws::read_upgrade_response(head, {}, "dGhlIHNhbXBsZSBub25jZQ==");

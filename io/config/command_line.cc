@@ -6,6 +6,7 @@
 #include "io/config/config_files.h"
 #include "io/config/config_start_checks.h"
 #include "io/config/directives/config_certificates.h"
+#include "io/config/directives/config_field.h"
 #include "io/config/language/config_text.h"
 
 namespace rubus::io {
@@ -125,6 +126,22 @@ std::optional<std::string> apply_tls_flags(FlagReading& reading, const ConfigSou
   return tls_files_error(config.tls, source);
 }
 
+// Without a websocket block it listens at the address for clients, without TLS.
+void apply_console_flag(FlagReading& reading) {
+  ServerConfig& config = reading.config;
+  if (reading.console_port == 0) {
+    return;
+  }
+  if (!config.websocket.is_enabled()) {
+    config.websocket.address.host =
+        config.client.host.empty() ? ListenAddress{}.host : config.client.host;
+  }
+  config.websocket.address.port = port_number(reading.console_port);
+  config.engine.websocket.listener.enabled = true;
+  config.engine.websocket.listener.host = config.websocket.address.host;
+  config.websocket_http.serves_console = true;
+}
+
 std::string unsupported_flag(std::string_view name) {
   return "flag -" + std::string(name) + " is known but not supported by this version of Rubus yet";
 }
@@ -211,6 +228,7 @@ ConfigOutcome configure_from(const std::vector<FlagSetting>& flags, const Config
     reading.config = std::move(outcome.config);
     apply_flags(reading, flags);
   }
+  apply_console_flag(reading);
   std::optional<std::string> error = apply_tls_flags(reading, source);
   if (!error) {
     error = apply_peer_flags(reading);

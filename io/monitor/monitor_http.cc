@@ -9,6 +9,7 @@
 #include "io/monitor/dashboard.h"
 #include "io/monitor/monitor_session.h"
 #include "io/version.h"
+#include "io/websocket/console.h"
 
 namespace rubus::io {
 
@@ -245,7 +246,45 @@ void MonitorHttp::count(const std::string& path) {
   }
 }
 
-void MonitorHttp::on_request(std::shared_ptr<MonitorSession> session, std::string_view target) {
+void MonitorHttp::configure_console(const ServerConfig& config) {
+  const bool has_console = config.websocket_http.serves_console;
+  const std::string host =
+      config.monitor.https.value_or(config.monitor.http.value_or(ListenAddress())).host;
+  console_port_ = has_console ? std::max(config.websocket.address.port, 0) : 0;
+  has_console_tls_ = config.websocket.tls.present;
+  refuses_other_sites_ =
+      has_console && (host == "localhost" || host == "::1" || host.starts_with("127."));
+  console_hosts_ = config.websocket_http.console_hosts;
+}
+
+MonitorAnswer MonitorHttp::console_link(std::string_view host) const {
+  if (console_port_ == 0 || !websocket::is_own_host(host, console_hosts_)) {
+    return {
+        404,
+        plain_text,
+        "The console is on the WebSocket port. Enable it with --console PORT, websocket.console or "
+        "the chart's console.enabled; see docs/console.md.\n",
+        false,
+        {}};
+  }
+  return {302,
+          plain_text,
+          {},
+          false,
+          {},
+          (has_console_tls_ ? "https://" : "http://") + std::string(websocket::host_name_of(host)) +
+              ":" + std::to_string(console_port_) + "/console"};
+}
+
+void MonitorHttp::on_request(std::shared_ptr<MonitorSession> session,
+                             const MonitorRequest& request) {
+  const std::string_view target = request.target;
+  if (refuses_other_sites_ &&
+      (request.is_from_other_site ||
+       (!request.host.empty() && !websocket::is_own_host(request.host, console_hosts_)))) {
+    session->respond({403, plain_text, "403 other sites may not use this server\n", false, {}});
+    return;
+  }
   if (session->is_metrics_only) {
     serve_metrics(std::move(session), target);
     return;
@@ -259,6 +298,10 @@ void MonitorHttp::on_request(std::shared_ptr<MonitorSession> session, std::strin
     count(path);
     session->respond(
         {200, web_page, link_page(links_folder(asked, base_path_)), false, link_page_policy});
+    return;
+  }
+  if (path == "/console") {
+    session->respond(console_link(request.host));
     return;
   }
   if (path == dashboard_path) {

@@ -71,6 +71,8 @@ class MonitorHttp {
   void set_tls(std::shared_ptr<const TlsContext> tls) { tls_ = std::move(tls); }
   // Lowers answer_bytes_max to an eighth of the budget.
   void set_memory_budget(std::uint64_t bytes);
+  // With the console, a port on loopback refuses other sites as the console does.
+  void configure_console(const ServerConfig& config);
   void start();
   void close();
 
@@ -81,7 +83,7 @@ class MonitorHttp {
   void on_reply(MonitorReply&& reply);
 
   // Called by sessions, only while the io_context runs.
-  void on_request(std::shared_ptr<MonitorSession> session, std::string_view target);
+  void on_request(std::shared_ptr<MonitorSession> session, const MonitorRequest& request);
 
  private:
   void accept(int descriptor, std::shared_ptr<const TlsContext> tls, bool is_metrics_only);
@@ -89,6 +91,7 @@ class MonitorHttp {
   void bound_answers(const MonitorSessions& sessions, const MonitorSession& newest) const;
   void serve_metrics(std::shared_ptr<MonitorSession> session, std::string_view target);
   void ask(std::shared_ptr<MonitorSession> session, std::string path, std::string query);
+  MonitorAnswer console_link(std::string_view host) const;
   std::string local_path(std::string_view path) const;
   void count(const std::string& path);
 
@@ -101,6 +104,10 @@ class MonitorHttp {
   Listener https_;
   Listener metrics_;
   std::shared_ptr<const TlsContext> tls_;
+  std::int32_t console_port_ = 0;  // 0: there is no console
+  bool has_console_tls_ = false;
+  bool refuses_other_sites_ = false;
+  std::vector<std::string> console_hosts_;
   ProcessFactsReader facts_;
   std::vector<std::pair<std::string, std::uint64_t>> requests_;  // sorted by path
   std::map<MonitorTicket, std::shared_ptr<MonitorSession>> asked_;

@@ -111,8 +111,12 @@ class HttpSession final : public MonitorSession {
   void on_read(const boost::system::error_code& problem) {
     waits_for_request = false;
     if (!problem) {
-      const auto target = parser_->get().target();
-      owner_.on_request(self(), {target.data(), target.size()});
+      const auto& request = parser_->get();
+      const std::string_view site = request["Sec-Fetch-Site"];
+      const bool is_link = request["Sec-Fetch-Dest"] == "document";
+      owner_.on_request(self(),
+                        {request.target(), request["Host"],
+                         !request["Origin"].empty() || (site.ends_with("-site") && !is_link)});
     } else if (const unsigned status = refusal_status(problem); status != 0) {
       is_refused_ = true;
       const std::string reason(http::obsolete_reason(http::int_to_status(status)));
@@ -156,6 +160,9 @@ class HttpSession final : public MonitorSession {
     if (!answer.policy.empty()) {
       response.set("Content-Security-Policy", answer.policy);
       response.set("Referrer-Policy", "no-referrer");
+    }
+    if (!answer.location.empty()) {
+      response.set(http::field::location, answer.location);
     }
     response.set(http::field::content_type, answer.content_type);
     response.set("X-Content-Type-Options", "nosniff");

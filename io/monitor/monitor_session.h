@@ -25,6 +25,13 @@ struct MonitorAnswer {
   std::string body;
   bool is_shared = true;  // any web page may read it
   std::string policy;     // Content-Security-Policy of a page for people
+  std::string location = {};
+};
+
+struct MonitorRequest {
+  std::string_view target;
+  std::string_view host;
+  bool is_from_other_site = false;  // a browser says that another site's page has made it
 };
 
 class MonitorSession : public std::enable_shared_from_this<MonitorSession> {

@@ -94,6 +94,8 @@ void Handshake::read_head() {
   if (!upgrade.error.empty()) {
     return fail(upgrade.error);
   }
+  is_final_ = upgrade.is_final;
+  page_ = upgrade.page;
   result_.kind = upgrade.kind;
   result_.frames = upgrade.frames;
   result_.facts = std::move(upgrade.facts);
@@ -122,6 +124,11 @@ void Handshake::consume_outgoing(std::size_t bytes) {
     result_.tls->consume_outgoing(bytes);
   } else {
     outgoing_.erase(0, bytes);
+  }
+  if (!page_.empty() && outgoing().empty()) {  // in pieces, so that it fits a handshake's memory
+    const std::string_view piece = page_.substr(0, TlsStream::record_bytes_max);
+    page_.remove_prefix(piece.size());
+    send(piece);
   }
 }
 

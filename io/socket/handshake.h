@@ -48,6 +48,8 @@ class Handshake {
 
   // It has succeeded or failed; only outgoing() remains to be sent.
   bool is_decided() const { return is_decided_; }
+  // It has answered an ordinary HTTP request, so there is no connection to take over.
+  bool is_final() const { return is_final_; }
   const std::string& error() const { return error_; }
   // `cause` with the name of the current stage, for the log.
   std::string describe(std::string_view cause) const;
@@ -63,7 +65,9 @@ class Handshake {
   Negotiated result_;
   std::string outgoing_;      // without TLS
   std::size_t searched_ = 0;  // the end of the head does not begin before this offset
+  std::string_view page_;     // what follows outgoing()
   std::string error_;
+  bool is_final_ = false;
   bool is_decided_ = false;
 };
 

@@ -129,7 +129,7 @@ void HandshakePool::transfer(const Handle& entry) {
   } else if (is_lost || !handshake.error().empty()) {
     fail(entry, lower_case(error.message()));
   } else if (handshake.is_decided() && handshake.outgoing().empty()) {
-    succeed(entry);
+    handshake.is_final() ? remove(entry) : succeed(entry);
   } else {
     wait(entry);
   }

@@ -14,6 +14,7 @@
 #include "engine/text/base64_text.h"
 #include "io/config/language/config_text.h"
 #include "io/config/language/config_url.h"
+#include "io/websocket/console.h"
 #include "io/websocket/deflate.h"
 
 namespace rubus::io::websocket {
@@ -94,14 +95,15 @@ std::string accept_value(std::string_view key) {
 
 // ---- requests -----------------------------------------------------------------------------------
 
-Upgrade refusal(http::status status, std::string_view error) {
+Upgrade refusal(http::status status, std::string_view error, std::string_view explanation = {}) {
   const std::string reason(http::obsolete_reason(status));
+  const std::string body = (explanation.empty() ? reason : std::string(explanation)) + "\n";
   Upgrade upgrade;
   upgrade.error = error;
   upgrade.response = "HTTP/1.1 " + std::to_string(static_cast<unsigned>(status)) + " " + reason +
                      "\r\nContent-Type: text/plain; charset=utf-8\r\nSec-Websocket-Version: 13\r\n"
                      "Connection: close\r\nContent-Length: " +
-                     std::to_string(reason.size() + 1) + "\r\n\r\n" + reason + "\n";
+                     std::to_string(body.size()) + "\r\n\r\n" + body;
   return upgrade;
 }
 
@@ -139,7 +141,8 @@ std::string_view field_error(const Request& request) {
 }
 
 // Only browsers send an origin, and only they need protection from other sites' scripts.
-std::string_view origin_error(const Request& request, const WebSocketOptions& options) {
+std::string_view origin_error(const Request& request, const UpgradePolicy& policy) {
+  const WebSocketOptions& options = policy.options;
   const std::string_view given =
       request[request["Origin"].empty() ? "Sec-WebSocket-Origin" : "Origin"];
   if (given.empty()) {
@@ -149,6 +152,16 @@ std::string_view origin_error(const Request& request, const WebSocketOptions& op
   const auto matches = [&origin](const std::string& url) {
     return origin.has_value() && origin == web_origin(url);
   };
+  if (policy.http.serves_console) {  // a proxy may have terminated TLS
+    const std::string host(request["Host"]);
+    if (is_own_host(host, policy.http.console_hosts) &&
+        (matches("http://" + host) || matches("https://" + host))) {
+      return "";
+    }
+    if (options.allowed_origins.empty()) {
+      return "origin not allowed: with the console, list other sites in allowed_origins";
+    }
+  }
   const std::string scheme = options.listener.tls.policy == TlsPolicy::off ? "http://" : "https://";
   if (options.same_origin && !matches(scheme + std::string(request["Host"]))) {
     return "origin not allowed: not same origin";
@@ -229,6 +242,38 @@ Upgrade accept_request(const Request& request, ConnectionKind kind, const Upgrad
   return upgrade;
 }
 
+// Every path has the page, so that a proxy may put it anywhere.
+Upgrade serve_console(const Request& request, const UpgradePolicy& policy) {
+  const std::string_view host = request["Host"];
+  if (!is_own_host(host, policy.http.console_hosts)) {
+    return refusal(http::status::forbidden, "the Host is not in console_hosts",
+                   "To open the console under this name, add it to websocket.console_hosts.");
+  }
+  Upgrade answer;
+  answer.is_final = true;
+  if (request.target().ends_with("?dashboard")) {
+    if (policy.dashboard_port == 0) {
+      return refusal(http::status::not_found, "the dashboard needs http_port",
+                     "The dashboard needs http_port.");
+    }
+    answer.response = "HTTP/1.1 302 Found\r\nLocation: http://" + std::string(host_name_of(host)) +
+                      ":" + std::to_string(policy.dashboard_port) + "/dashboard\r\n";
+  } else {
+    const ConsolePage page = console_page();
+    const bool takes_gzip = has_item(list_of(request, "Accept-Encoding"), "gzip");
+    answer.page = takes_gzip ? page.gzipped : page.html;
+    answer.response = "HTTP/1.1 200 OK\r\nContent-Type: text/html; charset=utf-8\r\n";
+    append_field_if_set(answer.response, "Content-Encoding", takes_gzip ? "gzip" : "");
+    append_field_if_set(answer.response, "Content-Security-Policy", page.policy);
+  }
+  answer.response +=
+      "X-Content-Type-Options: nosniff\r\nReferrer-Policy: no-referrer\r\n"
+      "Cross-Origin-Opener-Policy: same-origin\r\nCache-Control: no-store\r\n"
+      "Connection: close\r\nContent-Length: " +
+      std::to_string(answer.page.size()) + "\r\n\r\n";
+  return answer;
+}
+
 }  // namespace
 
 Upgrade answer_upgrade(std::string_view head, const UpgradePolicy& policy) {
@@ -250,10 +295,13 @@ Upgrade answer_upgrade(std::string_view head, const UpgradePolicy& policy) {
   if (request.method() != http::verb::get) {
     return refusal(http::status::method_not_allowed, "request method must be GET");
   }
+  if (policy.http.serves_console && kind == ConnectionKind::client && request["Upgrade"].empty()) {
+    return serve_console(request, policy);
+  }
   if (const std::string_view error = field_error(request); !error.empty()) {
     return refusal(http::status::bad_request, error);
   }
-  if (const std::string_view error = origin_error(request, policy.options); !error.empty()) {
+  if (const std::string_view error = origin_error(request, policy); !error.empty()) {
     return refusal(http::status::forbidden, error);
   }
   return accept_request(request, kind, policy);

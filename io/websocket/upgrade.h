@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -20,11 +21,15 @@ struct UpgradePolicy {
   WebSocketHttp http;
   bool has_mqtt = false;
   bool has_leaf_nodes = false;
+  std::uint16_t dashboard_port = 0;  // for the console's link; 0: none
 };
 
 struct Upgrade {
   std::string error;     // empty: the connection carries frames from here on
   std::string response;  // what the listener sends, also after an error
+  // An ordinary HTTP response, after which the connection ends. `page` follows it, and is static.
+  bool is_final = false;
+  std::string_view page;
   ConnectionKind kind = ConnectionKind::client;
   FrameSettings frames;
   TransportFacts facts;  // the cookies and the forwarded address

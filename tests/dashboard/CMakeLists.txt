@@ -1,4 +1,4 @@
-# The dashboard in a real browser (Debian's chromium and chromium-driver), label "process".
+# The dashboard and the console in Debian's chromium and chromium-driver, label "process".
 #
 # The set-up installs the packages where they are missing. nats-server has no dashboard, so there is
 # no control; what the page reads are the documents that monitoring_test compares with nats-server.
@@ -11,5 +11,10 @@ if(TARGET rubus)
            COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/dashboard_test.py
                    --server $<TARGET_FILE:rubus>)
   set_tests_properties(dashboard PROPERTIES
+    FIXTURES_REQUIRED dashboard_browser LABELS process TIMEOUT 300)
+  add_test(NAME console
+           COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/console_test.py
+                   --server $<TARGET_FILE:rubus>)
+  set_tests_properties(console PROPERTIES
     FIXTURES_REQUIRED dashboard_browser LABELS process TIMEOUT 300)
 endif()

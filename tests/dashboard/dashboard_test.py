@@ -362,6 +362,7 @@ class Page(ProcessCase):
         self.assertEqual(answer.status, 200)
         self.assertEqual(answer.headers["Content-Type"], "text/html; charset=utf-8")
         self.assertEqual(re.findall(r"(?:src|href)=\"(?!varz|connz|routez|leafz|subsz|accstatz|jsz|"
+                                    r"dashboard|console#|"
                                     r"healthz|data:)", body), [])
         self.assertEqual(re.findall(r"https?://(?!www\.w3\.org/2000/svg)\S*", body), [])
         self.assertEqual(re.findall(r"innerHTML|outerHTML|insertAdjacentHTML|document\.write|"

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
-"""Runs clang-tidy, ruff, shellcheck and (outside tests/) mypy on files added after 7ccc37e.
+"""Runs clang-tidy, ruff, shellcheck, oxlint, tsc and (outside tests/) mypy on files added after
+7ccc37e.
 
 lint_exempt.txt lists the older files, so that no Git history is needed.
 """
@@ -7,8 +8,10 @@ lint_exempt.txt lists the older files, so that no Git history is needed.
 import argparse
 import os
 import re
+import shutil
 import subprocess
 import sys
+import tempfile
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -18,7 +21,8 @@ from tree import Tree, read_list
 
 HERE = Path(__file__).resolve().parent
 TOOLS = Path(os.environ.get("RUBUS_TOOLS") or Path.home() / ".cache/rubus")
-LANGUAGES = {".cc": "c++", ".h": "c++", ".c": "c++", ".py": "python", ".sh": "shell"}
+LANGUAGES = {".cc": "c++", ".h": "c++", ".c": "c++", ".py": "python", ".sh": "shell",
+             ".ts": "typescript"}
 
 
 def exempt_files() -> set[str]:
@@ -48,6 +52,15 @@ def run(tree: Tree, command: list[str | Path], paths: list[str]) -> str:
     return f"{done.stdout}{done.stderr}{Path(command[0]).name} failed" if done.returncode else ""
 
 
+def typescript_reports(tree: Tree, paths: list[str]) -> Iterator[str]:
+    """tsc checks a copy of the console, beside the packages that the tree does not hold."""
+    place = TOOLS / "console-linters"
+    yield run(tree, [place / "node_modules/.bin/oxlint", "--deny-warnings", "--format=unix"], paths)
+    with tempfile.TemporaryDirectory(dir=place) as scratch:
+        copy = shutil.copytree(tree.absolute("io/console"), Path(scratch, "console"))
+        yield run(tree, [place / "node_modules/.bin/tsc", "--project"], [str(copy)])
+
+
 def reports(tree: Tree, paths: list[str], build: Path) -> Iterator[str]:
     """One text for each run of a linter; empty if the run was clean."""
     python, shell, cpp = ([path for path in paths if language_of(tree, path) == language]
@@ -55,6 +68,8 @@ def reports(tree: Tree, paths: list[str], build: Path) -> Iterator[str]:
     yield run(tree, [TOOLS / "linters/bin/ruff", "check", "--no-cache", "--output-format=concise",
                      "--config", HERE / "ruff.toml"], python)
     yield run(tree, ["shellcheck", "--format=gcc", "--external-sources"], shell)
+    if scripts := [path for path in paths if language_of(tree, path) == "typescript"]:
+        yield from typescript_reports(tree, scripts)
     typed = [path for path in python if not path.startswith("tests/")]
     # One run for each folder, because scripts of different folders may share a module name.
     for folder in sorted({os.path.dirname(path) for path in typed}):

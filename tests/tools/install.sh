@@ -49,7 +49,7 @@ build_packages() {
   # zlib: the static libcrypto of Debian 13 needs it.
   echo g++ cmake ninja-build ccache pkg-config git python3 "$boost" libabsl-dev libxxhash-dev \
     libzstd-dev zlib1g-dev libssl-dev libcrypt-dev librapidcheck-dev libgtest-dev libgmock-dev \
-    libbenchmark-dev libsodium-dev
+    libbenchmark-dev libsodium-dev esbuild ca-certificates
 }
 
 setup_build() {
@@ -198,6 +198,14 @@ need_python_tools() {  # environment name, pinned requirements; installs into $t
 setup_linters() {
   need_packages clang-tidy-22 shellcheck
   need_python_tools linters ruff==0.17.8 mypy==2.5.0
+  local place=$tools/console-linters
+  cmp -s io/console/package-lock.json "$place/installed" && return 0
+  command -v npm >/dev/null || need_packages npm
+  say "npm ci: TypeScript and oxlint"
+  mkdir -p "$place"
+  cp io/console/package.json io/console/package-lock.json "$place"
+  (cd "$place" && npm ci --no-audit --no-fund --ignore-scripts --loglevel=error) >&2
+  cp io/console/package-lock.json "$place/installed"
 }
 
 # Debian has no conda client. py-rattler, the conda project's library on PyPI, fetches one.

@@ -43,6 +43,17 @@ void read_origins(ListenerReading& block, const Field& field) {
   }
 }
 
+void read_console_hosts(ListenerReading& block, const Field& field) {
+  http_of(block).console_hosts =
+      field.strings("console hosts").value_or(std::vector<std::string>());
+  for (const std::string& name : http_of(block).console_hosts) {
+    if (name.empty() || name.find_first_of("/:* ") != std::string::npos) {
+      field.error("console_hosts lists host names without scheme, port or wildcard, got " +
+                  go_quote(name));
+    }
+  }
+}
+
 using Ws = ListenerReading;
 
 constexpr Directive<ListenerReading> websocket_table[] = {
@@ -57,6 +68,8 @@ constexpr Directive<ListenerReading> websocket_table[] = {
     {"pass_cookie", [](Ws& b, const Field& f) { f.into(http_of(b).password_cookie); }},
     {"token_cookie", [](Ws& b, const Field& f) { f.into(http_of(b).token_cookie); }},
     {"headers", read_headers},
+    {"console", [](Ws& b, const Field& f) { f.into(http_of(b).serves_console); }},
+    {"console_hosts", read_console_hosts},
     {"ping_interval", [](Ws& b, const Field& f) { f.into(websocket_of(b).ping_interval, f.key); }},
 };
 

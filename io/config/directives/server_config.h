@@ -45,6 +45,8 @@ struct WebSocketHttp {
   std::string password_cookie;
   std::string token_cookie;
   std::vector<std::pair<std::string, std::string>> headers;  // added to the 101 response
+  bool serves_console = false;
+  std::vector<std::string> console_hosts;  // its names besides localhost and IP addresses
 };
 
 struct LogTarget {

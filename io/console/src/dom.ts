@@ -1,0 +1,140 @@
+// Elements and formats that all views use. Strings always become text nodes.
+export type Child = Node | string | false | null | undefined;
+type Tags = HTMLElementTagNameMap;
+
+export function make<K extends keyof Tags>(
+  tag: K, properties: Partial<Tags[K]> | string = {}, ...children: Child[]): Tags[K] {
+  const element = document.createElement(tag);
+  Object.assign(element, typeof properties === "string" ? {className: properties} : properties);
+  return fill(element, ...children);
+}
+
+export function fill<E extends Element>(element: E, ...children: Child[]): E {
+  element.replaceChildren(...children.filter((each): each is Node | string => Boolean(each)));
+  return element;
+}
+
+export const byId = (id: string): HTMLElement => document.getElementById(id) as HTMLElement;
+export const errorText = (error: unknown): string =>
+  error instanceof Error ? error.message : String(error);
+export const empty = (...text: Child[]): HTMLElement => make("p", "empty", ...text);
+export const field = (title: string, input: HTMLElement): HTMLElement =>
+  make("label", {}, title, input);
+export const count = (value: number): string => value.toLocaleString("en");
+export const plural = (value: number, noun: string): string =>
+  `${count(value)} ${noun}${value === 1 ? "" : "s"}`;
+
+export function bytes(value: number): string {
+  const power = Math.min(4, Math.floor(Math.log2(Math.max(value, 1)) / 10));
+  const unit = ["B", "KiB", "MiB", "GiB", "TiB"][power];
+  return `${(value / 1024 ** power).toFixed(power > 0 ? 1 : 0)} ${unit}`;
+}
+
+export const timeText = (time: string | number): string => new Date(time).toLocaleString("sv");
+
+export function route(path: string[], query: Record<string, string> = {}): string {
+  const search = new URLSearchParams(Object.entries(query).filter(([, value]) => value !== ""));
+  const text = search.toString();
+  return `#/${path.map(encodeURIComponent).join("/")}${text && "?" + text}`;
+}
+
+export const link = (text: string, path: string[], query = {}): HTMLElement =>
+  make("a", {href: route(path, query)}, make("bdi", {}, text));
+
+// Shows the view at `hash`, also if it is the current one.
+export function go(hash: string = location.hash): void {
+  if (hash === location.hash) dispatchEvent(new Event("hashchange"));
+  else location.hash = hash;
+}
+
+let noticeTimer = 0;
+export function notify(text: string, isBad = false): void {
+  const notice = Object.assign(fill(byId("notice"), text),
+    {hidden: text === "", className: isBad ? "bad" : ""});
+  clearTimeout(noticeTimer);
+  noticeTimer = setTimeout(() => { notice.hidden = true; }, isBad ? 20_000 : 6000);
+}
+
+export const reporting = (action: () => unknown) => async (): Promise<void> => {
+  try {
+    await action();
+  } catch (error) {
+    notify(errorText(error), true);
+  }
+};
+
+export const button = (text: string, action: () => unknown, className = ""): HTMLButtonElement =>
+  make("button", {type: "button", className, onclick: reporting(action)}, text);
+export const submit = (text: string): HTMLElement => make("button", "primary", text);
+
+export function form(className: string, action: () => unknown, ...children: Child[]): HTMLElement {
+  const onsubmit = (event: Event): void => {
+    event.preventDefault();
+    void reporting(action)();
+  };
+  return make("form", {className, onsubmit}, ...children);
+}
+
+export function select(name: string, values: string[], value: string): HTMLSelectElement {
+  const element = make("select", {name}, ...values.map(each => make("option", {value: each},
+    each)));
+  element.value = values.includes(value) ? value : values[0];
+  return element;
+}
+
+export function card(title: Child, actions: Child[], ...content: Child[]): HTMLElement {
+  return make("section", "card",
+    make("div", "head", make("h2", {}, make("bdi", {}, title)), ...actions), ...content);
+}
+
+// A title may end in a class for its cells, after "|".
+export function table(titles: string[], rows: Child[][]): HTMLElement {
+  const columns = titles.map(each => each.split("|"));
+  const head = columns.map(([title, looks]) => make("th", looks ?? "", title));
+  const body = rows.map(row =>
+    make("tr", {}, ...row.map((cell, at) => make("td", columns[at][1] ?? "", cell))));
+  return make("div", "scroll",
+    make("table", {}, make("thead", {}, make("tr", {}, ...head)), make("tbody", {}, ...body)));
+}
+
+export function vitals(values: Record<string, string>): HTMLElement {
+  return make("dl", "card vitals", ...Object.entries(values).map(([title, value]) =>
+    make("div", {}, make("dt", {}, title), make("dd", {}, value))));
+}
+
+const quoted = (word: string): string =>
+  /^[\w./=,:@+-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+export const commandText = (words: string[]): string => words.map(quoted).join(" ");
+
+// Says what an action removes, and runs it only after a confirmation.
+export function confirmed(verb: string, effect: string, command: string[],
+                          action: () => unknown): void {
+  const dialog: HTMLDialogElement = make("dialog",
+    {className: "card", ariaLabel: verb, onclose: () => dialog.remove()},
+    make("h2", {}, `${verb}?`), make("p", {}, effect), make("pre", "command", commandText(command)),
+    make("div", "row", button("Cancel", () => dialog.close()), button(verb, () => {
+      dialog.close();
+      return action();
+    }, "danger")));
+  document.body.append(dialog);
+  dialog.showModal();
+}
+
+export function download(name: string, parts: (string | Uint8Array)[]): void {
+  const blob = new Blob(parts as BlobPart[], {type: "application/octet-stream"});
+  const href = URL.createObjectURL(blob);
+  make("a", {href, download: name}).click();
+  setTimeout(() => URL.revokeObjectURL(href), 60_000);
+}
+
+export interface View {
+  path: string[];
+  query: (name: string) => string;
+  signal: AbortSignal;  // aborted when the person leaves the view
+}
+
+export function every(milliseconds: number, signal: AbortSignal, action: () => void): void {
+  if (signal.aborted) return;
+  const timer = setInterval(action, milliseconds);
+  signal.addEventListener("abort", () => clearInterval(timer));
+}

@@ -1,0 +1,64 @@
+// Shows the view that the address names.
+import {isConnected} from "./bus";
+import {button, byId, card, type Child, errorText, fill, go, make, type View} from "./dom";
+import {consumerForm, streamForm} from "./forms";
+import {logIn, loginView, showLoggedOut} from "./login";
+import {bucketList, keysView, objectsView} from "./views/buckets";
+import {consumerView} from "./views/consumer";
+import {liveView} from "./views/live";
+import {publishView} from "./views/publish";
+import {streamList, streamView} from "./views/streams";
+
+type Render = (view: View) => Child | Child[] | Promise<Child | Child[]>;
+
+// By the first part of the path: the tab, and the view.
+const routes = new Map<string, [string, Render]>([
+  ["live", ["live", liveView]],
+  ["streams", ["streams", view => view.path[1] ? streamView(view) : streamList()]],
+  ["consumers", ["streams", consumerView]],
+  ["edit-stream", ["streams", streamForm]],
+  ["edit-consumer", ["streams", consumerForm]],
+  ["buckets", ["buckets", bucketList]],
+  ["kv", ["buckets", keysView]],
+  ["objects", ["buckets", objectsView]],
+  ["publish", ["publish", publishView]],
+  ["login", ["", loginView]],
+]);
+
+let current = new AbortController();
+
+async function render(signal: AbortSignal): Promise<Child | Child[]> {
+  const [text, search] = location.hash.slice(2).split("?");
+  const path = text.split("/").map(decodeURIComponent);
+  const query = new URLSearchParams(search);
+  const [tab, view] = routes.get(path[0]) ?? ["live", liveView];
+  for (const each of document.querySelectorAll<HTMLAnchorElement>(".tabs a")) {
+    each.ariaCurrent = each.hash === `#/${tab}` ? "page" : null;
+  }
+  document.title = `${path.at(-1) || "live"} – Rubus console`;
+  // They become parts of API subjects, and a link from elsewhere may have chosen them.
+  if (path.some(name => /[\s.*>]/.test(name))) throw new Error("The address has an invalid name.");
+  if (isConnected()) return view({path, query: name => query.get(name) ?? "", signal});
+  showLoggedOut();
+  return loginView();
+}
+
+async function show(): Promise<void> {
+  current.abort();
+  const {signal} = current = new AbortController();
+  const main = byId("main");
+  main.classList.add("stale");
+  const content = await render(signal).catch(error =>
+    card("This view cannot be shown", [button("Try again", () => go())],
+         make("p", {className: "warning", role: "alert"}, errorText(error))));
+  if (signal.aborted) return;
+  const hadFocus = main.contains(document.activeElement);
+  fill(main, ...[content].flat()).classList.remove("stale");
+  if (hadFocus) main.focus({preventScroll: true});
+}
+
+byId("login").onclick = () => go("#/login");
+void logIn({}).catch(showLoggedOut).then(() => {
+  addEventListener("hashchange", show);
+  return show();
+});

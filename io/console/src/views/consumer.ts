@@ -1,0 +1,130 @@
+// One consumer: why it lags, and what can be done about it.
+import {api, type ConsumerInfo, getMessage, headerOf, jsonRequest, type Message, page,
+        type StreamInfo, streamOf} from "../bus";
+import {button, card, type Child, confirmed, count, empty, every, fill, go, link, make, notify,
+        plural, route, table, timeText, type View, vitals} from "../dom";
+import {messageView, preview} from "../payload";
+
+const lettersExamined = 100;
+const states: Record<string, string> = {
+  nak: "Waits for its redelivery", dead_letter: "Waits for the dead-letter stream",
+  unacknowledged: "With a worker"};
+
+function reasons(info: ConsumerInfo): string[] {
+  const {config, rubus = {}} = info;
+  const hasWorker = config.deliver_subject ? info.push_bound : info.num_waiting > 0;
+  return [
+    info.paused && "It is paused.",
+    rubus.dead_letter_error && `Its dead letters cannot be stored: ${rubus.dead_letter_error}.`,
+    rubus.dead_letters_lost &&
+      `${plural(rubus.dead_letters_lost, "dead letter")} could not be kept.`,
+    rubus.look_ahead_full && "Blocked keys have filled its look-ahead, so other keys wait too.",
+    rubus.num_blocked_keys &&
+      `Messages wait behind ${plural(rubus.num_blocked_keys, "blocked key")}.`,
+    info.num_ack_pending > 0 && info.num_ack_pending === config.max_ack_pending &&
+      "It has reached its maximum of unacknowledged messages.",
+    info.num_redelivered > 0 && `${plural(info.num_redelivered, "message")} had to be redelivered.`,
+    info.num_pending > 0 && !hasWorker && "No worker is asking for messages at the moment.",
+  ].filter((each): each is string => typeof each === "string");
+}
+
+function status(info: ConsumerInfo): Child[] {
+  const keys = info.rubus?.blocked_keys ?? [];
+  return [
+    vitals({Waiting: count(info.num_pending), Unacknowledged: count(info.num_ack_pending),
+            Redelivered: count(info.num_redelivered), "Open requests": count(info.num_waiting),
+            "Done up to": count(info.ack_floor.stream_seq),
+            "Dead letters": count(info.rubus?.dead_letters_moved ?? 0)}),
+    ...reasons(info).map(each => make("p", "warning", each)),
+    keys.length > 0 && card("Blocked keys", [], table(
+      ["Key", "Waiting|number", "Blocked by|number", "Deliveries|number", "State"],
+      keys.map(each => [
+        make("bdi", {}, each.key), count(each.waiting),
+        link(String(each.stream_seq), ["streams", info.stream_name],
+          {seq: String(each.stream_seq)}),
+        count(each.deliveries), states[each.state]])))];
+}
+
+function actions(info: ConsumerInfo): HTMLElement[] {
+  const {stream_name: stream, name} = info;
+  const ask = async (operation: string, body?: object, next?: string): Promise<void> => {
+    await api(`CONSUMER.${operation}.${stream}.${name}`, body);
+    go(next);
+  };
+  const warn = (verb: string, effect: string, word: string, action: () => unknown): HTMLElement =>
+    button(verb, () => confirmed(verb, effect, ["nats", "consumer", word, stream, name, "--force"],
+                                 action), "danger");
+  const inOneDay = (): string => new Date(Date.now() + 24 * 3600_000).toISOString();
+  return [
+    button("Edit", () => go(route(["edit-consumer", stream, name]))),
+    info.paused ? button("Resume", () => ask("PAUSE", {}))
+                : button("Pause for a day", () => ask("PAUSE", {pause_until: inOneDay()})),
+    warn("Reset", `This removes the delivery counts of ${name}, which starts again at its oldest ` +
+      "unacknowledged message. Workers may get messages twice.", "reset", () => ask("RESET")),
+    warn("Delete", `This removes ${name} and its position. An interest stream also removes the ` +
+      "messages that only this consumer needs.", "rm",
+      () => ask("DELETE", undefined, route(["streams", stream])))];
+}
+
+async function oldestUnacknowledged(info: ConsumerInfo): Promise<Child> {
+  if (info.num_ack_pending === 0) return false;
+  const message = await getMessage(info.stream_name,
+    {seq: info.ack_floor.stream_seq + 1, next_by_subj: info.config.filter_subject ?? ">"});
+  return message && card(`First message above the ack floor: ${message.seq} on ${message.subject}`,
+                         [], messageView(message));
+}
+
+async function deadLetters(info: ConsumerInfo): Promise<Child> {
+  const subject = info.rubus_settings?.dead_letter;
+  if (!subject) return false;
+  const target = await streamOf(subject) ?? await streamOf(`${subject}.>`);
+  if (!target) {
+    return card("Dead letters", [], empty(`No stream stores ${subject}. `,
+                                          link("Create one", ["edit-stream"]), "."));
+  }
+  const {state} = await api<StreamInfo>(`STREAM.INFO.${target}`);
+  const about = (letter: Message, what: string): string =>
+    headerOf(letter, `Rubus-Dead-Letter-${what}`);
+  const examined = await page(target, ">", {seq: 1}, lettersExamined);
+  const letters = examined.filter(each =>
+    about(each, "Stream") === info.stream_name && about(each, "Consumer") === info.name);
+  const command = ["rubus", "stream", "redrive", target, "--stream", info.stream_name,
+                   "--consumer", info.name];
+  const redrive = (chosen: Message[]) => (): void => confirmed("Redrive",
+    `This sends ${plural(chosen.length, "dead letter")} back to ${info.name} alone, and removes ${
+      chosen.length === 1 ? "it" : "them"} from ${target}.`,
+    [...command, "--from", String(chosen[0].seq), "--to", String(chosen.at(-1)?.seq)], async () => {
+      for (const letter of chosen) {
+        await jsonRequest(`$JS.API.CONSUMER.REDRIVE.${info.stream_name}.${info.name}`, letter.data,
+                          letter.headers);
+        await api(`STREAM.MSG.DELETE.${target}`, {seq: letter.seq, no_erase: true});
+      }
+      notify(`Redrove ${plural(chosen.length, "message")}.`);
+      go();
+    });
+  return card("Dead letters",
+    [link(target, ["streams", target]), letters.length > 1 && button("Redrive these",
+      redrive(letters))],
+    examined.length < state.messages && make("p", "warning",
+      `From the oldest ${count(examined.length)} of ${count(state.messages)} in ${target}.`),
+    letters.length === 0 ? empty("None. Messages that no worker can process will appear here.")
+      : table(["Time|minor", "Subject", "Reason|small", "Payload|text", ""], letters.map(each => [
+        timeText(each.time), make("bdi", {}, about(each, "Subject")),
+        about(each, "Detail") || about(each, "Reason"), preview(each.data),
+        button("Redrive", redrive([each]))])));
+}
+
+export async function consumerView({path: [, stream, name], signal}: View): Promise<Child[]> {
+  const load = (): Promise<ConsumerInfo> => api(`CONSUMER.INFO.${stream}.${name}`);
+  const info = await load();
+  const current = make("div", "stack", ...status(info));
+  every(2000, signal, () => void load().then(
+    fresh => current.contains(document.activeElement) || fill(current, ...status(fresh)),
+    (error: Error) => fill(current, make("p", "warning", error.message))));
+  const refusal = (error: Error): Child => make("p", "warning", error.message);
+  return [card(`Consumer ${name}`, actions(info), make("p", "soft", "Reads ",
+            link(stream, ["streams", stream]), info.rubus_settings?.order_by &&
+            `, in order by ${info.rubus_settings.order_by}`)), current,
+          ...await Promise.all([deadLetters(info), oldestUnacknowledged(info)]
+            .map(each => each.catch(refusal)))];
+}
