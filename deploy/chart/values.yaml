@@ -68,6 +68,7 @@ config:
       enabled: false
       maxSize: 1Gi         # needs a memory limit of about twice this
     # Such as {stream: "SENSORS*", durability: replicated}; read docs/jetstream.md first.
+    # For consumers: {stream: SENSORS, consumer: "*", order_by: subject, dead_letter: dead.sensors}
     policies: []
     # Set to true to confirm disabling volumes. The claims are kept, but their streams go offline.
     leaveStreamsBehind: false
@@ -297,6 +298,11 @@ service:
   name:
 
 headlessService: {name: null, merge: {}, patch: []}
+
+# The browser console, on the WebSocket port, which this enables too. Read docs/console.md first.
+console:
+  enabled: false
+  hosts: []  # its names besides localhost, IP addresses and the hosts of the Ingress
 
 networkPolicy:
   enabled: false

@@ -78,6 +78,9 @@ tests:
   - {series: 'rubus_jetstream_lost_streams{job="messaging/nats", server_id="a"}', values: 2x30}
   - {series: 'rubus_jetstream_flushes_total{job="messaging/nats", server_id="a"}', values: 0+60x30}
   - {series: 'rubus_jetstream_flush_seconds_total{job="messaging/nats", server_id="a"}', values: 0+30x30}
+  - {series: 'rubus_consumer_dead_letters_failing{job="messaging/nats", server_id="a"}', values: 1x30}
+  - {series: 'rubus_consumer_dead_letters_lost_total{job="messaging/nats", server_id="a"}', values: 0x10 2x20}
+  - {series: 'rubus_consumer_look_ahead_full{job="messaging/nats", server_id="a"}', values: 1x30}
   - {series: 'rubus_mqtt_degraded{job="messaging/nats", server_id="a"}', values: 1x30}
   - {series: 'rubus_raft_declared_losses_total{job="messaging/nats", server_id="a"}', values: 1x30}
   promql_expr_test:
@@ -92,4 +95,7 @@ tests:
     - {labels: '{alertname="NatsStreamsLost"}', value: 1}
     - {labels: '{alertname="NatsDiskSlow"}', value: 1}
     - {labels: '{alertname="NatsMqttDegraded"}', value: 1}
+    - {labels: '{alertname="NatsDeadLettersStuck"}', value: 1}
+    - {labels: '{alertname="NatsDeadLettersLost"}', value: 1}
+    - {labels: '{alertname="NatsConsumerKeysBlocked"}', value: 1}
     - {labels: '{alertname="NatsMessagesPossiblyLost"}', value: 1}

@@ -40,6 +40,7 @@ container: {image: {repository: mirror/rubus}}
 promExporter: {enabled: true, podMonitor: {enabled: true}}
 backup: {enabled: true, url: v, rclone: {remote: "r:s"}}
 networkPolicy: {enabled: true}
+console: {enabled: true}
 serviceAccount: {enabled: true}
 natsBox:
   serviceAccount: {enabled: true}
@@ -59,6 +60,7 @@ SHAPED = {
     "config.jetstream.policies": lambda text: [{"stream": text, "durability": "fsync"}],
     "config.jetstream.import.args": lambda text: [text],
     "config.jetstream.import.accounts": lambda text: {text: {}},
+    "console.hosts": lambda text: [text],
     "backup.args": lambda text: [text],
     "backup.restoreArgs": lambda text: [text],
     "backup.accounts": lambda text: {text: {}},
@@ -124,6 +126,8 @@ class Values(unittest.TestCase):
             values["config"]["jetstream"]["import"]["enabled"] = False  # it needs volumes
             values["config"]["mqtt"]["enabled"] = values["config"]["jetstream"]["enabled"]
             values["backup"]["enabled"] = values["config"]["jetstream"]["enabled"]
+        if not values["config"]["websocket"]["enabled"]:
+            values["console"]["enabled"] = False
         if not values["config"]["mqtt"]["enabled"]:
             values["config"]["mqtts"]["enabled"] = False
         text = template(values)

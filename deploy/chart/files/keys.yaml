@@ -19,6 +19,7 @@ podDisruptionBudget: &optionalObject {<<: *object, enabled: flag}
 serviceAccount: *optionalObject
 extraResources: list
 systemUser: {enabled: optOut, existingSecret: text, key: text, job: &part {merge: map, patch: list}}
+console: {enabled: flag, hosts: list}
 networkPolicy: {enabled: flag, clientsFrom: list, monitoringFrom: list}
 
 config:

@@ -85,6 +85,26 @@ groups:
       severity: critical
     annotations:
       summary: "{{ $labels.server_id }} cannot store MQTT state: only clean sessions and QoS 0 work."
+  - alert: NatsDeadLettersStuck
+    expr: rubus_consumer_dead_letters_failing{job="$JOB"} > 0
+    for: 5m
+    labels:
+      severity: warning
+    annotations:
+      summary: "{{ $labels.stream_name }} > {{ $labels.consumer_name }} cannot store its dead letters: see `rubus stream info`."
+  - alert: NatsDeadLettersLost
+    expr: increase(rubus_consumer_dead_letters_lost_total{job="$JOB"}[1h]) > 0
+    labels:
+      severity: warning
+    annotations:
+      summary: "{{ $labels.stream_name }} removed dead letters of {{ $labels.consumer_name }} before they were stored."
+  - alert: NatsConsumerKeysBlocked
+    expr: rubus_consumer_look_ahead_full{job="$JOB"} > 0
+    for: 15m
+    labels:
+      severity: warning
+    annotations:
+      summary: "Blocked keys hold up all others in {{ $labels.stream_name }} > {{ $labels.consumer_name }}: see `rubus stream info`."
   - alert: NatsMessagesPossiblyLost
     # The counter starts again with the process, and a loss always follows a start.
     expr: |

@@ -43,6 +43,10 @@ leafnodes: {{ include "rubus.customize" (list $block .leafnodes "config.leafnode
 {{- end }}
 {{- if .websocket.enabled }}
 {{- $block := print (.websocket.tls.enabled | ternary "" "no_tls: true\n") (include "rubus.listener" (list $ "websocket")) }}
+{{- if $.Values.console.enabled }}
+{{- $hosts := concat $.Values.console.hosts (.websocket.ingress.enabled | default false | ternary .websocket.ingress.hosts list) }}
+{{- $block = print $block "\nconsole: true\n" (empty $hosts | ternary "" (print "console_hosts: " (toJson (uniq $hosts)))) }}
+{{- end }}
 websocket: {{ include "rubus.customize" (list $block .websocket "config.websocket") }}
 {{- end }}
 {{- if .mqtt.enabled }}

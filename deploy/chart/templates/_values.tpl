@@ -25,6 +25,8 @@
 {{- end -}}
 {{- include "rubus.validate" (dict "ctx" . "map" .Values "rules" $rules "prefix" "") -}}
 {{- include "rubus.judgeMisplaced" . -}}
+{{- /* The WebSocket port serves the console. */ -}}
+{{- if and (not .rubus.errors) .Values.console.enabled }}{{ $_ := set .Values.config.websocket "enabled" true }}{{ end -}}
 {{- $errors := list -}}
 {{- range .rubus.errors -}}
   {{- /* Earlier charts accepted any key in these sections while they were disabled. */ -}}

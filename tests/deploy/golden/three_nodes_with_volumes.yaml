@@ -839,6 +839,30 @@ spec:
       for: 1m
       labels:
         severity: critical
+    - alert: NatsDeadLettersStuck
+      annotations:
+        summary: '{{ $labels.stream_name }} > {{ $labels.consumer_name }} cannot store
+          its dead letters: see `rubus stream info`.'
+      expr: rubus_consumer_dead_letters_failing{job="messaging/nats"} > 0
+      for: 5m
+      labels:
+        severity: warning
+    - alert: NatsDeadLettersLost
+      annotations:
+        summary: '{{ $labels.stream_name }} removed dead letters of {{ $labels.consumer_name
+          }} before they were stored.'
+      expr: increase(rubus_consumer_dead_letters_lost_total{job="messaging/nats"}[1h])
+        > 0
+      labels:
+        severity: warning
+    - alert: NatsConsumerKeysBlocked
+      annotations:
+        summary: 'Blocked keys hold up all others in {{ $labels.stream_name }} > {{
+          $labels.consumer_name }}: see `rubus stream info`.'
+      expr: rubus_consumer_look_ahead_full{job="messaging/nats"} > 0
+      for: 15m
+      labels:
+        severity: warning
     - alert: NatsMessagesPossiblyLost
       annotations:
         summary: A stream with replicated durability may have lost messages; the log
