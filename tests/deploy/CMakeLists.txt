@@ -20,5 +20,5 @@ foreach(part IN LISTS parts parts_with_server)
 endforeach()
 if(TARGET rubus)
   set_tests_properties(deploy_sensors PROPERTIES
-    FIXTURES_REQUIRED "deploy_tools;mqtt_tools;dashboard_browser")
+    FIXTURES_REQUIRED "deploy_tools;mqtt_tools")
 endif()

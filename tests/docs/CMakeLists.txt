@@ -13,6 +13,10 @@ if(TARGET rubus AND TARGET rubus-sim)
     FIXTURES_REQUIRED mqtt_tools ENVIRONMENT RUBUS_SIM=$<TARGET_FILE:rubus-sim>)
 endif()
 if(TARGET rubus)
+  add_test(NAME docs_tutorial COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/tutorial_test.py
+                                      --server $<TARGET_FILE:rubus>)
+  set_tests_properties(docs_tutorial PROPERTIES LABELS process TIMEOUT 300
+    FIXTURES_REQUIRED "mqtt_tools;dashboard_browser;deploy_tools")
   add_test(NAME docs_server
            COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/server_test.py --server $<TARGET_FILE:rubus>)
   set_tests_properties(docs_server PROPERTIES LABELS process TIMEOUT 300)

@@ -3,6 +3,7 @@
 import unittest
 
 import examples_test  # noqa: F401  (fills CLAIMED)
+import tutorial_test  # noqa: F401
 from example_case import CLAIMED, example, examples_of
 from manual import ROOT, read
 

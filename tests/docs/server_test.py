@@ -66,7 +66,11 @@ class Manual(unittest.TestCase):
         """Starts the server as ./dev run does, but on free ports, and runs the README's commands.
         A comment after a command is its expected output."""
         text = section("README.md", "Quick start")
-        defaults = re.search(r"^command_run\(\).*?set -- ([^\n]+)", read("dev"), re.S | re.M)[1]
+        defaults = re.search(r"^command_run\(\).*?set -- (.+?[^\\])\n", read("dev"),
+                             re.S | re.M)[1].replace("\\\n", "")
+        console = re.search(r"--console (\d+)", defaults)[1]
+        self.assertIn(f"http://127.0.0.1:{console}/console", text)
+        defaults = defaults.replace(console, str(sp.free_port()))
         port = re.search(r"--http_port (\d+)", defaults)[1]
         self.assertIn(f"http://127.0.0.1:{port}/dashboard", text)
         server = self.start(*shlex.split(defaults.replace("$root", self.folder.path)))

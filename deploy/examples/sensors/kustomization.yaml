@@ -3,8 +3,8 @@ kind: Kustomization
 resources:
 - namespace.yaml
 - publisher.yaml
-- page.yaml
+- aggregator.yaml
 configMapGenerator:
 - name: sensors
   namespace: sensors
-  files: [sensors.py, page.html]
+  files: [sensors.py]

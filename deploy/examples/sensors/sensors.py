@@ -1,8 +1,7 @@
-"""A small sensor pipeline: every node tells how it is, one page shows all of them live.
+"""A small sensor pipeline: every node reports its state, and the console shows it.
 
     publish     on each node: reads temperature, load and throttling, sends them over MQTT
     aggregate   one for all: takes the readings from their stream, keeps a summary for each node
-    page        serves a page that follows the summaries over WebSocket
 
 The readings are a stream, so that nothing is lost while the aggregator is away; it is a durable
 pull consumer and acknowledges a reading when its summary is stored, in a key-value bucket.
@@ -10,7 +9,6 @@ Run with `python sensors.py ROLE`; the environment says the rest (see `Settings`
 """
 
 import asyncio
-import http.server
 import json
 import os
 import sys
@@ -30,7 +28,6 @@ class Settings:
     interval_s = float(os.environ.get("INTERVAL_S", "5"))
     replicas = int(os.environ.get("REPLICAS", "3"))
     machine = os.environ.get("MACHINE", "/")  # where its sys and proc are
-    page_port = int(os.environ.get("PAGE_PORT", "8080"))
 
 
 STREAM, BUCKET, SUBJECT = "SENSORS", "bramble", "sensors.{}"
@@ -118,25 +115,9 @@ async def aggregate():
         await message.ack()
 
 
-# ---- page ----------------------------------------------------------------------------------------
-
-
-class PageHandler(http.server.BaseHTTPRequestHandler):
-    def do_GET(self) -> None:
-        self.send_response(200)
-        self.send_header("Content-Type", "text/html; charset=utf-8")
-        self.end_headers()
-        with open(os.path.join(os.path.dirname(__file__), "page.html"), "rb") as file:
-            self.wfile.write(file.read())
-
-
-def page() -> None:
-    http.server.ThreadingHTTPServer(("", Settings.page_port), PageHandler).serve_forever()
-
-
 def main():
     roles = {"publish": lambda: asyncio.run(publish()),
-             "aggregate": lambda: asyncio.run(aggregate()), "page": page}
+             "aggregate": lambda: asyncio.run(aggregate())}
     if len(sys.argv) != 2 or sys.argv[1] not in roles:
         sys.exit(f"usage: sensors.py {'|'.join(roles)}")
     roles[sys.argv[1]]()

@@ -1,16 +1,15 @@
-# What came of the readings: kubectl -n sensors port-forward deployment/page 8080
-# The page also needs the WebSocket port: kubectl -n nats port-forward service/nats 8081:8080
+# Keeps a summary for each node in the bucket "bramble".
 apiVersion: apps/v1
 kind: Deployment
 metadata:
-  name: page
+  name: aggregator
   namespace: sensors
 spec:
   selector:
-    matchLabels: {app: page}
+    matchLabels: {app: aggregator}
   template:
     metadata:
-      labels: {app: page}
+      labels: {app: aggregator}
     spec:
       automountServiceAccountToken: false
       securityContext:
@@ -34,18 +33,6 @@ spec:
         volumeMounts: &files
         - {name: app, mountPath: /app, readOnly: true}
         - {name: packages, mountPath: /packages}
-      - name: page
-        image: python:3.13-alpine
-        command: [python, /app/sensors.py, page]
-        env:
-        - {name: PYTHONPATH, value: /packages}
-        ports:
-        - {name: http, containerPort: 8080}
-        resources:
-          requests: {cpu: 10m, memory: 24Mi}
-          limits: {memory: 96Mi}
-        securityContext: *nothing
-        volumeMounts: *files
       initContainers:
       - name: packages
         image: python:3.13-alpine
