@@ -61,7 +61,8 @@ class Metrics(unittest.TestCase):
         with pods.Pods(chart.render(values), SERVER) as running:
             running.wait_ready()
             running.wait_nats("stream", "add", "S", "--subjects=s", "--replicas=3", "--defaults")
-            running.wait_nats("consumer", "add", "S", "C", "--pull", "--defaults")
+            running.wait_nats("consumer", "add", "S", "C", "--pull", "--defaults",
+                              "--metadata=rubus.order_by=subject", "--metadata=rubus.dead_letter=d")
             said = "".join(running.metrics(place) for place in range(3))
         self.assertEqual(asked - set(re.findall(r"(?m)^(\w+)", said)), set())
 
