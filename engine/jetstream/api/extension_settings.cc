@@ -238,8 +238,8 @@ std::optional<ApiError> resolve_settings(JetStreamContext& context, const Stream
           .with(std::string(setting.key) + " " + obstacle);
     }
     if (!obstacle.empty()) {
-      context.step.log(LogLevel::warning, "JetStream " + owner + " does not get its policy's " +
-                                              std::string(setting.key) + ", which " + obstacle);
+      std::string text = "JetStream " + owner + " does not get its policy's ";
+      context.step.log(LogLevel::warning, text.append(setting.key).append(", which ") + obstacle);
     }
     config.settings.*setting.value = obstacle.empty() ? value : "";
   }
