@@ -46,14 +46,14 @@ class Workers {
       const std::string key = "k" + number_text(static_cast<std::uint64_t>(draw(
                                         world_, 1 + static_cast<std::uint64_t>(draw(world_, 6)))));
       const std::string id = number_text(++published_);
+      const std::string subject = ("S." + key).append(".").append(id);
       std::uint64_t sequence = 0;
       world_.eventually(seconds(30), "a publish is not acknowledged", [&] {
-        world_.send({"S." + key + "." + id, "", "NATS/1.0\r\nNats-Msg-Id: " + id + "\r\n\r\n", id});
-        sequence = number_in(world_
-                                 .request("$JS.API.STREAM.MSG.GET.S",
-                                          R"({"last_by_subj":"S.)" + key + "." + id + "\"}")
-                                 .payload(),
-                             "seq");
+        world_.send({subject, "", "NATS/1.0\r\nNats-Msg-Id: " + id + "\r\n\r\n", id});
+        sequence = number_in(
+            world_.request("$JS.API.STREAM.MSG.GET.S", R"({"last_by_subj":")" + subject + "\"}")
+                .payload(),
+            "seq");
         return sequence != 0;
       });
       readings_[sequence].key = key;
