@@ -108,7 +108,8 @@ TEST_F(StateGrowth, a_watcher_that_has_read_its_initial_values_holds_no_list_of_
   EXPECT_EQ(count_of(pull("W", 5000), "$JS.ACK."), 3000U);
   const std::uint64_t with_watcher = charged("streams");
   stage->ask("$JS.API.CONSUMER.DELETE.S.W", "");
-  EXPECT_LT(with_watcher, charged("streams") + 3000);
+  create("W", R"("deliver_policy":"new","filter_subject":"S.>","ack_policy":"none")");
+  EXPECT_EQ(with_watcher, charged("streams"));  // as much as one that never had a list
 }
 
 TEST_F(StateGrowth, unacknowledged_messages_cost_no_more_once_they_are_overdue) {
