@@ -94,6 +94,12 @@ class Browser:
     def devtools(self, command, **parameters):
         return self._session("POST", "/goog/cdp/execute", {"cmd": command, "params": parameters})
 
+    def press(self, *keys):
+        """Real key presses: characters, or WebDriver's codes for other keys."""
+        actions = [{"type": kind, "value": key} for key in keys for kind in ("keyDown", "keyUp")]
+        self._session("POST", "/actions",
+                      {"actions": [{"type": "key", "id": "keyboard", "actions": actions}]})
+
     def shape(self, width, height, *, dark=False, phone=False):
         self.devtools("Emulation.setDeviceMetricsOverride", width=width, height=height,
                       deviceScaleFactor=2, mobile=phone)

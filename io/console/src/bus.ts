@@ -23,7 +23,8 @@ export interface StreamInfo {
 export interface ConsumerInfo {
   name: string;
   stream_name: string;
-  config: Config & {filter_subject?: string; deliver_subject?: string; max_ack_pending?: number};
+  config: Config & {filter_subject?: string; filter_subjects?: string[]; deliver_subject?: string;
+                    max_ack_pending?: number};
   delivered: {stream_seq: number};
   ack_floor: {stream_seq: number};
   num_pending: number;
@@ -115,7 +116,8 @@ export async function request(subject: string, data: string | Uint8Array,
   } catch (error) {
     if (error instanceof TimeoutError) throw new Error(`No answer from ${subject} in time.`);
     if (error instanceof RequestError && error.isNoResponders()) {
-      throw new Error(`Nobody responds to ${subject}.`);
+      throw new Error(`Nobody responds to ${subject}.${
+        subject.startsWith("$JS.API.") ? " Is JetStream enabled for this account?" : ""}`);
     }
     throw error;
   }
@@ -132,10 +134,14 @@ export async function jsonRequest<T>(subject: string, data: string | Uint8Array,
 export const api = <T>(operation: string, body?: object): Promise<T> =>
   jsonRequest<T>(`$JS.API.${operation}`, body ? JSON.stringify(body) : "");
 
-// The first page, and how many there are.
+// The first thousand or so, and how many there are.
 export async function listed<T>(operation: string, key: string): Promise<[T[], number]> {
-  const page = await api<Record<string, unknown>>(operation, {});
-  return [page[key] as T[] | null ?? [], page.total as number];
+  const found: T[] = [];
+  for (;;) {
+    const answer = await api<Record<string, unknown>>(operation, {offset: found.length});
+    const [more, total] = [answer[key] as T[] | null ?? [], answer.total as number];
+    if (found.push(...more) >= Math.min(total, 1000) || more.length === 0) return [found, total];
+  }
 }
 
 export async function streamOf(subject: string): Promise<string | undefined> {
@@ -159,7 +165,7 @@ export async function getMessage(stream: string, which: object): Promise<Message
 export type Start = {seq: number} | {start_time: string};
 
 export async function* walk(stream: string, subject: string,
-  start: Start): AsyncGenerator<Message> {
+                            start: Start): AsyncGenerator<Message> {
   for (;;) {
     const message = await getMessage(stream, {...start, next_by_subj: subject});
     if (!message) return;

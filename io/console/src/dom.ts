@@ -55,7 +55,12 @@ export function notify(text: string, isBad = false): void {
   noticeTimer = setTimeout(() => { notice.hidden = true; }, isBad ? 20_000 : 6000);
 }
 
+export function clearError(): void {
+  if (byId("notice").className === "bad") notify("");
+}
+
 export const reporting = (action: () => unknown) => async (): Promise<void> => {
+  clearError();
   try {
     await action();
   } catch (error) {
@@ -76,8 +81,8 @@ export function form(className: string, action: () => unknown, ...children: Chil
 }
 
 export function select(name: string, values: string[], value: string): HTMLSelectElement {
-  const element = make("select", {name}, ...values.map(each => make("option", {value: each},
-    each)));
+  const options = values.map(each => make("option", {value: each}, each));
+  const element = make("select", {name}, ...options);
   element.value = values.includes(value) ? value : values[0];
   return element;
 }
@@ -118,6 +123,12 @@ export function confirmed(verb: string, effect: string, command: string[],
     }, "danger")));
   document.body.append(dialog);
   dialog.showModal();
+}
+
+// Puts a detail in its place, and takes the keyboard there.
+export function reveal(place: HTMLElement, ...children: Child[]): void {
+  fill(place, ...children).tabIndex = -1;
+  place.focus();
 }
 
 export function download(name: string, parts: (string | Uint8Array)[]): void {

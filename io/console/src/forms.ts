@@ -3,7 +3,7 @@ import {api, type Config, type ConsumerInfo, type StreamInfo} from "./bus";
 import {card, commandText, confirmed, errorText, field, fill, form, go, make, plural, route, select,
         submit, type View} from "./dom";
 
-type Kind = "text" | "list" | "number" | "duration" | "metadata" | string[];
+type Kind = "text" | "list" | "number" | "size" | "duration" | "metadata" | string[];
 interface Setting {
   key: string;
   title: string;
@@ -20,7 +20,7 @@ const streamSettings: Setting[] = [
    kind: ["limits", "interest", "workqueue"]},
   {key: "num_replicas", title: "Replicas", flag: "replicas", kind: "number", hint: "1"},
   {key: "max_age", title: "Maximum age", flag: "max-age", kind: "duration", hint: "30d"},
-  {key: "max_bytes", title: "Maximum bytes", flag: "max-bytes", kind: "number", hint: "no limit"},
+  {key: "max_bytes", title: "Maximum bytes", flag: "max-bytes", kind: "size", hint: "no limit"},
   {key: "max_msgs", title: "Maximum messages", flag: "max-msgs", kind: "number", hint: "no limit"},
 ];
 
@@ -39,24 +39,29 @@ const consumerSettings: Setting[] = [
 ];
 
 const units: Record<string, number> = {d: 864e11, h: 36e11, m: 6e10, s: 1e9, ms: 1e6, ns: 1};
+const sizes: Record<string, number> = {T: 2 ** 40, G: 2 ** 30, M: 2 ** 20, K: 2 ** 10};
+const quantities: Record<string, [pattern: RegExp, example: string, unlimited: string]> = {
+  number: [/^(\d*)$/, "a whole number", "-1"],
+  size: [/^(?:(\d+)(?:([KMGT])(?:i?B)?)?)?$/, "a size such as 500M or 3G", "-1"],
+  duration: [/^(?:(\d+)([dhms]|ms|ns))?$/, "a duration such as 30s, 12h or 30d", "0s"],
+};
 
 function shownValue(setting: Setting, config: Config): string {
   const value = setting.kind === "metadata" ? config.metadata?.[setting.key] : config[setting.key];
   if (typeof value !== "number") return String(value ?? "");
   if (value <= 0) return "";
-  const [unit, size] = Object.entries(units).find(([, each]) => value % each === 0) ?? ["ns", 1];
-  return setting.kind === "duration" ? `${value / size}${unit}` : String(value);
+  const known = setting.kind === "duration" ? units : setting.kind === "size" ? sizes : {};
+  const [unit, size] = Object.entries(known).find(([, each]) => value % each === 0) ?? ["", 1];
+  return `${value / size}${unit}`;
 }
 
 function parsedValue(setting: Setting, text: string): unknown {
   if (setting.kind === "list") return text.split(/[\s,]+/).filter(Boolean);
-  if (setting.kind !== "number" && setting.kind !== "duration") return text;
-  const found = (setting.kind === "number" ? /^(\d*)()$/ : /^(?:(\d+)([dhms]|ms|ns))?$/).exec(text);
-  if (!found) {
-    throw new Error(`${setting.title} must be ${
-      setting.kind === "number" ? "a whole number" : "a duration such as 30s, 12h or 30d"}.`);
-  }
-  return Number(found[1] ?? 0) * (units[found[2]] ?? 1);
+  const quantity = quantities[String(setting.kind)];
+  if (!quantity) return text;
+  const found = quantity[0].exec(text);
+  if (!found) throw new Error(`${setting.title} must be ${quantity[1]}.`);
+  return Number(found[1] ?? 0) * (units[found[2]] ?? sizes[found[2]] ?? 1);
 }
 
 // Only what the person has changed, so that an edit keeps every other setting.
@@ -67,12 +72,11 @@ function applied(base: Config, changes: [Setting, string][]): [Config, string[]]
   const flags: string[] = [];
   for (const [setting, text] of changes) {
     if (setting.kind === "metadata") {
-      if (text) metadata[setting.key] = text;
-      else delete metadata[setting.key];
+      metadata[setting.key] = text;  // an empty value turns the setting off
       continue;
     }
     const value = config[setting.key] = parsedValue(setting, text);
-    const unlimited = setting.kind === "number" ? "-1" : setting.kind === "duration" ? "0s" : "";
+    const unlimited = quantities[String(setting.kind)]?.[2] ?? "";
     const word = Array.isArray(value) ? value.join(",") : text || unlimited;
     const isQueue = setting.key === "retention" && word === "workqueue";
     flags.push(`--${setting.flag}=${isQueue ? "work" : word}`);
@@ -95,13 +99,14 @@ interface Editor {
 function editor({title, name, settings, base, command, save}: Editor): HTMLElement {
   const nameInput = make("input", {name: "name", value: name, required: true, disabled: name !== "",
                                    pattern: "[^\\s.*>\\/\\\\]+",
-                                     title: "No dots, spaces or slashes"});
+                                   title: "No dots, spaces or slashes"});
   const inputs = settings.map(setting => {
     const {key, kind, hint, isFixed} = setting;
     const value = shownValue(setting, base);
-    const input = Array.isArray(kind) ? select(key, [...new Set([...kind, value || kind[0]])],
-      value)
-                                      : make("input", {name: key, value, placeholder: hint ?? ""});
+    const required = key === "subjects" && name === "";
+    const input = Array.isArray(kind)
+      ? select(key, [...new Set([...kind, value || kind[0]])], value)
+      : make("input", {name: key, value, placeholder: hint ?? "", required});
     input.disabled = name !== "" && isFixed === true;
     return {setting, input, value};
   });

@@ -2,7 +2,7 @@
 import {type ConnectionOptions, credsAuthenticator, type NatsConnection,
         nkeyAuthenticator} from "@nats-io/nats-core";
 import {bus, connect, onServerError} from "./bus";
-import {byId, card, errorText, field, fill, form, go, make, notify, submit} from "./dom";
+import {byId, card, errorText, field, fill, form, go, make, submit} from "./dom";
 
 function showState(text: string, looks: string): void {
   fill(byId("pill"), text).className = `pill ${looks}`;
@@ -29,6 +29,16 @@ export async function logIn(login: Partial<ConnectionOptions>): Promise<void> {
   void follow(connection, login.user ?? "");
 }
 
+// Leaving the page forgets the credentials.
+function showLoggedIn(): void {
+  fill(byId("login"), "Log out").onclick = () => location.reload();
+  byId("dashboard").setAttribute("target", "_blank");
+}
+
+// A browser does not tell a page why its WebSocket failed.
+const unreachable = "the server refused the connection, and its log says why. A proxy must pass " +
+  "WebSocket upgrades, and the Host header with its port.";
+
 export function loginView(): HTMLElement {
   const input = (name: string, type: string, autocomplete: AutoFill): HTMLInputElement =>
     make("input", {name, type, autocomplete});
@@ -39,13 +49,14 @@ export function loginView(): HTMLElement {
   const inbox = make("input", {name: "inbox", placeholder: "_INBOX"});
   const send = async (): Promise<void> => {
     const secret = (await file.files?.[0]?.text())?.trim();
+    file.value = "";  // or a wrong file would spoil every later attempt
     const withKey = secret?.includes("-----") ? credsAuthenticator : nkeyAuthenticator;
     const given = {user: user.value, pass: password.value, token: token.value,
                    inboxPrefix: inbox.value,
                    authenticator: secret && withKey(new TextEncoder().encode(secret))};
     await logIn(Object.fromEntries(Object.entries(given).filter(([, value]) => value)))
-      .catch(error => { throw new Error(`Login failed: ${errorText(error)}`); });
-    notify("");
+      .catch(error => { throw new Error(`Login failed: ${errorText(error) || unreachable}`); });
+    showLoggedIn();
     go(location.hash === "#/login" ? "#/live" : location.hash);
   };
   return card("Log in", [], make("p", "soft",

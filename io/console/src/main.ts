@@ -1,6 +1,7 @@
 // Shows the view that the address names.
 import {isConnected} from "./bus";
-import {button, byId, card, type Child, errorText, fill, go, make, type View} from "./dom";
+import {button, byId, card, type Child, clearError, errorText, fill, go, make,
+        type View} from "./dom";
 import {consumerForm, streamForm} from "./forms";
 import {logIn, loginView, showLoggedOut} from "./login";
 import {bucketList, keysView, objectsView} from "./views/buckets";
@@ -43,8 +44,18 @@ async function render(signal: AbortSignal): Promise<Child | Child[]> {
   return loginView();
 }
 
+// The same control in the new content, so that a keyboard user keeps their place.
+function successor(old: Element, main: HTMLElement): HTMLElement {
+  const identity = (each: Element): string =>
+    each.getAttribute("name") ?? each.getAttribute("href") ?? each.textContent ?? "";
+  return [...main.querySelectorAll<HTMLElement>(old.tagName)]
+    .find(each => identity(each) === identity(old)) ?? main;
+}
+
 async function show(): Promise<void> {
   current.abort();
+  clearError();
+  document.querySelector("dialog")?.close();
   const {signal} = current = new AbortController();
   const main = byId("main");
   main.classList.add("stale");
@@ -52,9 +63,9 @@ async function show(): Promise<void> {
     card("This view cannot be shown", [button("Try again", () => go())],
          make("p", {className: "warning", role: "alert"}, errorText(error))));
   if (signal.aborted) return;
-  const hadFocus = main.contains(document.activeElement);
+  const focused = main.contains(document.activeElement) && document.activeElement;
   fill(main, ...[content].flat()).classList.remove("stale");
-  if (hadFocus) main.focus({preventScroll: true});
+  if (focused) successor(focused, main).focus({preventScroll: true});
 }
 
 byId("login").onclick = () => go("#/login");

@@ -1,7 +1,7 @@
 // Plots one number of a subject: its history from the stream that stores it, and then live.
 import uPlot from "uplot";
 import {getMessage, type Message, streamOf} from "./bus";
-import {card, count, empty, errorText, every, field, fill, go, make, route, select,
+import {card, count, empty, errorText, every, field, fill, go, make, route, select, timeText,
         type View} from "./dom";
 import {messageView, numbersIn} from "./payload";
 import {Sampler} from "./sampler";
@@ -9,6 +9,8 @@ import {Sampler} from "./sampler";
 const ranges: Record<string, number> = {"1 hour": 1, "1 day": 24, "30 days": 720, "All": Infinity};
 const historyPoints = 400;
 const pointsMax = 5000;
+// The next panel focuses it. Its controls appear only with the first numbers.
+let changedControl: string | null | undefined;
 
 type Point = [seconds: number, values: Map<string, number>];
 const pointOf = (message: Message): Point =>
@@ -40,13 +42,26 @@ async function history(stream: string, last: Message, hours: number,
   return [[...found.values()].sort((a, b) => a[0] - b[0]), stride > 1 || next < last.seq];
 }
 
+// Dates only where a tick is the first or begins a day.
+function timeLabels(_: uPlot, ticks: number[], _axis: number, _space: number,
+                    step: number): string[] {
+  const parts = ticks.map(each => timeText(each * 1000).split(" "));
+  return parts.map(([day, time], at) => step >= 86_400 ? day
+    : time.slice(0, step < 60 ? 8 : 5) + (day === parts[at - 1]?.[0] ? "" : `\n${day}`));
+}
+
+const timeSteps = [1, 2, 5, 10, 15, 30].flatMap(each => [each, each * 60])
+  .concat([1, 3, 6, 12, 24, 48, 168, 720, 8760].map(hours => hours * 3600)).sort((a, b) => a - b);
+
 function newGraph(place: HTMLElement, label: string, signal: AbortSignal): uPlot {
   const colour = (name: string) => (): string => getComputedStyle(place).getPropertyValue(name);
   const axis = {stroke: colour("--soft"), grid: {stroke: colour("--line"), width: 1},
                 ticks: {show: false}, font: "12px Inter, system-ui, sans-serif"};
   const graph = new uPlot({
-    width: place.clientWidth, height: 240, axes: [axis, {...axis}],
-    series: [{}, {label, stroke: colour("--in"), width: 1.75}],
+    width: place.clientWidth, height: 240,
+    axes: [{...axis, space: 90, incrs: timeSteps, values: timeLabels}, axis],
+    series: [{value: (_, time) => time === null ? "--" : timeText(time * 1000)},
+             {label, stroke: colour("--in"), width: 1.75}],
   }, [[], []], place);
   const observer = new ResizeObserver(() => graph.setSize({width: place.clientWidth, height: 240}));
   observer.observe(place);
@@ -108,10 +123,14 @@ export class SubjectPanel {
   private addControls(names: string[]): void {
     const which = select("field", names, this.view.query("field"));
     const range = select("range", Object.keys(ranges), this.range);
-    which.onchange = range.onchange = () => go(route(["live"], {
-      filter: this.view.query("filter"), subject: this.subject, field: which.value,
-      range: range.value}));
+    which.onchange = range.onchange = () => {
+      changedControl = document.activeElement?.getAttribute("name");
+      go(route(["live"], {filter: this.view.query("filter"), subject: this.subject,
+                          field: which.value, range: range.value}));
+    };
     fill(this.controls, field("Plot", which), field("History", range));
+    [which, range].find(each => each.name === changedControl)?.focus();
+    changedControl = undefined;
     this.name = which.value;
     this.graph = newGraph(this.place, this.name, this.view.signal);
   }

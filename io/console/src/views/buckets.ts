@@ -1,17 +1,18 @@
 // Key-value buckets and object stores, read and written through their streams.
-import {api, getMessage, headerOf, type HeaderList, jsonRequest, listed, type Message, page,
-        type StreamInfo, textOf, walk} from "../bus";
+import {api, ApiError, getMessage, headerOf, type HeaderList, jsonRequest, listed, type Message,
+        page, type StreamInfo, textOf, walk} from "../bus";
 import {button, bytes, card, type Child, commandText, confirmed, count, download, empty, field,
-  fill,
-        form, go, link, make, notify, route, submit, table, timeText, type View} from "../dom";
+        fill, form, go, link, make, notify, reveal, route, submit, table, timeText,
+        type View} from "../dom";
 import {messageView, preview, printable} from "../payload";
 import {partOf} from "./streams";
 
 const listedMax = 200;
+const wrongLastSequence = 10071;
 const objectBytesMax = 512 << 20;
 
 export async function bucketList(): Promise<Child[]> {
-  const [streams] = await listed<StreamInfo>("STREAM.LIST", "streams");
+  const [streams, total] = await listed<StreamInfo>("STREAM.LIST", "streams");
   const section = (title: string, prefix: string, path: string, command: string): HTMLElement => {
     const rows = streams.filter(each => each.config.name.startsWith(prefix)).map(each => {
       const name = each.config.name.slice(prefix.length);
@@ -20,7 +21,9 @@ export async function bucketList(): Promise<Child[]> {
     return card(title, [], rows.length > 0 ? table(["Bucket", "Size|number"], rows)
       : empty("None yet. Create one with ", make("code", {}, `nats ${command} add NAME`), "."));
   };
-  return [section("Key-value buckets", "KV_", "kv", "kv"),
+  return [streams.length < total &&
+            make("p", "warning", `From the first ${count(streams.length)} streams.`),
+          section("Key-value buckets", "KV_", "kv", "kv"),
           section("Object stores", "OBJ_", "objects", "object")];
 }
 
@@ -52,26 +55,33 @@ async function keyEditor(bucket: string, key: string): Promise<Child[]> {
   // Refused if another client has changed the key since it was shown.
   const write = async (data: string, list: HeaderList): Promise<void> => {
     const {seq} = await jsonRequest<{seq: number}>(prefix + name.value, data,
-      [...list, ["Nats-Expected-Last-Subject-Sequence", String(last?.seq ?? 0)]]);
-    notify(`Stored revision ${seq}.`);
+      [...list, ["Nats-Expected-Last-Subject-Sequence", String(last?.seq ?? 0)]]).catch(error => {
+      if (!(error instanceof ApiError && error.code === wrongLastSequence)) throw error;
+      throw new Error(`Not saved: ${name.value} ${
+        last ? "has changed since you opened it" : "exists already"}. Open it from the list.`);
+    });
+    notify(list.length > 0 ? `Deleted ${key}.` : `Stored revision ${seq}.`);
     go(route(["kv", bucket], {key: name.value}));
   };
   const remove = (): void => confirmed("Delete", `This removes the current value of ${key}.`,
     ["nats", "kv", "del", bucket, key, "--force"], () => write("", [["KV-Operation", "DEL"]]));
   const command = make("pre", "command");
-  const element = form("", () => write(value.value, []), field("Key", name), field("Value", value),
-                       command, submit("Save"));
-  const update = (): unknown =>
-    fill(command, commandText(["nats", "kv", "put", "--", bucket, name.value || "KEY",
-      value.value]));
+  const words = (): string[] =>
+    ["nats", "kv", "put", "--", bucket, name.value || "KEY", value.value];
+  const save = (): unknown => text !== undefined ? write(value.value, [])
+    : confirmed("Replace", `This replaces the binary value of ${key} with text.`, words(),
+                () => write(value.value, []));
+  const element =
+    form("", save, field("Key", name), field("Value", value), command, submit("Save"));
+  const update = (): unknown => fill(command, commandText(words()));
   element.oninput = update;
   update();
   const detail = make("div");
   return [
     card(key || "New key", [last && !isRemoval(last) && button("Delete", remove, "danger")],
-      element),
+      last && isRemoval(last) && make("p", "warning", "This key is deleted."), element),
     last && card("History", [], table(["Revision", "Time", "Value|text"], history.map(each => [
-      button(String(each.seq), () => fill(detail, messageView(each))), timeText(each.time),
+      button(String(each.seq), () => reveal(detail, messageView(each))), timeText(each.time),
       isRemoval(each) ? make("i", "soft", "deleted") : preview(each.data)])), detail)];
 }
 
@@ -122,8 +132,8 @@ async function downloadObject(bucket: string, object: StoredObject): Promise<voi
 export async function objectsView({path: [, bucket], query}: View): Promise<HTMLElement> {
   const entries =
     await page(`OBJ_${bucket}`, `$O.${bucket}.M.>`, {seq: Number(query("seq")) || 1}, listedMax);
-  const rows = entries.map(each => ({...JSON.parse(textOf(each.data)) as StoredObject,
-    time: each.time}))
+  const rows = entries
+    .map(each => ({...JSON.parse(textOf(each.data)) as StoredObject, time: each.time}))
     .filter(each => !each.deleted).map(each => [
       make("bdi", {}, String(each.name)), bytes(each.size), timeText(each.time),
       each.options?.link ? "A link" : button("Download", () => downloadObject(bucket, each))]);

@@ -34,7 +34,7 @@ function status(info: ConsumerInfo): Child[] {
     vitals({Waiting: count(info.num_pending), Unacknowledged: count(info.num_ack_pending),
             Redelivered: count(info.num_redelivered), "Open requests": count(info.num_waiting),
             "Done up to": count(info.ack_floor.stream_seq),
-            "Dead letters": count(info.rubus?.dead_letters_moved ?? 0)}),
+            "Dead letters so far": count(info.rubus?.dead_letters_moved ?? 0)}),
     ...reasons(info).map(each => make("p", "warning", each)),
     keys.length > 0 && card("Blocked keys", [], table(
       ["Key", "Waiting|number", "Blocked by|number", "Deliveries|number", "State"],
@@ -54,11 +54,14 @@ function actions(info: ConsumerInfo): HTMLElement[] {
   const warn = (verb: string, effect: string, word: string, action: () => unknown): HTMLElement =>
     button(verb, () => confirmed(verb, effect, ["nats", "consumer", word, stream, name, "--force"],
                                  action), "danger");
-  const inOneDay = (): string => new Date(Date.now() + 24 * 3600_000).toISOString();
+  const pause = (): void => confirmed("Pause", `${name} delivers nothing for a day.`,
+    ["nats", "consumer", "pause", stream, name, "24h", "--force"],
+    () => ask("PAUSE", {pause_until: new Date(Date.now() + 24 * 3600_000).toISOString()}));
+  const resume = (): void => confirmed("Resume", `${name} delivers again.`,
+    ["nats", "consumer", "resume", stream, name, "--force"], () => ask("PAUSE", {}));
   return [
     button("Edit", () => go(route(["edit-consumer", stream, name]))),
-    info.paused ? button("Resume", () => ask("PAUSE", {}))
-                : button("Pause for a day", () => ask("PAUSE", {pause_until: inOneDay()})),
+    info.paused ? button("Resume", resume) : button("Pause", pause),
     warn("Reset", `This removes the delivery counts of ${name}, which starts again at its oldest ` +
       "unacknowledged message. Workers may get messages twice.", "reset", () => ask("RESET")),
     warn("Delete", `This removes ${name} and its position. An interest stream also removes the ` +
@@ -68,8 +71,11 @@ function actions(info: ConsumerInfo): HTMLElement[] {
 
 async function oldestUnacknowledged(info: ConsumerInfo): Promise<Child> {
   if (info.num_ack_pending === 0) return false;
-  const message = await getMessage(info.stream_name,
-    {seq: info.ack_floor.stream_seq + 1, next_by_subj: info.config.filter_subject ?? ">"});
+  const filters = info.config.filter_subjects ?? [info.config.filter_subject ?? ">"];
+  const firsts = await Promise.all(filters.slice(0, 16).map(each =>
+    getMessage(info.stream_name, {seq: info.ack_floor.stream_seq + 1, next_by_subj: each})));
+  const message = filters.length <= 16 &&
+    firsts.filter(each => each !== undefined).sort((a, b) => a.seq - b.seq)[0];
   return message && card(`First message above the ack floor: ${message.seq} on ${message.subject}`,
                          [], messageView(message));
 }
@@ -108,7 +114,7 @@ async function deadLetters(info: ConsumerInfo): Promise<Child> {
     examined.length < state.messages && make("p", "warning",
       `From the oldest ${count(examined.length)} of ${count(state.messages)} in ${target}.`),
     letters.length === 0 ? empty("None. Messages that no worker can process will appear here.")
-      : table(["Time|minor", "Subject", "Reason|small", "Payload|text", ""], letters.map(each => [
+      : table(["Time|minor", "Subject", "Reason", "Payload|text small", ""], letters.map(each => [
         timeText(each.time), make("bdi", {}, about(each, "Subject")),
         about(each, "Detail") || about(each, "Reason"), preview(each.data),
         button("Redrive", redrive([each]))])));

@@ -21,6 +21,14 @@ function topicLevel(token: string): string {
     (_, code?: string) => code ? String.fromCharCode(parseInt(code, 16)) : ".");
 }
 
+// An MQTT topic filter as the server maps it. Other text is a subject filter already.
+function subjectFilter(text: string): string {
+  const isTopic = /(^|\/)(\+(\/|$)|#$)/.test(text) || (naming !== "Subjects" && text.includes("/"));
+  if (!isTopic || /(^|\.)[*>](\.|$)/.test(text)) return text;
+  return text.split("/").map(level => level === "#" ? ">" : level === "+" ? "*"
+    : level.replaceAll(".", "//").replaceAll(" ", "/%20") || "/").join(".");
+}
+
 function matches(pattern: string, subject: string): boolean {
   const tokens = subject.split(".");
   const wanted = pattern.split(".");
@@ -177,10 +185,11 @@ export function liveView(view: View): HTMLElement {
   const input = make("input", {name: "filter", value: filter});
   const names = select("naming", ["Subjects", "MQTT topics"], naming);
   names.onchange = () => { naming = names.value; };
-  return make("div", "split",
-    card("Live subjects", [], form("row", () => go(route(["live"], {filter: input.value.trim()})),
-      field("Filter", input), field("Names", names), make("button", {}, "Watch")), note, nothing,
-        rows),
+  const watch = (): void => go(route(["live"],
+    {filter: input.value === filter ? filter : subjectFilter(input.value.trim())}));
+  const search =
+    form("row", watch, field("Filter", input), field("Names", names), make("button", {}, "Watch"));
+  return make("div", "split", card("Live subjects", [], search, note, nothing, rows),
     subject ? new SubjectPanel(subject, view).element
             : card("Message", [], empty("Choose a subject to see its last message and plot it.")));
 }

@@ -6,7 +6,8 @@ import {messageView} from "../payload";
 
 export function publishView(view: View): Child[] {
   const subject = make("input", {name: "subject", value: view.query("subject"), required: true,
-                                 pattern: "\\S+", placeholder: "sensors.hall"});
+                                 pattern: "(?!(.*\\.)?[*>](\\.|$))\\S+",
+                                 title: "No spaces or wildcards", placeholder: "sensors.hall"});
   const headers = make("textarea", {name: "headers", rows: 2, placeholder: "Name: value"});
   const payload = make("textarea", {name: "payload", rows: 6});
   const command = make("pre", "command");
@@ -22,15 +23,17 @@ export function publishView(view: View): Child[] {
     const began = performance.now();
     const response = await request(subject.value, payload.value, readHeaders(headers.value));
     fill(result, card(`Response after ${(performance.now() - began).toFixed(0)} ms`, [],
-                      messageView(received(response))));
+      messageView(received(response)), make("pre", "command", commandOf("request"))));
   };
-  const element = form("", send, field("Subject", subject), field("Headers", headers),
-    field("Payload", payload), command, make("div", "row", submit("Publish"), button("Request",
-      ask),
+  const element = form("", send, field("Subject (a.b for the MQTT topic a/b)", subject),
+    field("Headers", headers), field("Payload", payload), command,
+    make("div", "row", submit("Publish"), button("Request", ask),
       make("small", {}, "A request to a stream's subject returns the stream's acknowledgement.")));
-  const update = (): unknown => fill(command, commandText(["nats", "pub",
+  const commandOf = (verb: string): string => commandText(["nats", verb,
+    ...(subject.value + payload.value).includes("{{") ? ["--no-templates"] : [],
     ...readHeaders(headers.value).map(([name, value]) => `--header=${name}:${value}`), "--",
-    subject.value || "SUBJECT", payload.value]));
+    subject.value || "SUBJECT", payload.value]);
+  const update = (): unknown => fill(command, commandOf("pub"));
   element.oninput = update;
   update();
   return [card("Publish", [], element), result];

@@ -1,17 +1,19 @@
 // The list of streams, and one stream with its consumers and messages.
 import {api, type ConsumerInfo, listed, type Message, page, type StreamInfo} from "../bus";
-import {button, bytes, card, type Child, confirmed, count, download, empty, field, fill, form, go,
-        link, make, notify, plural, route, table, timeText, type View, vitals} from "../dom";
+import {button, bytes, card, type Child, confirmed, count, download, empty, field, form, go, link,
+        make, notify, plural, reveal, route, table, timeText, type View, vitals} from "../dom";
 import {csv, jsonLines, messageView, preview} from "../payload";
 
 const pageSize = 25;
+const mqttState = "$MQTT_state";
 
 export const partOf = (shown: number, total: number): Child =>
   shown < total && make("p", "warning", `Showing ${count(shown)} of ${count(total)}.`);
 
 export async function streamList(): Promise<HTMLElement> {
   const [streams, total] = await listed<StreamInfo>("STREAM.LIST", "streams");
-  const rows = streams.map(({config, state, cluster}) => [
+  const isOwn = (stream: StreamInfo): number => Number(stream.config.name.startsWith("$"));
+  const rows = streams.sort((a, b) => isOwn(a) - isOwn(b)).map(({config, state, cluster}) => [
     link(config.name, ["streams", config.name]), config.subjects?.join(", "), count(state.messages),
     bytes(state.bytes), count(state.consumer_count), cluster?.leader]);
   return card("Streams", [button("New stream", () => go("#/edit-stream"), "primary")],
@@ -22,6 +24,7 @@ export async function streamList(): Promise<HTMLElement> {
 }
 
 function streamActions(name: string): HTMLElement[] {
+  const caution = name === mqttState ? " It holds every MQTT session and retained message." : "";
   const contents = async (): Promise<[string, StreamInfo["state"]]> => {
     const {state} = await api<StreamInfo>(`STREAM.INFO.${name}`);
     return [`${plural(state.messages, "message")} (${bytes(state.bytes)})`, state];
@@ -29,7 +32,7 @@ function streamActions(name: string): HTMLElement[] {
   const purge = async (): Promise<void> => {
     const [text, state] = await contents();
     const seq = state.last_seq + 1;  // so that it removes no more than it says
-    confirmed("Purge", `This removes ${text} from ${name}. Its consumers stay.`,
+    confirmed("Purge", `This removes ${text} from ${name}. Its consumers stay.${caution}`,
       ["nats", "stream", "purge", name, `--seq=${seq}`, "--force"], async () => {
         const {purged} = await api<{purged: number}>(`STREAM.PURGE.${name}`, {seq});
         notify(`Removed ${plural(purged, "message")}.`);
@@ -39,8 +42,8 @@ function streamActions(name: string): HTMLElement[] {
   const remove = async (): Promise<void> => {
     const [text, state] = await contents();
     confirmed("Delete", `This removes ${name} with ${text} and ${
-      plural(state.consumer_count, "consumer")}.`, ["nats", "stream", "rm", name, "--force"],
-      async () => {
+      plural(state.consumer_count, "consumer")}.${caution}`,
+      ["nats", "stream", "rm", name, "--force"], async () => {
         await api(`STREAM.DELETE.${name}`);
         go("#/streams");
       });
@@ -64,9 +67,8 @@ function messageTable(stream: string, messages: Message[], detail: HTMLElement):
   const boxes = messages.map(each =>
     make("input", {type: "checkbox", ariaLabel: `Select ${each.seq}`}));
   const open = (message: Message): void => {
-    fill(detail, card(`${message.seq} on ${message.subject}`,
+    reveal(detail, card(`${message.seq} on ${message.subject}`,
       [link("Plot", ["live"], {subject: message.subject})], messageView(message)));
-    detail.scrollIntoView({block: "nearest"});
   };
   const save = (ending: string, format: (chosen: Message[]) => string[]) => (): void => {
     const chosen = messages.filter((_, at) => boxes[at].checked);
@@ -118,7 +120,8 @@ export async function streamView(view: View): Promise<Child[]> {
     await Promise.all([consumerList(name).catch(refusal), browser(view, info).catch(refusal)]);
   return [
     card(`Stream ${name}`, streamActions(name),
-         make("p", "soft", config.subjects?.join(", ") ?? "It copies other streams.")),
+         make("p", "soft", name === mqttState ? "The server keeps MQTT's state here."
+           : config.subjects?.join(", ") ?? "It copies other streams.")),
     vitals({Messages: count(state.messages), Size: bytes(state.bytes),
             Subjects: count(state.num_subjects ?? 0), Retention: config.retention,
             Replicas: count(config.num_replicas)}),
