@@ -279,14 +279,14 @@ MonitorAnswer MonitorHttp::console_link(std::string_view host) const {
 void MonitorHttp::on_request(std::shared_ptr<MonitorSession> session,
                              const MonitorRequest& request) {
   const std::string_view target = request.target;
+  if (session->is_metrics_only) {  // it has its own address, which scrapers reach by any name
+    serve_metrics(std::move(session), target);
+    return;
+  }
   if (refuses_other_sites_ &&
       (request.is_from_other_site ||
        (!request.host.empty() && !websocket::is_own_host(request.host, console_hosts_)))) {
     session->respond({403, plain_text, "403 other sites may not use this server\n", false, {}});
-    return;
-  }
-  if (session->is_metrics_only) {
-    serve_metrics(std::move(session), target);
     return;
   }
   const std::string_view asked = target.substr(0, target.find('?'));

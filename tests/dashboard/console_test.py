@@ -22,6 +22,8 @@ from browser import Browser
 USERS = """no_auth_user: admin
 authorization { users: [{user: admin, password: secret}, {user: guest, password: guest-secret,
   permissions {publish: ["$JS.API.STREAM.LIST"], subscribe: ["_INBOX.>", "public.>"]}}] }"""
+TAB, ENTER, DOWN = "\ue004", "\ue007", "\ue015"
+FOCUSED = "return (document.activeElement.name || document.activeElement.innerText).slice(0, 40)"
 MARKUP = "<img/src=x/onerror=window.hit=1>"
 CLICK = """const found = [...document.querySelectorAll(arguments[1])].find(each =>
   each.textContent == arguments[0] && !each.closest('.stale')); found?.click(); return !!found"""
@@ -75,6 +77,13 @@ class ConsoleCase(unittest.TestCase):
         for name, value in values.items():
             self.browser.wait_for(name, TYPE, name, value)
 
+    def tab_to(self, name):
+        for _ in range(60):
+            if self.browser.run(FOCUSED) == name:
+                return
+            self.browser.press(TAB)
+        self.fail(f"the Tab key does not reach {name}")
+
     def downloaded(self, button, name):
         path = self.broker.folder / name
         self.browser.devtools("Browser.setDownloadBehavior", behavior="allow",
@@ -115,6 +124,33 @@ class Console(ConsoleCase):
         self.fill(naming="MQTT topics")
         self.sees("living room", "/s")
         self.look("console")
+        self.fill(filter="home/living room/#")
+        self.click("Watch")
+        self.sees("Choose a subject", "living room")
+        self.assertNotIn("kitchen", self.browser.text("main"))
+
+    def test_the_keyboard_keeps_its_place(self):
+        self.stream("KEYS")
+        for value in "12":
+            self.store("keys.a", value)
+        self.open("streams/KEYS", "keys.a")
+        self.tab_to("1")
+        self.browser.press(ENTER, TAB)
+        self.assertEqual(self.browser.run(FOCUSED), "Plot")
+        self.browser.press(ENTER)
+        self.sees("History from KEYS")
+        self.tab_to("range")
+        self.browser.press(DOWN)
+        self.browser.wait_for("the focus", "return location.hash.includes('30+days') && "
+                              "!document.querySelector('.stale') && document.activeElement.name")
+        self.assertEqual(self.browser.run(FOCUSED), "range")
+        self.open("streams/KEYS", "keys.a")
+        self.tab_to("Delete")
+        self.browser.press(ENTER)
+        self.sees("This removes KEYS")
+        self.assertEqual(self.browser.run(FOCUSED), "Cancel")
+        self.browser.run("history.back()")
+        self.browser.wait_for("the dialog to close", "return !document.querySelector('dialog')")
 
     def test_browsing_disturbs_no_work_queue_and_text_stays_text(self):
         self.stream("QUEUE", retention="workqueue")
@@ -141,14 +177,14 @@ class Console(ConsoleCase):
         self.client.sub("echo", "2").sync()
         self.broker.propagate(self.broker.nodes[0])
         self.open("publish")
-        self.fill(subject="echo", headers="Unit: C", payload="it's $HOME")
+        self.fill(subject="echo", headers="Unit: C", payload="it's $HOME {{Count}}")
         self.click("Publish")
         self.sees("Published to echo")
         self.shell(self.browser.text(".command"))
         for _ in range(2):
             message = self.client.message()
             self.assertEqual((message.payload, b"Unit: C" in message.headers),
-                             (b"it's $HOME", True))
+                             (b"it's $HOME {{Count}}", True))
         self.click("Request")
         self.client.pub(self.client.message().reply, "an answer").sync()
         self.sees("an answer")
@@ -170,13 +206,19 @@ class Console(ConsoleCase):
         self.look("keys")
         self.shell("nats kv put cfg mode third")
         self.click("Save")
-        self.sees("wrong last sequence")
+        self.sees("mode has changed since you opened it")
+        self.shell("printf '\\xff\\x00' | nats kv put cfg blob >/dev/null")
+        self.open("kv/cfg?key=blob", "ff 00")
+        self.click("Save")
+        self.sees("This replaces the binary value")
+        self.click("Cancel", "dialog button")
+        self.assertEqual(self.shell("nats kv get cfg blob --raw | wc -c").strip(), "2")
         self.open("objects/files", "fw.bin")
         self.assertEqual(self.downloaded("Download", "fw.bin"), content)
 
     def test_forms_match_their_commands_and_removals_ask_first(self):
         self.open("edit-stream")
-        self.fill(name="FORM", subjects="form.>", max_age="30d", num_replicas="3")
+        self.fill(name="FORM", subjects="form.>", max_age="30d", num_replicas="3", max_bytes="3M")
         self.look("form")
         command = self.browser.text(".command")
         self.click("Save")
@@ -184,7 +226,8 @@ class Console(ConsoleCase):
         self.shell(command.replace("FORM", "TWIN").replace("form", "twin"))
         for name in ("FORM", "TWIN"):
             config = self.broker.api(f"STREAM.INFO.{name}")["config"]
-            self.assertEqual((config["max_age"], config["num_replicas"]), (30 * 864 * 10**11, 3))
+            self.assertEqual((config["max_age"], config["num_replicas"], config["max_bytes"]),
+                             (30 * 864 * 10**11, 3, 3 << 20))
         self.click("New consumer")
         self.fill(**{"max_deliver": "3", "name": "C", "rubus.order_by": "2,3"})
         self.shell(self.browser.text(".command").replace("FORM", "TWIN"))
@@ -192,6 +235,10 @@ class Console(ConsoleCase):
         self.sees("in order by 2,3")
         self.assertEqual(self.broker.api("CONSUMER.INFO.TWIN.C")["rubus_settings"]["order_by"],
                          "2,3")
+        self.click("Edit")
+        self.fill(**{"rubus.order_by": ""})
+        self.shell(self.browser.text(".command").replace("FORM", "TWIN"))
+        self.assertNotIn("rubus_settings", self.broker.api("CONSUMER.INFO.TWIN.C"))
         for text in "abc":
             self.store("form.x", text)
         self.open("edit-stream/FORM", "Edit stream")
@@ -229,7 +276,14 @@ class Console(ConsoleCase):
         self.click("Redrive", "dialog button")
         self.sees("Redrove 1 message", "None.")
         self.assertIn("job of a", self.shell("nats consumer next JOBS C"))
-        self.click("Pause for a day")
+        self.click("Pause")
+        self.shell(self.browser.text("dialog .command"))
+        self.click("Cancel", "dialog button")
+        self.open("consumers/JOBS/C?again", "It is paused")
+        self.click("Resume")
+        self.click("Resume", "dialog button")
+        self.click("Pause")
+        self.click("Pause", "dialog button")
         self.sees("It is paused")
         self.click("Reset")
         self.click("Reset", "dialog button")
@@ -257,6 +311,9 @@ class Console(ConsoleCase):
                       "back again" in self.browser.text("main"), "messages after the restart")
         self.assertNotIn("secret", self.browser.run(
             "return location.href + JSON.stringify([localStorage, sessionStorage])"))
+        self.click("Log out", "header button")
+        self.sees("Log in")
+        self.assertNotIn("guest", self.browser.text("header"))
 
     def test_a_flood_is_sampled(self):
         self.open("live?filter=flood.%3E", "No messages yet")
@@ -294,6 +351,11 @@ class Console(ConsoleCase):
         self.assertEqual([status(each, host) for each in (port, monitor)
                           for host in ("[::1]", "rebound.test")], [200, 403, 200, 403])
         self.assertEqual(status(monitor, "localhost", "/connz", Origin="http://other.test"), 403)
+        metrics = sp.free_port()
+        with contextlib.ExitStack() as cleanup:
+            Rubus(cleanup, OPTIONS.server, top=f'prometheus {{ listen: "127.0.0.1:{metrics}" }}',
+                  websocket="no_tls: true, console: true")
+            self.assertEqual(status(metrics, "scraped.test", "/metrics"), 200)
         self.open("live", "Live subjects")
         self.click("Dashboard", "nav a")
         self.sees("Connections")
