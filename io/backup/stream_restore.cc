@@ -14,6 +14,7 @@
 #include "io/backup/transfer_progress.h"
 #include "io/client/client_command.h"
 #include "io/client/json_view.h"
+#include "io/client/stream_api.h"
 
 namespace rubus::io {
 
@@ -33,7 +34,7 @@ class StreamRestore {
     config_ = object_of(saved, "config");
     state_ = object_of(saved, "state");
     if (settings.replicas != 0) {
-      config_["num_replicas"] = settings.replicas;
+      set_replicas(config_, settings.replicas);
     }
     if (settings.drops_placement) {
       config_.erase("placement");

@@ -73,6 +73,14 @@ ClientMessage stored_message(const boost::json::object& message) {
   return found;
 }
 
+void set_replicas(boost::json::object& config, std::uint64_t replicas) {
+  constexpr std::string_view durability = "rubus.durability";
+  config["num_replicas"] = replicas;
+  if (replicas != 3 && replicas != 5 && object_of(config, "metadata").contains(durability)) {
+    config["metadata"].as_object()[durability] = "fsync";
+  }
+}
+
 bool is_asset_name(std::string_view name) {
   return is_valid_literal(name) && name.find_first_of(".*>/\\") == std::string_view::npos;
 }

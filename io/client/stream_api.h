@@ -2,6 +2,7 @@
 #pragma once
 
 #include <boost/json.hpp>
+#include <cstdint>
 #include <functional>
 #include <optional>
 #include <string>
@@ -37,6 +38,9 @@ class StreamApi {
 
 // As JetStream tells one that it keeps: bytes in base64.
 ClientMessage stored_message(const boost::json::object& message);
+
+// Replicated durability needs three or five replicas, so any other number gets fsync.
+void set_replicas(boost::json::object& config, std::uint64_t replicas);
 
 // Usable as a part of the API's subjects: not empty, without dots, blanks and wildcards.
 bool is_asset_name(std::string_view name);

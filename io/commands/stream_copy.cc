@@ -202,7 +202,7 @@ std::string config_for(const json::object& source, std::uint64_t replicas) {
   config.erase("placement");  // speaks of other servers
   config.erase("sealed");     // or nothing could be written
   if (replicas > 0) {
-    config["num_replicas"] = replicas;
+    set_replicas(config, replicas);
   }
   if (json::value* const metadata = config.if_contains("metadata");
       metadata != nullptr && metadata->is_object()) {

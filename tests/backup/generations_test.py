@@ -105,6 +105,19 @@ class RoundTrips(GenerationsCase):
         self.run_tool("restore", nodes[-1])
         self.assert_holds(nodes[0].connect(), expected)
 
+    def test_one_replica_replaces_replicated_durability_with_fsync(self):
+        nodes = self.servers(rubus(), 3)
+        client = nodes[0].connect()
+        self.add_stream(client, "S", 3, metadata={"rubus.durability": "replicated", "own": "kept"})
+        self.put(client, "S.a")
+        self.run_tool("backup", nodes[0])
+        single, = self.servers(rubus())
+        self.run_tool("restore", single, "--replicas", "1")
+        info = self.must(single.connect(), "STREAM.INFO.S")
+        metadata = info["config"]["metadata"]
+        self.assertEqual((info["state"]["messages"], metadata["rubus.durability"], metadata["own"]),
+                         (1, "fsync", "kept"))
+
     def test_from_nats_server_to_rubus(self):
         self.move(PEER, rubus(), 1)
 
