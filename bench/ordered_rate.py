@@ -79,7 +79,7 @@ def measure(binary: str, options: argparse.Namespace) -> Figures:
     for workers in (1, 32):
         with running(binary, jetstream=True) as server, BusClient(server.port) as client:
             fill(client.sub("reply"), min(options.messages, 50_000), options.keys, True)
-            figures[f"Messages per second, {workers} of 32 workers with 10 ms of work"] = (
+            figures[f"Messages per second, 10 ms of work each, workers: {workers}"] = (
                 rate_with_work(client, workers, options.seconds))
     for name, is_ordered in (("plain", False), ("by key", True)):
         with running(binary, jetstream=True) as server, BusClient(server.port) as client:

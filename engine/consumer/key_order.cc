@@ -53,21 +53,41 @@ KeyOrder::Key KeyOrder::key_of(std::string_view subject) {
 // Keeps ready_ and the counts in step with one key's state and line.
 template <class Change>
 void KeyOrder::change(Key key, const Change& apply) {
-  const auto at = keys_.try_emplace(key).first;
-  State& state = at->second;
+  const auto [slot, is_new] = keys_.insert(key, nullptr);
+  if (is_new) {
+    *slot = std::make_unique<State>();
+    keys_peak_ = std::max(keys_peak_, keys_.size());
+  }
+  State& state = **slot;
   if (state.is_ready()) {
     ready_.erase(state.line.front().place);
   }
   contended_ -= state.is_contended() ? 1 : 0;
-  blocked_ -= state.is_blocked() ? 1 : 0;
+  const bool was_blocked = state.is_blocked();
   apply(state);
   contended_ += state.is_contended() ? 1 : 0;
-  blocked_ += state.is_blocked() ? 1 : 0;
+  if (state.is_blocked() && !was_blocked) {
+    state.blocked_at = static_cast<std::uint32_t>(blocked_.size());
+    blocked_.push_back(&state);
+  } else if (was_blocked && !state.is_blocked()) {
+    blocked_.back()->blocked_at = state.blocked_at;
+    blocked_[state.blocked_at] = blocked_.back();
+    blocked_.pop_back();
+  }
   if (state.is_ready()) {
     ready_.emplace(state.line.front().place, state.line.front().sequence);
   } else if (state.pending + state.uncommitted + state.waiting == 0) {
-    name_bytes_ -= state.name.size();
-    keys_.erase(at);
+    forget(key, state);
+  }
+}
+
+void KeyOrder::forget(Key key, const State& state) {
+  name_bytes_ -= state.name.size();
+  keys_.erase(key);
+  if (keys_.empty()) {
+    keys_.clear();
+    blocked_.shrink_to_fit();
+    keys_peak_ = 0;
   }
 }
 
@@ -188,12 +208,10 @@ std::vector<KeyOrder::BlockedKey> KeyOrder::most_blocked(std::size_t count) cons
     return a.waiting != b.waiting ? a.waiting > b.waiting : a.blocker < b.blocker;
   };
   std::vector<BlockedKey> found;
-  for (const auto& [key, state] : keys_) {
-    if (state.is_blocked()) {
-      const BlockedKey each{state.name, state.blocker, state.waiting};
-      found.insert(std::ranges::upper_bound(found, each, comes_first), each);
-      found.resize(std::min(found.size(), count));
-    }
+  for (const State* const state : blocked_) {
+    const BlockedKey each{state->name, state->blocker, state->waiting};
+    found.insert(std::ranges::upper_bound(found, each, comes_first), each);
+    found.resize(std::min(found.size(), count));
   }
   return found;
 }

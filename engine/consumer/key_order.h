@@ -6,12 +6,14 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include "engine/base/lookup.h"
 #include "engine/base/slim_deque.h"
 #include "engine/base/sorted.h"
 
@@ -43,7 +45,7 @@ class KeyOrder {
   std::uint64_t last_copy() const { return last_copy_; }
 
   Key key_of(std::string_view subject);
-  bool is_unused(Key key) const { return !keys_.contains(key); }
+  bool is_unused(Key key) const { return keys_.find(key) == nullptr; }
   // The oldest waiting message whose key is free.
   std::optional<std::uint64_t> next_ready() const {
     return ready_.empty() ? std::nullopt : std::optional(ready_.begin()->second);
@@ -68,13 +70,16 @@ class KeyOrder {
   bool is_all_blocked() const { return blocks_all_ > 0; }
   // True if a commit would make a message ready.
   bool awaits_commit() const { return is_all_blocked() || contended_ > 0; }
+  // How many messages it would make ready.
+  std::uint64_t contended_keys() const { return contended_; }
 
-  std::uint64_t blocked_keys() const { return blocked_; }
-  // Those with the most waiting messages. Visits every key.
+  std::uint64_t blocked_keys() const { return blocked_.size(); }
+  // Those with the most waiting messages. Visits every blocked key.
   std::vector<BlockedKey> most_blocked(std::size_t count) const;
   std::uint64_t size() const { return keys_.size(); }
   std::uint64_t memory_bytes() const {
-    return messages_.size() * message_bytes_each + keys_.size() * 192 + name_bytes_;
+    return messages_.size() * message_bytes_each + keys_.size() * 128 + keys_peak_ * 64 +
+           name_bytes_;
   }
 
  private:
@@ -87,6 +92,7 @@ class KeyOrder {
     std::uint32_t pending = 0;
     std::uint32_t uncommitted = 0;  // finished messages
     std::uint32_t waiting = 0;
+    std::uint32_t blocked_at = 0;  // its index in blocked_, while it is blocked
     std::uint64_t blocker = 0;
     std::string name;  // set when a message first waits
 
@@ -103,6 +109,7 @@ class KeyOrder {
   std::string_view name_of(std::string_view subject);
   template <class Change>
   void change(Key key, const Change& apply);
+  void forget(Key key, const State& state);
   bool leave_line(State& state, std::uint64_t sequence);
 
   std::uint64_t tokens_;
@@ -111,7 +118,9 @@ class KeyOrder {
   std::optional<std::uint64_t> incomplete_from_ = 0;
   std::uint64_t last_copy_ = 0;
 
-  SortedMap<Key, State> keys_;
+  LookupMap<Key, std::unique_ptr<State>> keys_;
+  std::size_t keys_peak_ = 0;  // the table does not shrink until it is empty
+  std::vector<State*> blocked_;
   SortedMap<std::uint64_t, Key> messages_;       // pending and waiting
   SortedMap<std::uint64_t, Place> copy_places_;  // of the waiting copies
   SortedMap<Place, std::uint64_t> ready_;        // the first in line for each free key
@@ -119,7 +128,6 @@ class KeyOrder {
   SlimDeque<Finished> sealed_;
   std::uint64_t blocks_all_ = 0;
   std::uint64_t contended_ = 0;
-  std::uint64_t blocked_ = 0;
   std::uint64_t name_bytes_ = 0;
 };
 

@@ -106,6 +106,21 @@ class OneServer(SettingsCase):
         self.consumer()
         self.expect("a3", "b2")
 
+    def test_a_free_key_is_found_behind_hundreds_of_busy_ones(self):
+        self.consumer(order_by="2", config={"max_ack_pending": 301})
+        for turn in range(3):
+            for key in range(300):
+                self.client.pub(f"s.{key}.x", f"{turn}")
+        self.store("free")
+        self.client.sub("pull", "pull")
+        self.client.pub("$JS.API.CONSUMER.MSG.NEXT.S.C", "1000", reply="pull")
+        for turn, extra in (("0", ["free"]), ("1", []), ("2", [])):
+            messages = [self.client.message() for _ in range(300 + len(extra))]
+            self.assertEqual([each.payload.decode() for each in messages], [turn] * 300 + extra)
+            self.assertEqual(self.info()["rubus"]["num_blocked_keys"], 0 if turn == "2" else 300)
+            for each in messages:
+                self.client.pub(each.reply, "")
+
     def test_a_dead_letter_waits_for_its_stream_and_is_redriven_to_one_consumer(self):
         self.consumer(order_by="2", dead_letter="d.in", config={"max_deliver": 2})
         self.consumer("OTHER")

@@ -129,6 +129,7 @@ OrderedDelivery::Choice OrderedDelivery::choose() {
 
 OrderedDelivery::Choice OrderedDelivery::choose_by_key() {
   constexpr std::size_t charged_at_once = 32;
+  constexpr std::uint64_t ample_work = 256;
   const MessageTable& messages = home_.stream().messages();
   is_full_ = false;
   add_copies_before(consumer_.first_unread());
@@ -154,6 +155,10 @@ OrderedDelivery::Choice OrderedDelivery::choose_by_key() {
     chosen_key_ = keys_.key_of(subject);
     if (keys_.is_unused(chosen_key_)) {
       return {next};
+    }
+    // Looking further would only fill the look-ahead: the next commit supplies enough work.
+    if (keys_.contended_keys() >= std::max<std::uint64_t>(consumer_.room(), ample_work)) {
+      break;
     }
     is_full_ = !may_hold_back();
     if (is_full_) {
