@@ -13,6 +13,7 @@ class Tutorial(ExampleCase):
     def setUp(self):
         super().setUp()
         self.environment["PATH"] = f"{TOOLS.parent}/mqtt/venv/bin:{self.environment['PATH']}"
+        self.shell(f"mkdir build && ln -s {TOOLS.parent}/mqtt/venv build/venv")
 
     @runs("tutorial.md", "hall-secret, permissions { ", "./dev run -c", "stream add SENSORS",
           "worker.py SENSORS", "report()", "get DEAD")
@@ -34,6 +35,9 @@ class Tutorial(ExampleCase):
                          ["20.5", "20.9", "21.4", "21.2", "21.8", "22.1"])
         self.assertEqual([each.process.poll() for each in workers], [None, None])
         self.assertRegex(self.shell(inspect), r"(?s)Subject: sensors.hall.*sensor fault")
+        self.assertIn("denied", self.shell(
+            "mosquitto_sub -h 127.0.0.1 -u hall -P hall-secret -t '#' -W 5 -p "
+            f"{self.replacements['1883']} 2>&1"))
         browser = Browser(sp.free_port())
         self.addCleanup(browser.close)
         browser.open(f"http://127.0.0.1:{console}/console#/live?subject=sensors.hall")
