@@ -214,7 +214,8 @@ std::string trouble_of(const MonitorFacts& facts, GroupId id, const CatalogueStr
   }
   if (group->leader().value == 0) {
     return with_details(health_reasons::no_stream_leader,
-                        "; a majority of its replicas must be running and connected");
+                        "; a majority of its replicas must be running and connected, "
+                        "and any server that the log says it waits for");
   }
   return group->lag() == 0
              ? std::string(health_reasons::commit_unknown)

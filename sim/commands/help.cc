@@ -27,8 +27,8 @@ run                  Run random scenarios, each twice to check determinism. Shri
   --mqtt             MQTT sessions, retained messages and wills on one node or three
   --lifetimes        Expiry, wrong clocks, message ids, memory consumers and upgrades
   --tasks WORD       With each seed (default 1..4), every task whose name contains WORD: access,
-                     copies, durability, features, flushes, memory, operations, settings, space,
-                     one task's name, or all
+                     copies, durability, features, flushes, leaders, memory, operations, settings,
+                     space, one task's name, or all
   --nodes N          Nodes with --streams, --lifetimes (1) or --load (3); maximum with --clusters
   --clients N, --steps N, --shards N, --rounds N
                      Upper bounds of a random scenario
