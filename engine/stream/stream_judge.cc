@@ -76,15 +76,20 @@ PublishVerdict Stream::judge(const MessageView& message, const PublishHeaders& h
     return refuse(std::move(*error));
   }
   if (message.header_size > 0) {
-    if (std::optional<ApiError> error = judge_expectations(message, headers)) {
-      return refuse(std::move(*error));
-    }
-    if (!headers.message_id.empty() && config_.duplicate_window.nanoseconds > 0) {
+    std::optional<ApiError> error = judge_expectations(message, headers);
+    // A retry fails its own condition. In nats-server, only replicated streams call it a duplicate.
+    const bool may_be_retry =
+        !error.has_value() ||
+        (config_.replicas > 1 && error->error_code == api_errors::wrong_last_sequence.error_code);
+    if (may_be_retry && !headers.message_id.empty() && config_.duplicate_window.nanoseconds > 0) {
       const std::uint64_t earlier =
           duplicates_.find(headers.message_id, message.time, config_.duplicate_window);
       if (earlier != 0) {
         return {PublishVerdict::Kind::duplicate, earlier, {}};
       }
+    }
+    if (error.has_value()) {
+      return refuse(std::move(*error));
     }
   }
   if (std::optional<ApiError> error = judge_form(headers)) {

@@ -114,12 +114,15 @@ void StreamState::follow_clock(const StreamOperation& operation) {
 std::string StreamState::publish(const StreamOperation& operation) {
   follow_clock(operation);
   const WallTime now = std::max(operation.at, last_time_);
+  const auto known = ids_.find(operation.id);
+  const bool is_duplicate =
+      !operation.id.empty() && known != ids_.end() && now - known->second.at < window_;
   if (const std::uint64_t last = last_on(operation.subject);
-      operation.expected.has_value() && *operation.expected != last) {
+      operation.expected.has_value() && *operation.expected != last &&
+      !(is_duplicate && json_number(config_, "num_replicas", 1) > 1)) {
     return "refused 10071 wrong last sequence: " + number_text(last);
   }
-  const auto known = ids_.find(operation.id);
-  if (!operation.id.empty() && known != ids_.end() && now - known->second.at < window_) {
+  if (is_duplicate) {
     return "duplicate " + number_text(known->second.sequence);
   }
   if (std::string refusal = judge_room(operation); !refusal.empty()) {

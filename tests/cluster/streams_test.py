@@ -158,6 +158,19 @@ class Streams(StreamCase):
             return time.monotonic() > end
         sp.wait_until(has_stayed_healthy, "12 s of health checks", 30)
 
+    def test_a_retried_conditional_publish_is_a_duplicate_only_with_replicas(self):
+        client = self.stream_mesh()[0].connect()
+        for name, replicas, expected in (("S", 3, (True, None)), ("T", 1, (None, 10071))):
+            self.create(client, name, replicas)
+            for last, condition in enumerate(("Last-Subject-Sequence", "Last-Sequence")):
+                headers = (f"NATS/1.0\r\nNats-Msg-Id: {last}\r\n"
+                           f"Nats-Expected-{condition}: {last}\r\n\r\n").encode()
+                first, retry = (json.loads(self.request(
+                    client, f"{name.lower()}.a", "x", headers, ACKED_S).payload) for _ in range(2))
+                self.assertEqual(first["seq"], last + 1)
+                self.assertEqual((retry.get("duplicate"), retry.get("error", {}).get("err_code")),
+                                 expected)
+
     def test_a_stream_is_kept_three_times_and_served_through_any_node(self):
         nodes = self.stream_mesh()
         clients = self.clients(nodes)
