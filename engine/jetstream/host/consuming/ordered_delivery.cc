@@ -157,7 +157,8 @@ OrderedDelivery::Choice OrderedDelivery::choose_by_key() {
       return {next};
     }
     // Looking further would only fill the look-ahead: the next commit supplies enough work.
-    if (keys_.contended_keys() >= std::max<std::uint64_t>(consumer_.room(), ample_work)) {
+    if (keys_.contended_keys() >= consumer_.room() &&
+        keys_.contended_keys() + consumer_.unacknowledged() >= ample_work) {
       break;
     }
     is_full_ = !may_hold_back();
