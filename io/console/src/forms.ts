@@ -40,10 +40,12 @@ const consumerSettings: Setting[] = [
 
 const units: Record<string, number> = {d: 864e11, h: 36e11, m: 6e10, s: 1e9, ms: 1e6, ns: 1};
 const sizes: Record<string, number> = {T: 2 ** 40, G: 2 ** 30, M: 2 ** 20, K: 2 ** 10};
-const quantities: Record<string, [pattern: RegExp, example: string, unlimited: string]> = {
-  number: [/^(\d*)$/, "a whole number", "-1"],
-  size: [/^(?:(\d+)(?:([KMGT])(?:i?B)?)?)?$/, "a size such as 500M or 3G", "-1"],
-  duration: [/^(?:(\d+)([dhms]|ms|ns))?$/, "a duration such as 30s, 12h or 30d", "0s"],
+const quantities: Record<string, {pattern: RegExp; expected: string; unlimited: string}> = {
+  number: {pattern: /^(\d*)$/, expected: "a whole number", unlimited: "-1"},
+  size: {pattern: /^(?:(\d+)(?:([KMGT])(?:i?B)?)?)?$/, expected: "a size such as 500M or 3G",
+         unlimited: "-1"},
+  duration: {pattern: /^(?:(\d+)([dhms]|ms|ns))?$/, expected: "a duration such as 30s, 12h or 30d",
+             unlimited: "0s"},
 };
 
 function shownValue(setting: Setting, config: Config): string {
@@ -59,8 +61,8 @@ function parsedValue(setting: Setting, text: string): unknown {
   if (setting.kind === "list") return text.split(/[\s,]+/).filter(Boolean);
   const quantity = quantities[String(setting.kind)];
   if (!quantity) return text;
-  const found = quantity[0].exec(text);
-  if (!found) throw new Error(`${setting.title} must be ${quantity[1]}.`);
+  const found = quantity.pattern.exec(text);
+  if (!found) throw new Error(`${setting.title} must be ${quantity.expected}.`);
   return Number(found[1] ?? 0) * (units[found[2]] ?? sizes[found[2]] ?? 1);
 }
 
@@ -76,7 +78,7 @@ function applied(base: Config, changes: [Setting, string][]): [Config, string[]]
       continue;
     }
     const value = config[setting.key] = parsedValue(setting, text);
-    const unlimited = quantities[String(setting.kind)]?.[2] ?? "";
+    const unlimited = quantities[String(setting.kind)]?.unlimited ?? "";
     const word = Array.isArray(value) ? value.join(",") : text || unlimited;
     const isQueue = setting.key === "retention" && word === "workqueue";
     flags.push(`--${setting.flag}=${isQueue ? "work" : word}`);

@@ -6,6 +6,7 @@ import {button, card, type Child, confirmed, count, empty, every, fill, go, link
 import {messageView, preview} from "../payload";
 
 const lettersExamined = 100;
+const filtersMax = 16;  // each takes a request
 const states: Record<string, string> = {
   nak: "Waits for its redelivery", dead_letter: "Waits for the dead-letter stream",
   unacknowledged: "With a worker"};
@@ -70,12 +71,11 @@ function actions(info: ConsumerInfo): HTMLElement[] {
 }
 
 async function oldestUnacknowledged(info: ConsumerInfo): Promise<Child> {
-  if (info.num_ack_pending === 0) return false;
   const filters = info.config.filter_subjects ?? [info.config.filter_subject ?? ">"];
-  const firsts = await Promise.all(filters.slice(0, 16).map(each =>
+  if (info.num_ack_pending === 0 || filters.length > filtersMax) return false;
+  const firsts = await Promise.all(filters.map(each =>
     getMessage(info.stream_name, {seq: info.ack_floor.stream_seq + 1, next_by_subj: each})));
-  const message = filters.length <= 16 &&
-    firsts.filter(each => each !== undefined).sort((a, b) => a.seq - b.seq)[0];
+  const message = firsts.filter(each => each !== undefined).sort((a, b) => a.seq - b.seq)[0];
   return message && card(`First message above the ack floor: ${message.seq} on ${message.subject}`,
                          [], messageView(message));
 }
