@@ -12,7 +12,7 @@ namespace rubus {
 // A server that announces no level has level 0.
 using FeatureLevel = std::uint32_t;
 
-inline constexpr FeatureLevel newest_feature_level = 4;
+inline constexpr FeatureLevel newest_feature_level = 5;
 
 // The level that each feature needs.
 namespace feature {

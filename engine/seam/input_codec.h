@@ -27,7 +27,7 @@ namespace rubus {
 
 inline constexpr char payload_filler = '.';
 // Of the encoding. It changes whenever a field is added; see field_since().
-inline constexpr unsigned recording_version = 6;
+inline constexpr unsigned recording_version = 7;
 inline constexpr unsigned recording_version_oldest = 2;
 
 // The inputs are owned here; view() gives them the shape that step() wants.
