@@ -3,6 +3,7 @@
 #pragma once
 
 #include "engine/jetstream/mqtt/gateway/link.h"
+#include "engine/meta/feature_level.h"
 
 namespace rubus::mqtt_state {
 
