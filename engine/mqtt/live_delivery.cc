@@ -6,7 +6,7 @@
 #include "engine/mqtt/message_headers.h"
 #include "engine/mqtt/session.h"
 #include "engine/routing/subject.h"
-#include "engine/wire/header_edit.h"
+#include "engine/wire/header_read.h"
 
 namespace rubus::mqtt {
 

@@ -113,13 +113,11 @@ def insert(group: list[Source], source: Source, is_large: bool) -> bool:
     """Puts the source at a position where it hides no name, if the group has one."""
     if source.stands_alone or group[0].stands_alone:
         return False
-    if is_large:
-        if len(group) == LARGE_GROUP_FILES_MAX or any(
-            collides_with_headers(each, source) or collides_with_headers(source, each)
-            for each in group
-        ):
-            return False
-    elif source.lines + sum(each.lines for each in group) > GROUP_LINES_MAX:
+    if any(collides_with_headers(each, source) or collides_with_headers(source, each)
+           for each in group):
+        return False
+    if (len(group) == LARGE_GROUP_FILES_MAX if is_large
+            else source.lines + sum(each.lines for each in group) > GROUP_LINES_MAX):
         return False
     for at in range(len(group), -1, -1):
         if not any(each.local_names & source.mentioned for each in group[:at]) and not any(
