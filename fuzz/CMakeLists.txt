@@ -104,7 +104,8 @@ foreach(target IN LISTS fuzz_targets)
     target_sources(${program} PRIVATE ../io/repair/journal_salvage.cc ../io/repair/offline_stream.cc
                    ../io/repair/store_repair.cc ../io/repair/stream_salvage.cc)
   elseif(name STREQUAL "generation")
-    target_sources(${program} PRIVATE ../io/backup/generation.cc)
+    target_sources(${program} PRIVATE ../io/backup/backup_checksum.cc ../io/backup/generation.cc
+                   ../io/backup/lineage.cc ../io/backup/retention.cc)
   elseif(name STREQUAL "nats_store")
     target_sources(${program} PRIVATE ../io/import/inventory.cc)
   elseif(name STREQUAL "server_words")  # pure, though it stands in io/

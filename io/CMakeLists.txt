@@ -107,13 +107,20 @@ add_library(rubus_io STATIC
   commands/stream_redrive.cc
   commands/stream_text.cc
   backup/archive_check.cc
+  backup/backup_checksum.cc
   backup/backup_client.cc
   backup/backup_command.cc
   backup/backup_directory.cc
   backup/backup_file.cc
   backup/backup_report.cc
+  backup/backup_run.cc
   backup/generation.cc
+  backup/lineage.cc
   backup/restore_command.cc
+  backup/restore_run.cc
+  backup/retention.cc
+  backup/save_order.cc
+  backup/stream_history.cc
   backup/stream_restore.cc
   backup/stream_save.cc
   backup/stream_survey.cc

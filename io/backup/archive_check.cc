@@ -2,10 +2,11 @@
 
 #include <fcntl.h>
 
-#include "engine/base/checksum.h"
+#include "io/backup/backup_checksum.h"
 #include "io/backup/backup_error.h"
 #include "io/backup/backup_file.h"
 #include "io/backup/transfer_progress.h"
+#include "io/client/json_view.h"
 
 namespace rubus::io {
 
@@ -15,35 +16,18 @@ std::filesystem::path saved_archive_path(const std::filesystem::path& folder) {
   return folder / (is_tar ? saved_tar_name : saved_natsarc_name);
 }
 
-struct BackupChecksum::State {
-  XXH3_state_t hash;
-};
-
-BackupChecksum::BackupChecksum() : state_(std::make_unique<State>()) {
-  XXH3_128bits_reset(&state_->hash);
-}
-
-BackupChecksum::~BackupChecksum() = default;
-
-void BackupChecksum::add(std::string_view bytes) {
-  XXH3_128bits_update(&state_->hash, bytes.data(), bytes.size());
-}
-
-std::string BackupChecksum::text() const {
-  constexpr std::string_view digits = "0123456789abcdef";
-  XXH128_canonical_t canonical{};
-  XXH128_canonicalFromHash(&canonical, XXH3_128bits_digest(&state_->hash));
-  std::string hex;
-  for (const unsigned byte : canonical.digest) {
-    hex.append({digits[byte >> 4U], digits[byte & 15U]});
-  }
-  return hex;
+boost::json::object read_saved_metadata(const std::filesystem::path& folder) {
+  return object_in(read_backup_file(folder / saved_metadata_name)).value_or(boost::json::object());
 }
 
 void ArchiveCheck::add(std::string_view bytes) {
   reader_.feed(bytes);
   for (std::optional<archive::Record> record; reader_.advance(record) > 0;) {
     messages_ += record.has_value() ? 1U : 0U;
+    if (record.has_value() && record->kind == archive::Record::Kind::message) {
+      last_sequence_ = record->message.sequence;
+      last_time_ = record->message.time;
+    }
   }
   if (!reader_.error().empty()) {
     throw BackupError(reader_.error());

@@ -1,9 +1,8 @@
 // The folder of one saved stream, as the nats CLI writes it, and its verification.
 #pragma once
 
+#include <boost/json.hpp>
 #include <filesystem>
-#include <memory>
-#include <string>
 #include <string_view>
 
 #include "engine/archive/archive_reader.h"
@@ -16,20 +15,8 @@ inline constexpr std::string_view saved_natsarc_name = "stream.arc.s2";
 inline constexpr std::string_view saved_tar_name = "stream.tar.s2";
 
 std::filesystem::path saved_archive_path(const std::filesystem::path& folder);
-
-// XXH3 with 128 bits, of bytes that arrive in pieces.
-class BackupChecksum {
- public:
-  BackupChecksum();
-  ~BackupChecksum();
-
-  void add(std::string_view bytes);
-  std::string text() const;
-
- private:
-  struct State;
-  std::unique_ptr<State> state_;
-};
+// The stream's "config" and "state". Throws if the file cannot be read.
+boost::json::object read_saved_metadata(const std::filesystem::path& folder);
 
 // Decodes an archive as a server would, and discards the messages. Throws if it is damaged.
 class ArchiveCheck {
@@ -38,10 +25,14 @@ class ArchiveCheck {
   void finish();
   bool is_tar() const { return reader_.is_tar(); }
   std::uint64_t messages() const { return messages_; }
+  std::uint64_t last_sequence() const { return last_sequence_; }  // of a message; 0: none
+  WallTime last_time() const { return last_time_; }
 
  private:
   archive::ArchiveReader reader_{std::size_t{1} << 30U};
   std::uint64_t messages_ = 0;  // a tar archive includes deleted ones
+  std::uint64_t last_sequence_ = 0;
+  WallTime last_time_;
 };
 
 // Reads the files and throws unless they have the stream's checksum. With `decodes`, the archive

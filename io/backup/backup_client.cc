@@ -15,6 +15,14 @@
 
 namespace rubus::io {
 
+namespace {
+
+void subscribe_to_marker(ServerConnection& server) {
+  server.subscribe(2, "_INBOX.rubus-backup", {});
+}
+
+}  // namespace
+
 CommandFlag backup_wait_flag(Duration& wait) {
   return {"", "--wait", "TIME", "Retry a failed or stalled transfer for this long (default 1m)",
           duration_into(wait)};
@@ -56,6 +64,10 @@ ServerConnection& BackupClient::connection() {
   if (connection_ == nullptr) {
     connection_ = std::make_unique<ServerConnection>(login_);
     chunk_subject_.clear();
+    ++connection_number_;
+    if (holds_redrives_) {
+      subscribe_to_marker(*connection_);
+    }
   }
   return *connection_;
 }
@@ -120,6 +132,16 @@ std::string BackupClient::account_name() const {
   const std::optional<ClientMessage> reply = server.ask("$SYS.REQ.USER.INFO", {});
   const std::optional<boost::json::object> info = object_in(reply ? reply->body : "");
   return info ? std::string(string_of(object_of(*info, "data"), "account")) : std::string();
+}
+
+bool BackupClient::hold_redrives() {
+  subscribe_to_marker(connection());
+  connection_->sync();
+  holds_redrives_ = !connection_->is_unwanted();
+  if (!connection_->is_well()) {
+    connection_.reset();
+  }
+  return holds_redrives_;
 }
 
 }  // namespace rubus::io

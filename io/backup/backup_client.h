@@ -2,6 +2,7 @@
 // transfer fails when it stalls, and an operation when its attempts keep failing.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
@@ -37,6 +38,11 @@ class BackupClient {
   bool is_reachable() { return connection().is_well(); }
   // Empty if the server does not tell this user.
   std::string account_name() const;
+  // From now on, Rubus refuses redrives in the account while this client is connected. False if the
+  // user may not ask for that.
+  bool hold_redrives();
+  // Changes with every new connection.
+  std::uint64_t connection_number() const { return connection_number_; }
 
  private:
   const std::string command_;
@@ -44,6 +50,8 @@ class BackupClient {
   const Duration wait_;
   std::unique_ptr<ServerConnection> connection_;
   std::string chunk_subject_;
+  std::uint64_t connection_number_ = 0;
+  bool holds_redrives_ = false;
 };
 
 }  // namespace rubus::io

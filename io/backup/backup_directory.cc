@@ -1,15 +1,20 @@
 #include "io/backup/backup_directory.h"
 
 #include <fcntl.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <cctype>
+#include <cerrno>
 #include <functional>
 #include <set>
 #include <utility>
 
 #include "engine/base/text_number.h"
+#include "io/backup/archive_check.h"
+#include "io/backup/backup_checksum.h"
 #include "io/backup/backup_error.h"
+#include "io/backup/lineage.h"
 
 namespace rubus::io {
 
@@ -17,6 +22,25 @@ namespace {
 
 constexpr std::string_view manifests_folder = "generations";
 constexpr std::string_view archives_folder = "streams";
+constexpr std::string_view expired_folder = "expired";
+constexpr std::string_view restore_record_prefix = "restored-";
+
+// An empty file in the root, so that it does not matter which user has created it.
+std::string restore_record_name(const SavedStream& stream, const std::string& created) {
+  return std::string(restore_record_prefix) + backup_checksum_of(stream.checksum + created);
+}
+
+// Nothing if the file is damaged or the disk cannot read it.
+std::optional<Generation> load_manifest(const std::filesystem::path& path) {
+  try {
+    return read_generation(read_backup_file(path));
+  } catch (const BackupError&) {
+    if (::access(path.c_str(), R_OK) != 0 && errno == EACCES) {
+      throw;
+    }
+    return std::nullopt;
+  }
+}
 
 // Symbolic links are left out, so that nothing outside the directory is deleted.
 std::vector<std::filesystem::path> subfolders_of(const std::filesystem::path& folder) {
@@ -65,7 +89,7 @@ void BackupDirectory::load() {
     if (!number.has_value() || path.extension() != ".json") {
       continue;
     }
-    std::optional<Generation> generation = read_generation(read_backup_file(path));
+    std::optional<Generation> generation = load_manifest(path);
     if (generation.has_value() && generation->name() == path.stem()) {
       generations_.push_back(*std::move(generation));
     } else {
@@ -91,6 +115,36 @@ std::filesystem::path BackupDirectory::path_of(const SavedStream& stream) const 
   return root_ / archives_folder / stream.folder;
 }
 
+const std::string& BackupDirectory::damage_of(const SavedStream& stream) {
+  const auto [found, is_new] = damage_.try_emplace(stream.folder);
+  if (is_new) {
+    try {
+      verify_saved_stream(path_of(stream), stream, false);
+    } catch (const BackupError& error) {
+      found->second = error.what();
+    }
+  }
+  return found->second;
+}
+
+void BackupDirectory::record_restore(const SavedStream& stream, const std::string& created) const {
+  write_backup_file(root_ / restore_record_name(stream, created), {});
+  sync_backup_folder(root_);
+}
+
+bool BackupDirectory::was_restored(const SavedStream& stream, const std::string& created) const {
+  return std::filesystem::exists(root_ / restore_record_name(stream, created));
+}
+
+void BackupDirectory::remove_restore_records() const {
+  for (const std::filesystem::directory_entry& entry : std::filesystem::directory_iterator(root_)) {
+    if (entry.path().filename().string().starts_with(restore_record_prefix) &&
+        entry.is_regular_file() && entry.file_size() == 0) {
+      std::filesystem::remove(entry.path());
+    }
+  }
+}
+
 void BackupDirectory::create_folder(const Generation& generation, SavedStream& stream) const {
   const std::string usual = stream_folder_name(stream.name) + "/" + generation.name();
   stream.folder = usual;
@@ -109,15 +163,19 @@ void BackupDirectory::commit(const Generation& generation) {
   std::filesystem::rename(draft, root_ / manifests_folder / (generation.name() + ".json"));
   sync_backup_folder(root_ / manifests_folder);
   generations_.insert(generations_.begin(), generation);
+  for (const SavedStream& stream : generation.streams) {
+    damage_[stream.folder].clear();
+  }
 }
 
 std::vector<std::string> BackupDirectory::apply(const RetentionPolicy& policy) {
-  const std::vector<bool> keeps = generations_to_keep(generations_, policy);
+  std::vector<bool> keeps = generations_to_keep(generations_, policy);
+  keep_last_archives(keeps);
   std::vector<std::string> removed;
   for (std::size_t at = keeps.size(); at-- > 0;) {
     if (!keeps[at]) {
       removed.push_back(generations_[at].name());
-      std::filesystem::remove(root_ / manifests_folder / (removed.back() + ".json"));
+      remove_manifest(removed.back());
       generations_.erase(generations_.begin() + static_cast<std::ptrdiff_t>(at));
     }
   }
@@ -125,12 +183,42 @@ std::vector<std::string> BackupDirectory::apply(const RetentionPolicy& policy) {
   return removed;
 }
 
+void BackupDirectory::keep_last_archives(std::vector<bool>& keeps) {
+  const auto is_kept = [&keeps](const Lineage::Archive& archive) {
+    return std::ranges::any_of(archive.generations, [&keeps](std::size_t at) { return keeps[at]; });
+  };
+  for (const Lineage& lineage : lineages_of(generations_)) {
+    if (lineage.is_released || std::ranges::all_of(lineage.archives, is_kept)) {
+      continue;
+    }
+    for (const Lineage::Archive& archive : lineage.archives) {
+      if (!is_kept(archive)) {
+        keeps[archive.generations.front()] = true;
+      }
+      if (damage_of(archive.stream).empty()) {
+        break;
+      }
+    }
+  }
+}
+
+// The chart's upload deletes a generation from the remote only if its name is in expired/. Renaming
+// needs no space.
+void BackupDirectory::remove_manifest(const std::string& name) const {
+  const std::filesystem::path manifest = root_ / manifests_folder / (name + ".json");
+  std::error_code error;
+  std::filesystem::rename(manifest, root_ / expired_folder / manifest.filename(), error);
+  if (error) {
+    std::filesystem::remove(manifest);
+  }
+}
+
 void BackupDirectory::remove_unused_folders() const {
   sync_backup_folder(root_ / manifests_folder);
   std::set<std::string> used;
-  for (const Generation& generation : generations_) {
-    for (const SavedStream& stream : generation.streams) {
-      used.insert(case_folded_path(stream.folder));
+  for (const Lineage& lineage : lineages_of(generations_)) {
+    for (const Lineage::Archive& archive : lineage.archives) {
+      used.insert(case_folded_path(archive.stream.folder));
     }
   }
   for (const std::filesystem::path& stream : subfolders_of(root_ / archives_folder)) {

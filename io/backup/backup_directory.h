@@ -2,6 +2,8 @@
 //
 //   generations/000012-20260301T020000Z.json   a manifest; a generation exists once this does
 //   streams/ORDERS/000012-20260301T020000Z/    a saved stream, which later generations can share
+//   restored-CHECKSUM                          an archive was restored as a certain stream
+//   expired/                                   if it exists, deleted manifests leave their names
 //
 // No file changes once a manifest refers to it. A manifest is written after the files that it
 // refers to are durable, and deleted before them, so a crash leaves at most folders that nothing
@@ -9,12 +11,14 @@
 #pragma once
 
 #include <filesystem>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
 
 #include "io/backup/backup_file.h"
 #include "io/backup/generation.h"
+#include "io/backup/retention.h"
 
 namespace rubus::io {
 
@@ -35,22 +39,34 @@ class BackupDirectory {
   const Generation* newest_complete() const;
   std::uint64_t next_number() const;
   std::filesystem::path path_of(const SavedStream& stream) const;
+  // Why the files do not verify; empty if they do. Each folder is read once.
+  const std::string& damage_of(const SavedStream& stream);
+
+  // A restore gives a stream a new creation time. These records let the next backup recognise it.
+  void record_restore(const SavedStream& stream, const std::string& created) const;
+  bool was_restored(const SavedStream& stream, const std::string& created) const;
+  void remove_restore_records() const;
 
   // Sets `stream.folder` to a new, empty one.
   void create_folder(const Generation& generation, SavedStream& stream) const;
+  // The caller has verified the files of the generation's streams.
   void commit(const Generation& generation);
-  // Returns the names of the generations that it has deleted.
+  // Deletes generations and returns their names. Whatever the policy says, the newest intact
+  // archive of every stream that is not released stays, with any newer one.
   std::vector<std::string> apply(const RetentionPolicy& policy);
-  void remove_unused_folders() const;
 
  private:
   void load();
+  void keep_last_archives(std::vector<bool>& keeps);
+  void remove_manifest(const std::string& name) const;
+  void remove_unused_folders() const;
 
   const std::filesystem::path root_;
   std::unique_ptr<BackupFile> lock_;
   std::vector<Generation> generations_;
   std::vector<std::string> damaged_;
   std::uint64_t last_damaged_number_ = 0;
+  std::map<std::string, std::string> damage_;  // by folder
 };
 
 }  // namespace rubus::io

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "engine/base/text_number.h"
 #include "engine/stream/api_error.h"
 #include "engine/stream/backup_report.h"
 #include "io/backup/stream_survey.h"
@@ -9,7 +10,7 @@
 
 namespace rubus::io {
 
-void report_backup(BackupClient& client, WallTime started) {
+void report_backup(BackupClient& client, WallTime started, std::uint64_t vanished_streams) {
   const std::string name(backup_report_stream);
   // The account can hold this many replicas, and the report is as available as its streams.
   std::uint64_t replicas = 1;
@@ -18,6 +19,7 @@ void report_backup(BackupClient& client, WallTime started) {
   }
   boost::json::object metadata;
   metadata[backup_report_key] = go_time_text(started);
+  metadata["vanished_streams"] = number_text(vanished_streams);
   const boost::json::object config{{"name", name},
                                    {"description", "When rubus backup last succeeded"},
                                    {"max_bytes", 1024},

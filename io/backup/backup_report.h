@@ -5,6 +5,6 @@
 
 namespace rubus::io {
 
-void report_backup(BackupClient& client, WallTime started);
+void report_backup(BackupClient& client, WallTime started, std::uint64_t vanished_streams);
 
 }  // namespace rubus::io

@@ -6,6 +6,7 @@
 #include "engine/text/go_json.h"
 #include "engine/text/go_text.h"
 #include "engine/text/json_writer.h"
+#include "io/backup/backup_checksum.h"
 
 namespace rubus::io {
 
@@ -34,34 +35,97 @@ bool is_valid_entry(const SavedStream& stream) {
          is_portable_name(folder.substr(slash + 1)) && !stream.checksum.empty();
 }
 
-// Keeps the newest generation of each period, until the quota is used.
-class PeriodQuota {
- public:
-  explicit PeriodQuota(std::uint64_t quota) : left_(quota) {}
+bool is_valid_vanished_entry(const VanishedStream& vanished) {
+  return is_valid_entry(vanished.stream) && vanished.generation_started.nanoseconds >= 0 &&
+         vanished.counted_until.nanoseconds >= 0;
+}
 
-  bool takes(std::int64_t period) {
-    if (left_ == 0 || period == last_) {
-      return false;
-    }
-    --left_;
-    last_ = period;
-    return true;
+// The last line of a manifest has the checksum of the lines before it.
+constexpr std::string_view seal_start = "\n\"seal\":\"";
+
+std::string sealed_manifest(std::string lines) {
+  const std::string checksum = backup_checksum_of(lines + "\n");
+  return lines.append(seal_start).append(checksum).append("\"}\n");
+}
+
+// Release 0.2.0 wrote no seal.
+bool has_broken_seal(std::string_view json) {
+  const std::size_t at = json.rfind(seal_start);
+  return at != std::string_view::npos && sealed_manifest(std::string(json.substr(0, at))) != json;
+}
+
+void write_entry_members(JsonWriter& json, const SavedStream& stream) {
+  json.text("name", stream.name);
+  json.text("folder", stream.folder);
+  json.text("checksum", stream.checksum);
+  json.text_if_set("fingerprint", stream.fingerprint);
+  json.number("messages", stream.messages);
+  json.number("consumers", stream.consumers);
+  json.number("archive_bytes", stream.archive_bytes);
+  json.text_if_set("lineage", stream.lineage);
+  json.text_if_set("created", stream.created);
+  json.number_if_set("last_sequence", stream.last_sequence);
+  json.number_if_set("last_message_sequence", stream.last_message_sequence);
+  json.number_if_set("last_message_time", stream.last_message_time.nanoseconds);
+}
+
+// An entry of "streams" has only the members of `stream`.
+VanishedStream read_entry(const GoElements::Read& read) {
+  VanishedStream entry;
+  SavedStream& stream = entry.stream;
+  const GoField members[] = {{"name", &stream.name},
+                             {"folder", &stream.folder},
+                             {"checksum", &stream.checksum},
+                             {"fingerprint", &stream.fingerprint},
+                             {"messages", &stream.messages},
+                             {"consumers", &stream.consumers},
+                             {"archive_bytes", &stream.archive_bytes},
+                             {"lineage", &stream.lineage},
+                             {"created", &stream.created},
+                             {"last_sequence", &stream.last_sequence},
+                             {"last_message_sequence", &stream.last_message_sequence},
+                             {"last_message_time", &stream.last_message_time.nanoseconds},
+                             {"generation_number", &entry.generation_number},
+                             {"generation_started", &entry.generation_started.nanoseconds},
+                             {"age_seconds", &entry.age_seconds},
+                             {"counted_until", &entry.counted_until.nanoseconds}};
+  read({"stream", members});
+  return entry;
+}
+
+void write_vanished_streams(JsonWriter& json, const Generation& generation) {
+  json.begin_array("vanished");
+  for (const VanishedStream& vanished : generation.vanished) {
+    json.begin_object({});
+    write_entry_members(json, vanished.stream);
+    json.number("generation_number", vanished.generation_number);
+    json.number("generation_started", vanished.generation_started.nanoseconds);
+    json.number("age_seconds", vanished.age_seconds);
+    json.number("counted_until", vanished.counted_until.nanoseconds);
+    json.end_object();
   }
-
- private:
-  std::uint64_t left_;
-  std::int64_t last_ = -1;
-};
+  json.end_array();
+  json.begin_array("released");
+  for (const ReleasedStream& released : generation.released) {
+    json.begin_object({});
+    json.text("name", released.name);
+    json.text("lineage", released.lineage);
+    json.end_object();
+  }
+  json.end_array();
+}
 
 }  // namespace
 
-std::string Generation::name() const {
+std::string generation_name(std::uint64_t number, WallTime started) {
   std::string text = number_text(number);
   text.insert(0, generation_digits - std::min(generation_digits, text.size()), '0');
   std::string time = go_time_text(started).substr(0, 19);
   std::erase_if(time, [](char letter) { return letter == '-' || letter == ':'; });
   return text + "-" + time + "Z";
 }
+
+std::string Generation::name() const { return generation_name(number, started); }
 
 const SavedStream* Generation::find(std::string_view stream) const {
   const auto found = std::ranges::find(streams, stream, &SavedStream::name);
@@ -80,35 +144,31 @@ std::string generation_json(const Generation& generation) {
   json.begin_array("streams");
   for (const SavedStream& stream : generation.streams) {
     json.begin_object({});
-    json.text("name", stream.name);
-    json.text("folder", stream.folder);
-    json.text("checksum", stream.checksum);
-    json.text_if_set("fingerprint", stream.fingerprint);
-    json.number("messages", stream.messages);
-    json.number("consumers", stream.consumers);
-    json.number("archive_bytes", stream.archive_bytes);
+    write_entry_members(json, stream);
     json.end_object();
   }
   json.end_array();
   json.number("stream_count", std::uint64_t{generation.streams.size()});
-  json.end_object();
-  return text + "\n";
+  write_vanished_streams(json, generation);
+  return sealed_manifest(text + ",");
 }
 
 std::optional<Generation> read_generation(std::string_view json) {
   Generation generation;
   const auto add_stream = [&generation](const GoElements::Read& read) {
-    SavedStream& stream = generation.streams.emplace_back();
-    const GoField members[] = {{"name", &stream.name},
-                               {"folder", &stream.folder},
-                               {"checksum", &stream.checksum},
-                               {"fingerprint", &stream.fingerprint},
-                               {"messages", &stream.messages},
-                               {"consumers", &stream.consumers},
-                               {"archive_bytes", &stream.archive_bytes}};
+    generation.streams.push_back(read_entry(read).stream);
+  };
+  const auto add_vanished = [&generation](const GoElements::Read& read) {
+    generation.vanished.push_back(read_entry(read));
+  };
+  const auto add_released = [&generation](const GoElements::Read& read) {
+    ReleasedStream& stream = generation.released.emplace_back();
+    const GoField members[] = {{"name", &stream.name}, {"lineage", &stream.lineage}};
     read({"stream", members});
   };
   const GoElements streams{"[]stream", add_stream};
+  const GoElements vanished{"[]stream", add_vanished};
+  const GoElements released{"[]stream", add_released};
   std::uint64_t format = 0;
   std::uint64_t stream_count = 0;
   std::optional<WallTime> started;
@@ -118,11 +178,14 @@ std::optional<Generation> read_generation(std::string_view json) {
                             {"account", &generation.account},
                             {"failed", &generation.failed},
                             {"streams", &streams},
-                            {"stream_count", &stream_count}};
-  if (!read_go_json(json, false, {"generation", fields}).empty() || format != manifest_format ||
-      !started.has_value() || started->nanoseconds < 0 ||
+                            {"stream_count", &stream_count},
+                            {"vanished", &vanished},
+                            {"released", &released}};
+  if (has_broken_seal(json) || !read_go_json(json, false, {"generation", fields}).empty() ||
+      format != manifest_format || !started.has_value() || started->nanoseconds < 0 ||
       stream_count != generation.streams.size() ||
-      !std::ranges::all_of(generation.streams, is_valid_entry)) {
+      !std::ranges::all_of(generation.streams, is_valid_entry) ||
+      !std::ranges::all_of(generation.vanished, is_valid_vanished_entry)) {
     return std::nullopt;
   }
   generation.started = *started;
@@ -145,27 +208,6 @@ std::string stream_folder_name(std::string_view stream) {
   std::ranges::replace_if(
       name, [](char letter) { return !is_portable_character(letter); }, '_');
   return name;
-}
-
-std::vector<bool> generations_to_keep(const std::vector<Generation>& generations,
-                                      const RetentionPolicy& policy) {
-  constexpr std::int64_t days_since_monday_in_1970 = 3;
-  PeriodQuota last(std::max<std::uint64_t>(policy.last, 1));
-  PeriodQuota daily(policy.daily);
-  PeriodQuota weekly(policy.weekly);
-  std::vector<bool> keeps;
-  for (const Generation& each : generations) {
-    if (!each.is_complete()) {
-      keeps.push_back(keeps.empty());
-      continue;
-    }
-    const std::int64_t day = each.started.nanoseconds / seconds(86'400).nanoseconds;
-    const bool is_recent = last.takes(std::ssize(keeps));
-    const bool ends_day = daily.takes(day);
-    const bool ends_week = weekly.takes((day + days_since_monday_in_1970) / 7);
-    keeps.push_back(is_recent || ends_day || ends_week);
-  }
-  return keeps;
 }
 
 }  // namespace rubus::io

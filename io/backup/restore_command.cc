@@ -1,15 +1,12 @@
 #include "io/backup/restore_command.h"
 
-#include <unistd.h>
-
 #include <algorithm>
+#include <functional>
 #include <set>
 
-#include "io/backup/archive_check.h"
-#include "io/backup/backup_directory.h"
 #include "io/backup/backup_error.h"
-#include "io/backup/stream_restore.h"
-#include "io/backup/stream_survey.h"
+#include "io/backup/lineage.h"
+#include "io/backup/restore_run.h"
 #include "io/backup/transfer_progress.h"
 #include "io/client/client_command.h"
 
@@ -21,51 +18,70 @@ struct RestoreOptions {
   bool lists = false;
   bool only_verifies = false;
   std::string generation;
-  std::set<std::string> streams;
-  bool only_missing = false;
-  bool overwrites = false;
-  RestoreSettings settings;
+  RestoreChoice choice;
   Duration wait = seconds(60);
 };
 
 ClientCommand restore_command(RestoreOptions& options) {
   const FlagTaker select = [&options](const std::string& name) -> std::optional<std::string> {
-    options.streams.insert(name);
+    options.choice.streams.insert(name);
     return std::nullopt;
   };
-  return {"restore",
-          "DIR",
-          "Restores the newest complete generation that `rubus backup` wrote to DIR.\n"
-          "If one of its streams exists, nothing is restored without --missing or --overwrite.\n",
-          {{"", "--list", "", "List the generations, or with --generation its streams",
-            truth_into(options.lists)},
-           {"", "--verify", "", "Only check the generation's files; needs no server",
-            truth_into(options.only_verifies)},
-           {"", "--generation", "NAME", "Use this generation; its number is enough",
-            text_into(options.generation)},
-           {"", "--stream", "STREAM", "Restore only this stream; repeatable", select},
-           {"", "--missing", "", "Leave existing streams as they are",
-            truth_into(options.only_missing)},
-           {"", "--overwrite", "", "Replace existing streams", truth_into(options.overwrites)},
-           {"", "--replicas", "N", "Give every stream this many replicas",
-            number_into(options.settings.replicas, 1, 5)},
-           {"", "--no-placement", "", "Drop the streams' placement",
-            truth_into(options.settings.drops_placement)},
-           backup_wait_flag(options.wait)},
-          1,
-          1};
+  return {
+      "restore",
+      "DIR",
+      "Restores the newest complete generation that `rubus backup` wrote to DIR.\n"
+      "If one of its streams exists, nothing is restored without --missing or --overwrite.\n",
+      {{"", "--list", "", "List the generations, or with --generation its streams",
+        truth_into(options.lists)},
+       {"", "--verify", "", "Only check the generation's files; needs no server",
+        truth_into(options.only_verifies)},
+       {"", "--generation", "NAME", "Use this generation; its number is enough",
+        text_into(options.generation)},
+       {"", "--stream", "STREAM", "Restore only this stream; repeatable", select},
+       {"", "--missing", "", "Leave existing streams as they are",
+        truth_into(options.choice.only_missing)},
+       {"", "--overwrite", "", "Replace existing streams", truth_into(options.choice.overwrites)},
+       {"", "--replicas", "N", "Give every stream this many replicas",
+        number_into(options.choice.settings.replicas, 1, 5)},
+       {"", "--no-placement", "", "Drop the streams' placement",
+        truth_into(options.choice.settings.drops_placement)},
+       backup_wait_flag(options.wait)},
+      1,
+      1};
 }
 
-int list_generations(const BackupDirectory& directory) {
-  std::string text;
+struct OfferedGeneration {
+  Generation generation;
+  bool is_remnant = false;  // it was deleted, except for its vanished streams
+};
+
+// From the newest.
+std::vector<OfferedGeneration> offered_generations(const BackupDirectory& directory) {
+  std::vector<OfferedGeneration> offered;
   for (const Generation& generation : directory.generations()) {
+    offered.push_back({generation, false});
+  }
+  for (const Generation& remnant : remnants_of(directory.generations())) {
+    offered.push_back({remnant, true});
+  }
+  std::ranges::stable_sort(offered, std::greater(),
+                           [](const OfferedGeneration& each) { return each.generation.number; });
+  return offered;
+}
+
+int list_generations(const std::vector<OfferedGeneration>& offered) {
+  std::string text;
+  for (const auto& [generation, is_remnant] : offered) {
     std::uint64_t bytes = 0;
     for (const SavedStream& stream : generation.streams) {
       bytes += stream.archive_bytes;
     }
-    text += generation.name() + "  " + (generation.is_complete() ? "complete" : "incomplete") +
-            ", " + number_text(generation.streams.size()) + " streams, " +
-            archive_size_text(bytes) + "\n";
+    const char* const state = is_remnant                 ? "vanished streams only"
+                              : generation.is_complete() ? "complete"
+                                                         : "incomplete";
+    text += generation.name() + "  " + state + ", " + number_text(generation.streams.size()) +
+            " streams, " + archive_size_text(bytes) + "\n";
   }
   return print(text);
 }
@@ -81,7 +97,9 @@ int list_saved_streams(const BackupDirectory& directory, const Generation& gener
   return print(text);
 }
 
-const Generation* choose_generation(const BackupDirectory& directory, const std::string& wanted) {
+const Generation* choose_generation(const BackupDirectory& directory,
+                                    const std::vector<OfferedGeneration>& offered,
+                                    const std::string& wanted) {
   if (wanted.empty()) {
     const Generation* const newest = directory.newest_complete();
     if (newest != nullptr && directory.last_damaged_number() > newest->number) {
@@ -89,103 +107,31 @@ const Generation* choose_generation(const BackupDirectory& directory, const std:
     }
     return newest;
   }
-  const auto found = std::ranges::find_if(directory.generations(), [&](const Generation& each) {
-    return each.name() == wanted || parse_unsigned(wanted) == each.number;
+  const auto found = std::ranges::find_if(offered, [&](const OfferedGeneration& each) {
+    return each.generation.name() == wanted || parse_unsigned(wanted) == each.generation.number;
   });
-  return found == directory.generations().end() ? nullptr : &*found;
+  return found == offered.end() ? nullptr : &found->generation;
 }
 
-// Restores or verifies streams of one generation.
-class RestoreRun {
- public:
-  RestoreRun(const BackupDirectory& directory, const Generation& generation,
-             const RestoreOptions& options)
-      : directory_(directory), options_(options) {
-    for (const SavedStream& stream : generation.streams) {
-      if (options.streams.empty() || options.streams.contains(stream.name)) {
-        selected_.push_back(&stream);
+// Names the newest archive of every stream, unless `chosen` has that one.
+void describe_other_archives(const std::vector<OfferedGeneration>& offered,
+                             const Generation& chosen, const RestoreChoice& choice) {
+  std::set<std::pair<std::string, std::string>> seen;  // names and lineages
+  for (const OfferedGeneration& other : offered) {
+    for (const SavedStream& stream : other.generation.streams) {
+      const SavedStream* const own = chosen.find(stream.name);
+      if (!seen.emplace(stream.name, stream.lineage).second || !choice.includes(stream.name) ||
+          (own != nullptr && own->checksum == stream.checksum)) {
+        continue;
       }
+      const char* const what = own == nullptr ? "this stream, which the chosen one lacks"
+                               : own->lineage == stream.lineage ? "newer data"
+                                                                : "another stream of this name";
+      remark("restore", visible_text(stream.name) + ": generation " + other.generation.name() +
+                            " has " + what + " (" + number_text(stream.messages) + " messages)");
     }
   }
-
-  int verify() {
-    return for_each_stream([this](const SavedStream& stream) {
-      verify_saved_stream(directory_.path_of(stream), stream, true);
-      return "verified";
-    });
-  }
-
-  int restore(BackupClient& client) {
-    std::set<std::string> existing;
-    for (const ListedStream& stream : list_account_streams(client)) {
-      existing.insert(stream.name);
-    }
-    refuse_conflicts(existing);
-    bool is_reachable = true;
-    return for_each_stream([&](const SavedStream& stream) {
-      const bool exists = existing.contains(stream.name);
-      if (exists && options_.only_missing) {
-        return "exists, not restored";
-      }
-      if (!is_reachable) {
-        throw BackupError("no server is reachable");
-      }
-      try {
-        restore_one(client, stream, exists);
-      } catch (const BackupError&) {
-        is_reachable = client.is_reachable();
-        throw;
-      }
-      return exists ? "replaced" : "restored";
-    });
-  }
-
- private:
-  void refuse_conflicts(const std::set<std::string>& existing) const {
-    std::string names;
-    for (const SavedStream* const stream : selected_) {
-      names += existing.contains(stream->name) ? " " + stream->name : "";
-    }
-    if (!names.empty() && !options_.only_missing && !options_.overwrites) {
-      throw BackupError("nothing was restored; use --missing or --overwrite, because these exist:" +
-                        names);
-    }
-  }
-
-  void restore_one(BackupClient& client, const SavedStream& stream, bool exists) const {
-    const std::filesystem::path folder = directory_.path_of(stream);
-    verify_saved_stream(folder, stream, exists);
-    if (!exists) {
-      restore_stream(client, folder, stream, options_.settings);
-      return;
-    }
-    const bool is_writable = ::access(directory_.root().c_str(), W_OK) == 0;
-    replace_stream(client, folder, stream, options_.settings,
-                   is_writable ? directory_.root() : std::filesystem::temp_directory_path());
-  }
-
-  // `action` returns the outcome to print. A stream that fails does not stop the others.
-  int for_each_stream(const std::function<const char*(const SavedStream&)>& action) const {
-    std::uint64_t failures = 0;
-    for (const SavedStream* const stream : selected_) {
-      try {
-        print(saved_stream_line(*stream, action(*stream)));
-      } catch (const std::runtime_error& error) {
-        remark("restore", visible_text(stream->name + ": " + error.what()));
-        ++failures;
-      }
-    }
-    if (failures > 0) {
-      throw BackupError(number_text(failures) + " of " + number_text(selected_.size()) +
-                        " streams failed");
-    }
-    return exit_done;
-  }
-
-  const BackupDirectory& directory_;
-  const RestoreOptions& options_;
-  std::vector<const SavedStream*> selected_;
-};
+}
 
 int restore_account(const std::string& path, const ServerLogin& login,
                     const RestoreOptions& options) {
@@ -194,10 +140,15 @@ int restore_account(const std::string& path, const ServerLogin& login,
   for (const std::string& manifest : directory.damaged_manifests()) {
     remark("restore", visible_text(manifest) + " is damaged");
   }
-  if (options.lists && options.generation.empty() && !directory.generations().empty()) {
-    return list_generations(directory);
+  const std::vector<OfferedGeneration> offered = offered_generations(directory);
+  if (options.lists && options.generation.empty() && !offered.empty()) {
+    return list_generations(offered);
   }
-  const Generation* const generation = choose_generation(directory, options.generation);
+  const Generation* const generation = choose_generation(directory, offered, options.generation);
+  if (!options.lists) {
+    describe_other_archives(offered, generation == nullptr ? Generation() : *generation,
+                            options.choice);
+  }
   if (generation == nullptr) {
     const std::string wanted =
         options.generation.empty() ? "complete generation" : "generation " + options.generation;
@@ -206,7 +157,7 @@ int restore_account(const std::string& path, const ServerLogin& login,
   if (options.lists) {
     return list_saved_streams(directory, *generation);
   }
-  for (const std::string& name : options.streams) {
+  for (const std::string& name : options.choice.streams) {
     if (generation->find(name) == nullptr) {
       return complain("restore", generation->name() + " has no stream " + visible_text(name),
                       exit_nothing);
@@ -216,12 +167,13 @@ int restore_account(const std::string& path, const ServerLogin& login,
   for (const std::string& name : generation->failed) {
     remark("restore", visible_text(name) + " is missing from this generation");
   }
-  RestoreRun run(directory, *generation, options);
   if (options.only_verifies) {
-    return run.verify();
+    verify_generation(directory, *generation, options.choice);
+  } else {
+    BackupClient client("restore", login, options.wait);
+    restore_generation(client, directory, *generation, options.choice);
   }
-  BackupClient client("restore", login, options.wait);
-  return run.restore(client);
+  return exit_done;
 }
 
 }  // namespace
@@ -234,8 +186,8 @@ int run_restore(const std::vector<std::string>& arguments) {
   if (start.exit_code.has_value()) {
     return *start.exit_code;
   }
-  const bool modes[] = {options.lists, options.only_verifies, options.only_missing,
-                        options.overwrites};
+  const bool modes[] = {options.lists, options.only_verifies, options.choice.only_missing,
+                        options.choice.overwrites};
   if (std::ranges::count(modes, true) > 1) {
     return refuse_arguments(command, "give only one of --list, --verify, --missing, --overwrite");
   }

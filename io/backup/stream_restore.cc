@@ -29,8 +29,7 @@ class StreamRestore {
         stream_(stream),
         settings_(settings),
         must_delete_(settings.replaces) {
-    const boost::json::object saved =
-        object_in(read_backup_file(folder / saved_metadata_name)).value_or(boost::json::object());
+    const boost::json::object saved = read_saved_metadata(folder);
     config_ = object_of(saved, "config");
     state_ = object_of(saved, "state");
     if (settings.replicas != 0) {
@@ -50,6 +49,9 @@ class StreamRestore {
     boost::json::object request{{"config", config_}, {"state", state_}};
     if (settings_.keeps_creation_time && !stream_.created.empty() && client_.is_rubus()) {
       request["created"] = stream_.created;
+    }
+    if (settings_.last_sequence_min > number_of(state_, "last_seq") && client_.is_rubus()) {
+      request["state"].as_object()["last_seq"] = settings_.last_sequence_min;
     }
     const StreamAnswer answer =
         client_.request("STREAM.RESTORE." + stream_.name, serialize(request),
@@ -150,43 +152,51 @@ void restore_stream(BackupClient& client, const std::filesystem::path& folder,
   client.retry([&restore](int /*attempt*/) { restore.attempt(); });
 }
 
-void replace_stream(BackupClient& client, const std::filesystem::path& folder,
-                    const SavedStream& stream, RestoreSettings settings,
-                    const std::filesystem::path& spare_parent) {
-  const std::filesystem::path spare_folder = create_spare_folder(spare_parent, stream.name);
-  SavedStream spare;
-  spare.name = stream.name;
+ReplacedStream::ReplacedStream(BackupClient& client, const std::string& name,
+                               const std::filesystem::path& spare_parent)
+    : client_(client), spare_folder_(create_spare_folder(spare_parent, name)) {
+  spare_.name = name;
   try {
-    client.retry([&](int attempt) {
-      spare.created = survey_stream(client, spare.name).value_or(StreamSurvey()).created;
-      save_stream(client, spare_folder, spare, attempt);
+    client_.retry([&](int attempt) {
+      spare_.created = survey_stream(client_, spare_.name).value_or(StreamSurvey()).created;
+      save_stream(client_, spare_folder_, spare_, attempt);
     });
   } catch (const BackupError& error) {
-    std::filesystem::remove_all(spare_folder);
+    std::filesystem::remove_all(spare_folder_);
     throw BackupError("the existing stream is unchanged, because it cannot be saved first: " +
                       std::string(error.what()));
   }
-  remark("restore", visible_text(stream.name) + ": until it is replaced, the existing stream is " +
-                        "kept in " + visible_text(spare_folder.string()));
+  remark("restore", visible_text(name) + ": until it is replaced, the existing stream is " +
+                        "kept in " + visible_text(spare_folder_.string()));
+}
+
+void ReplacedStream::remove() {
+  client_.retry([this](int /*attempt*/) {
+    client_.request("STREAM.DELETE." + spare_.name, {}, api_errors::stream_not_found.error_code);
+  });
+}
+
+void ReplacedStream::replace(const std::filesystem::path& folder, const SavedStream& stream,
+                             RestoreSettings settings) {
   settings.replaces = true;
   try {
-    restore_stream(client, folder, stream, settings);
+    restore_stream(client_, folder, stream, settings);
   } catch (const BackupError& error) {
     const std::string cause = error.what();
     try {
       std::optional<StreamSurvey> current;
-      client.retry([&](int /*attempt*/) { current = survey_stream(client, spare.name); });
-      if (!current.has_value() || current->created != spare.created) {
-        restore_stream(client, spare_folder, spare, {0, false, true, false});
+      client_.retry([&](int /*attempt*/) { current = survey_stream(client_, spare_.name); });
+      if (!current.has_value() || current->created != spare_.created) {
+        restore_stream(client_, spare_folder_, spare_, {0, false, true, false, 0});
       }
     } catch (const BackupError& second) {
       throw BackupError(cause + "; the previous stream could not be put back (" + second.what() +
-                        ") and is in " + spare_folder.string());
+                        ") and is in " + spare_folder_.string());
     }
-    std::filesystem::remove_all(spare_folder);
+    std::filesystem::remove_all(spare_folder_);
     throw BackupError(cause + "; the server has the previous stream");
   }
-  std::filesystem::remove_all(spare_folder);
+  std::filesystem::remove_all(spare_folder_);
 }
 
 }  // namespace rubus::io

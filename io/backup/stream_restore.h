@@ -13,18 +13,33 @@ namespace rubus::io {
 struct RestoreSettings {
   std::uint64_t replicas = 0;  // 0: as saved
   bool drops_placement = false;
-  bool keeps_creation_time = false;  // only Rubus accepts one
-  bool replaces = false;             // deletes an existing stream first
+  bool keeps_creation_time = false;     // only Rubus accepts one
+  bool replaces = false;                // deletes an existing stream first
+  std::uint64_t last_sequence_min = 0;  // Rubus skips the sequences up to this one
 };
 
 // With retries. The caller has verified the files.
 void restore_stream(BackupClient& client, const std::filesystem::path& folder,
                     const SavedStream& stream, const RestoreSettings& settings);
 
-// Saves the server's stream in a new folder below `spare_parent`, replaces it, and puts it back if
-// the server refuses the replacement. The folder stays only if that fails too.
-void replace_stream(BackupClient& client, const std::filesystem::path& folder,
-                    const SavedStream& stream, RestoreSettings settings,
-                    const std::filesystem::path& spare_parent);
+// A stream on the server that a restore replaces. A spare copy stays in a new folder below
+// `spare_parent` until the server has the replacement or has taken the previous stream back.
+class ReplacedStream {
+ public:
+  // Saves the spare copy, or throws and changes nothing.
+  ReplacedStream(BackupClient& client, const std::string& name,
+                 const std::filesystem::path& spare_parent);
+
+  // Deletes the stream ahead of replace().
+  void remove();
+  // If the server refuses the replacement, puts the previous stream back and throws.
+  void replace(const std::filesystem::path& folder, const SavedStream& stream,
+               RestoreSettings settings);
+
+ private:
+  BackupClient& client_;
+  const std::filesystem::path spare_folder_;
+  SavedStream spare_;
+};
 
 }  // namespace rubus::io

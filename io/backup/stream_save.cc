@@ -7,6 +7,7 @@
 #include "engine/base/text_number.h"
 #include "engine/stream/api_error.h"
 #include "io/backup/archive_check.h"
+#include "io/backup/backup_checksum.h"
 #include "io/backup/backup_error.h"
 #include "io/backup/backup_file.h"
 #include "io/backup/transfer_progress.h"
@@ -90,6 +91,7 @@ void save_stream(BackupClient& client, const std::filesystem::path& folder, Save
       boost::json::object{{"config", object_of(answer.value, "config")}, {"state", state}});
   stream.messages = number_of(state, "messages");
   stream.consumers = number_of(state, "consumer_count");
+  stream.last_sequence = number_of(state, "last_seq");
 
   BackupChecksum checksum;
   checksum.add(metadata);
@@ -112,6 +114,8 @@ void save_stream(BackupClient& client, const std::filesystem::path& folder, Save
   sync_backup_folder(folder);
   stream.checksum = checksum.text();
   stream.archive_bytes = progress.bytes();
+  stream.last_message_sequence = check.last_sequence();
+  stream.last_message_time = check.last_time();
   verify_saved_stream(folder, stream, false);
 }
 

@@ -9,7 +9,7 @@
 namespace rubus::io {
 
 // One attempt, numbered from 0. On success the files are durable and verified, and `stream` has
-// their checksum and sizes.
+// their checksum, sizes and sequences.
 void save_stream(BackupClient& client, const std::filesystem::path& folder, SavedStream& stream,
                  int attempt);
 

@@ -2,11 +2,10 @@
 
 #include <algorithm>
 #include <map>
-#include <tuple>
 
 #include "engine/mqtt_state/protocol.h"
 #include "engine/stream/api_error.h"
-#include "io/backup/archive_check.h"
+#include "io/backup/backup_checksum.h"
 #include "io/backup/backup_error.h"
 #include "io/client/json_view.h"
 
@@ -16,26 +15,18 @@ namespace {
 
 using StreamsByName = std::map<std::string, ListedStream>;
 
-ListedStream listed_stream(const boost::json::object& config) {
-  ListedStream stream{std::string(string_of(config, "name")),
-                      {},
-                      number_of(config, "num_replicas"),
-                      string_of(config, "retention") != "limits"};
-  const auto add_origin = [&stream](const boost::json::object& origin) {
-    if (!origin.empty() && object_of(origin, "external").empty()) {
-      stream.origins.emplace_back(string_of(origin, "name"));
-    }
-  };
-  add_origin(object_of(config, "mirror"));
-  each_object(config, "sources", add_origin);
-  return stream;
+ListedStream listed_stream(const boost::json::object& info) {
+  const boost::json::object& config = object_of(info, "config");
+  const StreamLinks links = links_of_config(config);
+  return {links.name, number_of(config, "num_replicas"), links.mirrored(),
+          number_of(object_of(info, "state"), "last_seq")};
 }
 
 StreamsByName request_stream_list(BackupClient& client) {
   StreamsByName streams;
   StreamAnswer answer = StreamApi(client.connection())
                             .list("STREAM.LIST", "streams", [&](const boost::json::object& info) {
-                              const ListedStream stream = listed_stream(object_of(info, "config"));
+                              const ListedStream stream = listed_stream(info);
                               streams[stream.name] = stream;
                             });
   client.check(answer);
@@ -47,20 +38,6 @@ StreamsByName request_stream_list(BackupClient& client) {
     throw TransientBackupError("the server listed only some of the streams");
   }
   return streams;
-}
-
-// The longest chain of streams that copy from each stream. The limit ends cycles.
-std::map<std::string, int> copy_depths(const StreamsByName& streams) {
-  constexpr int depth_max = 16;
-  std::map<std::string, int> depths;
-  for (int pass = 0; pass < depth_max; ++pass) {
-    for (const auto& [name, stream] : streams) {
-      for (const std::string& origin : stream.origins) {
-        depths[origin] = std::max(depths[origin], depths[name] + 1);
-      }
-    }
-  }
-  return depths;
 }
 
 void add_members(BackupChecksum& checksum, const boost::json::object& object,
@@ -78,7 +55,7 @@ bool is_leaderless(const boost::json::object& info) {
 }
 
 // False if some consumer's state is unknown.
-bool add_consumers(BackupChecksum& checksum, BackupClient& client, const std::string& stream) {
+bool add_consumers(BackupChecksum& checksum, BackupClient& client, StreamLinks& links) {
   bool are_all_known = true;
   std::vector<std::string> consumers;
   const auto add_consumer = [&](const boost::json::object& info) {
@@ -87,10 +64,16 @@ bool add_consumers(BackupChecksum& checksum, BackupClient& client, const std::st
     add_members(one, object_of(info, "delivered"), {"consumer_seq", "stream_seq"});
     add_members(one, object_of(info, "ack_floor"), {"consumer_seq", "stream_seq"});
     consumers.push_back(one.text());
-    are_all_known = are_all_known && !is_leaderless(info);
+    // An archive holds the redriven messages, which the information only counts.
+    are_all_known = are_all_known && !is_leaderless(info) &&
+                    number_of(object_of(info, "rubus"), "redriven") == 0;
+    const std::string_view subject = string_of(object_of(info, "rubus_settings"), "dead_letter");
+    if (!subject.empty()) {
+      links.dead_letter_subjects.emplace(subject);
+    }
   };
   const StreamAnswer answer =
-      StreamApi(client.connection()).list("CONSUMER.LIST." + stream, "consumers", add_consumer);
+      StreamApi(client.connection()).list("CONSUMER.LIST." + links.name, "consumers", add_consumer);
   client.check(answer, api_errors::stream_not_found.error_code);
   std::ranges::sort(consumers);
   for (const std::string& consumer : consumers) {
@@ -104,17 +87,35 @@ bool add_consumers(BackupChecksum& checksum, BackupClient& client, const std::st
 std::vector<ListedStream> list_account_streams(BackupClient& client) {
   StreamsByName streams;
   client.retry([&](int /*attempt*/) { streams = request_stream_list(client); });
-  std::map<std::string, int> depths = copy_depths(streams);
   std::vector<ListedStream> ordered;
   ordered.reserve(streams.size());
   for (const auto& [name, stream] : streams) {
     ordered.push_back(stream);
   }
-  std::ranges::stable_sort(ordered, {}, [&depths](const ListedStream& each) {
-    const int depth = depths[each.name];
-    return each.removes_consumed ? -depth : depth;
-  });
   return ordered;
+}
+
+StreamLinks links_of_config(const boost::json::object& config) {
+  StreamLinks links;
+  links.name = string_of(config, "name");
+  links.removes_consumed = string_of(config, "retention") != "limits";
+  links.is_mirror = !object_of(config, "mirror").empty();
+  const auto add_origin = [&links](const boost::json::object& origin) {
+    if (!origin.empty() && object_of(origin, "external").empty()) {
+      links.origins.emplace_back(string_of(origin, "name"));
+    }
+  };
+  add_origin(object_of(config, "mirror"));
+  each_object(config, "sources", add_origin);
+  if (const boost::json::value* const subjects = config.if_contains("subjects");
+      subjects != nullptr && subjects->is_array()) {
+    for (const boost::json::value& subject : subjects->get_array()) {
+      if (subject.is_string()) {
+        links.subjects.emplace_back(subject.get_string().subview());
+      }
+    }
+  }
+  return links;
 }
 
 std::optional<StreamSurvey> survey_stream(BackupClient& client, const std::string& name) {
@@ -131,11 +132,25 @@ std::optional<StreamSurvey> survey_stream(BackupClient& client, const std::strin
   add_members(checksum, info.value, {"created", "config"});
   add_members(checksum, object_of(info.value, "state"),
               {"messages", "bytes", "first_seq", "last_seq", "last_ts"});
+  StreamSurvey survey;
+  survey.links = links_of_config(object_of(info.value, "config"));
+  survey.links.name = name;
+  survey.created = string_of(info.value, "created");
+  survey.last_sequence = number_of(object_of(info.value, "state"), "last_seq");
   // MQTT sessions change without any of these.
-  const bool is_known =
-      name != mqtt_state::state_stream_name && add_consumers(checksum, client, name);
-  return StreamSurvey{std::string(string_of(info.value, "created")),
-                      is_known ? checksum.text() : ""};
+  if (name != mqtt_state::state_stream_name && add_consumers(checksum, client, survey.links)) {
+    survey.fingerprint = checksum.text();
+  }
+  return survey;
+}
+
+std::optional<std::string> creation_time_of(BackupClient& client, const std::string& name) {
+  const StreamAnswer info =
+      client.request("STREAM.INFO." + name, {}, api_errors::stream_not_found.error_code);
+  if (info.error != 0) {
+    return std::nullopt;
+  }
+  return std::string(string_of(info.value, "created"));
 }
 
 }  // namespace rubus::io

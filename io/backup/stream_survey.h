@@ -7,29 +7,34 @@
 #include <vector>
 
 #include "io/backup/backup_client.h"
+#include "io/backup/save_order.h"
 
 namespace rubus::io {
 
 struct ListedStream {
   std::string name;
-  std::vector<std::string> origins;  // streams of this account that it mirrors or sources
   std::uint64_t replicas = 1;
-  bool removes_consumed = false;  // a work queue or an interest stream
+  std::string mirrored;  // the stream of this account that it mirrors, if any
+  std::uint64_t last_sequence = 0;
 };
 
-// All streams, also offline ones, in the order in which to save them. A stream precedes its
-// origins, so that it is not ahead of them in the backup. An origin that removes what was copied
-// goes first instead, or a message that moves meanwhile would be in neither.
+// All streams, also offline ones, by name.
 std::vector<ListedStream> list_account_streams(BackupClient& client);
 
 struct StreamSurvey {
+  StreamLinks links;
   std::string created;
   // Changes with the messages, the configuration, and the consumers and their progress. Empty if
   // the server cannot report all of that.
   std::string fingerprint;
+  std::uint64_t last_sequence = 0;
 };
 
-// One attempt. Nothing if the stream does not exist.
+// Without the dead-letter subjects, which belong to consumers.
+StreamLinks links_of_config(const boost::json::object& config);
+
+// One attempt. Both return nothing if the stream does not exist.
 std::optional<StreamSurvey> survey_stream(BackupClient& client, const std::string& name);
+std::optional<std::string> creation_time_of(BackupClient& client, const std::string& name);
 
 }  // namespace rubus::io

@@ -190,7 +190,7 @@ class Generations(GenerationsCase):
                 json.dumps(first | {"number": number, "started": f"2020-03-{day:02}T00:00:00Z",
                                     "failed": ["OTHER"] if day == 18 else []}))
         self.run_tool("backup", node, "--keep-last=1", "--keep-daily=3", "--keep-weekly=4")
-        self.assertEqual(list(self.manifests()), [3, 5, 8, 10, 11])
+        self.assertEqual(list(self.manifests()), [1, 3, 5, 6, 8, 10, 11])  # today takes no slot
         self.run_tool("restore", node, "--verify", "--generation=3")
 
     def test_a_crash_or_a_full_disk_leaves_the_good_generation(self):

@@ -1,0 +1,236 @@
+#include "io/backup/restore_run.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <functional>
+#include <map>
+
+#include "io/backup/archive_check.h"
+#include "io/backup/backup_error.h"
+#include "io/backup/stream_survey.h"
+#include "io/backup/transfer_progress.h"
+#include "io/client/client_command.h"
+#include "io/client/json_view.h"
+
+namespace rubus::io {
+
+namespace {
+
+std::vector<SavedStream> chosen_streams(const Generation& generation, const RestoreChoice& choice) {
+  std::vector<SavedStream> streams = generation.streams;
+  std::erase_if(streams, [&](const SavedStream& each) { return !choice.includes(each.name); });
+  return streams;
+}
+
+// `action` returns the outcome to print.
+void for_each_saved(const std::vector<SavedStream>& streams,
+                    const std::function<const char*(const SavedStream&)>& action) {
+  std::uint64_t failures = 0;
+  for (const SavedStream& stream : streams) {
+    try {
+      print(saved_stream_line(stream, action(stream)));
+    } catch (const std::runtime_error& error) {
+      remark("restore", visible_text(stream.name + ": " + error.what()));
+      ++failures;
+    }
+  }
+  if (failures > 0) {
+    throw BackupError(number_text(failures) + " of " + number_text(streams.size()) +
+                      " streams failed");
+  }
+}
+
+class RestoreRun {
+ public:
+  RestoreRun(BackupClient& client, const BackupDirectory& directory, const Generation& generation,
+             const RestoreChoice& choice)
+      : client_(client),
+        directory_(directory),
+        choice_(choice),
+        streams_(chosen_streams(generation, choice)),
+        existing_(list_account_streams(client)),
+        is_writable_(::access(directory.root().c_str(), W_OK) == 0) {
+    // Otherwise a restored stream could move messages to one that is about to be replaced, and a
+    // restored copy could read from such an origin (ADR 107).
+    std::ranges::reverse(streams_);
+  }
+
+  void run() {
+    refuse_conflicts();
+    read_links();
+    remove_replaced_origins();
+    for_each_saved(streams_, [this](const SavedStream& stream) {
+      if (is_left_alone(stream.name)) {
+        return "exists, not restored";
+      }
+      if (!is_reachable_) {
+        throw BackupError("no server is reachable");
+      }
+      try {
+        restore_one(stream);
+      } catch (const BackupError&) {
+        is_reachable_ = client_.is_reachable();
+        throw;
+      }
+      return exists(stream.name) ? "replaced" : "restored";
+    });
+  }
+
+ private:
+  struct Archived {
+    StreamLinks links;
+    std::uint64_t last_sequence = 0;
+  };
+
+  bool exists(const std::string& name) const {
+    return std::ranges::binary_search(existing_, name, {}, &ListedStream::name);
+  }
+  bool is_left_alone(const std::string& name) const { return choice_.only_missing && exists(name); }
+
+  void refuse_conflicts() const {
+    std::string names;
+    for (const SavedStream& stream : streams_) {
+      names.insert(0, exists(stream.name) ? " " + stream.name : "");
+    }
+    if (!names.empty() && !choice_.only_missing && !choice_.overwrites) {
+      throw BackupError("nothing was restored; use --missing or --overwrite, because these exist:" +
+                        names);
+    }
+  }
+
+  void read_links() {
+    for (const SavedStream& stream : streams_) {
+      if (is_left_alone(stream.name)) {
+        continue;
+      }
+      try {
+        const boost::json::object saved = read_saved_metadata(directory_.path_of(stream));
+        archived_[stream.name] = {links_of_config(object_of(saved, "config")),
+                                  number_of(object_of(saved, "state"), "last_seq")};
+      } catch (const BackupError&) {
+        continue;  // reported when it is the stream's turn
+      }
+    }
+  }
+
+  // A restored copy would advance its position by reading from the origin that is being replaced,
+  // and then skip messages of the restored origin.
+  void remove_replaced_origins() {
+    std::set<std::string> origins;  // of the streams that are restored earlier
+    for (const SavedStream& stream : streams_) {
+      const auto found = archived_.find(stream.name);
+      if (found == archived_.end()) {
+        continue;
+      }
+      if (origins.contains(stream.name) && exists(stream.name) && client_.is_reachable()) {
+        try {
+          prepare_replacement(stream).remove();
+        } catch (const BackupError& error) {
+          remark("restore", visible_text(stream.name + ": " + error.what()));
+        }
+      }
+      origins.insert(found->second.links.origins.begin(), found->second.links.origins.end());
+    }
+  }
+
+  ReplacedStream& prepare_replacement(const SavedStream& stream) {
+    if (!replaced_.contains(stream.name)) {
+      verify_saved_stream(directory_.path_of(stream), stream, true);
+    }
+    const std::filesystem::path parent =
+        is_writable_ ? directory_.root() : std::filesystem::temp_directory_path();
+    return replaced_.try_emplace(stream.name, client_, stream.name, parent).first->second;
+  }
+
+  bool is_staying_mirror_of(const ListedStream& stream, const std::string& origin) const {
+    return stream.mirrored == origin && !archived_.contains(stream.name);
+  }
+  bool has_staying_mirror(const std::string& origin) const {
+    return std::ranges::any_of(
+        existing_, [&](const ListedStream& each) { return is_staying_mirror_of(each, origin); });
+  }
+
+  // A mirror skips every sequence up to its own last one, so its origin must not use them again.
+  std::uint64_t last_mirrored_sequence(const std::string& origin, int depth = 0) {
+    constexpr int depth_max = 16;  // ends a cycle
+    std::uint64_t last = 0;
+    for (const auto& [name, each] : archived_) {
+      if (each.links.mirrored() == origin && depth < depth_max) {
+        last = std::max({last, each.last_sequence, last_mirrored_sequence(name, depth + 1)});
+      }
+    }
+    if (has_staying_mirror(origin)) {
+      for (const ListedStream& each : list_account_streams(client_)) {
+        last = std::max(last, is_staying_mirror_of(each, origin) ? each.last_sequence : 0);
+      }
+    }
+    return last;
+  }
+
+  void restore_one(const SavedStream& stream) {
+    const std::filesystem::path folder = directory_.path_of(stream);
+    ReplacedStream* const replaced = exists(stream.name) ? &prepare_replacement(stream) : nullptr;
+    if (replaced == nullptr) {
+      verify_saved_stream(folder, stream, false);
+    } else if (has_staying_mirror(stream.name)) {
+      replaced->remove();  // so that the mirror stops advancing
+    }
+    RestoreSettings settings = choice_.settings;
+    if (!archived_[stream.name].links.is_mirror) {  // a mirror follows its origin forward
+      settings.last_sequence_min = last_mirrored_sequence(stream.name);
+    }
+    if (replaced == nullptr) {
+      restore_stream(client_, folder, stream, settings);
+    } else {
+      replaced->replace(folder, stream, settings);
+    }
+    examine_restored(stream, settings.last_sequence_min);
+  }
+
+  void examine_restored(const SavedStream& stream, std::uint64_t last_mirrored) {
+    try {
+      std::optional<StreamSurvey> found;
+      client_.retry([&](int /*attempt*/) { found = survey_stream(client_, stream.name); });
+      if (found.has_value() && found->last_sequence < last_mirrored) {
+        remark("restore", visible_text(stream.name) +
+                              ": a mirror is ahead of it, and will not copy " +
+                              "new messages up to sequence " + number_text(last_mirrored) +
+                              "; create the mirror again");
+      }
+      if (found.has_value() && is_writable_) {
+        directory_.record_restore(stream, found->created);
+      }
+    } catch (const BackupError& error) {
+      remark("restore", visible_text(stream.name + ": the next backup may take it for a new " +
+                                     "stream: " + error.what()));
+    }
+  }
+
+  BackupClient& client_;
+  const BackupDirectory& directory_;
+  const RestoreChoice& choice_;
+  std::vector<SavedStream> streams_;
+  const std::vector<ListedStream> existing_;  // before the restore
+  const bool is_writable_;
+  std::map<std::string, Archived> archived_;  // the streams that will be restored
+  std::map<std::string, ReplacedStream> replaced_;
+  bool is_reachable_ = true;
+};
+
+}  // namespace
+
+void verify_generation(const BackupDirectory& directory, const Generation& generation,
+                       const RestoreChoice& choice) {
+  for_each_saved(chosen_streams(generation, choice), [&directory](const SavedStream& stream) {
+    verify_saved_stream(directory.path_of(stream), stream, true);
+    return "verified";
+  });
+}
+
+void restore_generation(BackupClient& client, const BackupDirectory& directory,
+                        const Generation& generation, const RestoreChoice& choice) {
+  RestoreRun(client, directory, generation, choice).run();
+}
+
+}  // namespace rubus::io
