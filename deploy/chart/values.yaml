@@ -238,6 +238,7 @@ backup:
   schedule: 17 2 * * *
   suspend: false           # set it while you restore into a new release
   alertAfterHours: 26
+  deadlineHours: 12        # ends a backup Job that is stuck, so that the next one can start
   args: []                 # more flags for `rubus backup`, such as [--keep-daily, 14]
   restoreArgs: []          # more flags for `rubus restore`, such as [--missing]
   accounts: {}             # ACCOUNT: {NATS_USER: ..., NATS_PASSWORD: ...}, as in container.env

@@ -36,6 +36,10 @@ class Backup(unittest.TestCase):
         self.assertEqual(claim["metadata"]["annotations"]["helm.sh/resource-policy"], "keep")
         self.assertEqual([objects["CronJob", name]["spec"]["suspend"]
                           for name in ("nats-backup", "nats-restore")], [False, True])
+        jobs = [objects["CronJob", name]["spec"]["jobTemplate"]["spec"]
+                for name in ("nats-backup", "nats-restore")]
+        self.assertEqual([(job["backoffLimit"], job.get("activeDeadlineSeconds")) for job in jobs],
+                         [(2, 12 * 3600), (0, None)])
 
     def test_with_rclone_each_account_is_reported_after_the_upload(self):
         objects = chart.render(changed(documented_values(), "config.merge.accounts", {
@@ -45,22 +49,27 @@ class Backup(unittest.TestCase):
         self.assertEqual(list(backup),
                          ["fetch", "backup-0", "backup-1", "upload", "report-0", "report-1"])
         self.assertEqual(list(steps(objects, "nats-restore")), ["fetch", "restore-0", "restore-1"])
+        self.assertEqual([steps(objects, name)["fetch"]["args"][0]
+                          for name in ("nats-backup", "nats-restore")], ["fetch", "fetch-or-fail"])
         self.assertNotIn("--report", backup["backup-1"]["args"])
         self.assertEqual(data_of(objects["Secret", "nats-backup"])["1-NATS_PASSWORD"], "secretB")
         self.assertNotIn("secretB", str(backup))
 
     def test_values_that_cannot_work_are_refused(self):
-        for path, value in (("backup.rclone.remote", "bucket"), ("backup.alertAfterHours", "1d")):
+        for path, value in (("backup.rclone.remote", "bucket"), ("backup.alertAfterHours", "1d"),
+                            ("backup.deadlineHours", 0)):
             with self.assertRaisesRegex(chart.Refused, path):
                 chart.render(changed(ENABLED, path, value))
         with self.assertRaisesRegex(chart.Refused, "needs config.jetstream.enabled"):
             chart.render({"backup": {"enabled": True}})
 
-    def test_alerts_fire_for_an_old_or_missing_backup_only(self):
-        def case(values, *alerts):
-            series = [{"series": 'rubus_backup_age_seconds{job="messaging/nats", account="A"}',
-                       "values": values}]
-            return {"interval": "1m", "input_series": series if values else [],
+    def test_alerts_fire_for_an_old_or_missing_backup_or_a_vanished_stream_only(self):
+        def case(values, *alerts, other=None, vanished=None):
+            series = [{"series": f'rubus_backup_{name}{{job="messaging/nats", account="{of}"}}',
+                       "values": samples} for name, of, samples in (
+                ("age_seconds", "A", values), ("age_seconds", "B", other),
+                ("vanished_streams", "A", vanished)) if samples]
+            return {"interval": "1m", "input_series": series,
                     "promql_expr_test": [{
                         "expr": 'count by (alertname) (ALERTS{alertstate="firing"})',
                         "eval_time": "70m", "exp_samples": [
@@ -72,7 +81,11 @@ class Backup(unittest.TestCase):
             pathlib.Path(folder, "cases.yaml").write_text(yaml.safe_dump({
                 "rule_files": ["rules.yaml"], "tests": [
                     case("0+60x50 0+60x30"), case("0+60x80", "NatsBackupOld"),
-                    case(None, "NatsBackupMissing")]}))
+                    case(None, "NatsBackupMissing"), case("-900000+60x80", "NatsBackupOld"),
+                    case("0 stale", "NatsBackupMissing"), case("0x80", other="0x80"),
+                    case("0x80", "NatsBackupMissing", other="0 stale"),
+                    case("0x80", vanished="1x30 0x50"),
+                    case("0x80", "NatsBackupStreamVanished", vanished="0x30 1x50")]}))
             done = subprocess.run([chart.tool("promtool"), "test", "rules", "cases.yaml"],
                                   cwd=folder, text=True, capture_output=True, check=False)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)

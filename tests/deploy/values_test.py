@@ -82,6 +82,7 @@ SHOWN = {
     "config.jetstream.fileStore.pvc.size": ("77Gi", "storage: 77Gi"),
     "config.jetstream.fileStore.pvc.templateSize": ("78Gi", "storage: 78Gi"),
     "config.resolver.pvc.size": ("79Gi", "storage: 79Gi"),
+    "backup.deadlineHours": (83, "activeDeadlineSeconds: 298800"),
     "backup.pvc.size": ("80Gi", "storage: 80Gi"),
     "backup.rclone.image.pullPolicy": ("Always", "imagePullPolicy: Always"),
     "config.mqtt.abandonedSessionExpiry": ("81h", 'abandoned_session_expiry: "81h"'),

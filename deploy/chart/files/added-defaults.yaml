@@ -7,6 +7,7 @@ config:
 backup:
   schedule: 17 2 * * *
   alertAfterHours: 26
+  deadlineHours: 12
   pvc: {size: 10Gi}
   rclone: {image: {repository: rclone/rclone, tag: 1.73.3}}
 service:

@@ -121,6 +121,7 @@ backup:
   schedule: text
   suspend: flag
   alertAfterHours: text
+  deadlineHours: text
   args: list
   restoreArgs: list
   accounts: {"*": env}

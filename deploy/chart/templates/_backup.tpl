@@ -3,7 +3,9 @@
 {{- define "rubus.checkBackup" -}}
 {{- $values := .Values.backup -}}
 {{- if not .rubus.config.jetstream }}{{ fail "backup.enabled: needs config.jetstream.enabled" }}{{ end -}}
-{{- if not (regexMatch `^[1-9]\d*$` $values.alertAfterHours) }}{{ fail "backup.alertAfterHours must be a whole number of hours" }}{{ end -}}
+{{- range list "alertAfterHours" "deadlineHours" -}}
+  {{- if not (regexMatch `^[1-9]\d*$` (get $values .)) }}{{ fail (printf "backup.%s must be a whole number of hours" .) }}{{ end -}}
+{{- end -}}
 {{- if not $values.schedule }}{{ fail "backup.schedule must be a cron schedule" }}{{ end -}}
 {{- if and (or $values.rclone.remote $values.rclone.env) (not (contains ":" $values.rclone.remote)) -}}
   {{- fail "backup.rclone.remote must have the form NAME:PATH" -}}
@@ -61,11 +63,11 @@ resources:
 {{- merge $pod (dict "containers" (list (last .steps)) "volumes" $volumes) | toJson -}}
 {{- end }}
 
-{{/* {ctx, name, spec, retries, steps, volumes} */}}
+{{/* {ctx, name, spec, job, steps, volumes} */}}
 {{- define "rubus.backupCronJob" -}}
 {{- $pod := set (include "rubus.backupPod" . | fromJson) "restartPolicy" "Never" -}}
 {{- $template := dict "metadata" (include "rubus.jobMetadata" (list .ctx "backup") | fromJson) "spec" $pod -}}
-{{- $spec := set .spec "jobTemplate" (dict "spec" (dict "backoffLimit" .retries "template" $template)) -}}
+{{- $spec := set .spec "jobTemplate" (dict "spec" (set .job "template" $template)) -}}
 {{- include "rubus.object" (dict "ctx" .ctx "kind" "batch/v1/CronJob" "path" "backup" "component" "backup"
       "name" (print (include "rubus.fullname" .ctx | trunc 44 | trimSuffix "-") "-" .name)
       "body" (dict "spec" (set $spec "concurrencyPolicy" "Forbid"))) -}}

@@ -19,16 +19,18 @@
 {{- end }}
 {{- if $values.rclone.remote }}
   {{- $fetch := include "rubus.rcloneContainer" (dict "ctx" . "action" "fetch") | fromYaml }}
+  {{- $download := set (include "rubus.rcloneContainer" (dict "ctx" . "action" "fetch-or-fail") | fromYaml) "name" "fetch" }}
   {{- $upload := include "rubus.rcloneContainer" (dict "ctx" . "action" "upload") | fromYaml }}
   {{- $_ := set $steps "backup" (concat (list $fetch) $steps.backup (list $upload) $steps.report) }}
-  {{- $_ := set $steps "restore" (prepend $steps.restore $fetch) }}
+  {{- $_ := set $steps "restore" (prepend $steps.restore $download) }}
 {{- end }}
 
-{{- include "rubus.backupCronJob" (dict "ctx" . "name" "backup" "steps" $steps.backup "volumes" $volumes "retries" 2
+{{- include "rubus.backupCronJob" (dict "ctx" . "name" "backup" "steps" $steps.backup "volumes" $volumes
+      "job" (dict "backoffLimit" 2 "activeDeadlineSeconds" (mul $values.deadlineHours 3600))
       "spec" (pick $values "schedule" "suspend")) }}
 {{- /* A template for `kubectl create job --from`. February has no 31st day. */}}
-{{- include "rubus.backupCronJob" (dict "ctx" . "name" "restore" "steps" $steps.restore "volumes" $volumes "retries" 0
-      "spec" (dict "schedule" "0 0 31 2 *" "suspend" true)) }}
+{{- include "rubus.backupCronJob" (dict "ctx" . "name" "restore" "steps" $steps.restore "volumes" $volumes
+      "job" (dict "backoffLimit" 0) "spec" (dict "schedule" "0 0 31 2 *" "suspend" true)) }}
 {{- with $secrets }}
   {{- include "rubus.object" (dict "ctx" $ "kind" "v1/Secret" "name" (print (include "rubus.fullname" $) "-backup")
         "component" "backup" "body" (dict "type" "Opaque" "data" .)) }}
