@@ -31,10 +31,7 @@ if missing; then
   done
 fi
 
-if [ ! -x "$tools/rclone/bin/rclone" ]; then
-  say "micromamba create: rclone"
-  micromamba create -y -q -p "$tools/rclone" -c conda-forge --override-channels rclone >&2
-fi
+"$here/../backup/setup.sh"
 
 # The kinds of objects that Prometheus' operator adds and the chart makes, and Flux with its own.
 if ! cmp -s "$here/flux.mod" "$tools/crds/flux.mod"; then

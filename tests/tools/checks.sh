@@ -161,6 +161,9 @@ command_backups() {
         python3 "tests/backup/${part}_test.py" --servers build/release/rubus
     done
   done
+  say "random histories of nights"
+  tests/backup/setup.sh
+  RUBUS_SEEDS=3-22 RUBUS_NIGHTS=30 python3 tests/backup/nights_test.py --servers build/release/rubus
 }
 
 command_programs() {

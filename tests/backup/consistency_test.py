@@ -1,0 +1,150 @@
+"""A message that moves between streams during a backup or a restore is never in neither."""
+
+import contextlib
+import re
+import socket
+import threading
+
+from backup_case import main, rubus, sp
+from generations_test import GenerationsCase
+
+
+def forward(source, target, before_send):
+    with contextlib.suppress(OSError):
+        while data := source.recv(1 << 16):
+            before_send(data)
+            target.sendall(data)
+    with contextlib.suppress(OSError):
+        target.shutdown(socket.SHUT_RDWR)
+
+
+class Consistency(GenerationsCase):
+    def run_between(self, command, node, request, action, *flags):
+        """Runs the command through a proxy, which calls `action` before each such request."""
+        errors = []
+
+        def before_send(data):
+            try:
+                if f"$JS.API.STREAM.{request}.".encode() in data:
+                    action()
+            except AssertionError as error:
+                errors.append(error)
+
+        def serve():
+            with contextlib.suppress(OSError), contextlib.ExitStack() as sockets:
+                while True:
+                    tool = sockets.enter_context(listener.accept()[0])
+                    server = sockets.enter_context(
+                        socket.create_connection(("127.0.0.1", node.client_port)))
+                    for ends in ((tool, server, before_send), (server, tool, len)):
+                        threading.Thread(target=forward, args=ends, daemon=True).start()
+        with socket.create_server(("127.0.0.1", 0)) as listener:
+            threading.Thread(target=serve, daemon=True).start()
+            output = self.run_tool(command, node, "-s", f"127.0.0.1:{listener.getsockname()[1]}",
+                                   "--timeout=30s", *flags)
+        self.assertEqual(errors, [])
+        return output
+
+    def state(self, client, name):
+        return self.must(client, f"STREAM.INFO.{name}")["state"]
+
+    def payloads(self, client, *names):
+        return {text for name in names for text, _ in
+                self.read_messages(client, self.state(client, name), name).values()}
+
+    def add_queue(self, client, name, target, jobs=0):
+        self.add_stream(client, name, retention="workqueue")
+        self.add_consumer(client, name, "worker", metadata={"rubus.dead_letter": f"{target}.dead"})
+        for number in range(jobs):
+            self.put(client, f"{name}.a", f"{name}{number}")
+
+    def terminate_one(self, client, name):
+        count = self.state(client, name)["messages"]
+        job = self.request(client, f"$JS.API.CONSUMER.MSG.NEXT.{name}.worker", "1", wait_s=20)
+        self.request(client, job.reply, "+TERM", wait_s=20)
+        self.ask(client, f"STREAM.INFO.{name}", until=lambda a: a["state"]["messages"] < count)
+
+    def restored(self):
+        node, = self.servers(rubus())
+        self.run_tool("restore", node)
+        return node.connect()
+
+    def test_a_chain_of_dead_letters_is_saved_once_from_its_start(self):
+        node, = self.servers(rubus())
+        client = node.connect()
+        self.add_stream(client, "A", subjects=["A.dead.>"])
+        self.add_queue(client, "B", "A", 4)
+        self.add_queue(client, "C", "B", 4)
+        expected = self.payloads(client, "B", "C")
+        output = self.run_between("backup", node, "SNAPSHOT",
+                                  lambda: [self.terminate_one(client, name) for name in "CB"])
+        self.assertEqual(re.findall(r"(\w): saved", output), list("CBA"))
+        self.assertEqual(self.payloads(self.restored(), *"ABC"), expected)
+
+    def test_a_cycle_is_saved_again_until_it_rests_or_is_reported(self):
+        node, = self.servers(rubus())
+        client = node.connect()
+        self.add_queue(client, "JOBS", "RETRY", 12)
+        self.add_stream(client, "RETRY", retention="workqueue")
+        config = self.must(client, "STREAM.INFO.JOBS")["config"]
+        self.must(client, "STREAM.UPDATE.JOBS", config | {"sources": [{"name": "RETRY"}]})
+        expected = self.payloads(client, "JOBS")
+
+        def go_round():
+            last = self.state(client, "JOBS")["last_seq"]
+            self.put(client, "RETRY.a", "late")
+            self.ask(client, "STREAM.INFO.JOBS", until=lambda a: a["state"]["last_seq"] > last)
+            self.ask(client, "STREAM.INFO.RETRY", until=lambda a: a["state"]["messages"] == 0)
+        moves = [go_round, lambda: None]
+        output = self.run_between("backup", node, "SNAPSHOT", lambda: moves and moves.pop()())
+        self.assertNotIn("cycle", output)
+        self.assertEqual(self.payloads(self.restored(), "JOBS", "RETRY"), expected | {"late"})
+        self.assertEqual(len(list(self.folder.glob("streams/*/*"))), 2)
+        go_round()
+        self.assertIn("cycle", self.run_between("backup", node, "SNAPSHOT", go_round))
+
+    def test_redrives_are_held_back_and_a_lost_connection_is_made_up_for(self):
+        node, = self.servers(rubus())
+        client = node.connect()
+        self.add_stream(client, "FAILED")
+        self.add_queue(client, "JOBS", "FAILED", 1)
+        requests = []
+
+        def lose_the_second_connection():
+            listed = node.server.get_json("/connz?subs=1")["connections"]
+            requests.append(any("_INBOX.rubus-backup" in each.get("subscriptions_list", ())
+                                for each in listed))
+            if len(requests) == 2:
+                self.fetch(client, "JOBS", "worker", ack=False)  # a change without a new message
+                raise ConnectionResetError
+        output = self.run_between("backup", node, "SNAPSHOT", lose_the_second_connection)
+        self.assertEqual((requests, output.count("JOBS: saved")), ([True] * 4, 2))
+
+    def test_overwriting_a_queue_and_its_copy_loses_no_waiting_message(self):
+        node, = self.servers(rubus())
+        client = node.connect()
+        self.add_stream(client, "QUEUE", retention="workqueue")
+        self.add_stream(client, "COPY", sources=[{"name": "QUEUE"}], max_msgs=1, discard="new")
+        for text in ("copied", "waiting"):
+            self.put(client, "QUEUE.a", text)
+        self.ask(client, "STREAM.INFO.COPY", until=lambda a: a["state"]["messages"] == 1)
+        self.run_tool("backup", node)
+
+        def drain():
+            config = self.must(client, "STREAM.INFO.COPY")["config"]
+            self.must(client, "STREAM.UPDATE.COPY", config | {"max_msgs": -1})
+        drain()
+        self.ask(client, "STREAM.INFO.QUEUE", until=lambda a: a["state"]["messages"] == 0)
+        seen = []
+        self.run_between("restore", node, "RESTORE", lambda: seen.append(self.names(client)),
+                         "--overwrite")
+        self.assertEqual(seen, [[], ["COPY"]], "a restored stream met one that was to be replaced")
+        drain()
+        self.put(client, "QUEUE.a", "new")
+        sp.wait_until(lambda: self.payloads(client, "COPY") == {"copied", "waiting", "new"},
+                      "every message in the copy", 60)
+        self.assertEqual(list(self.folder.glob("replaced-*")), [])
+
+
+if __name__ == "__main__":
+    main()
