@@ -46,10 +46,14 @@ void keep_unique_tags(const Catalogue& catalogue, const PlacementRequest& reques
 
 }  // namespace
 
+// A tag that starts with "!" must be absent.
 bool has_tags(const CatalogueNode& node, const std::vector<std::string>& tags) {
-  return std::all_of(tags.begin(), tags.end(), [&node](const std::string& tag) {
-    return std::any_of(node.tags.begin(), node.tags.end(),
-                       [&tag](const std::string& own) { return equals_ignoring_case(tag, own); });
+  return std::ranges::all_of(tags, [&node](std::string_view tag) {
+    const bool is_excluded = tag.starts_with('!');
+    tag.remove_prefix(is_excluded ? 1 : 0);
+    return is_excluded != std::ranges::any_of(node.tags, [tag](const std::string& own) {
+             return equals_ignoring_case(tag, own);
+           });
   });
 }
 

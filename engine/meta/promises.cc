@@ -35,7 +35,9 @@ std::vector<MemberId> nodes_without_room(const Catalogue& catalogue,
                    });
   std::vector<MemberId> full;
   for (const auto& [member, room] : rooms) {
-    if (!room.can_promise(wanted, promised[member])) {
+    // A limit of 0 turns that kind of storage off, also for a stream without `max_bytes`.
+    const bool is_off = (wanted.storage == StorageKind::file ? room.file : room.memory) == 0;
+    if (is_off || !room.can_promise(wanted, promised[member])) {
       full.push_back(member);
     }
   }

@@ -193,8 +193,8 @@ const StreamSubject* ScheduleTable::on_stored(const MessageTable& messages,
     if (const std::optional<WallTime> time = first_occurrence(message, {})) {
       set(subject.last, schedule_zone(message).empty() ? *time : message.time);
     }
-  } else if (headers.scheduler.empty()) {
-    erase(messages.first_of(subject));  // an ordinary message on its subject stops a schedule
+  } else {
+    erase(messages.first_of(subject));  // any other message on its subject stops a schedule
   }
   const StreamSubject* const origin =
       headers.scheduler.empty() ? nullptr : messages.subjects().find(headers.scheduler);
