@@ -56,43 +56,22 @@ def accounts_of(number, limits, imports):
     return {name: owner, f"GUEST{number}": {"users": users, "imports": imported}}
 
 
-class Deployment(contextlib.ExitStack):
-    def __init__(self, binary, topology):
+class ServerSet(contextlib.ExitStack):
+    """Servers that start, reload and stop together."""
+
+    WRAP = ["env", "GOMAXPROCS=1", "GOGC=400"]  # nats-server races less and costs less
+
+    def __init__(self):
         super().__init__()
-        self.topology = topology
         self.addCleanup = self.callback  # Node expects this and the workspace of a test case
         self.workspace = self.enter_context(sp.Workspace("rubus-differential-"))
-        wrap = ["env", "GOMAXPROCS=1", "GOGC=400"]  # nats-server races less and costs less
-        self.nodes = [Node(self, f"n{number + 1}", binary, wrap=wrap)
-                      for number in range(topology.nodes)]
-
-    def configure(self, limits):
-        accounts = {"$SYS": {"users": [{"user": SYSTEM_USER, "password": SYSTEM_USER}]}}
-        for number, each in enumerate(limits):
-            accounts |= accounts_of(number, each, self.topology.imports)
-        for node in self.nodes:
-            top = (f'jetstream {{ store_dir: "{self.workspace.file(node.name)}", '
-                   f"max_mem: 1GB, max_file: 1GB }}\naccounts: {json.dumps(accounts, indent=1)}\n")
-            top += "authorization { timeout: 60 }\n"  # a loaded machine can miss the default
-            if node.is_rubus:
-                top += f"shards: {self.topology.shards}\n"
-            node.configure(routes=[each.url for each in self.nodes], top=top,
-                           cluster="" if len(self.nodes) > 1 else None)
+        self.nodes = []
 
     def start(self):
         for node in self.nodes:
             node.launch()
         for node in self.nodes:
             node.server.wait_for("Server is ready", START_DEADLINE_S)
-
-    def health_problems(self):
-        """Ignores streams: a sequence whose stream is lost reports that itself."""
-        problems = []
-        for node in self.nodes if len(self.nodes) > 1 else ():
-            status, _, body = sp.http_get(node.monitor_port, "/healthz?js-meta-only=true")
-            if status != 200 or len(node.peers()) != len(self.nodes) - 1:
-                problems.append(f"{node.binary} {node.name}: {body}, routes to {node.peers()}")
-        return problems
 
     def stop(self):
         for node in self.nodes:
@@ -118,3 +97,40 @@ class Deployment(contextlib.ExitStack):
                     if not stat.read(64).rpartition(b") ")[2].startswith(b"S"):
                         return False
         return True
+
+
+class Deployment(ServerSet):
+    def __init__(self, binary, topology):
+        super().__init__()
+        self.topology = topology
+        self.nodes = [Node(self, f"n{number + 1}", binary, wrap=self.WRAP)
+                      for number in range(topology.nodes)]
+
+    def configure(self, limits):
+        accounts = {"$SYS": {"users": [{"user": SYSTEM_USER, "password": SYSTEM_USER}]}}
+        for number, each in enumerate(limits):
+            accounts |= accounts_of(number, each, self.topology.imports)
+        for node in self.nodes:
+            top = (f'jetstream {{ store_dir: "{self.workspace.file(node.name)}", '
+                   f"max_mem: 1GB, max_file: 1GB }}\naccounts: {json.dumps(accounts, indent=1)}\n")
+            top += "authorization { timeout: 60 }\n"  # a loaded machine can miss the default
+            if node.is_rubus:
+                top += f"shards: {self.topology.shards}\n"
+            node.configure(routes=[each.url for each in self.nodes], top=top,
+                           cluster="" if len(self.nodes) > 1 else None)
+
+    def health_problems(self):
+        """Ignores streams: a sequence whose stream is lost reports that itself."""
+        problems = []
+        for node in self.nodes if len(self.nodes) > 1 else ():
+            status, _, body = sp.http_get(node.monitor_port, "/healthz?js-meta-only=true")
+            if status != 200 or len(node.peers()) != len(self.nodes) - 1:
+                problems.append(f"{node.binary} {node.name}: {body}, routes to {node.peers()}")
+        return problems
+
+    def holds(self, server, number, stream):
+        """A replica that has moved away counts for its account until its server drops it."""
+        node = next(each for each in self.nodes if each.name == server)
+        details = node.server.get_json(f"/jsz?acc=OWNER{number}&streams=true")
+        return any(each["name"] == stream for account in details.get("account_details") or ()
+                   for each in account.get("stream_detail") or ())

@@ -1,5 +1,8 @@
 #!/usr/bin/env python3
-"""Sends the same random JetStream operations to Rubus and nats-server and compares the results."""
+"""Compares Rubus with nats-server on random JetStream operations and in generated networks.
+
+With --sequences or --networks, only that part runs.
+"""
 
 import argparse
 import multiprocessing
@@ -14,7 +17,10 @@ from pathlib import Path
 import sequence
 import transcript
 from deployment import TOPOLOGIES, sp
+from networks import check
 from search import Search
+
+SEQUENCES, NETWORKS = 5000, 100
 
 
 def parse_options():
@@ -22,23 +28,33 @@ def parse_options():
     add = parser.add_argument
     add("--server", default=os.environ.get("RUBUS"), help="the Rubus binary ($RUBUS)")
     add("--reference", default="nats-server", help="the nats-server binary")
-    add("--sequences", type=int, default=5000, help="in all topologies together (%(default)s)")
-    add("--seed", type=int, default=1, help="of the first sequence (%(default)s)")
+    add("--sequences", type=int, help=f"in all topologies together ({SEQUENCES})")
+    add("--networks", type=int, help=f"generated configurations ({NETWORKS})")
+    add("--tenant", type=int, action="append", help="only this one in a network; may be repeated")
+    add("--seed", type=int, default=1, help="of the first sequence and network (%(default)s)")
     add("--topology", action="append", choices=TOPOLOGIES, help="only this one; may be repeated")
     add("--theme", action="append", choices=sorted({each[2] for each in sequence.SETUPS}),
         help="only this one; may be repeated")
     add("--replay", type=Path, help="play the sequences of this file instead")
     add("--shrink", type=int, default=3, help="differences to shrink per topology (%(default)s)")
+    add("--examples", type=int, default=12, help="network differences in full (%(default)s)")
     add("--no-confirm", action="store_true", help="report differences without reproducing them")
     add("--verbose", action="store_true", help="count the listed differences that diverged")
-    add("--jobs", type=int, default=3, help="topologies that run at once (%(default)s)")
+    add("--jobs", type=int, default=3, help="topologies or networks at once (%(default)s)")
     add("--output", type=Path, default=Path("build/differential"), help="folder for findings")
     options = parser.parse_args()
     for flag in ("server", "reference"):
         if not shutil.which(getattr(options, flag) or ""):
             parser.error(f"--{flag} needs an executable file")
-    if options.sequences < 1 or options.jobs < 1:
-        parser.error("--sequences and --jobs need a positive number")
+    if any(each is not None and each < 1
+           for each in (options.sequences, options.networks, options.jobs)):
+        parser.error("--sequences, --networks and --jobs need a positive number")
+    has_sequences = options.sequences or options.topology or options.theme or options.replay
+    has_networks = options.networks or options.tenant
+    if has_sequences or not has_networks:
+        options.sequences = options.sequences or SEQUENCES
+    if has_networks or not has_sequences:
+        options.networks = options.networks or (1 if options.tenant else NETWORKS)
     return options
 
 
@@ -82,14 +98,18 @@ def main():
         tempfile.tempdir = "/dev/shm"  # fsync is not under test
     topologies = [TOPOLOGIES[name] for name in dict.fromkeys(options.topology or TOPOLOGIES)]
     shares = sum(each.share for each in topologies)
-    first, end = options.seed, options.seed + options.sequences
+    first, end = options.seed, options.seed + (options.sequences or 0)
     runs = []
     with ProcessPoolExecutor(options.jobs, multiprocessing.get_context("fork")) as pool:
-        for topology in topologies:
+        for topology in topologies if options.sequences else ():
             count = (end - first) * topology.share // shares
             runs.append(pool.submit(run_topology, options, topology, range(first, first + count)))
             first, shares = first + count, shares - topology.share
+        networks = [pool.submit(check.check_seed, options, options.seed + index)
+                    for index in range(options.networks or 0)]
     found = sum(run.result() for run in runs)
+    if networks:
+        found += check.report([each.result() for each in networks], options.examples)
     print(f"{found} unlisted differences; {sum(os.times()[:4]):.0f} CPU-seconds")
     return int(found > 0)
 

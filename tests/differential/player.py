@@ -161,7 +161,9 @@ class Player:
                 group = reply.get("cluster", {})
                 if reply.get("error", {}).get("code") == 404 or (
                         group.get("leader") not in (None, pending[request]) and
-                        not group.keys() & {"replicas", "desired"}):
+                        not group.keys() & {"replicas", "desired"} and
+                        not self.deployment.holds(pending[request], request[0].number,
+                                                  request[1].split(".")[2])):
                     del pending[request]
         for session, _ in pending:
             session.abandon()

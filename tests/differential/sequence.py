@@ -124,6 +124,7 @@ class Generator(random.Random):
         self.copy = {}  # the configuration of the mirror or sourcing stream T
         self.published = 0
         self.steps = []
+        self.added_checks = 0  # steps that do not count, so that a seed keeps its operations
 
     def pick(self, *values):
         return self.choice(values)
@@ -185,7 +186,7 @@ def generate(seed, themes=(), length=28):
     chosen = [each for each in OPERATIONS
               if (not each[2] or theme in each[2]) and (each[1] >= 10 or g.chance(0.7))]
     for _ in range(10 * length):
-        if len(g.steps) < length:
+        if len(g.steps) - g.added_checks < length:
             g.run(g.weighted(chosen)[0])
     g.run(final_state)
     for function, probability in ENDINGS:

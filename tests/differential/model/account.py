@@ -39,6 +39,8 @@ class Account:
             self.cancel_pulls()
         elif step.event == "restart":
             self._restart()
+        for consumer in self._consumers() if step.event in ("step_down", "restart") else ():
+            consumer.has_lost_pending = consumer.has_lost_pending and None
         self._serve()
         prediction = self.client.finish_step(step)
         if step.event == "restart":  # whether the status of a pull arrives depends on timing

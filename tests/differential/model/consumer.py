@@ -49,7 +49,7 @@ class Consumer:
         self.pending, self.dead_letters = {}, {}
         self.delivered = self.floor = (0, sequence - 1)  # consumer and stream sequence
         self.has_delivered = self.has_acked = False
-        self.has_lost_pending = False  # its time is not replicated, so it may or may not show
+        self.has_lost_pending = False  # None if that happened under an earlier leader
 
     def select_last_per_subject(self):
         """After a reset by a client."""
@@ -88,9 +88,9 @@ class Consumer:
                     "last_active": "TIME" if is_active else None}
 
         repeated = len(self.dead_letters) + sum(p.deliveries > 1 for p in self.pending.values())
-        floor = position(self.floor, self.has_acked)
-        if self.has_lost_pending and not self.has_acked:
-            del floor["last_active"]
+        floor = position(self.floor, self.has_acked or self.has_lost_pending)
+        if self.has_lost_pending is None and not self.has_acked:
+            del floor["last_active"]  # the time of a loss is not logged, but a checkpoint has it
         return {"delivered": position(self.delivered, self.has_delivered), "ack_floor": floor,
                 "num_ack_pending": len(self.pending), "num_waiting": len(self.pulls),
                 "num_redelivered": 0 if self.config["max_deliver"] == 1 else repeated,
@@ -119,7 +119,7 @@ class Consumer:
                               reason="Unacknowledged message was deleted")
 
     def on_emptied(self):
-        self.has_lost_pending |= bool(self.pending)
+        self.has_lost_pending = bool(self.pending) or self.has_lost_pending
         self.pending, self.dead_letters, self.initial = {}, {}, []
         self.next = max(self.next, self.stream.last + 1)
         self.delivered = self.floor = (self.delivered[0], self.next - 1)

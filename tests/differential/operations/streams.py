@@ -165,6 +165,9 @@ def purge(g):
 
 @operation(3, "streams", "consumers")
 def delete_message(g):
+    """The error code depends on the first sequence, so the state is compared beforehand."""
+    g.added_checks += 1
+    yield api(f"STREAM.INFO.{g.stream}")
     yield api(f"STREAM.MSG.DELETE.{g.stream}",
               {"seq": g.stream_sequence(), "no_erase": g.chance(0.8)})
 

@@ -1,0 +1,135 @@
+"""The delivery rule as a model: who gets how many copies of one message.
+
+Each time a message enters an account, it reaches every site that a leaf connection joins to that
+account. Each subscriber and stream there gets it once, and so does one member of each queue group.
+The model knows nothing about servers, routes or interest.
+"""
+
+import collections
+import dataclasses
+
+ANSWER = "answer of "
+
+
+def matches(pattern, subject):
+    wanted, tokens = pattern.split("."), subject.split(".")
+    if wanted[-1] == ">":
+        wanted = wanted[:-1] + ["*"] * max(1, len(tokens) - len(wanted) + 1)
+    return len(wanted) == len(tokens) and all(
+        each in ("*", token) for each, token in zip(wanted, tokens, strict=True))
+
+
+def rename(rule, subject):
+    if rule.pattern.endswith(">"):
+        return rule.renamed[:-1] + subject[len(rule.pattern) - 1:]
+    return rule.renamed
+
+
+@dataclasses.dataclass(frozen=True)
+class Copy:
+    site: str
+    account: str
+    subject: str
+    path: tuple = ()  # (kind of step, description)
+    imports: tuple = ()
+    visited: tuple = ()
+    is_optional: bool = False
+
+    @property
+    def place(self):
+        return self.site, self.account, self.subject
+
+    @property
+    def last_step(self):
+        return next((kind for kind, _ in reversed(self.path) if kind != "mapping"), "client")
+
+    def step(self, kind, description, **changes):
+        moved = dataclasses.replace(self, path=(*self.path, (kind, description)),
+                                    visited=(*self.visited, self.place), **changes)
+        return dataclasses.replace(moved,
+                                   is_optional=moved.is_optional or moved.place in moved.visited)
+
+
+class Prediction:
+    """A receiver gets from `least` to `most` copies; `paths` has the way of its first.
+
+    Two kinds of copy are optional. One has come back to where it was, and may pass each import
+    twice. The other left a service import through a stream import, which depends on the servers.
+    """
+
+    def __init__(self, tenant, plan, probe):
+        self.tenant, self.plan, self.probe = tenant, plan, probe
+        self.least, self.most = collections.Counter(), collections.Counter()
+        self.paths, self.has_cycle = {}, False
+        self.entries = collections.deque([Copy(probe.site, probe.account, probe.subject)])
+        while self.entries:
+            copy = self.entries.popleft()
+            self.spread(self.mapped(copy) if copy.last_step in ("client", "service") else copy,
+                        came_from=None, served=set())
+
+    def allows(self, receiver, count):
+        return self.least[receiver] <= count <= self.most[receiver]
+
+    def mapped(self, copy):
+        domain = next(each.domain for each in self.tenant.sites if each.name == copy.site)
+        if domain and copy.subject.startswith(f"$JS.{domain}.API."):
+            return copy.step("domain", domain, subject=copy.subject.replace(f".{domain}.", ".", 1))
+        for each in self.plan.mappings:
+            if (each.site, each.account) == copy.place[:2] and matches(each.pattern, copy.subject):
+                subject = rename(each, copy.subject)
+                return copy.step("mapping", f"to {subject}", subject=subject)
+        return copy
+
+    def spread(self, copy, came_from, served):
+        self.deliver(copy, served)
+        for each in self.plan.imports if copy.last_step != "stream" else ():
+            if (each.site, each.source) == copy.place[:2] and matches(each.pattern, copy.subject):
+                self.pass_import(copy, each)
+        if copy.subject.startswith("$JS.API."):
+            return
+        leaves = [leaf for leaf, account in self.plan.links if account == copy.account]
+        for site in leaves if copy.site == "hub" else ["hub"] * (copy.site in leaves):
+            if site != came_from:
+                arrival = self.mapped(copy.step("leaf", f"link to {site}", site=site))
+                self.spread(arrival, copy.site, served)
+
+    def pass_import(self, copy, rule):
+        self.has_cycle |= rule in copy.imports
+        if copy.imports.count(rule) < 2:
+            subject = rename(rule, copy.subject)
+            self.entries.append(copy.step(
+                rule.kind, f"import to {rule.target} as {subject}", account=rule.target,
+                subject=subject, imports=(*copy.imports, rule),
+                is_optional=copy.is_optional or (copy.last_step, rule.kind) == ("service", "stream")
+            ))
+
+    def deliver(self, copy, served):
+        # A stream import carries no answer back, and a republished message has no reply subject.
+        is_answered = self.probe.is_request and not {"stream", "republish"} & dict(copy.path).keys()
+        stream = self.tenant.stream_at(copy.site, copy.account)
+        if copy.subject.startswith("$JS."):
+            if stream and copy.subject.startswith("$JS.API."):
+                self.add(ANSWER + stream.name, copy)
+            return
+        for each in self.plan.subscribers:
+            if ((each.site, each.account) == copy.place[:2] and matches(each.pattern, copy.subject)
+                    and each.name not in served):
+                served.add(each.name)
+                self.add(each.name, copy)
+                if is_answered and each.role != "observer":
+                    self.add(ANSWER + each.name, copy)
+        if stream and matches(stream.pattern, copy.subject):
+            self.add(stream.name, copy)
+            if is_answered:
+                self.add(ANSWER + "a stream", copy)  # an ack does not name its account
+            if any(each.name == "worker of " + stream.name for each in self.tenant.workers):
+                self.add("worker of " + stream.name, copy)
+                self.add("consumer of " + stream.name, copy)
+            if stream.republishes:
+                self.entries.append(
+                    copy.step("republish", f"by {stream.name}", subject="copy" + copy.subject[1:]))
+
+    def add(self, receiver, copy):
+        self.most[receiver] += 1
+        self.least[receiver] += not copy.is_optional
+        self.paths.setdefault(receiver, copy.path)
