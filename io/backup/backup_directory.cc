@@ -79,6 +79,31 @@ BackupDirectory::BackupDirectory(std::filesystem::path root, Access access)
   if (std::filesystem::exists(root_ / manifests_folder)) {
     load();
   }
+  if (access == Access::write) {
+    mark_lost_manifest();
+  }
+}
+
+// An interrupted run leaves archives with the next number. A higher one shows that manifests are
+// lost. An empty manifest counts as damaged, and so keeps their archives until someone removes it.
+void BackupDirectory::mark_lost_manifest() {
+  std::uint64_t highest = next_number();
+  std::string name;
+  for (const std::filesystem::path& stream : subfolders_of(root_ / archives_folder)) {
+    for (const std::filesystem::path& folder : subfolders_of(stream)) {
+      const std::string own = folder.filename().string();
+      if (const std::uint64_t number = generation_number(own).value_or(0); number > highest) {
+        highest = number;
+        name = own.substr(0, own.find('Z') + 1);
+      }
+    }
+  }
+  if (!name.empty()) {
+    const std::filesystem::path manifest = root_ / manifests_folder / (name + ".json");
+    write_backup_file(manifest, {});
+    damaged_.push_back(manifest.string());
+    last_damaged_number_ = highest;
+  }
 }
 
 void BackupDirectory::load() {

@@ -57,6 +57,7 @@ class BackupDirectory {
 
  private:
   void load();
+  void mark_lost_manifest();
   void keep_last_archives(std::vector<bool>& keeps);
   void remove_manifest(const std::string& name) const;
   void remove_unused_folders() const;

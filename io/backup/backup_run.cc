@@ -254,6 +254,11 @@ class BackupRun {
   }
 
   void describe_vanished() {
+    for (const std::string& name : settings_.forgotten) {
+      if (std::ranges::count(generation_.released, name, &ReleasedStream::name) == 0) {
+        remark("backup", "--forget: there is no vanished stream " + visible_text(name));
+      }
+    }
     for (const VanishedStream& vanished : generation_.vanished) {
       const std::string& name = vanished.stream.name;
       const char* const cause = settings_.skipped.contains(name) ? "skipped"
@@ -264,7 +269,8 @@ class BackupRun {
                            number_text(days_left(vanished, settings_.retention)) +
                            " days; restore it, or release it with --forget");
       if (const std::string& damage = directory_.damage_of(vanished.stream); !damage.empty()) {
-        remark("backup", visible_text(name + ": its last archive is damaged: " + damage));
+        remark("backup",
+               visible_text(name) + ": its last archive is damaged: " + visible_text(damage));
       }
     }
   }

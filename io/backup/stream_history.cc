@@ -32,7 +32,7 @@ bool lacks_identity(const SavedStream& stream) {
 
 // Release 0.2.0 recorded the sequences only in backup.json.
 SavedStream with_sequences(SavedStream stream, const BackupDirectory& directory) {
-  if (stream.last_sequence == 0 && stream.lineage.empty()) {
+  if (stream.last_message_sequence == 0 && stream.lineage.empty()) {
     try {
       const boost::json::object saved = read_saved_metadata(directory.path_of(stream));
       const boost::json::object& state = object_of(saved, "state");

@@ -1,6 +1,7 @@
 """A message that moves between streams during a backup or a restore is never in neither."""
 
 import contextlib
+import json
 import re
 import socket
 import threading
@@ -144,6 +145,25 @@ class Consistency(GenerationsCase):
         sp.wait_until(lambda: self.payloads(client, "COPY") == {"copied", "waiting", "new"},
                       "every message in the copy", 60)
         self.assertEqual(list(self.folder.glob("replaced-*")), [])
+
+    def test_a_mirror_skips_nothing_after_a_restore(self):
+        node, = self.servers(rubus())
+        client = node.connect()
+        for name, retention in (("LOG", "limits"), ("QUEUE", "workqueue")):
+            self.add_stream(client, name, retention=retention)
+            self.add_stream(client, f"OF_{name}", subjects=[], mirror={"name": name})
+
+        def publish(client, text="old"):
+            for name in ("LOG", "QUEUE"):
+                request = json.dumps({"seq": self.put(client, f"{name}.a", text)["seq"]})
+                self.ask(client, f"STREAM.MSG.GET.OF_{name}", request,
+                         until=lambda answer: "message" in answer)
+                self.assertIn(text, self.payloads(client, f"OF_{name}"))
+        self.run_between("backup", node, "SNAPSHOT", lambda: publish(client))
+        publish(self.restored(), "new")
+        publish(client)
+        self.run_tool("restore", node, "--overwrite", "--stream=LOG", "--stream=QUEUE")
+        publish(client, "new")
 
 
 if __name__ == "__main__":

@@ -73,6 +73,8 @@ class VanishedStreams(ProtectionCase):
                              "GONE: vanished; .*\n.*NEW: vanished and was created again")
             self.assertEqual((self.archives("GONE"), self.archives("NEW")), (1, 2))
         self.assertEqual(self.reported(client), "2")
+        self.assertRegex(node.server.get("/metrics")[2],
+                         r'\nrubus_backup_vanished_streams{account="\$G".*} 2\n')
         for day in range(10, 14):
             output = self.run_tool("backup", node, *flags, env=on_day(day))
         self.assertNotIn("vanished", output)
@@ -87,7 +89,8 @@ class VanishedStreams(ProtectionCase):
         self.assertEqual(self.reported(client), "0")
         self.assertNotIn("GONE", self.run_tool("backup", node, "--skip=SKIPPED", *ONLY_LAST))
         self.assertEqual((self.archives("GONE"), self.archives("SKIPPED")), (0, 1))
-        self.assertIn("SKIPPED: unchanged", self.run_tool("backup", node))
+        self.assertRegex(self.run_tool("backup", node, "--forget=STAYS"),
+                         "(?s)SKIPPED: unchanged.*no vanished stream STAYS")
         self.assertEqual(self.manifests()[4]["vanished"] + self.manifests()[4]["released"], [])
 
     def test_a_restored_stream_is_the_same_stream(self):
@@ -169,6 +172,21 @@ class FailedRuns(ProtectionCase):
         flip_a_bit(manifest, manifest.read_text().index('"A/') + 3)
         self.assertIn("is damaged", self.run_tool("backup", node, *ONLY_LAST))
         self.assertTrue(archive.exists())
+
+    def test_lost_manifests_cost_no_archive(self):
+        node, client = self.with_streams("A", "B")
+        for _ in range(2):
+            self.put(client, "A.a")
+            self.run_tool("backup", node)
+        archives = [self.saved(name) for name in "AB"]
+        shutil.rmtree(self.folder / "generations")
+        self.must(client, "STREAM.DELETE.B")
+        for _ in range(2):
+            self.assertIn("is damaged", self.run_tool("backup", node, *ONLY_LAST))
+        self.assertEqual([each.exists() for each in archives], [True, True])
+        min(self.folder.glob("generations/*.json")).unlink()
+        self.run_tool("backup", node, *ONLY_LAST)
+        self.assertEqual([each.exists() for each in archives], [False, False])
 
 
 class Clocks(ProtectionCase):

@@ -9,6 +9,7 @@ action=$1 folder=$2 remote=$3
 case $remote in *: | */) prefix=$remote ;; *) prefix=$remote/ ;; esac
 # Otherwise rclone tries to create the bucket before it writes, which a restricted key may not.
 export LC_ALL=C RCLONE_S3_NO_CHECK_BUCKET="${RCLONE_S3_NO_CHECK_BUCKET:-true}"
+unset RCLONE_PROGRESS # it would mix with the output that this script reads
 name='[-0-9A-Za-z_]+'
 nl='
 '
@@ -37,9 +38,9 @@ entries_of() {
     sed -E 's/^"folder":"([^"]*)","checksum":"([^"]*)".*:([0-9]+)$/\1:\2:\3/'
 }
 
-# What the volume needs of a manifest. Only the newest one keeps vanished streams.
+# The newest manifest lists the vanished streams, except those of one that no backup has seen yet.
 needed_entries_of() {
-  if [ "$1" = "$newest" ]; then entries_of "$1" all; else entries_of "$1"; fi
+  if has "$newest$nl$fetched" "$1"; then entries_of "$1" all; else entries_of "$1"; fi
 }
 
 has_archive() { # FILES FOLDER
@@ -84,6 +85,7 @@ fetch_manifests() {
       say "$there/$manifest is damaged"
     else
       mv "$here/incoming" "$here/$manifest" || fail "cannot write $here/$manifest"
+      fetched=$fetched$manifest$nl
     fi
   done
   rm -f "$here/incoming"
@@ -188,7 +190,7 @@ local_accounts() {
 }
 
 choose_account() {
-  here=$folder/$1 there=$prefix$1
+  here=$folder/$1 there=$prefix$1 fetched=''
   offsite=$(echo "$listing" | sed -n "s|^$1/||p")
 }
 
