@@ -142,11 +142,16 @@ class Run(ServerSet):
                 for client in self.clients.values():
                     client.send("PING\r\n")
                 received = sum(self.receive(client) for client in self.clients.values())
-                sp.wait_until(lambda: self.is_idle() and self.is_idle(), "idle servers", 1)
+                sp.wait_until(lambda: self.is_idle() and self.is_idle(), "idle servers", 0.05)
                 quiet_passes = 0 if received else quiet_passes + 1
             except AssertionError:
                 self.is_idle()  # raises if a server has exited
                 quiet_passes = 0
+            except (ConnectionEnded, ConnectionError):
+                self.is_idle()
+                if any("Slow Consumer" in node.server.log() for node in self.nodes):
+                    raise Circling(None) from None
+                raise AssertionError("a server closed a client") from None
             if self.cpu_seconds() > cpu_limit:
                 raise Circling(None)
 
@@ -158,10 +163,7 @@ class Run(ServerSet):
     def receive(self, client):
         due, count = client.pongs + 1, 0
         while client.pongs < due:
-            try:
-                client.read_one()
-            except ConnectionEnded as error:
-                raise OSError(f"a client was closed: {error}") from error
+            client.read_one()
             for message in client.take():
                 self.count(client, message)
                 count += 1
