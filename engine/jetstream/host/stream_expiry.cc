@@ -9,8 +9,8 @@ namespace rubus {
 
 void StreamExpiry::expire() {
   constexpr std::size_t per_step_max = 5'000;  // some milliseconds on a small machine
-  const ExpiredEntry entry{
-      future_messages_.take_expired(stream_, step_.wall, step_.now, per_step_max)};
+  const WallTime wall = clock_.read(stream_, step_.wall, step_.now);
+  const ExpiredEntry entry{future_messages_.take_expired(stream_, wall, step_.now, per_step_max)};
   if (entry.sequences.empty()) {
     return;
   }
@@ -20,14 +20,15 @@ void StreamExpiry::expire() {
 }
 
 Instant StreamExpiry::next_due() {
-  future_messages_.observe(stream_, step_.wall, step_.now);
+  const WallTime wall = clock_.read(stream_, step_.wall, step_.now);
+  future_messages_.observe(stream_, wall, step_.now);
   if (!stream_.messages().pages().wanted().empty()) {
     return Instant::never();  // the stream looks again when the pages arrive
   }
-  Instant due = future_messages_.next_due(stream_);
+  Instant due = std::min(future_messages_.next_due(stream_), clock_.catches_up_at());
   if (const std::optional<WallTime> expiry = stream_.next_expiry()) {
     // At most an hour from now, because the wall clock may be set.
-    due = std::min(due, step_.now + std::min(*expiry - step_.wall, seconds(3600)));
+    due = std::min(due, step_.now + std::min(*expiry - wall, seconds(3600)));
   }
   return due;
 }

@@ -8,6 +8,7 @@
 
 #include "engine/jetstream/host/publish_admission.h"
 #include "engine/jetstream/host/stream_writer.h"
+#include "engine/stream/expiry_clock.h"
 #include "engine/stream/future_messages.h"
 
 namespace rubus {
@@ -30,6 +31,7 @@ class StreamExpiry {
   Stream& stream_;
   StreamWriter& writer_;
   PublishAdmission& admission_;
+  ExpiryClock clock_;
   FutureMessages future_messages_;
 };
 

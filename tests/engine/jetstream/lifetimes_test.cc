@@ -84,6 +84,24 @@ TEST_F(Lifetimes, a_boot_in_the_past_does_not_age_stored_messages) {
   EXPECT_EQ(state("first_seq"), 1);
 }
 
+TEST_F(Lifetimes, messages_of_a_stale_boot_outlive_the_jump_of_the_clock) {
+  stage->shard.set_clock_error(year * -1);
+  stage->add_stream("S", R"(,"max_age":20000000000,"allow_msg_ttl":true)");
+  stage->ask("S.stale", "x");
+  put("S.stale", "Nats-TTL: 10");
+  stage->shard.advance(seconds(2));
+  stage->shard.set_clock_error({});
+  put("S.right", "Nats-TTL: 2");
+  stage->shard.advance(seconds(1));
+  EXPECT_EQ(state("messages"), 3);
+  stage->shard.advance(seconds(2));
+  EXPECT_EQ(state("messages"), 2);
+  stage->shard.advance(seconds(6));
+  EXPECT_EQ(state("messages"), 1);
+  stage->shard.advance(seconds(10));
+  EXPECT_EQ(state("messages"), 0);
+}
+
 TEST_F(Lifetimes, ttls_and_the_duplicate_window_hold_across_a_clock_correction) {
   stage->add_stream("S", R"(,"allow_msg_ttl":true,"duplicate_window":2000000000)");
   stage->shard.set_clock_error(year);
