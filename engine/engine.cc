@@ -432,6 +432,8 @@ void Engine::on(const JobDone& done) {
   connections_.with_peer(connection, [&done](auto& peer) {
     if constexpr (std::is_same_v<decltype(peer), LeafSession&>) {
       peer.on_signed(done);
+    } else if (done.result == job_not_run) {
+      peer.close("the server was too busy to check its password", false);
     } else {
       peer.on_job_done(done.accepted);
     }

@@ -90,8 +90,8 @@ void SessionLink::on_live_retained(std::string_view subject, std::string_view pa
   static_cast<mqtt_state::Link*>(this)->on_live_retained(subject, payload);
 }
 
-void SessionLink::close(SessionEnd end, std::optional<std::uint32_t> expiry) {
-  static_cast<mqtt_state::Link*>(this)->close(end, expiry);
+void SessionLink::close(SessionEnd end, std::optional<std::uint32_t> expiry, Duration silence) {
+  static_cast<mqtt_state::Link*>(this)->close(end, expiry, silence);
 }
 
 SessionLink& SessionLinks::open(Account& account, const SessionRequest& request,

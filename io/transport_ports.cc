@@ -50,6 +50,10 @@ void TransportPorts::configure(const ServerConfig& config, const TlsContexts& tl
     mqtt.kind = ConnectionKind::mqtt;
     mqtt.tls = tls.mqtt[at];
     mqtt.timeout = options.mqtt_listener_at(at).tls.timeout;
+    if (options.mqtt_listener_at(at).is_mqtt_websocket) {
+      mqtt.timeout = mqtt.tls == nullptr ? seconds(10) : mqtt.timeout;
+      mqtt.read_head = websocket::answer_mqtt_upgrade;
+    }
     mqtt_plans_.push_back(std::make_shared<const HandshakePlan>(std::move(mqtt)));
   }
 }
@@ -77,8 +81,11 @@ void TransportPorts::start(const ServerConfig& config, Adopt adopt) {
   }
   for (std::uint32_t at = 0; at < mqtt_.size(); ++at) {
     const ListenerConfig& own = config.mqtt_at(at);
-    log_.info(std::string("Listening for MQTT clients on ") +
-              (own.tls.present ? "tls://" : "mqtt://") +
+    const char* const plain =
+        config.engine.mqtt_listener_at(at).is_mqtt_websocket ? "ws://" : "mqtt://";
+    const char* const secure =
+        config.engine.mqtt_listener_at(at).is_mqtt_websocket ? "wss://" : "tls://";
+    log_.info(std::string("Listening for MQTT clients on ") + (own.tls.present ? secure : plain) +
               host_port_text(own.address.host, mqtt_[at].port()));
     mqtt_[at].start(
         "MQTT",

@@ -24,6 +24,11 @@ bool is_closed_to_mqtt_users(std::string_view subject, AclAccess wanted) {
   return subject.starts_with("$JS.") || subject.starts_with("$KV.") || subject.starts_with("$O.");
 }
 
+bool is_inbox(std::string_view name, char separator) {
+  const std::string_view first = name.substr(0, name.find(separator));
+  return first == "_INBOX" || first == "_R_";
+}
+
 // Stops once the result is too long for a topic.
 std::string expand_acl_pattern(std::string_view pattern, const AclClient& client) {
   std::string filter;
@@ -46,7 +51,7 @@ TopicAcl::TopicAcl(const MosquittoAccess& access, const AclClient& client)
   const auto user_of = [](const AclRule& rule) { return std::string_view(rule.user); };
   for (auto at = std::ranges::lower_bound(access.rules, client.user, {}, user_of);
        at != access.rules.end() && at->user == client.user; ++at) {
-    add(at->filter, at->access, false);
+    add(at->filter, *at, false);
   }
   add_patterns(access.patterns, client);
 }
@@ -61,16 +66,17 @@ void TopicAcl::add_patterns(const std::vector<AclRule>& patterns, const AclClien
     const bool has_user = rule.filter.find("%u") != std::string::npos;
     const bool has_client_id = rule.filter.find("%c") != std::string::npos;
     if ((!has_user || !client.user.empty()) && (!has_client_id || client.client_id.has_value())) {
-      add(expand_acl_pattern(rule.filter, client), rule.access, has_client_id);
+      add(expand_acl_pattern(rule.filter, client), rule, has_client_id);
     }
   }
 }
 
 // Rules apply to the topics of messages, so one for "$share/..." matches nothing.
-void TopicAcl::add(std::string_view filter, AclAccess access, bool has_client_id) {
+void TopicAcl::add(std::string_view filter, const AclRule& rule, bool has_client_id) {
   std::optional<mqtt::ParsedFilter> parsed = mqtt::parse_filter(filter);
   if (parsed.has_value() && parsed->group.empty()) {
-    entries_.push_back({std::move(parsed->subject), access, has_client_id});
+    entries_.push_back(
+        {std::move(parsed->subject), rule.access, has_client_id, is_inbox(rule.filter, '/')});
   }
 }
 
@@ -78,9 +84,12 @@ bool TopicAcl::grants(std::string_view subject, AclAccess wanted, bool uses_clie
   if (is_mqtt_only_ && is_closed_to_mqtt_users(subject, wanted)) {
     return false;
   }
+  // Responses can carry the messages of any topic.
+  const bool reads_inbox = wanted == AclAccess::read && is_inbox(subject, '.');
   for (const Entry& entry : entries_) {
-    const bool decides = entry.access == AclAccess::deny || entry.access == wanted ||
-                         entry.access == AclAccess::readwrite;
+    const bool is_granting = (entry.access == wanted || entry.access == AclAccess::readwrite) &&
+                             (!reads_inbox || entry.names_inbox);
+    const bool decides = entry.access == AclAccess::deny || is_granting;
     if (decides && (uses_client_id || !entry.has_client_id) &&
         acl_entry_matches(entry.subject, subject)) {
       return entry.access != AclAccess::deny;

@@ -3,6 +3,7 @@
 // The first of these that matches a topic decides: a `topic deny` of the user, another `topic` rule
 // of the user that grants the access, a `pattern deny`, another `pattern` that grants it. Without a
 // match the topic is denied. A leading wildcard matches no topic that begins with '$'.
+// The inboxes of NATS clients can be read only by a rule that names them without %u or %c.
 #pragma once
 
 #include <cstdint>
@@ -36,9 +37,10 @@ class TopicAcl {
     std::string subject;
     AclAccess access = AclAccess::deny;
     bool has_client_id = false;
+    bool names_inbox = false;
   };
 
-  void add(std::string_view filter, AclAccess access, bool has_client_id);
+  void add(std::string_view filter, const AclRule& rule, bool has_client_id);
   void add_patterns(const std::vector<AclRule>& patterns, const AclClient& client);
   bool grants(std::string_view subject, AclAccess wanted, bool uses_client_id) const;
 

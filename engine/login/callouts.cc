@@ -80,7 +80,7 @@ bool Callouts::on_job_done(const JobDone& done) {
     return true;
   }
   if (!done.accepted) {
-    finish(*request, done.result.empty() ? "the server was too busy" : done.result);
+    finish(*request, done.result.empty() ? job_not_run : done.result);
   } else if (request->stage == Stage::verifying) {
     request->outcome.token = done.result;
     finish(*request, {});
@@ -149,7 +149,7 @@ bool Callouts::on_response(const Account& account, const PublishCommand& message
                                 std::string(payload),
                                 outcome.was_encrypted ? request->service_key : std::string(),
                                 {}})) {
-    outcome.error = "too many concurrent authentication attempts";
+    outcome.error = job_not_run;
   }
   if (!outcome.error.empty()) {
     schedule(*request, step_.now + nanoseconds(1));

@@ -71,6 +71,7 @@ struct Login::Attempt {
   bool has_signed_nonce = false;
   std::string callout_account;  // once set, `claims` come from the service in that account
   std::optional<CalloutOutcome> callout_outcome;  // while the zone of its user is loaded
+  std::string overload;                           // why the server cannot decide; empty: it can
   std::string zone_name;
   std::string zone;  // the result of the job for `zone_name`
 };
@@ -145,7 +146,7 @@ LoginStatus Login::begin(LoginRequest request) {
   attempt_->check = Attempt::Check::deferred_token;
   return conclude(reserve(1024 + 3 * attempt_->token.size()) && logins_.defer(connection_)
                       ? LoginStatus::pending
-                      : refuse("too many concurrent authentication attempts"));
+                      : give_up("too many concurrent authentication attempts"));
 }
 
 LoginStatus Login::check_configured() {
@@ -193,7 +194,7 @@ LoginStatus Login::check_token(const std::string& token) {
   }
   if (!reserve(1024 + 4 * token.size() + 64 * claims->tags.size() +
                permission_bytes(claims->rights.permissions))) {
-    return refuse("the memory budget is used up");
+    return give_up("the memory budget is used up");
   }
   attempt_->claims = *std::move(claims);
   attempt_->check = Attempt::Check::token_signature;
@@ -256,7 +257,7 @@ LoginStatus Login::check_account() {
 LoginStatus Login::wait_for(Job job) {
   return logins_.submit(std::move(job), connection_)
              ? LoginStatus::pending
-             : refuse("too many concurrent authentication attempts");
+             : give_up("too many concurrent authentication attempts");
 }
 
 LoginStatus Login::load_time_zone(std::string name) {
@@ -271,14 +272,21 @@ ConnectAttempt Login::connect_attempt() const {
 }
 
 void Login::keep_job_result(const std::string& result) {
-  if (attempt_ != nullptr && attempt_->check == Attempt::Check::time_zone) {
+  if (attempt_ != nullptr && result == job_not_run) {
+    attempt_->overload = result;
+  } else if (attempt_ != nullptr && attempt_->check == Attempt::Check::time_zone) {
     attempt_->zone = result;
   }
 }
 
 void Login::on_job_done(const JobDone& done) {
   ensure(attempt_ != nullptr, "only a pending login has a job");
-  report(conclude(continue_after_job(done.accepted)));
+  if (attempt_->overload.empty()) {
+    report(conclude(continue_after_job(done.accepted)));
+    return;
+  }
+  logins_.step.log(LogLevel::warning, "Login not checked: " + attempt_->overload);
+  end({"Authentication Timeout", CloseReason::authentication_timeout});
 }
 
 LoginStatus Login::continue_after_job(bool accepted) {
@@ -343,7 +351,7 @@ LoginStatus Login::call_out(const CalloutOptions& service) {
   };
   return logins_.callouts.start(connection_, service, std::move(claims), on_outcome)
              ? LoginStatus::pending
-             : refuse("too many concurrent authentication attempts");
+             : give_up("too many concurrent authentication attempts");
 }
 
 // The settings in force now decide, not those at the time of the request.
@@ -353,6 +361,9 @@ LoginStatus Login::check_callout(const CalloutOutcome& outcome) {
   const std::optional<CalloutOptions> service = callout_of(home);
   if (!service.has_value() || service->account != attempt_->callout_account) {
     return refuse("auth callout: the settings changed during the request");
+  }
+  if (outcome.error == job_not_run) {
+    return give_up(outcome.error);
   }
   std::string error = outcome.error;
   std::optional<UserClaims> claims =
@@ -366,7 +377,7 @@ LoginStatus Login::check_callout(const CalloutOutcome& outcome) {
     return reserve(1024 + outcome.token.size() +
                    permission_bytes(attempt_->claims.rights.permissions))
                ? check_account()
-               : refuse("the memory budget is used up");
+               : give_up("the memory budget is used up");
   }
   if (claims->rights.zone != attempt_->zone_name) {
     attempt_->callout_outcome = CalloutOutcome(outcome);
@@ -427,7 +438,7 @@ LoginStatus Login::admit_jwt(JwtUser user, const AccountClaims* account) {
   }
   if (!reserve(1024 + 2 * attempt_->token.size() + 3 * claims.name.size() +
                64 * claims.tags.size() + permission_bytes(user.user.permissions))) {
-    return refuse("the memory budget is used up");
+    return give_up("the memory budget is used up");
   }
   jwt_facts_ = std::make_shared<const JwtFacts>(
       JwtFacts{user.is_bearer ? std::string() : attempt_->token, claims.issuer, claims.name,
@@ -451,6 +462,13 @@ LoginStatus Login::refuse(std::string_view reason) {
     announce_callout_refusal(reason);
   }
   return LoginStatus::refused;
+}
+
+// Clients stop reconnecting after a refusal, so the attempt ends as a timeout in a later step.
+LoginStatus Login::give_up(std::string_view reason) {
+  attempt_->overload = reason;
+  logins_.deferred_.emplace_back(connection_, false);
+  return LoginStatus::pending;
 }
 
 // Every step of an attempt ends here.

@@ -2,7 +2,8 @@
 //
 // A session calls begin() with what the client presented. If the result is `pending`, the session
 // holds its input until the event `admitted` or `refused` arrives. Afterwards Login reports expiry,
-// revocation and new permissions. Events never arrive inside begin() or during a fan-out.
+// revocation and new permissions. A server that is too busy to decide reports `ended` instead of
+// `refused`. Events never arrive inside begin() or during a fan-out.
 #pragma once
 
 #include <cstdint>
@@ -103,6 +104,7 @@ class Login {
   LoginStatus admit_configured(const User* user);
   LoginStatus admit_jwt(JwtUser user, const AccountClaims* account);
   LoginStatus refuse(std::string_view reason);
+  LoginStatus give_up(std::string_view reason);
   LoginStatus conclude(LoginStatus status);
   void report(LoginStatus status);
   void recheck_configured();

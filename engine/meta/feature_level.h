@@ -50,6 +50,8 @@ inline constexpr FeatureLevel replicated_durability = 4;  // StreamConfig::durab
 inline constexpr FeatureLevel consumer_settings = 4;
 // OrderedPublish, Live and SyncRound, and the log changes that go with them.
 inline constexpr FeatureLevel ordered_mqtt = 4;
+// TimedRequest, WantsClock and DateWill, and the log changes WillDated and GatewayHeard.
+inline constexpr FeatureLevel dated_mqtt = 5;
 }  // namespace feature
 
 }  // namespace rubus

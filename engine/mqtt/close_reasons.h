@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "engine/mqtt/protocol.h"
+#include "engine/mqtt_state/session_link.h"
 #include "engine/seam/shard_snapshot.h"
 
 namespace rubus::mqtt {
@@ -49,6 +50,24 @@ constexpr Reason to_reason_code(CloseReason wanted) {
     }
   }
   return Reason::unspecified_error;
+}
+
+// Login ends with a timeout if the server was too busy to check the credentials.
+constexpr Reason login_end_code(CloseReason reason) {
+  return reason == CloseReason::authentication_timeout ? Reason::server_busy
+                                                       : Reason::not_authorized;
+}
+
+constexpr SessionEnd session_end_of(CloseReason reason) {
+  return reason == CloseReason::server_shutdown ? SessionEnd::server_shutdown
+                                                : SessionEnd::publish_will;
+}
+
+// The client may have died at any time after its last packet. One that has rebooted meanwhile
+// resets the old connection.
+constexpr bool is_noticed_late(CloseReason reason) {
+  return reason == CloseReason::stale_connection || reason == CloseReason::read_error ||
+         reason == CloseReason::write_error;
 }
 
 }  // namespace rubus::mqtt

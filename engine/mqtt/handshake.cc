@@ -1,4 +1,5 @@
 #include "engine/mqtt/handshake.h"
+#include "engine/mqtt/workspace.h"
 
 #include <algorithm>
 
@@ -10,6 +11,17 @@ namespace rubus::mqtt {
 Handshake::Handshake(const Nonce& entropy, ClientNumber number)
     : assigned_id_("auto-" + encode_digits(entropy, "0123456789abcdef", 4) + "-" +
                    number_text(number.value)) {}
+
+// A device on a weak radio link needs several retransmissions. Only a bounded number of
+// connections get that much time, so that silent sockets cannot use up max_connections.
+Duration Handshake::time_limit(const Authorization& rules, const ListenerOptions& listener,
+                               const StepContext& step) const {
+  constexpr Duration slow_device_time = seconds(30);
+  constexpr std::uint64_t slow_devices_max = 256;
+  const bool is_strict = overload.has_value() || listener.authentication_timeout > Duration() ||
+                         step.mqtt_workspace->statistics.awaiting_connect > slow_devices_max;
+  return is_strict ? rules.timeout : std::max(rules.timeout, slow_device_time);
+}
 
 MaybeError Handshake::read(const Packet& packet, StepContext& step) {
   bytes_ = Slice::copy_of(step.pool, packet.body);

@@ -19,6 +19,9 @@ class Handshake {
 
   Handshake(const Nonce& entropy, ClientNumber number);
 
+  // How long the client has to send CONNECT.
+  Duration time_limit(const Authorization& rules, const ListenerOptions& listener,
+                      const StepContext& step) const;
   MaybeError read(const Packet& packet, StepContext& step);
   // With the client identifier, keep-alive and alias maximum that the server has settled on.
   const Connect& connect() const { return connect_; }

@@ -26,10 +26,12 @@ bool LiveDelivery::is_for_others(const Filter& filter, const PublishCommand& pub
   if (!publish.reply.empty() && publish.reply.starts_with("$JS.ACK.")) [[unlikely]] {
     return has_wildcard(filter.subject());
   }
-  if (!filter.begins_with_wildcard) {
-    return false;
-  }
   const std::string_view subject = publish.subject;
+  if (!filter.begins_with_wildcard) {
+    // Otherwise any client could have a stream answer on a topic that the ACL file closes to it.
+    return publish.origin.kind <= OriginKind::output && session_.listener().mosquitto.is_enabled &&
+           !is_republished(publish) && !session_.awaits_response_on(subject);
+  }
   if (subject.starts_with('$')) {
     return true;
   }

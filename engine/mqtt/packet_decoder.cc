@@ -14,10 +14,14 @@ constexpr std::string_view disconnect_reasons =
     "\x9E\x9F\xA0\xA1\xA2";
 
 // MQTT 3.1 does not reserve the flags, and sets DUP on any packet that it repeats.
-FieldReader open_packet(const Packet& packet, Version version, unsigned flags) {
-  FieldReader reader(packet.body);
+void require_flags(FieldReader& reader, const Packet& packet, Version version, unsigned flags) {
   reader.require(packet.flags() == flags || version == Version::v3_1, Reason::malformed_packet,
                  "the reserved flags of the fixed header are wrong");
+}
+
+FieldReader open_packet(const Packet& packet, Version version, unsigned flags) {
+  FieldReader reader(packet.body);
+  require_flags(reader, packet, version, flags);
   return reader;
 }
 
@@ -107,9 +111,10 @@ FilterOptions read_filter_options(FieldReader& reader, Version version, std::uin
 }  // namespace
 
 MaybeError decode(const Packet& packet, Connect& connect) {
-  FieldReader reader = open_packet(packet, Version::v3_1_1, 0);
+  FieldReader reader(packet.body);
   read_protocol(reader, connect);
   const Version version = connect.limits.version;
+  require_flags(reader, packet, version, 0);
   const unsigned flags = reader.byte();
   const bool has_will = (flags & 0x04U) != 0;
   const bool has_password = (flags & 0x40U) != 0;

@@ -36,6 +36,7 @@ Session::Session(SessionContext& context, const ConnectionOpened& opened, Client
 
 void Session::open() {
   log(LogLevel::debug, "Client connection created");
+  ++statistics().awaiting_connect;
   apply_limits();
   memory_.set(connection_bytes + (transport_ == nullptr ? 0 : transport_->memory_bytes));
   if (!has_memory_for(0, "connection") || exceeds_max_connections()) {
@@ -45,12 +46,8 @@ void Session::open() {
       return;
     }
   }
-  // Without a login there is time for a device on a weak radio link to retransmit its CONNECT.
-  const Authorization& rules = login_.authorization();
-  const bool is_strict = rules.is_required() || handshake_->overload.has_value() ||
-                         listener().authentication_timeout > Duration();
   wire_.arm(TimerKind::authentication,
-            is_strict ? rules.timeout : std::max(rules.timeout, seconds(10)));
+            handshake_->time_limit(login_.authorization(), listener(), context_.step));
 }
 
 void Session::on_bytes(const Slice& bytes) {
@@ -219,7 +216,7 @@ MaybeError Session::on_disconnect(const Packet& packet) {
   }
   close_link(
       disconnect.reason == Reason::success ? SessionEnd::discard_will : SessionEnd::publish_will,
-      disconnect.session_expiry);
+      disconnect.session_expiry, Duration());
   end(CloseReason::client_closed, std::nullopt, true);
   return std::nullopt;
 }
@@ -230,6 +227,7 @@ MaybeError Session::on_connect(const Packet& packet) {
   }
   wire_.disarm(TimerKind::authentication);
   phase_ = Phase::authenticating;
+  --statistics().awaiting_connect;
   const MaybeError error = handshake_->read(packet, context_.step);
   const Connect& connect = handshake_->connect();
   client_ = connect.limits;
@@ -267,7 +265,7 @@ void Session::on_login(const LoginEvent& event) {
       apply_limits();
       return;
     case LoginEvent::Kind::ended:
-      end(event.end.reason, Error{Reason::not_authorized, event.end.error}, true);
+      end(event.end.reason, Error{login_end_code(event.end.reason), event.end.error}, true);
       return;
   }
 }
@@ -544,12 +542,13 @@ void Session::close(CloseReason reason, bool after_flush) {
       after_flush || (reason == CloseReason::slow_consumer_pending_bytes && outbound().empty()));
 }
 
-void Session::close_link(SessionEnd how, std::optional<std::uint32_t> expiry) {
+void Session::close_link(SessionEnd how, std::optional<std::uint32_t> expiry, Duration silence) {
   if (link_ != nullptr) {
     const bool has_will =
         phase_ == Phase::ready && (permissions_ == nullptr || will_subject_.empty() ||
                                    permissions_->may_publish(will_subject_));
-    std::exchange(link_, nullptr)->close(has_will ? how : SessionEnd::discard_will, expiry);
+    std::exchange(link_, nullptr)
+        ->close(has_will ? how : SessionEnd::discard_will, expiry, silence);
   }
 }
 
@@ -566,10 +565,10 @@ void Session::end(CloseReason reason, const MaybeError& told, bool after_flush) 
     statistics().refused_connections += phase_ == Phase::ready ? 0U : 1U;
   }
   statistics().connections -= phase_ == Phase::ready ? 1U : 0U;
+  statistics().awaiting_connect -= phase_ == Phase::awaiting_connect ? 1U : 0U;
   login_.cancel();
-  close_link(reason == CloseReason::server_shutdown ? SessionEnd::server_shutdown
-                                                    : SessionEnd::publish_will,
-             std::nullopt);
+  const Duration silence = context_.step.now - wire_.keepalive.last_input();
+  close_link(session_end_of(reason), std::nullopt, is_noticed_late(reason) ? silence : Duration());
   finish_close(reason, after_flush);
   outbox_.clear();
 }

@@ -154,7 +154,7 @@ class Session final : public ClientConnection, private SessionClient {
   void apply_limits();
   const TlsFacts* tls() const { return transport_ == nullptr ? nullptr : transport_->tls.get(); }
   void on_keep_alive_timer();
-  void close_link(SessionEnd how, std::optional<std::uint32_t> expiry);
+  void close_link(SessionEnd how, std::optional<std::uint32_t> expiry, Duration silence);
   void end(CloseReason reason, const MaybeError& told, bool after_flush);
   Statistics& statistics() const { return context_.step.mqtt_workspace->statistics; }
 

@@ -14,6 +14,7 @@ namespace rubus::mqtt {
 
 struct Statistics {
   std::uint64_t connections = 0;  // that received a successful CONNACK and are open
+  std::uint64_t awaiting_connect = 0;
   std::uint64_t refused_connections = 0;
   std::uint64_t invalid_packets = 0;
   std::array<std::uint64_t, 3> received{};  // by QoS

@@ -1,5 +1,5 @@
 // What gateways, coordinators and stream leaders send each other (ADR 58). Feature level 3,
-// and level 4 for what ADR 86 and 87 add.
+// level 4 for what ADR 86 and 87 add, and level 5 for ADR 111.
 #pragma once
 
 #include "engine/mqtt_state/codec.h"
@@ -14,6 +14,8 @@ inline constexpr std::size_t batch_commands_max = 2048;
 
 // The upper half identifies the server, the lower half its process. Never 0.
 using GatewayId = std::uint64_t;
+// Milliseconds on a gateway's clock, which starts at the time of day and is never set. 0: unknown.
+using GatewayTime = std::uint64_t;
 // Unique within a gateway. Never 0.
 using ConnectionNumber = std::uint64_t;
 
@@ -84,7 +86,7 @@ struct FetchRetained {
 struct OrderedPublish {
   Publish publish;
   std::uint64_t serial = 0;  // ascending within a gateway
-  std::uint64_t time = 0;    // when the client sent it, in milliseconds since 1970
+  GatewayTime time = 0;      // when the client sent it
   OriginKind origin = OriginKind::request;
   bool is_reply_restricted = true;
   static auto fields(auto& v) {
@@ -93,7 +95,7 @@ struct OrderedPublish {
 };
 struct TimedDisconnect {
   Disconnect disconnect;
-  std::uint64_t will_time = 0;  // of the connection's last publish
+  GatewayTime will_time = 0;  // when the client was last known to be alive
   static auto fields(auto& v) { return std::tie(v.disconnect, v.will_time); }
 };
 // For a connection that its gateway admitted during an outage. It never displaces a later one.
@@ -104,7 +106,7 @@ struct Adopt {
 // A retained message that could not be stored when it was published. It needs no session.
 struct Backfill {
   std::string message;  // an encoded StateMessage
-  std::uint64_t time = 0;
+  GatewayTime time = 0;
   std::uint64_t seen_sequence = 0;  // stream messages below it were stored before this one was sent
   static auto fields(auto& v) { return std::tie(v.message, v.time, v.seen_sequence); }
 };
@@ -114,9 +116,16 @@ struct Listen {
   static auto fields(auto& v) { return std::tie(v.wants_all); }
 };
 
+// The connection has ended. Its will must not replace a message retained after `time` (ADR 111).
+struct DateWill {
+  GatewayTime time = 0;
+  std::uint64_t seen_sequence = 0;  // the client's own retained messages lie below it
+  static auto fields(auto& v) { return std::tie(v.time, v.seen_sequence); }
+};
+
 using Action =
     std::variant<Connect, Disconnect, Publish, Release, Subscribe, Unsubscribe, Acknowledge, Resume,
-                 FetchRetained, OrderedPublish, TimedDisconnect, Adopt, Backfill, Listen>;
+                 FetchRetained, OrderedPublish, TimedDisconnect, Adopt, Backfill, Listen, DateWill>;
 
 // Null unless the action is a Publish or an OrderedPublish.
 inline const Publish* publish_of(const Action& action) {
@@ -224,8 +233,11 @@ struct Watermark {
 // The gateway may have missed Live events that cannot be replayed.
 struct Missed {};
 
+// The gateway may send TimedRequest and DateWill from now on.
+struct WantsClock {};
+
 using Notice = std::variant<Welcome, Outcome, BatchEnded, Deliver, SendPubrel, FetchProgress,
-                            Paused, Evicted, Live, Watermark, Missed>;
+                            Paused, Evicted, Live, Watermark, Missed, WantsClock>;
 struct Event {
   ConnectionNumber connection = 0;
   Notice notice;
@@ -246,6 +258,13 @@ struct Request {
     return std::tie(v.gateway, v.channel, v.epoch, v.received, v.batch, v.commands);
   }
 };
+// Lets the coordinator translate the gateway's times into its own monotonic time.
+struct TimedRequest {
+  Request request;
+  GatewayTime sent_at = 0;
+  static auto fields(auto& v) { return std::tie(v.request, v.sent_at); }
+};
+
 // Without events it answers a heartbeat. With channel 0 it asks for one.
 struct Frame {
   std::uint64_t channel = 0;
@@ -291,7 +310,8 @@ struct OutageNotice {
 
 struct Envelope {
   std::string_view account;
-  std::variant<Request, Frame, StoreRequest, StoreReply, SyncRound, OutageNotice> content;
+  std::variant<Request, Frame, StoreRequest, StoreReply, SyncRound, OutageNotice, TimedRequest>
+      content;
   static auto fields(auto& v) { return std::tie(v.account, v.content); }
 };
 

@@ -52,6 +52,12 @@ struct SessionDisconnected {
 };
 struct SessionRemoved {};
 struct WillCleared {};
+
+// The will is dropped if its topic gets a retained message with this sequence or a later one.
+struct WillDated {
+  std::uint64_t sequence = 0;
+  static auto fields(auto& v) { return std::tie(v.sequence); }
+};
 struct Enqueued {
   QueueItem item;
   std::vector<std::uint32_t> more_identifiers;
@@ -76,7 +82,7 @@ struct SessionChanged {
   SessionNumber session = 0;
   std::variant<SessionConnected, SessionDisconnected, SessionRemoved, WillCleared, Subscribe,
                Unsubscribe, Enqueued, Acknowledge, IncomingRecorded, Release, Discarded,
-               SendLimitRaised>
+               SendLimitRaised, WillDated>
       change;
   static auto fields(auto& v) { return std::tie(v.session, v.change); }
 };
@@ -112,7 +118,14 @@ struct GatewayLagging {
   static auto fields(auto& v) { return std::tie(v.gateway, v.is_lagging); }
 };
 
+// The gateway was alive when the stream's messages below this sequence had been stored.
+struct GatewayHeard {
+  GatewayId gateway = 0;
+  std::uint64_t sequence = 0;
+  static auto fields(auto& v) { return std::tie(v.gateway, v.sequence); }
+};
+
 using Change = std::variant<SessionCreated, SessionChanged, BatchApplied, GatewayRemoved, WillFired,
-                            WillPublished, LiveMessage, LiveSettled, GatewayLagging>;
+                            WillPublished, LiveMessage, LiveSettled, GatewayLagging, GatewayHeard>;
 
 }  // namespace rubus::mqtt_state

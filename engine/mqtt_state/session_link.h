@@ -118,7 +118,9 @@ class SessionClient {
 enum class SessionEnd : std::uint8_t {
   discard_will,
   publish_will,
-  server_shutdown,  // the will is published unless the client soon connects again
+  // The client is alive, so the will is published only if it does not soon connect again.
+  server_shutdown,
+  await_return,
 };
 
 // Only close() may be called before on_session_opened().
@@ -158,8 +160,8 @@ class SessionLink {
   void on_live_retained(std::string_view subject, std::string_view payload);
 
   // The last call; safe inside a fan-out. Earlier publishes still complete. `expiry` replaces the
-  // session's.
-  void close(SessionEnd end, std::optional<std::uint32_t> expiry);
+  // session's. The client may have been dead for as long as `silence`.
+  void close(SessionEnd end, std::optional<std::uint32_t> expiry, Duration silence);
 
  protected:
   ~SessionLink() = default;

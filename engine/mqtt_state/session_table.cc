@@ -30,6 +30,9 @@ void write_session(Encoder& out, const Session& session) {
   if (!session.is_connected()) {
     put(SessionDisconnected{session.disconnected_at, session.expiry, session.sent});
   }
+  if (session.will_sequence > 0) {
+    put(WillDated{session.will_sequence});
+  }
   if (session.send_limit > 0) {
     put(SendLimitRaised{session.send_limit});
   }
@@ -90,6 +93,9 @@ std::string SessionTable::snapshot() const {
     out.put(Change(BatchApplied{id, gateway.batch, gateway.verdicts}));
     if (gateway.is_lagging) {
       out.put(Change(GatewayLagging{id, true}));
+    }
+    if (gateway.heard_sequence > 0) {
+      out.put(Change(GatewayHeard{id, gateway.heard_sequence}));
     }
   }
   for (const auto& [number, session] : sessions_) {
@@ -217,6 +223,11 @@ bool SessionTable::execute(const GatewayLagging& change) {
   return true;
 }
 
+bool SessionTable::execute(const GatewayHeard& change) {
+  gateways_[change.gateway].heard_sequence = change.sequence;
+  return true;
+}
+
 bool SessionTable::execute(Session& session, const SessionConnected& change) {
   if (session.is_connected() || find(change.gateway, change.connection) != nullptr) {
     return false;
@@ -228,6 +239,8 @@ bool SessionTable::execute(Session& session, const SessionConnected& change) {
   session.expiry = change.expiry;
   session.will = change.will;
   session.will_delay = change.will_delay;
+  session.will_sequence = 0;
+  session.offline_since = Instant::never();
   list(session);
   return true;
 }
@@ -258,6 +271,11 @@ bool SessionTable::execute(Session& session, const WillCleared& /*change*/) {
   unlist(session);
   std::string().swap(session.will);
   list(session);
+  return true;
+}
+
+bool SessionTable::execute(Session& session, const WillDated& change) {
+  session.will_sequence = change.sequence;
   return true;
 }
 

@@ -26,6 +26,7 @@ struct Session {
   std::uint64_t disconnected_at = 0;  // milliseconds since 1970
   std::string will;
   std::uint32_t will_delay = 0;
+  std::uint64_t will_sequence = 0;  // see WillDated; 0: the will has no date
 
   // By filter. Of a session that is not persistent, only the shared ones.
   SortedMap<std::string_view, std::unique_ptr<FilterTable::Entry>> subscriptions;
@@ -41,7 +42,9 @@ struct Session {
   // Items below this position may have reached the client. Logged only at a disconnect.
   std::uint64_t sent = 0;
   std::uint64_t send_limit = 0;  // a replicated upper bound of `sent`, for the next leader
-  Instant progress_at;           // when the client last kept up; not replicated
+  // Not replicated: when the client last kept up, and when this server logged its disconnect.
+  Instant progress_at;
+  Instant offline_since = Instant::never();
 
   bool is_connected() const { return gateway != 0; }
   std::uint64_t end_position() const { return first_position + queue.size(); }
@@ -58,6 +61,7 @@ struct GatewayRecord {
   std::vector<Verdict> verdicts;
   SortedMap<ConnectionNumber, Session*> connections;
   bool is_lagging = false;
+  std::uint64_t heard_sequence = 0;  // see GatewayHeard; 0: unknown
 };
 
 class SessionTable {
@@ -112,10 +116,12 @@ class SessionTable {
   bool execute(const LiveMessage& change);
   bool execute(const LiveSettled& change);
   bool execute(const GatewayLagging& change);
+  bool execute(const GatewayHeard& change);
   bool execute(Session& session, const SessionConnected& change);
   bool execute(Session& session, const SessionDisconnected& change);
   bool execute(Session& session, const SessionRemoved& change);
   bool execute(Session& session, const WillCleared& change);
+  static bool execute(Session& session, const WillDated& change);
   bool execute(Session& session, const Subscribe& change);
   static bool execute(Session& session, const Unsubscribe& change);
   bool execute(Session& session, const Enqueued& change);

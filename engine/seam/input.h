@@ -122,6 +122,9 @@ struct TlsChanged {
   std::shared_ptr<const TlsFacts> facts;
 };
 
+// The result of a job that was never run. It says nothing about the credentials.
+inline constexpr char job_not_run[] = "the server was too busy";
+
 struct JobDone {
   JobTicket ticket;
   bool accepted = false;

@@ -49,6 +49,7 @@ struct MqttOptions {
   bool discards_new = false;                     // `discard: new`: a full queue refuses publishers
   Duration abandoned_session_expiry{};           // 0: never
   Duration sys_interval = seconds(10);           // 0: no $SYS/broker topics
+  bool acknowledge_from_memory = false;          // while the state cannot commit
 };
 
 }  // namespace rubus

@@ -110,7 +110,7 @@ void fields(V& visit, S& value) {
 template <class V, Of<ListenerOptions> S>
 void fields(V& visit, S& value) {
   auto& [enabled, host, port, tls, token, username, password, no_auth_user, authentication_timeout,
-         mosquitto] = value;
+         mosquitto, is_mqtt_websocket] = value;
   visit("enabled", enabled);
   visit("host", host);
   visit("port", port);
@@ -121,6 +121,7 @@ void fields(V& visit, S& value) {
   visit("no_auth_user", no_auth_user);
   visit("authentication_timeout", authentication_timeout);
   field_since(6, visit, "mosquitto", mosquitto);
+  field_since(7, visit, "is_mqtt_websocket", is_mqtt_websocket);
 }
 
 template <class V, Of<WebSocketOptions> S>
@@ -473,7 +474,7 @@ template <class V, Of<MqttOptions> S>
 void fields(V& visit, S& value) {
   auto& [max_keepalive, max_topic_alias, max_ack_pending, stream_replicas, max_queued_messages,
          max_queued_bytes, max_retained_messages, discards_new, abandoned_session_expiry,
-         sys_interval] = value;
+         sys_interval, acknowledge_from_memory] = value;
   visit("max_keepalive", max_keepalive);
   visit("max_topic_alias", max_topic_alias);
   visit("max_ack_pending", max_ack_pending);
@@ -484,6 +485,7 @@ void fields(V& visit, S& value) {
   visit("discards_new", discards_new);
   field_since(6, visit, "abandoned_session_expiry", abandoned_session_expiry);
   field_since(6, visit, "sys_interval", sys_interval);
+  field_since(7, visit, "acknowledge_from_memory", acknowledge_from_memory);
 }
 
 template <class V, Of<Options> S>

@@ -288,6 +288,7 @@ struct ListenerOptions {
   std::string no_auth_user;
   Duration authentication_timeout;  // 0: the server's
   MosquittoAccess mosquitto{};      // MQTT only
+  bool is_mqtt_websocket = false;   // an MQTT listener with `websocket: true`
 };
 
 struct WebSocketOptions {

@@ -209,6 +209,7 @@ void compare_listener(Refusal& refusal, const std::string& block, const Listener
   must_equal(refusal, block + " tls", old.tls.policy != TlsPolicy::off,
              fresh.tls.policy != TlsPolicy::off);
   must_equal(refusal, block + " verify_and_map", old.tls.map, fresh.tls.map);
+  must_equal(refusal, block + " websocket", old.is_mqtt_websocket, fresh.is_mqtt_websocket);
   must_equal(refusal, block + " no_auth_user", old.no_auth_user, fresh.no_auth_user);
   must_equal(refusal, block + " use_identity_as_username or use_subject_as_username",
              static_cast<std::int64_t>(old.mosquitto.certificate_name),

@@ -73,6 +73,10 @@ JobPool::~JobPool() {
 }
 
 void JobPool::submit(Job job, OnDone on_done) {
+  if (verified_.contains(job, now_monotonic())) {
+    on_done(JobDone{job.ticket, true});
+    return;
+  }
   std::unique_lock<std::mutex> lock(mutex_);
   waiting_.push_back({std::move(job), std::move(on_done), now_monotonic()});
   const bool is_help_needed = idle_ < waiting_.size() && threads_.size() < threads_max_;
@@ -81,7 +85,7 @@ void JobPool::submit(Job job, OnDone on_done) {
     const Order order = std::move(waiting_.back());
     waiting_.pop_back();
     lock.unlock();
-    order.on_done(JobDone{order.job.ticket, false});
+    order.on_done(JobDone{order.job.ticket, false, job_not_run});
     return;
   }
   changed_.notify_one();
@@ -101,7 +105,7 @@ bool JobPool::start_thread() {
   return true;
 }
 
-JobDone JobPool::perform(const Job& job) const {
+JobDone JobPool::perform(const Job& job) {
   if (secrets_ != nullptr && job.kind == JobKind::callout_request) {
     return sign_callout_request(*secrets_, job);
   }
@@ -112,7 +116,11 @@ JobDone JobPool::perform(const Job& job) const {
     const std::optional<TimeZone> zone = load_time_zone(job.secret, now_wall());
     return {job.ticket, zone.has_value(), zone.value_or(TimeZone()).encode()};
   }
-  return {job.ticket, run_job(job)};
+  const bool is_accepted = run_job(job);
+  if (is_accepted) {
+    verified_.add(job, now_monotonic());
+  }
+  return {job.ticket, is_accepted};
 }
 
 void JobPool::work() {
@@ -128,7 +136,12 @@ void JobPool::work() {
     waiting_.pop_front();
     const bool is_awaited = now_monotonic() - order.submitted <= waiting_max_;
     lock.unlock();
-    order.on_done(is_awaited ? perform(order.job) : JobDone{order.job.ticket, false});
+    if (verified_.contains(order.job, now_monotonic())) {
+      order.on_done(JobDone{order.job.ticket, true});
+    } else {
+      order.on_done(is_awaited ? perform(order.job)
+                               : JobDone{order.job.ticket, false, job_not_run});
+    }
     lock.lock();
   }
 }

@@ -5,8 +5,8 @@
 // taken in order; results arrive in whatever order they finish.
 //
 // Bound: an engine has at most 4,096 jobs under way, so at most that many per shard wait. A job
-// that has waited too long is refused without being worked on: whoever asked has left by now, and
-// those who have not would have to wait for its verdict.
+// that has waited too long ends as job_not_run: its client has left by now, and would delay the
+// others.
 #pragma once
 
 #include <condition_variable>
@@ -19,6 +19,7 @@
 #include "engine/base/time.h"
 #include "engine/seam/input.h"
 #include "engine/seam/output.h"
+#include "io/shard/verified_passwords.h"
 
 namespace rubus::io {
 
@@ -29,7 +30,7 @@ bool run_job(const Job& job);
 
 class JobPool {
  public:
-  // Called on a pool thread, or inside submit() if no thread could be started.
+  // Called on a pool thread, or inside submit() if the result needs none.
   using OnDone = std::function<void(JobDone)>;
 
   // `waiting_max`: longer than this nobody waits for a verdict.
@@ -53,11 +54,12 @@ class JobPool {
   };
 
   void work();
-  JobDone perform(const Job& job) const;
+  JobDone perform(const Job& job);
   bool start_thread();
 
   const std::size_t threads_max_;
   const ServerSecrets* const secrets_;
+  VerifiedPasswords verified_;
   std::mutex mutex_;
   std::condition_variable changed_;
   std::vector<std::thread> threads_;  // guarded by mutex_ until stopping_

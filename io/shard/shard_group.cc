@@ -28,10 +28,12 @@ constexpr std::size_t job_threads_max = 2;
 // Client libraries give a connect up after 2 s, so hardly anybody waits longer for a verdict; a
 // server whose clients are given more time to log in allows its checks as much.
 constexpr Duration job_waiting_least = seconds(5);
+constexpr Duration mqtt_job_waiting_least = seconds(30);  // MQTT libraries wait longer
 
 Duration job_waiting_max(const Options& options) {
-  return std::max({job_waiting_least, options.authorization.timeout,
-                   options.cluster.authentication_timeout, options.leaf.authentication_timeout});
+  return std::max({options.mqtt_listener.enabled ? mqtt_job_waiting_least : job_waiting_least,
+                   options.authorization.timeout, options.cluster.authentication_timeout,
+                   options.leaf.authentication_timeout});
 }
 
 // What a shard saves when an invariant fails.

@@ -19,6 +19,7 @@ namespace {
 // A slot pays for a TLS handshake, an HTTP head and its share of the waiting sockets.
 constexpr std::uint64_t handshake_slot_bytes = 128 * 1024;
 constexpr std::size_t waiting_per_slot = 32;
+constexpr Duration slot_time_max = seconds(8);  // while others wait; below the WebSocket timeout
 constexpr std::chrono::milliseconds slot_retry{50};
 constexpr std::chrono::microseconds slot_retry_per_waiter{100};
 
@@ -100,8 +101,9 @@ void HandshakePool::advance(const Handle& entry) {
     }
     entry->handshake = std::make_unique<Handshake>(entry->plan);
     // Slow peers must be able to finish, and stalled ones must go before the waiting time out.
-    entry->keeps_slot_until = std::chrono::steady_clock::now() +
-                              std::chrono::nanoseconds(entry->plan->timeout.nanoseconds / 2);
+    entry->keeps_slot_until =
+        std::chrono::steady_clock::now() +
+        std::chrono::nanoseconds(std::min(entry->plan->timeout / 2, slot_time_max).nanoseconds);
     start_deadline(entry);
     active_.splice(active_.end(), waiting_, entry->position);
   }

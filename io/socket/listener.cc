@@ -1,5 +1,6 @@
 #include "io/socket/listener.h"
 
+#include <net/if.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
@@ -26,16 +27,21 @@ constexpr std::int64_t rest_milliseconds_min = 10;
 constexpr std::int64_t rest_milliseconds_max = 1000;
 
 // 0 or the errno of the failed call; `call` names it.
-int bind_and_listen(int descriptor, const sockaddr* address, socklen_t size, const char*& call) {
+int bind_and_listen(int descriptor, const addrinfo& address, const std::string& device,
+                    const char*& call) {
   const int on = 1;
   const int off = 0;
   ::setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
   set_stream_options(descriptor);
-  if (address->sa_family == AF_INET6) {
+  if (address.ai_family == AF_INET6) {
     ::setsockopt(descriptor, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off);
   }
   call = "bind";
-  if (::bind(descriptor, address, size) != 0) {
+  if (!device.empty() && ::setsockopt(descriptor, SOL_SOCKET, SO_BINDTODEVICE, device.c_str(),
+                                      static_cast<socklen_t>(device.size())) != 0) {
+    return errno;
+  }
+  if (::bind(descriptor, address.ai_addr, address.ai_addrlen) != 0) {
     return errno;
   }
   call = "listen";
@@ -71,7 +77,11 @@ std::optional<std::string> Listener::open(const ListenAddress& address) {
   hints.ai_socktype = SOCK_STREAM;
   hints.ai_flags = AI_PASSIVE | AI_NUMERICSERV;
   const std::string port = std::to_string(asked);
-  const bool any = is_unspecified(address.host);
+  // The kernel would ignore what follows a colon.
+  const bool is_device =
+      address.host.find(':') == std::string::npos && ::if_nametoindex(address.host.c_str()) != 0;
+  const std::string device = is_device ? address.host : std::string();
+  const bool any = is_device || is_unspecified(address.host);
   // Both families for the unspecified host; IPv4 alone where the kernel has no IPv6.
   const char* const hosts[] = {any ? "::" : address.host.c_str(), any ? "0.0.0.0" : nullptr};
   std::string problem;
@@ -88,9 +98,7 @@ std::optional<std::string> Listener::open(const ListenAddress& address) {
     const int descriptor =
         ::socket(chosen.ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     const char* call = "socket";
-    const int code = descriptor < 0
-                         ? errno
-                         : bind_and_listen(descriptor, chosen.ai_addr, chosen.ai_addrlen, call);
+    const int code = descriptor < 0 ? errno : bind_and_listen(descriptor, chosen, device, call);
     const bool is_v6 = chosen.ai_family == AF_INET6;
     ::freeaddrinfo(found);
     if (code == 0) {

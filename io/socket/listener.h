@@ -2,8 +2,9 @@
 //
 // open() binds and listens at once, so that a taken port is known before anything else starts;
 // start() begins to accept. An unspecified host ("", 0.0.0.0, ::) listens on both address families,
-// as nats-server does; a name with addresses of both means its IPv4 address, as there. TCP_NODELAY
-// and keep-alive are set here and inherited by what is accepted.
+// as nats-server does; a name with addresses of both means its IPv4 address, as there. The name
+// of a network interface means all of its addresses. TCP_NODELAY and keep-alive are set here and
+// inherited by what is accepted.
 //
 // Out of descriptors (EMFILE and kin): accepting rests for up to a second and tries again; nobody
 // spins, nobody dies, established connections notice nothing.

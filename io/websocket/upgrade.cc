@@ -285,7 +285,7 @@ Upgrade answer_upgrade(std::string_view head, const UpgradePolicy& policy) {
     return refusal(http::status::bad_request, "malformed HTTP request");
   }
   const Request& request = parser.get();
-  const ConnectionKind kind = requested_kind(request);
+  const ConnectionKind kind = policy.is_mqtt_only ? ConnectionKind::mqtt : requested_kind(request);
   if (kind == ConnectionKind::mqtt && !policy.has_mqtt) {
     return refusal(http::status::not_found, "mqtt websocket endpoint not enabled");
   }
@@ -305,6 +305,12 @@ Upgrade answer_upgrade(std::string_view head, const UpgradePolicy& policy) {
     return refusal(http::status::forbidden, error);
   }
   return accept_request(request, kind, policy);
+}
+
+Upgrade answer_mqtt_upgrade(std::string_view head) {
+  UpgradePolicy policy;
+  policy.has_mqtt = policy.is_mqtt_only = true;
+  return answer_upgrade(head, policy);
 }
 
 std::string make_upgrade_key() {

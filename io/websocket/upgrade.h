@@ -22,6 +22,7 @@ struct UpgradePolicy {
   bool has_mqtt = false;
   bool has_leaf_nodes = false;
   std::uint16_t dashboard_port = 0;  // for the console's link; 0: none
+  bool is_mqtt_only = false;         // whatever the path and the subprotocol
 };
 
 struct Upgrade {
@@ -36,6 +37,8 @@ struct Upgrade {
 };
 
 Upgrade answer_upgrade(std::string_view head, const UpgradePolicy& policy);
+// For an MQTT listener with `websocket: true`.
+Upgrade answer_mqtt_upgrade(std::string_view head);
 
 // A random value for Sec-WebSocket-Key.
 std::string make_upgrade_key();

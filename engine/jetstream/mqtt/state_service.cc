@@ -56,7 +56,8 @@ mqtt::SessionLink& StateService::open(Account& account, const mqtt::SessionReque
   std::unique_ptr<Gateway>& gateway = gateways_[account.name()];
   if (gateway == nullptr) {
     gateway =
-        std::make_unique<Gateway>(context_, *bus_, *route_sync_, random_, account, gateway_id_);
+        std::make_unique<Gateway>(context_, *bus_, *route_sync_, random_, account, gateway_id_,
+                                  [this, &account] { return find_table(account.name()); });
     create_at_ = {};
   }
   if (is_serving_) {
@@ -76,13 +77,25 @@ bool StateService::remove_session(const StreamHost& host, std::string_view clien
          host.serves() && found->second->remove_session(client_id);
 }
 
-std::optional<mqtt::StateFigures> StateService::figures_of(std::string_view account) const {
+const SessionTable* StateService::find_table(std::string_view account) const {
   const StreamHost* const host = find_host(account);
-  const SessionTable* const table = host == nullptr ? nullptr : host->state().find_mqtt_sessions();
+  return host == nullptr ? nullptr : host->state().find_mqtt_sessions();
+}
+
+void StateService::observe_replicas() {
+  for (const auto& [account, times] : store_times_) {
+    if (const StreamHost* const host = find_host(account)) {
+      times->observe(*host, context_.step.now);
+    }
+  }
+}
+
+std::optional<mqtt::StateFigures> StateService::figures_of(std::string_view account) const {
+  const SessionTable* const table = find_table(account);
   if (table == nullptr) {
     return std::nullopt;
   }
-  const Stream& stream = host->stream();
+  const Stream& stream = find_host(account)->stream();
   mqtt::StateFigures figures{table->sessions().size(), 0, count_retained(stream),
                              stream.messages().messages(), stream.bytes()};
   for (const auto& [gateway, record] : table->gateways()) {
@@ -102,11 +115,13 @@ bool StateService::run(bool is_serving) {
   if (bus_ == nullptr) {
     return false;
   }
+  observe_replicas();
   for (int pass = 0; pass < passes_max && wake_at() <= context_.step.now; ++pass) {
     while (bus_->has_received()) {
       dispatch(bus_->take().view());
     }
     run_coordinators();
+    observe_replicas();
     if (is_serving_) {
       intake_->run();
     }
@@ -144,7 +159,9 @@ void StateService::find_state_streams() {
        at = names.lower_bound({at->first.first + '\0', {}})) {
     if (catalogue.find(at->first.first, state_stream_name) != GroupId()) {
       start();
-      coordinators_.try_emplace(at->first.first);
+      if (coordinators_.try_emplace(at->first.first).second) {
+        store_times_[at->first.first] = std::make_unique<StoreTimes>();
+      }
     }
   }
 }
@@ -181,7 +198,8 @@ void StateService::run_coordinators() {
       coordinator.reset();
     }
     if (coordinator == nullptr && host != nullptr && host->serves()) {
-      coordinator = std::make_unique<Coordinator>(context_, *bus_, random_, *host);
+      coordinator =
+          std::make_unique<Coordinator>(context_, *bus_, random_, *host, *store_times_[account]);
     }
     if (coordinator != nullptr) {
       coordinator->run();
@@ -195,11 +213,13 @@ void StateService::dispatch(std::string_view bytes) {
     context_.drops.add(context_.step.options->system_account, {}, "invalid MQTT state message");
     return;
   }
-  if (const auto* const request = std::get_if<Request>(&envelope.content)) {
+  const auto* const timed = std::get_if<TimedRequest>(&envelope.content);
+  if (const Request* const request =
+          timed == nullptr ? std::get_if<Request>(&envelope.content) : &timed->request) {
     const auto found = coordinators_.find(envelope.account);
     if (found != coordinators_.end() && found->second != nullptr &&
         found->second->leads(find_host(envelope.account))) {
-      found->second->on_request(*request);
+      found->second->on_request(*request, timed == nullptr ? 0 : timed->sent_at);
     }
   } else if (const auto* const store = std::get_if<StoreRequest>(&envelope.content)) {
     if (is_serving_) {

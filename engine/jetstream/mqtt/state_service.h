@@ -16,6 +16,8 @@ class Bus;
 class Coordinator;
 class Gateway;
 class RouteSync;
+class SessionTable;
+class StoreTimes;
 class StreamIntake;
 
 class StateService final : public mqtt::SessionLinks {
@@ -41,6 +43,8 @@ class StateService final : public mqtt::SessionLinks {
   void start();
   StreamHost* find_host(std::string_view account) const;
   std::optional<mqtt::StateFigures> figures_of(std::string_view account) const;
+  const SessionTable* find_table(std::string_view account) const;
+  void observe_replicas();
   void find_state_streams();
   void provision();
   void run_coordinators();
@@ -58,6 +62,7 @@ class StateService final : public mqtt::SessionLinks {
   SortedMap<std::string, std::unique_ptr<Gateway>> gateways_;
   // For each account that has had a state stream; null unless this server leads it.
   SortedMap<std::string, std::unique_ptr<Coordinator>> coordinators_;
+  SortedMap<std::string, std::unique_ptr<StoreTimes>> store_times_;  // for the same accounts
   std::uint64_t metadata_index_ = 0;
   Instant create_at_;
   Instant scale_at_;

@@ -85,6 +85,10 @@ constexpr Directive<ListenerReading> mqtt_table[] = {
     {"max_retained_messages", read_mqtt_number<&MqttOptions::max_retained_messages, 1>},
     {"abandoned_session_expiry", read_mqtt_interval<&MqttOptions::abandoned_session_expiry>},
     {"sys_interval", read_mqtt_interval<&MqttOptions::sys_interval>},
+    {"acknowledge_from_memory",
+     [](ListenerReading& b, const Field& f) {
+       f.into(b.config.engine.mqtt.acknowledge_from_memory);
+     }},
     {"listeners", [](ListenerReading& b, const Field&) { b.has_listeners = true; }},
     {"ack_wait ackwait", skip_ack_wait},
     {"js_api_timeout api_timeout", skip_consumer_setting<check_duration>},
@@ -108,6 +112,7 @@ void read_mqtt_listeners(ServerConfig& config, const Field& field) {
     field.error("listeners do not inherit tls: move it into those that need it");
   }
   inherited.tls = {};
+  inherited.is_mqtt_websocket = false;
   inherited.mosquitto.certificate_name =
       config.mqtt.tls.present ? CertificateName::none : inherited.mosquitto.certificate_name;
   const std::string host = config.mqtt.address.host;

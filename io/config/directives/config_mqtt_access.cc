@@ -1,5 +1,7 @@
 #include "io/config/directives/config_mqtt_access.h"
 
+#include <algorithm>
+
 #include "io/config/mosquitto/access_files.h"
 #include "io/config/mosquitto/text_lines.h"
 
@@ -39,7 +41,19 @@ void read_certificate_name(ListenerReading& block, const Field& field) {
   }
 }
 
+// An ESP8266 computes for several seconds.
+void read_mqtt_tls(ListenerReading& block, const Field& field) {
+  read_listener_tls(block, field);
+  if (std::ranges::none_of(field.value.entries, [](const ConfigEntry& each) {
+        return lowered(each.key) == "timeout";
+      })) {
+    block.options.tls.timeout = seconds(30);
+  }
+}
+
 constexpr Directive<ListenerReading> mqtt_access_table[] = {
+    {"tls", read_mqtt_tls},
+    {"websocket", [](ListenerReading& b, const Field& f) { f.into(b.options.is_mqtt_websocket); }},
     {"password_file",
      read_access_file<&MosquittoAccess::has_password_file, mosquitto::read_password_file>},
     {"acl_file", read_access_file<&MosquittoAccess::has_acl_file, mosquitto::read_acl_file>},

@@ -179,7 +179,6 @@ TEST_F(MqttSessions, CleanClientsWorkWhileTheDiskHangsAndAreStoredAfterwards) {
   EXPECT_EQ(wait(watcher, seconds(20)), publish(0, 0, "off"));
   clean_subscriber("second");
   EXPECT_EQ(greeting, suback() + publish(retain, 0, "off"));
-  EXPECT_EQ(wait(connect("persistent"), seconds(9)), packet(0x20, word(3)));
 
   stage->shard.stall_disk(false);
   EXPECT_EQ(wait(late, seconds(5)), puback(7));
@@ -207,6 +206,143 @@ TEST_F(MqttSessions, AWillDuringAnOutageLosesOnlyAgainstTheNextConnection) {
     clean_subscriber("new");
     EXPECT_EQ(greeting, suback() + publish(retain, 0, last));
   }
+}
+
+TEST_F(MqttSessions, AWillAfterACrashYieldsToTheStatusOfANewClientId) {
+  for (const bool returns : {true, false}) {
+    send(connect_clean("first", "offline"), publish(retain, 0, "online"));
+    crash();
+    if (returns) {
+      send(connect_clean("second"), publish(retain, 0, "back"));
+      crash();
+    }
+    wait(connect_clean("idle"), seconds(15));
+    clean_subscriber("new");
+    EXPECT_EQ(greeting, suback() + publish(retain, 0, returns ? "back" : "offline"));
+  }
+}
+
+TEST_F(MqttSessions, AWillAfterAKeepAliveTimeoutYieldsOnlyToALaterStatus) {
+  const int watcher = clean_subscriber("watcher");
+  for (const bool returns : {true, false}) {
+    const int device = stage->shard.open_peer(ConnectionKind::mqtt, {});
+    send(device, packet(0x10, text("MQTT") + word(0x426) + word(4) + text("first") + text("T/a") +
+                                  text("offline")));
+    send(device, publish(retain, 0, "online"));
+    EXPECT_EQ(wait(watcher, seconds(1)), publish(0, 0, "online"));
+    if (returns) {
+      send(connect_clean("second"), publish(retain, 0, "back"));
+    }
+    EXPECT_EQ(wait(watcher, seconds(10)), publish(0, 0, returns ? "back" : "offline"));
+  }
+}
+
+TEST_F(MqttSessions, ATimelyWillReplacesTheMessageOfAnotherClient) {
+  const int device = connect_clean("device", "offline");
+  wait(device, seconds(5));
+  send(connect_clean("other"), publish(retain, 0, "other"));
+  stage->shard.hang_up(device);
+  clean_subscriber("new");
+  EXPECT_EQ(greeting, suback() + publish(retain, 0, "offline"));
+}
+
+TEST_F(MqttSessions, AJumpOfTheClockExpiresNoSession) {
+  options.mqtt.abandoned_session_expiry = seconds(60);
+  stage->shard.reload(options);
+  stage->shard.hang_up(subscriber("early"));
+  stage->shard.hang_up(subscriber("late"));
+  const int writer = connect_clean("p");
+  send(writer, publish(qos1, 1, "m"));
+  stage->shard.set_clock_error(seconds(86'400));
+  wait(writer, seconds(40));
+  connect("early");
+  EXPECT_EQ(greeting, resumed() + publish(qos1, 1, "m"));
+  wait(writer, seconds(40));
+  connect("late");
+  EXPECT_EQ(greeting, accepted());
+}
+
+TEST_F(MqttSessions, APersistentSessionGetsQos0DuringAnOutageAndItsQueueAfterwards) {
+  stage->shard.hang_up(subscriber("lamp"));
+  const int home = connect_clean("home");
+  send(home, publish(qos1, 1, "queued"));
+  stage->shard.stall_disk(true);
+  const int lamp = connect("lamp");
+  EXPECT_EQ(wait(lamp, seconds(5)), resumed());
+  EXPECT_EQ(send(lamp, packet(0x82, word(1) + text("live") + '\0')), packet(0x90, word(1) + '\0'));
+  EXPECT_EQ(send(lamp, packet(0x82, word(1) + text("durable") + "\1")), "");
+  send(home, publish(0, 0, "stored filter") + publish(0, 0, "new filter", "live"));
+  EXPECT_EQ(wait(lamp, seconds(20)),
+            publish(0, 0, "stored filter") + publish(0, 0, "new filter", "live"));
+  stage->shard.stall_disk(false);
+  const std::string later = wait(lamp, seconds(5));
+  EXPECT_TRUE(has(later, publish(qos1, 1, "queued")) && has(later, suback()));
+  EXPECT_FALSE(stage->shard.is_closed(lamp));
+}
+
+TEST_F(MqttSessions, ASessionThatWasWronglyPresumedStartsAgainWithoutItsWill) {
+  const int watcher = clean_subscriber("watcher");
+  stage->shard.stall_disk(true);
+  const int lamp = connect("lamp", "offline");
+  EXPECT_EQ(wait(lamp, seconds(5)), resumed());
+  stage->shard.stall_disk(false);
+  wait(lamp, seconds(2));
+  EXPECT_TRUE(stage->shard.is_closed(lamp));
+  const int again = connect("lamp", "offline");
+  EXPECT_EQ(greeting + wait(again, seconds(1)), accepted());
+  EXPECT_EQ(wait(watcher, seconds(30)), "");
+}
+
+TEST_F(MqttSessions, AcknowledgeFromMemoryAnswersEachPublishOnceDuringAnOutage) {
+  options.mqtt.acknowledge_from_memory = true;
+  stage->shard.reload(options);
+  const int watcher = clean_subscriber("watcher");
+  const int bridge = connect("bridge");
+  stage->shard.stall_disk(true);
+  EXPECT_EQ(send(bridge, publish(qos1 | retain, 1, "early", "T/b")), "");
+  EXPECT_EQ(wait(bridge, seconds(4)), puback(1));
+  EXPECT_EQ(send(bridge, publish(qos1 | retain, 2, "online") + publish(qos2, 3, "once") +
+                             publish(qos2 | dup, 3, "once") + pubrel(3)),
+            puback(2) + pubrec(3) + pubrec(3) + pubcomp(3));
+  EXPECT_EQ(send(bridge, packet(0x82, word(1) + text("set") + "\1")), suback());
+  EXPECT_EQ(wait(watcher, seconds(1)),
+            publish(0, 0, "early", "T/b") + publish(0, 0, "online") + publish(0, 0, "once"));
+  stage->shard.stall_disk(false);
+  EXPECT_EQ(wait(bridge, seconds(5)), "");
+  crash();
+  clean_subscriber("new");
+  EXPECT_TRUE(has(greeting, "early") && has(greeting, "online"));
+}
+
+TEST_F(MqttSessions, AClientHasTimeForItsConnectUnlessTooManyWait) {
+  std::vector<int> silent;
+  silent.reserve(257);
+  while (silent.size() < 257) {
+    silent.push_back(stage->shard.open_peer(ConnectionKind::mqtt, {}));
+  }
+  stage->shard.advance(seconds(25));
+  EXPECT_FALSE(stage->shard.is_closed(silent[255]));
+  EXPECT_TRUE(stage->shard.is_closed(silent[256]));
+  stage->shard.advance(seconds(6));
+  EXPECT_TRUE(stage->shard.is_closed(silent[0]));
+}
+
+TEST_F(MqttSessions, APasswordThatWasNotCheckedIsNotCalledWrong) {
+  options.authorization.users.push_back(
+      {"u", "$2a$11$" + std::string(53, 'a'), {}, {}, std::nullopt, 0});
+  stage->shard.reload(options);
+  const auto skip_check = [this](int client, const std::string& login) {
+    stage->shard.send_only(client, login);
+    stage->shard.step({JobDone{stage->shard.jobs().back().ticket, false, job_not_run}});
+    return wait(client, milliseconds(10));
+  };
+  EXPECT_EQ(skip_check(stage->shard.open_peer(ConnectionKind::mqtt, {}),
+                       packet(0x10, text("MQTT") + word(0x4C2) + word(0) + text("id") + text("u") +
+                                        text("p"))),
+            packet(0x20, word(3)));
+  EXPECT_TRUE(skip_check(stage->shard.open(), R"(CONNECT {"user":"u","pass":"p"})"
+                                              "\r\n")
+                  .ends_with("-ERR 'Authentication Timeout'\r\n"));
 }
 
 TEST_F(MqttSessions, AClientIdHasOneConnectionDuringAnOutage) {

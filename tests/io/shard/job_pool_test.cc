@@ -136,19 +136,32 @@ TEST(JobPool, leaving_with_work_undone_waits_for_no_more_than_the_work_in_hand) 
     JobPool pool(1, seconds(100));
     const std::string hash = hash_of("x", "$2b$");
     for (int i = 0; i < 200; ++i) {
-      pool.submit(bcrypt_job("x", hash), [&done](JobDone) { ++done; });
+      pool.submit(bcrypt_job("wrong", hash), [&done](JobDone) { ++done; });
     }
   }
   EXPECT_LT(done, 200);
 }
 
-TEST(JobPool, a_job_that_waited_longer_than_anybody_waits_is_refused_unchecked) {
+TEST(JobPool, a_password_that_was_right_needs_no_second_check) {
   const std::string hash = hash_of("right", "$2b$");
+  VerifiedPasswords verified;
+  verified.add(bcrypt_job("right", hash), Instant());
+  EXPECT_TRUE(verified.contains(bcrypt_job("right", hash), Instant() + seconds(599)));
+  EXPECT_FALSE(verified.contains(bcrypt_job("wrong", hash), Instant()));
+  EXPECT_FALSE(verified.contains(bcrypt_job("right", hash_of("new", "$2b$")), Instant()));
+  EXPECT_FALSE(verified.contains(bcrypt_job("right", hash), Instant() + seconds(600)));
+}
+
+TEST(JobPool, a_job_that_waited_longer_than_anybody_waits_is_refused_unchecked) {
   JobPool pool(1, milliseconds(-1));  // whatever it took
-  const auto verdict = [&pool, &hash] {
+  std::string password;
+  const auto verdict = [&pool, &password] {
+    password += 'x';  // one that was never verified
     const auto told = std::make_shared<std::promise<bool>>();
-    pool.submit(bcrypt_job("right", hash),
-                [told](JobDone done) { told->set_value(done.accepted); });
+    pool.submit(bcrypt_job(password, hash_of(password, "$2b$")), [told](const JobDone& done) {
+      EXPECT_EQ(done.result, done.accepted ? "" : job_not_run);
+      told->set_value(done.accepted);
+    });
     return told->get_future().get();
   };
   EXPECT_FALSE(verdict());

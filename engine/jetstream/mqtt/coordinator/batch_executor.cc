@@ -32,6 +32,7 @@ void BatchExecutor::run() {
   // Any other batch is safe to repeat.
   if (log_.has_urgent_changes() || has_routed_qos_2) {
     log_.apply(std::move(applied));
+    lifecycle_.log_contact(channel_.gateway());
   } else if (reads_state) {
     log_.confirm_leadership();
   }
@@ -121,7 +122,12 @@ Verdict BatchExecutor::on(Session& session, const Disconnect& request) {
 }
 
 Verdict BatchExecutor::on(Session& session, const TimedDisconnect& request) {
-  lifecycle_.disconnect(session, request.disconnect, request.will_time);
+  lifecycle_.disconnect(session, request.disconnect, channel_.translate(request.will_time));
+  return Verdict::done;
+}
+
+Verdict BatchExecutor::on(Session& session, const DateWill& request) {
+  lifecycle_.date_will(session, channel_.translate(request.time), request.seen_sequence);
   return Verdict::done;
 }
 
@@ -132,10 +138,11 @@ Verdict BatchExecutor::backfill(const Backfill& request) {
       !log_.admits_publisher(message)) {
     return Verdict::invalid;
   }
-  if (router_.is_outdated(message, request)) {
+  const PublishTime time = channel_.translate(request.time);
+  if (router_.times().is_outdated(message.subject, time, request.seen_sequence)) {
     return Verdict::outdated;
   }
-  const Verdict verdict = router_.route(message, {Router::Kind::will, nullptr, request.time});
+  const Verdict verdict = router_.route(message, {Router::Kind::will, nullptr, time});
   if (verdict == Verdict::done || is_routed(verdict)) {
     router_.broadcast(message, verdict, {}, Router::Kind::will);
   }
@@ -163,7 +170,7 @@ Verdict BatchExecutor::on(Session& session, const OrderedPublish& request) {
   return verdict;
 }
 
-Verdict BatchExecutor::publish(Session& session, const Publish& request, std::uint64_t time) {
+Verdict BatchExecutor::publish(Session& session, const Publish& request, GatewayTime time) {
   if (!is_well_formed(request.message)) {
     return Verdict::invalid;
   }
@@ -174,7 +181,8 @@ Verdict BatchExecutor::publish(Session& session, const Publish& request, std::ui
   if (is_recorded && !log_.admits(Growth::clients)) {
     return Verdict::no_memory;
   }
-  const Verdict verdict = router_.route(request.message, {Router::Kind::publish, &session, time});
+  const Verdict verdict =
+      router_.route(request.message, {Router::Kind::publish, &session, channel_.translate(time)});
   if (is_recorded && (verdict == Verdict::done || is_routed(verdict))) {
     log_.change(session, IncomingRecorded{request.packet_id, request.token});
   }

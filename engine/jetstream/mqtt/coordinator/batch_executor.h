@@ -25,13 +25,14 @@ class BatchExecutor {
   void emit_outcomes();
   Verdict execute(const Command& command);
   Verdict backfill(const Backfill& request);
-  Verdict publish(Session& session, const Publish& request, std::uint64_t time);
+  Verdict publish(Session& session, const Publish& request, GatewayTime time);
   // For the commands that need no session, or must not have one.
   template <class Other>
   static Verdict on(Session& /*session*/, const Other& /*request*/) {
     return Verdict::invalid;
   }
   Verdict on(Session& session, const TimedDisconnect& request);
+  Verdict on(Session& session, const DateWill& request);
   Verdict on(Session& session, const OrderedPublish& request);
   Verdict on(Session& session, const Disconnect& request);
   Verdict on(Session& session, const Publish& request) { return publish(session, request, 0); }

@@ -4,6 +4,15 @@
 
 namespace rubus::mqtt_state {
 
+namespace {
+
+Duration length_of(GatewayTime time) {
+  constexpr GatewayTime time_max = GatewayTime{1} << 42U;  // sums of nanoseconds cannot overflow
+  return milliseconds(static_cast<std::int64_t>(std::min(time, time_max)));
+}
+
+}  // namespace
+
 Channel::Channel(StateLog& log, Bus& bus, const Request& first, std::uint64_t epoch)
     : log_(log),
       bus_(bus),
@@ -15,7 +24,30 @@ Channel::Channel(StateLog& log, Bus& bus, const Request& first, std::uint64_t ep
   emit(0, Welcome());
 }
 
-void Channel::on_request(const Request& request) {
+void Channel::follow_clock(GatewayTime sent_at) {
+  if (!has_asked_for_clock_ && log_.is_dated()) {
+    has_asked_for_clock_ = true;
+    emit(0, WantsClock());
+  }
+  if (sent_at != 0) {
+    // The fastest request gives the best estimate, but the two clocks may drift apart.
+    const Instant zero = log_.context.step.now - length_of(sent_at);
+    clock_zero_ = std::min(zero, clock_zero_.value_or(zero) + silence() / 1000);
+  }
+}
+
+// Below feature level 5 the gateway's clock is its wall clock, which is compared with this one.
+PublishTime Channel::translate(GatewayTime time) const {
+  const StepContext& step = log_.context.step;
+  if (time == 0) {
+    return {step.now, 0, 0};
+  }
+  const Instant zero = clock_zero_.value_or(step.now - (step.wall - WallTime()));
+  return {std::min(step.now, zero + length_of(time + 1)), gateway_, time};  // rounded up
+}
+
+void Channel::on_request(const Request& request, GatewayTime sent_at) {
+  follow_clock(sent_at);
   heard_at_ = log_.context.step.now;
   if (request.epoch == epoch_) {
     is_confirmed_ = true;

@@ -9,6 +9,7 @@
 #include <memory>
 
 #include "engine/jetstream/mqtt/bus.h"
+#include "engine/jetstream/mqtt/coordinator/retained_times.h"
 #include "engine/jetstream/mqtt/coordinator/state_log.h"
 
 namespace rubus::mqtt_state {
@@ -21,7 +22,10 @@ class Channel {
   std::uint64_t number() const { return number_; }
   Duration silence() const { return log_.context.step.now - heard_at_; }
 
-  void on_request(const Request& request);
+  // `sent_at` is 0 unless it was a TimedRequest.
+  void on_request(const Request& request, GatewayTime sent_at);
+  // A time from one of its commands; the present for 0.
+  PublishTime translate(GatewayTime time) const;
   bool has_batch() const { return !commands_.empty(); }
   std::uint64_t batch() const { return batch_; }
   Slice take_batch() { return std::exchange(commands_, {}); }
@@ -77,6 +81,7 @@ class Channel {
   };
 
   std::uint64_t backlog() const { return sealed_ + events_.size() - acknowledged_; }
+  void follow_clock(GatewayTime sent_at);
   void send(std::string_view events);
   void seal_events();
   void watch_live();
@@ -88,6 +93,8 @@ class Channel {
   const std::uint64_t number_;
   const std::uint64_t epoch_;
   Instant heard_at_;
+  bool has_asked_for_clock_ = false;
+  std::optional<Instant> clock_zero_;  // when the gateway's clock read 0, plus the least delay
   std::uint64_t batch_ = 0;
   Slice commands_;
   bool is_confirmed_ = false;

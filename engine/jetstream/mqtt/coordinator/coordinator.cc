@@ -1,6 +1,7 @@
 #include "engine/jetstream/mqtt/coordinator/coordinator.h"
 
 #include <algorithm>
+#include <limits>
 
 #include "engine/jetstream/host/publish_admission.h"
 #include "engine/jetstream/mqtt/coordinator/batch_executor.h"
@@ -8,17 +9,20 @@
 namespace rubus::mqtt_state {
 
 Coordinator::Coordinator(JetStreamContext& context, Bus& bus, RandomStream& random,
-                         StreamHost& host)
+                         StreamHost& host, const StoreTimes& store_times)
     : bus_(bus),
       random_(random),
       address_(bus.coordinator_address(host.account().name())),
       host_number_(host.number()),
       term_(host.log().term()),
-      log_(context, host) {
+      log_(context, host, store_times) {
   log_.remove_unreferenced();
   bus_.listen(address_);
   for (const auto& [gateway, record] : log_.table.gateways()) {
-    silent_seconds_[gateway] = 0;
+    // The time of an earlier leader's contact is unknown, so those wills lose against any other.
+    contacts_[gateway] = {
+        0, record.heard_sequence == 0 ? host.stream().messages().end() : record.heard_sequence,
+        Instant{std::numeric_limits<std::int64_t>::min() / 2}};
     bus_.send(bus_.gateway_address(gateway), {host.account().name(), Frame()});
   }
 }
@@ -28,7 +32,11 @@ bool Coordinator::leads(const StreamHost* host) const {
          host->log().term() == term_;
 }
 
-void Coordinator::on_request(const Request& request) {
+void Coordinator::note_contact(GatewayId gateway) {
+  contacts_[gateway] = {0, log_.host.stream().messages().end(), log_.context.step.now};
+}
+
+void Coordinator::on_request(const Request& request, GatewayTime sent_at) {
   const Channel* const known = find_channel(channels_, request.gateway);
   if (request.gateway == 0 || (known != nullptr && request.channel < known->number())) {
     return;
@@ -39,8 +47,8 @@ void Coordinator::on_request(const Request& request) {
         std::make_unique<Channel>(log_, bus_, request, random_.next() | 1U);
     broadcast_.on_opened(*channels_[request.gateway]);
   }
-  silent_seconds_[request.gateway] = 0;
-  channels_[request.gateway]->on_request(request);
+  note_contact(request.gateway);
+  channels_[request.gateway]->on_request(request, sent_at);
 }
 
 void Coordinator::run() {
@@ -91,6 +99,7 @@ void Coordinator::execute_batches() {
     if (at->second->has_batch()) {
       last_served_ = at->first;
       BatchExecutor(log_, feeds_, router_, lifecycle_, broadcast_, *at->second).run();
+      contacts_[last_served_].sequence = log_.host.stream().messages().end();
       if (!log_.host.admission().has_capacity()) {
         return;
       }
@@ -104,14 +113,15 @@ void Coordinator::watch_gateways() {
     return;
   }
   tick_at_ = now + seconds(1);
-  for (auto at = silent_seconds_.begin(); at != silent_seconds_.end();) {
-    const bool is_removed = ++at->second > gateway_timeout_seconds && remove_gateway(at->first);
-    at = is_removed ? silent_seconds_.erase(at) : std::next(at);
+  for (auto at = contacts_.begin(); at != contacts_.end();) {
+    const bool is_removed = ++at->second.silent_seconds > gateway_timeout_seconds &&
+                            remove_gateway(at->first, at->second);
+    at = is_removed ? contacts_.erase(at) : std::next(at);
   }
 }
 
 // False if connections remain for the next tick.
-bool Coordinator::remove_gateway(GatewayId gateway) {
+bool Coordinator::remove_gateway(GatewayId gateway, const Contact& contact) {
   close_channel(gateway);
   const auto record = log_.table.gateways().find(gateway);
   if (record == log_.table.gateways().end()) {
@@ -123,8 +133,11 @@ bool Coordinator::remove_gateway(GatewayId gateway) {
       return false;
     }
     // The wills lose against what the clients have published since they were last heard of.
-    const std::uint64_t heard_at = log_.wall_milliseconds() - 1000 * (gateway_timeout_seconds - 1);
-    lifecycle_.disconnect(*connections.begin()->second, {true, std::nullopt}, heard_at);
+    Session& session = *connections.begin()->second;
+    if (session.will_sequence == 0) {
+      lifecycle_.date_will(session, std::nullopt, contact.sequence);
+    }
+    lifecycle_.disconnect(session, {true, std::nullopt}, PublishTime{contact.at, 0, 0});
   }
   log_.apply(GatewayRemoved{gateway});
   return true;
@@ -146,7 +159,7 @@ Instant Coordinator::wake_at() const {
   }
   const bool is_waiting = broadcast_.awaits_gateways();
   Instant first = std::min({feeds_.wake_at(), lifecycle_.wake_at(), remover_.wake_at(),
-                            silent_seconds_.empty() ? Instant::never() : tick_at_});
+                            contacts_.empty() ? Instant::never() : tick_at_});
   for (const auto& [gateway, channel] : channels_) {
     if (broadcast_.may_send(*channel)) {
       return now;

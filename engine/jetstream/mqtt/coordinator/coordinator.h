@@ -10,22 +10,32 @@ namespace rubus::mqtt_state {
 class Coordinator {
  public:
   // The host must be serving.
-  Coordinator(JetStreamContext& context, Bus& bus, RandomStream& random, StreamHost& host);
+  Coordinator(JetStreamContext& context, Bus& bus, RandomStream& random, StreamHost& host,
+              const StoreTimes& store_times);
   ~Coordinator() { bus_.stop_listening(address_); }
   Coordinator(const Coordinator&) = delete;
   Coordinator& operator=(const Coordinator&) = delete;
 
   // The other methods may be called only while this is true of the account's state stream.
   bool leads(const StreamHost* host) const;
-  void on_request(const Request& request);
+  void on_request(const Request& request, GatewayTime sent_at);
   void run();
   bool remove_session(std::string_view client_id) { return remover_.remove(client_id); }
   Instant wake_at() const;
 
  private:
+  // The last sign of life from a gateway.
+  struct Contact {
+    // Counted in ticks, so that a pause of this server does not make the others look dead.
+    std::int64_t silent_seconds = 0;
+    std::uint64_t sequence = 0;  // the end of the stream at that time
+    Instant at;
+  };
+
+  void note_contact(GatewayId gateway);
   void execute_batches();
   void watch_gateways();
-  bool remove_gateway(GatewayId gateway);
+  bool remove_gateway(GatewayId gateway, const Contact& contact);
   void close_channel(GatewayId gateway);
 
   Bus& bus_;
@@ -40,8 +50,7 @@ class Coordinator {
   Router router_{log_, feeds_, channels_, broadcast_};
   Lifecycle lifecycle_{log_, feeds_, router_, channels_};
   SessionRemover remover_{log_, lifecycle_, channels_};
-  // Counted in ticks, so that a pause of this server does not make the others look dead.
-  SortedMap<GatewayId, std::int64_t> silent_seconds_;
+  SortedMap<GatewayId, Contact> contacts_;
   Instant tick_at_;
   GatewayId last_served_ = 0;
 };

@@ -108,7 +108,7 @@ Feed::Lookup Feed::look_up(std::uint64_t sequence, const RecordLoader* loader,
     return Lookup::found;
   }
   const std::int64_t lifetime = *message.expiry;
-  const Duration age = std::max(log_.context.step.wall - record->time, Duration());
+  const Duration age = std::max(log_.clock_of(sequence) - record->time, Duration());
   message.expiry = static_cast<std::uint32_t>(
       lifetime - std::min(lifetime, age.nanoseconds / seconds(1).nanoseconds));
   return age > seconds(lifetime) ? Lookup::expired : Lookup::found;

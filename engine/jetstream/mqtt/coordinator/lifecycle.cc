@@ -101,17 +101,64 @@ bool Lifecycle::evict(const Session& session, GatewayId successor, Duration wait
                              : waited < eviction_wait && channel->silence() < waited;
 }
 
-void Lifecycle::disconnect(Session& session, const Disconnect& request, std::uint64_t will_time) {
+void Lifecycle::disconnect(Session& session, const Disconnect& request,
+                           const std::optional<PublishTime>& will_time) {
   feeds_.close(session);
   if (!request.keeps_will && !session.will.empty()) {
     log_.change(session, WillCleared());
   }
   const std::uint32_t expiry = session.is_persistent ? request.expiry.value_or(session.expiry) : 0;
   log_.change(session, SessionDisconnected{log_.wall_milliseconds(), expiry, session.sent});
+  session.offline_since = log_.context.step.now;
   settle(session, will_time);
 }
 
-void Lifecycle::settle(Session& session, std::uint64_t will_time) {
+// Clients that share a will topic do not suppress one another's wills.
+bool Lifecycle::is_overtaken(const StateMessage& will, const std::optional<PublishTime>& time,
+                             std::uint64_t sequence) const {
+  const RetainedTimes& times = router_.times();
+  return will.retain && !times.ends_with_will(will.subject) &&
+         (time.has_value() ? times.is_outdated(will.subject, *time, sequence)
+                           : times.is_stored_from(will.subject, sequence));
+}
+
+void Lifecycle::date_will(Session& session, const std::optional<PublishTime>& time,
+                          std::uint64_t sequence) {
+  StateMessage will;
+  if (!decode(session.will, will) || !will.retain) {
+    return;
+  }
+  if (is_overtaken(will, time, sequence)) {
+    log_.change(session, WillCleared());
+  } else if (log_.is_dated()) {
+    log_.change(session, WillDated{log_.host.stream().messages().end()});
+  }
+}
+
+void Lifecycle::log_contact(GatewayId gateway) {
+  const std::uint64_t end = log_.host.stream().messages().end();
+  const auto record = log_.table.gateways().find(gateway);
+  if (log_.is_dated() && record != log_.table.gateways().end() &&
+      record->second.heard_sequence < end) {
+    log_.apply(GatewayHeard{gateway, end});
+  }
+}
+
+void Lifecycle::correct_offline_time(Session& session) {
+  if (session.is_connected() || session.offline_since == Instant::never()) {
+    return;
+  }
+  const Duration offline = log_.context.step.now - session.offline_since;
+  const std::uint64_t wall = log_.wall_milliseconds();
+  const std::uint64_t since =
+      wall - std::min(wall, static_cast<std::uint64_t>(offline.nanoseconds / 1'000'000));
+  if (since > session.disconnected_at + 1000) {
+    log_.change(session, SessionDisconnected{since, session.expiry, session.sent});
+  }
+}
+
+void Lifecycle::settle(Session& session, const std::optional<PublishTime>& will_time) {
+  correct_offline_time(session);
   const auto is_due = [&] {
     const std::optional<std::uint64_t> deadline = session.deadline();
     return deadline.has_value() && *deadline <= log_.wall_milliseconds();
@@ -126,15 +173,18 @@ void Lifecycle::settle(Session& session, std::uint64_t will_time) {
   }
 }
 
-void Lifecycle::fire_will(Session& session, std::uint64_t will_time) {
+void Lifecycle::fire_will(Session& session, const std::optional<PublishTime>& will_time) {
   if (session.will.empty()) {
     return;
   }
   // Or one entry could hold the wills of a whole server.
   log_.context.work += session.will.size() / 4;
   StateMessage will;
-  if (decode(session.will, will) && is_well_formed(will) && log_.admits_publisher(will)) {
-    const Verdict verdict = router_.route(will, {Router::Kind::will, &session, will_time});
+  if (decode(session.will, will) && is_well_formed(will) &&
+      (session.will_sequence == 0 || !is_overtaken(will, std::nullopt, session.will_sequence)) &&
+      log_.admits_publisher(will)) {
+    const PublishTime time = will_time.value_or(PublishTime{log_.context.step.now, 0, 0});
+    const Verdict verdict = router_.route(will, {Router::Kind::will, &session, time});
     if (verdict != Verdict::done && !is_routed(verdict)) {
       log_.count_drop("a limit is reached, so an MQTT will goes to connected subscribers only");
     }

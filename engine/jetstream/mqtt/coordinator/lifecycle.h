@@ -11,8 +11,16 @@ class Lifecycle {
 
   Verdict connect(GatewayId gateway, ConnectionNumber connection, const Connect& request);
   Verdict adopt(GatewayId gateway, ConnectionNumber connection, const Connect& request);
-  // May remove the session. `will_time` is as in Router::Source.
-  void disconnect(Session& session, const Disconnect& request, std::uint64_t will_time = 0);
+  // May remove the session. The will counts as published at `will_time`, by default now.
+  void disconnect(Session& session, const Disconnect& request,
+                  const std::optional<PublishTime>& will_time = std::nullopt);
+  // The client was last alive at `time`, or when the stream ended at `sequence`. A retained will
+  // is dropped if its topic has a later message, or gets one before the will fires (ADR 111).
+  void date_will(Session& session, const std::optional<PublishTime>& time, std::uint64_t sequence);
+  // Lets a later leader date the wills of this gateway's clients. Call with a logged batch.
+  void log_contact(GatewayId gateway);
+  // Call before deciding that an offline session is due: the wall clock may have jumped forward.
+  void correct_offline_time(Session& session);
   // Fires the wills and ends the sessions that are due, as far as one step allows.
   void expire();
   // Gives committed wills to live subscribers. Call between entries.
@@ -21,8 +29,10 @@ class Lifecycle {
 
  private:
   bool evict(const Session& session, GatewayId successor, Duration waited);
-  void settle(Session& session, std::uint64_t will_time = 0);
-  void fire_will(Session& session, std::uint64_t will_time = 0);
+  void settle(Session& session, const std::optional<PublishTime>& will_time = std::nullopt);
+  void fire_will(Session& session, const std::optional<PublishTime>& will_time = std::nullopt);
+  bool is_overtaken(const StateMessage& will, const std::optional<PublishTime>& time,
+                    std::uint64_t sequence) const;
 
   StateLog& log_;
   Feeds& feeds_;

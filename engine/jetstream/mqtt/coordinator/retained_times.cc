@@ -7,42 +7,65 @@ namespace rubus::mqtt_state {
 namespace {
 
 constexpr std::size_t recent_times_max = 8192;
-constexpr std::uint64_t time_entry_bytes = 24;
-constexpr std::uint64_t prompt_milliseconds = 250;
+constexpr std::uint64_t time_entry_bytes = 56;
+constexpr Duration prompt_within = milliseconds(250);
 
 }  // namespace
 
-void RetainedTimes::note(std::string_view subject, std::uint64_t time) {
+const RetainedTimes::Note* RetainedTimes::find_note(std::string_view subject) const {
   const std::uint64_t key = hash_of(subject, log_.context.step.table_seed);
-  const std::uint64_t now = log_.wall_milliseconds();
-  time = time == 0 ? now : std::min(time, now);
+  for (const auto* const notes : {&recent_, &older_}) {
+    if (const auto found = notes->find(key); found != notes->end()) {
+      return &found->second;
+    }
+  }
+  return nullptr;
+}
+
+const StreamSubject* RetainedTimes::find_stored(std::string_view subject) const {
+  return log_.host.stream().messages().subjects().find(retained_subject(subject));
+}
+
+void RetainedTimes::note(std::string_view subject, const PublishTime& time, bool is_will) {
+  const std::uint64_t key = hash_of(subject, log_.context.step.table_seed);
   older_.erase(key);
-  if (time + prompt_milliseconds >= now &&
-      log_.host.stream().messages().subjects().find(retained_subject(subject)) != nullptr) {
+  if (!is_will && time.at + prompt_within >= log_.context.step.now &&
+      find_stored(subject) != nullptr) {
     recent_.erase(key);
   } else {
     if (recent_.size() == recent_times_max) {
       older_ = std::exchange(recent_, {});
     }
-    recent_[key] = time;
+    recent_[key] = {time, is_will};
   }
   memory_.set((recent_.size() + older_.size()) * time_entry_bytes);
 }
 
-bool RetainedTimes::is_outdated(std::string_view subject, const Backfill& backfill) const {
-  const MessageTable& messages = log_.host.stream().messages();
-  const StreamSubject* const stored = messages.subjects().find(retained_subject(subject));
-  if (stored != nullptr && stored->last < backfill.seen_sequence) {
-    return false;  // whatever the clocks say
+bool RetainedTimes::is_outdated(std::string_view subject, const PublishTime& time,
+                                std::uint64_t seen_sequence) const {
+  const StreamSubject* const stored = find_stored(subject);
+  if (stored != nullptr && stored->last < seen_sequence) {
+    return false;
   }
-  const std::uint64_t key = hash_of(subject, log_.context.step.table_seed);
-  for (const auto* const times : {&recent_, &older_}) {
-    if (const auto found = times->find(key); found != times->end()) {
-      return backfill.time < found->second;
-    }
+  if (const Note* const known = find_note(subject)) {
+    return time.is_before(known->time);
   }
-  return stored != nullptr &&
-         std::cmp_less(backfill.time, messages.at(stored->last).time.nanoseconds / 1'000'000);
+  if (stored == nullptr) {
+    return false;
+  }
+  const std::optional<Instant> stored_at = log_.store_times.stored_at(
+      stored->last, log_.host.stream().messages().at(stored->last).time, log_.context.step.now);
+  return stored_at.has_value() && time.at < *stored_at;
+}
+
+bool RetainedTimes::is_stored_from(std::string_view subject, std::uint64_t sequence) const {
+  const StreamSubject* const stored = find_stored(subject);
+  return stored != nullptr && stored->last >= sequence;
+}
+
+bool RetainedTimes::ends_with_will(std::string_view subject) const {
+  const Note* const known = find_note(subject);
+  return known != nullptr && known->is_will;
 }
 
 }  // namespace rubus::mqtt_state

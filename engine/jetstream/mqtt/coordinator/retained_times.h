@@ -1,27 +1,53 @@
-// RetainedTimes: decides between a stored retained message and one that arrives after an outage.
-// The later publish wins (ADR 87).
+// RetainedTimes: decides between a stored retained message and one that arrives late, after an
+// outage or as a will. The later publish wins, and no wall clock is consulted (ADR 111).
 //
-// The stream records when a message was stored. This remembers, for one term, the publish times
-// that differ from that, and those of deletions.
+// StoreTimes knows when a message was stored. This remembers, for one term, the publish times that
+// differ from that, and those of wills and deletions.
 #pragma once
 
 #include "engine/jetstream/mqtt/coordinator/state_log.h"
 
 namespace rubus::mqtt_state {
 
+struct PublishTime {
+  Instant at;  // estimated, on this server's monotonic clock
+  // The gateway's own reading, which orders its messages exactly.
+  GatewayId gateway = 0;
+  GatewayTime clock = 0;
+
+  bool is_before(const PublishTime& other) const {
+    return gateway != 0 && gateway == other.gateway ? clock < other.clock : at < other.at;
+  }
+};
+
 class RetainedTimes {
  public:
   explicit RetainedTimes(StateLog& log) : log_(log) {}
 
-  // After the topic's retained message was replaced or deleted. `time` is 0 for the present.
-  void note(std::string_view subject, std::uint64_t time);
-  bool is_outdated(std::string_view subject, const Backfill& backfill) const;
+  // After the topic's retained message was replaced or deleted.
+  void note(std::string_view subject, const PublishTime& time, bool is_will);
+  // Whether the topic has a later message than one published at `time`. Stream messages below
+  // `seen_sequence` are earlier, and so are those whose age this server does not know.
+  bool is_outdated(std::string_view subject, const PublishTime& time,
+                   std::uint64_t seen_sequence) const;
+  // Whether the topic's retained message has this sequence or a later one.
+  bool is_stored_from(std::string_view subject, std::uint64_t sequence) const;
+  // Whether the topic's last message is known to be a will.
+  bool ends_with_will(std::string_view subject) const;
 
  private:
+  struct Note {
+    PublishTime time;
+    bool is_will = false;
+  };
+
+  const Note* find_note(std::string_view subject) const;
+  const StreamSubject* find_stored(std::string_view subject) const;
+
   StateLog& log_;
   // By hash of the subject. When `recent_` is full, it replaces `older_`.
-  SortedMap<std::uint64_t, std::uint64_t> recent_;
-  SortedMap<std::uint64_t, std::uint64_t> older_;
+  SortedMap<std::uint64_t, Note> recent_;
+  SortedMap<std::uint64_t, Note> older_;
   MemoryCharge memory_{log_.context.step.memory, MemoryUse::queues};
 };
 

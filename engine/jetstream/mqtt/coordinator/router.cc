@@ -37,7 +37,8 @@ Verdict Router::route(const StateMessage& message, const Source& source) {
   }
   if (message.retain) {
     log_.store_retained(message);
-    times_.note(message.subject, source.time);
+    times_.note(message.subject, source.time,
+                source.kind == Kind::will && source.session != nullptr);
   }
   verdict = std::all_of(targets_.begin(), targets_.end(),
                         [](const Target& each) { return each.is_behind_queue; })

@@ -23,14 +23,12 @@ class Router {
   struct Source {
     Kind kind = Kind::publish;
     const Session* session = nullptr;
-    std::uint64_t time = 0;  // of the publish, in milliseconds since 1970; 0: now
+    PublishTime time;
   };
   Verdict route(const StateMessage& message, const Source& source);
   // After route(): gives the message to the live subscribers of all gateways.
   void broadcast(const StateMessage& message, Verdict verdict, LiveMessage live, Kind kind);
-  bool is_outdated(const StateMessage& message, const Backfill& backfill) const {
-    return times_.is_outdated(message.subject, backfill);
-  }
+  const RetainedTimes& times() const { return times_; }
   // Empty if no user stream takes the subject.
   std::string_view find_stream(std::string_view subject);
   std::uint64_t metadata_index() const { return indexed_at_; }

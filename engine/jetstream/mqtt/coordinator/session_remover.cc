@@ -37,7 +37,8 @@ void SessionRemover::expire_abandoned() {
     if (context.work > JetStreamContext::work_max) {
       return;
     }
-    const Session& session = *at->second;
+    Session& session = *at->second;
+    lifecycle_.correct_offline_time(session);
     next_ = session.number + 1;
     context.work += 4;
     if (!session.is_connected() && !session.deadline().has_value() &&

@@ -52,8 +52,11 @@ std::uint64_t retained_size(const Stream& stream, const StateMessage& message) {
          message.payload.size();
 }
 
-StateLog::StateLog(JetStreamContext& jetstream, StreamHost& stream_host)
-    : context(jetstream), host(stream_host), table(stream_host.mqtt_sessions()) {
+StateLog::StateLog(JetStreamContext& jetstream, StreamHost& stream_host, const StoreTimes& times)
+    : context(jetstream),
+      host(stream_host),
+      table(stream_host.mqtt_sessions()),
+      store_times(times) {
   host.replica().flush_lazy_entries();
   barrier_.index = host.log().last();
 }
@@ -134,6 +137,8 @@ void StateLog::remove_unreferenced() {
 bool StateLog::is_ordered() const {
   return is_ordered_ || feature_level(context) >= feature::ordered_mqtt;
 }
+
+bool StateLog::is_dated() const { return feature_level(context) >= feature::dated_mqtt; }
 
 Verdict StateLog::check_capacity(const StateMessage& message, bool is_replacement) const {
   if (!admits(Growth::modest)) {

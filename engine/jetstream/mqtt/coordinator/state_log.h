@@ -5,6 +5,7 @@
 #pragma once
 
 #include "engine/jetstream/host/stream_host.h"
+#include "engine/jetstream/mqtt/coordinator/store_times.h"
 #include "engine/mqtt_state/publisher_mark.h"
 #include "engine/mqtt_state/session_table.h"
 
@@ -29,7 +30,7 @@ std::uint64_t retained_size(const Stream& stream, const StateMessage& message);
 
 class StateLog {
  public:
-  StateLog(JetStreamContext& jetstream, StreamHost& stream_host);
+  StateLog(JetStreamContext& jetstream, StreamHost& stream_host, const StoreTimes& times);
 
   void apply(const Change& change, Urgency urgency = Urgency::urgent);
   template <class SessionChange>
@@ -47,6 +48,8 @@ class StateLog {
   Verdict check_capacity(const StateMessage& message, bool is_replacement = false) const;
   // Whether the coordinator sends live copies (ADR 86). Once true, it stays so.
   bool is_ordered() const;
+  // Whether the log may have the changes of ADR 111.
+  bool is_dated() const;
   // A gateway may learn of the new feature level before this server does.
   void begin_ordering() { is_ordered_ = true; }
   // Whether the stream, with `added` more bytes, takes more than this fraction of what the server
@@ -76,13 +79,18 @@ class StateLog {
   std::uint64_t recent_bytes() const { return recent_bytes_; }
 
   std::uint64_t wall_milliseconds() const;
+  // The present for the age of a message, whatever has happened to the wall clock since.
+  WallTime clock_of(std::uint64_t sequence) const {
+    return store_times.clock_of(sequence, context.step.now).value_or(context.step.wall);
+  }
   bool has_expired(const QueueItem& item) const {
-    return item.expires_at != 0 && item.expires_at <= wall_milliseconds() / 1000;
+    return item.expires_at != 0 && WallTime() + seconds(item.expires_at) <= clock_of(item.sequence);
   }
 
   JetStreamContext& context;
   StreamHost& host;
   SessionTable& table;
+  const StoreTimes& store_times;
 
  private:
   std::uint64_t store(std::string_view subject, std::string body, const StateMessage& message);

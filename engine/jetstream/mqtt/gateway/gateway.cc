@@ -15,7 +15,7 @@ constexpr Duration outage_notice_interval = seconds(1);
 }  // namespace
 
 Gateway::Gateway(JetStreamContext& jetstream, Bus& bus, RouteSync& route_sync, RandomStream& random,
-                 Account& account, GatewayId id)
+                 Account& account, GatewayId id, FindReplica find_replica)
     : context_{jetstream,
                jetstream.step,
                account,
@@ -30,7 +30,8 @@ Gateway::Gateway(JetStreamContext& jetstream, Bus& bus, RouteSync& route_sync, R
                   ensure(link != nullptr, "a link outlives its stream writes");
                   link->on_stored(ticket.second, result, reason);
                 }},
-               {jetstream.step.memory, MemoryUse::queues}} {}
+               {jetstream.step.memory, MemoryUse::queues},
+               std::move(find_replica)} {}
 
 mqtt::SessionLink& Gateway::open(const mqtt::SessionRequest& request, mqtt::SessionClient& client) {
   if (is_idle()) {
@@ -48,6 +49,10 @@ bool Gateway::is_idle() const {
 // Below level 3 MQTT cannot run at all, so this server has not learned the level yet.
 void Gateway::set_feature_level(FeatureLevel level) {
   context_.is_ordered = context_.is_ordered || level >= feature::ordered_mqtt;
+  if (level == feature::ordered_mqtt && !context_.uplink.is_timed()) {
+    // The coordinator compares it with its own wall clock.
+    context_.clock_offset = {context_.step.wall.nanoseconds - context_.step.now.nanoseconds};
+  }
   context_.has_peers = context_.jetstream.metadata->allows_peers();
   may_degrade_ = context_.is_ordered || level < feature::mqtt_sessions;
   if (!may_degrade_ && context_.unstored.size() > 0) {
@@ -99,6 +104,8 @@ void Gateway::on_event(Event& event) {
   } else if (const auto* const watermark = std::get_if<Watermark>(&event.notice)) {
     context_.is_ordered = may_degrade_ = true;
     context_.live.on_watermark(*watermark);
+  } else if (std::holds_alternative<WantsClock>(event.notice)) {
+    context_.uplink.send_clock();
   } else if (std::holds_alternative<Missed>(event.notice)) {
     for (const auto& [number, each] : links_) {
       each->on_missed();
@@ -152,9 +159,9 @@ void Gateway::run() {
   if (may_begin_batch()) {
     begin_batch();
   }
-  if (!is_idle() && !context_.uplink.run()) {
+  if (!is_idle() && !context_.uplink.run(context_.clock())) {
     for (const auto& [number, link] : links_) {
-      if (!link->is_connecting() && (link->is_persistent() || !may_degrade_)) {
+      if (!link->is_connecting() && (link->needs_leader() || !may_degrade_)) {
         link->lose(StateResult::unavailable, "this server cannot reach the leader of $MQTT_state");
       }
     }
@@ -169,8 +176,7 @@ void Gateway::set_degraded(bool is_now) {
   }
   const std::string account = "MQTT state of account " + in_quotes(context_.account.name());
   if (is_now) {
-    context_.step.log(LogLevel::warning,
-                      account + " cannot commit: serving clean sessions at QoS 0 until it can");
+    context_.step.log(LogLevel::warning, account + " cannot commit: serving QoS 0 until it can");
     context_.live.on_answered_early(context_.serials);
     // An answer may append commands, which are then answered as local ones.
     for (std::size_t at = 0, end = context_.commands.size(); at < end; ++at) {
@@ -216,9 +222,13 @@ void Gateway::answer_local_commands() {
 void Gateway::on_notice(const OutageNotice& notice) {
   if (notice.client_id.empty()) {
     context_.live.postpone_refresh();
-  } else if (const auto found = context_.clients.find(notice.client_id);
-             found != context_.clients.end() && notice.sender != context_.id) {
-    found->second->replace(mqtt::SessionEnd::discard_will);  // it could overtake the new client
+    return;
+  }
+  for (const auto* const links : {&context_.clients, &context_.awaited}) {
+    if (const auto found = links->find(notice.client_id);
+        found != links->end() && notice.sender != context_.id) {
+      found->second->replace(mqtt::SessionEnd::discard_will);  // it could overtake the new client
+    }
   }
 }
 
@@ -261,9 +271,8 @@ void Gateway::on_backfilled(const Command& command, Verdict verdict) {
   if (verdict == Verdict::too_many_retained) {
     context_.jetstream.drops.add(context_.account.name(), state_stream_name,
                                  "max_retained_messages is reached");
-  } else if (Link* const link = find(command.connection);
-             link != nullptr && verdict == Verdict::outdated) {
-    link->on_outdated(backfill);
+  } else if (Link* const link = find(command.connection)) {
+    link->on_backfilled(backfill, verdict);
   }
 }
 

@@ -1,5 +1,5 @@
 // Gateway: connects this server's MQTT clients of one account to the coordinator. While that
-// makes no progress the gateway is degraded, and serves clean sessions on its own (ADR 87).
+// makes no progress the gateway is degraded, and serves QoS 0 on its own (ADR 87).
 #pragma once
 
 #include "engine/jetstream/mqtt/gateway/link.h"
@@ -10,7 +10,7 @@ namespace rubus::mqtt_state {
 class Gateway {
  public:
   Gateway(JetStreamContext& jetstream, Bus& bus, RouteSync& route_sync, RandomStream& random,
-          Account& account, GatewayId id);
+          Account& account, GatewayId id, FindReplica find_replica);
 
   mqtt::SessionLink& open(const mqtt::SessionRequest& request, mqtt::SessionClient& client);
   bool is_idle() const;

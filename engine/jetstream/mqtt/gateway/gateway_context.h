@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <deque>
+#include <functional>
 
 #include "engine/jetstream/mqtt/gateway/live_receiver.h"
 #include "engine/jetstream/mqtt/gateway/route_sync.h"
@@ -13,6 +14,10 @@
 namespace rubus::mqtt_state {
 
 class Link;
+class SessionTable;
+
+// This server's replica of the sessions, which may be behind; null if it has none.
+using FindReplica = std::function<const SessionTable*()>;
 
 struct PendingCommand {
   std::string bytes;  // an encoded Command
@@ -40,6 +45,7 @@ struct GatewayContext {
   Uplink uplink;
   StreamWrites stream_writes;
   MemoryCharge pending_memory;  // of commands, and of publishes until they are acknowledged
+  FindReplica find_replica;
   std::deque<PendingCommand> commands = {};
   SortedSet<std::pair<Instant, ConnectionNumber>> timers = {};
   LiveReceiver live{jetstream, account, id};
@@ -55,9 +61,16 @@ struct GatewayContext {
   SortedMap<std::string_view, Link*> clients = {};  // open links by client id
   std::size_t unregistered = 0;                     // those that the coordinator does not know yet
 
-  std::uint64_t wall_milliseconds() const {
-    return static_cast<std::uint64_t>(std::max<std::int64_t>(step.wall.nanoseconds, 0)) / 1'000'000;
+  SortedMap<std::string_view, Link*> awaited = {};  // closed links whose wills wait for a return
+
+  Duration clock_offset{step.wall.nanoseconds - step.now.nanoseconds};
+
+  // What the gateway's clock read that long ago.
+  GatewayTime clock(Duration ago = {}) const {
+    const Instant then = step.now - ago + clock_offset;
+    return static_cast<GatewayTime>(std::max<std::int64_t>(then.nanoseconds / 1'000'000, 1));
   }
+  bool may_acknowledge_from_memory() const { return step.options->mqtt.acknowledge_from_memory; }
 
   bool is_full() const {
     return pending_memory.bytes() > step.memory.share(32, std::uint64_t{8} << 20U);

@@ -16,8 +16,7 @@ namespace {
 constexpr Duration connect_timeout = seconds(8);
 constexpr Duration poll_interval = milliseconds(10);
 constexpr Duration slow_subscriber_delay = milliseconds(100);
-constexpr std::uint64_t link_bytes = 480;
-constexpr std::uint64_t incoming_bytes = 4;
+constexpr std::uint64_t link_bytes = 680;
 constexpr std::string_view replaced_reason = "another connection uses the same client identifier";
 
 }  // namespace
@@ -27,25 +26,22 @@ Link::Link(GatewayContext& context, ConnectionNumber number, const mqtt::Session
     : context_(context),
       number_(number),
       client_(&client),
+      will_(context, commands_, number, request),
       connecting_(std::make_unique<Connecting>(
           Connecting{{std::string(request.client_id), request.clean_start, request.expiry,
-                      request.will.has_value() ? encode(*request.will) : std::string(),
-                      request.will_delay, 0, 0},
+                      will_.encoded(), request.will_delay, 0, 0},
                      context.step.now + connect_timeout,
                      std::nullopt,
-                     false})),
+                     false,
+                     std::nullopt})),
       window_(static_cast<std::uint16_t>(
           std::clamp<std::int64_t>(context.step.options->mqtt.max_ack_pending, 1,
                                    std::max<std::int64_t>(request.receive_maximum, 1)))),
       is_version_5_(request.is_version_5),
-      has_will_(request.will.has_value()),
       client_id_(request.client_id),
-      will_(request.will_delay == 0 || request.expiry == 0 ? connecting_->request.will
-                                                           : std::string()),
-      published_at_(context.wall_milliseconds()),
       memory_(context.step.memory, MemoryUse::clients) {
   memory_.set(link_bytes + 2 * (client_id_.size() + connecting_->request.will.size()));
-  set_listening(!request.clean_start);  // the session may have QoS 0 subscriptions
+  subscriptions_.set_listening(!request.clean_start);  // the session may have QoS 0 subscriptions
   wake_at(context_.step.now);
 }
 
@@ -73,7 +69,8 @@ void Link::wake_at(Instant at) {
 void Link::on_timer() {
   wake_at_ = Instant::never();
   try_connect();
-  publish_will_if_local();
+  will_.take_watermark();
+  settle_will();
   send_replies();
   resume_if_wanted();
   if (client_ != nullptr && commands_.bytes() <= LinkCommands::bytes_max / 2 &&
@@ -93,9 +90,12 @@ void Link::on_outcome(const PendingCommand& pending, const Action& action, Outco
   }
   if (std::holds_alternative<TimedDisconnect>(action) ||
       std::holds_alternative<Disconnect>(action)) {
-    owes_will_ = owes_will_ && is_connecting();
+    if (!is_connecting()) {
+      will_.leave_to_coordinator();
+    }
   } else if (pending.is_answered) {
-    if (result != StateResult::success && !pending.verdict.has_value()) {
+    if (result != StateResult::success && result != StateResult::packet_id_not_found &&
+        !pending.verdict.has_value()) {
       lose(result, reason);
     }
   } else if (pending.is_silent) {
@@ -108,14 +108,16 @@ void Link::on_outcome(const PendingCommand& pending, const Action& action, Outco
       client_->on_released(released->packet_id, result);
     } else if (std::holds_alternative<Subscribe>(action) ||
                std::holds_alternative<Unsubscribe>(action)) {
-      client_->on_subscription_changed(result);
+      subscriptions_.on_outcome(result);
     }
   }
   discharge(pending.memory_bytes());
 }
 
 void Link::on_notice(const Notice& notice) {
-  if (std::holds_alternative<Evicted>(notice)) {
+  if (std::holds_alternative<Evicted>(notice) && will_.awaits_return()) {
+    replace(mqtt::SessionEnd::discard_will);
+  } else if (std::holds_alternative<Evicted>(notice)) {
     lose(StateResult::taken_over, replaced_reason);
   }
   if (client_ == nullptr || is_connecting()) {
@@ -123,13 +125,13 @@ void Link::on_notice(const Notice& notice) {
   }
   if (const auto* const delivery = std::get_if<Deliver>(&notice)) {
     if (delivery->position.has_value() || !delivery->message.retain ||
-        !fetches_.is_overtaken(delivery->message)) {
+        !subscriptions_.fetches().is_overtaken(delivery->message)) {
       queue_.deliver(*delivery);
     }
   } else if (const auto* const pubrel = std::get_if<SendPubrel>(&notice)) {
     queue_.send_pubrel(pubrel->position);
   } else if (const auto* const progress = std::get_if<FetchProgress>(&notice)) {
-    fetches_.on_progress(*progress);
+    subscriptions_.fetches().on_progress(*progress);
   } else if (std::holds_alternative<Paused>(notice)) {
     is_paused_ = true;
     resume_if_wanted();
@@ -139,8 +141,7 @@ void Link::on_notice(const Notice& notice) {
 // ---- connection ---------------------------------------------------------------------------------
 
 void Link::try_connect() {
-  if (client_ != nullptr && !is_opened_ && context_.is_degraded &&
-      connecting_->request.clean_start && connecting_->request.expiry == 0) {
+  if (client_ != nullptr && !is_opened_ && context_.is_degraded) {
     open_locally();
   }
   if (client_ == nullptr || !is_connecting()) {
@@ -174,8 +175,10 @@ void Link::open(bool is_present, const std::vector<StateSubscription>& subscript
   is_opened_ = true;
   context_.clients.erase(client_id_);
   context_.clients.emplace(client_id_, this);
-  set_listening(std::any_of(subscriptions.begin(), subscriptions.end(),
-                            [](const StateSubscription& each) { return each.qos == 0; }));
+  if (const auto old = context_.awaited.find(client_id_); old != context_.awaited.end()) {
+    old->second->replace(mqtt::SessionEnd::discard_will);
+  }
+  subscriptions_.open(is_persistent_, subscriptions);
   client_->on_session_opened(is_present, is_persistent_, subscriptions);
 }
 
@@ -185,12 +188,19 @@ void Link::open_locally() {
   }
   context_.bus.send(context_.bus.all_gateways_address(),
                     {context_.account.name(), OutageNotice{context_.id, client_id_}});
-  if (client_ != nullptr) {
-    connecting_->request.seen_index = context_.uplink.commit_index();
-    commands_.hold();
-    ++context_.unregistered;
-    open(false, {});
+  if (client_ == nullptr) {
+    return;
   }
+  const SessionGuess& guess =
+      connecting_->guess.emplace(context_.find_replica(), connecting_->request);
+  connecting_->request.seen_index = std::max(context_.uplink.commit_index(), guess.connect_index);
+  is_persistent_ = guess.is_persistent;
+  for (const StateSubscription& each : guess.subscriptions) {
+    memory_.add(128 + each.filter.size() + each.subject.size());
+  }
+  commands_.hold();
+  ++context_.unregistered;
+  open(guess.is_present, guess.subscriptions);
 }
 
 void Link::on_connected(Outcome& outcome) {
@@ -206,17 +216,41 @@ void Link::on_connected(Outcome& outcome) {
     lose(result, reason);
     return;
   }
+  const bool is_as_guessed = connecting_->guess.has_value() && connecting_->guess->matches(outcome);
   connecting_.reset();
-  memory_.set(link_bytes + client_id_.size() + will_.size() + incoming_bytes * incoming_.size());
-  is_persistent_ = outcome.is_persistent;
-  commands_.push(context_.commands, Resume{window_});
-  if (!is_opened_) {
-    open(outcome.verdict == Verdict::session_present, outcome.subscriptions);
+  memory_.set(link_bytes + client_id_.size() + will_.encoded().size());
+  if (is_opened_) {
+    adopt(is_as_guessed, outcome);
     return;
   }
+  is_persistent_ = outcome.is_persistent;
+  commands_.push(context_.commands, Resume{window_});
+  open(outcome.verdict == Verdict::session_present, outcome.subscriptions);
+}
+
+void Link::adopt(bool is_as_guessed, const Outcome& outcome) {
+  if (is_as_guessed) {
+    --context_.unregistered;
+    commands_.push(context_.commands, Resume{window_});
+    commands_.release_held();
+    update_publishing();
+    return;
+  }
+  drop_held();
+  mqtt::SessionClient* const client = client_;
+  const bool is_present = outcome.verdict == Verdict::session_present;
+  // A session that was just created must not count as present at the next attempt.
+  close(mqtt::SessionEnd::await_return, is_present ? std::nullopt : std::optional<std::uint32_t>(0),
+        {});
+  client->on_session_lost(StateResult::unavailable,
+                          "its stored session differs from what it was told during an outage");
+}
+
+// Nothing that it holds was acknowledged as durable.
+void Link::drop_held() {
   --context_.unregistered;
-  commands_.release_held();
-  update_publishing();
+  commands_.drop_held();
+  submitted_publishes_ = unacknowledged_ = 0;
 }
 
 void Link::on_new_channel() {
@@ -225,106 +259,123 @@ void Link::on_new_channel() {
   } else if (client_ != nullptr) {
     is_paused_ = false;
     commands_.submit(Resume{window_});
-    for (const FetchRetained& fetch : fetches_.unfinished()) {
+    for (const FetchRetained& fetch : subscriptions_.fetches().unfinished()) {
       commands_.submit(fetch);
     }
   }
 }
 
 void Link::on_mode_changed() {
+  subscriptions_.on_mode_changed();
   update_publishing();
   wake_at(context_.step.now);
 }
 
 void Link::lose(StateResult result, std::string_view reason) {
   if (mqtt::SessionClient* const client = client_) {
-    close(mqtt::SessionEnd::publish_will, std::nullopt);
+    const bool is_taken_over = result == StateResult::taken_over;
+    close(is_taken_over ? mqtt::SessionEnd::publish_will : mqtt::SessionEnd::await_return,
+          std::nullopt, {});
     // The client has moved, or will. Only the coordinator can tell whether its will is still due.
-    owes_will_ = owes_will_ && !is_persistent_ && result != StateResult::taken_over;
+    if (is_taken_over || (is_persistent_ && !is_connecting())) {
+      will_.leave_to_coordinator();
+    }
     client->on_session_lost(result, reason);
   }
 }
 
 void Link::replace(mqtt::SessionEnd end) {
-  mqtt::SessionClient* const client = client_;
-  close(end, std::nullopt);
-  client->on_session_lost(StateResult::taken_over, replaced_reason);
-  publish_will_if_local();
+  if (mqtt::SessionClient* const client = client_) {
+    close(end, std::nullopt, {});
+    client->on_session_lost(StateResult::taken_over, replaced_reason);
+  } else {
+    will_.discard();
+    wake_at(context_.step.now);
+  }
+  settle_will();
 }
 
-void Link::close(mqtt::SessionEnd end, std::optional<std::uint32_t> expiry) {
+void Link::close(mqtt::SessionEnd end, std::optional<std::uint32_t> expiry, Duration silence) {
   client_ = nullptr;
   wake_at(context_.step.now);
-  set_listening(false);
+  subscriptions_.set_listening(false);
   if (const auto own = context_.clients.find(client_id_);
       own != context_.clients.end() && own->second == this) {
     context_.clients.erase(own);
   }
-  owes_will_ = is_opened_ && !will_.empty() && end == mqtt::SessionEnd::publish_will;
-  if (is_opened_ && is_connecting()) {  // nothing that it holds was acknowledged
-    --context_.unregistered;
-    commands_.drop_held();
-    submitted_publishes_ = 0;
+  if (is_opened_ && is_connecting()) {
+    drop_held();
   }
-  // After a shutdown the session stays connected until the coordinator misses this gateway.
-  if (is_connecting() ? connecting_->is_submitted
-                      : !(end == mqtt::SessionEnd::server_shutdown && has_will_)) {
-    disconnect_ = {has_will_ && end == mqtt::SessionEnd::publish_will && !is_connecting(), expiry};
-    disconnect_if_due();
+  will_.close({end, expiry, silence, is_opened_, !is_connecting() || connecting_->is_submitted,
+               !is_connecting()});
+  if (will_.awaits_return()) {
+    context_.awaited.emplace(client_id_, this);
+  }
+  if (submitted_publishes_ + local_publishes_ == 0) {
+    will_.disconnect_if_due();
   }
 }
 
 // A will must not overtake the live copies of the client's last messages.
-void Link::disconnect_if_due() {
-  if (!disconnect_.has_value() ||
-      (disconnect_->keeps_will && submitted_publishes_ + local_publishes_ > 0)) {
+void Link::settle_will() {
+  if (client_ != nullptr) {
     return;
   }
-  if (disconnect_->keeps_will && context_.is_ordered) {
-    commands_.submit(TimedDisconnect{*disconnect_, published_at_}).publisher = number_;
-  } else {
-    commands_.submit(*disconnect_);
+  if (will_.awaits_return()) {
+    wake_at(will_.due_at());
+    return;
   }
-  disconnect_.reset();
+  if (const auto own = context_.awaited.find(client_id_);
+      own != context_.awaited.end() && own->second == this) {
+    context_.awaited.erase(own);
+  }
+  if (is_local() && local_publishes_ == 0) {
+    will_.publish_if_due();
+  }
+  if (submitted_publishes_ + local_publishes_ == 0) {
+    will_.disconnect_if_due();
+  }
 }
 
-// The will counts as published with the connection's last message, so it replaces that one but
-// none of the client's next connection.
-void Link::publish_will_if_local() {
-  if (owes_will_ && is_local() && local_publishes_ == 0) {
-    owes_will_ = false;
-    publish_will_provisionally(context_, will_, published_at_, !is_connecting());
+void Link::on_backfilled(const Backfill& backfill, Verdict verdict) {
+  StateMessage status;
+  if (!decode(backfill.message, status) || !will_.is_for(status.subject)) {
+    return;
   }
-}
-
-// Its own will has won against its status. A new connection makes the client publish that again.
-void Link::on_outdated(const Backfill& backfill) {
-  StateMessage will;
-  StateMessage lost;
-  if (decode(will_, will) && decode(backfill.message, lost) && will.subject == lost.subject) {
+  if (verdict == Verdict::outdated) {  // a new connection makes the client publish it again
     lose(StateResult::unavailable, "its status was replaced during an outage of $MQTT_state");
+  } else {
+    will_.on_status_stored();
+    wake_at(context_.step.now);
   }
 }
 
+// A command from `local_commands` is marked as answered already, and cannot be left waiting.
 bool Link::answer_early(const PendingCommand& pending, const Action& action) {
-  if (const Publish* const request = publish_of(action)) {
-    StateMessage message = request->message;
-    message.origin = pending.origin;
-    if (message.qos == 0) {
-      publish_provisionally(context_, message, client_);
+  const bool may_acknowledge = pending.is_answered || context_.may_acknowledge_from_memory();
+  if (const auto* const released = std::get_if<Release>(&action)) {
+    const bool is_answered = may_acknowledge && !pending.is_silent && client_ != nullptr;
+    if (is_answered) {
+      client_->on_released(released->packet_id, StateResult::success);
     }
-    return message.qos == 0;
+    return is_answered;
   }
-  if (is_persistent_ || client_ == nullptr) {
+  const Publish* const request = publish_of(action);
+  if (request == nullptr) {
+    return subscriptions_.answer_early(pending, action);
+  }
+  StateMessage message = request->message;
+  message.origin = pending.origin;
+  if (message.qos > 0 && !may_acknowledge) {
     return false;
   }
-  if (const auto* const fetch = std::get_if<FetchRetained>(&action)) {
-    send_unstored_retained(context_, fetch->subscription, client_);
-  } else if (std::holds_alternative<Subscribe>(action) ||
-             std::holds_alternative<Unsubscribe>(action)) {
-    client_->on_subscription_changed(describe(pending.verdict.value_or(Verdict::done)).first);
-  } else {
-    return false;
+  if (pending.verdict != Verdict::duplicate) {
+    publish_provisionally(context_, message, client_);
+  }
+  if (message.qos > 0) {
+    unacknowledged_ -= pending.is_answered ? 0U : 1U;
+    replies_.push_back({request->packet_id, message.qos, StateResult::success, {}, 0, {}, false});
+    send_replies();
   }
   return true;
 }
@@ -336,7 +387,6 @@ void Link::on_local_command(const PendingCommand& pending, const Action& action)
     update_publishing();
   }
   answer_early(pending, action);
-  disconnect_if_due();
   discharge(pending.memory_bytes());
 }
 
@@ -347,38 +397,41 @@ void Link::update_publishing() {
   is_direct_ = pending_publishes_ == 0 && (is_local() || !may_overtake_queue_);
 }
 
+void Link::publish_locally(const StateMessage& message, std::uint16_t packet_id) {
+  PendingCommand& pending = commands_.push(context_.local_commands, Publish{message, packet_id, 0});
+  pending.is_answered = true;
+  if (message.qos == 2 && !incoming_.add(packet_id)) {
+    pending.verdict = Verdict::duplicate;
+  } else if (message.retain) {
+    keep_retained(context_, message.subject,
+                  {{encode(message), context_.clock(), context_.live.seen_sequence()}, number_});
+  }
+  ++local_publishes_;
+  update_publishing();
+}
+
 void Link::publish(const StateMessage& message, std::uint16_t packet_id) {
-  published_at_ = context_.wall_milliseconds();
-  if (message.qos == 0 && (is_local() || local_publishes_ > 0)) {
-    if (message.retain) {
-      keep_retained(context_, message.subject,
-                    {{encode(message), published_at_, context_.live.seen_sequence()}, number_});
-    }
-    commands_.push(context_.local_commands, Publish{message, 0, 0});
-    ++local_publishes_;
-    update_publishing();
+  if (message.qos == 0 ? is_local() || local_publishes_ > 0 : acknowledges_from_memory()) {
+    publish_locally(message, packet_id);
     return;
   }
   std::optional<Verdict> verdict;
   if (message.qos == 0 && !message.retain && !may_overtake_queue_) {
     verdict = Verdict::done;
-  } else if (message.qos == 2 && !is_persistent_) {
-    if (incoming_.insert(packet_id).second) {
-      memory_.add(incoming_bytes);
-    } else {
-      verdict = Verdict::duplicate;
-    }
+  } else if (message.qos == 2 && !is_persistent_ && !incoming_.add(packet_id)) {
+    verdict = Verdict::duplicate;
   }
   if (message.retain && !verdict.has_value()) {
     context_.unstored.erase(message.subject);
   }
   ++submitted_publishes_;
+  unacknowledged_ += message.qos > 0 ? 1U : 0U;
   const Publish request{message, packet_id, message.qos == 2 ? context_.random.next() : 0};
   if (context_.is_ordered) {
     // A held command leaves after later ones of other links, so its serial cannot detect repeats.
     const std::uint64_t serial = ++context_.serials;
     PendingCommand& pending =
-        commands_.submit(OrderedPublish{request, is_connecting() ? 0 : serial, published_at_,
+        commands_.submit(OrderedPublish{request, is_connecting() ? 0 : serial, context_.clock(),
                                         message.origin.kind, message.origin.is_reply_restricted},
                          verdict);
     pending.publisher = number_;
@@ -415,6 +468,10 @@ void Link::on_routed(const PendingCommand& pending, const Action& action, Outcom
   if (message.retain) {
     message = without_publisher_mark(message, headers);
   }
+  if (message.retain && will_.is_for(message.subject)) {
+    will_.on_status_stored();
+    wake_at(context_.step.now);
+  }
   if (--submitted_publishes_ == 0 && !(is_queued && context_.has_peers)) {
     may_overtake_queue_ = false;
   }
@@ -427,12 +484,15 @@ void Link::on_routed(const PendingCommand& pending, const Action& action, Outcom
              {is_queued, !outcome.stream.empty(), is_broadcast, false})
         .fan_out(context_.jetstream.delivery, client_);
   }
-  disconnect_if_due();
+  if (client_ == nullptr) {
+    wake_at(context_.step.now);  // for its will
+  }
   const std::uint64_t bytes = pending.memory_bytes();
-  if (message.qos == 0) {
+  if (message.qos == 0 || pending.is_answered) {
     discharge(bytes);
     return;
   }
+  --unacknowledged_;
   const bool awaits_stream = is_accepted && !outcome.stream.empty() && !has_stream_gap_;
   if (awaits_stream) {
     context_.stream_writes.add(message, outcome, {number_, first_reply_ + replies_.size()});
@@ -483,12 +543,20 @@ void Link::send_first_reply() {
   discharge(reply.bytes);
 }
 
-void Link::release(std::uint16_t packet_id) { submit_release(packet_id, false); }
+void Link::release(std::uint16_t packet_id) {
+  if (!acknowledges_from_memory()) {
+    submit_release(packet_id, false);
+    return;
+  }
+  if (!incoming_.remove(packet_id) && is_persistent_) {
+    commands_.submit(Release{packet_id}).is_answered = true;
+  }
+  commands_.push(context_.local_commands, Release{packet_id}).is_answered = true;
+}
 
 void Link::submit_release(std::uint16_t packet_id, bool is_silent) {
   std::optional<Verdict> verdict;
-  if (incoming_.erase(packet_id) == 1) {
-    memory_.set(memory_.bytes() - incoming_bytes);
+  if (incoming_.remove(packet_id)) {
     verdict = Verdict::done;
   } else if (!is_persistent_) {
     verdict = Verdict::unknown_packet_id;
@@ -498,85 +566,18 @@ void Link::submit_release(std::uint16_t packet_id, bool is_silent) {
 
 // ---- receiving ----------------------------------------------------------------------------------
 
-void Link::set_listening(bool is_listening) {
-  context_.listeners -= std::exchange(is_listening_, is_listening) ? 1U : 0U;
-  context_.listeners += is_listening ? 1U : 0U;
-}
-
-void Link::submit_for_subscription(const Action& action, std::optional<Verdict> verdict) {
-  const bool is_answered_here = is_local() && !is_persistent_;
-  PendingCommand* answered = &commands_.submit(action, verdict);
-  if (is_answered_here) {
-    answered->is_answered = true;
-    answered = &commands_.push(context_.local_commands, action);
-    answered->verdict = verdict;
-  }
-  if (std::holds_alternative<Subscribe>(action) && !verdict.has_value()) {
-    answered->sync_round = context_.route_sync.request();
-  }
-}
-
-void Link::subscribe(const StateSubscription& subscription, bool sends_retained) {
-  if (sends_retained && fetches_.is_full()) {
-    submit_for_subscription(Subscribe{subscription}, Verdict::too_many_fetches);
-    return;
-  }
-  set_listening(is_listening_ ||
-                (!subscription.is_shared && (!is_persistent_ || subscription.qos == 0)));
-  submit_for_subscription(Subscribe{subscription});
-  if (sends_retained) {
-    submit_for_subscription(fetches_.add(subscription));
-  }
-}
-
-void Link::unsubscribe(std::string_view filter) {
-  fetches_.cancel(filter);
-  submit_for_subscription(Unsubscribe{filter});
-}
-
 void Link::on_missed() {
   if (is_persistent_) {
     refresh_retained();  // its queue has the rest
-  } else if (is_opened_ && is_listening_) {
+  } else if (is_opened_ && subscriptions_.is_listening()) {
     ++context_.step.mqtt_workspace->statistics.resync_disconnects;
     lose(StateResult::unavailable, "it may have missed messages while this server was cut off");
   }
 }
 
 void Link::refresh_retained() {
-  if (client_ == nullptr || !is_opened_) {
-    return;
-  }
-  if (fetches_.is_full()) {
+  if (client_ != nullptr && is_opened_ && !subscriptions_.refresh_retained()) {
     lose(StateResult::quota_exceeded, "it cannot be sent the retained messages again");
-    return;
-  }
-  for (const StateSubscription& subscription : client_->retained_subscriptions()) {
-    commands_.submit(fetches_.add(subscription));
-  }
-}
-
-bool Link::takes_live_copy(const PublishCommand& publish) {
-  if (context_.live.is_delivering()) {
-    return !context_.live.is_queued_for(number_);
-  }
-  const StoredFor mark = read_stored_mark(context_.step, context_.account, publish);
-  // The coordinator's copy may still come, and only QoS 0 is exempt from exactly-once delivery.
-  if (mark.is_ordered && !(is_local() && publish.body.starts_with(qos_0_headers))) {
-    return false;
-  }
-  is_copy_unordered_ = mark.is_ordered || mark.is_provisional;
-  return true;
-}
-
-void Link::on_live_retained(std::string_view subject, std::string_view payload) {
-  if (context_.live.is_delivering()) {
-    return;
-  }
-  if (is_copy_unordered_) {
-    context_.live.note_unordered(subject);
-  } else {
-    fetches_.on_live_retained(subject, payload);
   }
 }
 
@@ -590,10 +591,6 @@ void Link::resume_if_wanted() {
   } else {
     wake_at(context_.step.now + poll_interval);
   }
-}
-
-bool Link::is_delivered_by_state(const PublishCommand& publish) const {
-  return read_stored_mark(context_.step, context_.account, publish).sessions;
 }
 
 }  // namespace rubus::mqtt_state

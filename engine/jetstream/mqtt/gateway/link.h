@@ -2,11 +2,14 @@
 // are answered.
 //
 // A link is local while its gateway is degraded, or has admitted it without the coordinator. It
-// then answers QoS 0 publishes and the subscriptions of a clean session itself (ADR 87).
+// then answers what promises no durability itself (ADR 87 and 112).
 #pragma once
 
+#include "engine/jetstream/mqtt/gateway/incoming_ids.h"
+#include "engine/jetstream/mqtt/gateway/link_subscriptions.h"
+#include "engine/jetstream/mqtt/gateway/link_will.h"
 #include "engine/jetstream/mqtt/gateway/queue_receiver.h"
-#include "engine/jetstream/mqtt/gateway/retained_fetches.h"
+#include "engine/jetstream/mqtt/gateway/session_guess.h"
 
 namespace rubus::mqtt_state {
 
@@ -18,16 +21,24 @@ class Link final : public mqtt::SessionLink {
   void publish(const StateMessage& message, std::uint16_t packet_id);
   void release(std::uint16_t packet_id);
   bool is_congested();
-  void subscribe(const StateSubscription& subscription, bool sends_retained);
-  void unsubscribe(std::string_view filter);
+  void subscribe(const StateSubscription& subscription, bool sends_retained) {
+    subscriptions_.subscribe(subscription, sends_retained, is_local());
+  }
+  void unsubscribe(std::string_view filter) { subscriptions_.unsubscribe(filter, is_local()); }
   bool acknowledge(std::uint16_t packet_id) { return queue_.acknowledge(packet_id); }
   // A PUBREC from before the reconnect must not get a PUBREL: the message is about to be sent
   // again.
   bool received(std::uint16_t packet_id) { return queue_.received(packet_id) || is_persistent_; }
-  bool is_delivered_by_state(const PublishCommand& publish) const;
-  bool takes_live_copy(const PublishCommand& publish);
-  void on_live_retained(std::string_view subject, std::string_view payload);
-  void close(mqtt::SessionEnd end, std::optional<std::uint32_t> expiry);
+  bool is_delivered_by_state(const PublishCommand& publish) const {
+    return subscriptions_.is_delivered_by_state(publish);
+  }
+  bool takes_live_copy(const PublishCommand& publish) {
+    return subscriptions_.takes_live_copy(publish, number_, is_local());
+  }
+  void on_live_retained(std::string_view subject, std::string_view payload) {
+    subscriptions_.on_live_retained(subject, payload);
+  }
+  void close(mqtt::SessionEnd end, std::optional<std::uint32_t> expiry, Duration silence);
 
   void on_outcome(const PendingCommand& pending, const Action& action, Outcome& outcome);
   void on_notice(const Notice& notice);
@@ -37,8 +48,14 @@ class Link final : public mqtt::SessionLink {
   void lose(StateResult result, std::string_view reason);
   // Until the coordinator has the connection.
   bool is_connecting() const { return connecting_ != nullptr; }
-  bool is_persistent() const { return is_persistent_; }
-  bool is_finished() const { return client_ == nullptr && commands_.bytes() == 0 && !owes_will_; }
+  // Whether the client waits for what only a server with a leader can give it.
+  bool needs_leader() const {
+    return is_persistent_ && !context_.may_acknowledge_from_memory() &&
+           (subscriptions_.has_queue() || unacknowledged_ > 0);
+  }
+  bool is_finished() const {
+    return client_ == nullptr && commands_.bytes() == 0 && will_.is_settled();
+  }
   mqtt::SessionClient* client() const { return client_; }
 
   std::uint64_t last_ordered_serial() const { return last_ordered_serial_; }
@@ -53,7 +70,7 @@ class Link final : public mqtt::SessionLink {
   void on_local_command(const PendingCommand& pending, const Action& action);
   // Another connection with this client id was admitted without the coordinator.
   void replace(mqtt::SessionEnd end);
-  void on_outdated(const Backfill& backfill);
+  void on_backfilled(const Backfill& backfill, Verdict verdict);
 
  private:
   struct Connecting {
@@ -61,6 +78,7 @@ class Link final : public mqtt::SessionLink {
     Instant deadline;
     std::optional<Instant> first_retry_at;
     bool is_submitted = false;
+    std::optional<SessionGuess> guess;  // if the gateway has admitted it on its own
   };
   // A PUBACK or PUBREC that waits for a stream, for a slow subscriber, or for an earlier one.
   struct Reply {
@@ -74,12 +92,16 @@ class Link final : public mqtt::SessionLink {
   };
 
   bool is_local() const { return context_.is_degraded || (is_opened_ && is_connecting()); }
-  void submit_for_subscription(const Action& action, std::optional<Verdict> verdict = std::nullopt);
+  bool acknowledges_from_memory() const {
+    return context_.may_acknowledge_from_memory() && is_local() && unacknowledged_ == 0;
+  }
+  void publish_locally(const StateMessage& message, std::uint16_t packet_id);
   void update_publishing();
-  void set_listening(bool is_listening);
   void open(bool is_present, const std::vector<StateSubscription>& subscriptions);
   void open_locally();
-  void publish_will_if_local();
+  void adopt(bool is_as_guessed, const Outcome& outcome);
+  void drop_held();
+  void settle_will();
   void submit_release(std::uint16_t packet_id, bool is_silent);
   void wake_at(Instant at);
   void try_connect();
@@ -87,29 +109,24 @@ class Link final : public mqtt::SessionLink {
   void on_routed(const PendingCommand& pending, const Action& action, Outcome& outcome);
   void send_replies();
   void discharge(std::uint64_t bytes);
-  void disconnect_if_due();
   void resume_if_wanted();
   void send_first_reply();
 
   GatewayContext& context_;
   const ConnectionNumber number_;
   mqtt::SessionClient* client_;  // null after close()
+  LinkCommands commands_{context_, number_};
+  LinkWill will_;
   std::unique_ptr<Connecting> connecting_;
-  std::optional<Disconnect> disconnect_;  // not submitted yet
   const std::uint16_t window_;
   const bool is_version_5_;
-  const bool has_will_;
   const std::string client_id_;
-  std::string will_;  // encoded; empty if it has a delay
-  bool owes_will_ = false;
-  std::uint64_t published_at_;  // or opened; milliseconds since 1970
   bool is_opened_ = false;
-  bool is_listening_ = false;
-  bool is_copy_unordered_ = false;  // the last one that takes_live_copy() saw
   // Its last message may still be on the way to a queue's subscriber, so the next may not be
   // direct.
   bool may_overtake_queue_ = false;
   std::uint32_t submitted_publishes_ = 0;
+  std::uint32_t unacknowledged_ = 0;  // those of them whose PUBACK or PUBREC needs an outcome
   std::uint32_t local_publishes_ = 0;
   std::uint64_t last_ordered_serial_ = 0;
   bool is_persistent_ = false;
@@ -117,15 +134,13 @@ class Link final : public mqtt::SessionLink {
   bool owes_drained_ = false;
   bool has_stream_gap_ = false;  // a message may be missing, so later ones must not be stored
   Instant wake_at_ = Instant::never();
-  LinkCommands commands_{context_, number_};
   MemoryCharge memory_;
 
   SlimDeque<Reply> replies_;
   std::uint64_t first_reply_ = 0;
-  SortedSet<std::uint16_t> incoming_;  // QoS 2 ids of a session that is not persistent
-
+  IncomingIds incoming_{context_.step.memory};
   QueueReceiver queue_{context_, commands_, client_};
-  RetainedFetches fetches_{context_.step};
+  LinkSubscriptions subscriptions_{context_, commands_, client_};
 };
 
 }  // namespace rubus::mqtt_state

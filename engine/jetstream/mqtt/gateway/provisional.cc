@@ -5,28 +5,31 @@
 
 namespace rubus::mqtt_state {
 
-void publish_provisionally(GatewayContext& context, const StateMessage& message,
-                           mqtt::SessionClient* publisher) {
+namespace {
+
+void fan_out_at_qos_0(GatewayContext& context, StateMessage message, bool skips_streams,
+                      mqtt::SessionClient* publisher) {
+  std::string unmarked;
+  message = without_publisher_mark(message, unmarked);
   std::string headers;
-  LiveCopy(context.step, context.account, without_publisher_mark(message, headers),
-           {false, false, false, message.retain})
+  if (message.qos > 0) {
+    message.headers =
+        headers.assign(message.headers).replace(0, qos_0_headers.size(), qos_0_headers);
+  }
+  LiveCopy(context.step, context.account, message, {false, skips_streams, false, message.retain})
       .fan_out(context.jetstream.delivery, publisher);
 }
 
-void publish_will_provisionally(GatewayContext& context, std::string_view encoded,
-                                std::uint64_t time, bool is_registered) {
-  StateMessage will;
-  ensure(decode(encoded, will), "a gateway can read its own wills");
-  if (will.retain) {
-    keep_retained(context, will.subject, {{std::string(encoded), time, 0}, 0, is_registered});
-  }
-  std::string unmarked;
-  will = without_publisher_mark(will, unmarked);
-  std::string headers(will.headers);
-  headers.replace(0, qos_0_headers.size(), qos_0_headers);
-  will.headers = headers;
-  LiveCopy(context.step, context.account, will, {false, is_registered, false, will.retain})
-      .fan_out(context.jetstream.delivery);
+}  // namespace
+
+void publish_provisionally(GatewayContext& context, const StateMessage& message,
+                           mqtt::SessionClient* publisher) {
+  fan_out_at_qos_0(context, message, false, publisher);
+}
+
+void publish_will_provisionally(GatewayContext& context, const StateMessage& will,
+                                bool is_registered) {
+  fan_out_at_qos_0(context, will, is_registered, nullptr);
 }
 
 void keep_retained(GatewayContext& context, std::string_view subject,

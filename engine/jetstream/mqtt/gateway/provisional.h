@@ -8,12 +8,12 @@ namespace rubus::mqtt_state {
 
 inline constexpr std::string_view qos_0_headers = "NATS/1.0\r\nNmqtt-Pub:0";
 
-// `publisher` is null if the connection has closed.
+// At QoS 0. `publisher` is null if the connection has closed.
 void publish_provisionally(GatewayContext& context, const StateMessage& message,
                            mqtt::SessionClient* publisher);
-// At QoS 0. If `is_registered`, the coordinator publishes the will again, and stores it.
-void publish_will_provisionally(GatewayContext& context, std::string_view encoded,
-                                std::uint64_t time, bool is_registered);
+// At QoS 0. If `is_registered`, the coordinator publishes the will again, and streams take that.
+void publish_will_provisionally(GatewayContext& context, const StateMessage& will,
+                                bool is_registered);
 // Logs and counts a message for which there is no memory.
 void keep_retained(GatewayContext& context, std::string_view subject,
                    UnstoredRetained::Entry entry);

@@ -23,6 +23,10 @@ class UnstoredRetained {
   std::size_t size() const { return entries_.size(); }
   // False if the table is full. The topic's earlier message is dropped in either case.
   bool put(std::string_view subject, Entry entry);
+  const Entry* find(std::string_view subject) const {
+    const auto found = entries_.find(subject);
+    return found == entries_.end() ? nullptr : &found->second;
+  }
   void erase(std::string_view subject);
   void clear();
   // Visits the messages that a new subscription gets.

@@ -74,7 +74,7 @@ void Uplink::acknowledge() {
   send_at_ = step_.now;
 }
 
-bool Uplink::run() {
+bool Uplink::run(GatewayTime clock) {
   if (step_.now < send_at_) {
     return true;
   }
@@ -92,7 +92,8 @@ bool Uplink::run() {
     batch_sent_at_ = step_.now;
   }
   acknowledged_ = received_;
-  bus_.send(address_, {account_.name(), request});
+  bus_.send(address_, is_timed_ ? Envelope{account_.name(), TimedRequest{request, clock}}
+                                : Envelope{account_.name(), request});
   Duration interval = has_batch() || silence_ > Duration() ? retry_interval : heartbeat_interval;
   interval = is_open() ? interval : open_interval;
   send_at_ = step_.now + interval;

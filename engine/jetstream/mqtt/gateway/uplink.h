@@ -31,8 +31,12 @@ class Uplink {
   // True after several seconds without an outcome or, if there is no batch, without an answer.
   bool is_stalled() const;
 
+  // The coordinator has asked for the clock, so every server knows ADR 111.
+  void send_clock() { is_timed_ = true; }
+  bool is_timed() const { return is_timed_; }
+
   // Sends what is due. Returns false once the coordinator has been silent for too long.
-  bool run();
+  bool run(GatewayTime clock);
   Instant wake_at() const { return send_at_; }
   // After a time in which run() was not called.
   void restart();
@@ -60,6 +64,7 @@ class Uplink {
   Duration stall_;    // likewise, since the last progress
   std::optional<Instant> waiting_since_;  // the last request, if there was no progress after it
   bool owes_acknowledgement_ = false;
+  bool is_timed_ = false;
 };
 
 }  // namespace rubus::mqtt_state

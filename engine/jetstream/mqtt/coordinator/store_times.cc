@@ -1,0 +1,67 @@
+#include "engine/jetstream/mqtt/coordinator/store_times.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "engine/jetstream/host/stream_host.h"
+
+namespace rubus::mqtt_state {
+
+namespace {
+
+constexpr Duration replay_time = seconds(2);
+constexpr Duration same_clock_within = seconds(1);
+constexpr std::size_t clock_runs_max = 64;
+
+}  // namespace
+
+void StoreTimes::observe(const StreamHost& host, Instant now) {
+  if (host_number_ != host.number()) {
+    *this = {};
+    host_number_ = host.number();
+  }
+  const std::uint64_t first = std::exchange(end_, host.stream().messages().end());
+  if (now < current_at_) {
+    if (host.serves()) {
+      current_at_ = now;
+    } else if (host.log().has_leader()) {
+      current_at_ = std::min(current_at_, now + replay_time);
+    }
+    return;
+  }
+  if (first >= end_) {
+    return;
+  }
+  // A follower sees messages late, so the largest offset is the most exact one.
+  const Duration offset{host.stream().last_time().nanoseconds - now.nanoseconds};
+  if (!runs_.empty() && offset < runs_.back().offset + same_clock_within &&
+      runs_.back().offset < offset + same_clock_within) {
+    runs_.back().offset = std::max(runs_.back().offset, offset);
+    return;
+  }
+  if (runs_.size() == clock_runs_max) {
+    runs_.erase(runs_.begin());
+  }
+  runs_.push_back({first, offset});
+}
+
+std::optional<Instant> StoreTimes::stored_at(std::uint64_t sequence, WallTime stamp,
+                                             Instant now) const {
+  if (sequence >= end_) {
+    return now;
+  }
+  const std::optional<WallTime> clock = clock_of(sequence, now);
+  return clock.has_value() ? std::optional(now - std::max(*clock - stamp, Duration()))
+                           : std::nullopt;
+}
+
+std::optional<WallTime> StoreTimes::clock_of(std::uint64_t sequence, Instant now) const {
+  const auto after = std::ranges::upper_bound(runs_, sequence, {}, &Run::first);
+  if (after == runs_.begin() || sequence >= end_) {
+    return std::nullopt;
+  }
+  return WallTime{now.nanoseconds} + std::prev(after)->offset;
+}
+
+}  // namespace rubus::mqtt_state

@@ -1,0 +1,132 @@
+#include "engine/jetstream/mqtt/gateway/link_subscriptions.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "engine/jetstream/mqtt/gateway/provisional.h"
+#include "engine/jetstream/mqtt/gateway/verdict_text.h"
+#include "engine/mqtt_state/live_copy.h"
+
+namespace rubus::mqtt_state {
+
+void LinkSubscriptions::set_listening(bool is_wanted) {
+  context_.listeners -= std::exchange(is_listening_, is_wanted) ? 1U : 0U;
+  context_.listeners += is_wanted ? 1U : 0U;
+}
+
+void LinkSubscriptions::open(bool is_persistent, const std::vector<StateSubscription>& stored) {
+  const auto is_live = [](const StateSubscription& each) { return each.qos == 0; };
+  is_persistent_ = is_persistent;
+  has_queue_ = !std::ranges::all_of(stored, is_live);
+  set_listening(std::ranges::any_of(stored, is_live));
+}
+
+bool LinkSubscriptions::needs_commit(const Action& action) const {
+  const auto* const request = std::get_if<Subscribe>(&action);
+  return is_persistent_ && !context_.may_acknowledge_from_memory() &&
+         (request == nullptr ? std::holds_alternative<Unsubscribe>(action)
+                             : request->subscription.qos > 0);
+}
+
+void LinkSubscriptions::submit(const Action& action, bool is_local,
+                               std::optional<Verdict> verdict) {
+  PendingCommand* answered = &commands_.submit(action, verdict);
+  if (is_local && unanswered_ == 0 && !needs_commit(action)) {
+    answered->is_answered = true;
+    answered = &commands_.push(context_.local_commands, action);
+    answered->is_answered = true;
+    answered->verdict = verdict;
+  } else if (!std::holds_alternative<FetchRetained>(action)) {
+    ++unanswered_;
+  }
+  if (std::holds_alternative<Subscribe>(action) && !verdict.has_value()) {
+    answered->sync_round = context_.route_sync.request();
+  }
+}
+
+void LinkSubscriptions::subscribe(const StateSubscription& subscription, bool sends_retained,
+                                  bool is_local) {
+  if (sends_retained && fetches_.is_full()) {
+    submit(Subscribe{subscription}, is_local, Verdict::too_many_fetches);
+    return;
+  }
+  const bool is_queued = is_persistent_ && subscription.qos > 0;
+  has_queue_ = has_queue_ || is_queued;
+  set_listening(is_listening_ || (!subscription.is_shared && !is_queued));
+  submit(Subscribe{subscription}, is_local);
+  if (sends_retained) {
+    submit(fetches_.add(subscription), is_local);
+  }
+}
+
+void LinkSubscriptions::unsubscribe(std::string_view filter, bool is_local) {
+  fetches_.cancel(filter);
+  submit(Unsubscribe{filter}, is_local);
+}
+
+bool LinkSubscriptions::refresh_retained() {
+  if (fetches_.is_full()) {
+    return false;
+  }
+  for (const StateSubscription& subscription : client_->retained_subscriptions()) {
+    commands_.submit(fetches_.add(subscription));
+  }
+  return true;
+}
+
+void LinkSubscriptions::on_outcome(StateResult result) {
+  --unanswered_;
+  client_->on_subscription_changed(result);
+}
+
+bool LinkSubscriptions::answer_early(const PendingCommand& pending, const Action& action) {
+  const auto* const fetch = std::get_if<FetchRetained>(&action);
+  if (client_ == nullptr || (fetch == nullptr && !std::holds_alternative<Subscribe>(action) &&
+                             !std::holds_alternative<Unsubscribe>(action))) {
+    return false;
+  }
+  if (!pending.is_answered) {
+    has_left_one_ = has_left_one_ || needs_commit(action);
+    if (has_left_one_) {
+      return false;
+    }
+    unanswered_ -= fetch == nullptr ? 1U : 0U;
+  }
+  if (fetch != nullptr) {
+    send_unstored_retained(context_, fetch->subscription, client_);
+  } else {
+    client_->on_subscription_changed(describe(pending.verdict.value_or(Verdict::done)).first);
+  }
+  return true;
+}
+
+bool LinkSubscriptions::is_delivered_by_state(const PublishCommand& publish) const {
+  return read_stored_mark(context_.step, context_.account, publish).sessions;
+}
+
+bool LinkSubscriptions::takes_live_copy(const PublishCommand& publish, ConnectionNumber number,
+                                        bool is_local) {
+  if (context_.live.is_delivering()) {
+    return !context_.live.is_queued_for(number);
+  }
+  const StoredFor mark = read_stored_mark(context_.step, context_.account, publish);
+  // The coordinator's copy may still come, and only QoS 0 is exempt from exactly-once delivery.
+  if (mark.is_ordered && !(is_local && publish.body.starts_with(qos_0_headers))) {
+    return false;
+  }
+  is_copy_unordered_ = mark.is_ordered || mark.is_provisional;
+  return true;
+}
+
+void LinkSubscriptions::on_live_retained(std::string_view subject, std::string_view payload) {
+  if (context_.live.is_delivering()) {
+    return;
+  }
+  if (is_copy_unordered_) {
+    context_.live.note_unordered(subject);
+  } else {
+    fetches_.on_live_retained(subject, payload);
+  }
+}
+
+}  // namespace rubus::mqtt_state

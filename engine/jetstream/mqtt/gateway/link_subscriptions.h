@@ -1,0 +1,61 @@
+// LinkSubscriptions: the subscriptions of one connection, its retained messages and live copies.
+//
+// A local link answers changes itself, except those that promise a queue. The client gets the
+// answers in the order of its requests.
+#pragma once
+
+#include <optional>
+#include <vector>
+
+#include "engine/jetstream/mqtt/gateway/link_commands.h"
+#include "engine/jetstream/mqtt/gateway/retained_fetches.h"
+
+namespace rubus::mqtt_state {
+
+class LinkSubscriptions {
+ public:
+  // `client` is reset when the connection closes.
+  LinkSubscriptions(GatewayContext& context, LinkCommands& commands,
+                    mqtt::SessionClient* const& client)
+      : context_(context), commands_(commands), client_(client) {}
+
+  // Whether the gateway needs every Live event for this connection.
+  bool is_listening() const { return is_listening_; }
+  void set_listening(bool is_wanted);
+  // Whether some of its messages come from the queue of a persistent session.
+  bool has_queue() const { return has_queue_; }
+  RetainedFetches& fetches() { return fetches_; }
+
+  void open(bool is_persistent, const std::vector<StateSubscription>& stored);
+  void subscribe(const StateSubscription& subscription, bool sends_retained, bool is_local);
+  void unsubscribe(std::string_view filter, bool is_local);
+  // False if the connection has too many fetches already.
+  bool refresh_retained();
+  // For a change that was not answered early.
+  void on_outcome(StateResult result);
+  // False if the command needs the coordinator. Pending commands come in their order, and are
+  // followed by on_mode_changed().
+  bool answer_early(const PendingCommand& pending, const Action& action);
+  void on_mode_changed() { has_left_one_ = false; }
+
+  bool is_delivered_by_state(const PublishCommand& publish) const;
+  bool takes_live_copy(const PublishCommand& publish, ConnectionNumber number, bool is_local);
+  void on_live_retained(std::string_view subject, std::string_view payload);
+
+ private:
+  bool needs_commit(const Action& action) const;
+  void submit(const Action& action, bool is_local, std::optional<Verdict> verdict = std::nullopt);
+
+  GatewayContext& context_;
+  LinkCommands& commands_;
+  mqtt::SessionClient* const& client_;
+  bool is_persistent_ = false;
+  bool is_listening_ = false;
+  bool has_queue_ = false;
+  bool is_copy_unordered_ = false;  // the last one that takes_live_copy() saw
+  bool has_left_one_ = false;       // answer_early() has, so later changes wait too
+  std::uint32_t unanswered_ = 0;    // changes that wait for the coordinator
+  RetainedFetches fetches_{context_.step};
+};
+
+}  // namespace rubus::mqtt_state

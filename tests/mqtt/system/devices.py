@@ -1,0 +1,92 @@
+"""Devices that are slow, log in all at once, or keep a persistent session through an outage."""
+
+import socket
+import ssl
+import subprocess
+from concurrent.futures import ThreadPoolExecutor
+
+import certificates
+import packets as p
+from case import case, case5, let_pass
+from raw_client import DEADLINE_S, RawClient, equal
+
+from system.failover import state_leader
+from system.mosquitto_files import hashed, keys, login, write_files
+
+
+@case5()
+def slow_device_logs_in(t):
+    made = certificates.make(t.workspace())
+    node, = t.start(mqtt=f"""{keys(write_files(t))}
+        tls {{ cert_file: "{made.server_cert}", key_file: "{made.server_key}" }}""")
+    context = ssl.create_default_context(cafile=made.ca)
+    late_connect = t.open(tls=context)
+    late_hello = t.enter_context(socket.create_connection(("127.0.0.1", node.mqtt), DEADLINE_S))
+    let_pass(3)  # NATS clients get 2 s for each
+    secure = t.enter_context(context.wrap_socket(late_hello, server_hostname="localhost"))
+    for name, client in (("lamp", late_connect), ("sensor", RawClient(secure, t.version))):
+        equal(client.send_connect(name, **login(name)).expect(p.CONNACK).code, 0)
+
+
+@case(v5=None)
+def only_version_3_1_may_set_qos_bits_in_connect(t):
+    t.start()
+    old = t.encode.connect("id", protocol="MQIsdp", level=3)
+    equal(t.open().send(b"\x12" + old[1:]).expect(p.CONNACK).code, 0)
+    equal(t.open().send(b"\x12" + t.encode.connect("id")[1:]).closed(), [])
+
+
+@case5()
+def devices_that_share_a_slow_hash_all_log_in(t):
+    folder = write_files(t)
+    (folder / "users").write_text(f"plug:{hashed('plug', 300_000)}\n")
+    t.start(mqtt=keys(folder))
+    devices = [t.open() for _ in range(200)]
+    for number, device in enumerate(devices):
+        device.send_connect(f"plug{number}", **login("plug"))
+    equal({device.expect(p.CONNACK).code for device in devices}, {0})
+    t.refused(t.open().send_connect("id", username="plug", password="wrong"), 5, 0x87)
+
+
+@case5()
+def acl_holds_beside_streams_and_nats_clients(t):
+    acl = ("user lamp\ntopic lock/#\nuser sensor\ntopic write air/#\ntopic read answer\n"
+           "user stranger\ntopic read #\ntopic deny lock/#\npattern read %c/#\n")
+    node, = t.start(mqtt=keys(write_files(t, acl)),
+                    top="authorization { users: [{user: nats, password: x}] }")
+
+    def nats(*words):
+        return subprocess.run([t.options.server, *words, "-s", f"nats:x@127.0.0.1:{node.port}"],
+                              check=True, capture_output=True, text=True).stdout
+
+    nats("stream", "add", "HOME", "--subjects", "air.>,lock.code")
+    lock = t.connect(**login("lamp")).subscribe("lock/open")
+    sensor = t.connect(**login("sensor")).subscribe("answer")
+    tablet = t.connect(client_id="_INBOX", **login("stranger")).subscribe("_INBOX/#")
+    lock.publish("lock/code", "4711")
+    assert "NDcxMQ==" in nats("request", "$JS.API.STREAM.MSG.GET.HOME", '{"seq":1}')
+    for response_topic in ("lock/open", "answer"):
+        sensor.publish("air/hall", "21", 0, response_topic=response_topic)
+    assert '"seq":3' in sensor.message().text
+    lock.quiet()
+    tablet.quiet()
+
+
+@case(v5=None)
+def esphome_and_zigbee2mqtt_work_on_the_last_server(t):
+    first, second, last = t.start(3, mqtt="acknowledge_from_memory: true")
+    lamp = t.persistent("lamp", node=last).subscribe(t / "command", 0).subscribe(t / "queued")
+    lamp.disconnect()
+    t.connect(node=last).publish(t / "queued", "kept")
+    state_leader(t)
+    first.kill()
+    second.kill()
+    with ThreadPoolExecutor() as pool:  # both wait until the server gives up on the leader
+        resumed = pool.submit(t.resume, "lamp", node=last)
+        bridge = t.connect(node=last).publish(t / "bridge", "online", retain=True)
+        lamp = resumed.result().subscribe(t / "command", 0)
+    bridge.publish(t / "command", "on")
+    lamp.receives("on")
+    t.broker.start()
+    lamp.message(text="kept")
+    t.connect(node=first).subscribe(t / "bridge").message(text="online")
