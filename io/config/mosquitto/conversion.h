@@ -1,7 +1,8 @@
 // Converts a mosquitto.conf, with the meaning that it has in Mosquitto 2.
 //
-// Every line is either carried over or named in a note. A listener whose own protection cannot be
-// carried over is left out. Notes name keys but no values, which may be passwords.
+// Every line is either carried over or named in a note. A listener whose protection cannot be
+// carried over is left out, or refuses every client. Notes name keys but no values, which may be
+// passwords.
 #pragma once
 
 #include <functional>

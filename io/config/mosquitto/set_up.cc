@@ -19,14 +19,19 @@ struct ConfLine {
   std::string_view value;
 
   ListenerSetUp& listener() const { return set_up.listeners.back(); }
-  Settings& access() const {
-    return set_up.has_settings_per_listener ? listener().access : set_up.access;
+  AccessSetUp& access() const {
+    return set_up.has_settings_per_listener ? listener().own : set_up.global;
   }
   void lose(std::string_view reason) const { set_up.note(place, key, reason, true); }
   void skip(std::string_view reason) const { set_up.note(place, key, reason, false); }
   void lose_listener(std::string_view reason) const {
     lose(reason);
     listener().obstacle = "it depends on " + std::string(key);
+  }
+  // The listeners that the rule applies to then refuse every client.
+  void lose_rule(AccessSetUp& scope, std::string_view reason) const {
+    lose(reason);
+    scope.lost_rule = visible_text(key.substr(0, 64));
   }
   // These two note an invalid value. Like Mosquitto, they ignore what follows the first word.
   std::optional<bool> truth() const {
@@ -122,8 +127,8 @@ void convert_expiration(const ConfLine& line) {
 void convert_size_limit(const ConfLine& line) {
   constexpr std::int64_t header_bytes = 1024;
   constexpr std::int64_t most = (std::int64_t{64} << 20U) - header_bytes;
-  if (line.value == "0") {
-    return line.lose("Rubus always has a limit: max_payload, 1 MiB by default");
+  if (line.value == "0") {  // Mosquitto's default
+    return line.skip("Rubus always has a limit: max_payload, 1 MiB by default");
   }
   if (const std::optional<std::int64_t> size = line.number(1, most)) {
     // max_payload includes the headers, and the lower of Mosquitto's two limits decides.
@@ -135,14 +140,73 @@ void convert_size_limit(const ConfLine& line) {
 void convert_log_destination(const ConfLine& line) {
   std::string_view rest = line.value;
   const std::string_view kind = take_first_word(rest);
-  if (kind == "file" && !rest.empty()) {
-    line.set_up.top["log_file"] = config_string(rest);
+  if (kind == "file") {
+    line.skip("the file is Mosquitto's; Rubus logs to standard error unless it has a log_file");
   } else if (kind == "syslog") {
     line.set_up.top["syslog"] = "true";
   } else if (kind == "stdout" || kind == "stderr") {
     line.skip("Rubus logs to standard error unless it has a log file");
   } else {
     line.lose("Rubus logs to standard error, a file or syslog");
+  }
+}
+
+void convert_socket_domain(const ConfLine& line) {
+  if (line.value != "ipv4" && line.value != "ipv6") {
+    return line.lose_listener("the value must be ipv4 or ipv6");
+  }
+  line.listener().family =
+      line.value == "ipv4" ? ListenerSetUp::Family::ipv4 : ListenerSetUp::Family::ipv6;
+}
+
+constexpr std::string_view plugin_reason =
+    "Rubus has no plugins; use password_file and acl_file, or auth callout";
+
+// Returns its index.
+std::size_t load_plugin(const ConfLine& line, std::string_view name, std::string_view path) {
+  const std::string_view file = path.substr(path.find_last_of("/\\") + 1);
+  const std::string_view stem = file.substr(0, file.find('.'));
+  PluginSetUp plugin{PluginSetUp::Kind::unknown, std::string(name), {}};
+  if (stem == "mosquitto_password_file") {
+    plugin.kind = PluginSetUp::Kind::password_file;
+  } else if (stem == "mosquitto_acl_file") {
+    plugin.kind = PluginSetUp::Kind::acl_file;
+  } else if (stem == "mosquitto_persist_sqlite") {
+    plugin.kind = PluginSetUp::Kind::harmless;
+    line.skip("Rubus has its own store");
+  } else {
+    plugin.kind = stem == "mosquitto_sparkplug_aware" ? PluginSetUp::Kind::harmless : plugin.kind;
+    line.lose(plugin_reason);
+  }
+  line.set_up.plugins.push_back(std::move(plugin));
+  return line.set_up.plugins.size() - 1;
+}
+
+void convert_plugin_use(const ConfLine& line) {
+  const std::vector<PluginSetUp>& plugins = line.set_up.plugins;
+  const auto found = std::ranges::find(plugins, line.value, &PluginSetUp::name);
+  if (found == plugins.end()) {
+    return line.lose_rule(line.listener().own, "no earlier plugin_load has that name");
+  }
+  line.listener().own.plugins.push_back(static_cast<std::size_t>(found - plugins.begin()));
+}
+
+// An option belongs to the plugin that was loaded last.
+void convert_plugin_option(const ConfLine& line) {
+  using Kind = PluginSetUp::Kind;
+  if (line.set_up.plugins.empty()) {
+    return line.lose_rule(line.set_up.global, "no plugin precedes it");
+  }
+  PluginSetUp& plugin = line.set_up.plugins.back();
+  const std::string_view option = line.key.substr(line.key.find("_opt_") + 5);
+  if ((plugin.kind == Kind::password_file && option == "password_file") ||
+      (plugin.kind == Kind::acl_file && option == "acl_file")) {
+    plugin.file = config_string(line.value);
+  } else if (plugin.kind == Kind::harmless) {
+    line.skip("Rubus does not load the plugin");
+  } else {
+    plugin.kind = Kind::unknown;
+    line.lose(plugin_reason);
   }
 }
 
@@ -173,13 +237,46 @@ constexpr Translation translations[] = {
        l.listener().tls["min_version"] = config_string(l.value.substr(4));
      }},
     {"per_listener_settings",
-     [](const ConfLine& l) { l.set_up.has_settings_per_listener = l.truth().value_or(false); }},
-    {"password_file acl_file",
-     [](const ConfLine& l) { l.access()[std::string(l.key)] = config_string(l.value); }},
-    {"allow_anonymous",
      [](const ConfLine& l) {
-       l.access()["allow_anonymous"] = l.truth().value_or(false) ? "true" : "false";
+       const std::optional<bool> is_on = l.truth();
+       l.set_up.has_settings_per_listener = is_on.value_or(false);
+       if (!is_on.has_value()) {
+         l.set_up.global.lost_rule = l.key;
+       }
      }},
+    {"password_file acl_file",
+     [](const ConfLine& l) { l.access().settings[std::string(l.key)] = config_string(l.value); }},
+    {"allow_anonymous listener_allow_anonymous",
+     [](const ConfLine& l) {
+       AccessSetUp& scope = l.key == "allow_anonymous" ? l.access() : l.listener().own;
+       scope.settings["allow_anonymous"] = l.truth().value_or(false) ? "true" : "false";
+     }},
+    {"plugin auth_plugin global_plugin",
+     [](const ConfLine& l) {
+       AccessSetUp& scope = l.key == "global_plugin" ? l.set_up.global : l.access();
+       scope.plugins.push_back(load_plugin(l, {}, l.value));
+     }},
+    {"plugin_load",
+     [](const ConfLine& l) {
+       std::string_view path = l.value;
+       const std::string_view name = take_first_word(path);
+       load_plugin(l, name, path);
+     }},
+    {"plugin_use", convert_plugin_use},
+    {"clientid_prefixes",
+     [](const ConfLine& l) { l.lose_rule(l.set_up.global, "Rubus admits every client id"); }},
+    {"websockets_origin",
+     [](const ConfLine& l) {
+       l.lose_rule(l.listener().own, "see allowed_origins in the websocket block");
+     }},
+    {"use_username_as_clientid",
+     [](const ConfLine& l) {
+       l.listener().ties_client_id_to_user = l.value != "false";
+       l.set_up.note(l.place, l.key, "this is always off", l.value != "false");
+     }},
+    {"enable_proxy_protocol",
+     [](const ConfLine& l) { l.lose_listener("Rubus does not read the PROXY protocol"); }},
+    {"socket_domain", convert_socket_domain},
     {"max_inflight_messages",
      [](const ConfLine& l) { convert_limit(l, l.set_up.mqtt, "max_ack_pending", UINT16_MAX); }},
     {"max_queued_messages max_queued_bytes",
@@ -200,8 +297,8 @@ constexpr Translation translations[] = {
      }},
     {"persistence",
      [](const ConfLine& l) {
-       if (!l.truth().value_or(true)) {
-         l.lose("Rubus always stores sessions and retained messages");
+       if (!l.truth().value_or(true)) {  // Mosquitto's default
+         l.skip("Rubus always stores sessions and retained messages");
        }
      }},
     {"log_dest", convert_log_destination},
@@ -209,13 +306,11 @@ constexpr Translation translations[] = {
      [](const ConfLine& l) {
        l.set_up.top["logtime"] = l.truth().value_or(true) ? "true" : "false";
      }},
-    {"pid_file", [](const ConfLine& l) { l.set_up.top["pid_file"] = config_string(l.value); }},
     {"psk_hint",
      [](const ConfLine& l) { l.lose_listener("Rubus has no pre-shared keys; use certificates"); }},
     {"mount_point", [](const ConfLine& l) { l.lose_listener("separate clients with accounts"); }},
     {"crlfile", [](const ConfLine& l) { l.lose_listener("use pinned_certs in the tls block"); }},
-    {"bind_interface",
-     [](const ConfLine& l) { l.lose_listener("name the interface's address in `listen`"); }},
+    {"bind_interface", [](const ConfLine& l) { l.listener().device = l.value; }},
 };
 
 // Lines that become no setting.
@@ -231,9 +326,7 @@ constexpr std::string_view bridge_keys =
     "password keepalive_interval idle_timeout notifications notifications_local_only "
     "notification_topic restart_timeout round_robin start_type threshold try_private";
 constexpr std::string_view bridge_reason =
-    "Rubus opens no bridges; let the other broker open it, or use a leaf node";
-constexpr std::string_view plugin_reason =
-    "Rubus has no plugins; use password_file and acl_file, or auth callout";
+    "Rubus opens no bridges; keep it in a small Mosquitto, as docs/mosquitto.md shows";
 
 constexpr Untranslated untranslated[] = {
     {"autosave_interval autosave_on_changes persistence_file store_clean_interval", "*",
@@ -241,21 +334,30 @@ constexpr Untranslated untranslated[] = {
     {"log_type log_facility log_timestamp_format connection_messages websockets_log_level", "*",
      "Rubus has its own log format; see `debug` and `trace`"},
     {"user", "*", "start Rubus as that user"},
-    {"set_tcp_nodelay socket_domain websockets_headers_size dhparamfile retry_interval", "*",
-     "Rubus chooses this itself"},
+    {"pid_file", "*", "the file is Mosquitto's; Rubus needs none"},
+    {"set_tcp_nodelay websockets_headers_size dhparamfile retry_interval packet_buffer_size "
+     "retain_expiry_interval max_topic_alias_broker",
+     "*", "Rubus chooses this itself"},
     {"allow_zero_length_clientid retain_available check_retain_source", "true",
      "this is always on"},
-    {"queue_qos0_messages upgrade_outgoing_qos use_username_as_clientid allow_duplicate_messages",
+    {"queue_qos0_messages upgrade_outgoing_qos allow_duplicate_messages enable_control_api "
+     "disable_client_cert_date_checks",
      "false", "this is always off"},
-    {"max_qos", "2", "Rubus always offers QoS 2"},
-    {"max_connections", "-1", "max_connections in Rubus counts all listeners and protocols"},
+    {"max_qos maximum_qos", "2", "Rubus always offers QoS 2"},
+    {"max_connections global_max_connections global_max_clients", "-1",
+     "max_connections in Rubus counts all listeners and protocols"},
     {"max_inflight_bytes", "0", "Rubus limits only the number of messages in flight"},
     {"memory_limit", "0", "see memory_budget, which covers the whole server"},
     {"ciphers ciphers_tls1.3", "", "see cipher_suites in the tls block"},
     {"capath", "", "put the certificates into one file, and name it in ca_file"},
     {"http_dir", "", "Rubus serves no files"},
     {"psk_file", "", "Rubus has no pre-shared keys; use certificates"},
-    {"plugin global_plugin auth_plugin auth_plugin_deny_special_chars", "", plugin_reason},
+    {"auth_plugin_deny_special_chars", "true", "no pattern applies to a name with + or #"},
+    {"auto_id_prefix listener_auto_id_prefix", "auto-", "assigned client ids begin with auto-"},
+    {"accept_protocol_versions", "3,4,5", "Rubus accepts MQTT 3.1, 3.1.1 and 5"},
+    {"tls_engine tls_engine_kpass_sha1 tls_keyform", "pem", "Rubus reads keys from PEM files"},
+    {"proxy_protocol_v2_require_tls", "false", "Rubus does not read the PROXY protocol"},
+    {"retained_persistence", "*", "Rubus always stores sessions and retained messages"},
     {bridge_keys, "", bridge_reason},
 };
 
@@ -282,7 +384,7 @@ void apply_line(SetUp& set_up, const std::string& place, std::string_view key,
                 std::string_view value) {
   const ConfLine line{set_up, place, key, value};
   if (value.empty()) {
-    return line.lose("it has no value");
+    return line.lose_rule(set_up.global, "it has no value");
   }
   for (const Translation& each : translations) {
     if (names_key(each.keys, key)) {
@@ -296,10 +398,10 @@ void apply_line(SetUp& set_up, const std::string& place, std::string_view key,
   }
   if (key.starts_with("bridge_")) {
     line.lose(bridge_reason);
-  } else if (key.starts_with("auth_opt_") || key.starts_with("plugin_")) {
-    line.lose(plugin_reason);
+  } else if (key.starts_with("auth_opt_") || key.starts_with("plugin_opt_")) {
+    convert_plugin_option(line);
   } else {
-    line.lose("Rubus has no such setting");
+    line.lose_rule(set_up.global, "the setting is unknown, and may restrict access");
   }
 }
 

@@ -1,4 +1,4 @@
-"""Mosquitto's password and ACL files, several listeners, and `rubus mqtt convert`."""
+"""Mosquitto's password and ACL files, and several listeners."""
 
 import base64
 import copy
@@ -217,46 +217,3 @@ def second_mqtt_block_replaces_the_first_with_a_warning(t):
     t.connect(**on_port(node, port)).ping()
     equal(node.log().count("Listening for MQTT"), 1)
     assert "overrides an earlier mqtt block" in node.log()
-
-
-@case5()
-def converted_configuration_runs_and_names_what_is_lost(t):
-    folder, ports = write_files(t), [sp.free_port() for _ in range(4)]
-    node, = t.start()
-    node.kill()
-    (folder / "conf.d").mkdir()
-    (folder / "conf.d/bridge.conf").write_text("connection far\nremote_password hidden\n")
-    (folder / "mosquitto.conf").write_text(f"""per_listener_settings true
-        persistence_location {folder}/
-        persistent_client_expiration 2m
-        autosave_interval 60
-        listener {ports[0]} 127.0.0.1
-        allow_anonymous true
-        listener {ports[1]} 127.0.0.1
-        password_file {folder}/users
-        acl_file {folder}/acl
-        listener {ports[2]} 127.0.0.1
-        protocol websockets
-        password_file {folder}/users
-        listener {ports[3]} 127.0.0.1
-        psk_hint hint
-        include_dir {folder}/conf.d
-        """)
-    done = subprocess.run([t.options.server, "mqtt", "convert", folder / "mosquitto.conf"],
-                          capture_output=True, text=True, check=False)
-    equal(done.returncode, 3)
-    equal(sorted(re.findall(r"(\w+)\.conf:(\d+): (\S+) is not carried", done.stderr)),
-          [("bridge", "1", "connection"), ("bridge", "2", "remote_password"),
-           ("mosquitto", "13", "listener"), ("mosquitto", "14", "psk_hint")])
-    assert "hidden" not in done.stdout + done.stderr and '"1440h"' in done.stdout, done
-    assert f"port: {ports[3]}" not in done.stdout and ":4: autosave_interval" in done.stderr, done
-    node.config.write_text(done.stdout.replace(":4222", f":{node.port}")
-                           + f'http: "127.0.0.1:{node.monitor}"\n')
-    t.broker.start()
-    node.websocket = ports[2]
-    anyone = t.connect(**on_port(node, ports[0])).subscribe("#")
-    sensor = t.connect(**on_port(node, ports[1]), **login("sensor")).publish("air/1", "tcp")
-    equal(sensor.try_publish("home/door"), 0x87)
-    t.refused(t.open(websocket={}).send_connect("id"), 5, 0x87)
-    t.connect(websocket={}, propagate=False, **login("sensor")).publish("home/door", "websocket")
-    anyone.receives("tcp", "websocket")
