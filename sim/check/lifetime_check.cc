@@ -39,6 +39,7 @@ void LifetimeCheck::on_step(std::uint32_t node, const ShardStep& step) {
   if (std::exchange(state.clock_offset, offset) != offset || !state.started.has_value()) {
     disturbed_ = now;
   }
+  led_since_ = state.started.has_value() ? led_since_ : now;
   const Instant started = state.started.value_or(now);
   state.started = started;
   for (const DiskOp& operation : step.output.disk) {
@@ -58,7 +59,7 @@ void LifetimeCheck::on_step(std::uint32_t node, const ShardStep& step) {
 void LifetimeCheck::read_log(NodeState& node, const std::string& line, Instant now) {
   const auto says = [&line](std::string_view text) { return line.find(text) != std::string::npos; };
   if (says("new stream leader")) {
-    disturbed_ = now;
+    disturbed_ = led_since_ = now;
   } else if (says("moves to feature level")) {
     is_level_raised_ = true;
     disturbed_ = now;
@@ -114,14 +115,14 @@ void LifetimeCheck::on_read(const Wire& /*wire*/, const Frame& frame, Instant no
     return;
   }
   if (found->second.is_info) {
-    check_info(found->second, frame);
+    check_info(found->second, frame, now);
   } else {
     check_publish(found->second, frame, now);
   }
   requests_.erase(found);
 }
 
-void LifetimeCheck::check_info(const Request& request, const Frame& frame) {
+void LifetimeCheck::check_info(const Request& request, const Frame& frame, Instant now) {
   StreamState& stream = streams_[request.stream];
   const std::int64_t messages = json_number(frame.payload(), "messages", -1);
   if (messages < 0) {
@@ -131,6 +132,12 @@ void LifetimeCheck::check_info(const Request& request, const Frame& frame) {
     // The leader may notice a clock correction only when the message was due.
     if (messages > 0 && is_overdue(request, stream.published, stream.max_age * 2)) {
       violations.push_back("stream " + request.stream + " keeps messages beyond max_age");
+    }
+    const auto is_young = [&](Instant sent) {
+      return sent > led_since_ && sent < request.at && sent + stream.max_age > now;
+    };
+    if (messages < std::ranges::count_if(stream.sent, is_young)) {
+      violations.push_back("stream " + request.stream + " expires messages before max_age");
     }
   } else if (nodes_.size() == 1 && stream.counted_at == request.changes &&
              stream.messages.value_or(messages) != messages) {
@@ -145,6 +152,7 @@ void LifetimeCheck::check_publish(const Request& request, const Frame& frame, In
   const std::string answer = answer_of(frame);
   if (answer.starts_with("stored")) {
     stream.stored = stream.ids[request.id] = now;
+    stream.sent.push_back(request.at);
   } else if (has_old_node()) {
     return;  // a stream's time may stand still until the feature level allows a correction
   } else if (status_of(frame) == 429 && is_overdue(request, stream.stored, stream.window)) {

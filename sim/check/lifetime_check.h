@@ -2,6 +2,7 @@
 //
 // It measures in the world's own time, so wrong wall clocks do not mislead it:
 // - a stream with max_age is empty soon after its last publish;
+// - no message expires early while one process leads its stream;
 // - a message id is neither a duplicate nor the cause of a refusal after the window;
 // - a restart of a standalone server does not change the number of messages;
 // - a steady trickle costs each disk about one flush per message;
@@ -45,6 +46,7 @@ class LifetimeCheck : public Check {
     Instant published;                   // the last attempt
     Instant stored;                      // the last acknowledgement
     std::map<std::string, Instant> ids;  // when each was last acknowledged as new
+    std::vector<Instant> sent;           // the publishes that were acknowledged as new
     std::optional<std::int64_t> messages;
     std::uint64_t counted_at = 0;  // `changes_` when `messages` was asked for
   };
@@ -60,7 +62,7 @@ class LifetimeCheck : public Check {
   // Whether `length` and some slack passed undisturbed between `since` and the request.
   bool is_overdue(const Request& request, Instant since, Duration length) const;
   void read_log(NodeState& node, const std::string& line, Instant now);
-  void check_info(const Request& request, const Frame& frame);
+  void check_info(const Request& request, const Frame& frame, Instant now);
   void check_publish(const Request& request, const Frame& frame, Instant now);
   void check_trickle(Duration gap);
 
@@ -71,6 +73,7 @@ class LifetimeCheck : public Check {
   std::uint64_t changes_ = 0;                // operations that may have changed a stream
   std::uint64_t trickle_ = 0;                // consecutive publishes at a sensor's pace
   Instant disturbed_;                        // the last start, election or clock jump
+  Instant led_since_;                        // the last start or election
   bool is_level_raised_ = false;
 };
 

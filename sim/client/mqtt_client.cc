@@ -155,6 +155,7 @@ void MqttClient::on_packet(std::uint32_t first_byte, std::string_view body, Mqtt
     send(mqtt_pubcomp, two_bytes(id));
   } else if (first_byte == mqtt_suback) {
     is_subscribed_ = body.ends_with(one_byte(settings_.filter_qos));
+    has_session_ = has_session_ || settings_.filter_qos > 0;
   } else if (first_byte == mqtt_disconnect) {
     if (const std::uint32_t code = take_integer(body, 1); code == 0x81 || code == 0x82) {
       events.violation = "was disconnected for a protocol error";
@@ -172,7 +173,8 @@ void MqttClient::on_connack(std::string_view body, MqttEvents& events) {
   if (is_present ? !settings_.is_persistent : has_session_) {
     events.violation = is_present ? "resumed a clean session" : "lost its session";
   }
-  events.has_connected = is_connected_ = has_session_ = true;
+  events.has_connected = is_connected_ = true;
+  has_session_ = has_session_ || !is_present;
   if (!settings_.filter.empty() && !is_subscribed_) {
     send(mqtt_subscribe, two_bytes(0xFFFF) + properties() + with_length(settings_.filter) +
                              one_byte(settings_.filter_qos));
@@ -211,6 +213,7 @@ void MqttClient::on_acknowledgement(std::uint32_t first_byte, std::string_view b
   }
   const bool is_accepted = !found->is_released && take_integer(body, 1) < first_error_code;
   if (is_accepted) {
+    has_session_ = true;
     events.acknowledged.push_back(found->message);
   }
   if (is_accepted && first_byte == mqtt_pubrec) {

@@ -76,7 +76,7 @@ class MqttClient {
   std::set<std::uint32_t> unreleased_;  // incoming QoS 2
   bool is_connected_ = false;
   bool is_subscribed_ = false;
-  bool has_session_ = false;
+  bool has_session_ = false;  // for certain: a server without a leader may only presume it
 };
 
 }  // namespace rubus::sim

@@ -305,11 +305,15 @@ void Drawer::add_deed(RandomStream& stream) {
   add(std::move(step));
 }
 
-void Drawer::fill_fault(RandomStream& stream, Fault& fault) {
+std::int64_t draw_fault_us(RandomStream& stream) {
   const std::uint64_t length = stream.below(100);
-  fault.us = static_cast<std::int64_t>(length < 50   ? 1'000 + stream.below(300'000)
-                                       : length < 85 ? 300'000 + stream.below(3'000'000)
-                                                     : 3'000'000 + stream.below(12'000'000));
+  return static_cast<std::int64_t>(length < 50   ? 1'000 + stream.below(300'000)
+                                   : length < 85 ? 300'000 + stream.below(3'000'000)
+                                                 : 3'000'000 + stream.below(12'000'000));
+}
+
+void Drawer::fill_fault(RandomStream& stream, Fault& fault) {
+  fault.us = draw_fault_us(stream);
   fault.nodes = {some_node(stream)};
   const std::size_t nodes = scenario_.nodes.size();
   switch (fault.kind) {
@@ -326,6 +330,7 @@ void Drawer::fill_fault(RandomStream& stream, Fault& fault) {
     case FaultKind::outage:
     case FaultKind::dead_mount:
     case FaultKind::lost_segment:
+    case FaultKind::stale_boot:
       if (stream.below(100) < 10) {
         fault.nodes.resize(nodes);  // all at once
         std::iota(fault.nodes.begin(), fault.nodes.end(), 0U);

@@ -29,6 +29,7 @@ class LifetimeDrawer {
   void add_consumer(const std::string& stream, const std::string& name, const std::string& members);
 
   void clock_episode();
+  void stale_boot_episode();
   void id_episode();
   void interest_episode();
   void interest_step();
@@ -112,6 +113,17 @@ void LifetimeDrawer::add_consumer(const std::string& stream, const std::string& 
   request("CONSUMER.CREATE." + stream + "." + name,
           R"({"stream_name":")" + stream + R"(","config":{"durable_name":")" + name +
               R"(","ack_policy":"explicit","ack_wait":1000000000)" + members + "}}");
+}
+
+// A sensor reports from the boot until after the clocks have been set.
+void LifetimeDrawer::stale_boot_episode() {
+  fault(FaultKind::stale_boot, all_, 100'000);
+  wait(3000);
+  for (int left = 24; left > 0; --left) {
+    store("AGED.a");
+    wait(340);
+    request("STREAM.INFO.AGED");
+  }
 }
 
 // Clocks are wrong for a few publishes, by seconds or by years, and are then corrected.
@@ -362,6 +374,8 @@ Scenario LifetimeDrawer::draw() {
     const std::uint64_t kind = random_.below(10);
     if (kind < 4) {
       interest_episode();
+    } else if (kind < 6 && scenario_.knobs.old_starts == 0) {
+      stale_boot_episode();
     } else if (kind < 8) {
       clock_episode();
     } else if (kind < 9) {

@@ -30,13 +30,13 @@ Scenario mqtt_scenario(std::uint64_t seed) {
   scenario.links.emplace_back().split = below(4) == 0 ? SplitMode::random : SplitMode::whole;
 
   // Faults of any number of servers, then of one against the others, then of one path.
-  constexpr std::array kinds = {FaultKind::crash,     FaultKind::power_off, FaultKind::stop,
-                                FaultKind::freeze,    FaultKind::outage,    FaultKind::full,
-                                FaultKind::partition, FaultKind::partition, FaultKind::one_way,
-                                FaultKind::lame_duck, FaultKind::cut,       FaultKind::half_open,
-                                FaultKind::clog,      FaultKind::slow};
-  constexpr std::size_t server_kinds = 6;
-  constexpr std::size_t first_path_kind = 10;
+  constexpr std::array kinds = {FaultKind::stale_boot, FaultKind::crash,     FaultKind::power_off,
+                                FaultKind::stop,       FaultKind::freeze,    FaultKind::outage,
+                                FaultKind::full,       FaultKind::partition, FaultKind::partition,
+                                FaultKind::one_way,    FaultKind::lame_duck, FaultKind::cut,
+                                FaultKind::half_open,  FaultKind::clog,      FaultKind::slow};
+  constexpr std::size_t server_kinds = 7;
+  constexpr std::size_t first_path_kind = 11;
   std::int64_t at_us = 1'000'000;
   for (std::int64_t left = 2 + below(4); left > 0; --left) {
     const std::size_t kind = random.below(servers == 1 ? server_kinds : kinds.size());

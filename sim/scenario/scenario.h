@@ -206,8 +206,10 @@ enum class FaultKind : std::uint8_t {
   outage,        // every disk operation fails
   dead_mount,    // the same, and the directory is gone; `us` later the node is restarted
   lost_segment,  // like power_off, and one segment file is missing afterwards
+  // Like power_off; it boots with an earlier time, and its clock jumps forward some seconds later.
+  stale_boot,
 };
-inline constexpr std::size_t fault_kinds = 27;
+inline constexpr std::size_t fault_kinds = 28;
 inline constexpr std::array<std::string_view, 6> damage_places = {
     "superblocks", "oldest", "newest", "heads", "ends", "anywhere"};  // segments, but for two
 

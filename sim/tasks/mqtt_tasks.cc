@@ -1,6 +1,7 @@
-// The limit on the queue of an MQTT session, with both values of `discard`.
+// The limit on the queue of an MQTT session, and the states of a home through its outages.
 #include <algorithm>
 #include <functional>
+#include <map>
 #include <utility>
 #include <vector>
 
@@ -43,6 +44,25 @@ class MqttDevice {
     client_.on_connection_lost();
   }
 
+  void connect() {
+    run_until("an MQTT client cannot connect", [this] { return client_.is_connected(); });
+  }
+  // Retained. Above QoS 0 it returns after the acknowledgement.
+  void report(const std::string& topic, std::uint64_t number, std::uint32_t qos) {
+    connect();
+    client_.publish({topic, number, qos, true});
+    poll();
+    run_until("an MQTT publish gets no response", [this] { return client_.in_flight() == 0; });
+  }
+  void stay_connected() {
+    if (client_.is_connected()) {
+      client_.ping();
+    }
+    poll();
+  }
+
+  Node* server = nullptr;                       // null: any
+  std::map<std::string, std::uint64_t> values;  // the last one of each topic
   std::vector<std::uint64_t> acknowledged;
   std::vector<std::uint64_t> delivered;
 
@@ -60,7 +80,8 @@ class MqttDevice {
   void poll() {
     Stage& stage = world_.stage();
     if (wire_ == nullptr) {
-      Node& node = world_.nodes()[world_.random().below(world_.nodes().size())];
+      Node& node = server != nullptr ? *server
+                                     : world_.nodes()[world_.random().below(world_.nodes().size())];
       if (!node.is_listening()) {
         return;
       }
@@ -89,6 +110,7 @@ class MqttDevice {
     }
     for (const MqttMessage& message : events.delivered) {
       delivered.push_back(message.number);
+      values[message.topic] = message.number;
     }
   }
 
@@ -139,6 +161,98 @@ void overflow_a_queue(TaskWorld& world) {
   }
 }
 
+constexpr std::uint64_t offline = 1;
+constexpr std::uint64_t online = 2;
+
+MqttSettings with_status(std::string id, const std::string& topic) {
+  return {.id = std::move(id), .is_persistent = false, .will = {topic, offline, 1, true}};
+}
+
+void keep_connected(TaskWorld& world, const std::vector<MqttDevice*>& devices, Duration length) {
+  for (const Instant end = world.now() + length; world.now() < end; world.wait(milliseconds(100))) {
+    for (MqttDevice* const device : devices) {
+      device->stay_connected();
+    }
+  }
+}
+
+void require_values(TaskWorld& world, const std::map<std::string, std::uint64_t>& expected) {
+  MqttDevice reader(world, {.id = "reader", .is_persistent = false, .filter = "home/#"});
+  reader.subscribe();
+  reader.listen_until_silence();
+  reader.disconnect();
+  for (const auto& [topic, value] : expected) {
+    require(reader.values[topic] == value, topic + " ends as " + number_text(reader.values[topic]) +
+                                               ", not " + number_text(value));
+  }
+}
+
+// The servers return one by one with stale clocks. A bridge returns with a new client id, a plug
+// stays dead, and a door and a lamp with a persistent session use the first server.
+void cut_the_power(TaskWorld& world) {
+  MqttDevice door(world, {.id = "door", .is_persistent = false});
+  MqttDevice lamp(world,
+                  {.id = "lamp", .filter = "home/door", .filter_qos = 0, .subscribes_again = true});
+  MqttDevice plug(world, with_status("plug", "home/plug"));
+  MqttDevice old_bridge(world, with_status("bridge-1", "home/bridge"));
+  lamp.subscribe();
+  door.report("home/door", 1, 1);
+  plug.report("home/plug", online, 1);
+  old_bridge.report("home/bridge", online, 1);
+  Fault cut{FaultKind::stale_boot, {}, {}, 500'000, 9'000'000};
+  const std::uint64_t first = world.random().below(world.nodes().size());
+  for (std::uint64_t at = 0; at < world.nodes().size(); ++at) {
+    cut.nodes.push_back(static_cast<std::uint32_t>((first + at) % world.nodes().size()));
+  }
+  world.inject(cut);
+  for (MqttDevice* const each : {&door, &lamp, &plug, &old_bridge}) {
+    each->disconnect();
+  }
+  MqttDevice bridge(world, with_status("bridge-2", "home/bridge"));
+  bridge.report("home/bridge", online, 0);
+  lamp.subscribe();
+  door.report("home/door", 2, 0);
+  keep_connected(world, {&lamp, &bridge, &door}, seconds(2));
+  require(lamp.values["home/door"] == 2, "a persistent session misses QoS 0 after a power cut");
+  keep_connected(world, {&lamp, &bridge, &door}, seconds(45));
+  require_values(world, {{"home/door", 2}, {"home/plug", offline}, {"home/bridge", online}});
+  for (MqttDevice* const each : {&door, &lamp, &bridge}) {
+    each->disconnect();
+  }
+}
+
+// The servers' clocks disagree, and one is cut off for a few seconds. The later of two reports
+// wins on either side, and no will of a living device is published.
+void lose_the_routes(TaskWorld& world) {
+  Node& apart = world.nodes()[world.random().below(world.nodes().size())];
+  MqttSettings settings = with_status("plug", "home/plug");
+  settings.filter = "home/command";
+  MqttDevice plug(world, settings);
+  MqttDevice home(world, {.id = "home", .filter = "home/plug"});
+  plug.server = &apart;
+  home.server = &world.nodes()[(apart.number() + 1) % world.nodes().size()];
+  home.subscribe();
+  plug.subscribe();
+  plug.report("home/plug", online, 1);
+  world.inject(
+      {FaultKind::clock, {apart.number()}, {}, one_in(world, 2) ? 90'000'000 : -90'000'000, 0});
+  world.inject({FaultKind::partition, {apart.number()}, {}, 8'000'000, 0});
+  keep_connected(world, {&plug, &home}, milliseconds(4500));
+  plug.report("home/a", 1, 0);
+  home.report("home/b", 1, 1);
+  keep_connected(world, {&plug, &home}, milliseconds(500));
+  home.report("home/a", 2, 1);
+  keep_connected(world, {&plug, &home}, milliseconds(500));
+  plug.report("home/b", 2, 0);
+  keep_connected(world, {&plug, &home}, seconds(30));
+  require(std::ranges::count(home.delivered, offline) == 0, "a connected device is declared dead");
+  require_values(world, {{"home/a", 2}, {"home/b", 2}, {"home/plug", online}});
+  plug.disconnect();
+  home.disconnect();
+}
+
+void use_mqtt(Scenario& scenario) { scenario.knobs.mqtt = 1; }
+
 void limit_the_queue(Scenario& scenario) {
   scenario.knobs.mqtt = 1;
   scenario.knobs.mqtt_queue =
@@ -158,6 +272,15 @@ std::vector<Task> mqtt_tasks() {
       {.name = "features/mqtt_queue_new",
        .play = overflow_a_queue,
        .configure = limit_and_discard_new},
+      {.name = "features/mqtt_power_cut",
+       .play = cut_the_power,
+       .has_random_faults = false,
+       .configure = use_mqtt},
+      {.name = "features/mqtt_lost_routes",
+       .play = lose_the_routes,
+       .nodes = {3},
+       .has_random_faults = false,
+       .configure = use_mqtt},
   };
 }
 

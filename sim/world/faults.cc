@@ -37,6 +37,7 @@ void Faults::play(const Fault& fault) {
     case FaultKind::outage:
     case FaultKind::dead_mount:
     case FaultKind::lost_segment:
+    case FaultKind::stale_boot:
       play_on_nodes(fault);
       break;
     case FaultKind::partition:
@@ -94,14 +95,9 @@ void Faults::play_on_node(const Fault& fault, Node& node) {
     case FaultKind::power_off:
     case FaultKind::readdress:
     case FaultKind::rot:
+    case FaultKind::stale_boot:
       stage_.calm.disturb_node(node.number(), now, end);
-      node.end(true);
-      if (fault.kind == FaultKind::readdress) {
-        node.change_address();
-      } else if (fault.kind == FaultKind::rot) {
-        node.damage_files();
-      }
-      node.start_later(fault.us);
+      power_off(fault, node);
       break;
     case FaultKind::stop:
       stage_.calm.disturb_node(node.number(), now, end + leaving_max);
@@ -149,6 +145,31 @@ void Faults::play_on_node(const Fault& fault, Node& node) {
     case FaultKind::lost_segment:
       break;
   }
+}
+
+void Faults::power_off(const Fault& fault, Node& node) {
+  node.end(true);
+  if (fault.kind == FaultKind::readdress) {
+    node.change_address();
+  } else if (fault.kind == FaultKind::rot) {
+    node.damage_files();
+  } else if (fault.kind == FaultKind::stale_boot) {
+    lose_time(fault, node);
+  }
+  node.start_later(fault.us);
+}
+
+// A board without a real-time clock boots with the time that it last saved, until NTP answers.
+void Faults::lose_time(const Fault& fault, Node& node) {
+  const std::uint64_t nth = stage_.result.faults[static_cast<std::size_t>(fault.kind)];
+  RandomStream random(stage_.scenario.seed, "stale boot " + number_text(nth));
+  const auto between_ms = [&random](std::int64_t least, std::uint64_t range) {
+    return milliseconds(least + static_cast<std::int64_t>(random.below(range)));
+  };
+  const Duration lost = microseconds(fault.us) + between_ms(2000, 50'000);
+  node.jump_clock(lost * -1);
+  stage_.agenda.add(stage_.now + microseconds(fault.us) + between_ms(1000, 10'000),
+                    [&node, lost] { node.jump_clock(lost); });
 }
 
 void Faults::wipe(Node& node) {

@@ -23,6 +23,8 @@ class Faults {
   void play_on_node(const Fault& fault, Node& node);
   void play_on_pair(const Fault& fault);
   void play_partition(const Fault& fault);
+  void power_off(const Fault& fault, Node& node);
+  void lose_time(const Fault& fault, Node& node);
   void wipe(Node& node);
   void spoil_disk(const Fault& fault, Node& node);
   void damage_files(const Fault& fault, Node& node);

@@ -37,6 +37,7 @@ FaultInjector::Target FaultInjector::target_of(FaultKind kind) {
     case FaultKind::full:
     case FaultKind::outage:
     case FaultKind::dead_mount:
+    case FaultKind::stale_boot:
       break;
     case FaultKind::partition:
     case FaultKind::one_way:
