@@ -187,6 +187,8 @@ command_home_assistant() {
   setup_build
   setup_test_packages
   setup_home_assistant
+  need_packages libfaketime
+  tests/mqtt/setup.sh
   build release rubus
   with_tools_as_root python3 tests/programs/home_assistant.py \
     --servers "$root/build/release/rubus" HomeAssistant
