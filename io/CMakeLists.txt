@@ -93,10 +93,12 @@ add_library(rubus_io STATIC
   client/server_wire.cc
   client/server_words.cc
   client/stream_api.cc
+  client/stream_reader.cc
   client/user_key.cc
   commands/bench_command.cc
   commands/bench_report.cc
   commands/bench_runs.cc
+  commands/export_format.cc
   commands/incident_command.cc
   commands/message_commands.cc
   commands/message_text.cc
@@ -104,6 +106,7 @@ add_library(rubus_io STATIC
   commands/stored_stream.cc
   commands/stream_commands.cc
   commands/stream_copy.cc
+  commands/stream_export.cc
   commands/stream_redrive.cc
   commands/stream_text.cc
   backup/archive_check.cc

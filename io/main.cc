@@ -49,6 +49,29 @@ int complain(const std::string& text) {
   return 1;
 }
 
+// Called as nats-server, the program answers exactly as that does. Standard output keeps the
+// version line in either case, because scripts read it.
+void answer_as_rubus(rubus::io::CommandOutcome& outcome) {
+  using rubus::io::CommandReply;
+  switch (outcome.reply) {
+    case CommandReply::version:
+      outcome.diagnostics += std::string("rubus: v") + rubus::io::own_version + "\n";
+      break;
+    case CommandReply::wrong_flag:
+      outcome.output.clear();
+      outcome.diagnostics += "Run 'rubus --help' for the flags.\n";
+      outcome.exit_code = 2;
+      break;
+    case CommandReply::unknown_command:
+      outcome.diagnostics +=
+          "Run 'rubus --help' for the commands. For consumers, key-value buckets and object "
+          "stores, use the nats CLI.\n";
+      break;
+    case CommandReply::other:
+      break;
+  }
+}
+
 int run_server(rubus::io::CommandOutcome outcome, const std::string& program) {
   const auto refusal = rubus::io::start_refusal(outcome.config);
   if (refusal && !refusal->logged) {
@@ -73,10 +96,13 @@ int main(int argument_count, char** arguments) {
   }
   rubus::io::CommandOutcome outcome = rubus::io::interpret_command_line(
       words, familiar_name, rubus::io::claimed_nats_version, rubus::io::world_config_source());
+  if (!std::string_view(arguments[0]).ends_with(familiar_name)) {
+    answer_as_rubus(outcome);
+  }
   // By length: a message may quote a NUL of the configuration file.
   std::fwrite(outcome.output.data(), 1, outcome.output.size(), stdout);
-  std::fwrite(outcome.diagnostics.data(), 1, outcome.diagnostics.size(), stderr);
   std::fflush(stdout);
+  std::fwrite(outcome.diagnostics.data(), 1, outcome.diagnostics.size(), stderr);
   switch (outcome.action) {
     case rubus::io::CommandAction::run:
       return run_server(std::move(outcome), arguments[0]);

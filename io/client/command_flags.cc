@@ -99,4 +99,24 @@ FlagTaker duration_into(Duration& into) {
   };
 }
 
+FlagTaker age_into(Duration& into) {
+  return [&into](const std::string& value) -> std::optional<std::string> {
+    constexpr std::uint64_t days_max = 36'500;
+    constexpr Duration day = seconds(86'400);
+    const std::size_t mark = value.find('d');
+    const bool has_days = mark != std::string::npos;
+    const std::optional<std::uint64_t> days =
+        parse_unsigned(has_days ? value.substr(0, mark) : "0");
+    const std::string rest = has_days ? value.substr(mark + 1) : value;
+    const DurationReading reading = parse_duration(rest.empty() ? "0" : rest);
+    if (!days || *days > days_max || reading.error || reading.value < Duration{} ||
+        reading.value > day * std::int64_t{days_max} ||
+        (*days == 0 && reading.value == Duration{})) {
+      return "not a duration like 30d, 12h or 90s";
+    }
+    into = day * static_cast<std::int64_t>(*days) + reading.value;
+    return std::nullopt;
+  };
+}
+
 }  // namespace rubus::io

@@ -43,5 +43,7 @@ FlagTaker text_into(std::string& into);
 FlagTaker truth_into(bool& into);
 FlagTaker number_into(std::uint64_t& into, std::uint64_t least, std::uint64_t most);
 FlagTaker duration_into(Duration& into);
+// Without a limit, and also in days: "30d", "1d12h", "720h".
+FlagTaker age_into(Duration& into);
 
 }  // namespace rubus::io

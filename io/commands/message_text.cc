@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "engine/mqtt/topic.h"
+#include "engine/routing/subject.h"
 #include "engine/text/go_text.h"
 
 namespace rubus::io {
@@ -50,6 +52,14 @@ std::optional<std::string> add_header(const std::string& line, std::string& head
   headers.resize(headers.empty() ? 0 : headers.size() - 2);  // the empty line
   headers += (headers.empty() ? std::string(first_line) : "") + line + "\r\n\r\n";
   return std::nullopt;
+}
+
+std::optional<std::string> subject_of_topic_filter(const std::string& text) {
+  if (text.find_first_of("+#") == std::string::npos || has_wildcard(text)) {
+    return std::nullopt;
+  }
+  const std::optional<mqtt::ParsedFilter> filter = mqtt::parse_filter(text);
+  return filter.has_value() ? std::optional(filter->subject) : std::nullopt;
 }
 
 }  // namespace rubus::io

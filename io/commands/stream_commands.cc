@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "engine/base/text_number.h"
+#include "engine/mqtt/topic.h"
 #include "engine/routing/subject.h"
 #include "engine/text/go_text.h"
 #include "engine/text/json_writer.h"
@@ -15,6 +16,7 @@
 #include "io/client/stream_api.h"
 #include "io/commands/message_text.h"
 #include "io/commands/stream_copy.h"
+#include "io/commands/stream_export.h"
 #include "io/commands/stream_redrive.h"
 #include "io/commands/stream_text.h"
 #include "io/config/language/config_text.h"
@@ -26,6 +28,7 @@ namespace {
 namespace json = boost::json;
 
 constexpr int error_no_consumer = 10014;
+constexpr int error_name_in_use = 10058;
 constexpr std::uint64_t count_max = 1'000'000'000;
 
 int complain_of(const ClientCommand& command, const StreamAnswer& answer) {
@@ -124,13 +127,29 @@ struct NewStream {
   std::int64_t max_bytes = -1;
 };
 
+// A stream would take an MQTT topic for a literal subject, and store nothing from the device.
+std::string stored_subject(const std::string& text) {
+  if (const std::optional<std::string> subject = subject_of_topic_filter(text)) {
+    remark("stream add",
+           "the MQTT filter " + go_quoted(text) + " is the subject " + go_quoted(*subject));
+    return *subject;
+  }
+  if (std::string subject; text.find('/') != std::string::npos &&
+                           text.find('.') == std::string::npos &&
+                           mqtt::topic_to_subject(text, subject)) {
+    remark("stream add", "to store the MQTT topic " + go_quoted(text) + ", use the subject " +
+                             go_quoted(subject));
+  }
+  return text;
+}
+
 std::vector<CommandFlag> flags_of(NewStream& stream) {
   return {
-      {"", "--subjects", "A,B", "Subjects to store (default: the stream name)",
+      {"", "--subjects", "A,B", "Subjects or MQTT filters to store (default: the stream name)",
        [&stream](const std::string& list) -> std::optional<std::string> {
          for (std::size_t begin = 0; begin <= list.size();) {
            const std::size_t end = std::min(list.find(',', begin), list.size());
-           stream.subjects.push_back(list.substr(begin, end - begin));
+           stream.subjects.push_back(stored_subject(list.substr(begin, end - begin)));
            begin = end + 1;
            if (!is_valid_subject(stream.subjects.back())) {
              return "not a comma-separated list of subjects";
@@ -146,7 +165,7 @@ std::vector<CommandFlag> flags_of(NewStream& stream) {
          return kind == "file" || kind == "memory" ? std::nullopt
                                                    : std::optional<std::string>("file or memory");
        }},
-      {"", "--max-age", "TIME", "Maximum message age", duration_into(stream.max_age)},
+      {"", "--max-age", "TIME", "Maximum message age, such as 12h, 30d", age_into(stream.max_age)},
       {"", "--max-bytes", "SIZE", "Maximum stream size, such as 500M, 2G",
        [&stream](const std::string& size) {
          const IntegerReading reading = parse_storage_size(size);
@@ -158,7 +177,7 @@ std::vector<CommandFlag> flags_of(NewStream& stream) {
   };
 }
 
-std::string request_for(const std::string& name, const NewStream& stream) {
+std::string request_for(const std::string& name, const NewStream& stream, bool allows_direct) {
   std::string request;
   JsonWriter config(request, JsonStyle::compact);
   config.begin_object({});
@@ -169,6 +188,7 @@ std::string request_for(const std::string& name, const NewStream& stream) {
   config.number("num_replicas", stream.replicas);
   config.number("max_age", stream.max_age.nanoseconds);
   config.number("max_bytes", stream.max_bytes);
+  config.truth("allow_direct", allows_direct);
   config.end_object();
   return request;
 }
@@ -191,8 +211,11 @@ int run_add(const std::vector<std::string>& arguments) {
     stream.subjects.push_back(name);
   }
   ServerConnection server(login);
-  const StreamAnswer answer =
-      StreamApi(server).ask("STREAM.CREATE." + name, request_for(name, stream));
+  StreamApi api(server);
+  StreamAnswer answer = api.ask("STREAM.CREATE." + name, request_for(name, stream, true));
+  if (answer.error == error_name_in_use) {  // up to release 0.2.0 this command left direct get off
+    answer = api.ask("STREAM.CREATE." + name, request_for(name, stream, false));
+  }
   return answer.problem.empty() ? print(stream_text(answer.value)) : complain_of(command, answer);
 }
 
@@ -382,6 +405,7 @@ constexpr Verb verbs[] = {
     {"rm", run_remove, "rm STREAM             Removes a stream"},
     {"get", run_get, "get STREAM [NUMBER]   Prints a message by sequence number, or the last one"},
     {"next", run_next, "next STREAM CONSUMER  Fetches the next message for a consumer"},
+    {"export", run_stream_export, "export STREAM         Writes messages as CSV or JSON lines"},
     {"copy", run_stream_copy, "copy STREAM           Copies a stream from another server"},
     {"redrive", run_stream_redrive,
      "redrive STREAM        Sends dead letters back to their consumers"},
@@ -400,7 +424,9 @@ int run_stream(const std::vector<std::string>& arguments) {
   for (const Verb& verb : verbs) {
     help += "    " + std::string(verb.help) + "\n";
   }
-  help += "\nRun 'rubus stream COMMAND --help' for details.\n";
+  help +=
+      "\nRun 'rubus stream COMMAND --help' for details.\n"
+      "To edit or purge a stream, or to manage consumers, use the nats CLI.\n";
   if (asked == "-h" || asked == "--help") {
     return print(help);
   }

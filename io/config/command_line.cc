@@ -142,6 +142,21 @@ void apply_console_flag(FlagReading& reading) {
   config.websocket_http.serves_console = true;
 }
 
+// Without an mqtt block it listens at the address for clients, without TLS.
+void apply_mqtt_flag(FlagReading& reading) {
+  ServerConfig& config = reading.config;
+  if (reading.mqtt_port == 0) {
+    return;
+  }
+  if (!config.mqtt.is_enabled() && config.mqtt.address.host.empty()) {
+    config.mqtt.address.host =
+        config.client.host.empty() ? ListenAddress{}.host : config.client.host;
+  }
+  config.mqtt.address.port = port_number(reading.mqtt_port);
+  config.engine.mqtt_listener.enabled = true;
+  config.engine.mqtt_listener.host = config.mqtt.address.host;
+}
+
 std::string unsupported_flag(std::string_view name) {
   return "flag -" + std::string(name) + " is known but not supported by this version of Rubus yet";
 }
@@ -175,6 +190,11 @@ CommandOutcome leave(int exit_code, std::string output, std::string diagnostics)
   outcome.exit_code = exit_code;
   outcome.output = std::move(output);
   outcome.diagnostics = std::move(diagnostics);
+  return outcome;
+}
+
+CommandOutcome marked(CommandReply reply, CommandOutcome outcome) {
+  outcome.reply = reply;
   return outcome;
 }
 
@@ -212,7 +232,8 @@ CommandOutcome read_signal(const std::string& given, std::string_view program,
 }
 
 CommandOutcome print_version(std::string_view version) {
-  return leave(0, "nats-server: v" + std::string(version) + "\n", "");
+  return marked(CommandReply::version,
+                leave(0, "nats-server: v" + std::string(version) + "\n", ""));
 }
 
 ConfigOutcome configure_from(const std::vector<FlagSetting>& flags, const ConfigSource& source) {
@@ -229,6 +250,7 @@ ConfigOutcome configure_from(const std::vector<FlagSetting>& flags, const Config
     apply_flags(reading, flags);
   }
   apply_console_flag(reading);
+  apply_mqtt_flag(reading);
   std::optional<std::string> error = apply_tls_flags(reading, source);
   if (!error) {
     error = apply_peer_flags(reading);
@@ -276,7 +298,7 @@ CommandOutcome interpret_command_line(const std::vector<std::string>& arguments,
                                       const ConfigSource& source) {
   const Scan scan = scan_arguments(arguments);
   if (scan.error) {
-    return leave(0, help_text(), *scan.error + "\n");
+    return marked(CommandReply::wrong_flag, leave(0, help_text(), *scan.error + "\n"));
   }
   FlagReading flags;
   flags.config = blank_config();
@@ -298,7 +320,8 @@ CommandOutcome interpret_command_line(const std::vector<std::string>& arguments,
     return leave(0, help_text(), "");
   }
   if (!scan.words.empty()) {
-    return fail(program, "unrecognized command: " + go_quote(scan.words.front()));
+    return marked(CommandReply::unknown_command,
+                  fail(program, "unrecognized command: " + go_quote(scan.words.front())));
   }
   if (!flags.signal.empty()) {
     return read_signal(flags.signal, program, source);

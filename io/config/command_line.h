@@ -4,7 +4,7 @@
 // the first word that is no flag ends them), plus --record. Order of application: flags, then the
 // configuration file, then the flags again, then defaults (complete_config).
 // Exit codes and streams are the reference's, surprises included: a wrong flag prints the help on
-// standard output and exits with 0.
+// standard output and exits with 0. main.cc departs from that unless it is called as nats-server.
 // The world is asked through ConfigSource only, so all of this can be tested and fuzzed.
 #pragma once
 
@@ -19,6 +19,10 @@
 #include "io/config/language/config_parser.h"
 
 namespace rubus::io {
+
+// Why a command line was answered with a text alone, where `rubus` has more to say than
+// nats-server.
+enum class CommandReply : std::uint8_t { other, version, wrong_flag, unknown_command };
 
 enum class CommandAction : std::uint8_t {
   run,          // start a server with `config`
@@ -40,6 +44,7 @@ struct FlagSetting {
 
 struct CommandOutcome {
   CommandAction action = CommandAction::leave;
+  CommandReply reply = CommandReply::other;
   std::string output;              // for standard output, complete with line ends
   std::string diagnostics;         // for standard error; before a start also its warnings
   int exit_code = 0;               // of `leave`

@@ -45,6 +45,8 @@ std::vector<FlagRow> server_flags() {
        server_section, "PORT", "Serve monitoring over HTTPS on this port"},
       {"console", FlagKind::integer, [](R& r, const V& v) { r.console_port = v.integer; },
        server_section, "PORT", "Serve the console, and WebSocket clients, on this port"},
+      {"mqtt", FlagKind::integer, [](R& r, const V& v) { r.mqtt_port = v.integer; }, server_section,
+       "PORT", "Listen for MQTT clients on this port (needs JetStream)"},
       {"c config", FlagKind::text, [](R& r, const V& v) { r.config_file = v.text; }, server_section,
        "FILE", "Read this configuration file"},
       {"t", FlagKind::boolean, [](R& r, const V& v) { r.check_config = v.boolean; }, server_section,

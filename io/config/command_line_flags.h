@@ -34,6 +34,7 @@ struct FlagReading {
   std::optional<std::string> cluster;  // given, be it empty: no cluster then
   std::string prometheus;
   std::int64_t console_port = 0;
+  std::int64_t mqtt_port = 0;
   std::int64_t profile_port = 0;
   bool tls_disabled = false;
   bool tls_asked = false;

@@ -59,7 +59,7 @@ std::string help_text() {
       "    recover             Restart a cluster from its last server\n"
       "    import              Copy the streams of a stopped nats-server\n"
       "    pub, sub, request   Send and receive messages\n"
-      "    stream              Manage, read and copy streams\n"
+      "    stream              Manage, read, export and copy streams\n"
       "    bench               Benchmark a server\n";
   std::string_view section;
   for (const FlagRow& row : flag_table()) {

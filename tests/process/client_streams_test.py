@@ -6,9 +6,12 @@ RUBUS_TOOL is the binary with the commands, if the server is another one; RUBUS_
 the server from which streams are copied.
 """
 
+import csv
 import json
 import os
 import signal
+import socket
+from datetime import datetime
 
 import process_case
 import server_process as sp
@@ -121,6 +124,70 @@ class Streams(StreamCase):
         code, complaint = self.refused(self.start(), "stream", "ls")
         self.assertEqual(code, NOTHING)
         self.assertIn("JetStream is not enabled", complaint)
+
+
+class Export(StreamCase):
+    def test_add_takes_days_and_topic_filters_and_repeats_an_older_stream(self):
+        server = self.serve()
+        for name, age, hours in (("A", "30d", 720), ("B", "720h", 720), ("C", "1d12h", 36)):
+            self.ask(server, "stream", "add", name, "--max-age", age, "--subjects", f"{name}/+/#")
+            config = json.loads(self.ask(server, "stream", "info", name, "--json"))["config"]
+            self.assertEqual((config["max_age"], config["subjects"], config["allow_direct"]),
+                             (hours * 3600 * 10**9, [f"{name}.*.>"], True))
+        for age in ("0d", "d", "1d-1h", "99999999999d", "1.5d", ""):
+            self.assertEqual(self.refused(server, "stream", "add", "D", "--max-age", age)[0],
+                             MISUSED)
+        self.ask(server, "request", "$JS.API.STREAM.CREATE.OLD", '{"name":"OLD"}')
+        self.ask(server, "stream", "add", "OLD")
+
+    def test_export_selects_by_subject_and_time_and_takes_nothing(self):
+        server = self.serve()
+        for name, is_direct in (("SLOW", False), ("FAST", True)):
+            self.ask(server, "request", f"$JS.API.STREAM.CREATE.{name}", json.dumps({
+                "name": name, "subjects": [f"{name}.>"], "retention": "workqueue",
+                "allow_direct": is_direct}))
+            self.assertEqual(self.ask(server, "stream", "export", name).count("\n"), 1)
+            client = self.connect(server)
+            # Sparse, then absent, then dense: the reader must adapt in both directions.
+            wanted = [*range(1, 2000, 40), *range(4000, 9000)]
+            for number, is_wanted in sorted((dict.fromkeys(range(1, 9000), False) |
+                                             dict.fromkeys(wanted, True)).items()):
+                client.pub(f"{name}.{'a' if is_wanted else 'b'}", f'{{"n":{number},"m":"=1"}}')
+            client.flush()
+            self.ask(server, "request", f"{name}.b", "the last")
+            export = ("stream", "export", name, "--subject", f"{name}.a")
+            rows = list(csv.DictReader(self.ask(server, *export).splitlines()))
+            self.assertEqual([(int(each["sequence"]), int(each["n"]), each["m"]) for each in rows],
+                             [(each, each, "'=1") for each in wanted])
+            lines = self.ask(server, *export, "--format=jsonl", "--until", rows[-1]["time"],
+                             "--since", rows[20]["time"]).splitlines()
+            times = [datetime.fromisoformat(each["time"]) for each in rows]
+            found = [json.loads(each)["sequence"] for each in lines]
+            self.assertEqual(found, [each for each, time in zip(wanted, times)
+                                     if times[20] <= time < times[-1]])
+            self.assertRegex(self.ask(server, *export, "--fields=m", "--until=1d"),
+                             r'^"sequence",.*"topic","m"\s+$')
+        self.assertEqual([each["state"]["messages"] for each in self.streams(server)], [9000] * 2)
+        self.assertEqual(self.refused(server, "stream", "export", "NONE")[0], NOTHING)
+        self.assertEqual(self.refused(server, "stream", "export", "FAST", "--since=soon")[0],
+                         MISUSED)
+
+    def test_under_its_own_name_the_program_says_more_than_nats_server(self):
+        code, out, more = self.run_tool("version")
+        self.assertEqual(code, 0)
+        self.assertRegex(out + "|" + more, r"^nats-server: v[\d.]+\n\|rubus: v\d+\.\d+\.\d+\S*\n$")
+        self.assertEqual(self.run_tool("--jetstraem"), (MISUSED, "", (
+            "flag provided but not defined: -jetstraem\nRun 'rubus --help' for the flags.\n")))
+        self.assertIn("use the nats CLI", self.run_tool("kv", "ls")[2])
+
+    def test_a_flag_turns_mqtt_on_at_the_address_for_clients(self):
+        port = sp.free_port()
+        server = self.start("-js", "-sd", self.workspace.file("data"), "--mqtt", port,
+                            binary=tool())
+        server.wait_for(rf"MQTT.*127\.0\.0\.1:{port}")
+        with socket.create_connection(("127.0.0.1", port), sp.DEADLINE_S) as device:
+            device.sendall(b"\x10\x0d\0\4MQTT\4\2\0\0\0\1a")
+            self.assertEqual(device.recv(4, socket.MSG_WAITALL), b"\x20\2\0\0")
 
 
 class Copy(StreamCase):

@@ -58,18 +58,18 @@ class CommandLine(ProcessCase):
         self.assertIn("TLS", out)
 
     def test_an_unknown_flag_is_named_on_standard_error_with_usage_on_standard_output(self):
-        code, out, err = self.run_binary("--no-such-flag")
+        code, out, err = self.run_binary("--no-such-flag", binary=self.link())
         self.assertEqual(code, 0, "nats-server exits 0 here, and scripts have seen that")
         self.assertIn("flag provided but not defined: -no-such-flag", err)
         self.assertIn("Usage:", out)
 
     def test_a_flag_without_its_value_is_named(self):
-        code, _, err = self.run_binary("-c")
+        code, _, err = self.run_binary("-c", binary=self.link())
         self.assertEqual(code, 0)
         self.assertIn("flag needs an argument: -c", err)
 
     def test_a_flag_with_a_bad_value_is_named(self):
-        code, _, err = self.run_binary("-p", "abc")
+        code, _, err = self.run_binary("-p", "abc", binary=self.link())
         self.assertEqual(code, 0)
         self.assertIn('invalid value "abc" for flag -p', err)
 
