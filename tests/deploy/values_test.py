@@ -173,6 +173,13 @@ class Values(unittest.TestCase):
         objects = render({"config": {"leafnodes": leafnodes}})
         self.assertNotIn(seed, str(chart.only(objects, "StatefulSet")))
 
+    def test_a_wildcard_ingress_host_is_no_host_of_the_console(self):
+        text = self.render_with({
+            ("config", "websocket", "ingress", "hosts"): ["*.example.com", "a.example.org"],
+            ("console", "hosts"): ["b.example.com"]})
+        self.assertRegex(text, r'console_hosts: \[\s+"b.example.com"\s+"a.example.org"\s+\]')
+        self.assertIn("does not open under the wildcard host *.example.com", text)
+
     def test_a_typo_anywhere_is_refused_with_its_path(self):
         parents = {path[:-1] for path, _ in leaves(VALUES)}
         free = {path for path in parents

@@ -44,7 +44,14 @@ leafnodes: {{ include "rubus.customize" (list $block .leafnodes "config.leafnode
 {{- if .websocket.enabled }}
 {{- $block := print (.websocket.tls.enabled | ternary "" "no_tls: true\n") (include "rubus.listener" (list $ "websocket")) }}
 {{- if $.Values.console.enabled }}
-{{- $hosts := concat $.Values.console.hosts (.websocket.ingress.enabled | default false | ternary .websocket.ingress.hosts list) }}
+{{- $hosts := list }}
+{{- range concat $.Values.console.hosts (.websocket.ingress.enabled | default false | ternary .websocket.ingress.hosts list) }}
+{{- if contains "*" (toString .) }}
+{{- include "rubus.notice" (list $ (printf "The console does not open under the wildcard host %s. List each of its names in console.hosts." .)) }}
+{{- else if . }}
+{{- $hosts = append $hosts . }}
+{{- end }}
+{{- end }}
 {{- $block = print $block "\nconsole: true\n" (empty $hosts | ternary "" (print "console_hosts: " (toJson (uniq $hosts)))) }}
 {{- end }}
 websocket: {{ include "rubus.customize" (list $block .websocket "config.websocket") }}
