@@ -157,7 +157,7 @@ class Dashboard(ProcessCase):
         documents["/routez"] = json.dumps({"routes": []})
         self.wait_for_text("the lost link", "#notes", "Link to himbeere is down since")
         self.assertEqual(self.browser.text("#cluster-sum"), "1 of 2 servers, 1 leaf node")
-        self.assertEqual(self.browser.text("#pill"), "Needs attention")
+        self.assertEqual(self.browser.text("#pill"), "1 of 2 servers")
         documents["/routez"] = self.documents_of_a_cluster("himbeere", "", peer="NEW")["/routez"]
         self.wait_for_text("its return", "#cluster-sum", "^2 servers")
 
@@ -200,7 +200,7 @@ class Dashboard(ProcessCase):
         others[1].update({"current": False, "lag": 7})
         documents["/jsz"] = json.dumps(jsz)
         self.wait_for_text("who lacks something", "#stores tbody",
-                           "apfel is away, birne is behind")
+                           "apfel is offline, birne is behind")
         jsz["remote_streams"] = [{"account": "ORDERS", "name": "ELSEWHERE", "leader": "birne",
                                   "replicas": 1, "state": {"messages": 77}}]
         documents["/jsz"] = json.dumps(jsz)
@@ -288,6 +288,12 @@ class Dashboard(ProcessCase):
         self.browser.shape(1280, 900)
         self.browser.open(url + "/dashboard")
         self.wait_for_text("a verdict", "#pill", "Healthy|Needs attention")
+
+    def test_an_empty_stream_with_a_first_sequence_has_no_last_message(self):
+        documents = self.documents_of_streams(last=999)
+        documents["/jsz"] = documents["/jsz"].replace("2026-01-01T", "0001-01-01T")
+        self.open_stub(documents)
+        self.assertRegex(self.browser.text("#stores tbody"), "^HARVEST.*–$")
 
     def test_script_that_got_into_the_page_would_not_run(self):
         self.open_page()

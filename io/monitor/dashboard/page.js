@@ -5,6 +5,8 @@ const history = [];        // {time, rates}
 const neighbours = new Map();  // every node ever seen by this page, by key
 let connections = [], total = 0, wide = false, varz = null, born = '';
 let slow = {count: 0, events: []};
+let servers = {present: 1, expected: 1, absent: []};
+let streamRows = [];
 let answered = null, paused = false, timer = 0;
 
 const vitals = new Map();
@@ -56,14 +58,15 @@ const clients = new Table(byId('clients'), 'Connections of clients', [
 ], 2);
 const stores = new Table(byId('stores'), 'Streams', [
   {title: 'Stream', looks: 'wide', rising: true, order: row => row.name.toLowerCase(),
-    fill: (cell, row) => naming(cell, row.name, '–', row.account)},
+    fill: (cell, row) => naming(cell, row.name, '–',
+      row.account + (row.isOffline ? ' · offline' : ''))},
   {title: 'Messages', looks: 'number', order: row => row.messages,
-    fill: (cell, row) => say(cell, count(row.messages))},
+    fill: (cell, row) => say(cell, row.isKnown ? count(row.messages) : '–')},
   {title: 'Size', looks: 'number', order: row => row.bytes,
-    fill: (cell, row) => say(cell, bytes(row.bytes))},
+    fill: (cell, row) => say(cell, row.isKnown ? bytes(row.bytes) : '–')},
   {title: 'Stored', looks: 'number', order: pace, fill: perSecond},
   {title: 'Consumers', looks: 'number small', order: row => row.consumers,
-    fill: (cell, row) => say(cell, count(row.consumers))},
+    fill: (cell, row) => say(cell, row.isKnown ? count(row.consumers) : '–')},
   {title: 'Leader', looks: 'minor', rising: true, order: row => row.leader.toLowerCase(),
     fill: (cell, row) => twoLines(cell, row.leader, row.copies)},
   {title: 'Last message', looks: 'number minor', order: row => row.last,
@@ -79,7 +82,7 @@ const readers = new Table(byId('readers'), 'Consumers of streams', [
     fill: (cell, row) => say(cell, count(row.pending))},
   {title: 'Redelivered', looks: 'number minor', order: row => row.again,
     fill: (cell, row) => say(cell, count(row.again))},
-  {title: 'Waiting', looks: 'number small', order: row => row.waiting,
+  {title: 'Pull requests', looks: 'number small', order: row => row.waiting,
     fill: (cell, row) => say(cell, count(row.waiting))},
 ], 2);
 const tenants = new Table(byId('tenants'), 'Accounts', [
@@ -152,7 +155,7 @@ function showVarz() {
 }
 
 // One row for each other server: its connections (nats-server keeps several) are added up.
-function showCluster(routez, leafz) {
+function showCluster(routez, leafz, meta) {
   const seen = new Map();
   for (const route of list(routez?.routes)) {
     const key = 'r' + text(route.remote_id);
@@ -204,14 +207,21 @@ function showCluster(routez, leafz) {
   }
   const rows = [...neighbours.values()].sort((a, b) => b.kind < a.kind ? -1 : b.kind > a.kind ? 1 :
     a.name < b.name ? -1 : a.name > b.name ? 1 : a.key < b.key ? -1 : 1);
-  byId('cluster').hidden = rows.length === 0;
+  // JetStream also knows the members that were gone before this page was opened.
+  const routes = rows.filter(row => row.kind === 'route');
+  const missing = list(meta?.replicas).filter(each => each.offline).map(each => text(each.name))
+    .filter(name => !routes.some(row => row.name === name));
+  const known = routes.length + missing.length;
+  servers = {present: peers + 1, expected: known + 1, absent: missing};
+  byId('cluster').hidden = rows.length + missing.length === 0;
   const leafs = seen.size - peers;
-  const known = rows.filter(row => row.kind === 'route').length;
-  const members = known > peers ? `${peers + 1} of ${known + 1} servers` : `${peers + 1} servers`;
+  const members = known > peers ? serverCount() : `${peers + 1} servers`;
   say(byId('cluster-sum'), (known ? members : '') + (known && leafs ? ', ' : '') +
     (leafs ? plenty(leafs, 'leaf node') : ''));
   wire(links.show(rows, 100));
 }
+
+const serverCount = () => `${servers.present} of ${servers.expected} servers`;
 
 // The lines from this server to each row; the wider, the more goes over it.
 function wire(rows) {
@@ -285,7 +295,7 @@ function showAccounts(accstatz) {
 function keepers(cluster) {
   const others = list(cluster?.replicas), leader = text(cluster?.leader);
   const lacking = others.filter(each => each.offline || number(each.lag)).map(each =>
-    text(each.name) + (each.offline ? ' is away' : ' is behind'));
+    text(each.name) + (each.offline ? ' is offline' : ' is behind'));
   const copies = others.length + (leader ? 1 : 0);
   return {leader: !text(cluster?.name) ? '–' : leader || 'nobody',
     copies: lacking.join(', ') || (others.length ? plenty(copies, 'replica') : '')};
@@ -293,14 +303,22 @@ function keepers(cluster) {
 // Rows and rates of streams and of their consumers; the key is what tells them apart.
 function showStreams(jsz) {
   const found = [], reading = [];
+  const unled = new Set(streamRows.filter(row => row.isUnled).map(row => row.key));
+  streamRows = found;
   const now = jsz ? sampled(jsz) : 0;
   const add = (account, stream, placement) => {
     const state = stream.state || {}, key = text(account) + ' ' + text(stream.name);
     found.push({key, name: text(stream.name), account: text(account), now,
       messages: number(state.messages), bytes: number(state.bytes),
       consumers: number(state.consumer_count), counters: [number(state.last_seq)],
-      last: number(state.last_seq) ? Date.parse(state.last_ts) / 1000 || 0 : 0, ...placement});
-    if (!stream.state) found.at(-1).key += ' unknown';  // no rate follows from its zeros
+      last: number(state.last_seq) && Math.max(0, Date.parse(state.last_ts) / 1000 || 0),
+      isKnown: Boolean(stream.state), ...placement});
+    const row = found.at(-1);
+    if (!stream.state) row.key += ' unknown';  // no rate follows from its zeros
+    // Other servers report their streams only once asked, and an election takes a moment.
+    row.isUnled = !stream.state || row.leader === 'nobody';
+    row.isOffline = row.isUnled && servers.present < servers.expected && unled.has(row.key);
+    row.looks = row.isOffline ? 'gone' : '';
     return key;
   };
   for (const stream of list(jsz?.remote_streams)) {
@@ -340,6 +358,12 @@ function judge(health) {
     notes.push('The health check fails: ' +
       (text(health.error) || text(health.status) || 'no reason given'));
   }
+  for (const name of servers.absent) notes.push(`Server ${name} is offline.`);
+  const offline = streamRows.filter(row => row.isOffline).map(row => row.name);
+  if (offline.length) {
+    notes.push(`${plenty(offline.length, 'stream')} offline: ${offline.slice(0, 10).join(', ')}` +
+      (offline.length > 10 ? ' and more.' : '.'));
+  }
   for (const row of neighbours.values()) {
     if (row.gone) notes.push(`${row.kind === 'leaf' ? 'Leaf link' : 'Link'} to ` +
       `${row.name || row.address} is down since ${clock(row.gone)}.`);
@@ -365,7 +389,9 @@ function judge(health) {
   shown.forEach((note, at) => say(place.children[at] || place.appendChild(make('li')), note));
   while (place.children.length > shown.length) place.lastChild.remove();
   place.parentNode.hidden = shown.length === 0;
-  if (!paused) state(shown.length ? 'warn' : 'good', shown.length ? 'Needs attention' : 'Healthy');
+  const verdict = servers.present < servers.expected ? serverCount()
+    : shown.length ? 'Needs attention' : 'Healthy';
+  if (!paused) state(shown.length ? 'warn' : 'good', verdict);
   document.title = `${text(varz.server_name)} · ` +
     (history.length ? rate(history.at(-1).rates[0]) + ' msg/s' : 'Rubus');
 }
@@ -450,7 +476,7 @@ async function refresh() {
   showVarz();
   takeConnections(open);
   showConnections();
-  showCluster(routez, leafz);
+  showCluster(routez, leafz, jsz?.meta_cluster);
   showAccounts(accstatz);
   showStreams(jsz);
   judge(health);
