@@ -30,6 +30,7 @@ jobs:
           - {name: backups, command: ./dev backups}
           - {name: programs, command: ./dev programs}
           - {name: home-assistant, command: ./dev home-assistant}
+          - {name: console-month, command: ./dev console-month}
           - {name: artifacts, command: ./dev artifacts}
           - {name: bramble, command: ./dev bramble}
           # A hosted runner's disk is too small for three full 5 GiB volumes.

@@ -100,6 +100,14 @@ class Browser:
         self._session("POST", "/actions",
                       {"actions": [{"type": "key", "id": "keyboard", "actions": actions}]})
 
+    def drag(self, start, end):
+        """With the mouse, between two (x, y) of the window."""
+        moves = [{"type": "pointerMove", "x": round(x), "y": round(y)} for x, y in (start, end)]
+        actions = [moves[0], {"type": "pointerDown", "button": 0}, moves[1],
+                   {"type": "pointerUp", "button": 0}]
+        self._session("POST", "/actions",
+                      {"actions": [{"type": "pointer", "id": "mouse", "actions": actions}]})
+
     def shape(self, width, height, *, dark=False, phone=False):
         self.devtools("Emulation.setDeviceMetricsOverride", width=width, height=height,
                       deviceScaleFactor=2, mobile=phone)

@@ -4,130 +4,58 @@ Usage: console_test.py --server PATH [--pictures FOLDER] [TEST]...
 """
 
 import argparse
+import base64
 import contextlib
+import csv
 import http.client
 import json
-import math
 import os
-import subprocess
-import sys
 import threading
-import unittest
-from pathlib import Path
 
-sys.path.append(str(Path(__file__).resolve().parents[1] / "mqtt"))
-from brokers import TOOLS, BusClient, Rubus, sp
-from browser import Browser
+from console_case import DOWN, ENTER, FOCUSED, OPTIONS, TAB, ConsoleCase, Rubus, main, sp
 
-USERS = """no_auth_user: admin
-authorization { users: [{user: admin, password: secret}, {user: guest, password: guest-secret,
-  permissions {publish: ["$JS.API.STREAM.LIST"], subscribe: ["_INBOX.>", "public.>"]}}] }"""
-TAB, ENTER, DOWN = "\ue004", "\ue007", "\ue015"
-FOCUSED = "return (document.activeElement.name || document.activeElement.innerText).slice(0, 40)"
 MARKUP = "<img/src=x/onerror=window.hit=1>"
-CLICK = """const found = [...document.querySelectorAll(arguments[1])].find(each =>
-  each.textContent == arguments[0] && !each.closest('.stale')); found?.click(); return !!found"""
-TYPE = """const input = document.querySelector(`main:not(.stale) [name="${arguments[0]}"]`);
-  if (!input) return false; input.value = arguments[1];
-  for (const kind of ['input', 'change']) input.dispatchEvent(new Event(kind, {bubbles: true}));
-  return true"""
-
-
-class ConsoleCase(unittest.TestCase):
-    @classmethod
-    def setUpClass(cls):
-        cls.broker = Rubus(cls.enterClassContext(contextlib.ExitStack()), OPTIONS.server, 3,
-                           top=USERS,
-                           websocket="no_tls: true, console: true, console_hosts: own.test")
-        cls.node = cls.broker.nodes[1]
-        cls.browser = Browser(sp.free_port())
-        cls.addClassCleanup(cls.browser.close)
-
-    def setUp(self):
-        self.client = self.enterContext(BusClient(self.broker.nodes[0].port)).sub("reply")
-        self.browser.shape(1280, 800)
-        self.browser.open("about:blank")
-        self.browser.log()
-
-    def store(self, subject, payload):
-        self.assertIn(b'"seq"', self.client.pub(subject, payload, reply="reply").message().payload)
-
-    def stream(self, name, **config):
-        self.broker.api(f"STREAM.CREATE.{name}", {
-            "name": name, "subjects": [f"{name.lower()}.>"], "num_replicas": 3, **config})
-
-    def shell(self, command):
-        return subprocess.check_output(["bash", "-ec", command], text=True, timeout=30, env={
-            "PATH": f"{TOOLS}/bin:{os.environ['PATH']}", "HOME": str(self.broker.folder),
-            "NATS_URL": f"nats://127.0.0.1:{self.node.port}"}, stderr=subprocess.STDOUT)
-
-    def open(self, route, *texts):
-        self.browser.open(f"http://127.0.0.1:{self.node.websocket}/console#/{route}")
-        self.sees(*texts)
-
-    def sees(self, *texts):
-        self.browser.wait_for(str(texts), "return !document.querySelector('.stale') && arguments[0]"
-                              ".every(each => document.body.innerText.includes(each))", texts,
-                              deadline_s=3 * sp.DEADLINE_S)
-
-    def click(self, text, within="main button, main a"):
-        self.browser.wait_for(text, CLICK, text, within)
-
-    def fill(self, **values):
-        for name, value in values.items():
-            self.browser.wait_for(name, TYPE, name, value)
-
-    def tab_to(self, name):
-        for _ in range(60):
-            if self.browser.run(FOCUSED) == name:
-                return
-            self.browser.press(TAB)
-        self.fail(f"the Tab key does not reach {name}")
-
-    def downloaded(self, button, name):
-        path = self.broker.folder / name
-        self.browser.devtools("Browser.setDownloadBehavior", behavior="allow",
-                              downloadPath=str(path.parent))
-        self.click(button)
-        sp.wait_until(path.exists, name)
-        return path.read_bytes()
-
-    def look(self, name):
-        """Every view fits a phone, and breaks no rule of the page's policy."""
-        for suffix, width, dark in (("-phone", 390, True), ("", 1280, False)):
-            self.browser.shape(width, 800, dark=dark, phone=dark)
-            self.browser.wait_for("no sideways scrolling",
-                                  "return document.documentElement.scrollWidth == arguments[0]"
-                                  " - (innerWidth - document.documentElement.clientWidth)", width)
-            if OPTIONS.pictures:
-                self.browser.picture(f"{OPTIONS.pictures}/{name}{suffix}.png")
-        self.assertEqual([each for each in self.browser.log() if each[0] == "SEVERE"], [])
+SECOND = 10**9
 
 
 class Console(ConsoleCase):
+    def config(self, asset):
+        return self.broker.api(f"{'CONSUMER' if '.' in asset else 'STREAM'}.INFO.{asset}")["config"]
+
+    def consumer(self, stream, name, /, **config):
+        self.broker.api(f"CONSUMER.CREATE.{stream}.{name}", {"stream_name": stream, "config": {
+            "durable_name": name, "ack_policy": "explicit", **config}})
+
     def test_live_tree_and_plot(self):
         self.stream("HOME")
-        rooms = ("attic", "freezer", "hall", "kitchen", "living/%20room")
-        for step in range(60):
-            for at, room in enumerate(rooms):
-                self.store(f"home.{room}.climate", json.dumps({
-                    "celsius": round(19 + at + math.sin(step / 9) + math.sin(step) / 9, 1),
-                    "humidity": 40 + at + step % 3}))
-            if OPTIONS.pictures:  # gives the plot a time axis
-                threading.Event().wait(0.5)
+        for step in range(20):
+            for room in ("hall", "kitchen", "living/%20room"):
+                self.store(f"home.{room}.climate", json.dumps({"celsius": step, "humidity": 40}))
         self.open("live?filter=home.%3E&subject=home.hall.climate", "History from HOME",
                   "kitchen", '"humidity"')
-        points = "return document.querySelector('.graph').ariaLabel == 'Plot of celsius, %d points'"
-        self.browser.wait_for("the history", points % 60)
+        self.plots("celsius, 20")
         self.store("home.hall.climate", '{"celsius": 21.5, "humidity": 44}')
-        self.browser.wait_for("a live point", points % 61)
+        self.plots("celsius, 21")
+        self.sees("/s")
         self.fill(naming="MQTT topics")
-        self.sees("living room", "/s")
-        self.look("console")
+        self.sees("living room/climate", "home/hall/climate")
         self.fill(filter="home/living room/#")
         self.click("Watch")
-        self.sees("Choose a subject", "living room")
+        self.sees("Choose a name", "living room")
         self.assertNotIn("kitchen", self.browser.text("main"))
+
+    def test_the_tree_survives_a_click_and_plots_without_a_stream(self):
+        self.open("live?filter=core.%3E", "No messages yet")
+        self.broker.propagate(self.node)
+        for name, payload in (("a", "1"), ("b", "ON"), ("c", "a word")):
+            self.client.pub(f"core.{name}", payload).sync()
+        self.click("b")
+        self.plots("value, 1")
+        self.client.pub("core.b", "OFF").sync()
+        self.plots("value, 2")
+        self.click("c")
+        self.sees("has no number", "No stream stores core.c")
+        self.assertRegex(self.row("a"), r"\b1\s+\d+ s")
 
     def test_the_keyboard_keeps_its_place(self):
         self.stream("KEYS")
@@ -141,7 +69,7 @@ class Console(ConsoleCase):
         self.sees("History from KEYS")
         self.tab_to("range")
         self.browser.press(DOWN)
-        self.browser.wait_for("the focus", "return location.hash.includes('30+days') && "
+        self.browser.wait_for("the focus", "return location.hash.includes('7+days') && "
                               "!document.querySelector('.stale') && document.activeElement.name")
         self.assertEqual(self.browser.run(FOCUSED), "range")
         self.open("streams/KEYS", "keys.a")
@@ -161,9 +89,11 @@ class Console(ConsoleCase):
         self.click("1")
         self.sees('"id": 12345678901234567890')
         self.look("stream")
-        rows = self.downloaded("Export CSV", "QUEUE.csv").decode().splitlines()
-        self.assertEqual((len(rows), rows[2][-7:], rows[4][-15:]),
-                         (5, "\"'=1+1\"", '"base64","AP8="'))
+        table = self.downloaded("Export CSV", "QUEUE.csv").decode()
+        rows = list(csv.DictReader(table.splitlines()))
+        self.assertEqual([(each["payload"], each["id"]) for each in rows], [
+            ('{"id":12345678901234567890}', "12345678901234567890"), ("'=1+1", ""), (MARKUP, ""),
+            ("AP8=", "")])
         self.open("streams/QUEUE?subject=queue.b&time=2020-01-01T00:00", "=1+1")
         self.assertEqual(len(self.downloaded("Export JSON", "QUEUE.jsonl").splitlines()), 1)
         state = self.broker.api("STREAM.INFO.QUEUE")["state"]
@@ -172,6 +102,36 @@ class Console(ConsoleCase):
         self.assertEqual(self.browser.run(
             "try { document.body.innerHTML = '<b>' } catch (error) { return error.name }"),
             "TypeError")
+
+    def test_the_console_and_the_command_export_the_same_file(self):
+        payloads = ("7", '{"a":{"b":{"c":{"d":{"e":1}}}},"list":[1, {"x":"]"}],"time":-1e3}',
+                    '{"z":"a;=b\\n\\"q\\"","a":{"n":null},"é":true}', "two\r\nlines", "", '{"cut":')
+        for name, is_direct in (("SLOW", False), ("FAST", True)):
+            self.stream(name, allow_direct=is_direct)
+            for number in range(300):  # late fields leave earlier rows short
+                payload = payloads[number % len(payloads) if number > 280 else 0]
+                self.client.pub(f"{name.lower()}.a", payload, reply="reply",
+                                headers=b"NATS/1.0\r\nNats-Sequence: 9\r\nOdd name:x\r\n\r\n")
+            self.assertEqual(json.loads([self.client.message() for _ in range(300)][-1].payload)
+                             ["seq"], 300)
+            self.open(f"streams/{name}", "Export CSV")
+            table = self.downloaded("Export CSV", f"{name}.csv")
+            self.assertEqual(table, self.exported(name))
+            self.assertTrue(table.startswith(
+                b'"sequence","time","subject","headers","encoding","payload","topic","a.b.c.d",'
+                b'"list","payload.time","z"'), table[:200])
+            self.assertEqual(table.count(b'"Nats-Sequence: 9\nOdd name: x"'), 300)
+
+    def test_a_large_message_opens_formatted_under_its_row(self):
+        self.stream("LARGE")
+        self.store("large.a", json.dumps([{"device": number} for number in range(8000)]))
+        self.store("large.b", "next")
+        self.open("streams/LARGE?seq=1", "large.b")
+        self.click("1")
+        self.assertIn('{\n    "device": 7999\n  }\n]', self.browser.text("tr.detail .payload"))
+        self.assertIn("large.b", self.browser.text("tr.detail + tr"))
+        self.fill(time="2020-01-01T00:00")
+        self.assertEqual(self.value("seq"), "")
 
     def test_publish_and_request(self):
         self.client.sub("echo", "2").sync()
@@ -191,7 +151,7 @@ class Console(ConsoleCase):
         self.look("publish")
 
     def test_keys_and_objects(self):
-        content = os.urandom(300_000)
+        content = os.urandom(5_000_000)
         (self.broker.folder / "source").write_bytes(content)
         self.shell("nats kv add cfg --history 5; nats kv put cfg mode first; nats object add files;"
                    f"nats object put files {self.broker.folder}/source --name fw.bin --no-progress")
@@ -209,12 +169,78 @@ class Console(ConsoleCase):
         self.sees("mode has changed since you opened it")
         self.shell("printf '\\xff\\x00' | nats kv put cfg blob >/dev/null")
         self.open("kv/cfg?key=blob", "ff 00")
+        self.fill(value="text")
         self.click("Save")
         self.sees("This replaces the binary value")
         self.click("Cancel", "dialog button")
         self.assertEqual(self.shell("nats kv get cfg blob --raw | wc -c").strip(), "2")
         self.open("objects/files", "fw.bin")
+        self.browser.run("new MutationObserver(() => window.progress ||= document.querySelector("
+                         "'progress')?.value).observe(document.body, {subtree: true, "
+                         "attributes: true})")
         self.assertEqual(self.downloaded("Download", "fw.bin"), content)
+        self.assertTrue(0 < self.browser.run("return window.progress") < 1)
+
+    def test_values_keep_their_bytes_and_deleted_keys_look_deleted(self):
+        self.shell("nats kv add exact; printf 'a\\r\\nb\\rc\\n' | nats kv put exact mixed;"
+                   "printf 'a\\r\\nb' | nats kv put exact dos; nats kv put exact gone 1;"
+                   "nats kv del exact gone -f; nats kv put exact wiped 1;"
+                   "nats kv purge exact wiped -f")
+        for key, typed, stored in (("mixed", None, b"a\r\nb\rc\n"), ("dos", "a\nc", b"a\r\nc")):
+            self.open(f"kv/exact?key={key}", "History")
+            if typed:
+                self.fill(value=typed)
+            self.click("Save")
+            self.sees("Stored revision")
+            self.assertEqual(base64.b64decode(self.broker.api("STREAM.MSG.GET.KV_exact", {
+                "last_by_subj": f"$KV.exact.{key}"})["message"]["data"]), stored)
+            self.browser.open("about:blank")
+        self.open("kv/exact", "New key")
+        self.assertEqual([self.row(key).split()[-1] for key in ("gone", "wiped", "dos")],
+                         ["deleted", "purged", "c"])
+        self.look("deleted")
+        self.fill(key="dos", value="again")
+        self.click("Save")
+        self.sees("dos exists already")
+        self.fill(key="gone")
+        self.click("Save")
+        self.sees("Stored revision")
+        self.assertEqual(self.shell("nats kv get exact gone --raw"), "again")
+
+    def test_a_form_saves_only_what_was_changed(self):
+        self.stream("EDITED", subjects=["edited.>", "odd,comma.x"], max_age=30 * 86400 * SECOND)
+        self.open("edit-stream/EDITED", "Edit stream")
+        self.broker.api("STREAM.UPDATE.EDITED", {
+            **self.config("EDITED"), "max_age": 90 * 86400 * SECOND,
+            "subjects": ["edited.>", "odd,comma.x", "garden.>"]})
+        self.fill(max_bytes="3M", subjects=self.value("subjects") + "\ntele/a b/#")
+        self.click("Save")
+        self.click("Lower the limits", "dialog button")
+        self.sees("Stream EDITED")
+        config = self.config("EDITED")
+        self.assertEqual((config["max_age"], config["max_bytes"], config["subjects"]), (
+            90 * 86400 * SECOND, 3 << 20, ["edited.>", "odd,comma.x", "garden.>", "tele.a/%20b.>"]))
+        self.click("Edit")
+        self.fill(max_age="1m")
+        self.assertEqual(self.browser.run("return document.forms[0].max_age.placeholder"),
+                         "no limit")
+        self.click("Save")
+        self.click("Lower the limits", "dialog button")
+        self.sees("Stream EDITED")
+        self.assertEqual(self.config("EDITED")["duplicate_window"], 60 * SECOND)
+        self.consumer("EDITED", "ruled", filter_subjects=["edited.a", "edited.b"],
+                      backoff=[SECOND, 5 * SECOND])
+        self.open("edit-consumer/EDITED/ruled", "backoff decides: 1s, 5s", "From a policy")
+        self.assertEqual((self.value("filter_subjects"), self.value("rubus.order_by")),
+                         ("edited.a\nedited.b", "subject"))
+        self.look("consumer-form")
+        self.consumer("EDITED", "ruled", **{**self.config("EDITED.ruled"), "max_deliver": 7})
+        self.fill(filter_subjects="edited.b")
+        self.click("Save")
+        self.sees("in order by subject")
+        config = self.config("EDITED.ruled")
+        self.assertEqual((config["filter_subject"], config["max_deliver"]), ("edited.b", 7))
+        self.assertNotIn("rubus.order_by", config.get("metadata", {}))
 
     def test_forms_match_their_commands_and_removals_ask_first(self):
         self.open("edit-stream")
@@ -262,12 +288,15 @@ class Console(ConsoleCase):
     def test_a_lagging_consumer(self):
         self.stream("JOBS")
         self.stream("DEAD")
+        for _ in range(120):  # as if from another consumer
+            self.store("dead.jobs", "not ours")
         for key in "abb":
             self.store(f"jobs.{key}", f"job of {key}")
         self.shell("nats consumer add JOBS C --pull --wait 1h --defaults --metadata rubus.order_by="
                    "subject --metadata rubus.dead_letter=dead.jobs; nats consumer next JOBS C "
                    "--term; nats consumer next JOBS C --no-ack")
-        sp.wait_until(lambda: self.broker.api("STREAM.INFO.DEAD")["state"]["messages"], "a letter")
+        sp.wait_until(lambda: self.broker.api("STREAM.INFO.DEAD")["state"]["messages"] == 121,
+                      "a letter")
         self.client.pub("$JS.API.CONSUMER.MSG.NEXT.JOBS.C", '{"no_wait":true}', reply="reply")
         self.client.message()
         self.open("consumers/JOBS/C", "1 blocked key", "jobs.b", "job of a", "terminated")
@@ -315,6 +344,45 @@ class Console(ConsoleCase):
         self.sees("Log in")
         self.assertNotIn("guest", self.browser.text("header"))
 
+    def test_a_login_survives_a_reload_on_request(self):
+        self.open("login", "Inbox prefix")
+        self.fill(user="reader", password="reader")
+        self.click("Stay logged in when this tab reloads", "label")
+        self.click("Log in")
+        self.sees("logged in as reader")
+        self.browser.open("about:blank")
+        self.open("publish", "logged in as reader")
+        self.click("Log out", "header button")
+        self.sees("Log in")
+        self.assertEqual(self.browser.run("return sessionStorage.length"), 0)
+
+    def test_the_streams_of_a_dead_server_are_offline(self):
+        self.stream("WIDE")
+        victim = self.broker.nodes[2]
+        for number in range(20):  # each goes to the server with the fewest
+            self.shell(f"nats kv add solo{number}")
+            if self.broker.api(f"STREAM.INFO.KV_solo{number}")["cluster"]["leader"] == victim.name:
+                break
+        self.addCleanup(self.broker.start)
+        victim.kill()
+        self.browser.open(f"http://127.0.0.1:{self.node.monitor}/dashboard")
+        self.browser.wait_for("the offline stream", "return document.querySelector('#notes')"
+                              ".innerText.includes(arguments[0])", f"KV_solo{number}")
+        self.assertEqual(self.browser.text("#pill"), "2 of 3 servers")
+        self.assertRegex(self.browser.text("#stores tr.gone"), "offline–+")
+        if OPTIONS.pictures:
+            self.browser.picture(f"{OPTIONS.pictures}/dashboard-offline.png")
+        self.browser.log()
+        self.broker.api("STREAM.INFO.WIDE")
+        self.open("streams", "Offline, because")
+        self.assertIn("offline", self.row(f"KV_solo{number}"))
+        self.assertEqual(self.browser.run("return [...document.querySelectorAll('td:first-child')]"
+                                          ".map(each => each.innerText).sort()"),
+                         sorted(self.broker.api("STREAM.NAMES")["streams"]))
+        self.look("offline")
+        self.open("buckets", "Offline, because")
+        self.assertIn("offline", self.row(f"solo{number}"))
+
     def test_a_flood_is_sampled(self):
         self.open("live?filter=flood.%3E", "No messages yet")
         is_over = threading.Event()
@@ -356,7 +424,7 @@ class Console(ConsoleCase):
             Rubus(cleanup, OPTIONS.server, top=f'prometheus {{ listen: "127.0.0.1:{metrics}" }}',
                   websocket="no_tls: true, console: true")
             self.assertEqual(status(metrics, "scraped.test", "/metrics"), 200)
-        self.open("live", "Live subjects")
+        self.open("live", "Sensors and subjects")
         self.click("Dashboard", "nav a")
         self.sees("Connections")
         self.click("Buckets", "nav a")
@@ -364,8 +432,4 @@ class Console(ConsoleCase):
 
 
 if __name__ == "__main__":
-    parser = argparse.ArgumentParser()
-    parser.add_argument("--server", required=True)
-    parser.add_argument("--pictures")
-    OPTIONS, rest = parser.parse_known_args()
-    unittest.main(argv=[sys.argv[0], "-v", *rest])
+    main(argparse.ArgumentParser())

@@ -194,6 +194,14 @@ command_home_assistant() {
     --servers "$root/build/release/rubus" HomeAssistant
 }
 
+command_console_month() {
+  setup_build
+  setup_test_packages
+  need_packages chromium chromium-driver
+  build release rubus
+  python3 tests/dashboard/sensors_test.py --server build/release/rubus --days 30 "$@"
+}
+
 command_artifacts() {
   [ $# -eq 0 ] || refuse "artifacts: takes no arguments, got '$1'"
   local version=0.0.1 release

@@ -1,5 +1,6 @@
-// The connection and the JetStream API. Reading uses message gets, which disturb no consumer.
-import {type ConnectionOptions, headers, type Msg, type NatsConnection, RequestError, TimeoutError,
+// The connections and the JetStream API.
+import {type Authenticator, createInbox, credsAuthenticator, headers, type Msg,
+        type NatsConnection, nkeyAuthenticator, RequestError, TimeoutError,
         wsconnect} from "@nats-io/nats-core";
 
 export type HeaderList = [string, string][];
@@ -17,7 +18,8 @@ export interface StreamInfo {
   config: Config & {name: string; subjects?: string[]; num_replicas: number; retention: string};
   state: {messages: number; bytes: number; first_seq: number; last_seq: number;
           num_subjects?: number; consumer_count: number; subjects?: Record<string, number>};
-  cluster?: {leader?: string};
+  cluster?: {leader?: string; replicas?: {name: string; offline?: boolean}[]};
+  ts?: string;
 }
 
 export interface ConsumerInfo {
@@ -42,6 +44,14 @@ export interface ConsumerInfo {
   };
 }
 
+export interface Login {
+  user?: string;
+  pass?: string;
+  token?: string;
+  secret?: string;  // a .creds file or an nkey seed
+  inboxPrefix?: string;
+}
+
 export class ApiError extends Error {
   constructor(description: string, readonly code: number) {
     super(description);
@@ -49,34 +59,64 @@ export class ApiError extends Error {
 }
 
 const noMessage = 10037;
-const pageBytesMax = 4 << 20;
+export const timeoutMs = 6000;
 const decoder = new TextDecoder();
-let connection: NatsConnection | undefined;
+let session: {login: Login; requests: NatsConnection; observer: NatsConnection} | undefined;
 let lastError: Error | undefined;
+let clockOffset = 0;
+
+// Streams that were last seen to allow direct gets.
+export const directStreams = new Set<string>();
+// Sends "error" with a permission violation as its detail, "disconnect" and "reconnect".
+export const connectionEvents = new EventTarget();
 
 export const textOf = (data: Uint8Array): string => decoder.decode(data);
-export const isConnected = (): boolean => connection !== undefined && !connection.isClosed();
+export const isConnected = (): boolean =>
+  session !== undefined && !session.requests.isClosed() && !session.observer.isClosed();
+// In milliseconds. Stored messages have the server's time, which may differ from the browser's.
+export const serverNow = (): number => Date.now() + clockOffset;
 
 export function onServerError(error: Error): void {
-  lastError = error;
+  connectionEvents.dispatchEvent(new CustomEvent("error", {detail: lastError = error}));
 }
 
-export function bus(): NatsConnection {
-  if (!connection) throw new Error("Not connected.");
-  return connection;
+function current(): NonNullable<typeof session> {
+  if (!session) throw new Error("Not connected.");
+  return session;
 }
 
-// Only to the server of this page: the other servers' addresses may be unreachable from here.
-export async function connect(login: Partial<ConnectionOptions>): Promise<NatsConnection> {
-  const scheme = location.protocol === "https:" ? "wss" : "ws";
-  const fresh = await wsconnect({
-    servers: `${scheme}://${location.host}${location.pathname}`, name: "Rubus console",
-    ignoreClusterUpdates: true, maxReconnectAttempts: -1, reconnectTimeWait: 1000,
-    pingInterval: 10_000, noEcho: true, ...login});
-  const previous = connection;
-  connection = fresh;
-  await previous?.close();
-  return fresh;
+export const bus = (): NatsConnection => current().requests;
+// Its subscriptions receive only publishes, and are nobody's interest. It cannot make requests.
+export const observer = (): NatsConnection => current().observer;
+export const currentLogin = (): Login => current().login;
+export const newInbox = (): string => createInbox(currentLogin().inboxPrefix);
+
+// Only the server of this page: the other servers' addresses may be unreachable from here.
+export const serverUrl = (): string =>
+  `${location.protocol === "https:" ? "wss" : "ws"}://${location.host}${location.pathname}`;
+
+export function keyAuthenticator({secret}: Login): Authenticator | undefined {
+  const withKey = secret?.includes("-----") ? credsAuthenticator : nkeyAuthenticator;
+  return secret ? withKey(new TextEncoder().encode(secret)) : undefined;
+}
+
+export async function connect(login: Login): Promise<void> {
+  const {secret: _, ...options} = login;
+  const signer = keyAuthenticator(login);
+  // The client copies what an authenticator returns into CONNECT.
+  const open = (name: string, fields: object): Promise<NatsConnection> => wsconnect({
+    servers: serverUrl(), name, ignoreClusterUpdates: true, maxReconnectAttempts: -1,
+    reconnectTimeWait: 1000, pingInterval: 10_000, noEcho: true, noAsyncTraces: true, ...options,
+    authenticator: nonce => ({...signer?.(nonce), ...fields}) as ReturnType<Authenticator>});
+  const requests = await open("Rubus console", {});
+  const watching = await open("Rubus console observer", {rubus_observer: true})
+    .catch(async error => {
+      await requests.close();
+      throw error;
+    });
+  const previous = session;
+  session = {login, requests, observer: watching};
+  await Promise.all([previous?.requests.close(), previous?.observer.close()]);
 }
 
 function wireHeaders(list: HeaderList): ReturnType<typeof headers> | undefined {
@@ -93,11 +133,15 @@ export function readHeaders(lines: string): HeaderList {
 export const headerOf = (message: Message, name: string): string =>
   message.headers.find(([each]) => each === name)?.[1] ?? "";
 
+// The client's own parser is slow, reorders headers and throws at names that a server accepts.
+export function headerText(message: Msg): string {
+  const raw = message as unknown as {_rdata: Uint8Array; _msg: {hdr: number}};
+  return raw._msg.hdr > 0 ? textOf(raw._rdata.subarray(0, raw._msg.hdr)) : "";
+}
+
 export function received(message: Msg): Message {
-  const list = [...message.headers ?? []].flatMap(([name, values]) =>
-    values.map((value): [string, string] => [name, value]));
-  return {subject: message.subject, data: message.data, headers: list,
-          time: new Date().toISOString(), seq: 0};
+  return {subject: message.subject, data: message.data, headers: readHeaders(headerText(message)),
+          time: new Date(serverNow()).toISOString(), seq: 0};
 }
 
 // The server reports a refusal before it answers the ping.
@@ -112,7 +156,7 @@ export async function publish(subject: string, data: string, list: HeaderList): 
 export async function request(subject: string, data: string | Uint8Array,
                               list: HeaderList = []): Promise<Msg> {
   try {
-    return await bus().request(subject, data, {timeout: 6000, headers: wireHeaders(list)});
+    return await bus().request(subject, data, {timeout: timeoutMs, headers: wireHeaders(list)});
   } catch (error) {
     if (error instanceof TimeoutError) throw new Error(`No answer from ${subject} in time.`);
     if (error instanceof RequestError && error.isNoResponders()) {
@@ -123,65 +167,88 @@ export async function request(subject: string, data: string | Uint8Array,
   }
 }
 
-export async function jsonRequest<T>(subject: string, data: string | Uint8Array,
-                                     list: HeaderList = []): Promise<T> {
-  const reply = await request(subject, data, list);
-  const answer = reply.json<T & {error?: {description: string; err_code: number}}>();
+function parsed<T>(response: Msg): T {
+  const answer = response.json<T & {error?: {description: string; err_code: number}}>();
   if (answer.error) throw new ApiError(answer.error.description, answer.error.err_code);
   return answer;
 }
 
+export const jsonRequest = async <T>(subject: string, data: string | Uint8Array,
+                                     list: HeaderList = []): Promise<T> =>
+  parsed<T>(await request(subject, data, list));
+
 export const api = <T>(operation: string, body?: object): Promise<T> =>
   jsonRequest<T>(`$JS.API.${operation}`, body ? JSON.stringify(body) : "");
 
-// The first thousand or so, and how many there are.
-export async function listed<T>(operation: string, key: string): Promise<[T[], number]> {
-  const found: T[] = [];
-  for (;;) {
-    const answer = await api<Record<string, unknown>>(operation, {offset: found.length});
-    const [more, total] = [answer[key] as T[] | null ?? [], answer.total as number];
-    if (found.push(...more) >= Math.min(total, 1000) || more.length === 0) return [found, total];
+export interface Listing<T> {
+  found: T[];
+  offline: string[];  // the names of those that no server reports
+  total: number;
+}
+
+// The first thousand or so.
+export async function listed<T>(operation: string, key: string): Promise<Listing<T>> {
+  const listing: Listing<T> = {found: [], offline: [], total: 1};
+  for (let offset = 0; offset < Math.min(listing.total, 1000);) {
+    const answer = await api<Record<string, unknown>>(operation, {offset});
+    const size = listing.found.push(...answer[key] as T[] | null ?? []) +
+      listing.offline.push(...answer.missing as string[] | null ?? []);
+    listing.total = answer.total as number;
+    if (size === offset) break;
+    offset = size;
   }
+  return listing;
+}
+
+function noted(info: StreamInfo): StreamInfo {
+  if (info.config.allow_direct) directStreams.add(info.config.name);
+  else directStreams.delete(info.config.name);
+  // A smaller difference may be the time that the response took.
+  const offset = Date.parse(info.ts ?? "") - Date.now();
+  if (offset > 0 || offset < -10_000) clockOffset = offset;
+  return info;
+}
+
+export const streamInfo = async (name: string, body?: object): Promise<StreamInfo> =>
+  noted(await api<StreamInfo>(`STREAM.INFO.${name}`, body));
+
+export async function listStreams(): Promise<Listing<StreamInfo>> {
+  const listing = await listed<StreamInfo>("STREAM.LIST", "streams");
+  listing.found.forEach(noted);
+  return listing;
 }
 
 export async function streamOf(subject: string): Promise<string | undefined> {
   return (await api<{streams: string[] | null}>("STREAM.NAMES", {subject})).streams?.[0];
 }
 
-const decoded = (base64 = ""): Uint8Array => Uint8Array.from(atob(base64), c => c.charCodeAt(0));
+function decoded(base64 = ""): Uint8Array {
+  const text = atob(base64);
+  const data = new Uint8Array(text.length);
+  for (let at = 0; at < text.length; ++at) data[at] = text.charCodeAt(at);
+  return data;
+}
 
-export async function getMessage(stream: string, which: object): Promise<Message | undefined> {
+// The message in the response to a get.
+export function storedMessage(response: Msg): Message | undefined {
   type Stored = {subject: string; seq: number; time: string; data?: string; hdrs?: string};
   try {
-    const {message} = await api<{message: Stored}>(`STREAM.MSG.GET.${stream}`, which);
-    return {...message, data: decoded(message.data),
-            headers: readHeaders(textOf(decoded(message.hdrs)))};
+    const {subject, seq, time, data, hdrs} = parsed<{message: Stored}>(response).message;
+    return {subject, seq, time, data: decoded(data),
+            headers: hdrs ? readHeaders(textOf(decoded(hdrs))) : []};
   } catch (error) {
     if (error instanceof ApiError && error.code === noMessage) return undefined;
     throw error;
   }
 }
 
-export type Start = {seq: number} | {start_time: string};
+export const getMessage = async (stream: string, which: object): Promise<Message | undefined> =>
+  storedMessage(await request(`$JS.API.STREAM.MSG.GET.${stream}`, JSON.stringify(which)));
 
-export async function* walk(stream: string, subject: string,
-                            start: Start): AsyncGenerator<Message> {
-  for (;;) {
-    const message = await getMessage(stream, {...start, next_by_subj: subject});
-    if (!message) return;
-    yield message;
-    start = {seq: message.seq + 1};
-  }
-}
-
-// Fewer than `size` if they are large.
-export async function page(stream: string, subject: string, start: Start,
-                           size: number): Promise<Message[]> {
-  const found: Message[] = [];
-  let total = 0;
-  for await (const message of walk(stream, subject, start)) {
-    total += message.data.length;
-    if (found.push(message) === size || total > pageBytesMax) break;
-  }
-  return found;
+// Runs a few actions at a time, so that their responses cannot flood the connection.
+export async function forAll<T>(items: T[], action: (item: T) => Promise<void>): Promise<void> {
+  const left = items.values();
+  await Promise.all(Array.from({length: 12}, async () => {
+    for (const item of left) await action(item);
+  }));
 }

@@ -32,13 +32,33 @@ export function bytes(value: number): string {
 
 export const timeText = (time: string | number): string => new Date(time).toLocaleString("sv");
 
-export function route(path: string[], query: Record<string, string> = {}): string {
-  const search = new URLSearchParams(Object.entries(query).filter(([, value]) => value !== ""));
-  const text = search.toString();
+// For an input of the type datetime-local.
+export const inputTime = (time: string | number): string =>
+  time === "" ? "" : timeText(time).replace(" ", "T");
+
+export function ageText(milliseconds: number): string {
+  const seconds = Math.max(0, milliseconds / 1000);
+  const [size, unit] = seconds >= 172_800 ? [86_400, "d"] : seconds >= 7200 ? [3600, "h"]
+    : seconds >= 120 ? [60, "min"] : [1, "s"];
+  return `${Math.floor(seconds / size)} ${unit}`;
+}
+
+export function say(node: Element, text: string): void {
+  if (node.textContent !== text) node.textContent = text;
+}
+
+export type Query = Record<string, string | string[]>;
+
+export const queryText = (query: Query): string => new URLSearchParams(Object.entries(query)
+  .flatMap(([name, values]) => [values].flat().filter(Boolean).map(each => [name, each])))
+  .toString();
+
+export function route(path: string[], query: Query = {}): string {
+  const text = queryText(query);
   return `#/${path.map(encodeURIComponent).join("/")}${text && "?" + text}`;
 }
 
-export const link = (text: string, path: string[], query = {}): HTMLElement =>
+export const link = (text: string, path: string[], query: Query = {}): HTMLElement =>
   make("a", {href: route(path, query)}, make("bdi", {}, text));
 
 // Shows the view at `hash`, also if it is the current one.
@@ -131,17 +151,61 @@ export function reveal(place: HTMLElement, ...children: Child[]): void {
   place.focus();
 }
 
-export function download(name: string, parts: (string | Uint8Array)[]): void {
+export function download(name: string, parts: (string | Uint8Array | Blob)[]): void {
   const blob = new Blob(parts as BlobPart[], {type: "application/octet-stream"});
   const href = URL.createObjectURL(blob);
   make("a", {href, download: name}).click();
   setTimeout(() => URL.revokeObjectURL(href), 60_000);
 }
 
+// Runs long work with a progress bar and a button that cancels it. `report` takes 0 to 1.
+export async function withProgress(
+  place: HTMLElement, title: string, leaving: AbortSignal,
+  work: (report: (share: number) => void, signal: AbortSignal) => Promise<void>): Promise<void> {
+  const cancel = new AbortController();
+  const signal = AbortSignal.any([leaving, cancel.signal]);
+  const bar = make("progress", {value: 0, ariaLabel: title});
+  const row = make("div", "row progress", make("bdi", {}, title), bar,
+                   button("Cancel", () => cancel.abort()));
+  place.append(row);
+  try {
+    await work(share => { bar.value = share; }, signal);
+  } catch (error) {
+    if (!signal.aborted) throw error;
+  } finally {
+    row.remove();
+  }
+}
+
+// A browser may be set to refuse storage.
+export function remembered(key: string, store: () => Storage = () => localStorage): string {
+  try {
+    return store().getItem(key) ?? "";
+  } catch {
+    return "";
+  }
+}
+
+export function remember(key: string, value: string,
+                         store: () => Storage = () => localStorage): void {
+  try {
+    if (value) store().setItem(key, value);
+    else store().removeItem(key);
+  } catch {
+    // The value then lasts as long as the page.
+  }
+}
+
+export const pause = (milliseconds: number): Promise<void> =>
+  new Promise(resolve => setTimeout(resolve, milliseconds));
+
 export interface View {
   path: string[];
   query: (name: string) => string;
+  parameters: URLSearchParams;
   signal: AbortSignal;  // aborted when the person leaves the view
+  // A view sets this to follow a new query in place. False: it must be built anew.
+  follow?: (parameters: URLSearchParams) => boolean;
 }
 
 export function every(milliseconds: number, signal: AbortSignal, action: () => void): void {

@@ -1,8 +1,12 @@
-// Connects with the person's own credentials, which stay in this page's memory.
-import {type ConnectionOptions, credsAuthenticator, type NatsConnection,
-        nkeyAuthenticator} from "@nats-io/nats-core";
-import {bus, connect, onServerError} from "./bus";
-import {byId, card, errorText, field, fill, form, go, make, submit} from "./dom";
+// Connects with the person's own credentials. They stay in this page's memory, or on request in
+// the tab's session storage.
+import type {NatsConnection} from "@nats-io/nats-core";
+import {bus, connect, connectionEvents, type Login, observer, onServerError} from "./bus";
+import {byId, card, errorText, field, fill, form, go, make, remember, remembered,
+        submit} from "./dom";
+import {guessNaming} from "./topics";
+
+const keepLogin = (text: string): void => remember("rubus.login", text, () => sessionStorage);
 
 function showState(text: string, looks: string): void {
   fill(byId("pill"), text).className = `pill ${looks}`;
@@ -16,23 +20,35 @@ function showServer(connection: NatsConnection, user: string): void {
 
 async function follow(connection: NatsConnection, user: string): Promise<void> {
   for await (const status of connection.status()) {
-    if (status.type === "disconnect") showState("Reconnecting", "bad");
-    if (status.type === "reconnect") showServer(connection, user);
     if (status.type === "error") onServerError(status.error);
+    if (status.type !== "disconnect" && status.type !== "reconnect") continue;
+    connectionEvents.dispatchEvent(new Event(status.type));
+    if (status.type === "disconnect") showState("Reconnecting", "bad");
+    else showServer(bus(), user);
   }
-  if (connection === bus()) go();  // the server no longer accepts the login
+  if (connection === bus() || connection === observer()) go();  // the login is no longer valid
 }
 
-export async function logIn(login: Partial<ConnectionOptions>): Promise<void> {
-  const connection = await connect(login);
-  showServer(connection, login.user ?? "");
-  void follow(connection, login.user ?? "");
+async function logIn(login: Login): Promise<void> {
+  await connect(login);
+  showServer(bus(), login.user ?? "");
+  for (const each of [bus(), observer()]) void follow(each, login.user ?? "");
+  await guessNaming();
 }
 
-// Leaving the page forgets the credentials.
 function showLoggedIn(): void {
-  fill(byId("login"), "Log out").onclick = () => location.reload();
+  fill(byId("login"), "Log out").onclick = () => {
+    keepLogin("");
+    location.reload();
+  };
   byId("dashboard").setAttribute("target", "_blank");
+}
+
+// With the login that this tab has kept, or else without credentials.
+export async function resumeLogin(): Promise<void> {
+  const kept = remembered("rubus.login", () => sessionStorage);
+  await logIn(JSON.parse(kept || "{}") as Login);
+  if (kept) showLoggedIn();
 }
 
 // A browser does not tell a page why its WebSocket failed.
@@ -46,16 +62,17 @@ export function loginView(): HTMLElement {
   const password = input("password", "password", "current-password");
   const token = input("token", "password", "off");
   const file = input("file", "file", "off");
-  const inbox = make("input", {name: "inbox", placeholder: "_INBOX"});
+  const inbox = make("input", {name: "inbox", placeholder: "default: _INBOX"});
+  const keep = make("input", {name: "keep", type: "checkbox"});
   const send = async (): Promise<void> => {
     const secret = (await file.files?.[0]?.text())?.trim();
     file.value = "";  // or a wrong file would spoil every later attempt
-    const withKey = secret?.includes("-----") ? credsAuthenticator : nkeyAuthenticator;
-    const given = {user: user.value, pass: password.value, token: token.value,
-                   inboxPrefix: inbox.value,
-                   authenticator: secret && withKey(new TextEncoder().encode(secret))};
-    await logIn(Object.fromEntries(Object.entries(given).filter(([, value]) => value)))
+    const given = {user: user.value, pass: password.value, token: token.value, secret,
+                   inboxPrefix: inbox.value};
+    const login = Object.fromEntries(Object.entries(given).filter(([, value]) => value));
+    await logIn(login)
       .catch(error => { throw new Error(`Login failed: ${errorText(error) || unreachable}`); });
+    keepLogin(keep.checked ? JSON.stringify(login) : "");
     showLoggedIn();
     go(location.hash === "#/login" ? "#/live" : location.hash);
   };
@@ -63,7 +80,8 @@ export function loginView(): HTMLElement {
     "The console is an ordinary client. It sees and does only what your user may."),
     form("", send, make("div", "fields", field("User", user), field("Password", password),
       field("Or a token", token), field("Or a .creds or nkey seed file", file),
-      field("Inbox prefix, if your user needs one", inbox)), submit("Log in")));
+      field("Inbox prefix, if your user needs one", inbox)),
+      make("label", "check", keep, "Stay logged in when this tab reloads"), submit("Log in")));
 }
 
 export const showLoggedOut = (): void => showState("Not connected", "warn");

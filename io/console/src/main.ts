@@ -3,10 +3,12 @@ import {isConnected} from "./bus";
 import {button, byId, card, type Child, clearError, errorText, fill, go, make,
         type View} from "./dom";
 import {consumerForm, streamForm} from "./forms";
-import {logIn, loginView, showLoggedOut} from "./login";
+import {loginView, resumeLogin, showLoggedOut} from "./login";
+import {bindNaming} from "./topics";
 import {bucketList, keysView, objectsView} from "./views/buckets";
 import {consumerView} from "./views/consumer";
 import {liveView} from "./views/live";
+import {overviewView} from "./views/overview";
 import {publishView} from "./views/publish";
 import {streamList, streamView} from "./views/streams";
 
@@ -15,6 +17,7 @@ type Render = (view: View) => Child | Child[] | Promise<Child | Child[]>;
 // By the first part of the path: the tab, and the view.
 const routes = new Map<string, [string, Render]>([
   ["live", ["live", liveView]],
+  ["overview", ["overview", overviewView]],
   ["streams", ["streams", view => view.path[1] ? streamView(view) : streamList()]],
   ["consumers", ["streams", consumerView]],
   ["edit-stream", ["streams", streamForm]],
@@ -27,11 +30,16 @@ const routes = new Map<string, [string, Render]>([
 ]);
 
 let current = new AbortController();
+let shown: View | undefined;
+
+function address(): [string[], URLSearchParams] {
+  const [text, search] = location.hash.slice(2).split("?");
+  return [(text || "live").split("/").map(decodeURIComponent), new URLSearchParams(search)];
+}
 
 async function render(signal: AbortSignal): Promise<Child | Child[]> {
-  const [text, search] = location.hash.slice(2).split("?");
-  const path = text.split("/").map(decodeURIComponent);
-  const query = new URLSearchParams(search);
+  shown = undefined;
+  const [path, parameters] = address();
   const [tab, view] = routes.get(path[0]) ?? ["live", liveView];
   for (const each of document.querySelectorAll<HTMLAnchorElement>(".tabs a")) {
     each.ariaCurrent = each.hash === `#/${tab}` ? "page" : null;
@@ -39,7 +47,9 @@ async function render(signal: AbortSignal): Promise<Child | Child[]> {
   document.title = `${path.at(-1) || "live"} – Rubus console`;
   // They become parts of API subjects, and a link from elsewhere may have chosen them.
   if (path.some(name => /[\s.*>]/.test(name))) throw new Error("The address has an invalid name.");
-  if (isConnected()) return view({path, query: name => query.get(name) ?? "", signal});
+  if (isConnected()) {
+    return view(shown = {path, parameters, query: name => parameters.get(name) ?? "", signal});
+  }
   showLoggedOut();
   return loginView();
 }
@@ -52,10 +62,21 @@ function successor(old: Element, main: HTMLElement): HTMLElement {
     .find(each => identity(each) === identity(old)) ?? main;
 }
 
-async function show(): Promise<void> {
-  current.abort();
+function isFollowed(): boolean {
+  try {
+    const [path, parameters] = address();
+    return String(shown?.path) === String(path) && shown?.follow?.(parameters) === true;
+  } catch {
+    return false;  // building the view reports what is wrong with the address
+  }
+}
+
+// go() sends a plain Event to build the current view anew.
+async function show(event?: Event): Promise<void> {
   clearError();
   document.querySelector("dialog")?.close();
+  if (event instanceof HashChangeEvent && isFollowed()) return;
+  current.abort();
   const {signal} = current = new AbortController();
   const main = byId("main");
   main.classList.add("stale");
@@ -69,7 +90,8 @@ async function show(): Promise<void> {
 }
 
 byId("login").onclick = () => go("#/login");
-void logIn({}).catch(showLoggedOut).then(() => {
+bindNaming();
+void resumeLogin().catch(showLoggedOut).then(() => {
   addEventListener("hashchange", show);
   return show();
 });

@@ -1,22 +1,27 @@
-// Shows and exports messages.
-import {type Message, textOf} from "./bus";
+// Shows messages, and finds the values in them that can be plotted.
+import {headerOf, type Message, textOf} from "./bus";
 import {button, bytes, fill, make, table, timeText} from "./dom";
 
-const shownBytesMax = 64 << 10;
+const shownBytesMax = 2 << 20;
+const hexBytesMax = 64 << 10;
+const strictDecoder = new TextDecoder("utf-8", {fatal: true, ignoreBOM: true});
+const states = new Map([
+  ...["on", "true", "open", "online", "yes"].map(word => [word, true] as const),
+  ...["off", "false", "closed", "offline", "no"].map(word => [word, false] as const)]);
 
 // Undefined unless the bytes are UTF-8 without control characters.
 export function printable(data: Uint8Array): string | undefined {
   try {
-    const text = new TextDecoder("utf-8", {fatal: true, ignoreBOM: true}).decode(data);
+    const text = strictDecoder.decode(data);
     return /[^\P{Cc}\t\r\n]/u.test(text) ? undefined : text;
   } catch {
     return undefined;
   }
 }
 
-function parsed(data: Uint8Array): unknown {
+export function parsed(text: string): unknown {
   try {
-    return data.length > shownBytesMax ? undefined : JSON.parse(textOf(data));
+    return JSON.parse(text);
   } catch {
     return undefined;
   }
@@ -26,7 +31,7 @@ function parsed(data: Uint8Array): unknown {
 function indented(json: string): string {
   let depth = 0;
   const line = (): string => "\n" + "  ".repeat(Math.min(depth, 20));
-  return json.replace(/"(?:[^"\\]|\\.)*"|\{\}|\[\]|[{}[\],:]|\s+/g, token => {
+  return json.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|\{\}|\[\]|[{}[\],:]|\s+/g, token => {
     const change = token === "{" || token === "[" ? 1 : token === "}" || token === "]" ? -1 : 0;
     depth += change;
     if (change !== 0) return change > 0 ? token + line() : line() + token;
@@ -50,29 +55,47 @@ export function preview(data: Uint8Array): string {
   return /[^\P{Cc}\s]|\uFFFD/u.test(text) ? hexBytes(start.subarray(0, 32)) : text;
 }
 
-// The numbers in a payload by their path; a bare number is called "value".
-export function numbersIn(data: Uint8Array): Map<string, number> {
-  const found = new Map<string, number>();
-  const visit = (value: unknown, path: string[]): void => {
-    if (typeof value === "number" && Number.isFinite(value)) {
-      found.set(path.join(".") || "value", value);
-    } else if (typeof value === "object" && value !== null && path.length < 4) {
-      for (const [key, inner] of Object.entries(value).slice(0, 32)) {
-        if (found.size < 100) visit(inner, [...path, key]);
+// A boolean is a state, such as ON.
+export type Values = Map<string, number | boolean>;
+
+function plottable(value: unknown): number | boolean | undefined {
+  if (typeof value === "boolean") return value;
+  if (typeof value === "number") return Number.isFinite(value) ? value : undefined;
+  if (typeof value !== "string" || value.length > 40) return undefined;
+  return /^\s*[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?\s*$/i.test(value)
+    ? plottable(Number(value)) : states.get(value.trim().toLowerCase());
+}
+
+// By their path in a JSON payload; a bare number or state is called "value".
+export function valuesIn(data: Uint8Array): Values {
+  const found: Values = new Map();
+  const visit = (value: unknown, path: string, depth: number): void => {
+    const plotted = plottable(value);
+    if (plotted !== undefined) {
+      found.set(path || "value", plotted);
+    } else if (typeof value === "object" && value !== null && depth < 4) {
+      for (const [key, inner] of Object.entries(value).slice(0, 256)) {
+        if (found.size < 256) visit(inner, path ? `${path}.${key}` : key, depth + 1);
       }
     }
   };
-  visit(parsed(data), []);
+  // A failing JSON.parse is slow, and a month has many messages.
+  const text = data.length > shownBytesMax ? "" : textOf(data);
+  visit(/^\s*["[{]/.test(text) ? parsed(text) : text, "", 0);
   return found;
 }
+
+export const isFromMqtt = (message: Message): boolean => headerOf(message, "Nmqtt-Pub") !== "";
+export const isRetained = (message: Message): boolean => headerOf(message, "Nmqtt-Retain") === "1";
 
 // `choice` remembers the format from one message to the next.
 export function messageView(message: Message, choice = {format: ""}): HTMLElement {
   const data = message.data.subarray(0, shownBytesMax);
-  const isJson = parsed(message.data) !== undefined;
+  const isJson = data.length === message.data.length && parsed(textOf(data)) !== undefined;
   const formats: Record<string, () => string> = {
     ...isJson && {JSON: () => indented(textOf(data))},
-    Text: () => textOf(data), Hex: () => hexDump(data),
+    Text: () => textOf(data), Hex: () => hexDump(data.subarray(0, hexBytesMax)) +
+      (data.length > hexBytesMax ? `\n(only the first ${bytes(hexBytesMax)})` : ""),
   };
   const body = make("pre", {className: "payload", tabIndex: 0});
   const buttons = Object.keys(formats).map(name => button(name, () => show(choice.format = name)));
@@ -83,35 +106,12 @@ export function messageView(message: Message, choice = {format: ""}): HTMLElemen
   const natural = isJson ? "JSON" : printable(message.data) === undefined ? "Hex" : "Text";
   show(choice.format in formats ? choice.format : natural);
   const cut = message.data.length > data.length ? `, showing ${bytes(data.length)}` : "";
+  const mqtt = isFromMqtt(message)
+    ? `, MQTT QoS ${headerOf(message, "Nmqtt-Pub")}${isRetained(message) ? ", retained" : ""}` : "";
+  const headers = message.headers.filter(([name]) => !/^Nmqtt-(Pub|Retain)$/.test(name))
+    .map(([name, value]) => [name.replace(/^Nmqtt-/, "MQTT "), value]);
   return make("div", "stack",
     make("div", "row", ...buttons,
-      make("small", {}, `${timeText(message.time)}, ${bytes(message.data.length)}${cut}`)),
-    message.headers.length > 0 && table(["Header", "Value"], message.headers), body);
-}
-
-function exported(message: Message): Record<string, string | number> {
-  const text = printable(message.data);
-  return {
-    sequence: message.seq, time: message.time, subject: message.subject,
-    headers: message.headers.map(each => each.join(": ")).join("\n"),
-    encoding: text === undefined ? "base64" : "text",
-    payload: text ?? btoa(Array.from(message.data, byte => String.fromCharCode(byte)).join("")),
-  };
-}
-
-export const jsonLines = (messages: Message[]): string[] =>
-  messages.map(each => JSON.stringify(exported(each)) + "\n");
-
-// A spreadsheet would run these as formulas, also after a separator of another locale.
-function cell(value: string | number): string {
-  const text = String(value);
-  const safe = /^-?\d+(\.\d+)?$/.test(text)
-    ? text : text.replace(/(^|[;\t\r\n])(?=[ "]*[=+\-@\uFF1D\uFF0B\uFF0D\uFF20])/g, "$1'");
-  return `"${safe.replaceAll('"', '""')}"`;
-}
-
-export function csv(messages: Message[]): string[] {
-  const rows = messages.map(exported);
-  return [Object.keys(rows[0]), ...rows.map(each => Object.values(each))]
-    .map(row => row.map(cell).join(",") + "\r\n");
+      make("small", {}, `${timeText(message.time)}, ${bytes(message.data.length)}${cut}${mqtt}`)),
+    body, headers.length > 0 && table(["Header|wrap", "Value|wrap"], headers));
 }

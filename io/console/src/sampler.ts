@@ -1,6 +1,6 @@
 // A subscription with an allowance that the server enforces, so a flood never queues up for it.
 import type {Subscription} from "@nats-io/nats-core";
-import {bus, type Message, received} from "./bus";
+import {type Message, observer, received} from "./bus";
 import {every} from "./dom";
 
 const intervalMs = 500;
@@ -28,7 +28,7 @@ export class Sampler {
   }
 
   private renew(): void {
-    if (this.error || bus().isClosed()) return;
+    if (this.error || observer().isClosed()) return;
     const {messages, bytes} = this.arrived;
     if (messages > 0) {
       this.allowance = Math.min(messagesPerInterval,
@@ -40,7 +40,7 @@ export class Sampler {
     const previous = this.subscription;
     if (previous && !previous.isClosed() && previous.getReceived() === 0) return;
     let left = this.allowance;
-    this.subscription = bus().subscribe(this.subject, {
+    this.subscription = observer().subscribe(this.subject, {
       max: this.allowance,
       callback: (error, message) => {
         if (error) {

@@ -1,28 +1,38 @@
 // Key-value buckets and object stores, read and written through their streams.
-import {api, ApiError, getMessage, headerOf, type HeaderList, jsonRequest, listed, type Message,
-        page, type StreamInfo, textOf, walk} from "../bus";
+import {ApiError, forAll, getMessage, headerOf, type HeaderList, jsonRequest, listStreams,
+        type Message, streamInfo, textOf} from "../bus";
 import {button, bytes, card, type Child, commandText, confirmed, count, download, empty, field,
-        fill, form, go, link, make, notify, reveal, route, submit, table, timeText,
-        type View} from "../dom";
+        fill, form, go, link, make, notify, reveal, route, submit, table, timeText, type View,
+        withProgress} from "../dom";
 import {messageView, preview, printable} from "../payload";
-import {partOf} from "./streams";
+import {firstPage, read, type Selection} from "../reader";
+import {offlineMark, offlineNote, partOf} from "./streams";
 
 const listedMax = 200;
 const wrongLastSequence = 10071;
 const objectBytesMax = 512 << 20;
 
+async function everything(stream: string, subject: string): Promise<Selection> {
+  const {state} = await streamInfo(stream);
+  return {stream, subject, first: state.first_seq || 1, last: state.last_seq};
+}
+
 export async function bucketList(): Promise<Child[]> {
-  const [streams, total] = await listed<StreamInfo>("STREAM.LIST", "streams");
+  const {found, offline, total} = await listStreams();
   const section = (title: string, prefix: string, path: string, command: string): HTMLElement => {
-    const rows = streams.filter(each => each.config.name.startsWith(prefix)).map(each => {
-      const name = each.config.name.slice(prefix.length);
-      return [link(name, [path, name]), bytes(each.state.bytes)];
-    });
+    const rows = [
+      ...offline.filter(name => name.startsWith(prefix))
+        .map(name => [name.slice(prefix.length), offlineMark()]),
+      ...found.filter(each => each.config.name.startsWith(prefix)).map(each => {
+        const name = each.config.name.slice(prefix.length);
+        return [link(name, [path, name]), bytes(each.state.bytes)];
+      })];
     return card(title, [], rows.length > 0 ? table(["Bucket", "Size|number"], rows)
       : empty("None yet. Create one with ", make("code", {}, `nats ${command} add NAME`), "."));
   };
-  return [streams.length < total &&
-            make("p", "warning", `From the first ${count(streams.length)} streams.`),
+  const size = found.length + offline.length;
+  return [size < total && make("p", "warning", `From the first ${count(size)} streams.`),
+          offlineNote(offline.filter(name => /^(KV|OBJ)_/.test(name))),
           section("Key-value buckets", "KV_", "kv", "kv"),
           section("Object stores", "OBJ_", "objects", "object")];
 }
@@ -31,31 +41,49 @@ export async function bucketList(): Promise<Child[]> {
 async function keysOf(bucket: string, filter: string): Promise<[string[], number]> {
   const stream = `KV_${bucket}`;
   const subject = `$KV.${bucket}.${filter || ">"}`;
-  const total = (await api<StreamInfo>(`STREAM.INFO.${stream}`)).state.num_subjects ?? 0;
+  const {state} = await streamInfo(stream);
+  const total = state.num_subjects ?? 0;
+  const all = {stream, subject, first: state.first_seq, last: state.last_seq};
   const subjects = total > 5000
-    ? [...new Set((await page(stream, subject, {seq: 1}, listedMax)).map(each => each.subject))]
-    : Object.keys((await api<StreamInfo>(`STREAM.INFO.${stream}`, {subjects_filter: subject}))
-      .state.subjects ?? {});
+    ? [...new Set((await firstPage(all, listedMax)).map(each => each.subject))]
+    : Object.keys((await streamInfo(stream, {subjects_filter: subject})).state.subjects ?? {});
   const keys = subjects.map(each => each.slice(`$KV.${bucket}.`.length)).sort();
   return [keys.slice(0, listedMax), total > 5000 && !filter ? total : keys.length];
 }
 
-const isRemoval = (entry: Message): boolean =>
-  headerOf(entry, "KV-Operation") !== "" || headerOf(entry, "Nats-Marker-Reason") !== "";
+// Empty for an entry that has a value.
+function removal(entry: Message): string {
+  const cause = headerOf(entry, "KV-Operation") || headerOf(entry, "Nats-Marker-Reason");
+  return cause && (/^purge$/i.test(cause) ? "purged" : cause === "MaxAge" ? "expired" : "deleted");
+}
+
+const valueCell = (entry: Message): Child =>
+  removal(entry) ? make("i", "soft", removal(entry)) : preview(entry.data);
+
+const lastEntry = (bucket: string, key: string): Promise<Message | undefined> =>
+  getMessage(`KV_${bucket}`, {last_by_subj: `$KV.${bucket}.${key}`});
+
+// A text area reports every line end as LF, so an edited text gets the original's CRLF back.
+const withLineEndsOf = (original: string, edited: string): string =>
+  original.includes("\r\n") && !/(^|[^\r])\n/.test(original)
+    ? edited.replaceAll("\n", "\r\n") : edited;
 
 async function keyEditor(bucket: string, key: string): Promise<Child[]> {
   const prefix = `$KV.${bucket}.`;
-  const last = key ? await getMessage(`KV_${bucket}`, {last_by_subj: prefix + key}) : undefined;
-  const history = last ? (await page(`KV_${bucket}`, prefix + key, {seq: 1}, 64)).reverse() : [];
+  const last = key ? await lastEntry(bucket, key) : undefined;
+  const history = last
+    ? (await firstPage(await everything(`KV_${bucket}`, prefix + key), 64)).reverse() : [];
   const text = last ? printable(last.data) : "";
   const name = make("input", {name: "key", value: key, required: true, disabled: key !== "",
                               pattern: "[\\-\\/_=.a-zA-Z0-9]+"});
   const value = make("textarea", {name: "value", rows: 5, value: text ?? "",
                                   placeholder: text === undefined ? "The value is binary" : ""});
   // Refused if another client has changed the key since it was shown.
-  const write = async (data: string, list: HeaderList): Promise<void> => {
+  const write = async (data: string | Uint8Array, list: HeaderList): Promise<void> => {
+    const earlier = last ?? await lastEntry(bucket, name.value);
+    const expected = earlier && (last || removal(earlier)) ? earlier.seq : 0;
     const {seq} = await jsonRequest<{seq: number}>(prefix + name.value, data,
-      [...list, ["Nats-Expected-Last-Subject-Sequence", String(last?.seq ?? 0)]]).catch(error => {
+      [...list, ["Nats-Expected-Last-Subject-Sequence", String(expected)]]).catch(error => {
       if (!(error instanceof ApiError && error.code === wrongLastSequence)) throw error;
       throw new Error(`Not saved: ${name.value} ${
         last ? "has changed since you opened it" : "exists already"}. Open it from the list.`);
@@ -68,7 +96,9 @@ async function keyEditor(bucket: string, key: string): Promise<Child[]> {
   const command = make("pre", "command");
   const words = (): string[] =>
     ["nats", "kv", "put", "--", bucket, name.value || "KEY", value.value];
-  const save = (): unknown => text !== undefined ? write(value.value, [])
+  const untouched = value.value;
+  const save = (): unknown => last && value.value === untouched ? write(last.data, [])
+    : text !== undefined ? write(withLineEndsOf(text, value.value), [])
     : confirmed("Replace", `This replaces the binary value of ${key} with text.`, words(),
                 () => write(value.value, []));
   const element =
@@ -78,11 +108,11 @@ async function keyEditor(bucket: string, key: string): Promise<Child[]> {
   update();
   const detail = make("div");
   return [
-    card(key || "New key", [last && !isRemoval(last) && button("Delete", remove, "danger")],
-      last && isRemoval(last) && make("p", "warning", "This key is deleted."), element),
+    card(key || "New key", [last && !removal(last) && button("Delete", remove, "danger")],
+      last && removal(last) && make("p", "warning", `This key is ${removal(last)}.`), element),
     last && card("History", [], table(["Revision", "Time", "Value|text"], history.map(each => [
       button(String(each.seq), () => reveal(detail, messageView(each))), timeText(each.time),
-      isRemoval(each) ? make("i", "soft", "deleted") : preview(each.data)])), detail)];
+      valueCell(each)])), detail)];
 }
 
 export async function keysView({path: [, bucket], query}: View): Promise<HTMLElement> {
@@ -90,13 +120,19 @@ export async function keysView({path: [, bucket], query}: View): Promise<HTMLEle
   if (/[\s*>]/.test(query("key"))) throw new Error("The address has an invalid key.");
   const [[keys, total], editor] =
     await Promise.all([keysOf(bucket, filter), keyEditor(bucket, query("key"))]);
-  const input = make("input", {name: "filter", value: filter, placeholder: "hall.*"});
+  const rows = keys.map((key): Child[] => [link(key, ["kv", bucket], {filter, key}), ""]);
+  await forAll([...keys.keys()], async at => {
+    const entry = await lastEntry(bucket, keys[at]);
+    const [name] = rows[at];
+    if (entry) rows[at] = [removal(entry) ? make("s", {}, name) : name, valueCell(entry)];
+  });
+  const input = make("input", {name: "filter", value: filter, placeholder: "e.g. hall.*"});
   return make("div", "split",
     card(`Bucket ${bucket}`, [link("New key", ["kv", bucket])],
       form("row", () => go(route(["kv", bucket], {filter: input.value.trim()})),
            field("Filter", input), make("button", {}, "Show")), partOf(keys.length, total),
       keys.length === 0 ? empty("No keys here. Add one with the form.")
-        : table(["Key"], keys.map(key => [link(key, ["kv", bucket], {filter, key})]))),
+        : table(["Key|wrap", "Value|text"], rows)),
     make("div", "stack", ...editor));
 }
 
@@ -109,15 +145,20 @@ interface StoredObject {
   options?: {link?: object};
 }
 
-async function downloadObject(bucket: string, object: StoredObject): Promise<void> {
+async function downloadObject(bucket: string, object: StoredObject,
+                              report: (share: number) => void, signal: AbortSignal): Promise<void> {
   if (object.size > objectBytesMax) {
     throw new Error(`Use "nats object get" for objects above ${bytes(objectBytesMax)}.`);
   }
   const whole = new Uint8Array(object.size);
   let size = 0;
-  for await (const {data} of walk(`OBJ_${bucket}`, `$O.${bucket}.C.${object.nuid}`, {seq: 1})) {
-    if (size + data.length <= whole.length) whole.set(data, size);
-    size += data.length;
+  const chunks = await everything(`OBJ_${bucket}`, `$O.${bucket}.C.${object.nuid}`);
+  for await (const [messages] of read(chunks, signal)) {
+    for (const {data} of messages) {
+      if (size + data.length <= whole.length) whole.set(data, size);
+      size += data.length;
+    }
+    report(size / Math.max(1, object.size));
   }
   // Browsers offer hashes only to pages from localhost or over TLS.
   const hash = isSecureContext && await crypto.subtle.digest("SHA-256", whole);
@@ -129,17 +170,20 @@ async function downloadObject(bucket: string, object: StoredObject): Promise<voi
   download(object.name, [whole]);
 }
 
-export async function objectsView({path: [, bucket], query}: View): Promise<HTMLElement> {
-  const entries =
-    await page(`OBJ_${bucket}`, `$O.${bucket}.M.>`, {seq: Number(query("seq")) || 1}, listedMax);
+export async function objectsView({path: [, bucket], query, signal}: View): Promise<HTMLElement> {
+  const all = await everything(`OBJ_${bucket}`, `$O.${bucket}.M.>`);
+  const entries = await firstPage({...all, first: Number(query("seq")) || all.first}, listedMax);
+  const transfers = make("div", "stack");
+  const save = (object: StoredObject) => (): Promise<void> => withProgress(transfers,
+    `Downloading ${object.name}`, signal, (...rest) => downloadObject(bucket, object, ...rest));
   const rows = entries
     .map(each => ({...JSON.parse(textOf(each.data)) as StoredObject, time: each.time}))
     .filter(each => !each.deleted).map(each => [
       make("bdi", {}, String(each.name)), bytes(each.size), timeText(each.time),
-      each.options?.link ? "A link" : button("Download", () => downloadObject(bucket, each))]);
+      each.options?.link ? "A link" : button("Download", save(each))]);
   return card(`Object store ${bucket}`, [entries.length === listedMax &&
     link(`After these ${count(listedMax)}`, ["objects", bucket],
-      {seq: String(entries[listedMax - 1].seq + 1)})],
+      {seq: String(entries[listedMax - 1].seq + 1)})], transfers,
     rows.length > 0 ? table(["Object|text", "Size|number", "Time|small", ""], rows)
       : empty("No objects. Add one with ", make("code", {}, `nats object put ${bucket} FILE`),
         "."));

@@ -1,11 +1,14 @@
 // One consumer: why it lags, and what can be done about it.
-import {api, type ConsumerInfo, getMessage, headerOf, jsonRequest, type Message, page,
-        type StreamInfo, streamOf} from "../bus";
+import {api, type ConsumerInfo, getMessage, headerOf, jsonRequest, type Message, streamInfo,
+        streamOf} from "../bus";
 import {button, card, type Child, confirmed, count, empty, every, fill, go, link, make, notify,
         plural, route, table, timeText, type View, vitals} from "../dom";
 import {messageView, preview} from "../payload";
+import {read} from "../reader";
+import {nameOf} from "../topics";
 
-const lettersExamined = 100;
+const lettersShown = 100;
+const lettersExamined = 100_000;
 const filtersMax = 16;  // each takes a request
 const states: Record<string, string> = {
   nak: "Waits for its redelivery", dead_letter: "Waits for the dead-letter stream",
@@ -32,17 +35,17 @@ function reasons(info: ConsumerInfo): string[] {
 function status(info: ConsumerInfo): Child[] {
   const keys = info.rubus?.blocked_keys ?? [];
   return [
-    vitals({Waiting: count(info.num_pending), Unacknowledged: count(info.num_ack_pending),
-            Redelivered: count(info.num_redelivered), "Open requests": count(info.num_waiting),
+    vitals({Lag: count(info.num_pending), Unacknowledged: count(info.num_ack_pending),
+            Redelivered: count(info.num_redelivered), "Pull requests": count(info.num_waiting),
             "Done up to": count(info.ack_floor.stream_seq),
             "Dead letters so far": count(info.rubus?.dead_letters_moved ?? 0)}),
     ...reasons(info).map(each => make("p", "warning", each)),
     keys.length > 0 && card("Blocked keys", [], table(
-      ["Key", "Waiting|number", "Blocked by|number", "Deliveries|number", "State"],
+      ["Key|wrap", "Messages|number", "Blocked by|number", "Deliveries|number", "State"],
       keys.map(each => [
-        make("bdi", {}, each.key), count(each.waiting),
+        make("bdi", {}, nameOf(each.key)), count(each.waiting),
         link(String(each.stream_seq), ["streams", info.stream_name],
-          {seq: String(each.stream_seq)}),
+          {at: String(each.stream_seq)}),
         count(each.deliveries), states[each.state]])))];
 }
 
@@ -76,11 +79,37 @@ async function oldestUnacknowledged(info: ConsumerInfo): Promise<Child> {
   const firsts = await Promise.all(filters.map(each =>
     getMessage(info.stream_name, {seq: info.ack_floor.stream_seq + 1, next_by_subj: each})));
   const message = firsts.filter(each => each !== undefined).sort((a, b) => a.seq - b.seq)[0];
-  return message && card(`First message above the ack floor: ${message.seq} on ${message.subject}`,
-                         [], messageView(message));
+  return message && card(
+    `First message above the ack floor: ${message.seq} on ${nameOf(message.subject)}`, [],
+    messageView(message));
 }
 
-async function deadLetters(info: ConsumerInfo): Promise<Child> {
+const about = (letter: Message, what: string): string =>
+  headerOf(letter, `Rubus-Dead-Letter-${what}`);
+
+// The oldest dead letters of this consumer, and a remark if there may be more. Other consumers may
+// share the stream.
+async function findLetters(info: ConsumerInfo, stream: string,
+                           signal: AbortSignal): Promise<[Message[], string]> {
+  const {state} = await streamInfo(stream);
+  const letters: Message[] = [];
+  let examined = 0;
+  for await (const [messages] of
+    read({stream, subject: ">", first: state.first_seq || 1, last: state.last_seq}, signal)) {
+    letters.push(...messages.filter(each =>
+      about(each, "Stream") === info.stream_name && about(each, "Consumer") === info.name));
+    examined += messages.length;
+    if (letters.length > lettersShown) {
+      return [letters.slice(0, lettersShown), `These are the oldest ${lettersShown}.`];
+    }
+    if (examined >= lettersExamined && examined < state.messages) {
+      return [letters, `Only the oldest ${count(examined)} messages in ${stream} were searched.`];
+    }
+  }
+  return [letters, ""];
+}
+
+async function deadLetters(info: ConsumerInfo, signal: AbortSignal): Promise<Child> {
   const subject = info.rubus_settings?.dead_letter;
   if (!subject) return false;
   const target = await streamOf(subject) ?? await streamOf(`${subject}.>`);
@@ -88,12 +117,7 @@ async function deadLetters(info: ConsumerInfo): Promise<Child> {
     return card("Dead letters", [], empty(`No stream stores ${subject}. `,
                                           link("Create one", ["edit-stream"]), "."));
   }
-  const {state} = await api<StreamInfo>(`STREAM.INFO.${target}`);
-  const about = (letter: Message, what: string): string =>
-    headerOf(letter, `Rubus-Dead-Letter-${what}`);
-  const examined = await page(target, ">", {seq: 1}, lettersExamined);
-  const letters = examined.filter(each =>
-    about(each, "Stream") === info.stream_name && about(each, "Consumer") === info.name);
+  const [letters, remark] = await findLetters(info, target, signal);
   const command = ["rubus", "stream", "redrive", target, "--stream", info.stream_name,
                    "--consumer", info.name];
   const redrive = (chosen: Message[]) => (): void => confirmed("Redrive",
@@ -111,13 +135,14 @@ async function deadLetters(info: ConsumerInfo): Promise<Child> {
   return card("Dead letters",
     [link(target, ["streams", target]), letters.length > 1 && button("Redrive these",
       redrive(letters))],
-    examined.length < state.messages && make("p", "warning",
-      `From the oldest ${count(examined.length)} of ${count(state.messages)} in ${target}.`),
-    letters.length === 0 ? empty("None. Messages that no worker can process will appear here.")
-      : table(["Time|minor", "Subject", "Reason", "Payload|text small", ""], letters.map(each => [
-        timeText(each.time), make("bdi", {}, about(each, "Subject")),
-        about(each, "Detail") || about(each, "Reason"), preview(each.data),
-        button("Redrive", redrive([each]))])));
+    make("p", "warning", remark),
+    letters.length === 0
+      ? !remark && empty("None. Messages that no worker can process will appear here.")
+      : table(["Time|minor", "Subject|wrap", "Reason|wrap", "Payload|text small", ""],
+        letters.map(each => [
+          timeText(each.time), make("bdi", {}, nameOf(about(each, "Subject"))),
+          about(each, "Detail") || about(each, "Reason"), preview(each.data),
+          button("Redrive", redrive([each]))])));
 }
 
 export async function consumerView({path: [, stream, name], signal}: View): Promise<Child[]> {
@@ -128,9 +153,9 @@ export async function consumerView({path: [, stream, name], signal}: View): Prom
     fresh => current.contains(document.activeElement) || fill(current, ...status(fresh)),
     (error: Error) => fill(current, make("p", "warning", error.message))));
   const refusal = (error: Error): Child => make("p", "warning", error.message);
-  return [card(`Consumer ${name}`, actions(info), make("p", "soft", "Reads ",
-            link(stream, ["streams", stream]), info.rubus_settings?.order_by &&
-            `, in order by ${info.rubus_settings.order_by}`)), current,
-          ...await Promise.all([deadLetters(info), oldestUnacknowledged(info)]
+  return [card(`Consumer ${name}`, [make("div", "row", ...actions(info))],
+          make("p", "soft", "Reads ", link(stream, ["streams", stream]),
+            info.rubus_settings?.order_by && `, in order by ${info.rubus_settings.order_by}`)), current,
+          ...await Promise.all([deadLetters(info, signal), oldestUnacknowledged(info)]
             .map(each => each.catch(refusal)))];
 }

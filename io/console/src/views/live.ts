@@ -1,195 +1,227 @@
-// A live tree of subjects with their last values and rates.
-import {api, getMessage, listed, type Message, type StreamInfo} from "../bus";
-import {button, card, count, empty, every, field, form, go, link, make, route, select, table,
-        type View} from "../dom";
-import {preview} from "../payload";
-import {SubjectPanel} from "../plot";
+// All subjects with their last values and ages, and beside them the chosen one with its plot.
+import {connectionEvents, type Message, serverNow} from "../bus";
+import {ageText, button, card, count, empty, every, field, fill, form, go, link, make,
+        queryText, route, say, table, type View} from "../dom";
+import {clearRetained} from "../mqtt";
+import {isFromMqtt, messageView} from "../payload";
+import {Plot, readSpec, specQuery} from "../plot";
 import {Sampler} from "../sampler";
+import {nameOf, preferTopics, showsTopics, subjectOf, subjectToTopic} from "../topics";
+import {type Branch, StoredValues, SubjectTree} from "../tree";
+import {pin} from "./overview";
 
-const nodesMax = 20_000;
 const rowsMax = 300;
 const childrenShown = 100;
 const intervalMs = 500;
 const internal = /^(_INBOX\.|\$(JS|JSC|SYS|MQTT|NRG|O)\.)/;
 const order = new Intl.Collator("en", {numeric: true});
-// Kept from one view to the next.
-const folded = new Map<string, boolean>();
-let naming = "Subjects";
+const folded = new Map<string, boolean>();  // kept from one view to the next
 
-function topicLevel(token: string): string {
-  return token === "/" ? "" : token.replace(/\/\/|\/%([0-9A-F]{2})/g,
-    (_, code?: string) => code ? String.fromCharCode(parseInt(code, 16)) : ".");
+interface Line {
+  branch: Branch;
+  name: string;
+  depth: number;
+  isFolded?: boolean;  // undefined: it has nothing to fold
 }
 
-// An MQTT topic filter as the server maps it. Other text is a subject filter already.
-function subjectFilter(text: string): string {
-  const isTopic = /(^|\/)(\+(\/|$)|#$)/.test(text) || (naming !== "Subjects" && text.includes("/"));
-  if (!isTopic || /(^|\.)[*>](\.|$)/.test(text)) return text;
-  return text.split("/").map(level => level === "#" ? ">" : level === "+" ? "*"
-    : level.replaceAll(".", "//").replaceAll(" ", "/%20") || "/").join(".");
-}
+const silentBelow = (branch: Branch, now: number): number => [...branch.children.values()]
+  .reduce((sum, child) => sum + Number(child.isSilent(now)) + silentBelow(child, now), 0);
 
-function matches(pattern: string, subject: string): boolean {
-  const tokens = subject.split(".");
-  const wanted = pattern.split(".");
-  return (wanted.at(-1) === ">" ? tokens.length >= wanted.length : tokens.length === wanted.length)
-    && wanted.every((each, at) => each === ">" || each === "*" || each === tokens[at]);
-}
+class SubjectTable {
+  readonly element = table(["Name", "Last value|text", "Age|number", "Rate|number small"], []);
+  chosen = "";
+  search = "";
+  showsOnlySilent = false;
+  isCut = false;
+  private readonly body = this.element.querySelector("tbody") as HTMLElement;
+  private readonly rows = new WeakMap<Branch, HTMLTableRowElement>();
 
-class Branch {
-  readonly children = new Map<string, Branch>();
-  value?: string;
-  stream?: string;  // has its last value, which is not fetched yet
-  row?: HTMLTableRowElement;
-  arrived = 0;
-  rate = 0;
-
-  constructor(readonly token: string, readonly subject: string, readonly depth: number) {}
-
-  get isFolded(): boolean {
-    return folded.get(this.subject) ?? (this.depth > 2 || this.children.size > 30);
+  constructor(private readonly tree: SubjectTree, private readonly filter: string) {
+    this.element.classList.add("tree");
   }
-}
 
-class SubjectTree {
-  readonly root = new Branch("", "", -1);
-  readonly all: Branch[] = [];
-  private ticks = 0;
-
-  // Undefined if the tree is full.
-  find(subject: string, arrived: number): Branch | undefined {
-    let branch = this.root;
-    for (const token of subject.split(".")) {
-      let child = branch.children.get(token);
-      if (!child) {
-        if (this.all.length >= nodesMax) return undefined;
-        child = new Branch(token, branch === this.root ? token : `${branch.subject}.${token}`,
-                           branch.depth + 1);
-        branch.children.set(token, child);
-        this.all.push(child);
+  // A level without a value and with one child shares its line with that child.
+  private addLines(parent: Branch, depth: number, lines: Line[]): Line[] {
+    const children = [...parent.children.values()];
+    const shownMax = this.tree.all.length > rowsMax ? childrenShown : rowsMax;
+    this.isCut ||= children.length > shownMax;
+    const shown = children.slice(0, shownMax).sort((a, b) => order.compare(a.token, b.token));
+    for (let branch of shown) {
+      if (lines.length > rowsMax) break;
+      while (branch.value === undefined && branch.children.size === 1) {
+        [branch] = branch.children.values();
       }
-      branch = child;
-      branch.arrived += arrived;
+      const tail = branch.subject.slice(parent === this.tree.root ? 0 : parent.subject.length + 1);
+      const isLarge = this.tree.all.length > rowsMax && (depth > 1 || branch.children.size > 30);
+      const isFolded = branch.children.size > 0 ? folded.get(branch.subject) ?? isLarge : undefined;
+      lines.push({branch, name: nameOf(tail), depth, isFolded});
+      if (isFolded === false) this.addLines(branch, depth + 1, lines);
     }
-    return branch;
+    return lines;
   }
 
-  add(message: Message): void {
-    const branch = this.find(message.subject, 1);
-    if (branch) branch.value = preview(message.data);
+  private foundLines(now: number): Line[] {
+    const words = this.search.toLowerCase().split(/\s+/);
+    return this.tree.all
+      .filter(each => this.showsOnlySilent ? each.isSilent(now) : each.value !== undefined)
+      .map(branch => ({branch, name: nameOf(branch.subject), depth: 0}))
+      .filter(({branch, name}) =>
+        words.every(word => `${name} ${branch.value}`.toLowerCase().includes(word)))
+      .slice(0, rowsMax + 1).sort((a, b) => order.compare(a.name, b.name));
   }
 
-  // An average over about ten seconds.
-  updateRates(): void {
-    const weight = 1 / Math.min(++this.ticks, 20);
-    for (const branch of this.all) {
-      branch.rate += (branch.arrived * 1000 / intervalMs - branch.rate) * weight;
-      branch.arrived = 0;
-    }
+  private rowOf({branch, name, depth, isFolded}: Line, now: number): HTMLTableRowElement {
+    const {subject, value, rate} = branch;
+    const row = this.rows.get(branch) ?? make("tr", {},
+      make("td", {}, make("button", {type: "button", className: "plain"}), make("a"),
+           make("small", "tag")),
+      make("td", "text"), make("td", "number"), make("td", "number small"));
+    this.rows.set(branch, row);
+    const [toggle, anchor, tag] =
+      row.cells[0].children as unknown as [HTMLElement, HTMLAnchorElement, HTMLElement];
+    row.cells[0].style.setProperty("--depth", String(Math.min(depth, 8)));
+    toggle.style.visibility = isFolded === undefined ? "hidden" : "";
+    Object.assign(toggle, {ariaExpanded: String(!isFolded), ariaLabel: `Expand ${nameOf(subject)}`,
+      onclick: () => {
+        folded.set(subject, !isFolded);
+        this.draw();
+      }});
+    say(toggle, isFolded ? "▸" : "▾");
+    say(anchor, name);
+    anchor.title = nameOf(subject);
+    anchor.href = route(["live"], value === undefined ? {filter: `${subject}.>`}
+                                                      : {filter: this.filter, subject});
+    say(tag, branch.isRetained ? "retained" : "");
+    const isSilent = branch.isSilent(now);
+    const hidden = isFolded ? silentBelow(branch, now) : 0;
+    row.classList.toggle("chosen", subject === this.chosen);
+    row.classList.toggle("silent", isSilent || hidden > 0);
+    say(row.cells[1], value ?? (isFolded ? `${count(branch.children.size)} below` : ""));
+    say(row.cells[2], hidden > 0 ? `${count(hidden)} silent` : value === undefined ? ""
+      : (isSilent ? "silent " : "") + ageText(now - branch.time));
+    say(row.cells[3], rate < 0.05 ? "" : `${rate.toFixed(rate < 10 ? 1 : 0)}/s`);
+    return row;
   }
 
-  visible(branch = this.root, found: Branch[] = []): Branch[] {
-    const children = [...branch.children.values()].slice(0, childrenShown);
-    for (const child of children.sort((a, b) => order.compare(a.token, b.token))) {
-      if (found.length >= rowsMax) break;
-      found.push(child);
-      if (!child.isFolded) this.visible(child, found);
+  draw(): void {
+    const now = serverNow();
+    this.isCut = this.tree.isFull;
+    const lines = this.search || this.showsOnlySilent ? this.foundLines(now)
+                                                      : this.addLines(this.tree.root, 0, []);
+    this.isCut ||= lines.length > rowsMax;
+    const shown = lines.slice(0, rowsMax).map(each => this.rowOf(each, now));
+    if (shown.length !== this.body.children.length ||
+        shown.some((row, at) => row !== this.body.children[at])) {
+      const focused = document.activeElement as HTMLElement | null;
+      this.body.replaceChildren(...shown);
+      focused?.focus({preventScroll: true});
     }
-    return found;
+    this.element.hidden = shown.length === 0;
   }
 }
 
-// So that a sensor that reports once an hour appears at once. Large streams would take too long.
-async function addStoredSubjects(tree: SubjectTree, filter: string): Promise<void> {
-  const [streams] = await listed<StreamInfo>("STREAM.LIST", "streams");
-  const small = streams.filter(({config, state}) =>
-    (state.num_subjects ?? 0) <= 2000 && !/^(KV_|OBJ_|\$MQTT)/.test(config.name));
-  for (const {config: {name}} of small.slice(0, 20)) {
-    const {state} = await api<StreamInfo>(`STREAM.INFO.${name}`, {subjects_filter: filter});
-    for (const subject of Object.keys(state.subjects ?? {})) {
-      const branch = matches(filter, subject) && tree.find(subject, 0);
-      if (branch) branch.stream = name;
-    }
+function subjectPanel(parameters: URLSearchParams, tree: SubjectTree,
+                      signal: AbortSignal): HTMLElement {
+  if (!parameters.get("subject")) {
+    return card("Message", [], empty("Choose a name to see its last message and plot it."));
   }
-}
-
-function say(node: Element, text: string): void {
-  if (node.textContent !== text) node.textContent = text;
-}
-
-function rowOf(branch: Branch, view: View, redraw: () => void): HTMLTableRowElement {
-  const {subject, stream} = branch;
-  const fold = (): void => {
-    folded.set(subject, !branch.isFolded);
-    redraw();
+  const spec = readSpec(parameters);
+  const [{subject}] = spec.series;
+  const filter = parameters.get("filter") ?? "";
+  const plot = new Plot(spec, {
+    signal, known: tree.find(subject)?.message,
+    suggestions: () => tree.all.filter(each => each.value !== undefined).slice(0, 1000)
+      .map(each => each.subject),
+    onChange: fresh =>
+      history.pushState(null, "", route(["live"], {filter, ...specQuery(fresh)}))});
+  const topic = subjectToTopic(subject) ?? subject;
+  const clear = button("Clear retained", () => clearRetained(topic), "danger");
+  const latest = make("div", {}, empty("Waiting for a message."));
+  const format = {format: ""};
+  let shown: Message | undefined;
+  const draw = (): void => {
+    const {latest: message, hasRetained} = plot.source;
+    clear.hidden = !hasRetained;
+    if (!message || message === shown || latest.querySelector(":focus-visible")) return;
+    fill(latest, messageView(shown = message, format));
   };
-  const row = branch.row ??= make("tr", subject === view.query("subject") ? "chosen" : "",
-    make("td", {}, button("", fold, "plain"), make("a")), make("td", "text"), make("td", "number"));
-  const [toggle, name] = [row.querySelector("button"), row.querySelector("a")];
-  if (!toggle || !name) return row;
-  row.cells[0].style.paddingLeft = `${Math.min(branch.depth, 8)}em`;
-  toggle.style.visibility = branch.children.size > 0 ? "" : "hidden";
-  Object.assign(toggle, {ariaExpanded: String(!branch.isFolded), ariaLabel: `Expand ${subject}`});
-  say(toggle, branch.isFolded ? "▸" : "▾");
-  say(name, (naming === "Subjects" ? branch.token : topicLevel(branch.token)) || "(empty)");
-  const isLeaf = branch.value !== undefined || branch.children.size === 0;
-  name.href = route(["live"], isLeaf ? {filter: view.query("filter"), subject}
-                                     : {filter: `${subject}.>`});
-  say(row.cells[1], branch.value ??
-      (isLeaf || !branch.isFolded ? "" : `${count(branch.children.size)} below`));
-  say(row.cells[2], branch.rate < 0.05 ? "" : `${branch.rate.toFixed(branch.rate < 10 ? 1 : 0)}/s`);
-  if (stream && branch.value === undefined) {
-    branch.stream = undefined;
-    getMessage(stream, {last_by_subj: subject}).then(
-      last => { branch.value ??= last && preview(last.data); }, () => { branch.value ??= ""; });
-  }
-  return row;
+  draw();
+  every(intervalMs / 2, signal, draw);
+  const publish = (): void => go(route(["publish"],
+    shown && isFromMqtt(shown) || showsTopics() ? {topic} : {subject}));
+  return card(nameOf(subject), [make("div", "row",
+    button("Pin to overview", () => pin(queryText(specQuery(plot.shownSpec)))),
+    button("Publish", publish), clear)], plot.element, latest);
+}
+
+function subjectList(view: View, tree: SubjectTree, rows: SubjectTable): HTMLElement {
+  const filter = view.query("filter") || ">";
+  const sampler = new Sampler(filter, view.signal, message => {
+    if (internal.test(message.subject) && !internal.test(filter)) return;
+    if (isFromMqtt(message)) preferTopics();
+    tree.addLive(message);
+  });
+  let stored = new StoredValues(tree, filter, view.signal);
+  connectionEvents.addEventListener("reconnect", () => {
+    stored = new StoredValues(tree, filter, view.signal);
+  }, {signal: view.signal});
+  const note = make("p", {className: "warning", role: "status"});
+  const nothing = empty("No messages yet. ", link("Publish one", ["publish"]),
+    ", or start a sensor.");
+  const unmatched = empty("Nothing matches.");
+  const silent = button("", () => {
+    rows.showsOnlySilent = !rows.showsOnlySilent;
+    draw();
+  }, "silent");
+  const draw = (): void => {
+    rows.draw();
+    const now = serverNow();
+    const silentCount = tree.all.filter(each => each.isSilent(now)).length;
+    say(silent, `${count(silentCount)} silent`);
+    silent.hidden = silentCount === 0 && !rows.showsOnlySilent;
+    silent.ariaPressed = String(rows.showsOnlySilent);
+    nothing.hidden = tree.all.length > 0 || stored.isLoading;
+    unmatched.hidden = tree.all.length === 0 || !rows.element.hidden;
+    say(note, [sampler.error ? `${sampler.error}. Enter a filter that your user may subscribe to.`
+      : sampler.isSampling ? "This is a sample: more messages arrive than the rates show."
+      : rows.isCut ? "Not all names are shown. Search, or narrow the filter." : "",
+      ...stored.notes].filter(Boolean).join(" "));
+  };
+  every(intervalMs, view.signal, () => tree.updateRates(intervalMs));
+  let ticks = 0;
+  every(intervalMs / 5, view.signal, () => (++ticks < 10 || ticks % 5 === 0) && draw());
+  draw();
+  const search = make("input", {name: "search", type: "search", oninput: () => {
+    rows.search = search.value.trim();
+    draw();
+  }});
+  const input = make("input", {name: "filter", value: nameOf(filter)});
+  const watch = (): void => go(route(["live"], {filter: subjectOf(input.value, filter)}));
+  return card("Sensors and subjects", [silent], make("div", "row finder",
+    field("Search", search),
+    form("row", watch, field("Filter", input), make("button", {}, "Watch"))),
+    note, nothing, unmatched, rows.element);
 }
 
 export function liveView(view: View): HTMLElement {
-  const filter = view.query("filter") || ">";
-  const subject = view.query("subject");
-  if (/\s/.test(filter + subject)) throw new Error("A subject cannot contain spaces.");
+  const filter = view.query("filter");
+  if (/\s/.test(filter)) throw new Error("A subject cannot contain spaces.");
   const tree = new SubjectTree();
-  const sampler = new Sampler(filter, view.signal, message => {
-    if (!internal.test(message.subject) || internal.test(filter)) tree.add(message);
-  });
-  const note = make("p", {className: "warning", role: "status"});
-  const rows = table(["Name", "Last value|text", "Rate|number"], []);
-  const nothing = empty("No messages yet. ", link("Publish one", ["publish"]),
-    ", or start a sensor.");
-  const body = rows.querySelector("tbody") as HTMLElement;
-  rows.classList.add("tree");
-  const draw = (): void => {
-    const branches = tree.visible();
-    const shown = branches.map(each => rowOf(each, view, draw));
-    if (shown.length !== body.children.length || shown.some((row, at) =>
-      row !== body.children[at])) {
-      const focused = document.activeElement as HTMLElement | null;
-      body.replaceChildren(...shown);
-      focused?.focus({preventScroll: true});
-    }
-    rows.hidden = !(nothing.hidden = shown.length > 0);
-    const isCut = tree.all.length >= nodesMax || shown.length >= rowsMax || [tree.root, ...branches]
-      .some(each => each.children.size > childrenShown && (each === tree.root || !each.isFolded));
-    say(note, sampler.error ? `${sampler.error}. Enter a filter that your user may subscribe to.`
-      : sampler.isSampling ? "This is a sample: more messages arrive than the rates show."
-      : isCut ? "Not all subjects are shown. Narrow the filter." : "");
+  const rows = new SubjectTable(tree, filter);
+  const panel = make("div", "panel");
+  let leaving = new AbortController();
+  // A click changes only the panel, so that the tree keeps what it has seen.
+  const follow = (parameters: URLSearchParams): boolean => {
+    if ((parameters.get("filter") ?? "") !== filter) return false;
+    leaving.abort();
+    leaving = new AbortController();
+    fill(panel, subjectPanel(parameters, tree, AbortSignal.any([view.signal, leaving.signal])));
+    rows.chosen = parameters.get("subject") ?? "";
+    rows.draw();
+    if (panel.isConnected) panel.scrollIntoView({block: "nearest"});
+    return true;
   };
-  every(intervalMs, view.signal, () => {
-    tree.updateRates();
-    draw();
-  });
-  // A user without access to streams still gets the live messages.
-  addStoredSubjects(tree, filter).then(draw, draw);
-  const input = make("input", {name: "filter", value: filter});
-  const names = select("naming", ["Subjects", "MQTT topics"], naming);
-  names.onchange = () => { naming = names.value; };
-  const watch = (): void => go(route(["live"],
-    {filter: input.value === filter ? filter : subjectFilter(input.value.trim())}));
-  const search =
-    form("row", watch, field("Filter", input), field("Names", names), make("button", {}, "Watch"));
-  return make("div", "split", card("Live subjects", [], search, note, nothing, rows),
-    subject ? new SubjectPanel(subject, view).element
-            : card("Message", [], empty("Choose a subject to see its last message and plot it.")));
+  follow(view.parameters);
+  view.follow = follow;
+  return make("div", "split", subjectList(view, tree, rows), panel);
 }

@@ -1,40 +1,99 @@
-// Publishes a message, or sends a request and shows its response.
+// Publishes a NATS or MQTT message, or sends a request and shows its response.
 import {publish, readHeaders, received, request} from "../bus";
-import {button, card, type Child, commandText, field, fill, form, make, submit,
+import {button, card, type Child, commandText, field, fill, form, make, select, submit,
         type View} from "../dom";
+import {clearRetained, publishMqtt} from "../mqtt";
 import {messageView} from "../payload";
+import {isTopic} from "../topics";
+
+class PublishForm {
+  readonly element: HTMLElement;
+  readonly result = make("div", {role: "status"});
+  private readonly name = make("input", {name: "subject", required: true});
+  private readonly protocol = select("protocol", ["NATS", "MQTT"], "NATS");
+  private readonly qos = select("qos", ["0", "1", "2"], "1");
+  private readonly retain = make("input", {name: "retain", type: "checkbox"});
+  private readonly headers =
+    make("textarea", {name: "headers", rows: 2, placeholder: "e.g. Unit: celsius"});
+  private readonly payload = make("textarea", {name: "payload", rows: 6});
+  private readonly command = make("pre", "command");
+  private readonly forMqtt = [field("QoS", this.qos), make("label", "check", this.retain, "Retain"),
+    button("Clear retained", () => this.name.reportValidity() && clearRetained(this.name.value),
+           "danger")];
+  private readonly forNats = [button("Request", () => this.ask()),
+    make("small", {}, "A request to a stream's subject returns the stream's acknowledgement.")];
+
+  constructor(view: View) {
+    this.name.value = view.query("topic") || view.query("subject");
+    this.protocol.value = view.query("topic") ? "MQTT" : "NATS";
+    let isChosen = this.name.value !== "";
+    this.protocol.oninput = () => { isChosen = true; };
+    this.element = form("", () => this.send(),
+      make("div", "row", make("label", "wide", "Subject or MQTT topic", this.name),
+           field("Protocol", this.protocol), ...this.forMqtt.slice(0, 2)),
+      field("Headers or user properties", this.headers), field("Payload", this.payload),
+      this.command, make("div", "row", submit("Publish"), this.forMqtt[2], ...this.forNats));
+    this.element.oninput = () => {
+      const text = this.name.value;
+      const hasLevels = text.includes("/") && !text.includes(".");
+      if (!isChosen) this.protocol.value = isTopic(text) || hasLevels ? "MQTT" : "NATS";
+      this.update();
+    };
+    this.update();
+  }
+
+  private get isMqtt(): boolean {
+    return this.protocol.value === "MQTT";
+  }
+
+  private update(): void {
+    for (const each of this.forMqtt) each.hidden = !this.isMqtt;
+    for (const each of this.forNats) each.hidden = this.isMqtt;
+    this.name.pattern = this.isMqtt ? "[^+#]+" : "(?!(.*\\.)?[*>](\\.|$))\\S+";
+    this.name.title = this.isMqtt ? "No wildcards" : "No spaces or wildcards";
+    fill(this.command, commandText(this.isMqtt ? this.mqttWords() : this.natsWords("pub")));
+  }
+
+  private natsWords(verb: string): string[] {
+    const [subject, payload] = [this.name.value, this.payload.value];
+    return ["nats", verb, ...(subject + payload).includes("{{") ? ["--no-templates"] : [],
+      ...readHeaders(this.headers.value).map(([name, value]) => `--header=${name}:${value}`), "--",
+      subject || "SUBJECT", payload];
+  }
+
+  private mqttWords(): string[] {
+    return ["mosquitto_pub", "-V", "5", "-t", this.name.value || "TOPIC", "-q", this.qos.value,
+      ...this.retain.checked ? ["-r"] : [],
+      ...readHeaders(this.headers.value)
+        .flatMap(pair => ["-D", "publish", "user-property", ...pair]),
+      "-m", this.payload.value];
+  }
+
+  private async send(): Promise<void> {
+    const [name, payload] = [this.name.value, this.payload.value];
+    const properties = readHeaders(this.headers.value);
+    const qos = Number(this.qos.value);
+    fill(this.result);
+    await (this.isMqtt
+      ? publishMqtt({topic: name, payload, qos, retain: this.retain.checked, properties})
+      : publish(name, payload, properties));
+    fill(this.result, card(this.isMqtt && qos === 0
+      ? `Sent to ${name}. QoS 0 has no acknowledgement.` : `Published to ${name}`, []));
+  }
+
+  private async ask(): Promise<void> {
+    if (!this.name.reportValidity()) return;
+    fill(this.result);
+    const began = performance.now();
+    const response =
+      await request(this.name.value, this.payload.value, readHeaders(this.headers.value));
+    fill(this.result, card(`Response after ${(performance.now() - began).toFixed(0)} ms`, [],
+      messageView(received(response)),
+      make("pre", "command", commandText(this.natsWords("request")))));
+  }
+}
 
 export function publishView(view: View): Child[] {
-  const subject = make("input", {name: "subject", value: view.query("subject"), required: true,
-                                 pattern: "(?!(.*\\.)?[*>](\\.|$))\\S+",
-                                 title: "No spaces or wildcards", placeholder: "sensors.hall"});
-  const headers = make("textarea", {name: "headers", rows: 2, placeholder: "Name: value"});
-  const payload = make("textarea", {name: "payload", rows: 6});
-  const command = make("pre", "command");
-  const result = make("div", {role: "status"});
-  const send = async (): Promise<void> => {
-    fill(result);
-    await publish(subject.value, payload.value, readHeaders(headers.value));
-    fill(result, card(`Published to ${subject.value}`, []));
-  };
-  const ask = async (): Promise<void> => {
-    if (!subject.reportValidity()) return;
-    fill(result);
-    const began = performance.now();
-    const response = await request(subject.value, payload.value, readHeaders(headers.value));
-    fill(result, card(`Response after ${(performance.now() - began).toFixed(0)} ms`, [],
-      messageView(received(response)), make("pre", "command", commandOf("request"))));
-  };
-  const element = form("", send, field("Subject (a.b for the MQTT topic a/b)", subject),
-    field("Headers", headers), field("Payload", payload), command,
-    make("div", "row", submit("Publish"), button("Request", ask),
-      make("small", {}, "A request to a stream's subject returns the stream's acknowledgement.")));
-  const commandOf = (verb: string): string => commandText(["nats", verb,
-    ...(subject.value + payload.value).includes("{{") ? ["--no-templates"] : [],
-    ...readHeaders(headers.value).map(([name, value]) => `--header=${name}:${value}`), "--",
-    subject.value || "SUBJECT", payload.value]);
-  const update = (): unknown => fill(command, commandOf("pub"));
-  element.oninput = update;
-  update();
+  const {element, result} = new PublishForm(view);
   return [card("Publish", [], element), result];
 }

@@ -1,0 +1,224 @@
+// Reads the messages of a subject filter in order. It creates no consumer, so it reads work queues
+// too and changes nothing. It uses batched direct gets where the stream and the user's permissions
+// allow them, and otherwise single gets for many ranges of sequences at once.
+import {type Msg, PermissionViolationError} from "@nats-io/nats-core";
+import {bus, connectionEvents, directStreams, getMessage, headerText, type Message, newInbox,
+        readHeaders, storedMessage, timeoutMs} from "./bus";
+import {pause} from "./dom";
+
+export interface Selection {
+  stream: string;
+  subject: string;
+  first: number;
+  last: number;
+}
+
+interface Batch {
+  messages: Message[];
+  next: number;  // everything below this sequence has been read
+}
+
+const batchMessagesMax = 4096;
+const batchBytesMax = 2 << 20;
+const lanesMax = 128;
+const laneStepsMax = 32;
+const pageBytesMax = 4 << 20;
+const attemptsMax = 4;
+const deniedStreams = new Set<string>();  // to whose direct get the user may not publish
+const directHeaders = new RegExp("\r\nNats-Stream: .*\r\nNats-Subject: ([^\r]*)\r\n" +
+  "Nats-Sequence: (\\d+)\r\nNats-Time-Stamp: (.*)\r\n.*\r\nNats-Last-Sequence: (\\d+)\r\n\r\n$");
+
+type Send = (token: number, body: object) => void;
+
+// Many requests or responses without a promise and a timer for each. `onResponse` returns true
+// after the last one.
+async function exchange(subject: string, begin: (send: Send) => void,
+                        onResponse: (token: number, response: Msg, send: Send) => boolean,
+): Promise<void> {
+  const inbox = `${newInbox()}.`;
+  const over = new AbortController();
+  const {signal} = over;
+  const send: Send = (token, body) =>
+    bus().publish(subject, JSON.stringify(body), {reply: inbox + token});
+  await new Promise<void>((resolve, reject) => {
+    let hasHeard = false;
+    const timer = setInterval(() => {
+      if (!hasHeard) reject(new Error(`No answer from ${subject} in time.`));
+      hasHeard = false;
+    }, timeoutMs);
+    const subscription = bus().subscribe(`${inbox}*`, {callback: (error, response) => {
+      hasHeard = true;
+      try {
+        if (error) throw error;
+        if (signal.aborted) return;
+        if (!onResponse(Number(response.subject.slice(inbox.length)), response, send)) return;
+        resolve();
+      } catch (failure) {
+        reject(failure);
+      }
+      over.abort();
+    }});
+    signal.addEventListener("abort", () => {
+      clearInterval(timer);
+      subscription.unsubscribe();
+    });
+    connectionEvents.addEventListener("error", event => {
+      const {detail} = event as CustomEvent<Error>;
+      if (detail instanceof PermissionViolationError && detail.subject === subject) reject(detail);
+    }, {signal});
+    connectionEvents.addEventListener("disconnect",
+      () => reject(new Error("The connection was lost.")), {signal});
+    begin(send);
+  }).finally(() => over.abort());
+}
+
+class Reader {
+  private batchSize = 256;
+  private lanes = 4;
+  private laneLength = 1;
+  private largest = 1;  // bytes of a message
+
+  constructor(private readonly selection: Selection, private readonly limit: number) {}
+
+  // A leader change or a reconnect interrupts a request, so it tries again.
+  async read(next: number): Promise<Batch> {
+    const {stream} = this.selection;
+    for (let attempt = 1; ; ++attempt) {
+      const isDirect = attempt % 2 === 1 && directStreams.has(stream) && !deniedStreams.has(stream);
+      try {
+        return await (isDirect ? this.readDirect(next) : this.readLanes(next));
+      } catch (error) {
+        const isDenied = error instanceof PermissionViolationError;
+        if (isDenied && isDirect) deniedStreams.add(stream);
+        else if (isDenied || attempt === attemptsMax) throw error;
+        else await pause(500);
+      }
+    }
+  }
+
+  private async readDirect(seq: number): Promise<Batch> {
+    const {stream, subject, last} = this.selection;
+    const size = Math.min(this.batchSize, this.limit, last - seq + 1);
+    const batch: Batch = {messages: [], next: seq};
+    let previous = "0";
+    await exchange(`$JS.API.DIRECT.GET.${stream}`,
+      send => send(0, {seq, next_by_subj: subject, batch: size, max_bytes: batchBytesMax}),
+      (_, response) => {
+        // The server appends its headers to the stored ones, which may have the same names.
+        const text = headerText(response);
+        const found = directHeaders.exec(text);
+        if (!found) {
+          if (text.startsWith("NATS/1.0 404")) batch.next = last + 1;
+          else if (!text.startsWith("NATS/1.0 204") || batch.next === seq) {
+            throw new Error(`The stream ${stream} is not available.`);
+          }
+          return true;
+        }
+        if (found[4] !== previous) throw new Error("A response was lost.");
+        previous = found[2];
+        batch.next = Number(previous) + 1;
+        if (batch.next > last + 1) return true;
+        batch.messages.push({subject: found[1], seq: Number(previous), time: found[3],
+          data: response.data, headers: readHeaders(text.slice(0, found.index))});
+        return false;
+      });
+    this.batchSize = Math.min(batchMessagesMax, this.batchSize * 4);
+    return batch;
+  }
+
+  // A lane is a range of sequences that is read one message after another.
+  private async readLanes(seq: number): Promise<Batch> {
+    const {stream, subject, last} = this.selection;
+    const count = Math.min(this.lanes, Math.ceil((last - seq + 1) / this.laneLength));
+    const lanes = Array.from({length: count}, (_, at) => ({
+      next: seq + at * this.laneLength, last: Math.min(last, seq + (at + 1) * this.laneLength - 1),
+      messages: [] as Message[]}));
+    const ask = (send: Send, at: number): void =>
+      send(at, {seq: lanes[at].next, next_by_subj: subject});
+    let [active, total] = [count, 0];
+    await exchange(`$JS.API.STREAM.MSG.GET.${stream}`,
+      send => lanes.forEach((_, at) => ask(send, at)), (at, response, send) => {
+        if (response.data.length === 0) throw new Error(`The stream ${stream} is not available.`);
+        const lane = lanes[at];
+        const message = storedMessage(response);
+        lane.next = message?.seq ?? last + 1;
+        if (message && message.seq <= lane.last) {
+          lane.messages.push(message);
+          ++lane.next;
+        }
+        this.largest = Math.max(this.largest, response.data.length);
+        total += response.data.length;
+        const goesOn = lane.next <= lane.last && lane.messages.length < laneStepsMax &&
+          total < 4 * batchBytesMax;
+        if (goesOn) ask(send, at);
+        return !goesOn && --active === 0;
+      });
+    // The lanes behind an unfinished one are read again, to keep the order.
+    const unfinished = lanes.findIndex(lane => lane.next <= lane.last);
+    const taken = unfinished < 0 ? lanes : lanes.slice(0, unfinished + 1);
+    const isSparse = lanes.every(lane => lane.messages.length < laneStepsMax / 3);
+    if (unfinished >= 0) {
+      this.laneLength = Math.ceil(this.laneLength / 2);
+    } else if (total < batchBytesMax && isSparse) {
+      this.laneLength *= 2;
+    }
+    this.lanes = Math.min(lanesMax, this.limit, this.lanes * 2,
+                          Math.ceil(2 * batchBytesMax / this.largest));
+    return {messages: taken.flatMap(lane => lane.messages), next: taken[taken.length - 1].next};
+  }
+}
+
+// Yields batches, each with the share of the selection that has been read. `limit` is how many
+// messages the caller will take at most.
+export async function* read(selection: Selection, signal?: AbortSignal,
+                            limit = Infinity): AsyncGenerator<[Message[], number]> {
+  const {first, last} = selection;
+  const reader = new Reader(selection, limit);
+  let ahead: Promise<Batch> | undefined;
+  for (let next = first; next <= last;) {
+    const batch: Batch = await (ahead ?? reader.read(next));
+    signal?.throwIfAborted();
+    next = batch.next;
+    ahead = next <= last && limit === Infinity ? reader.read(next) : undefined;
+    ahead?.catch(() => undefined);  // the caller may stop before it
+    yield [batch.messages, Math.min(1, (next - first) / (last - first + 1))];
+  }
+}
+
+// The first sequence at or after a time, in milliseconds.
+export async function sequenceAt(stream: string, time: number): Promise<number> {
+  const start = {start_time: new Date(Math.max(time, 1)).toISOString(), next_by_subj: ">"};
+  return (await getMessage(stream, start))?.seq ?? Infinity;
+}
+
+const bytesOf = (messages: Message[]): number =>
+  messages.reduce((sum, each) => sum + each.data.length, 0);
+
+// The first `size` messages, or fewer if they are large.
+export async function firstPage(selection: Selection, size: number): Promise<Message[]> {
+  const found: Message[] = [];
+  for await (const [messages] of read(selection, undefined, size)) {
+    if (found.push(...messages) >= size || bytesOf(found) > pageBytesMax) break;
+  }
+  return found.slice(0, size);
+}
+
+// The last `size` messages. Gets go only forward, so it reads windows from the end backward:
+// wider ones while they hold few messages, and narrower ones if they hold too many.
+export async function lastPage(selection: Selection, size: number): Promise<Message[]> {
+  let found: Message[] = [];
+  let {last} = selection;
+  for (let width = size;
+       last >= selection.first && found.length < size && bytesOf(found) <= pageBytesMax;) {
+    const first = Math.max(selection.first, last - width + 1);
+    const more = await firstPage({...selection, first, last}, 2 * size);
+    if ((more.length === 2 * size || bytesOf(more) > pageBytesMax) && more.at(-1)?.seq !== last) {
+      width = Math.ceil((last - first + 1) / 4);
+    } else {
+      found = [...more, ...found];
+      last = first - 1;
+      width *= 2;
+    }
+  }
+  return found.slice(-size);
+}

@@ -1,0 +1,71 @@
+// Writes subjects as MQTT topics and reads them back, as engine/mqtt/topic.cc maps them.
+import {api} from "./bus";
+import {byId, go, pause, remember, remembered} from "./dom";
+
+export const mqttState = "$MQTT_state";
+const topicsChoice = "MQTT topics";
+const natsWildcard = /(^|\.)[*>](\.|$)/;
+const mqttWildcard = /(^|\/)(\+(\/|$)|#$)/;
+
+const chooser = (): HTMLSelectElement => byId("naming") as HTMLSelectElement;
+export const showsTopics = (): boolean => chooser().value === topicsChoice;
+
+export function bindNaming(): void {
+  chooser().value = remembered("rubus.naming") || "Subjects";
+  chooser().onchange = () => {
+    remember("rubus.naming", chooser().value);
+    if (!/^#\/(edit-|publish|kv)/.test(location.hash)) go();  // these hold unsaved input
+  };
+}
+
+// Unless the person has chosen.
+export function preferTopics(): void {
+  if (!showsTopics() && !remembered("rubus.naming")) chooser().value = topicsChoice;
+}
+
+// An account that MQTT clients have used has their state stream.
+export function guessNaming(): Promise<unknown> {
+  const asked = api<{streams: string[] | null}>("STREAM.NAMES")
+    .then(({streams}) => streams?.includes(mqttState) && preferTopics(), () => false);
+  return Promise.race([asked, pause(2000)]);
+}
+
+const escaped = (letter: string): string =>
+  "/%" + letter.charCodeAt(0).toString(16).toUpperCase().padStart(2, "0");
+
+export function topicToSubject(topic: string): string {
+  return topic.split("/").map(level => level === "#" ? ">" : level === "+" ? "*"
+    : level === "*" || level === ">" ? escaped(level)
+    : level.replaceAll(".", "//").replace(/[^!-~\u0080-\uFFFF]/g, escaped) || "/").join(".");
+}
+
+// Undefined for a subject that no topic maps to.
+export function subjectToTopic(subject: string): string | undefined {
+  const topic = subject.split(".").map(token => token === ">" ? "#" : token === "*" ? "+"
+    : token === "/" ? "" : token.replace(/\/\/|\/%([0-9A-F]{2})/g,
+      (_, code?: string) => code ? String.fromCharCode(parseInt(code, 16)) : ".")).join("/");
+  return topicToSubject(topic) === subject && !/[+#]/.test(subject) ? topic : undefined;
+}
+
+// The name to show for a subject or filter. The server's own subjects stay as they are.
+export const nameOf = (subject: string): string =>
+  showsTopics() && !subject.startsWith("$") && subjectToTopic(subject) || subject;
+
+// True for a text that makes no sense as a subject, or that has levels while topics are shown.
+export const isTopic = (text: string): boolean =>
+  !natsWildcard.test(text) && !/\/%[0-9A-F]{2}/.test(text) &&
+  (mqttWildcard.test(text) || /\s/.test(text) || (showsTopics() && text.includes("/")));
+
+// The subject for what a person has typed into an input that began with nameOf(`before`).
+export function subjectOf(typed: string, before = ""): string {
+  if (typed === nameOf(before)) return before;
+  const text = typed.trim();
+  return isTopic(text) ? topicToSubject(text) : text;
+}
+
+export function matches(pattern: string, subject: string): boolean {
+  const tokens = subject.split(".");
+  const wanted = pattern.split(".");
+  return (wanted.at(-1) === ">" ? tokens.length >= wanted.length : tokens.length === wanted.length)
+    && wanted.every((each, at) => each === ">" || each === "*" || each === tokens[at]);
+}
