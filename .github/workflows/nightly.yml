@@ -16,6 +16,7 @@ jobs:
       fail-fast: false
       matrix:
         include:
+          - {name: fresh, command: ./dev fresh 12}
           - {name: fuzz, command: ./dev fuzz all --minutes 4}
           - {name: seeds, command: ./dev seeds "$GITHUB_RUN_NUMBER"}
           - {name: asan, command: ./dev sanitize address}

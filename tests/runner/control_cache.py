@@ -38,7 +38,8 @@ class ControlCache:
     def stamp(self, test: Test) -> Path | None:
         """None for a test that is never cached. Some control tests use Rubus as their client."""
         words = [*test.command, *test.environment]
-        if "control" not in test.labels or any(map(RUBUS_PROGRAM.search, words)):
+        if ("control" not in test.labels or not test.command
+                or any(map(RUBUS_PROGRAM.search, words))):
             return None
         files = [Path(test.folder, word.rpartition("=")[2]) for word in words]
         key = [[word.replace(str(self.root), ".") for word in words], self.shared,

@@ -43,6 +43,13 @@ class Test:
     is_setup: bool = False
     skip_code: int | None = None
     skip_texts: Sequence[str] = ()
+    build: Path | None = None
+
+    def find_command(self) -> None:
+        """ctest lists no command while its program is missing, and a fixture may install that."""
+        if not self.command and self.build is not None:
+            listed = registered_tests(self.build, ["-R", f"^{re.escape(self.name)}$"])
+            self.command = next(each.command for each in listed if each.name == self.name)
 
     @property
     def is_background(self) -> bool:
@@ -71,7 +78,7 @@ def registered_tests(build: Path, selection: list[str]) -> Iterator[Test]:
             locks=given.get("RESOURCE_LOCK", ()), slots=given.get("PROCESSORS", 1),
             is_serial=given.get("RUN_SERIAL", False), is_setup="FIXTURES_SETUP" in given,
             skip_code=given.get("SKIP_RETURN_CODE"),
-            skip_texts=given.get("SKIP_REGULAR_EXPRESSION", ()))
+            skip_texts=given.get("SKIP_REGULAR_EXPRESSION", ()), build=build)
 
 
 @dataclass
@@ -100,6 +107,7 @@ class Run:
             cpu_s = math.ceil(test.timeout_s)
             prefix = [*IDLE_PRIORITY, "prlimit", f"--cpu={cpu_s}:{cpu_s + 1}", *prefix]
             self.limit_s += BACKGROUND_WAIT_S
+        test.find_command()
         command = test.command or ["sh", "-c", "echo 'its program is not built'; exit 1"]
         # Not a new session: Linux would give each session an equal share, whatever its priority.
         # A setup stays in the terminal's foreground group, where sudo can ask for a password.

@@ -49,6 +49,14 @@ class Verdicts(RunnerCase):
         self.assertIn("the reason", output)
         self.assertFalse((self.build / "ran").exists())
 
+    def test_a_fixture_may_install_the_program_of_a_test(self):
+        self.add("setup", "cp /bin/true {build}/installed", "FIXTURES_SETUP tools")
+        with (self.build / "CTestTestfile.cmake").open("a") as file:
+            file.write(f"add_test(user {self.build}/installed)\n"
+                       "set_tests_properties(user PROPERTIES FIXTURES_REQUIRED tools)\n")
+        code, output = self.run_all()
+        self.assertEqual((code, output.splitlines()[-1]), (0, "2 passed, 0 failed, 0 skipped"))
+
     def test_an_empty_selection_and_an_unknown_property_are_refused(self):
         self.add("inverted", "true", "WILL_FAIL TRUE")
         self.assertEqual(self.run_all("-R", "other")[0], 2)
