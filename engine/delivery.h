@@ -6,6 +6,7 @@
 // Invariant: between two fan-outs nothing waits here.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <functional>
 #include <string>
@@ -74,8 +75,21 @@ class Delivery {
     return (source.scope == LeaderScope::only || publish.has_headers || !publish.reply.empty()) &&
            pass_to_relay(account, source, publish);
   }
-  // One of them has more waiting than a reader that keeps up.
-  bool is_filling(const MatchResult& wanted) const;
+  // A reader among them, on any server, has more waiting than one that keeps up. Wider
+  // subscriptions than the reader's do not count.
+  bool is_filling(const MatchResult& wanted,
+                  const MessageSource& source = MessageSource::of_engine()) const;
+  // Counts output that reaches remote readers of `wanted` under another subject.
+  static void count_output(const MatchResult& wanted, std::size_t bytes);
+  // The path of a message that leaves `account` through an import. `departure` holds its nodes.
+  using Departure = std::array<VisitedPlace, 2>;
+  const VisitedPlace* leave(const Account& account, const MessageSource& source,
+                            std::string_view subject, Departure& departure) const;
+  // Whether the message has been on `subject` in this cluster's `account` before.
+  bool has_been_in(const Account& account, const MessageSource& source,
+                   std::string_view subject) const {
+    return source.path != nullptr && has_visited(source.path, place_of(account, subject));
+  }
   // A message that goes on in an account under a new name, as if published there: the account's
   // mappings apply once more.
   bool republish(Account& account, const MessageSource& source, RewrittenPublish& message);
@@ -116,6 +130,11 @@ class Delivery {
   static constexpr std::uint64_t check_interval = 256;
 
   void note_refused(const Account& account, std::string_view subject);
+  std::uint64_t place_of(const Account& account, std::string_view subject) const;
+  bool is_circling(const Account& account, const MessageSource& source, std::string_view subject);
+  bool fan_out_and_store(Account& account, const MessageSource& source,
+                         const PublishCommand& publish, const PublishCommand& shown,
+                         const MatchResult& wanted);
   void check_load(const MessageSource& source);
   void pause_if_closed(const MessageSource& source, std::uint64_t gate);
   bool fan_out_as(Account& account, const MessageSource& source, const PublishCommand& publish,
@@ -135,6 +154,7 @@ class Delivery {
   FanOutState state_;
   std::uint64_t refused_ = 0;  // messages whose origin may not use their subject
   Instant next_refusal_warning_;
+  Instant next_cycle_warning_;
 };
 
 }  // namespace rubus

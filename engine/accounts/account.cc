@@ -4,6 +4,7 @@
 #include "engine/accounts/service_responses.h"
 #include "engine/base/ensure.h"
 #include "engine/links/peer_links.h"
+#include "engine/routing/origin_rules.h"
 #include "engine/routing/service.h"
 #include "engine/routing/subject.h"
 
@@ -11,9 +12,18 @@ namespace rubus {
 
 namespace {
 
-bool is_leaf_wish(const Subscription& subscription) {
-  return subscription.kind == SubscriptionKind::peer &&
-         peer_kind_of(subscription) == ConnectionKind::leaf;
+// Clients, leaf nodes, streams and the server's inboxes receive what stream imports bring. Other
+// servers and shards have shadows of their own.
+bool receives_imports(const Subscription& subscription) {
+  if (subscription.kind != SubscriptionKind::service) {
+    return subscription.kind == SubscriptionKind::client ||
+           (subscription.kind == SubscriptionKind::peer &&
+            peer_kind_of(subscription) == ConnectionKind::leaf);
+  }
+  const ServiceKind kind = subscription.service->kind;
+  return kind == ServiceKind::inbox ||
+         ((kind == ServiceKind::stream || kind == ServiceKind::stand_in) &&
+          !is_jetstream_request(subscription.subject()));
 }
 
 }  // namespace
@@ -67,13 +77,9 @@ ServiceResponses& Account::responses(Accounts& accounts) {
   return *responses_;
 }
 
-// Wishes of clients and peers follow into the accounts that export what is wanted.
-void Account::follow_imports(Subscription& subscription) {
-  if (imports_->has_streams() &&
-      (subscription.kind == SubscriptionKind::client || is_leaf_wish(subscription) ||
-       (subscription.kind == SubscriptionKind::service &&
-        subscription.service->kind == ServiceKind::inbox))) {
-    imports_->add_shadows(subscription);
+void Account::renew_service_shadows() {
+  for (Subscription* at = importing_services_.first(); at != nullptr; at = at->owner_next) {
+    imports_->renew_shadows(*at);
   }
 }
 
@@ -93,8 +99,12 @@ void Account::insert(Subscription* subscription) {
   if (std::uint64_t* const counter = counter_of(*subscription); counter != nullptr) {
     ++*counter;
   }
-  if (imports_ != nullptr) [[unlikely]] {
-    follow_imports(*subscription);
+  if (subscription->kind == SubscriptionKind::service && receives_imports(*subscription)) {
+    subscription->owner_next = nullptr;
+    importing_services_.append(subscription);
+  }
+  if (imports_ != nullptr && imports_->has_streams() && receives_imports(*subscription)) {
+    imports_->add_shadows(*subscription);
   }
   if (interest_ != nullptr) {
     count(*subscription, 1);
@@ -109,6 +119,9 @@ void Account::remove(Subscription* subscription) {
     ensure(*counter > 0, "what is removed was counted");
     --*counter;
   }
+  if (subscription->kind == SubscriptionKind::service && receives_imports(*subscription)) {
+    importing_services_.unlink(subscription);
+  }
   if (subscription->shadows != nullptr) [[unlikely]] {
     AccountImports::drop_shadows(*subscription);
   }
@@ -117,16 +130,16 @@ void Account::remove(Subscription* subscription) {
   }
 }
 
-void Account::conceal(const Subscription& subscription) {
-  if (interest_ != nullptr) {
-    count(subscription, -1);
+void Account::set_concealed(Subscription& subscription, bool is_concealed) {
+  ensure(subscription.is_concealed != is_concealed, "interest is withdrawn or restored once");
+  for (const Shadow* shadow = subscription.shadows; shadow != nullptr; shadow = shadow->next) {
+    shadow->exporter->set_concealed(*shadow->subscription, is_concealed);
   }
-}
-
-void Account::reveal(const Subscription& subscription) {
+  subscription.is_concealed = false;
   if (interest_ != nullptr) {
-    count(subscription, 1);
+    count(subscription, is_concealed ? -1 : 1);
   }
+  subscription.is_concealed = is_concealed;
 }
 
 namespace {
@@ -210,6 +223,9 @@ void Account::join(PeerLinks& links) {
 }
 
 void Account::count(const Subscription& subscription, std::int64_t delta) {
+  if (subscription.is_concealed) {
+    return;
+  }
   const std::int64_t weight = subscription.is_queue() ? subscription.weight : 1;
   links_->on_change(*this, interest_->add(subscription, side_of(subscription), delta * weight));
 }

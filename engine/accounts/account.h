@@ -40,8 +40,7 @@ class Account {
   void insert(Subscription* subscription);
   // One that is there stays, and what arrives is still its own, but no other server hears of it any
   // more; or hears of it again.
-  void conceal(const Subscription& subscription);
-  void reveal(const Subscription& subscription);
+  void set_concealed(Subscription& subscription, bool is_concealed);
   void remove(Subscription* subscription);
   // Of a peer's queue subscription.
   void reweigh(Subscription* subscription, std::uint32_t weight);
@@ -58,6 +57,8 @@ class Account {
   // What it takes from other accounts; null: nothing so far.
   AccountImports* imports() const { return imports_.get(); }
   AccountImports& make_imports(Accounts& accounts);
+  // The server's own subscriptions follow the imports as they are now.
+  void renew_service_shadows();
   // Answers that its services owe other accounts; made with the first.
   ServiceResponses& responses(Accounts& accounts);
   ServiceResponses* known_responses() const { return responses_.get(); }
@@ -124,7 +125,6 @@ class Account {
   void count(const Subscription& subscription, std::int64_t delta);
   // Which of the two below counts it; null: neither.
   std::uint64_t* counter_of(const Subscription& subscription);
-  void follow_imports(Subscription& subscription);
   std::size_t pending_responses() const;
 
   std::string name_;
@@ -136,7 +136,8 @@ class Account {
   std::unique_ptr<AccountImports> imports_;
   std::unique_ptr<ServiceResponses> responses_;
   SortedMap<std::uint32_t, std::uint64_t> connections_elsewhere_;  // by shard
-  std::vector<Subscription*> mapped_;  // sources of mappings, counted as interest, not indexed
+  std::vector<Subscription*> mapped_;      // sources of mappings, counted as interest, not indexed
+  OwnedSubscriptions importing_services_;  // of streams and inboxes
   std::uint64_t inserts_ = 0;
   std::uint64_t removes_ = 0;
   std::uint64_t sibling_wishes_ = 0;  // of those in the index

@@ -8,6 +8,8 @@
 #include "engine/accounts/service_step.h"
 #include "engine/base/ensure.h"
 #include "engine/delivery.h"
+#include "engine/routing/crossing_rules.h"
+#include "engine/routing/origin_rules.h"
 #include "engine/routing/subject.h"
 #include "engine/trace/message_trace.h"
 #include "engine/wire/header_edit.h"
@@ -17,6 +19,7 @@ namespace rubus {
 namespace {
 
 constexpr std::string_view acknowledgement_prefix = "$JS.ACK.";
+constexpr std::string_view plain_api_prefix = "$JS.API.";
 
 bool has_problem(const std::vector<ImportProblem>& problems, bool is_service, std::size_t at) {
   return std::any_of(problems.begin(), problems.end(), [=](const ImportProblem& problem) {
@@ -41,6 +44,9 @@ AccountImports::~AccountImports() {
   ensure(shadows_.empty(), "shadows leave with the wishes they belong to");
   for (const std::unique_ptr<Requests>& each : services_) {
     Subscription::destroy(each->subscription);
+    if (each->in_domain != nullptr) {
+      Subscription::destroy(each->in_domain);
+    }
   }
 }
 
@@ -63,6 +69,7 @@ void AccountImports::set(const AccountOptions& options, const std::vector<Import
     }
   }
   drop_services(before);
+  add_domain_subjects();
   imports_jetstream_api_ = !importer_.is_system() && !options.jetstream.has_value() &&
                            std::any_of(services_.begin(), services_.end(), [](const auto& each) {
                              return subject_matches(each->rule.here(), "$JS.API.INFO");
@@ -100,10 +107,33 @@ void AccountImports::add_service(const ServiceImport& import) {
   services_.push_back(std::move(made));
 }
 
+// "$JS.<own domain>.API." means "$JS.API.", unless an import takes those subjects by that name.
+void AccountImports::add_domain_subjects() {
+  const std::string prefix = own_domain_prefix(*accounts_.step.options);
+  for (const std::unique_ptr<Requests>& each : services_) {
+    if (prefix.empty() || !each->rule.here().starts_with(plain_api_prefix)) {
+      continue;
+    }
+    const std::string subject = prefix + each->rule.here().substr(plain_api_prefix.size());
+    each->in_domain = Subscription::create_for_service(&each->service, subject);
+    importer_.insert(each->in_domain);
+  }
+}
+
+bool AccountImports::is_imported_by_name(std::string_view subject) const {
+  return std::ranges::any_of(services_, [subject](const auto& each) {
+    return subject_matches(each->rule.here(), subject);
+  });
+}
+
 void AccountImports::drop_services(std::size_t count) {
   for (std::size_t at = 0; at < count; ++at) {
-    importer_.remove(services_[at]->subscription);
-    Subscription::destroy(services_[at]->subscription);
+    for (Subscription* const each : {services_[at]->subscription, services_[at]->in_domain}) {
+      if (each != nullptr) {
+        importer_.remove(each);
+        Subscription::destroy(each);
+      }
+    }
   }
   services_.erase(services_.begin(), services_.begin() + static_cast<std::ptrdiff_t>(count));
   for (std::size_t at = 0; at < services_.size(); ++at) {
@@ -113,8 +143,10 @@ void AccountImports::drop_services(std::size_t count) {
 
 void AccountImports::count_interest(Account& joined) const {
   for (const std::unique_ptr<Requests>& each : services_) {
-    if (&importer_ == &joined) {
-      joined.count_interest(*each->subscription);
+    for (const Subscription* const subscription : {each->subscription, each->in_domain}) {
+      if (&importer_ == &joined && subscription != nullptr) {
+        joined.count_interest(*subscription);
+      }
     }
   }
   for (const std::unique_ptr<Shadow>& shadow : shadows_) {
@@ -142,6 +174,10 @@ void AccountImports::add_shadows(Subscription& original) {
     shadow.place = shadows_.size() - 1;
     shadow.subscription =
         Subscription::create_shadow(&shadow, original.session, *wish, original.queue());
+    shadow.subscription->is_concealed = original.is_concealed;
+    shadow.subscription->is_observer = original.is_observer;
+    shadow.subscription->is_for_stream =
+        original.kind == SubscriptionKind::service && original.service->kind != ServiceKind::inbox;
     original.shadows = &shadow;
     exporter->insert(shadow.subscription);
   }
@@ -186,10 +222,30 @@ bool AccountImports::asks(const Account& exporter, std::string_view exported) co
   });
 }
 
+std::optional<ServiceResponses::Key> AccountImports::redirect_reply(const Requests& asked,
+                                                                    RewrittenPublish& message) {
+  const std::string_view reply = message.command().reply;
+  if (reply.empty() || reply.starts_with(acknowledgement_prefix)) {
+    return std::nullopt;
+  }
+  const MessageOrigin origin = message.command().origin;
+  ServiceResponses& responses = asked.exporter->responses(accounts_);
+  const ServiceResponses::Key key =
+      responses.expect(importer_, reply, origin.is_reply_restricted, asked.terms);
+  message.set_origin({origin.kind, false});
+  const Options& options = *accounts_.step.options;
+  // The longer subject must still fit a control line.
+  const bool names_requester = (options.shard.index != 0 || options.cluster.enabled) &&
+                               is_pull_request(message.command()) && is_valid_literal(reply) &&
+                               reply.size() + 2 * importer_.name().size() <= 512;
+  message.set_reply(names_requester ? responses.subject_naming_requester(key)
+                                    : responses.subject_of(key));
+  return key;
+}
+
 bool AccountImports::on_request(std::uint32_t number, const MessageSource& source,
                                 const PublishCommand& publish) {
-  // Other servers and shards have the same imports, and saw to it where the message was published.
-  if (source.kind == ConnectionKind::route || source.kind == ConnectionKind::sibling) {
+  if (!runs_imports(source)) {
     return false;
   }
   ensure(number < services_.size(), "a service import has its place");
@@ -199,21 +255,16 @@ bool AccountImports::on_request(std::uint32_t number, const MessageSource& sourc
     return false;
   }
   RewrittenPublish message(publish);
-  message.set_subject(asked.rule.there_of(publish.subject));
-  std::optional<ServiceResponses::Key> key;
-  const std::string_view reply = publish.reply;
-  if (!reply.empty() && reply.substr(0, acknowledgement_prefix.size()) != acknowledgement_prefix) {
-    ServiceResponses& responses = exporter.responses(accounts_);
-    key = responses.expect(importer_, reply, publish.origin.is_reply_restricted, asked.terms);
-    message.set_origin({publish.origin.kind, false});
-    const Options& options = *accounts_.step.options;
-    // The longer subject must still fit a control line.
-    const bool names_requester = (options.shard.index != 0 || options.cluster.enabled) &&
-                                 is_pull_request(message.command()) && is_valid_literal(reply) &&
-                                 reply.size() + 2 * importer_.name().size() <= 512;
-    message.set_reply(names_requester ? responses.subject_naming_requester(*key)
-                                      : responses.subject_of(*key));
+  if (asked.in_domain == nullptr || publish.subject.starts_with(plain_api_prefix)) [[likely]] {
+    message.set_subject(asked.rule.there_of(publish.subject));
+  } else if (!is_imported_by_name(publish.subject)) {
+    message.set_subject(asked.rule.there_of(
+        std::string(plain_api_prefix).append(api_operation_of(publish.subject))));
+  } else {
+    return false;
   }
+  const std::string_view reply = publish.reply;
+  const std::optional<ServiceResponses::Key> key = redirect_reply(asked, message);
   RequestInfo info = info_for(asked, source);
   info.reply =
       reply.ends_with(fast_batch_suffix) ? std::string(reply) : imported_fast_batch_reply(publish);
@@ -238,6 +289,13 @@ bool AccountImports::on_request(std::uint32_t number, const MessageSource& sourc
   MessageSource onward = MessageSource::of_engine();
   onward.client = source.client;
   onward.via = &step;
+  onward.hub_copy = source.hub_copy == HubCopy::each ? HubCopy::each : HubCopy::none;
+  Delivery::Departure departure;
+  onward.path = accounts_.delivery.leave(importer_, source, publish.subject, departure);
+  // Only a request that an import has sent here can be on a cycle.
+  if (source.hub != 0 && mentions_request_info(publish.body.substr(0, publish.header_size))) {
+    onward.hub = source.hub;
+  }
   onward.trace = source.trace;
   const bool is_taken = accounts_.delivery.republish(exporter, onward, message);
   if (!is_taken && is_measured) {

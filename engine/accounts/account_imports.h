@@ -1,8 +1,8 @@
 // AccountImports: what one account takes from others, at work.
 //
-// Streams: each wish of a client or leaf node in this account that meets an import gets a shadow, a
-// subscription in the exporting account, which leaves together with it; messages are delivered to
-// the original under their name here and count against its maximum.
+// Streams: each subscription of a client, leaf node or stream in this account that meets an import
+// gets a shadow, a subscription in the exporting account, which leaves together with it; messages
+// are delivered to the original under their name here and count against its maximum.
 // Services: a subscription of kind `service` per import; a matching message goes on in the
 // exporting account with a reply of its own (ServiceResponses) and word of who asks.
 // Invariants: a shadow's original lives in the importing account and is linked to all its shadows;
@@ -13,6 +13,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "engine/accounts/import_check.h"
@@ -23,7 +24,7 @@
 #include "engine/routing/message_source.h"
 #include "engine/routing/service.h"
 #include "engine/seam/options.h"
-#include "engine/wire/publish_command.h"
+#include "engine/wire/rewritten_publish.h"
 
 namespace rubus {
 
@@ -81,11 +82,18 @@ class AccountImports {
     Subscription* subscription = nullptr;
     bool allows_trace = false;
     std::unique_ptr<const ServiceExport> measured = {};  // null without latency metrics
+    Subscription* in_domain =
+        nullptr;  // for an import of the API: the same under the domain's prefix
   };
 
   static void drop(Shadow* first);
   void erase(const Shadow& shadow);
   void add_service(const ServiceImport& import);
+  void add_domain_subjects();
+  bool is_imported_by_name(std::string_view subject) const;
+  // Returns the entry that leads the response back, if the request expects one.
+  std::optional<ServiceResponses::Key> redirect_reply(const Requests& asked,
+                                                      RewrittenPublish& message);
   void drop_services(std::size_t count);
   RequestInfo info_for(const Requests& asked, const MessageSource& source) const;
 

@@ -7,6 +7,7 @@
 #include "engine/accounts/import_check.h"
 #include "engine/accounts/system_accounts.h"
 #include "engine/base/text_number.h"
+#include "engine/routing/origin_rules.h"
 #include "engine/text/quoted.h"
 
 namespace rubus {
@@ -167,12 +168,14 @@ void Accounts::set_up(Account& account, const std::vector<AccountOptions>& check
   account.trace_sampling = own.trace_sampling;
   account.tell_connections();
   std::vector<MappingOptions> mappings = own.mappings;
-  if (const JetstreamOptions& jetstream = step.options->jetstream;
-      jetstream.enabled && !jetstream.domain.empty() && !account.is_system()) {
+  if (const std::string prefix = own_domain_prefix(*step.options);
+      !prefix.empty() && !account.is_system()) {
     // A client writes to a bucket of another domain under that domain's API prefix.
-    const std::string source = "$JS." + jetstream.domain + ".API.$KV.>";
-    if (std::ranges::find(mappings, source, &MappingOptions::source) == mappings.end()) {
-      mappings.push_back({source, {{"$KV.>", 100, {}}}});
+    for (const char* const bucket : {"$KV.>", "$OBJ.>"}) {
+      const std::string source = prefix + bucket;
+      if (std::ranges::find(mappings, source, &MappingOptions::source) == mappings.end()) {
+        mappings.push_back({source, {{bucket, 100, {}}}});
+      }
     }
   }
   account.set_mappings(mappings, step.cluster_name);
@@ -188,6 +191,7 @@ void Accounts::set_up(Account& account, const std::vector<AccountOptions>& check
     return;
   }
   account.make_imports(*this).set(own, own_problems, std::move(text));
+  account.renew_service_shadows();
   if (imports != nullptr) {
     forget_answers(account);
   }

@@ -2,6 +2,8 @@
 #include "engine/client/client_session.h"
 
 #include "engine/base/ensure.h"
+#include "engine/base/text_number.h"
+#include "engine/routing/audience.h"
 #include "engine/wire/flow_control.h"
 
 namespace rubus {
@@ -221,6 +223,12 @@ void ClientSession::close(CloseReason reason, bool after_flush) {
   phase_ = Phase::closing;
   login_.cancel();
   finish_close(reason, after_flush);
+}
+
+std::string ClientSession::observer_queue(std::string_view sid) const {
+  const std::uint64_t id =
+      hash_of(sid, hash_of(context_.step.options->identity.server_id, number().value));
+  return std::string(observer_queue_prefix) + number_text(id);
 }
 
 void ClientSession::drop_subscriptions() {

@@ -120,7 +120,8 @@ class ClientSession : public ClientConnection {
   [[gnu::noinline]] bool deliver_bare(Subscription& subscription, const PublishCommand& publish,
                                       const ClientConnection* from);
   [[gnu::noinline]] void note_delivery(std::string_view reply);
-  void on_subscribe(const SubscribeCommand& command);
+  void on_subscribe(SubscribeCommand command);
+  std::string observer_queue(std::string_view sid) const;
   bool may_subscribe(const SubscribeCommand& command);
   void on_unsubscribe(const UnsubscribeCommand& command);
   void on_ping();

@@ -387,12 +387,14 @@ bool ClientSession::may_subscribe(const SubscribeCommand& command) {
   return false;
 }
 
-void ClientSession::on_subscribe(const SubscribeCommand& command) {
+void ClientSession::on_subscribe(SubscribeCommand command) {
   if (traces()) [[unlikely]] {
     trace_in("SUB", parser_.argument());
   }
   wire_.keepalive.on_input(context_.step.now);
   const Limits& limits = context_.step.options->limits;
+  const std::string own_queue = connect_.is_observer ? observer_queue(command.sid) : "";
+  command.queue = connect_.is_observer ? own_queue : command.queue;
   if (account_ == nullptr || !may_subscribe(command)) {
     return;
   }

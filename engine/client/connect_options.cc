@@ -49,12 +49,13 @@ bool merge_connect_options(std::string_view json, ConnectOptions& options) {
   std::string unused;
   Credentials& given = options.credentials;
   // Keys that are checked for their type though their value decides nothing go to `unused`.
-  const std::array<Field, 20> fields = {{
+  const std::array<Field, 21> fields = {{
       {"verbose", &options.verbose, nullptr, nullptr},
       {"pedantic", &options.pedantic, nullptr, nullptr},
       {"echo", &options.echo, nullptr, nullptr},
       {"headers", &options.headers, nullptr, nullptr},
       {"no_responders", &options.no_responders, nullptr, nullptr},
+      {"rubus_observer", &options.is_observer, nullptr, nullptr},
       {"tls_required", &tls_required, nullptr, nullptr},
       {"new_account", &options.new_account, nullptr, nullptr},
       {"protocol", nullptr, nullptr, &options.protocol},

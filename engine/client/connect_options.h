@@ -19,6 +19,7 @@ struct ConnectOptions {
   bool echo = true;
   bool headers = false;
   bool no_responders = false;
+  bool is_observer = false;  // rubus_observer: see engine/routing/audience.h
   std::int64_t protocol = 0;
   std::string name;
   std::string lang;

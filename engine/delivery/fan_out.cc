@@ -5,11 +5,13 @@
 #include "engine/accounts/service_latency.h"
 #include "engine/client/client_session.h"
 #include "engine/delivery.h"
+#include "engine/delivery/imported_origin.h"
 #include "engine/delivery/stored_subject.h"
 #include "engine/delivery/traced_delivery.h"
 #include "engine/mqtt/session.h"
 #include "engine/peer/peer_link.h"
 #include "engine/peer/route_backlog.h"
+#include "engine/routing/audience.h"
 #include "engine/routing/inbox_service.h"
 #include "engine/routing/origin_rules.h"
 #include "engine/routing/reply_address.h"
@@ -30,10 +32,10 @@ struct FanOut {
   const MessageSource& source;
   const PublishCommand& publish;  // as peers are told of it
   const PublishCommand& shown;    // as clients see it
-  Tracer* tracer;
+  const Delivery& delivery;
 
   bool is_traced() const { return source.trace != nullptr; }
-  TracedDelivery traced() const { return {*tracer, source}; }
+  TracedDelivery traced() const { return {*delivery.tracer, source}; }
 };
 
 bool is_filling(const StepContext& context, const Wire& wire) {
@@ -58,21 +60,25 @@ bool has_room(const FanOut& fan, const ClientConnection& to) {
   return true;
 }
 
-// A stream import leaves the reply subject as it is, though the publisher may publish nothing in
-// the importing account.
-MessageOrigin imported_origin(const PublishCommand& publish) {
-  return {publish.origin.kind, !publish.reply.empty() && (publish.origin.is_reply_restricted ||
-                                                          !is_server_reply(publish.reply))};
+// The reader of the server's own output may be slow, wherever it is.
+void count_if_output(const FanOut& fan, Subscription& remote) {
+  if (fan.publish.origin.kind <= OriginKind::output) {
+    remote.peer->readers.count(remote, fan.publish.total_size + fan.publish.reply.size());
+  }
 }
 
 // However many wishes behind it want the message, a link gets it once, with all the groups that it
 // shall serve.
 bool offer_imported(const FanOut& fan, const Shadow& shadow, std::string_view subject) {
-  const Subscription& original = *shadow.original;
+  Subscription& original = *shadow.original;
   PeerLink& link = *original.peer;
-  if (!link.may_take(fan.source, original, subject)) {
+  // The hub has chosen a server for each queue group as well.
+  const bool is_for_another_server =
+      link.role.is_spoke && !original.is_queue() && fan.source.hub_copy == HubCopy::other;
+  if (is_for_another_server || !link.may_take_imported(fan.source, original, subject)) {
     return false;
   }
+  count_if_output(fan, original);
   std::vector<FanOutState::Imported>& waiting = fan.state.imported;
   auto place = std::find_if(waiting.begin(), waiting.end(), [&](const auto& each) {
     return each.link == &link && each.subject == subject;
@@ -93,11 +99,16 @@ bool offer_imported(const FanOut& fan, const Shadow& shadow, std::string_view su
 // Apart, so that others do not pay for the room that a rewritten message needs.
 [[gnu::noinline]] bool offer_shadow(const FanOut& fan, const Subscription& subscription) {
   // What came through a service import reaches no stream import.
-  if ((subscription.session != nullptr && !has_room(fan, *subscription.session)) ||
-      fan.source.via != nullptr) {
+  if (subscription.is_for_stream || fan.source.via != nullptr ||
+      (subscription.session != nullptr && !has_room(fan, *subscription.session))) {
     return false;
   }
   const Shadow& shadow = *subscription.shadow;
+  if (fan.source.path != nullptr &&
+      fan.delivery.has_been_in(shadow.home->importer(), fan.source,
+                               shadow.rule->here_of(fan.publish.subject))) {
+    return false;
+  }
   Subscription& original = *shadow.original;
   if (original.kind == SubscriptionKind::client && &fan.shown != &fan.publish) {
     // The import renames the delivery subject, not the subject of the stored message.
@@ -141,10 +152,11 @@ bool offer(const FanOut& fan, Subscription& subscription) {
   if (subscription.kind != SubscriptionKind::shadow) {
     return fan.traced().to_client(subscription, fan.shown, has_room(fan, *subscription.session));
   }
-  if (fan.source.via != nullptr) {
+  const Shadow& shadow = *subscription.shadow;
+  if (fan.source.via != nullptr ||
+      (subscription.is_for_stream && shadow.original->service->kind == ServiceKind::stand_in)) {
     return false;
   }
-  const Shadow& shadow = *subscription.shadow;
   RewrittenPublish message(fan.publish);
   message.set_subject(shadow.rule->here_of(fan.publish.subject));
   message.set_origin(imported_origin(fan.publish));
@@ -255,6 +267,7 @@ bool offer_remote(const FanOut& fan, const QueueMatch& queue, Choice wanted, std
     if (place < remote->weight) {
       choose_link(fan, *remote->peer);
       remote->peer->add_queue(queue.name);
+      count_if_output(fan, *remote);
       fan.step.reached.mark(Reached::queue_served_remotely);
       return true;
     }
@@ -301,6 +314,23 @@ bool offer_queue(const FanOut& fan, const QueueMatch& queue) {
     }
   }
   return offer_last(fan, queue);
+}
+
+bool offer_queues(const FanOut& fan, const MatchResult& wanted) {
+  std::size_t served = 0;
+  sort_queues(fan);
+  for (const QueueMatch& queue : wanted.queues) {
+    if (!is_observer_queue(queue.name)) [[likely]] {
+      served += offer_queue(fan, queue) ? 1 : 0;
+    } else if (is_shown_to_observers(fan.publish)) {
+      offer_queue(fan, queue);
+    }
+  }
+  if (!fan.source.queues.empty()) {
+    fan.step.reached.mark(served == fan.source.queues.size() ? Reached::queue_from_route
+                                                             : Reached::queue_member_missing);
+  }
+  return served > 0;
 }
 
 // A sibling is never given up, so what fills it has to wait, be it a client or another server.
@@ -357,6 +387,9 @@ void send_over_links(const FanOut& fan, const LeaderChoice& leader) {
 [[gnu::noinline]] void send_imported(const FanOut& fan) {
   RewrittenPublish message(fan.publish);
   message.set_origin(imported_origin(fan.publish));
+  Delivery::Departure departure;
+  MessageSource source = fan.source;
+  source.path = fan.delivery.leave(fan.account, fan.source, fan.publish.subject, departure);
   for (const FanOutState::Imported& each : fan.state.imported) {
     if (is_filling(fan.step, each.link->wire)) [[unlikely]] {
       slow_down(fan, *each.link);
@@ -366,9 +399,10 @@ void send_over_links(const FanOut& fan, const LeaderChoice& leader) {
     }
     message.set_subject(each.subject);
     if (fan.is_traced()) {
-      fan.traced().to_importing_leaf(*each.link, fan.account, message.command(), each.allows_trace);
+      TracedDelivery(*fan.delivery.tracer, source)
+          .to_importing_leaf(*each.link, fan.account, message.command(), each.allows_trace);
     } else {
-      each.link->forward(*each.importer, message.command(), fan.source);
+      each.link->forward(*each.importer, message.command(), source);
     }
   }
   fan.state.imported.clear();
@@ -429,7 +463,10 @@ bool Delivery::fan_out_as(Account& account, const MessageSource& source,
   if (account.is_system() && publish.subject.starts_with("$MQTT.")) [[unlikely]] {
     return pass_between_servers(account, source, publish, wanted);
   }
-  const FanOut fan{step_, state_, account, source, publish, shown, tracer};
+  if (wanted.has_imported_streams && source.imported_streams == ImportedStreams::due) [[unlikely]] {
+    return fan_out_and_store(account, source, publish, shown, wanted);
+  }
+  const FanOut fan{step_, state_, account, source, publish, shown, *this};
   state_.asked += wanted.plain.size();
   const LeaderChoice leader = wanted.services.empty() || leaders == nullptr
                                   ? LeaderChoice()
@@ -442,21 +479,14 @@ bool Delivery::fan_out_as(Account& account, const MessageSource& source,
       if (remote->peer->may_take(source, *remote, publish.subject)) {
         choose_link(fan, *remote->peer);
         taken = taken || !remote->is_observer || publish.reply.empty();
-        if (const std::optional<GateId> gate = remote->peer->windows.count(*remote, publish)) {
+        count_if_output(fan, *remote);
+        if (const std::optional<GateId> gate =
+                remote->peer->windows.count(*remote, publish, wanted.has_imported_streams)) {
           pause_if_closed(source, *gate);
         }
       }
     }
-    std::size_t served = 0;
-    sort_queues(fan);
-    for (const QueueMatch& queue : wanted.queues) {
-      served += offer_queue(fan, queue) ? 1 : 0;
-    }
-    taken = taken || served > 0;
-    if (!source.queues.empty()) {
-      step_.reached.mark(served == source.queues.size() ? Reached::queue_from_route
-                                                        : Reached::queue_member_missing);
-    }
+    taken = offer_queues(fan, wanted) || taken;
     send_over_links(fan, leader);
     if (is_timed_reply(publish.subject)) [[unlikely]] {
       latency->on_remote_response(account, source, publish.subject);
@@ -543,6 +573,9 @@ bool Delivery::hand_out(Account& account, std::string_view target, const Publish
 
 bool Delivery::pass_on(Account& account, const MessageSource& source, const PublishCommand& publish,
                        const MatchResult& wanted) {
+  if (source.path != nullptr && is_circling(account, source, publish.subject)) [[unlikely]] {
+    return false;
+  }
   if (is_timed_reply(publish.reply) && source.peer != nullptr &&
       source.kind != ConnectionKind::leaf) [[unlikely]] {
     latency->on_remote_request(account, publish.reply, wanted);
@@ -555,29 +588,6 @@ bool Delivery::pass_on(Account& account, const MessageSource& source, const Publ
   stored.set_subject(std::string(publish.reply.substr(at + 1)));
   stored.set_reply(std::string(publish.reply.substr(0, at)));
   return fan_out_as(account, source, publish, stored.command(), wanted);
-}
-
-bool Delivery::is_filling(const MatchResult& wanted) const {
-  constexpr std::size_t waiting_max = std::size_t{8} << 20U;
-  const std::size_t most =
-      step_.memory.is_loaded()
-          ? std::size_t{16} << 10U
-          : std::min<std::size_t>(step_.memory.share(96, waiting_max),
-                                  static_cast<std::size_t>(step_.options->limits.max_pending) / 4);
-  const auto is_behind = [most](const Subscription* subscription) {
-    return subscription->kind == SubscriptionKind::peer
-               ? subscription->peer->wire.outbound().size() > most
-               : subscription->session != nullptr &&
-                     subscription->session->outbound().size() > most;
-  };
-  const auto are_all_behind = [&is_behind](const QueueMatch& queue) {
-    return queue.imported.empty() &&
-           std::all_of(queue.members.begin(), queue.members.end(), is_behind) &&
-           std::all_of(queue.remotes.begin(), queue.remotes.end(), is_behind);
-  };
-  return std::any_of(wanted.plain.begin(), wanted.plain.end(), is_behind) ||
-         std::any_of(wanted.peers.begin(), wanted.peers.end(), is_behind) ||
-         std::any_of(wanted.queues.begin(), wanted.queues.end(), are_all_behind);
 }
 
 }  // namespace rubus

@@ -24,6 +24,10 @@ bool Delivery::republish(Account& account, const MessageSource& source, Rewritte
       case MappingOutcome::unmapped:
         break;
       case MappingOutcome::mapped:
+        if (source.hub_copy == HubCopy::other) {
+          return false;  // the chosen server sends what it makes of the message
+        }
+        from.hub_copy = source.hub_copy == HubCopy::chosen ? HubCopy::mapped : source.hub_copy;
         if (source.trace != nullptr && source.via == nullptr) {
           source.trace->add_mapping(mapped);
         }
@@ -33,7 +37,7 @@ bool Delivery::republish(Account& account, const MessageSource& source, Rewritte
           message.set_origin({OriginKind::reply, message.command().origin.is_reply_restricted});
         }
         // The peer could not know which groups want the new subject.
-        from.all_queues = source.queues.empty();
+        from.all_queues = true;
         break;
       case MappingOutcome::lost:
         return false;

@@ -113,11 +113,6 @@ void JetStream::on_options() {
   if (state_ != State::off) {
     set_up_accounts();
   }
-  for (const auto& [number, host] : streams_.all()) {
-    if (host->sources() != nullptr) {
-      host->sources()->renew_imports();
-    }
-  }
 }
 
 void JetStream::listen(AccountStreams& streams) {

@@ -22,7 +22,7 @@ std::string host_and_port(std::string_view host, std::uint16_t port) {
 }  // namespace
 
 bool read_leaf_info(std::string_view json, LeafInfo& info) {
-  const std::array<JsonField, 26> fields = {{{"server_id", &info.server_id},
+  const std::array<JsonField, 27> fields = {{{"server_id", &info.server_id},
                                              {"server_name", &info.server_name},
                                              {"version", &info.version},
                                              {"proto", &info.protocol},
@@ -46,6 +46,7 @@ bool read_leaf_info(std::string_view json, LeafInfo& info) {
                                              {"info_on_connect", &info.info_on_connect},
                                              {"rubus_origins", &info.message_origins},
                                              {"rubus_credit", &info.publish_credit},
+                                             {"rubus_paths", &info.message_paths},
                                              {"leafnode_urls", &info.leafnode_urls},
                                              {"ws_connect_urls", &info.websocket_urls}}};
   return read_json_fields(json, fields);
@@ -104,6 +105,7 @@ std::string leaf_info_line(const LeafInfo& info, const Options& options) {
   member.texts_if_any("ws_connect_urls", info.websocket_urls);
   member.truth_if_set("rubus_origins", info.message_origins);
   member.truth_if_set("rubus_credit", info.publish_credit);
+  member.truth_if_set("rubus_paths", info.message_paths);
   member.end();
   return line.append(" \r\n");
 }

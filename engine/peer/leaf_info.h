@@ -44,6 +44,7 @@ struct LeafInfo {
   // rubus_origins: in the answer to CONNECT, and then in an INFO of the leaf before its interest.
   bool message_origins = false;
   bool publish_credit = false;  // rubus_credit, told in the same way: see PublishWindows
+  bool message_paths = false;   // rubus_paths, likewise: PATH lines and ReaderWindows
 };
 
 struct LeafConnect {

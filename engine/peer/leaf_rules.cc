@@ -189,6 +189,14 @@ Permissions spoke_filter(const LeafRemote& remote, const LeafInfo& info) {
   return filter;
 }
 
+bool restricts_queues(const Permissions& filter) {
+  const auto names_queue = [](const std::string& entry) {
+    return entry.find_first_of(" \t") != std::string::npos;
+  };
+  return std::ranges::any_of(filter.subscribe_allow, names_queue) ||
+         std::ranges::any_of(filter.subscribe_deny, names_queue);
+}
+
 std::optional<SubjectFilter> import_told(const std::optional<Permissions>& user) {
   return user.has_value() ? told(user->subscribe_allow, user->subscribe_deny) : std::nullopt;
 }

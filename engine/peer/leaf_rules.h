@@ -52,6 +52,9 @@ Permissions hub_filter(const std::optional<Permissions>& user, const LeafConnect
 // What may cross a connection that this server dialed.
 Permissions spoke_filter(const LeafRemote& remote, const LeafInfo& info);
 
+// Whether the other end may be asked for a subject in some queue groups but not in others.
+bool restricts_queues(const Permissions& filter);
+
 // The user's rights as the leaf is told them in INFO; none where nothing is restricted.
 std::optional<SubjectFilter> import_told(const std::optional<Permissions>& user);
 std::optional<SubjectFilter> export_told(const std::optional<Permissions>& user);

@@ -134,9 +134,10 @@ void LeafSession::on_interest(const PeerInterest& said) {
     refuse(error);
     return;
   }
+  note_shared_domain(said.subject);
   // Messages to a wildcard are held against the rights one by one. Interest that only its queue
   // rules out is ignored instead: nats-server sends it, and would be closed again and again.
-  const bool is_refused = !link_.is_spoke && !is_loop_token && !has_wildcard(said.subject) &&
+  const bool is_refused = !link_.role.is_spoke && !is_loop_token && !has_wildcard(said.subject) &&
                           link_.filter != nullptr && !link_.filter->may_publish(said.subject) &&
                           !link_.filter->may_forward(said.subject, said.queue);
   if (is_refused && !is_dialed()) {
@@ -145,6 +146,22 @@ void LeafSession::on_interest(const PeerInterest& said) {
   }
   if (!link_.on_interest(said)) {
     link_.send_error("maximum subscriptions exceeded");
+  }
+}
+
+// Rubus listens on the whole prefix of its domain, and nats-server on each part of the API.
+void LeafSession::note_shared_domain(std::string_view subject) {
+  const std::string& prefix = link_.domain_prefix;
+  if (prefix.empty() || !subject.starts_with(prefix)) {
+    return;
+  }
+  subject.remove_prefix(prefix.size());
+  if ((subject == ">" || subject == "STREAM.>") && !std::exchange(has_shared_domain_, true)) {
+    link_.log(LogLevel::warning,
+              "Another JetStream behind this leaf connection also uses the domain " +
+                  in_quotes(context_.step.options->jetstream.domain) +
+                  ". Rubus does not extend a JetStream over leaf connections, so each side serves "
+                  "only its own streams. Give each side its own domain");
   }
 }
 
@@ -379,13 +396,13 @@ std::optional<ConnectionRecord> LeafSession::end_record(std::string_view why) co
 bool LeafSession::is_same_leaf(const LeafSession& other) const {
   return !link_.remote_name.empty() && link_.remote_name == other.link_.remote_name &&
          remote_cluster_ == other.remote_cluster_ && link_.account == other.link_.account &&
-         remote_account_ == other.remote_account_ && is_dialed() == other.is_dialed();
+         link_.remote_account == other.link_.remote_account && is_dialed() == other.is_dialed();
 }
 
 LeafRecord LeafSession::record(SubscriptionRoom* room) const {
   LeafRecord record;
-  record.is_spoke = link_.is_spoke;
-  record.is_isolated = link_.is_isolated;
+  record.is_spoke = link_.role.is_spoke;
+  record.is_isolated = link_.role.is_isolated;
   record.connection = link_.record(room);
   ConnectionRecord& shown = record.connection;
   shown.user = is_dialed() || !user_name_.empty()

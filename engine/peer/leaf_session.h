@@ -103,6 +103,7 @@ class LeafSession {
   void on_ending(PeerResult result);
   void on_interest(const PeerInterest& said);
   void on_no_interest(const PeerInterest& said);
+  void note_shared_domain(std::string_view subject);
   bool closes_loop(std::string_view subject);
   void on_message(const PeerMessage& message);
   void on_error(std::string_view text);
@@ -143,13 +144,13 @@ class LeafSession {
   MemoryCharge transport_memory_{context_.step.memory, MemoryUse::clients};
   Phase phase_ = Phase::awaiting_connect;
   bool is_counted_ = false;                               // in its account
+  bool has_shared_domain_ = false;                        // and has warned of it
   CloseReason reason_ = CloseReason::protocol_violation;  // set before close() where it is not that
   std::optional<Duration> redial_delay_;
 
   LeafConnect connect_;  // accepted: what the peer said
   LeafInfo info_;        // dialed: what the hub said
   std::string remote_cluster_;
-  std::string remote_account_;
   std::string user_name_;
   std::shared_ptr<const TlsFacts> tls_facts_;
   Login login_;                          // of an accepted connection

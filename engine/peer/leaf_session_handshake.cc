@@ -6,6 +6,7 @@
 #include "engine/peer/leaf_table.h"
 #include "engine/peer/link_event.h"
 #include "engine/peer/peer_tls.h"
+#include "engine/routing/origin_rules.h"
 #include "engine/text/quoted.h"
 
 namespace rubus {
@@ -150,6 +151,11 @@ void LeafSession::refuse_over_account_limit() {
 
 void LeafSession::limit(const Permissions& filter, const Permissions& inbound) {
   link_.filter = std::make_unique<PermissionSet>(filter);
+  if (link_.role.is_spoke && context_.step.options->cluster.enabled && !restricts_queues(filter)) {
+    // By account, because the hub's stream imports carry the group into other accounts.
+    link_.cluster_queue = "_cluster_." + number_text(subject_space_id(context_.step.cluster_name,
+                                                                      link_.account->name()));
+  }
   const bool is_limited = !inbound.publish_allow.empty() || !inbound.publish_deny.empty() ||
                           inbound.responses.has_value();
   link_.inbound = is_limited ? std::make_unique<PermissionSet>(inbound) : nullptr;
@@ -160,8 +166,9 @@ void LeafSession::join() {
   apply_account_limits();
   link_.wire.disarm(TimerKind::authentication);
   link_.wire.disarm(TimerKind::handshake);
-  link_.origin = context_.links.acquire_origin(remote_cluster_);
-  ensure(link_.origin != 0, "a leaf connection has an origin");
+  link_.role.origin = context_.links.acquire_origin(remote_cluster_);
+  ensure(link_.role.origin != 0, "a leaf connection has an origin");
+  link_.domain_prefix = own_domain_prefix(*context_.step.options);
   ++link_.account->leafnodes;
   is_counted_ = true;
   record_link_event(context_.step, EventKind::leaf_up, link_);
@@ -172,7 +179,7 @@ void LeafSession::join() {
   link_.send("LS+ " + table_.loop_subject(*link_.account) + "\r\n");
   link_.wire.arm_ping(std::min(context_.step.options->leaf.ping_interval, first_ping_max));
   table_.on_joined(*this);
-  context_.tell_counted(link_.account->name());
+  context_.tell_connected(record(nullptr).connection);
 }
 
 // A connection keeps its account and rights until the configuration no longer has them.
@@ -281,13 +288,13 @@ void LeafSession::answer_connect(const std::optional<Permissions>& rights) {
   link_.remote_id = connect_.server_id;
   link_.remote_name = connect_.name;
   remote_cluster_ = origin_of(connect_.cluster, connect_.name, connect_.server_id);
-  remote_account_ = connect_.remote_account;
+  link_.remote_account = connect_.remote_account;
   table_.replace_older(*this);
   LeafInfo info = greeting();
   info.nonce.clear();
   info.compression.clear();
   info.connect_info = true;
-  info.message_origins = info.publish_credit = true;
+  info.message_origins = info.publish_credit = info.message_paths = true;
   info.remote_account = link_.account->name();
   info.account_is_system = link_.account->is_system();
   info.import_filter = import_told(rights);
@@ -297,8 +304,8 @@ void LeafSession::answer_connect(const std::optional<Permissions>& rights) {
     refuse(*error);
     return;
   }
-  link_.is_spoke = connect_.is_hub;
-  link_.is_isolated = connect_.isolate || options.leaf.isolate_leafnode_interest;
+  link_.role.is_spoke = connect_.is_hub;
+  link_.role.is_isolated = connect_.isolate || options.leaf.isolate_leafnode_interest;
   link_.remote_protocol = connect_.protocol;
   link_.form.headers = connect_.headers && options.headers;
   limit(hub_filter(rights, connect_), rights.value_or(Permissions{}));
@@ -316,6 +323,7 @@ void LeafSession::on_info(std::string_view json) {
   if (!is_dialed()) {
     link_.form.message_origins = link_.form.message_origins || info.message_origins;
     link_.windows.has_leaf_credit = link_.windows.has_leaf_credit || info.publish_credit;
+    link_.role.reads_paths = link_.role.reads_paths || info.message_paths;
     return;
   }
   table_.learn_urls(dial_, transport_ != nullptr ? info.websocket_urls : info.leafnode_urls);
@@ -426,7 +434,7 @@ void LeafSession::send_connect(LeafConnect connect) {
     close("the hub's name contains invalid characters", false);
     return;
   }
-  link_.is_spoke = !remote->is_hub;
+  link_.role.is_spoke = !remote->is_hub;
   link_.remote_protocol = info_.protocol;
   link_.form.headers = info_.headers && options.headers;
   phase_ = Phase::awaiting_answer;
@@ -443,11 +451,12 @@ void LeafSession::on_answer(const LeafInfo& info) {
     close("the remote was removed from the configuration", true);
     return;
   }
-  remote_account_ = info.remote_account;
+  link_.remote_account = info.remote_account;
   link_.form.message_origins = info.message_origins;
   link_.windows.has_leaf_credit = info.publish_credit;
+  link_.role.reads_paths = info.message_paths;
   if (info.message_origins) {
-    link_.send("INFO {\"rubus_origins\":true,\"rubus_credit\":true}\r\n");
+    link_.send("INFO {\"rubus_origins\":true,\"rubus_credit\":true,\"rubus_paths\":true}\r\n");
   }
   const Permissions filter = spoke_filter(*remote, info);
   Permissions inbound;

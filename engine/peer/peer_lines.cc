@@ -96,6 +96,15 @@ std::string origin_line(MessageOrigin origin, std::string_view sender) {
   return line.append(sender.empty() ? "" : " ").append(sender).append("\r\n");
 }
 
+std::string path_line(const VisitedPlace* path, bool are_imports_done) {
+  std::string line = are_imports_done ? "PATH done" : "PATH due";
+  for (std::size_t count = 0; path != nullptr && count < path_length_max; ++count) {
+    append_number(line.append(" "), path->id);
+    path = path->before;
+  }
+  return line.append("\r\n");
+}
+
 std::size_t message_head_size_max(const PeerMessageHead& head) {
   constexpr std::size_t fixed = 16;  // verb, blanks, indicator
   std::size_t size = fixed + head.origin.size() + head.account.size() + head.subject.size() +

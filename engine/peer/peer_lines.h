@@ -13,6 +13,7 @@
 #include <string_view>
 
 #include "engine/peer/peer_command.h"
+#include "engine/routing/message_path.h"
 
 namespace rubus {
 
@@ -50,6 +51,10 @@ struct PeerMessageHead {
 // "ORIGIN <kind> <reply>[ <sender>]": holds for the messages that follow, until the next such line.
 // A connection starts with initial_link_origin, so the line can only lower a message's authority.
 std::string origin_line(MessageOrigin origin, std::string_view sender);
+
+// "PATH due|done[ <place>]…", newest place first: holds for the messages that follow, like ORIGIN.
+// A connection starts with "PATH due". The line can only keep a message from going somewhere.
+std::string path_line(const VisitedPlace* path, bool are_imports_done);
 
 std::size_t message_head_size_max(const PeerMessageHead& head);
 char* write_message_head(char* at, const PeerLineForm& form, const PeerMessageHead& head);

@@ -2,6 +2,7 @@
 #include "engine/peer/peer_link.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "engine/base/ensure.h"
 #include "engine/base/text_number.h"
@@ -49,7 +50,9 @@ PeerLink::PeerLink(SessionContext& context, const ConnectionOpened& opened, Clie
     : wire(context.step, opened.connection),
       parser(context.step.pool, flavour_of(opened.kind)),
       last_activity(context.step.wall),
-      windows(context.step, wire, opened.kind, remote_id),
+      role{opened.kind, 0, false, false, opened.kind == ConnectionKind::sibling},
+      windows(context.step, wire, role, remote_id),
+      readers(context.step, wire, role),
       context_(context),
       kind_(opened.kind),
       number_(number),
@@ -116,8 +119,7 @@ void PeerLink::leave() {
     remove(owned_.first());
   }
   last_route_ = {};
-  context_.links.release_origin(origin);
-  origin = 0;
+  context_.links.release_origin(std::exchange(role.origin, 0));
 }
 
 void PeerLink::end(bool after_flush) {
@@ -154,7 +156,7 @@ Account* PeerLink::account_named(std::string_view name) {
 
 PeerLink::Key PeerLink::key_said(const PeerInterest& said) const {
   const OriginNumber from =
-      kind_ == ConnectionKind::leaf ? origin : context_.links.find_origin(said.origin);
+      kind_ == ConnectionKind::leaf ? role.origin : context_.links.find_origin(said.origin);
   const std::string_view name =
       kind_ == ConnectionKind::leaf ? std::string_view(account->name()) : said.account;
   return {name, said.subject, said.queue, from};
@@ -205,7 +207,7 @@ bool PeerLink::on_interest(const PeerInterest& said) {
   Subscription* const made =
       Subscription::create_for_peer(this, said.subject, said.queue, wanted->name());
   made->origin =
-      kind_ == ConnectionKind::leaf ? origin : context_.links.acquire_origin(said.origin);
+      kind_ == ConnectionKind::leaf ? role.origin : context_.links.acquire_origin(said.origin);
   made->weight = weight;
   made->is_observer = is_observer;
   owned_.append(made);
@@ -243,12 +245,68 @@ void PeerLink::remove(Subscription* subscription) {
   Subscription::destroy(subscription);
 }
 
+std::uint64_t PeerLink::subject_space_of(OriginNumber from, const Account& in) const {
+  // Another server's leaf connection most likely joins accounts of the same name.
+  return subject_space_id(context_.links.origin_name(from),
+                          remote_account.empty() ? in.name() : remote_account);
+}
+
+MessageSource PeerLink::source_of(const PeerMessage& message) {
+  MessageSource source;
+  source.peer = this;
+  source.kind = kind_;
+  source.scope = received_scope_;
+  source.path = parser.path();
+  if (message.has_queues) {
+    source.queues = message.queues;
+  }
+  if (kind_ != ConnectionKind::leaf) {
+    source.origin = context_.links.find_origin(message.origin);
+    source.imported_streams =
+        parser.are_imports_done() ? ImportedStreams::done : ImportedStreams::due;
+    return source;
+  }
+  source.origin = role.origin;
+  if (role.is_spoke) {
+    source.hub = role.origin;
+    const bool is_chosen = std::ranges::find(source.queues, cluster_queue) != source.queues.end();
+    source.hub_copy = cluster_queue.empty() ? HubCopy::each
+                      : is_chosen           ? HubCopy::chosen
+                                            : HubCopy::other;
+  }
+  return source;
+}
+
+void PeerLink::on_reader_control(const Account& home, const PeerMessage& message) {
+  const std::optional<ReaderWindows::Address> address = ReaderWindows::address_in(message.message);
+  if (!address.has_value()) {
+    return;
+  }
+  if (ReaderWindows::is_probe(message.message)) {
+    MatchResult wanted;
+    if (kind_ != ConnectionKind::leaf || may_tell(address->subject, address->queue)) {
+      home.index().match(address->subject, wanted);
+    }
+    readers.answer(home.name(), message.message,
+                   !context_.delivery.is_filling(wanted, source_of(message)));
+  } else if (Subscription* const* const remote = subscriptions_.find(
+                 Key{home.name(), address->subject, address->queue, address->origin})) {
+    readers.on_answer(**remote, message.message);
+  }
+}
+
 void PeerLink::on_flow_control(const PeerMessage& message) {
   last_route_ = {};
   const bool is_leaf = kind_ == ConnectionKind::leaf;
   const Account* const home = account_named(message.account);
+  if (home != nullptr && is_joined_ && role.reads_paths &&
+      ReaderWindows::is_control(message.message)) {
+    on_reader_control(*home, message);
+    note_slow();
+    return;
+  }
   const std::string_view subject = PublishWindows::subject_in(message.message);
-  if (home != nullptr && is_joined_ && (!is_leaf || windows.has_leaf_credit) &&
+  if (home != nullptr && is_joined_ && !is_sibling() && (!is_leaf || windows.has_leaf_credit) &&
       is_valid_subject(subject)) {
     windows.on_control(*home, message.message, !is_leaf || may_tell(subject, {}));
     note_slow();
@@ -257,7 +315,7 @@ void PeerLink::on_flow_control(const PeerMessage& message) {
 
 void PeerLink::on_message(const PeerMessage& message) {
   const PublishCommand& publish = message.message;
-  if (PublishWindows::is_control(publish.subject) && kind_ == ConnectionKind::route) [[unlikely]] {
+  if (PublishWindows::is_control(publish.subject) && kind_ != ConnectionKind::leaf) [[unlikely]] {
     on_flow_control(message);
     return;
   }
@@ -279,15 +337,7 @@ void PeerLink::on_message(const PeerMessage& message) {
     }
   }
   Account& to = *last_route_.account;
-  MessageSource source;
-  source.peer = this;
-  source.kind = kind_;
-  source.scope = received_scope_;
-  source.origin =
-      kind_ == ConnectionKind::leaf ? origin : context_.links.find_origin(message.origin);
-  if (message.has_queues) {
-    source.queues = message.queues;
-  }
+  const MessageSource source = source_of(message);
   if (kind_ == ConnectionKind::route) {
     ++to.route_traffic.in_messages;
     to.route_traffic.in_bytes += publish.total_size;

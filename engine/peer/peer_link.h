@@ -20,7 +20,8 @@
 #include "engine/peer/peer_lines.h"
 #include "engine/peer/peer_parser.h"
 #include "engine/peer/publish_windows.h"
-#include "engine/routing/message_source.h"
+#include "engine/peer/reader_windows.h"
+#include "engine/routing/crossing_rules.h"
 #include "engine/seam/input.h"
 #include "engine/seam/shard_snapshot.h"
 #include "engine/session/session_context.h"
@@ -101,12 +102,21 @@ class PeerLink {
   bool may_publish_here(const Account& in, std::string_view subject) const;
 
   // Whether a message from `source` may go over this link to one of its subscriptions.
-  bool may_take(const MessageSource& source) const;
+  bool may_take(const MessageSource& source, bool is_imported = false) const {
+    return source.peer != this && !is_slow_ && may_cross(source, role, is_imported);
+  }
   bool may_take(const MessageSource& source, const Subscription& subscription,
                 std::string_view subject) const {
     return may_take(source) && (subscription.origin == 0 || subscription.origin != source.origin) &&
-           (filter == nullptr || filter->may_forward(subject, subscription.queue()));
+           (filter == nullptr || may_forward(subject, subscription.queue()));
   }
+  // The same for a message that a stream import brings into the account of a leaf connection.
+  bool may_take_imported(const MessageSource& source, const Subscription& subscription,
+                         std::string_view subject) const {
+    return may_take(source, true) && may_forward(subject, subscription.queue());
+  }
+  // Where a message that arrived here in `in` was published by the leaf cluster `from`.
+  std::uint64_t subject_space_of(OriginNumber from, const Account& in) const;
   // Leaf nodes are the last choice for a queue.
   bool is_last_choice(const Subscription& subscription) const {
     return kind_ == ConnectionKind::leaf || subscription.origin != 0;
@@ -138,13 +148,18 @@ class PeerLink {
   std::int64_t remote_protocol = 0;
   std::string trace_handoff;  // from another shard, for its next message
   WallTime last_activity;
+  LinkRole role;  // its origin is acquired before join(), and released by leave()
   PublishWindows windows;
+  ReaderWindows readers;
 
   // Leaf nodes: whose messages and wishes cross, and the cluster at the other end.
   Account* account = nullptr;
-  OriginNumber origin = 0;         // acquired before join(), released by leave()
-  bool is_spoke = false;           // the other end is the hub
-  bool is_isolated = false;        // is not told what other leaf nodes want
+  std::string remote_account;  // its name at the other end
+  // Requests for this server's JetStream domain begin with it, and never leave. Empty: no domain.
+  std::string domain_prefix;
+  // Of a cluster's connection to its hub: the queue group in which the hub is told of imports and
+  // mappings, so that it chooses one server to run them.
+  std::string cluster_queue;
   std::int64_t interest_max = -1;  // how many wishes it may have; negative: any number
   // What may be sent to the peer (its publish side: export), and what it may be asked for (its
   // subscribe side: import). Null: everything.
@@ -220,9 +235,19 @@ class PeerLink {
   void remove(Subscription* subscription);
   void tell(const PeerInterest& wish, bool is_wanted);
   void announce_all(Account& of);
+  bool is_told_as_group(std::string_view queue) const {
+    return queue.empty() && !cluster_queue.empty();
+  }
+  bool may_forward(std::string_view subject, std::string_view queue) const {
+    return filter->may_forward(subject, queue) &&
+           (domain_prefix.empty() || !subject.starts_with(domain_prefix));
+  }
+  MessageSource source_of(const PeerMessage& message);
+  void on_reader_control(const Account& home, const PeerMessage& message);
   // How much of an interest this peer can see, not counting leaf clusters told by LS+. `own`: that
   // of its own leaf cluster.
-  std::uint64_t visible(const Interest& interest, const LeafInterest& own) const;
+  std::uint64_t visible(const Interest& interest, const LeafInterest& own,
+                        std::string_view queue) const;
   // True if the peer can be told that all of the `visible_count` subscribers are observers.
   bool has_only_observers(const Interest& interest, std::uint64_t visible_count) const;
   LeafInterest own_interest(const InterestByOrigin* origins) const;
@@ -232,6 +257,7 @@ class PeerLink {
   bool may_tell(std::string_view subject, std::string_view queue);
   [[gnu::noinline]] void on_marked_message(PeerMessage message);
   [[gnu::noinline]] void send_origin(const PublishCommand& publish, const MessageSource& source);
+  [[gnu::noinline]] void send_path(const MessageSource& source);
   void send_scope(LeaderScope scope);
   void note_slow();
   void apply_parser_limits();
@@ -248,6 +274,7 @@ class PeerLink {
   bool is_flushed_end_ = false;
   bool is_slow_ = false;
   MessageOrigin sent_origin_ = initial_link_origin;  // what the peer assumes of the next message
+  std::string sent_path_;  // the last PATH line; empty while the peer assumes no path
   LeaderScope sent_scope_ = LeaderScope::any;
   LeaderScope received_scope_ = LeaderScope::any;
   LookupSet<Subscription*, KeyHash, KeyEqual> subscriptions_;

@@ -4,57 +4,19 @@
 #include "engine/base/ensure.h"
 #include "engine/peer/peer_link.h"
 #include "engine/routing/origin_rules.h"
+#include "engine/routing/subject.h"
 
 namespace rubus {
 
-bool PeerLink::may_take(const MessageSource& source) const {
-  if (source.peer == this || is_slow_) {
-    return false;
-  }
-  switch (source.kind) {
-    case ConnectionKind::client:
-    case ConnectionKind::mqtt:
-      return true;
-    case ConnectionKind::route:
-      // Another server of the cluster joins the same hub itself.
-      return kind_ == ConnectionKind::sibling || (kind_ == ConnectionKind::leaf && !is_spoke &&
-                                                  (origin == 0 || origin != source.origin));
-    case ConnectionKind::leaf:
-      if (source.peer->is_spoke && kind_ == ConnectionKind::route) {
-        return false;
-      }
-      return kind_ != ConnectionKind::leaf || origin == 0 || origin != source.origin;
-    case ConnectionKind::sibling:
-      return kind_ != ConnectionKind::sibling;
-  }
-  return false;
-}
-
 bool PeerLink::tells_origins() const { return kind_ != ConnectionKind::leaf && form.leaf_origin; }
 
-std::uint64_t PeerLink::visible(const Interest& interest, const LeafInterest& own) const {
+std::uint64_t PeerLink::visible(const Interest& interest, const LeafInterest& own,
+                                std::string_view queue) const {
   const bool is_first_shard = context_.step.options->shard.index == 0;
-  const std::uint64_t untold = tells_origins() ? 0 : interest.leafs.direct;
-  switch (kind_) {
-    case ConnectionKind::route:
-      return interest.local + interest.siblings + untold;
-    case ConnectionKind::sibling:
-      return interest.local + interest.stand_ins + (is_first_shard ? interest.routes : 0) + untold;
-    case ConnectionKind::leaf:
-      break;
-    case ConnectionKind::client:
-    case ConnectionKind::mqtt:
-      ensure(false, "a client is no peer");
-  }
-  std::uint64_t sum = interest.local + interest.imports + interest.siblings;
-  if (!is_isolated || is_spoke) {
-    sum += interest.leafs.direct - own.direct;
-  }
-  if (!is_spoke) {
-    sum += interest.routes + interest.stand_ins;
-    sum += interest.leafs.routed - own.routed + interest.leafs.hub - own.hub;
-  }
-  return sum;
+  const bool knows_no_origins = kind_ != ConnectionKind::leaf && !form.leaf_origin;
+  return visible_interest(interest, own, role, is_first_shard) +
+         (knows_no_origins ? interest.leafs.direct : 0) -
+         (is_told_as_group(queue) ? shared_interest(interest) : 0);
 }
 
 bool PeerLink::has_only_observers(const Interest& interest, std::uint64_t visible_count) const {
@@ -69,10 +31,10 @@ bool PeerLink::has_only_observers(const Interest& interest, std::uint64_t visibl
 
 // Nothing without a name: those leaf nodes are strangers to each other.
 LeafInterest PeerLink::own_interest(const InterestByOrigin* origins) const {
-  if (origin == 0 || origins == nullptr) {
+  if (role.origin == 0 || origins == nullptr) {
     return {};
   }
-  const auto found = origins->find(origin);
+  const auto found = origins->find(role.origin);
   return found == origins->end() ? LeafInterest() : found->second;
 }
 
@@ -85,7 +47,10 @@ std::uint64_t PeerLink::visible_origin(const LeafInterest& interest) const {
 }
 
 bool PeerLink::may_tell(std::string_view subject, std::string_view queue) {
-  return filter == nullptr || filter->may_subscribe(subject, queue);
+  // Each message of a leaf connection is checked, so a wildcard may be wider than the permission.
+  return filter == nullptr || filter->may_subscribe(subject, queue) ||
+         (kind_ == ConnectionKind::leaf && has_wildcard(subject) &&
+          filter->may_subscribe_to_part(subject, queue));
 }
 
 void PeerLink::tell(const PeerInterest& wish, bool is_wanted) {
@@ -130,10 +95,15 @@ void PeerLink::announce_change(Account& of, const InterestChange& change) {
           are_observers ? 0 : weight_told(after)},
          after != 0);
   };
-  const bool is_own = origin != 0 && origin == change.origin;
+  const bool is_own = role.origin != 0 && role.origin == change.origin;
   const LeafInterest own = is_own ? change.origin_after : own_interest(change.origins);
-  tell_change(visible(change.before, is_own ? change.origin_before : own),
-              visible(change.after, own), 0);
+  tell_change(visible(change.before, is_own ? change.origin_before : own, change.queue),
+              visible(change.after, own, change.queue), 0);
+  if (const bool is_shared = shared_interest(change.after) != 0;
+      is_told_as_group(change.queue) && is_shared != (shared_interest(change.before) != 0) &&
+      may_tell(change.subject, cluster_queue)) {
+    tell({{}, of.name(), change.subject, cluster_queue, 1}, is_shared);
+  }
   if (change.origin != 0 && tells_origins()) {
     tell_change(visible_origin(change.origin_before), visible_origin(change.origin_after),
                 change.origin);
@@ -146,10 +116,15 @@ void PeerLink::announce_all(Account& of) {
   }
   of.interest()->for_each([this, &of](std::string_view subject, std::string_view queue,
                                       const Interest& interest, const InterestByOrigin& origins) {
+    if (is_told_as_group(queue) && shared_interest(interest) != 0 &&
+        may_tell(subject, cluster_queue)) {
+      tell({{}, of.name(), subject, cluster_queue, 1}, true);
+    }
     if (!may_tell(subject, queue)) {
       return;
     }
-    if (const std::uint64_t weight = visible(interest, own_interest(&origins)); weight != 0) {
+    if (const std::uint64_t weight = visible(interest, own_interest(&origins), queue);
+        weight != 0) {
       const bool are_observers = has_only_observers(interest, weight);
       tell({{}, of.name(), subject, queue, are_observers ? 0 : weight_told(weight)}, true);
     }
@@ -187,6 +162,20 @@ void PeerLink::send_origin(const PublishCommand& publish, const MessageSource& s
   }
 }
 
+void PeerLink::send_path(const MessageSource& source) {
+  const bool are_imports_done =
+      kind_ == ConnectionKind::route && source.imported_streams == ImportedStreams::done;
+  std::string line = path_line(source.path, are_imports_done);
+  if (source.path == nullptr && !are_imports_done) {
+    if (!std::exchange(sent_path_, {}).empty()) {
+      wire.send(line);
+    }
+  } else if (line != sent_path_) {
+    wire.send(line);
+    sent_path_ = std::move(line);
+  }
+}
+
 void PeerLink::send_scope(LeaderScope scope) {
   if (kind_ == ConnectionKind::route && form.message_origins) {
     sent_scope_ = scope;
@@ -199,6 +188,11 @@ void PeerLink::forward(Account& from, const PublishCommand& publish, const Messa
   if ((publish.origin != sent_origin_ || publish.subject.starts_with('$')) &&
       form.message_origins) {
     send_origin(publish, source);
+  }
+  if ((source.path != nullptr || source.imported_streams == ImportedStreams::done ||
+       !sent_path_.empty()) &&
+      role.reads_paths) [[unlikely]] {
+    send_path(source);
   }
   PeerMessageHead head;
   head.origin = kind_ == ConnectionKind::leaf ? std::string_view()

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "engine/accounts/account_imports.h"
 #include "engine/base/ensure.h"
 #include "engine/peer/peer_link.h"
 #include "engine/peer/sibling_session.h"
@@ -20,7 +21,7 @@ InterestSide side_of_peer(const Subscription& subscription) {
     case ConnectionKind::sibling:
       return is_leaf_cluster ? InterestSide::leaf_routed : InterestSide::siblings;
     case ConnectionKind::leaf:
-      return peer.is_spoke ? InterestSide::leaf_hub : InterestSide::leaf_direct;
+      return peer.role.is_spoke ? InterestSide::leaf_hub : InterestSide::leaf_direct;
     case ConnectionKind::client:
     case ConnectionKind::mqtt:
       break;
@@ -34,8 +35,14 @@ InterestSide side_of_peer(const Subscription& subscription) {
 InterestSide side_of(const Subscription& subscription) {
   switch (subscription.kind) {
     case SubscriptionKind::client:
-    case SubscriptionKind::shadow:
       return InterestSide::local;
+    case SubscriptionKind::shadow: {
+      const InterestSide side = side_of(*subscription.shadow->original);
+      if (side == InterestSide::leaf_hub) {
+        return InterestSide::hub_imports;
+      }
+      return side == InterestSide::stand_ins ? side : InterestSide::local;
+    }
     case SubscriptionKind::peer:
       return side_of_peer(subscription);
     case SubscriptionKind::service:

@@ -142,12 +142,12 @@ LineGrammar PeerParser::grammar_of(PeerFlavour flavour) {
     return KnownVerb{text, static_cast<std::uint8_t>(which), form};
   };
   // What only routes say comes first.
-  static constexpr std::array<KnownVerb, 16> verbs = {
+  static constexpr std::array<KnownVerb, 17> verbs = {
       {verb("RMSG", Verb::route_message), verb("RS+", Verb::route_interest),
        verb("RS-", Verb::route_no_interest), verb("MEMBER", Verb::member),
        verb("LEADER", Verb::leader), verb("LMSG", Verb::leaf_message),
        verb("LS+", Verb::leaf_interest), verb("LS-", Verb::leaf_no_interest),
-       verb("HMSG", Verb::header_message), verb("ORIGIN", Verb::origin),
+       verb("HMSG", Verb::header_message), verb("ORIGIN", Verb::origin), verb("PATH", Verb::path),
        verb("PING", Verb::ping, ArgumentForm::none), verb("PONG", Verb::pong, ArgumentForm::none),
        verb("INFO", Verb::info, ArgumentForm::anywhere),
        verb("CONNECT", Verb::connect, ArgumentForm::anywhere),

@@ -17,6 +17,7 @@
 
 #include "engine/base/block.h"
 #include "engine/peer/peer_command.h"
+#include "engine/routing/message_path.h"
 #include "engine/wire/line_scanner.h"
 #include "engine/wire/payload_assembly.h"
 
@@ -70,6 +71,9 @@ class PeerParser {
   const PeerMessage& message() const { return message_; }
   // Who sent the message, as the last ORIGIN line said. That line is no result of its own.
   std::string_view sender() const { return sender_; }
+  // What the last PATH line said, which is no result either.
+  const VisitedPlace* path() const { return path_.empty() ? nullptr : path_.data(); }
+  bool are_imports_done() const { return are_imports_done_; }
 
   bool has_input() const { return at_ < input_.size(); }
   // What was fed and not used up, for whoever reads on from here.
@@ -109,6 +113,7 @@ class PeerParser {
     header_message,     // HMSG
     leaf_message,       // LMSG
     origin,
+    path,
     leader,
   };
   static LineGrammar grammar_of(PeerFlavour flavour);
@@ -127,6 +132,7 @@ class PeerParser {
   // peer_parser_lines.cc
   PeerResult on_line(std::string_view argument, bool is_in_input);
   PeerResult parse_origin(std::string_view argument);
+  PeerResult parse_path(std::string_view argument);
   PeerResult parse_interest(std::string_view argument);
   PeerResult parse_message(std::string_view argument, bool is_in_input);
   bool split(std::string_view argument);
@@ -154,6 +160,8 @@ class PeerParser {
   PeerMessage message_;
   MessageOrigin origin_ = initial_link_origin;
   std::string sender_;
+  std::vector<VisitedPlace> path_;
+  bool are_imports_done_ = false;
 
   PayloadAssembly payload_;
 };

@@ -70,6 +70,8 @@ PeerResult PeerParser::on_line(std::string_view argument, bool is_in_input) {
       return parse_message(argument, is_in_input);
     case Verb::origin:
       return parse_origin(argument);
+    case Verb::path:
+      return parse_path(argument);
     case Verb::ping:
       return PeerResult::ping;
     case Verb::pong:
@@ -121,6 +123,23 @@ PeerResult PeerParser::parse_origin(std::string_view argument) {
     constexpr std::size_t sender_size_max = 1024;
     sender_ = trimmed(argument).substr(static_cast<std::size_t>(words_[2].data() - argument.data()),
                                        sender_size_max);
+  }
+  return PeerResult::need_more;
+}
+
+PeerResult PeerParser::parse_path(std::string_view argument) {
+  if (!split(argument) || words_.size() > 1 + path_length_max ||
+      (words_[0] != "due" && words_[0] != "done")) {
+    return end(PeerResult::argument_error);
+  }
+  are_imports_done_ = words_[0] == "done";
+  path_.resize(words_.size() - 1);
+  for (std::size_t at = 0; at < path_.size(); ++at) {
+    const std::optional<std::uint64_t> id = parse_unsigned(words_[at + 1]);
+    if (!id.has_value()) {
+      return end(PeerResult::argument_error);
+    }
+    path_[at] = {at + 1 < path_.size() ? &path_[at + 1] : nullptr, *id};
   }
   return PeerResult::need_more;
 }

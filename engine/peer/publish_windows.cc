@@ -2,7 +2,9 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
+#include "engine/accounts/account_imports.h"
 #include "engine/base/text_number.h"
 #include "engine/peer/peer_link.h"
 #include "engine/routing/service.h"
@@ -23,12 +25,32 @@ std::string window_key(std::string_view account, std::string_view subject) {
   return std::string(account).append(" ").append(subject);
 }
 
+// The gate of each stream that this server leads among `listeners`, also in importing accounts.
+std::vector<GateId> stream_gates(const MatchResult& listeners) {
+  std::vector<GateId> gates;
+  const auto add = [&gates](const Service& service) {
+    if (service.kind == ServiceKind::stream) {
+      gates.push_back(service.number);
+    }
+  };
+  for (const Subscription* const each : listeners.services) {
+    add(*each->service);
+  }
+  for (const Subscription* const each : listeners.plain) {
+    if (each->is_for_stream) {
+      add(*each->shadow->original->service);
+    }
+  }
+  return gates;
+}
+
 }  // namespace
 
-// The reply field holds the number and the payload the stream's subject.
-std::string PublishWindows::control(std::string_view account, std::string_view kind,
-                                    std::uint64_t number, std::string_view subject) const {
-  std::string text = is_leaf_ ? "LMSG " : std::string("RMSG ").append(account).append(" ");
+std::string flow_control_message(ConnectionKind link, std::string_view account,
+                                 std::string_view kind, std::uint64_t number,
+                                 std::string_view subject) {
+  std::string text =
+      link == ConnectionKind::leaf ? "LMSG " : std::string("RMSG ").append(account).append(" ");
   text.append(kind).append(" ").append(number_text(number));
   text.append(" ").append(number_text(subject.size())).append("\r\n");
   return text.append(subject).append("\r\n");
@@ -36,7 +58,8 @@ std::string PublishWindows::control(std::string_view account, std::string_view k
 
 // ---- sender -------------------------------------------------------------------------------------
 
-std::optional<GateId> PublishWindows::probe(Subscription& remote, std::uint64_t units) {
+std::optional<GateId> PublishWindows::probe(Subscription& remote, std::uint64_t units,
+                                            bool is_imported) {
   FlowControl& flow = *step_.flow;
   remote.forwarded_units = 0;
   if (is_leaf_ ? !has_leaf_credit : !flow.is_remote_stream || remote.origin != 0) {
@@ -44,7 +67,7 @@ std::optional<GateId> PublishWindows::probe(Subscription& remote, std::uint64_t 
   }
   Window& window = windows_[window_key(remote.sid(), remote.subject())];
   if (window.check_at <= step_.now) {
-    check(window, remote);
+    check(window, remote, is_imported);
   }
   units -= std::min(units, std::exchange(window.padding_units, 0));
   if (!window.is_stream) {
@@ -72,7 +95,7 @@ std::optional<GateId> PublishWindows::probe(Subscription& remote, std::uint64_t 
   return window.gate;
 }
 
-void PublishWindows::check(Window& window, const Subscription& remote) {
+void PublishWindows::check(Window& window, const Subscription& remote, bool is_imported) {
   window.check_at = step_.now + stream_check_interval;
   if (window.gate == 0) {
     window.gate = step_.flow->make_gate();
@@ -81,7 +104,8 @@ void PublishWindows::check(Window& window, const Subscription& remote) {
   if (is_leaf_) {
     wire_.send(control(remote.sid(), question_subject, 0, remote.subject()));
   } else {
-    window.is_stream = is_stream(remote);
+    window.is_stream = is_stream(remote) ||
+                       (is_imported && role_.kind == ConnectionKind::route && role_.reads_paths);
   }
 }
 
@@ -118,21 +142,16 @@ void PublishWindows::forget(const Subscription& remote) {
 // ---- receiver -----------------------------------------------------------------------------------
 
 bool PublishWindows::leads_to_stream(const MatchResult& listeners) const {
-  const auto is_local = [](const Subscription* each) {
-    return each->service->kind == ServiceKind::stream;
-  };
   const auto is_onward = [this](const Subscription* each) {
     return &each->peer->windows != this && each->peer->windows.is_stream(*each);
   };
-  return std::ranges::any_of(listeners.services, is_local) ||
-         std::ranges::any_of(listeners.peers, is_onward);
+  return !stream_gates(listeners).empty() || std::ranges::any_of(listeners.peers, is_onward);
 }
 
 std::optional<GateId> PublishWindows::closed_gate(const MatchResult& listeners) const {
-  for (const Subscription* const each : listeners.services) {
-    const Service& service = *each->service;
-    if (service.kind == ServiceKind::stream && step_.flow->is_closed(service.number)) {
-      return service.number;
+  for (const GateId gate : stream_gates(listeners)) {
+    if (step_.flow->is_closed(gate)) {
+      return gate;
     }
   }
   for (const Subscription* const each : listeners.peers) {

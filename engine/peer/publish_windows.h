@@ -16,6 +16,7 @@
 
 #include "engine/accounts/account.h"
 #include "engine/base/sorted.h"
+#include "engine/routing/crossing_rules.h"
 #include "engine/seam/input.h"
 #include "engine/wire/flow_control.h"
 #include "engine/wire/publish_command.h"
@@ -23,16 +24,27 @@
 
 namespace rubus {
 
+// The reply field holds the number, and the payload the subject in question.
+std::string flow_control_message(ConnectionKind link, std::string_view account,
+                                 std::string_view kind, std::uint64_t number,
+                                 std::string_view subject);
+
 class PublishWindows {
  public:
-  PublishWindows(StepContext& step, Wire& wire, ConnectionKind kind, const std::string& remote_id)
-      : step_(step), wire_(wire), is_leaf_(kind == ConnectionKind::leaf), remote_id_(remote_id) {}
+  PublishWindows(StepContext& step, Wire& wire, const LinkRole& role, const std::string& remote_id)
+      : step_(step),
+        wire_(wire),
+        role_(role),
+        is_leaf_(role.kind == ConnectionKind::leaf),
+        remote_id_(remote_id) {}
 
   // Of a leaf connection: the other end announced `rubus_credit`.
   bool has_leaf_credit = false;
 
   // Counts a message for a subscription of the peer. Returns the gate at which its publisher waits.
-  std::optional<GateId> count(Subscription& remote, const PublishCommand& publish) {
+  // `is_imported`: a stream of another account stores it.
+  std::optional<GateId> count(Subscription& remote, const PublishCommand& publish,
+                              bool is_imported) {
     const std::uint64_t units =
         remote.forwarded_units + 1U +
         (publish.total_size + publish.subject.size() + publish.reply.size()) / unit_bytes;
@@ -40,7 +52,7 @@ class PublishWindows {
       remote.forwarded_units = static_cast<std::uint16_t>(units);
       return std::nullopt;
     }
-    return probe(remote, units);
+    return probe(remote, units, is_imported);
   }
   void forget(const Subscription& remote);
 
@@ -68,18 +80,21 @@ class PublishWindows {
     std::uint64_t padding_units = 0;
   };
 
-  std::optional<GateId> probe(Subscription& remote, std::uint64_t units);
-  void check(Window& window, const Subscription& remote);
+  std::optional<GateId> probe(Subscription& remote, std::uint64_t units, bool is_imported);
+  void check(Window& window, const Subscription& remote, bool is_imported);
   void release(const Window& window);
   const Window* find(const Subscription& remote) const;
   bool is_stream(const Subscription& remote) const;
   bool leads_to_stream(const MatchResult& listeners) const;
   std::optional<GateId> closed_gate(const MatchResult& listeners) const;
   std::string control(std::string_view account, std::string_view kind, std::uint64_t number,
-                      std::string_view subject) const;
+                      std::string_view subject) const {
+    return flow_control_message(role_.kind, account, kind, number, subject);
+  }
 
   StepContext& step_;
   Wire& wire_;
+  const LinkRole& role_;
   const bool is_leaf_;
   const std::string& remote_id_;
   SortedMap<std::string, Window> windows_;  // by "account subject"

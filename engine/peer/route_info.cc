@@ -34,13 +34,14 @@ bool read_member(std::string_view text, MemberId& member) {
 bool read_route_info(std::string_view json, RouteInfo& info) {
   std::int64_t pool_index = -1;
   std::string member;
-  const std::array<JsonField, 33> fields = {{
+  const std::array<JsonField, 34> fields = {{
       {"server_id", &info.server_id},
       {"server_name", &info.server_name},
       {"version", &info.version},
       {"go", &info.go},
       {"rubus", &info.rubus},
       {"rubus_origins", &info.message_origins},
+      {"rubus_paths", &info.message_paths},
       {"rubus_core_only", &info.is_core_only},
       {"member", &member},
       {"host", &info.host},
@@ -128,6 +129,7 @@ std::string build_route_info(const RouteInfo& info) {
   member.texts_if_any("leafnode_urls", info.leafnode_urls);
   member.text_if_set("rubus", info.rubus);
   member.truth_if_set("rubus_origins", info.message_origins);
+  member.truth_if_set("rubus_paths", info.message_paths);
   member.truth_if_set("rubus_core_only", info.is_core_only);
   write_member(member, info.member);
   member.end();
@@ -165,7 +167,7 @@ RouteInfo own_route_info(const Options& options, std::string_view cluster_name) 
   info.version = options.identity.version;
   info.go = options.identity.toolchain;
   info.rubus = "1";
-  info.message_origins = true;
+  info.message_origins = info.message_paths = true;
   info.is_core_only = !options.jetstream.enabled;
   info.proto = protocol;
   const bool is_advertised = !cluster.advertise_host.empty();

@@ -44,6 +44,7 @@ struct RouteInfo {
   bool leaf_origin = false;        // lnoc
   bool leaf_unsub_origin = false;  // lnocu
   bool message_origins = false;    // rubus_origins
+  bool message_paths = false;      // rubus_paths: PATH lines and ReaderWindows
   bool is_core_only = false;       // rubus_core_only: JetStream is disabled
   std::int64_t gossip_mode = 0;    // 1: not to be passed on
   std::string account;             // route_account: a connection for this account alone

@@ -184,6 +184,7 @@ void RouteSession::on_first_info(RouteInfo info) {
   link_.form.headers = info_.headers && context_.step.options->headers;
   link_.form.leaf_origin = info_.leaf_origin;
   link_.form.message_origins = info_.message_origins;
+  link_.role.reads_paths = info_.message_paths;
   link_.form.leaf_unsub_origin = info_.leaf_unsub_origin;
   if (!info_.account.empty()) {
     context_.step.reached.mark(Reached::route_dedicated);

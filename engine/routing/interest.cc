@@ -27,6 +27,8 @@ auto& count_of(All& all, Leafs& leafs, InterestSide side) {
       return all.local;
     case InterestSide::imports:
       return all.imports;
+    case InterestSide::hub_imports:
+      return all.hub_imports;
     case InterestSide::stand_ins:
       return all.stand_ins;
     case InterestSide::siblings:

@@ -19,6 +19,7 @@ namespace rubus {
 enum class InterestSide : std::uint8_t {
   local,        // clients of this shard, and services but for imports
   imports,      // service imports: every server with the same configuration has them
+  hub_imports,  // what a hub wants through stream imports: every server that joins it has them
   stand_ins,    // for stream leaders: every server with JetStream has them
   siblings,     // other shards of this process
   routes,       // other servers of the cluster
@@ -48,6 +49,7 @@ struct Observers {
 struct Interest {
   std::uint64_t local = 0;
   std::uint64_t imports = 0;
+  std::uint64_t hub_imports = 0;
   std::uint64_t stand_ins = 0;
   std::uint64_t siblings = 0;
   std::uint64_t routes = 0;
@@ -55,8 +57,8 @@ struct Interest {
   Observers observers;
 
   bool empty() const {
-    return local == 0 && imports == 0 && stand_ins == 0 && siblings == 0 && routes == 0 &&
-           leafs.empty();
+    return local == 0 && imports == 0 && hub_imports == 0 && stand_ins == 0 && siblings == 0 &&
+           routes == 0 && leafs.empty();
   }
 };
 

@@ -44,6 +44,11 @@ std::string_view api_operation_of(std::string_view subject) {
   return subject.starts_with(api) ? subject.substr(api.size()) : std::string_view();
 }
 
+std::string own_domain_prefix(const Options& options) {
+  const JetstreamOptions& jetstream = options.jetstream;
+  return jetstream.enabled && !jetstream.domain.empty() ? "$JS." + jetstream.domain + ".API." : "";
+}
+
 bool is_server_reply(std::string_view subject) {
   return is_acknowledgement_subject(subject) || subject.starts_with("_R_.");
 }

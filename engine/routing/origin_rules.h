@@ -2,15 +2,20 @@
 // message, under every name that the message gets on its way. See ADR 65.
 #pragma once
 
+#include <string>
 #include <string_view>
 
 #include "engine/routing/service.h"
+#include "engine/seam/options.h"
 #include "engine/wire/message_origin.h"
 
 namespace rubus {
 
 // What follows "$JS.API." or "$JS.<domain>.API."; empty for any other subject.
 std::string_view api_operation_of(std::string_view subject);
+
+// "$JS.<domain>.API." if this server runs JetStream in a domain, else empty.
+std::string own_domain_prefix(const Options& options);
 
 // A reply subject that only a server makes up: of an acknowledgement, of flow control, of a backup
 // chunk or of a service import.

@@ -66,6 +66,7 @@ void MatchResult::add(Subscription* subscription) {
         .push_back(subscription);
   } else if (is_client) {
     plain.push_back(subscription);
+    has_imported_streams = has_imported_streams || subscription->is_for_stream;
   } else if (subscription->kind == SubscriptionKind::peer) {
     peers.push_back(subscription);
   } else {

@@ -32,6 +32,7 @@ struct MatchResult {
   std::vector<QueueMatch> queues;
   std::vector<Subscription*> peers;     // plain interest behind a peer; a peer may come up twice
   std::vector<Subscription*> services;  // the engine itself
+  bool has_imported_streams = false;    // `plain` has shadows that are for streams
   std::uint64_t seed = 0;               // of the next
   LookupMap<std::string_view, std::size_t, SeededHash> by_name;  // only while many are collected
 
@@ -48,6 +49,7 @@ struct MatchResult {
     queues.clear();
     peers.clear();
     services.clear();
+    has_imported_streams = false;
     by_name.clear();
   }
   void add(Subscription* subscription);

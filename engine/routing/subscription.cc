@@ -7,6 +7,21 @@
 
 namespace rubus {
 
+namespace {
+
+Focus focus_of_subject(std::string_view subject) {
+  TokenCursor tokens(subject);
+  std::size_t literal_tokens = 0;
+  for (std::string_view token; tokens.next(token); ++literal_tokens) {
+    if (token == "*" || token == ">") {
+      return literal_tokens == 0 ? Focus::any : literal_tokens == 1 ? Focus::token : Focus::prefix;
+    }
+  }
+  return Focus::literal;
+}
+
+}  // namespace
+
 Subscription* Subscription::make(std::string_view subject, std::string_view queue,
                                  std::string_view sid) {
   constexpr std::size_t text_max = std::numeric_limits<std::uint32_t>::max();
@@ -16,6 +31,7 @@ Subscription* Subscription::make(std::string_view subject, std::string_view queu
   made->subject_size = static_cast<std::uint32_t>(subject.size());
   made->queue_size = static_cast<std::uint32_t>(queue.size());
   made->sid_size = static_cast<std::uint32_t>(sid.size());
+  made->focus = focus_of_subject(subject);
   return made;
 }
 
@@ -31,6 +47,7 @@ Subscription* Subscription::create_for_peer(PeerLink* peer, std::string_view sub
   Subscription* const made = make(subject, queue, account);
   made->kind = SubscriptionKind::peer;
   made->peer = peer;
+  made->window = {};
   return made;
 }
 

@@ -27,6 +27,21 @@ enum class SubscriptionKind : std::uint8_t { client, shadow, peer, service };
 // Clusters of leaf nodes by number, so that messages are compared with a word. 0: none.
 using OriginNumber = std::uint32_t;
 
+// How narrowly a subscription selects subjects.
+enum class Focus : std::uint8_t {
+  none,     // there is no subscription
+  any,      // it begins with a wildcard
+  token,    // with one literal token, as _INBOX.> does
+  prefix,   // with two or more
+  literal,  // it has no wildcard
+};
+
+// What a peer's subscription has been sent of the server's output: see ReaderWindows.
+struct ReaderWindow {
+  std::uint32_t unconfirmed_bytes;
+  std::uint32_t probed_bytes;  // the part that the outstanding probe covers; 0: there is none
+};
+
 struct Subscription {
   ClientConnection* session = nullptr;  // of kinds client and shadow
   union {
@@ -35,13 +50,16 @@ struct Subscription {
     const Shadow* shadow;        // of kind shadow
     const mqtt::Filter* filter;  // of kind client, if the client speaks MQTT
   };
-  Shadow* shadows = nullptr;           // of kinds client and peer: what it wants by way of imports
+  Shadow* shadows = nullptr;           // what it wants by way of imports
   Subscription* owner_next = nullptr;  // order of SUB within the owner
   Subscription* owner_previous = nullptr;
   Subscription* subject_next = nullptr;  // same subject, within the index
   Subscription* subject_previous = nullptr;
   std::uint64_t delivered = 0;
-  std::uint64_t delivered_max = 0;  // 0: no limit (UNSUB sid max)
+  union {
+    std::uint64_t delivered_max = 0;  // 0: no limit (UNSUB sid max)
+    ReaderWindow window;              // of kind peer
+  };
   std::uint32_t subject_size = 0;
   std::uint32_t queue_size = 0;
   std::uint32_t sid_size = 0;
@@ -51,6 +69,9 @@ struct Subscription {
   bool filters_denied : 1 = false;  // wildcard wider than a deny: check each message
   // It receives requests, but nobody behind it can respond (ADR 88). Set before it is inserted.
   bool is_observer : 1 = false;
+  bool is_concealed : 1 = false;   // see Account::set_concealed()
+  bool is_for_stream : 1 = false;  // of kind shadow: its original is a stream's or a stand-in
+  Focus focus : 3 = Focus::none;
   std::uint16_t forwarded_units = 0;  // of kind peer: see PublishWindows
 
   // Allocate once; destroy() frees. The control line bounds the texts.

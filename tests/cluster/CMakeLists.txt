@@ -46,9 +46,14 @@ if(TARGET rubus)
   add_stream_test(cluster_streams_trouble streams_trouble)
   add_stream_test(cluster_leader_change leader_change)
   add_stream_test(cluster_leader_change_2_shards leader_change --shards 2 -k account -k election)
+  add_stream_test(cluster_interest interest)
+  add_stream_test(cluster_interest_2_shards interest --shards 2 -k paced -k observer -k imported)
   add_stream_test(cluster_healing healing)
   add_stream_test(cluster_mirrors mirrors)
   if(RUBUS_NATS_SERVER)
+    add_test(NAME control_cluster_interest COMMAND python3
+             ${CMAKE_CURRENT_SOURCE_DIR}/interest_test.py Interest --servers ${RUBUS_NATS_SERVER})
+    set_tests_properties(control_cluster_interest PROPERTIES LABELS control TIMEOUT 300)
     add_test(NAME cluster_mirrors_to_nats COMMAND python3 mirrors_test.py Domains
              --servers $<TARGET_FILE:rubus>,${RUBUS_NATS_SERVER})
     add_test(NAME cluster_mirrors_from_nats COMMAND python3 mirrors_test.py Domains

@@ -234,7 +234,7 @@ void ConsumerHost::set_unheard(bool is_unheard) {
 }
 
 void ConsumerHost::look_for_listeners() {
-  if (is_bound()) {
+  if (has_client()) {
     note_activity();
     agenda_.activate(consumer_->number());
     home_.go_on();
@@ -274,7 +274,6 @@ void ConsumerHost::on_timer() {
     home_.advisories().consumer_pause(*consumer_);
   }
   if (config().inactive_threshold > Duration()) {
-    pulls_.prune();
     is_abandoned_ =
         inactivity_.has_expired(*consumer_, now(), has_client() || !consumer_->leaving().empty());
   }
@@ -301,10 +300,7 @@ std::uint64_t ConsumerHost::estimate_memory(const ConsumerConfig& config, const 
          listed * InitialSequences::typical_bytes_each;
 }
 
-std::size_t ConsumerHost::waiting() {
-  pulls_.prune();
-  return pulls_.size();
-}
+std::size_t ConsumerHost::waiting() { return pulls_.count_present(); }
 
 Duration ConsumerHost::overdue() {
   const auto is_client_ready = [this] {
@@ -322,7 +318,7 @@ Duration ConsumerHost::overdue() {
 // ---- delivery -----------------------------------------------------------------------------------
 
 bool ConsumerHost::is_idle() const {
-  const bool lacks_client = config().is_push() ? is_unheard_ : pulls_.empty();
+  const bool lacks_client = is_unheard_ || (!config().is_push() && pulls_.empty());
   return (lacks_client || !consumer_->has_next()) && !is_delayed_ && home_.serves() &&
          home_.log().durable() >= begins_at_ && consumer_->leaving().empty();
 }
@@ -358,7 +354,7 @@ void ConsumerHost::pump() {
   if (context_.step.memory.is_loaded()) {
     read_ahead_.clear();
   }
-  set_unheard(config().is_push() && !is_bound());
+  set_unheard((config().is_push() || !pulls_.empty()) && !has_client());
   if (!is_idle()) {
     agenda_.activate(consumer_->number());
   }

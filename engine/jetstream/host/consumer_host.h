@@ -108,7 +108,7 @@ class ConsumerHost {
   const ConsumerConfig& config() const { return consumer_->config(); }
   bool logs_events() const;
   bool is_paused() const;
-  bool has_client() { return config().is_push() ? is_bound() : !pulls_.empty(); }
+  bool has_client() { return config().is_push() ? is_bound() : pulls_.has_present(); }
   void on_configured();
   void record(const ConsumerEvent& event);
   void note_activity();

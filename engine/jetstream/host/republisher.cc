@@ -9,6 +9,23 @@
 
 namespace rubus {
 
+namespace {
+
+// Streams that store each other's republished messages would otherwise go on until they are full.
+constexpr std::size_t republishes_max = 8;
+
+std::size_t count_republishes(std::string_view headers) {
+  constexpr std::string_view added = "\r\nNats-Last-Sequence: ";
+  std::size_t count = 0;
+  for (std::size_t at = headers.find(added); at != std::string_view::npos;
+       at = headers.find(added, at + 1)) {
+    ++count;
+  }
+  return count;
+}
+
+}  // namespace
+
 void Republisher::add(JetStreamContext& context, const Account& account, const Stream& stream,
                       const MessageView& message, std::uint64_t sequence) {
   const StreamConfig& config = stream.config();
@@ -27,6 +44,11 @@ void Republisher::add(JetStreamContext& context, const Account& account, const S
     return;
   }
   const std::string_view own = message.headers();
+  if (count_republishes(own) >= republishes_max) [[unlikely]] {
+    context.drops.add(account.name(), config.name,
+                      "the message was republished too often; check the streams for a cycle");
+    return;
+  }
   const StreamSubject* const known = stream.messages().subjects().find(message.subject);
   std::string headers(own.ends_with("\r\n\r\n") ? own.substr(0, own.size() - 2) : "NATS/1.0\r\n");
   headers.append("Nats-Stream: ").append(config.name).append("\r\n");

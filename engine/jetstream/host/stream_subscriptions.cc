@@ -3,7 +3,6 @@
 #include <string>
 #include <utility>
 
-#include "engine/accounts/account_imports.h"
 #include "engine/jetstream/context/jetstream_context.h"
 #include "engine/mqtt_state/protocol.h"
 
@@ -73,14 +72,6 @@ void StreamSubscriptions::add(const Service& service, std::string_view subject) 
   account_.insert(entries_.back().subscription);
 }
 
-void StreamSubscriptions::renew_imports() const {
-  for (const Entry& entry : entries_) {
-    if (account_.imports() != nullptr) {
-      account_.imports()->renew_shadows(*entry.subscription);
-    }
-  }
-}
-
 void StreamSubscriptions::clear() {
   set_advertised(true);
   for (const Entry& entry : entries_) {
@@ -95,11 +86,7 @@ void StreamSubscriptions::set_advertised(bool is_advertised) {
     return;
   }
   for (const Entry& entry : entries_) {
-    if (is_advertised) {
-      account_.reveal(*entry.subscription);
-    } else {
-      account_.conceal(*entry.subscription);
-    }
+    account_.set_concealed(*entry.subscription, !is_advertised);
   }
 }
 

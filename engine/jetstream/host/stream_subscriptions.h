@@ -32,8 +32,6 @@ class StreamSubscriptions {
   // `service` must outlive the subscription.
   void add(const Service& service, std::string_view subject);
   bool empty() const { return entries_.empty(); }
-  // For inboxes, after the imports of the account have changed.
-  void renew_imports() const;
   void clear();
   // Withdrawn subscriptions still receive messages, but other servers stop sending them.
   void set_advertised(bool is_advertised);

@@ -4,6 +4,7 @@
 
 #include "engine/consumer/pull_limits.h"
 #include "engine/jetstream/readers/status_block.h"
+#include "engine/routing/audience.h"
 
 namespace rubus {
 
@@ -34,8 +35,21 @@ void PullQueue::finish(const Pull& pull, std::string_view status) {
   send_status(pull.reply, status, more);
 }
 
-void PullQueue::prune() {
-  std::erase_if(pulls_, [this](const auto& pull) { return requester(*pull).empty(); });
+const MatchResult* PullQueue::requester(Pull& pull) {
+  const MatchResult& match = pull.route.find_requester(context_.accounts, account_, pull.reply);
+  const Focus focus = focus_of(match);
+  pull.focus = std::max(pull.focus, focus);
+  return focus == pull.focus ? &match : nullptr;
+}
+
+std::size_t PullQueue::count_present() {
+  return static_cast<std::size_t>(std::ranges::count_if(
+      pulls_, [this](const auto& pull) { return requester(*pull) != nullptr; }));
+}
+
+bool PullQueue::has_present() {
+  return std::ranges::any_of(pulls_,
+                             [this](const auto& pull) { return requester(*pull) != nullptr; });
 }
 
 std::uint64_t PullQueue::demand() {
@@ -45,8 +59,8 @@ std::uint64_t PullQueue::demand() {
     if (!is_eligible(pull->request)) {
       continue;
     }
-    const MatchResult& match = requester(*pull);
-    if (!match.empty() && !context_.delivery.is_filling(match)) {
+    const MatchResult* const match = requester(*pull);
+    if (match != nullptr && !context_.delivery.is_filling(*match)) {
       count += static_cast<std::uint64_t>(std::min(pull->messages_left, counted_max));
     }
   }
@@ -73,7 +87,7 @@ std::string_view PullQueue::no_wait_refusal(const PullRequest& request) {
 bool PullQueue::is_full() {
   const auto limit = static_cast<std::size_t>(consumer_.config().max_waiting);
   if (size() >= limit) {
-    prune();
+    std::erase_if(pulls_, [this](const auto& pull) { return requester(*pull) == nullptr; });
   }
   return size() >= limit ||
          (size() >= guaranteed_requests && !context_.step.memory.admits_stream_state(0));
@@ -113,7 +127,7 @@ void PullQueue::add(std::string_view body, std::string_view reply) {
     finish(*pull, "408 Request Timeout");
     return;
   }
-  if (reply.empty() || requester(*pull).empty()) {
+  if (reply.empty() || requester(*pull) == nullptr) {
     return;
   }
   if (is_full()) {
@@ -185,11 +199,11 @@ PullQueue::Readiness PullQueue::readiness() {
     if (!is_eligible(pull->request)) {
       continue;
     }
-    const MatchResult& match = requester(*pull);
-    if (match.empty()) {
+    const MatchResult* const match = requester(*pull);
+    if (match == nullptr) {
       continue;
     }
-    if (!context_.delivery.is_filling(match)) {
+    if (!context_.delivery.is_filling(*match)) {
       return Readiness::ready;
     }
     result = Readiness::congested;
@@ -211,12 +225,12 @@ PullQueue::Pull* PullQueue::select(std::int64_t bytes) {
       ++selected_;
       continue;
     }
-    const MatchResult& match = requester(pull);
-    if (match.empty()) {
+    const MatchResult* const match = requester(pull);
+    if (match == nullptr) {
       take(selected_);
     } else if (checks_pin && pull.request.pin != pin_.id) {
       finish(*take(selected_), "423 Nats-Wrong-Pin-Id");
-    } else if (context_.delivery.is_filling(match)) {
+    } else if (context_.delivery.is_filling(*match)) {
       ++selected_;
     } else if (pull.request.max_bytes > 0 && bytes > pull.bytes_left) {
       finish(*take(selected_), "409 Message Size Exceeds MaxBytes");
@@ -229,6 +243,11 @@ PullQueue::Pull* PullQueue::select(std::int64_t bytes) {
 
 void PullQueue::on_delivered(std::int64_t bytes) {
   Pull& pull = *pulls_[selected_];
+  if (pull.reply.starts_with("_R_.")) [[unlikely]] {
+    if (const MatchResult* const match = requester(pull)) {
+      Delivery::count_output(*match, static_cast<std::size_t>(bytes));
+    }
+  }
   const bool is_bounded = pull.request.max_bytes > 0;
   --pull.messages_left;
   pull.bytes_left -= is_bounded ? bytes : 0;

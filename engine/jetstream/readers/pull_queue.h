@@ -28,6 +28,7 @@ class PullQueue {
     Instant expires = Instant::never();
     Instant next_heartbeat = Instant::never();
     Route route;
+    Focus focus = Focus::any;  // of its requester's subscription; wider ones only look on
   };
   // The client that gets all messages under `priority_policy: pinned_client`.
   struct Pin {
@@ -42,8 +43,10 @@ class PullQueue {
 
   bool empty() const { return pulls_.empty(); }
   std::size_t size() const { return pulls_.size(); }
-  // Drops the requests whose inbox has no subscriber.
-  void prune();
+  // The requests whose inbox has its subscriber. The others stay until their turn comes, because
+  // their clients may be reconnecting.
+  std::size_t count_present();
+  bool has_present();
   // Messages that are requested by clients that read.
   std::uint64_t demand();
   std::uint64_t memory_bytes() const;
@@ -77,9 +80,8 @@ class PullQueue {
   void end_all(std::string_view status, bool with_remainder);
 
  private:
-  const MatchResult& requester(Pull& pull) {
-    return pull.route.find_requester(context_.accounts, account_, pull.reply);
-  }
+  // Null while the requester is absent.
+  const MatchResult* requester(Pull& pull);
   using Pulls = std::deque<std::unique_ptr<Pull>>;
 
   bool is_prioritized() const {

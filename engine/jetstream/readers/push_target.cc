@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "engine/jetstream/readers/status_block.h"
+#include "engine/routing/audience.h"
 #include "engine/routing/origin_rules.h"
 #include "engine/stream/stream_config_rules.h"
 #include "engine/text/quoted.h"
@@ -57,12 +58,8 @@ bool PushTarget::is_bound() {
     return false;
   }
   const MatchResult& match = subscribers();
-  if (config.deliver_group.empty()) {
-    return !match.plain.empty() || !match.peers.empty() || !match.services.empty();
-  }
-  return std::any_of(match.queues.begin(), match.queues.end(), [&config](const QueueMatch& queue) {
-    return queue.name == config.deliver_group;
-  });
+  return has_literal_subscriber(match, config.deliver_group) ||
+         (config.deliver_group.empty() && !match.services.empty());
 }
 
 void PushTarget::on_delivered(std::uint64_t bytes) {

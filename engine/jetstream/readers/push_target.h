@@ -29,8 +29,9 @@ class PushTarget {
     const MatchResult& all = route_.find(account_, consumer_.config().deliver_subject);
     return all.services.empty() ? all : without_own_stream(all);
   }
-  // The deliver subject has a subscriber, in the deliver group if there is one. Never true of a
-  // reserved subject, which an older release or a backup may have stored.
+  // A subscriber names the deliver subject without wildcards, in the deliver group if there is one,
+  // or a stream or an import takes it. Never true of a reserved subject, which an older release or
+  // a backup may have stored.
   bool is_bound();
   bool is_window_open() const { return flow_.sent <= flow_.window; }
 

@@ -49,7 +49,7 @@ void LeaderAnnouncer::remove_peer(const PeerLink& route) {
 
 bool LeaderAnnouncer::has_other_senders() const {
   return std::ranges::any_of(context_.accounts.links().all(), [this](const PeerLink* link) {
-    return link->is_spoke ||
+    return link->role.is_spoke ||
            (link->kind() == ConnectionKind::route && std::ranges::count(peers_, link) == 0);
   });
 }

@@ -21,12 +21,6 @@ namespace {
 
 constexpr Duration sweep_interval = seconds(1);
 
-// What a route or a hub brings has had its server chosen, and crosses no further route.
-bool enters_cluster_here(const MessageSource& source) {
-  return source.kind != ConnectionKind::route &&
-         !(source.kind == ConnectionKind::leaf && source.peer->is_spoke);
-}
-
 // False if route permissions forbid the subject, or the leader has stopped listening to it.
 bool is_wanted_by(const PeerLink& link, const MessageSource& source, std::string_view subject,
                   const MatchResult& wanted) {

@@ -1,8 +1,11 @@
 #include "tests/engine/peer/naive_peer_grammar.h"
 
+#include <algorithm>
 #include <cctype>
 #include <map>
 #include <optional>
+
+#include "engine/base/text_number.h"
 
 namespace rubus::test {
 
@@ -52,8 +55,8 @@ class Reading {
   bool is_route() const { return setting_.flavour == PeerFlavour::route; }
 
   bool command() {
-    Words verbs = {"CONNECT", "INFO", "PING", "PONG", "+OK",   "-ERR",
-                   "LS+",     "LS-",  "LMSG", "HMSG", "ORIGIN"};
+    Words verbs = {"CONNECT", "INFO", "PING", "PONG", "+OK",    "-ERR",
+                   "LS+",     "LS-",  "LMSG", "HMSG", "ORIGIN", "PATH"};
     if (is_route()) {
       verbs.insert(verbs.end(), {"RS+", "RS-", "RMSG", "MEMBER", "LEADER"});
     }
@@ -130,6 +133,13 @@ class Reading {
                             (words[0] == "reply" || words[0] == "output" || words[0] == "event" ||
                              words[0] == "request");
       return is_valid || end("argument error");
+    }
+    if (verb == "PATH") {
+      const Words words = words_of(argument);
+      const auto is_id = [](const std::string& word) { return parse_unsigned(word).has_value(); };
+      return (!words.empty() && words.size() <= 33 && (words[0] == "due" || words[0] == "done") &&
+              std::all_of(words.begin() + 1, words.end(), is_id)) ||
+             end("argument error");
     }
     if (verb.ends_with("MSG")) {
       return message(verb, words_of(argument));

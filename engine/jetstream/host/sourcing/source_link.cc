@@ -67,11 +67,6 @@ void SourceLink::count_interest() const {
   probe_subscription_.count_interest();
 }
 
-void SourceLink::renew_imports() const {
-  subscriptions_.renew_imports();
-  probe_subscription_.renew_imports();
-}
-
 ApiError SourceLink::setup_error(std::string_view text) const {
   return ApiErrorKind{500, writer_.is_mirror() ? 10029 : 10045, text};
 }

@@ -32,7 +32,6 @@ class SourceLink {
   const SourceConfig& source() const { return source_; }
   const std::string& consumer_name() const { return consumer_name_; }
   void count_interest() const;
-  void renew_imports() const;
   std::uint64_t lag() const { return pending_ + queue_.size(); }
   bool has_connected() const { return heard_at_.has_value(); }
   void write_info(JsonWriter& json, std::string_view key) const;

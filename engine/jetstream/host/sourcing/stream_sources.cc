@@ -82,15 +82,6 @@ void StreamSources::count_interest() const {
   }
 }
 
-void StreamSources::renew_imports() const {
-  for (const auto& link : links_) {
-    link->renew_imports();
-  }
-  if (direct_.has_value()) {
-    direct_->subscriptions().renew_imports();
-  }
-}
-
 void StreamSources::write_info(JsonWriter& json) const {
   if (replica_.stream().config().mirror.has_value()) {
     links_.front()->write_info(json, "mirror");

@@ -21,7 +21,6 @@ class StreamSources {
   void run();
   void on_stream_deleted();
   void count_interest() const;
-  void renew_imports() const;
   std::uint64_t memory_bytes() const { return links_.size() * (sizeof(SourceLink) + 2048); }
   // The "mirror" or "sources" member of stream info.
   void write_info(JsonWriter& json) const;

@@ -1,0 +1,48 @@
+// Delivery: whether the reader of a subject keeps up, on whichever server it is.
+#include <algorithm>
+
+#include "engine/accounts/account_imports.h"
+#include "engine/delivery.h"
+#include "engine/peer/peer_link.h"
+#include "engine/routing/audience.h"
+#include "engine/session/client_connection.h"
+
+namespace rubus {
+
+bool Delivery::is_filling(const MatchResult& wanted, const MessageSource& source) const {
+  constexpr std::size_t waiting_max = std::size_t{8} << 20U;
+  const std::size_t most =
+      step_.memory.is_loaded()
+          ? std::size_t{16} << 10U
+          : std::min<std::size_t>(step_.memory.share(96, waiting_max),
+                                  static_cast<std::size_t>(step_.options->limits.max_pending) / 4);
+  const auto is_behind = [&](Subscription* subscription) {
+    if (subscription->session != nullptr) {
+      return subscription->session->outbound().size() > most;
+    }
+    const bool is_imported = subscription->kind == SubscriptionKind::shadow;
+    Subscription& remote = is_imported ? *subscription->shadow->original : *subscription;
+    return remote.kind == SubscriptionKind::peer && remote.peer != source.peer &&
+           may_cross(source, remote.peer->role, is_imported) &&
+           (remote.peer->wire.outbound().size() > most || remote.peer->readers.is_full(remote));
+  };
+  const auto is_slow_reader = [&](Subscription* subscription) {
+    return is_behind(subscription) && subscription->focus >= focus_of(wanted);
+  };
+  const auto are_all_slow = [&](const QueueMatch& queue) {
+    return !is_observer_queue(queue.name) && std::ranges::all_of(queue.members, is_slow_reader) &&
+           std::ranges::all_of(queue.remotes, is_slow_reader) &&
+           std::ranges::all_of(queue.imported, is_slow_reader);
+  };
+  return std::ranges::any_of(wanted.plain, is_slow_reader) ||
+         std::ranges::any_of(wanted.peers, is_slow_reader) ||
+         std::ranges::any_of(wanted.queues, are_all_slow);
+}
+
+void Delivery::count_output(const MatchResult& wanted, std::size_t bytes) {
+  for (Subscription* const remote : wanted.peers) {
+    remote->peer->readers.count(*remote, bytes);
+  }
+}
+
+}  // namespace rubus

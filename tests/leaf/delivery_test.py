@@ -1,0 +1,181 @@
+#!/usr/bin/env python3
+"""A message reaches each receiver once, through imports, mappings and leaf connections.
+
+Usage: delivery_test.py [--hub PATH] [--leaf PATH] [--shards N] [TEST]...
+"""
+
+import json
+import os
+import time
+
+import leaf_case
+from bus_client import deliveries, sp, wait_interest
+from cluster_case import is_rubus
+from leaf_case import LeafCase
+from streams_test import StreamCase
+
+
+def accounts(**settings):
+    """Each account has one user, whose name and password are the account's name."""
+    entries = (f"{name} {{ users: [{{user: {name}, password: {name}}}], {text} }}"
+               for name, text in settings.items())
+    return "accounts {\n" + "\n".join(entries) + "\n}\n"
+
+
+def exports(kind, subject):
+    return f'exports: [{{{kind}: "{subject}"}}]'
+
+
+def imports(kind, account, subject, more=""):
+    return f'imports: [{{{kind}: {{account: {account}, subject: "{subject}"}}, {more}}}]'
+
+
+class SiteCase(LeafCase, StreamCase):
+    def jetstream(self, node_name, domain):
+        store = os.path.join(self.workspace.path, node_name)
+        return f'jetstream {{ store_dir: "{store}", domain: {domain} }}\n'
+
+    def house(self, hub, top, linked, count=1, name="house"):
+        """Servers that join the hub with each account in `linked`."""
+        remotes = "\n".join(
+            f'{{url: "nats://{each}:{each}@127.0.0.1:{hub.leaf_port}", account: {each}}}'
+            for each in linked)
+        nodes = [self.node(f"{name}{number}", binary=leaf_case.LEAF) for number in range(count)]
+        for node in nodes:
+            node.configure(top=f"{top}leafnodes {{ remotes: [{remotes}] }}", cluster_name=name,
+                           routes=[nodes[0].url], cluster="" if count > 1 else None).start()
+        if count > 1:
+            self.wait_mesh(nodes)
+        for node in nodes:
+            sp.wait_until(lambda node=node: self.leafs(hub).count(node.name) == len(linked)
+                          == len(self.leafs(node)), f"{node.name} to join the hub")
+        return nodes
+
+    def count_copies(self, publisher, subject, subscribers, expected):
+        """Publishes until the way is open, and then ten messages, each of which must arrive as
+        often as expected. A last message shows that all copies before it have arrived."""
+        def arrived(payload):
+            return sum(message.payload == payload
+                       for each in subscribers for message in each.sync().inbox)
+
+        def is_open():
+            probe = b"probe %d" % time.monotonic_ns()
+            publisher.pub(subject, probe).sync()
+            try:
+                return sp.wait_until(lambda: arrived(probe) >= expected, "a probe", 1)
+            except AssertionError:
+                return False
+
+        sp.wait_until(is_open, f"{subject} to arrive")
+        for number in range(10):
+            publisher.pub(subject, str(number))
+        sp.wait_until(lambda: all(arrived(b"%d" % n) >= expected for n in range(10)), "ten copies")
+        sp.wait_until(is_open, f"{subject} to arrive again")
+        self.assertEqual([arrived(b"%d" % number) for number in range(10)], [expected] * 10)
+
+
+class Imports(SiteCase):
+    def test_a_stream_import_returns_to_the_leaf_server_in_another_account(self):
+        hub = self.hub(top=accounts(A=exports("stream", "home.>"),
+                                    B=imports("stream", "A", "home.>"))).start()
+        (leaf,) = self.house(hub, accounts(A="", B=""), ["A", "B"])
+        self.count_copies(leaf.connect("A"), "home.shed", [leaf.connect("B").sub("home.>")], 1)
+
+    def test_a_request_of_the_hub_runs_once_in_a_cluster(self):
+        hub = self.hub(top=accounts(REMOTE="")).start()
+        nodes = self.house(hub, accounts(HOME=exports("service", "garage.>"),
+                                         REMOTE=imports("service", "HOME", "garage.>")),
+                           ["REMOTE"], 3)
+        # Each server of nats-server serves the group with its own member.
+        serving = nodes if is_rubus(leaf_case.LEAF) else nodes[:1]
+        workers = [node.connect("HOME").sub("garage.door", "1", "openers") for node in serving]
+        self.count_copies(hub.connect("REMOTE"), "garage.door", workers, 1)
+
+    def test_imports_that_form_a_cycle_end(self):
+        for kind in ("service", "stream"):
+            offer = exports(kind, "lamp.>")
+            hub = self.hub(top=accounts(A=offer, B=imports(kind, "A", "lamp.>"))).start()
+            (leaf,) = self.house(hub, accounts(A=imports(kind, "B", "lamp.>"), B=offer), "AB")
+            if is_rubus(leaf_case.HUB) and is_rubus(leaf_case.LEAF):
+                for node in (hub, leaf):
+                    for account in "AB":
+                        watchers = [each.connect(name).sub("lamp.porch")
+                                    for each in (hub, leaf) for name in "AB"]
+                        # Where an import starts, the other server is reached in two ways.
+                        starts_import = ((node is hub) == (account == "A")) == (kind == "stream")
+                        self.count_copies(node.connect(account), "lamp.porch", watchers,
+                                          5 if starts_import else 4)
+                        for watcher in watchers:
+                            watcher.close()
+                continue
+            # nats-server passes on no path, so a copy may come back once.
+            watcher, publisher = leaf.connect("B").sub("lamp.porch"), leaf.connect("B")
+            wait_interest(watcher, hub.connect("B"))
+            publisher.pub("lamp.porch", "toggle")
+            copies = 0
+            for account in "ABABAB":
+                deliveries(leaf.connect(account), hub.connect(account))
+                copies += len(deliveries(watcher, publisher))
+            self.assertIn(copies, (1, 2, 3))
+
+    def test_a_wildcard_that_is_wider_than_the_permission_gets_the_permitted_part(self):
+        hub = self.hub(top='accounts { A { users: [{user: owner, password: owner}, {user: A, '
+                           'password: A, permissions: {subscribe: "t.*"}}] } }').start()
+        (leaf,) = self.house(hub, accounts(A=""), ["A"])
+        subscriber, publisher = leaf.connect("A").sub("t.>"), hub.connect("owner")
+        self.count_copies(publisher, "t.a", [subscriber], 1)
+        subscriber.take()
+        publisher.pub("t.a.b", "secret").pub("t.b", "open")
+        seen = [subscriber.message()]
+        while seen[-1].payload != b"open":
+            seen.append(subscriber.message())
+        self.assertNotIn("t.a.b", [message.subject for message in seen])
+
+
+class Mappings(SiteCase):
+    def test_a_cluster_maps_a_message_of_the_hub_once(self):
+        hub = self.hub(top=accounts(A="")).start()
+        halves = ('mappings: {job: [{destination: "job.a", weight: 50%}, '
+                  '{destination: "job.b", weight: 50%}]}')
+        nodes = self.house(hub, accounts(A=halves), ["A"], 3)
+        workers = [node.connect("A").sub("job.*", "1", "crew") for node in nodes]
+        self.count_copies(hub.connect("A"), "job", workers, 1)
+
+
+class Domains(SiteCase):
+    def test_a_request_for_the_own_domain_stays_at_home(self):
+        hub = self.hub(top=accounts(A="")).start()
+        houses = [self.house(hub, self.jetstream(name, "home") + accounts(A="jetstream: enabled"),
+                             ["A"], name=name)[0] for name in ("first", "second")]
+        first, second = clients = self.clients(houses, "A")
+        for client, subject in zip(clients, ("first", "second"), strict=True):
+            self.create(client, replicas=1, subjects=[subject])
+        wait_interest(second, first)
+        self.assertIn(b"success", self.request(first, "$JS.home.API.STREAM.DELETE.S").payload)
+        deliveries(second, first)
+        self.assertIn("state", self.ask(second, "STREAM.INFO.S"))
+        if houses[0].is_rubus:
+            self.wait_log(houses[:1], 'also uses the domain "home"')
+
+    def test_the_prefix_reaches_an_imported_api(self):
+        api = 'exports: [{service: "$JS.API.>", response_type: stream}], jetstream: enabled'
+        hub = self.hub(top=self.jetstream("hub", "house") + accounts(
+            HOME=api, PANEL=imports("service", "HOME", "$JS.API.>"))).start()
+        (leaf,) = self.house(hub, accounts(PANEL=""), ["PANEL"])
+        home = hub.connect("HOME")
+        self.create(home, replicas=1)
+        self.ask(home, "CONSUMER.CREATE.S.C", json.dumps(
+            {"stream_name": "S", "config": {"durable_name": "C", "ack_policy": "none"}}))
+        for node in (hub, leaf):
+            self.publish(home, "s.hall", node.name)
+            panel = node.connect("PANEL")
+            wait_interest(hub.connect("PANEL"), panel)
+            info = self.request(panel, "$JS.house.API.STREAM.INFO.S", wait_s=sp.DEADLINE_S)
+            self.assertIn("state", json.loads(info.payload))
+            pulled = self.request(panel, "$JS.house.API.CONSUMER.MSG.NEXT.S.C",
+                                  wait_s=sp.DEADLINE_S)
+            self.assertEqual(pulled.payload, node.name.encode())
+
+
+if __name__ == "__main__":
+    leaf_case.main()
