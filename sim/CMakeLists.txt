@@ -117,6 +117,8 @@ add_library(rubus_sim_tasks STATIC
   tasks/memory_steps.cc
   tasks/memory_tasks.cc
   tasks/mqtt_tasks.cc
+  tasks/network_plan.cc
+  tasks/network_tasks.cc
   tasks/operator_tasks.cc
   tasks/oversized_tasks.cc
   tasks/space_tasks.cc

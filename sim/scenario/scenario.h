@@ -18,6 +18,10 @@
 
 #include "sim/scenario/workload.h"
 
+namespace rubus {
+struct Options;
+}
+
 namespace rubus::sim {
 
 // Numbers of the server and of the world around it; knob_names has the names of the text form.
@@ -311,6 +315,7 @@ struct Scenario {
   // A task (sim/tasks/task.h) replaces steps and workloads. It has no text form.
   std::function<void(TaskWorld&)> task;
   std::string task_name;
+  std::function<void(std::uint32_t node, Options&)> configure_node;  // of a task; may be empty
 };
 
 std::string scenario_text(const Scenario& scenario);

@@ -36,6 +36,7 @@ std::vector<Task> flush_tasks();
 std::vector<Task> leader_tasks();
 std::vector<Task> memory_tasks();
 std::vector<Task> mqtt_tasks();
+std::vector<Task> network_tasks();
 std::vector<Task> operator_tasks();
 std::vector<Task> oversized_tasks();
 std::vector<Task> space_tasks();

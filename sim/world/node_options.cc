@@ -193,6 +193,9 @@ Options node_options(const Scenario& scenario, const NodeStart& start) {
   if (!is_before_growth && !is_leaf && (cluster_size(scenario) > 1 || !node.routes.empty())) {
     set_cluster(scenario, node, options);
   }
+  if (scenario.configure_node != nullptr) {
+    scenario.configure_node(start.node, options);
+  }
   return options;
 }
 

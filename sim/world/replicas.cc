@@ -2,6 +2,7 @@
 
 #include <map>
 #include <string_view>
+#include <tuple>
 #include <utility>
 
 #include "engine/base/text_number.h"
@@ -37,9 +38,11 @@ struct Replica {
 std::string compare_replicas(Nodes& nodes, bool compares_ids) {
   // A node that got a stream back keeps another log of the same group.
   constexpr std::uint64_t groups_max = std::uint64_t{1} << 40U;
-  std::map<std::pair<std::uint64_t, std::uint64_t>, Replica> known;  // by group and last entry
+  // By cluster, group and last entry.
+  std::map<std::tuple<std::string, std::uint64_t, std::uint64_t>, Replica> known;
   for (Node& node : nodes) {
-    if (!node.is_up() || !node.options(0).cluster.enabled) {
+    const ClusterOptions cluster = node.options(0).cluster;
+    if (!node.is_up() || !cluster.enabled) {
       continue;
     }
     std::string all;
@@ -57,8 +60,8 @@ std::string compare_replicas(Nodes& nodes, bool compares_ids) {
       if (log < groups_max) {
         continue;  // an adopted log does not tell its group
       }
-      const auto [other, is_new] =
-          known.try_emplace({log % groups_max, last}, Replica{node.number(), std::string(holds)});
+      const auto [other, is_new] = known.try_emplace({cluster.name, log % groups_max, last},
+                                                     Replica{node.number(), std::string(holds)});
       if (!is_new && other->second.holds != holds) {
         return "nodes " + number_text(std::uint64_t{other->second.node}) + " and " +
                number_text(std::uint64_t{node.number()}) + " differ in log " + number_text(log) +

@@ -49,6 +49,7 @@ mqtt 20 rubus-sim run --mqtt
 load 4 rubus-sim run --load
 access 2 rubus-sim run --tasks access/
 features 2 rubus-sim run --tasks features/
+networks 10 rubus-sim run --tasks networks/
 operations 1 rubus-sim run --tasks operations/
 space 1 rubus-sim run --quick --tasks space/
 memory 1 rubus-sim run --quick --survey --tasks memory/

@@ -1,0 +1,308 @@
+// Generated networks of accounts, hubs and leaf clusters (network_plan.h). Each subscriber, queue
+// group and stream must get each message as often as the model says, also across reloads and
+// step-downs. Requests stay in their domain, and consumers serve only their workers, at their pace.
+#include <algorithm>
+#include <deque>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "engine/base/text_number.h"
+#include "engine/routing/audience.h"
+#include "sim/tasks/network_plan.h"
+#include "sim/tasks/task.h"
+#include "sim/world/load_connection.h"
+
+namespace rubus::sim {
+namespace {
+
+// A connection to a random node of a site, with one subscription.
+class SiteClient {
+ public:
+  SiteClient(TaskWorld& world, const NetworkPlan::Site& site, const std::string& account,
+             const std::string& subject)
+      : world_(world),
+        subject_(subject.empty() ? "_INBOX." + number_text(world.random().next()) : subject),
+        connection_(world.stage(),
+                    world.nodes()[site.first_node + world.random().below(site.nodes)],
+                    account + " on " + subject_, subject_, account) {}
+  ~SiteClient() { connection_.close(); }
+  SiteClient(const SiteClient&) = delete;
+  SiteClient& operator=(const SiteClient&) = delete;
+
+  void publish(const std::string& subject, const std::string& payload, bool has_reply = false) {
+    connection_.publish(subject, has_reply ? subject_ : "", payload);
+    connection_.flush();
+  }
+  std::vector<Frame> take() {
+    std::vector<Frame> frames;
+    connection_.read([&frames](const Frame& frame) { frames.push_back(frame); });
+    return frames;
+  }
+  // Repeats the request until it succeeds.
+  std::string api(const std::string& name, const std::string& body = {}) {
+    std::string answer;
+    world_.eventually(seconds(15), name + " does not succeed", [&] {
+      take();
+      publish("$JS.API." + name, body, true);
+      answer.clear();
+      for (int poll = 0; poll < 200 && answer.empty(); ++poll) {
+        world_.wait(milliseconds(5));
+        for (const Frame& frame : take()) {
+          answer = frame.payload();
+        }
+      }
+      return !answer.empty() && number_in(answer, "err_code") == 0;
+    });
+    return answer;
+  }
+  void create_stream(const std::string& subjects, std::uint32_t replicas) {
+    api("STREAM.CREATE.S", R"({"name":"S","allow_direct":true,"subjects":[")" + subjects +
+                               R"("],"num_replicas":)" + number_text(replicas) + "}");
+  }
+  void create_consumer(const std::string& name, const std::string& settings) {
+    api("CONSUMER.CREATE.S." + name, R"({"stream_name":"S","config":{"name":")" + name +
+                                         R"(","ack_policy":"none",)" + settings + "}}");
+  }
+
+ private:
+  TaskWorld& world_;
+  const std::string subject_;
+  LoadConnection connection_;
+};
+
+// A subscriber, a queue group, an observer or a stream.
+struct NetworkReceiver {
+  std::string kind;
+  NetworkPlan::Spot spot;
+  std::deque<SiteClient> clients;
+  std::uint64_t read = 0;  // of a stream
+
+  std::map<std::string, std::size_t> take_payloads() {
+    std::map<std::string, std::size_t> counts;
+    if (kind == "stream") {
+      const std::uint64_t last = number_in(clients.front().api("STREAM.INFO.S"), "last_seq");
+      require(last < read + 500, "a message circles through " + NetworkPlan::describe(spot));
+      while (read < last) {
+        ++counts[clients.front().api("DIRECT.GET.S", "{\"seq\":" + number_text(++read) + "}")];
+      }
+    }
+    for (SiteClient& client : clients) {
+      for (const Frame& frame : client.take()) {
+        ++counts[std::string(frame.payload())];
+      }
+    }
+    return counts;
+  }
+};
+
+class NetworkCheck {
+ public:
+  explicit NetworkCheck(TaskWorld& world) : world_(world), plan_(world.stage().scenario.seed) {
+    for (std::size_t site = 0; site < plan_.sites().size(); ++site) {
+      for (std::size_t account = 0; account < NetworkPlan::accounts; ++account) {
+        add_receivers(site, account);
+      }
+    }
+  }
+
+  void play_round(std::size_t round) {
+    for (Node& node : world_.nodes()) {
+      for (std::uint32_t shard = 0; shard < node.shards(); ++shard) {
+        auto options = std::make_shared<Options>(node.options(shard));
+        plan_.set_rules(node.number(), round, *options);
+        node.tell(shard, OptionsChanged{options});
+      }
+    }
+    world_.wait(seconds(2));
+    const std::vector<NetworkPlan::Spot> published = publish_everywhere();
+    for (NetworkReceiver& receiver : receivers_) {
+      std::map<std::string, std::size_t> counts = receiver.take_payloads();
+      for (const NetworkPlan::Spot from : published) {
+        const NetworkPlan::Arrivals expected = plan_.predict(round, from)[receiver.spot];
+        const std::size_t count = counts[NetworkPlan::describe(from)];
+        require(count <= expected.most && (count > 0 || !expected.is_certain),
+                "the " + receiver.kind + " at " + NetworkPlan::describe(receiver.spot) + " got " +
+                    number_text(count) + " copies from " + NetworkPlan::describe(from) +
+                    ", of at most " + number_text(expected.most) + ":" + plan_.describe(round));
+      }
+    }
+  }
+
+  void ask_own_domains() {
+    for (const NetworkPlan::Site& site : plan_.sites()) {
+      for (const std::string_view account : {std::string_view("A0"), NetworkPlan::guest_account}) {
+        SiteClient client(world_, site, std::string(account), {});
+        world_.wait(milliseconds(500));
+        client.publish("$JS." + site.domain + ".API.STREAM.NAMES", {}, true);
+        world_.wait(seconds(1));
+        const std::vector<Frame> answers = client.take();
+        require(answers.size() == 1 && mentions(answers.front().payload(), R"("total")") &&
+                    !mentions(answers.front().payload(), "err_code"),
+                "a request of " + std::string(account) + " to its own domain got " +
+                    number_text(answers.size()) + " answers, or a wrong one");
+      }
+    }
+  }
+
+ private:
+  void add_receivers(std::size_t at, std::size_t account) {
+    const NetworkPlan::Site& site = plan_.sites()[at];
+    const std::string name = NetworkPlan::account_name(account);
+    for (const std::string kind : {"subscriber", "subscriber", "group", "observer", "stream"}) {
+      if (one_in(world_, 3)) {
+        continue;
+      }
+      NetworkReceiver& receiver = receivers_.emplace_back();
+      receiver.kind = kind;
+      receiver.spot = {at, account,
+                       world_.random().below(2) * world_.random().below(NetworkPlan::topics)};
+      std::string subject =
+          NetworkPlan::topic_name(receiver.spot.topic) + (one_in(world_, 2) ? ".x" : ".>");
+      if (kind == "stream") {
+        receiver.clients.emplace_back(world_, site, name, "").create_stream(subject, site.nodes);
+        continue;
+      }
+      if (kind != "subscriber") {
+        subject.append(" ").append(kind == "group" ? "group" : observer_queue_prefix);
+        append_number(subject, std::uint64_t{receivers_.size()});
+      }
+      for (int members = kind == "group" ? 3 : 1; members > 0; --members) {
+        receiver.clients.emplace_back(world_, site, name, subject);
+      }
+    }
+  }
+
+  // Meanwhile the hub's streams change leaders. A leaf cluster cannot hold what its hub sends.
+  std::vector<NetworkPlan::Spot> publish_everywhere() {
+    std::vector<NetworkPlan::Spot> published;
+    std::deque<SiteClient> publishers;
+    for (std::size_t at = 0;
+         at < plan_.sites().size() * NetworkPlan::accounts * NetworkPlan::topics; ++at) {
+      const std::size_t space = at / NetworkPlan::topics;
+      const NetworkPlan::Spot spot = published.emplace_back(NetworkPlan::Spot{
+          space / NetworkPlan::accounts, space % NetworkPlan::accounts, at % NetworkPlan::topics});
+      publishers.emplace_back(world_, plan_.sites()[spot.site],
+                              NetworkPlan::account_name(spot.account), "");
+    }
+    world_.wait(milliseconds(100));
+    for (NetworkReceiver& receiver : receivers_) {
+      if (receiver.kind == "stream" && receiver.spot.site == 0 && plan_.sites().front().nodes > 1) {
+        receiver.clients.front().publish("$JS.API.STREAM.LEADER.STEPDOWN.S", {}, true);
+      }
+    }
+    for (std::size_t at = 0; at < published.size(); ++at) {
+      publishers[at].publish(NetworkPlan::topic_name(published[at].topic) + ".x",
+                             NetworkPlan::describe(published[at]));
+      world_.wait(microseconds(draw(world_, 1000)));
+    }
+    world_.wait(seconds(2));
+    return published;
+  }
+
+  TaskWorld& world_;
+  const NetworkPlan plan_;
+  std::deque<NetworkReceiver> receivers_;
+};
+
+void count_copies(TaskWorld& world) {
+  NetworkCheck check(world);
+  for (std::size_t round = 0; round < NetworkPlan::rounds; ++round) {
+    check.play_round(round);
+  }
+  check.ask_own_domains();
+}
+
+constexpr std::size_t network_batch = 60;
+constexpr std::size_t network_message_bytes = 50'000;
+
+// `site` is the hub, or a site that is linked to it.
+void read_slowly(TaskWorld& world, const NetworkPlan::Site& site) {
+  SiteClient worker(world, site, "guest", {});
+  world.wait(milliseconds(500));
+  worker.publish("$JS.hub.API.CONSUMER.MSG.NEXT.S.SLOW",
+                 R"({"batch":)" + number_text(network_batch) + "}", true);
+  std::size_t received = 0;
+  world.wait(seconds(2));
+  world.eventually(seconds(60), "a slow worker does not get its batch", [&] {
+    received += worker.take().size();
+    return received == network_batch;
+  });
+}
+
+void serve_only_workers(TaskWorld& world) {
+  const NetworkPlan plan(world.stage().scenario.seed);
+  const NetworkPlan::Site& hub = plan.sites().front();
+  const NetworkPlan::Site& site = plan.sites()[draw(world, 2) == 0 ? 0 : 1];
+  SiteClient owner(world, hub, "guest", {});
+  owner.create_stream("jobs", hub.nodes);
+  owner.create_consumer("SLOW", R"("inactive_threshold":600000000000)");
+  for (std::size_t count = 0; count < network_batch; ++count) {
+    owner.publish("jobs", std::string(network_message_bytes, 'x'));
+    for (int poll = 0; poll < 10; ++poll) {
+      world.wait(milliseconds(5));
+      owner.take();
+    }
+  }
+  read_slowly(world, site);
+
+  owner.create_consumer("PUSH", R"("deliver_policy":"new","deliver_subject":"out.push",)"
+                                R"("inactive_threshold":600000000000)");
+  owner.create_consumer("PULL", R"("deliver_policy":"new","inactive_threshold":4000000000)");
+  SiteClient watcher(world, site, "guest", "out.>");
+  SiteClient observer(world, site, "guest", "out.* " + std::string(observer_queue_prefix) + "1");
+  {
+    SiteClient worker(world, site, "guest", "out.pull");
+    world.wait(milliseconds(500));
+    worker.publish("$JS.hub.API.CONSUMER.MSG.NEXT.S.PULL", R"({"batch":5})", true);
+    world.wait(milliseconds(500));
+  }
+  world.wait(milliseconds(500));
+  owner.publish("jobs", "late");
+  world.wait(seconds(2));
+  require(watcher.take().empty(), "a wildcard subscriber took a worker's message");
+  SiteClient puller(world, site, "guest", "out.pull");
+  SiteClient pushed(world, site, "guest", "out.push");
+  world.wait(seconds(1));
+  require(puller.take().size() == 1, "a worker lost its pull request while it reconnected");
+  require(pushed.take().size() == 1, "a push consumer did not keep its message for its worker");
+  require(observer.take().empty(), "an observer saw a delivery");
+}
+
+void draw_network(Scenario& scenario) { NetworkPlan(scenario.seed).shape(scenario); }
+
+// The account "guest" gets JetStream at the hub, and a leaf connection from each site.
+void draw_network_for_workers(Scenario& scenario) {
+  draw_network(scenario);
+  scenario.knobs.max_pending = 1 << 20;
+  scenario.knobs.max_payload = 1 << 16;
+  scenario.configure_node = [configure = scenario.configure_node](std::uint32_t node,
+                                                                  Options& options) {
+    configure(node, options);
+    AccountOptions& guest = *std::ranges::find(options.accounts, "guest", &AccountOptions::name);
+    guest.service_imports.clear();
+    guest.jetstream.emplace();
+    if (!options.leaf.enabled) {
+      options.leaf.remotes = {NetworkPlan::remote_for("guest", 1)};
+    }
+  };
+}
+
+}  // namespace
+
+std::vector<Task> network_tasks() {
+  return {{.name = "networks/copies",
+           .play = count_copies,
+           .store_mib = 32,
+           .has_random_faults = false,
+           .configure = draw_network},
+          {.name = "networks/workers",
+           .play = serve_only_workers,
+           .store_mib = 32,
+           .memory_mib = 128,
+           .has_random_faults = false,
+           .configure = draw_network_for_workers}};
+}
+
+}  // namespace rubus::sim
