@@ -76,7 +76,7 @@ void read_payload_fields(JsonReader& reader, const std::string& prefix, int dept
   for (std::string key; reader.next_member(key);) {
     const JsonKind kind = reader.peek();
     if (kind == JsonKind::object && depth < field_depth_max) {
-      read_payload_fields(reader, prefix + key + ".", depth + 1, fields);
+      read_payload_fields(reader, std::string(prefix).append(key).append("."), depth + 1, fields);
       continue;
     }
     std::string value;

@@ -119,9 +119,9 @@ class Browser:
         made = self.devtools("Page.addScriptToEvaluateOnNewDocument", source=script)
         return lambda: self.devtools("Page.removeScriptToEvaluateOnNewDocument", **made)
 
-    def picture(self, file):
-        """A PNG of the whole page."""
-        shot = self.devtools("Page.captureScreenshot", format="png", captureBeyondViewport=True)
+    def picture(self, file, whole=True):
+        """A PNG of the whole page, or of the window."""
+        shot = self.devtools("Page.captureScreenshot", format="png", captureBeyondViewport=whole)
         with open(file, "wb") as out:
             out.write(base64.b64decode(shot["data"]))
 

@@ -119,7 +119,7 @@ class ConsoleCase(unittest.TestCase):
         path.unlink()
         return content
 
-    def look(self, name):
+    def look(self, name, whole=True):
         """Every view fits a phone, and breaks no rule of the page's policy."""
         for suffix, width, dark in (("-phone", 390, True), ("", 1280, False)):
             self.browser.shape(width, 800, dark=dark, phone=dark)
@@ -127,7 +127,7 @@ class ConsoleCase(unittest.TestCase):
                                   "return document.documentElement.scrollWidth == arguments[0]"
                                   " - (innerWidth - document.documentElement.clientWidth)", width)
             if OPTIONS.pictures:
-                self.browser.picture(f"{OPTIONS.pictures}/{name}{suffix}.png")
+                self.browser.picture(f"{OPTIONS.pictures}/{name}{suffix}.png", whole)
         self.assertEqual([each for each in self.browser.log() if each[0] == "SEVERE"], [])
 
 

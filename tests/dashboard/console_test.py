@@ -12,7 +12,7 @@ import json
 import os
 import threading
 
-from console_case import DOWN, ENTER, FOCUSED, OPTIONS, TAB, ConsoleCase, Rubus, main, sp
+from console_case import DOWN, ENTER, FOCUSED, OPTIONS, TAB, BusClient, ConsoleCase, Rubus, main, sp
 
 MARKUP = "<img/src=x/onerror=window.hit=1>"
 SECOND = 10**9
@@ -56,6 +56,51 @@ class Console(ConsoleCase):
         self.click("c")
         self.sees("has no number", "No stream stores core.c")
         self.assertRegex(self.row("a"), r"\b1\s+\d+ s")
+
+    def test_looking_changes_no_consumer_and_answers_no_request(self):
+        self.stream("SEEN")
+        self.stream("MAIL", retention="workqueue")
+        pushing = {
+            "SEEN.plain": {"ack_wait": SECOND // 10, "max_deliver": 2},
+            "SEEN.unacknowledged": {"ack_policy": "none"}, "SEEN.group": {"deliver_group": "g"},
+            "SEEN.paced": {"flow_control": True, "idle_heartbeat": SECOND // 2}, "MAIL.jobs": {}}
+        pulling = {"SEEN.pull": {}, "SEEN.once": {"max_deliver": 1},
+                   "SEEN.careless": {"ack_policy": "none"},
+                   "SEEN.keyed": {"metadata": {"rubus.order_by": "subject"}}}
+        for name, config in pushing.items():
+            self.consumer(*name.split("."), deliver_subject=f"to.{name}", **config)
+        for name, config in pulling.items():
+            self.consumer(*name.split("."), **config)
+        # The plot subscribes to the very subject of a push consumer.
+        self.open("live?subject=to.SEEN.plain", "No stream stores")
+        self.broker.propagate(self.node)
+        self.consumer("SEEN", "left", durable_name="", name="left", deliver_subject="to.left",
+                      inactive_threshold=SECOND)
+        with BusClient(self.broker.nodes[2].port).sub("worker.*") as worker:
+            for name in pulling:
+                worker.pub(f"$JS.API.CONSUMER.MSG.NEXT.{name}", "1", reply="worker.1").sync()
+                sp.wait_until(lambda name=name: self.broker.api(f"CONSUMER.INFO.{name}")
+                              ["num_waiting"], "a pull request")
+            worker.unsub("1").sync()
+            self.broker.propagate(self.broker.nodes[2])
+        for subject, payload in (("seen.a", "first"), ("seen.a", "second"), ("mail.a", "job")):
+            self.store(subject, payload)
+        self.sees("second", "job")
+        sp.wait_until(lambda: "left" not in self.broker.api("CONSUMER.NAMES.SEEN")["consumers"],
+                      "the abandoned consumer's end")
+        for name in [*pushing, *pulling]:
+            info = self.broker.api(f"CONSUMER.INFO.{name}")
+            self.assertEqual((info["delivered"]["consumer_seq"], info.get("push_bound", False)),
+                             (0, False), name)
+        for node in self.broker.nodes:
+            with BusClient(node.port, no_responders=True, headers=True) as asker:
+                self.assertTrue(asker.has_no_responders("nobody.home"))
+        for name in pulling:
+            self.client.pub(f"$JS.API.CONSUMER.MSG.NEXT.{name}", "1", reply="reply")
+            self.assertEqual(self.client.message().payload, b"first")
+        self.client.pub("fence", "behind the deliveries").sync()
+        self.sees("behind the deliveries")
+        self.assertIn("second", self.row("seen.a"))
 
     def test_the_keyboard_keeps_its_place(self):
         self.stream("KEYS")

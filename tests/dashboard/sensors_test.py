@@ -190,7 +190,7 @@ class Sensors(ConsoleCase):
         self.browser.wait_for("the plot", "return document.querySelector('.graph')?.ariaBusy == "
                               "'false' && document.body.innerText.includes('home/freezer')",
                               deadline_s=60)
-        self.look("console")
+        self.look("console", whole=False)  # the README's picture
 
     def test_series_share_a_plot_and_the_address_keeps_the_overview(self):
         self.open("overview", "No plots yet")

@@ -70,7 +70,17 @@ export const directStreams = new Set<string>();
 // Sends "error" with a permission violation as its detail, "disconnect" and "reconnect".
 export const connectionEvents = new EventTarget();
 
-export const textOf = (data: Uint8Array): string => decoder.decode(data);
+// A call of the decoder costs more than a short ASCII text does.
+export function textOf(data: Uint8Array): string {
+  if (data.length > 64) return decoder.decode(data);
+  let text = "";
+  for (const byte of data) {
+    if (byte > 127) return decoder.decode(data);
+    text += String.fromCharCode(byte);
+  }
+  return text;
+}
+
 export const isConnected = (): boolean =>
   session !== undefined && !session.requests.isClosed() && !session.observer.isClosed();
 // In milliseconds. Stored messages have the server's time, which may differ from the browser's.
@@ -126,6 +136,7 @@ function wireHeaders(list: HeaderList): ReturnType<typeof headers> | undefined {
 }
 
 export function readHeaders(lines: string): HeaderList {
+  if (!lines.includes(":")) return [];
   return lines.split(/\r?\n/).filter(line => line.includes(":")).map(line =>
     [line.slice(0, line.indexOf(":")).trim(), line.slice(line.indexOf(":") + 1).trim()]);
 }

@@ -17,7 +17,7 @@ const rangeHours: Record<string, number> =
   {"1 hour": 1, "1 day": 24, "7 days": 168, "30 days": 720, "All": Infinity};
 const custom = "Custom";
 const seriesMax = 6;
-const drawIntervalMs = 100;
+const drawIntervalMs = 250;
 const zone = Intl.DateTimeFormat().resolvedOptions().timeZone;
 
 export function readSpec(parameters: URLSearchParams): PlotSpec {

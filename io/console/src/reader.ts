@@ -28,13 +28,13 @@ const deniedStreams = new Set<string>();  // to whose direct get the user may no
 const directHeaders = new RegExp("\r\nNats-Stream: .*\r\nNats-Subject: ([^\r]*)\r\n" +
   "Nats-Sequence: (\\d+)\r\nNats-Time-Stamp: (.*)\r\n.*\r\nNats-Last-Sequence: (\\d+)\r\n\r\n$");
 
+// The token ends the subject of the response.
 type Send = (token: number, body: object) => void;
 
 // Many requests or responses without a promise and a timer for each. `onResponse` returns true
 // after the last one.
 async function exchange(subject: string, begin: (send: Send) => void,
-                        onResponse: (token: number, response: Msg, send: Send) => boolean,
-): Promise<void> {
+                        onResponse: (response: Msg, send: Send) => boolean): Promise<void> {
   const inbox = `${newInbox()}.`;
   const over = new AbortController();
   const {signal} = over;
@@ -51,7 +51,7 @@ async function exchange(subject: string, begin: (send: Send) => void,
       try {
         if (error) throw error;
         if (signal.aborted) return;
-        if (!onResponse(Number(response.subject.slice(inbox.length)), response, send)) return;
+        if (!onResponse(response, send)) return;
         resolve();
       } catch (failure) {
         reject(failure);
@@ -103,7 +103,7 @@ class Reader {
     let previous = "0";
     await exchange(`$JS.API.DIRECT.GET.${stream}`,
       send => send(0, {seq, next_by_subj: subject, batch: size, max_bytes: batchBytesMax}),
-      (_, response) => {
+      response => {
         // The server appends its headers to the stored ones, which may have the same names.
         const text = headerText(response);
         const found = directHeaders.exec(text);
@@ -137,8 +137,9 @@ class Reader {
       send(at, {seq: lanes[at].next, next_by_subj: subject});
     let [active, total] = [count, 0];
     await exchange(`$JS.API.STREAM.MSG.GET.${stream}`,
-      send => lanes.forEach((_, at) => ask(send, at)), (at, response, send) => {
+      send => lanes.forEach((_, at) => ask(send, at)), (response, send) => {
         if (response.data.length === 0) throw new Error(`The stream ${stream} is not available.`);
+        const at = Number(response.subject.slice(response.subject.lastIndexOf(".") + 1));
         const lane = lanes[at];
         const message = storedMessage(response);
         lane.next = message?.seq ?? last + 1;

@@ -51,10 +51,11 @@ export function subjectToTopic(subject: string): string | undefined {
 export const nameOf = (subject: string): string =>
   showsTopics() && !subject.startsWith("$") && subjectToTopic(subject) || subject;
 
-// True for a text that makes no sense as a subject, or that has levels while topics are shown.
+// A text with both slashes and dots can be either, so the names that are shown decide.
 export const isTopic = (text: string): boolean =>
   !natsWildcard.test(text) && !/\/%[0-9A-F]{2}/.test(text) &&
-  (mqttWildcard.test(text) || /\s/.test(text) || (showsTopics() && text.includes("/")));
+  (mqttWildcard.test(text) || /\s/.test(text) ||
+   (text.includes("/") && (showsTopics() || !text.includes("."))));
 
 // The subject for what a person has typed into an input that began with nameOf(`before`).
 export function subjectOf(typed: string, before = ""): string {

@@ -41,7 +41,8 @@ function status(info: ConsumerInfo): Child[] {
             "Dead letters so far": count(info.rubus?.dead_letters_moved ?? 0)}),
     ...reasons(info).map(each => make("p", "warning", each)),
     keys.length > 0 && card("Blocked keys", [], table(
-      ["Key|wrap", "Messages|number", "Blocked by|number", "Deliveries|number", "State"],
+      ["Key|wrap", "Messages|number", "Blocked by|number", "Deliveries|number small",
+       "State|wrap small"],
       keys.map(each => [
         make("bdi", {}, nameOf(each.key)), count(each.waiting),
         link(String(each.stream_seq), ["streams", info.stream_name],
@@ -155,7 +156,7 @@ export async function consumerView({path: [, stream, name], signal}: View): Prom
   const refusal = (error: Error): Child => make("p", "warning", error.message);
   return [card(`Consumer ${name}`, [make("div", "row", ...actions(info))],
           make("p", "soft", "Reads ", link(stream, ["streams", stream]),
-            info.rubus_settings?.order_by && `, in order by ${info.rubus_settings.order_by}`)), current,
-          ...await Promise.all([deadLetters(info, signal), oldestUnacknowledged(info)]
+            info.rubus_settings?.order_by && `, in order by ${info.rubus_settings.order_by}`)),
+          current, ...await Promise.all([deadLetters(info, signal), oldestUnacknowledged(info)]
             .map(each => each.catch(refusal)))];
 }

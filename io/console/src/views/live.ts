@@ -114,7 +114,7 @@ class SubjectTable {
         shown.some((row, at) => row !== this.body.children[at])) {
       const focused = document.activeElement as HTMLElement | null;
       this.body.replaceChildren(...shown);
-      focused?.focus({preventScroll: true});
+      if (focused !== document.activeElement) focused?.focus({preventScroll: true});
     }
     this.element.hidden = shown.length === 0;
   }

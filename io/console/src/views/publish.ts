@@ -34,9 +34,7 @@ class PublishForm {
       field("Headers or user properties", this.headers), field("Payload", this.payload),
       this.command, make("div", "row", submit("Publish"), this.forMqtt[2], ...this.forNats));
     this.element.oninput = () => {
-      const text = this.name.value;
-      const hasLevels = text.includes("/") && !text.includes(".");
-      if (!isChosen) this.protocol.value = isTopic(text) || hasLevels ? "MQTT" : "NATS";
+      if (!isChosen) this.protocol.value = isTopic(this.name.value) ? "MQTT" : "NATS";
       this.update();
     };
     this.update();
