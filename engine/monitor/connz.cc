@@ -68,7 +68,10 @@ Asked read_asked(Query& query) {
   asked.user = query.text("user");
   asked.account = query.text("acc");
   asked.mqtt_client = query.text("mqtt_client");
-  asked.subject = asked.account.empty() ? std::string_view() : query.text("filter_subject");
+  asked.subject = query.text("filter_subject");
+  if (asked.account.empty() && !asked.subject.empty()) {
+    query.refuse("filter by subject only valid with account filtering");
+  }
   if (asked.cid > 0) {
     asked.page.limit = 1;
   }
@@ -273,8 +276,9 @@ Document answer_connz(const MonitorFacts& facts, Query& query) {
   if (!asked.subject.empty() && std::any_of(listed.begin(), listed.end(), is_cut)) {
     return refusal_reply(std::string(too_large_text));
   }
-  const std::uint64_t total = listed.size();
+  const std::uint64_t unfiltered = listed.size();
   filter(listed, asked);
+  const std::uint64_t total = asked.cid > 0 ? unfiltered : listed.size();
   sort_connections(listed, asked.order, context.wall);
   const Page page = asked.page.of(listed.size());
   SubscriptionLists lists{{}, {document_limit(context)}};

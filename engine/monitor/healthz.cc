@@ -5,6 +5,7 @@
 #include "engine/base/text_number.h"
 #include "engine/jetstream/host/stream_label.h"
 #include "engine/jetstream/replication/replication.h"
+#include "engine/meta/lost_quorum.h"
 #include "engine/monitor/health_reasons.h"
 #include "engine/monitor/stream_walk.h"
 
@@ -67,6 +68,9 @@ bool is_consistent(const Asked& asked, Problems& problems) {
   } else if (!asked.consumer.empty() && asked.stream.empty()) {
     problems.push_back(
         {400, "BAD_REQUEST", R"("stream" must not be empty when checking consumer health)"});
+  } else if (!asked.account.empty() && asked.scope <= Scope::state) {
+    problems.push_back({400, "BAD_REQUEST",
+                        R"("js-server-only" and "js-enabled-only" check no account or stream)"});
   }
   return problems.empty();
 }
@@ -249,6 +253,25 @@ void check_replicas(const MonitorFacts& facts, const Asked& asked, bool with_lea
   }
 }
 
+// True while this server joins, or replaces its former self, and the metadata does not yet name all
+// the replicas that it will hold. Until then it has none to check.
+bool awaits_assignments(const MonitorFacts& facts, const Replication& shared) {
+  const CatalogueKeeper& keeper = shared.catalogue();
+  const Catalogue& catalogue = keeper.certain();
+  const auto is_known = [&catalogue](MemberId member) { return catalogue.find(member) != nullptr; };
+  const auto may_come_here = [&](const auto& each) {
+    const CatalogueStream& stream = each.second;
+    if (std::ranges::count_if(stream.members, is_known) >= stream.config.replicas ||
+        is_kept_here(shared, stream) || has_lost_quorum(catalogue, each.first, stream)) {
+      return false;
+    }
+    StreamWanted wanted = current_assignment(each.first, stream);
+    return !place_replicas(facts.jetstream.context(), wanted).has_value();
+  };
+  return !is_known(keeper.self()) || keeper.has_former_self() ||
+         (keeper.began_empty() && std::ranges::any_of(catalogue.streams(), may_come_here));
+}
+
 // Whether the next server may be restarted: if this one was given a configuration with which the
 // others do not take it in, they would all be alone in the end.
 void check_neighbours(const MonitorFacts& facts, Problems& problems) {
@@ -363,6 +386,11 @@ Problems find_problems(const MonitorFacts& facts, const Asked& asked) {
   if (asked.scope == Scope::state && is_closed && facts.jetstream.store_outages() > 0) {
     return problems;
   }
+  const JetStream::State state = facts.jetstream.state();
+  if ((state == JetStream::State::off || state == JetStream::State::serving) &&
+      !is_found(facts, asked, problems)) {
+    return problems;
+  }
   if (asked.scope == Scope::rollout) {
     check_rollout(facts, asked, problems);
     return problems;
@@ -370,11 +398,12 @@ Problems find_problems(const MonitorFacts& facts, const Asked& asked) {
   if (!check_state(facts, problems) || asked.scope == Scope::state) {
     return problems;
   }
-  if (!is_found(facts, asked, problems)) {
-    return problems;
-  }
   check_store(facts, asked, problems);
   if (asked.scope == Scope::everything) {
+    if (const Replication* const shared = facts.jetstream.replication();
+        problems.empty() && shared != nullptr && awaits_assignments(facts, *shared)) {
+      problems.push_back({503, "JETSTREAM", std::string(health_reasons::membership_change)});
+    }
     check_replicas(facts, asked, false, problems);
     check_consumers(facts, asked, problems);
   }

@@ -60,14 +60,16 @@ Query::Query(std::string_view encoded) {
     const std::size_t end = std::min(encoded.find('&'), encoded.size());
     const std::string_view pair = encoded.substr(0, end);
     encoded.remove_prefix(std::min(end + 1, encoded.size()));
-    if (pair.empty() || pair.find(';') != std::string_view::npos) {
+    if (pair.empty()) {
       continue;
     }
     const std::size_t equals = std::min(pair.find('='), pair.size());
     std::optional<std::string> name = decoded(pair.substr(0, equals));
     std::optional<std::string> value = decoded(pair.substr(std::min(equals + 1, pair.size())));
-    if (name.has_value() && value.has_value()) {
+    if (name.has_value() && value.has_value() && pair.find(';') == std::string_view::npos) {
       pairs_.emplace_back(std::move(*name), std::move(*value));
+    } else if (malformed_.empty()) {
+      malformed_ = pair;
     }
   }
 }
@@ -84,6 +86,23 @@ std::string_view Query::text(std::string_view name) const {
 void Query::refuse(std::string text) {
   if (fault_.empty()) {
     fault_ = std::move(text);
+  }
+}
+
+void Query::refuse_unknown(std::string_view known) {
+  constexpr std::size_t shown_size_max = 100;
+  if (!malformed_.empty()) {
+    refuse("malformed parameter " + go_quoted(malformed_.substr(0, shown_size_max)));
+  }
+  // Scripts in browsers add "_" to get past caches.
+  const std::string names = " _ " + std::string(known) + " ";
+  for (const auto& [name, value] : pairs_) {
+    if (name.empty() || name.find(' ') != std::string::npos ||
+        names.find(" " + name + " ") == std::string::npos) {
+      refuse("unknown parameter " + go_quoted(name.substr(0, shown_size_max)) +
+             "; this endpoint takes" + (known.empty() ? " none" : ": ") + std::string(known));
+      return;
+    }
   }
 }
 

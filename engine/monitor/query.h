@@ -1,7 +1,7 @@
 // Query: the parameters of a monitoring request, read as Go's net/url and strconv read them.
 //
-// Of a repeated name the first value counts; a pair that is not decodable, or holds ';', is left
-// out; an empty value equals an absent one. The first bad value of a known parameter is kept as
+// Of a repeated name the first value counts; a pair that is not decodable, or holds ';', has no
+// value; an empty value equals an absent one. The first bad value of a known parameter is kept as
 // fault(), in the order the caller asks for them; later questions do not replace it.
 #pragma once
 
@@ -23,11 +23,14 @@ class Query {
   std::uint64_t unsigned_integer(std::string_view name);
 
   void refuse(std::string text);
+  // Refuses a malformed pair, and a name that is not among `known`, which spaces separate.
+  void refuse_unknown(std::string_view known);
   bool has_fault() const { return !fault_.empty(); }
   const std::string& fault() const { return fault_; }
 
  private:
   std::vector<std::pair<std::string, std::string>> pairs_;
+  std::string malformed_;  // the first such pair
   std::string fault_;
 };
 

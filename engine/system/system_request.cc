@@ -6,6 +6,7 @@
 #include "engine/base/json_reader.h"
 #include "engine/base/text_number.h"
 #include "engine/monitor/jsz.h"
+#include "engine/text/go_text.h"
 
 namespace rubus {
 
@@ -17,7 +18,7 @@ struct OptionName {
   std::string_view parameter;
 };
 
-constexpr std::array<OptionName, 29> option_names = {{
+constexpr std::array<OptionName, 35> option_names = {{
     {"sort", "sort"},
     {"auth", "auth"},
     {"subscriptions", "subs"},
@@ -36,6 +37,12 @@ constexpr std::array<OptionName, 29> option_names = {{
     {"accounts", "accounts"},
     {"js-enabled-only", "js-enabled-only"},
     {"js-server-only", "js-server-only"},
+    {"js-enabled", "js-enabled"},
+    {"js-meta-only", "js-meta-only"},
+    {"js-caught-up-only", "js-caught-up-only"},
+    {"remote_streams", "remote-streams"},
+    {"name", "gw_name"},
+    {"account_name", "acc_name"},
     {"stream", "stream"},
     {"consumer", "consumer"},
     {"details", "details"},
@@ -76,12 +83,14 @@ std::string_view kind_text(JsonKind kind) {
 // Which JSON kind an option has; everything else is text.
 JsonKind kind_of(std::string_view option, bool is_jsz) {
   static constexpr std::array<std::string_view, 4> numbers = {"offset", "limit", "cid", "state"};
-  static constexpr std::array<std::string_view, 15> truths = {
+  static constexpr std::array<std::string_view, 19> truths = {
       "auth",           "subscriptions",      "subscriptions_detail",
       "include_unused", "js-enabled-only",    "js-server-only",
       "details",        "exact_match",        "streams",
       "config",         "direct_consumer",    "leader_only",
-      "raft",           "stream_leader_only", "history"};
+      "raft",           "stream_leader_only", "history",
+      "js-enabled",     "js-meta-only",       "js-caught-up-only",
+      "remote_streams"};
   if (std::find(numbers.begin(), numbers.end(), option) != numbers.end()) {
     return JsonKind::number;
   }
@@ -144,8 +153,11 @@ class OptionReader {
     // A list for accstatz, a switch for gatewayz and jsz.
     const bool is_switch = key == "accounts" && kind == JsonKind::boolean;
     const JsonKind wanted = is_switch ? JsonKind::boolean : kind_of(key, is_jsz());
-    if (kind == JsonKind::null || !is_known(key)) {
+    if (kind == JsonKind::null) {
       return reader_.skip_value();
+    }
+    if (!is_known(key)) {
+      return skip_unknown(key);
     }
     if (kind != wanted) {
       const bool is_valid = reader_.skip_value();
@@ -156,6 +168,21 @@ class OptionReader {
       return is_valid;
     }
     return wanted == JsonKind::array ? list(key) : value(key, kind);
+  }
+
+  // Clients send the options that they do not use with zero values.
+  bool skip_unknown(const std::string& key) {
+    static constexpr std::array<std::string_view, 5> zeros = {"false", "0", "\"\"", "[]", "{}"};
+    constexpr std::size_t shown_size_max = 100;
+    const bool is_count =
+        zone_ == SystemZone::count_subscribers || zone_ == SystemZone::account_subscribers;
+    std::string_view raw;
+    const bool is_valid = reader_.read_raw(raw);
+    if (is_valid && !path_of(zone_).empty() && !is_count && options_.fault.empty() &&
+        std::ranges::count(zeros, raw) == 0) {
+      options_.fault = "unknown option " + go_quoted(key.substr(0, shown_size_max));
+    }
+    return is_valid;
   }
 
   bool is_jsz() const { return zone_ == SystemZone::jsz || zone_ == SystemZone::account_jsz; }
@@ -249,6 +276,8 @@ class OptionReader {
                                     : "open");
       } else if (zone_ == SystemZone::healthz && key == "account") {
         add_parameter(options_.query, "account", text);
+      } else if (zone_ == SystemZone::gatewayz && key == "accounts") {
+        add_parameter(options_.query, "accs", text);
       } else if (is_jsz() && key == "consumer") {
         add_parameter(options_.query, "consumers", text);
       } else {

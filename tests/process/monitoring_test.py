@@ -34,6 +34,19 @@ client_advertise: "example.test:4222"
 write_timeout: close
 max_payload: 2mb
 """
+# nats-server answers 200 without doing what these ask. Rubus's status, and a part of its body:
+NOT_IGNORED = {
+    "/varz?x=y": ("400", 'unknown parameter "x"'),
+    "/connz?callback=fn": ("400", 'unknown parameter "callback"'),
+    "/connz?LIMIT=x": ("400", 'unknown parameter "LIMIT"'),
+    "/varz?%zz": ("400", 'malformed parameter "%zz"'),
+    "/connz?limit=%zz": ("400", 'malformed parameter "limit=%zz"'),
+    "/connz?a=1;limit=x": ("400", 'malformed parameter "a=1;limit=x"'),
+    "/connz?filter_subject=foo": ("400", "only valid with account filtering"),
+    **{f"/healthz?account={rest}": ("404", "not found")
+       for rest in ("NOPE", "NOPE&details=1", "A&stream=NOPE", "A&stream=S",
+                    "A&stream=S1&consumer=NOPE")},
+}
 
 
 def escaped(text):
@@ -62,12 +75,17 @@ class Monitored(ProcessCase):
 class OddRequests(Monitored):
     def test_every_odd_request_gets_the_recorded_answer(self):
         self.start_monitored()
+        is_rubus = "rubus" in os.path.basename(process_case.BINARY)
         wrong = []
         with open(ERRORS, encoding="utf-8") as table:
             rows = [line.rstrip("\n").split("\t") for line in table if not line.startswith("#")]
         for path, status, content_type, body in rows:
             got = answer(self.server, path)
-            if got != (status, content_type, body):
+            if is_rubus and path in NOT_IGNORED:
+                status, text = NOT_IGNORED[path]
+                if got[0] != status or text not in got[2]:
+                    wrong.append(f"{path}\n  wanted {status} {text}\n  got    " + " ".join(got))
+            elif got != (status, content_type, body):
                 wrong.append(f"{path}\n  wanted {status} {content_type} {body}\n  got    "
                              + " ".join(got))
         self.assertGreater(len(rows), 40)

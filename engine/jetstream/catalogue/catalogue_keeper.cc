@@ -29,6 +29,7 @@ void CatalogueKeeper::restore(std::span<const CheckpointPart> checkpoint) {
 
 void CatalogueKeeper::begin() {
   if (groups_.find(catalogue_group) == nullptr) {
+    began_empty_ = true;
     const LogId log = log_of(catalogue_group);
     context_.step.store->list.emplace_back(OpenLog{log, false});
     groups_.add(catalogue_group, log).begin();
@@ -57,6 +58,11 @@ bool CatalogueKeeper::require_level(FeatureLevel level) {
 FeatureLevel CatalogueKeeper::peer_level(MemberId member) const {
   const auto found = greetings_.find(member);
   return found == greetings_.end() ? 0 : found->second.supported_level;
+}
+
+bool CatalogueKeeper::has_peer_below(FeatureLevel level) const {
+  return std::ranges::any_of(
+      greetings_, [level](const auto& each) { return each.second.supported_level < level; });
 }
 
 bool CatalogueKeeper::refuses(MemberId member) const {
@@ -279,6 +285,12 @@ std::size_t CatalogueKeeper::reached_voters() const {
       }));
 }
 
+bool CatalogueKeeper::has_former_self() const {
+  return std::ranges::any_of(certain_.nodes(), [this](const auto& node) {
+    return node.first != self() && node.second.server_name == known_name(self());
+  });
+}
+
 bool CatalogueKeeper::is_moving_in() const {
   const CatalogueNode* const own = certain_.find(self());
   const std::vector<MemberId>& voters = group().membership().voters;
@@ -287,10 +299,6 @@ bool CatalogueKeeper::is_moving_in() const {
       !std::all_of(voters.begin(), voters.end(), is_known)) {
     return true;  // a former self that still votes makes each loss count twice
   }
-  const bool has_former_self =
-      std::any_of(certain_.nodes().begin(), certain_.nodes().end(), [&](const auto& node) {
-        return node.first != self() && node.second.server_name == own->server_name;
-      });
   const auto is_changing = [&](const auto& each) {
     if (has_lost_quorum(certain_, each.first, each.second)) {
       return false;  // no wait brings it back
@@ -305,7 +313,7 @@ bool CatalogueKeeper::is_moving_in() const {
     return members.size() <= certain_.nodes().size() &&
            !std::all_of(members.begin(), members.end(), is_known);
   };
-  return has_former_self ||
+  return has_former_self() ||
          std::any_of(certain_.streams().begin(), certain_.streams().end(), is_changing);
 }
 
@@ -484,7 +492,7 @@ void CatalogueKeeper::know_nodes() {
 }
 
 void CatalogueKeeper::dismiss(MemberId member) {
-  const bool is_permanent = certain_.feature_level() >= feature::permanent_removal;
+  const bool is_permanent = latest_.feature_level() >= feature::permanent_removal;
   propose(
       NodeGone{member, std::string(is_permanent ? NodeGone::every_process : process_of(member))});
 }

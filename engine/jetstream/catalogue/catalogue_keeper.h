@@ -58,8 +58,11 @@ class CatalogueKeeper {
   // The loss of one more server may cost more than that server: this one is no full member yet, its
   // former self still is, or a stream changes its members.
   bool is_moving_in() const;
-  std::vector<MemberId> present() const;           // nodes that can be reached, with this one
-  SortedMap<MemberId, StorageRoom> rooms() const;  // of these
+  // True if the metadata still has this server's name under the identity of a lost store.
+  bool has_former_self() const;
+  bool began_empty() const { return began_empty_; }  // the store had no metadata log
+  std::vector<MemberId> present() const;             // nodes that can be reached, with this one
+  SortedMap<MemberId, StorageRoom> rooms() const;    // of these
   std::vector<MemberId> avoided() const;
   bool expects_streams() const {
     return expects_streams_ && latest_.feature_level() >= feature::stream_adoption;
@@ -69,6 +72,7 @@ class CatalogueKeeper {
   bool is_connected(MemberId member) const { return links_.find(member) != nullptr; }
   // The level that a connected peer has announced; 0 until its greeting has arrived.
   FeatureLevel peer_level(MemberId member) const;
+  bool has_peer_below(FeatureLevel level) const;  // among those that have announced theirs
   // True if the peer has announced less than the committed level, or belongs to another cluster;
   // its link must be closed.
   bool refuses(MemberId member) const;
@@ -168,6 +172,7 @@ class CatalogueKeeper {
   std::deque<Proposed> proposed_;
   bool is_leading_ = false;
   bool expects_streams_ = false;
+  bool began_empty_ = false;
   MemberId leader_;
   SavedCatalogue saved_;
   std::uint64_t saved_at_ = 0;

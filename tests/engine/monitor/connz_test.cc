@@ -188,6 +188,7 @@ TEST(Connz, an_account_selects_its_connections_and_the_global_one_only_open_ones
   EXPECT_TRUE(has(stage.body("/connz", "acc=$G"), "\"total\": 0,"));
   EXPECT_EQ(cids(stage.body("/connz", "user=a")), (std::vector<int>{1}));
   EXPECT_TRUE(cids(stage.body("/connz", "user=b")).empty());
+  EXPECT_TRUE(has(stage.body("/connz", "user=b"), "\"total\": 0,"));
   stage.hang_up(client);
   EXPECT_TRUE(has(stage.body("/connz", "acc=A&state=any"), "\"total\": 1,"));
   MonitorStage plain;

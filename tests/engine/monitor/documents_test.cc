@@ -118,7 +118,7 @@ TEST(Varz, is_the_document_of_the_real_server) {
   question.process = {15'216'640, 1250, 2, 3};
   question.requests = {{"/varz", 2}, {"/connz", 1}};
   stage.set_question(question);
-  EXPECT_EQ(stage.body("/varz", "x=y"), varz_document);
+  EXPECT_EQ(stage.body("/varz", "_=1"), varz_document);
 }
 
 TEST(Varz, says_what_a_client_must_bring) {
@@ -223,7 +223,7 @@ TEST(Subsz, fanout_follows_a_subscription_that_leaves) {
 
 TEST(Healthz, is_ok_and_compact) {
   MonitorStage stage;
-  const MonitorReply reply = stage.ask("/healthz", "details=1&account=A&stream=S");
+  const MonitorReply reply = stage.ask("/healthz", "details=1");
   EXPECT_EQ(reply.status, 200);
   EXPECT_TRUE(reply.is_json);
   EXPECT_EQ(reply.body, R"({"status":"ok"})");

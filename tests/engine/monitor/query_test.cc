@@ -72,7 +72,8 @@ INSTANTIATE_TEST_SUITE_P(
         Refusal{"/connz", "cid=x&state=y",
                 "Error decoding uint64 for 'cid': strconv.ParseUint: parsing \"x\": "
                 "invalid syntax"},
-        Refusal{"/connz", "limit=%zz&auth=q", BAD_BOOLEAN("auth", "q")},
+        Refusal{"/connz", "limit=%zz&auth=q", R"(malformed parameter "limit=%zz")"},
+        Refusal{"/varz", "x=y", R"(unknown parameter "x"; this endpoint takes none)"},
         Refusal{"/connz", "state=x&sort=foo", "Error decoding state for x"},
         Refusal{"/connz", "sort=stop", "sort by stop only valid on closed connections"},
         Refusal{"/connz", "sort=reason&state=all",

@@ -47,8 +47,9 @@ TEST_F(SystemRequest, details_win_over_plain_lists) {
             "subs=detail&subs=1");
 }
 
-TEST_F(SystemRequest, unknown_options_and_null_are_no_fault) {
-  const SystemOptions options = read(SystemZone::varz, R"({"what":[1,{}],"sort":null})");
+TEST_F(SystemRequest, an_unknown_option_is_a_fault_only_if_it_is_set) {
+  EXPECT_EQ(read(SystemZone::varz, R"({"what":[1,{}]})").fault, R"(unknown option "what")");
+  const SystemOptions options = read(SystemZone::varz, R"({"what":false,"how":[],"sort":null})");
   EXPECT_EQ(options.fault, "");
   EXPECT_EQ(options.query, "");
 }
