@@ -128,6 +128,7 @@ add_library(rubus_io STATIC
   backup/stream_save.cc
   backup/stream_survey.cc
   doctor/cluster_check.cc
+  doctor/config_check.cc
   doctor/disk_probe.cc
   doctor/disk_verdict.cc
   doctor/doctor_command.cc

@@ -18,12 +18,15 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr std::uint32_t shards_with_streams = 1;  // the first (storage/durable_shard.cc)
+constexpr int temporary_places_max = 1000;
 
 // Not nats-server's own: it may have left streams there that Rubus does not read.
-fs::path temporary_place() {
+// Servers that run at the same time get "rubus", "rubus-2" and so on.
+fs::path temporary_place(int number) {
   std::error_code error;
   const fs::path found = fs::temp_directory_path(error);
-  return (error ? fs::path("/tmp") : found) / "rubus";
+  return (error ? fs::path("/tmp") : found) /
+         (number == 1 ? "rubus" : "rubus-" + std::to_string(number));
 }
 
 // The rest is for others.
@@ -41,10 +44,18 @@ bool ServerProcess::open_streams() {
   if (config_.store_dir.empty()) {
     log_.warning("Temporary storage directory used, data could be lost on system reboot");
   }
-  const fs::path place =
-      config_.store_dir.empty() ? temporary_place() : fs::path(config_.store_dir);
-  streams_path_ = (place / "jetstream").lexically_normal().string();
-  if (const auto trouble = data_.open(streams_path_, shards_with_streams)) {
+  const int places = config_.store_dir.empty() ? temporary_places_max : 1;
+  std::optional<DataTrouble> trouble;
+  for (int number = 1; number <= places; ++number) {
+    const fs::path place =
+        config_.store_dir.empty() ? temporary_place(number) : fs::path(config_.store_dir);
+    streams_path_ = (place / "jetstream").lexically_normal().string();
+    trouble = data_.open(streams_path_, shards_with_streams);
+    if (!trouble || trouble->kind != DataTroubleKind::in_use) {
+      break;
+    }
+  }
+  if (trouble) {
     log_.fatal("Can't start JetStream: " + trouble->text);
     start_failure_ = static_cast<int>(trouble->kind);
     return false;
@@ -97,8 +108,12 @@ void ServerProcess::print_streams() {
   log_.info("-------------------------------------------");
 }
 
-// What accounts are promised is there for all of them at once.
+// A standalone server must hold what all accounts are promised at once. In a cluster an account's
+// limit counts all servers, and more may join.
 std::optional<std::string> ServerProcess::reservation_error() const {
+  if (config_.engine.cluster.enabled) {
+    return std::nullopt;
+  }
   const JetstreamOptions options = told_jetstream();
   std::int64_t memory = options.max_memory_bytes;
   std::int64_t file = options.max_file_bytes;

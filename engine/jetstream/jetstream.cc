@@ -97,11 +97,15 @@ void JetStream::set_up_accounts() {
   for (const auto& [name, account] : context_.accounts.all()) {
     AccountStreams& streams = streams_.add_account(*account);
     const AccountOptions* const found = find_account_options(context_.accounts.effective(), name);
+    const bool was_enabled = streams.is_enabled;
     streams.is_enabled = !has_own && name == global_account_name;
     if (found != nullptr && found->jetstream.has_value()) {
       streams.is_enabled = !account->is_system();
       streams.limits = *found->jetstream;
       streams.tiers = found->jetstream_tiers;
+    }
+    if (was_enabled) {
+      streams_.report_if_unreachable(streams);
     }
     if (!streams.is_listening) {
       listen(streams);

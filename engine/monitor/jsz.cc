@@ -317,6 +317,7 @@ Document answer_jsz(const MonitorFacts& facts, Query& query) {
   json.begin_object({});
   write_sums(json, facts, all, asked.raft);
   write_stream_conflicts(json, facts.jetstream);
+  write_unreachable_streams(json, facts.jetstream);
   if (asked.remote_streams) {
     write_remote_streams(json, facts.jetstream);
   }

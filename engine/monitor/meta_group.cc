@@ -123,6 +123,30 @@ void write_stream_conflicts(JsonWriter& json, const JetStream& jetstream) {
   json.end_array();
 }
 
+void write_unreachable_streams(JsonWriter& json, const JetStream& jetstream) {
+  std::size_t count = 0;
+  for (const auto& [account, streams] : jetstream.streams().accounts()) {
+    if (!jetstream.streams().is_unreachable(*streams)) {
+      continue;
+    }
+    for (const auto& [name, host] : streams->by_name) {
+      if (count == NodeReport::streams_max) {
+        break;
+      }
+      if (count++ == 0) {
+        json.begin_array("unreachable_streams");
+      }
+      json.begin_object({});
+      json.text("account", account);
+      json.text("name", name);
+      json.end_object();
+    }
+  }
+  if (count > 0) {
+    json.end_array();
+  }
+}
+
 void write_remote_streams(JsonWriter& json, const JetStream& jetstream) {
   const Replication* const cluster = jetstream.replication();
   if (cluster == nullptr) {

@@ -30,6 +30,8 @@ void write_meta_group(JsonWriter& json, std::string_view key, const JetStream& j
 
 // "conflicting_streams": standalone streams that the cluster could not adopt, if there are any.
 void write_stream_conflicts(JsonWriter& json, const JetStream& jetstream);
+// "unreachable_streams": up to 1,000 local streams of accounts without JetStream, if there are any.
+void write_unreachable_streams(JsonWriter& json, const JetStream& jetstream);
 // "remote_streams": up to 1,000 without a replica here. Their state is that of the previous call.
 void write_remote_streams(JsonWriter& json, const JetStream& jetstream);
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <string_view>
+#include <utility>
 
 #include "engine/auth/mosquitto_users.h"
 #include "engine/routing/subject.h"
@@ -303,6 +304,30 @@ bool has_plain_text_password(const Options& options) {
 
 }  // namespace
 
+std::optional<std::string> extension_warning(bool has_jetstream, const std::string& domain) {
+  const std::string start =
+      "A leaf remote shares the system account, but Rubus does not extend a hub's JetStream: ";
+  if (!has_jetstream) {
+    return domain.empty() ? std::nullopt
+                          : std::optional(start +
+                                          "clients of this server must name the hub's "
+                                          "JetStream domain themselves");
+  }
+  return start + "this side has its own streams, so " +
+         (domain.empty() ? "give it a JetStream domain that the hub does not have"
+                         : "the hub's domain must not be " + go_quote(domain) + " too");
+}
+
+std::optional<std::string> extension_warning(const Options& options) {
+  const bool shares_system_account =
+      std::ranges::any_of(options.leaf.remotes, [&options](const LeafRemote& remote) {
+        return !remote.account.empty() && remote.account == options.system_account;
+      });
+  return shares_system_account
+             ? extension_warning(options.jetstream.enabled, options.jetstream.domain)
+             : std::nullopt;
+}
+
 std::optional<StartRefusal> start_refusal(const ServerConfig& config) {
   if (const std::optional<std::string> error = limits_error(config.engine)) {
     return StartRefusal{*error, false};
@@ -369,6 +394,9 @@ std::vector<std::string> start_warnings(const ServerConfig& config) {
   }
   if (config.engine.cluster.enabled && config.engine.cluster.name.empty()) {
     warnings.emplace_back("Cluster name was dynamically generated, consider setting one");
+  }
+  if (std::optional<std::string> warning = extension_warning(options)) {
+    warnings.push_back(*std::move(warning));
   }
   warn_of_websocket_access(config.engine, warnings);
   warn_of_open_nats_port(config, warnings);

@@ -16,6 +16,12 @@ inline constexpr char anonymous_access_warning[] =
     "Only the system account has users, so anonymous clients are admitted to $G; add "
     "'authorization {}' to refuse them";
 
+// Set if nats-server would take this leaf node for a part of its hub's JetStream, or would if the
+// hub has the same domain.
+std::optional<std::string> extension_warning(const Options& options);
+// Its text, for a leaf node that shares the system account with its hub.
+std::optional<std::string> extension_warning(bool has_jetstream, const std::string& domain);
+
 std::optional<StartRefusal> start_refusal(const ServerConfig& config);
 
 // Lines for the log, label WRN.

@@ -82,6 +82,9 @@ std::optional<DataTrouble> DataDirectory::trouble(const std::string& what) const
 }
 
 std::optional<DataTrouble> DataDirectory::open(const std::string& path, std::uint32_t shards) {
+  if (mark_ >= 0) {
+    ::close(std::exchange(mark_, -1));
+  }
   path_ = path;
   shards_ = shards;
   for (const auto step :

@@ -37,7 +37,7 @@ class DataDirectory {
   DataDirectory& operator=(const DataDirectory&) = delete;
   ~DataDirectory();
 
-  // At most once.
+  // Call it again only after the trouble `in_use`.
   [[nodiscard]] std::optional<DataTrouble> open(const std::string& path, std::uint32_t shards);
 
   // For who only looks: nothing is made or written. `path` is the directory or the one above it.

@@ -9,6 +9,8 @@
 #include "engine/text/go_text.h"
 #include "io/client/client_command.h"
 #include "io/client/json_view.h"
+#include "io/config/config_start_checks.h"
+#include "io/doctor/config_check.h"
 #include "io/process/clock_source.h"
 
 namespace rubus::io {
@@ -21,7 +23,7 @@ constexpr Duration clocks_apart_most = seconds(1);
 constexpr Duration certificate_soon = seconds(14 * 24 * 3600);
 constexpr std::uint64_t servers_max = 1000;
 
-constexpr std::string_view zones[] = {"VARZ", "ROUTEZ"};
+constexpr std::string_view zones[] = {"VARZ", "ROUTEZ", "JSZ"};
 
 // Servers by id, and which zones they have answered.
 class Gathering {
@@ -50,6 +52,15 @@ class Gathering {
     each_object(data, "routes", [&report](const json::object& route) {
       report.routes.push_back({visible_text(string_of(route, "remote_id")),
                                visible_text(string_of(route, "remote_name"))});
+    });
+    each_object(object_of(data, "leaf"), "remotes", [&](const json::object& remote) {
+      report.shares_system_account =
+          report.shares_system_account ||
+          string_of(remote, "local_account") == string_of(data, "system_account");
+    });
+    each_object(data, "unreachable_streams", [&report](const json::object& stream) {
+      report.unreachable_streams.push_back(visible_text(string_of(stream, "account")) + " > " +
+                                           visible_text(string_of(stream, "name")));
     });
     return true;
   }
@@ -87,6 +98,8 @@ class Gathering {
     report.name = visible_text(string_of(server, "name"));
     report.cluster = visible_text(string_of(server, "cluster"));
     report.version = visible_text(string_of(server, "ver"));
+    report.has_jetstream = truth_of(server, "jetstream");
+    report.domain = visible_text(string_of(server, "domain"));
     WallTime theirs{};
     if (go_parse_time(string_of(server, "time"), theirs).empty()) {
       report.ahead_least = theirs - now_wall();
@@ -249,8 +262,22 @@ std::vector<ServerReport> ask_cluster(ServerConnection& server, std::uint64_t wa
 
 std::vector<Finding> judge_cluster(const std::vector<ServerReport>& servers, std::uint64_t wanted,
                                    WallTime now) {
-  return {judge_count(servers, wanted), judge_names(servers),    judge_mesh(servers),
-          judge_clocks(servers),        judge_versions(servers), judge_certificates(servers, now)};
+  std::vector<Finding> findings = {judge_count(servers, wanted), judge_names(servers),
+                                   judge_mesh(servers),          judge_clocks(servers),
+                                   judge_versions(servers),      judge_certificates(servers, now)};
+  std::set<std::string> unreachable;
+  for (const ServerReport& server : servers) {
+    unreachable.insert(server.unreachable_streams.begin(), server.unreachable_streams.end());
+    if (const auto warning = extension_warning(server.has_jetstream, server.domain);
+        warning.has_value() && server.shares_system_account) {
+      findings.push_back({extension_level(server.has_jetstream, server.domain), "leaf nodes",
+                          server.name + ": " + *warning});
+    }
+  }
+  if (!unreachable.empty()) {
+    findings.push_back(judge_unreachable_streams({unreachable.begin(), unreachable.end()}));
+  }
+  return findings;
 }
 
 int run_cluster_check(const std::vector<std::string>& arguments) {
@@ -260,7 +287,7 @@ int run_cluster_check(const std::vector<std::string>& arguments) {
   const ClientCommand command{
       "doctor cluster",
       "",
-      "Checks the routes, clocks, names, versions and certificates of all servers in a "
+      "Checks the routes, clocks, names, versions, certificates and streams of all servers in a "
       "cluster.\nRequires a system account user. Exits with code 1 if a check fails.\n",
       {{"", "--servers", "COUNT", "Expected number of servers (default: all known servers)",
         number_into(wanted, 1, servers_max)},

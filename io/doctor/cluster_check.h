@@ -30,6 +30,10 @@ struct ServerReport {
     std::string name;
   };
   std::vector<Neighbour> routes;
+  bool has_jetstream = false;
+  std::string domain;
+  bool shares_system_account = false;            // with the hub of one of its leaf remotes
+  std::vector<std::string> unreachable_streams;  // "ACCOUNT > NAME"
 };
 
 // `wanted`: so many must answer; 0: as many as know each other. Why nobody could be asked in

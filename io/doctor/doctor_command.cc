@@ -7,6 +7,7 @@
 #include "io/config/language/config_value.h"
 #include "io/disk/data_directory.h"
 #include "io/doctor/cluster_check.h"
+#include "io/doctor/config_check.h"
 #include "io/doctor/disk_probe.h"
 #include "io/doctor/disk_verdict.h"
 #include "io/doctor/findings.h"
@@ -22,12 +23,15 @@ constexpr Duration patience = seconds(2);  // for each size of a write
 constexpr const char* doctor_help =
     "Usage: rubus doctor disk DIR [--json]\n"
     "       rubus doctor machine [DIR] [--json]\n"
+    "       rubus doctor config FILE [--json]\n"
     "       rubus doctor cluster [options]\n\n"
     "disk     Measures fsync latency in DIR for a few seconds and estimates stream throughput.\n"
     "         Needs 16 MiB and removes its files afterwards.\n"
     "machine  Checks limits, throttling, clock and page size, and whether DIR is suitable\n"
     "         as a store_dir.\n"
-    "cluster  Checks routes, clocks, names, versions and certificates. See its --help.\n\n"
+    "config   Checks a configuration file, and lists the streams in its store_dir that no client\n"
+    "         could use with it.\n"
+    "cluster  Checks routes, clocks, names, versions, certificates and streams. See its --help.\n\n"
     "Exit codes: 0 all checks passed, 1 a check failed or could not run, 2 invalid arguments.\n";
 constexpr const char* inspect_help =
     "Usage: rubus inspect DIR [--json]\n\n"
@@ -62,6 +66,11 @@ int refuse(const char* command, const std::string& why, const char* help) {
   return 2;
 }
 
+int report(const std::vector<Finding>& findings, bool as_json) {
+  const int printed = print(as_json ? findings_json(findings) : findings_text(findings));
+  return is_healthy(findings) ? printed : 1;
+}
+
 int examine_disk(const std::string& directory, bool as_json) {
   std::string trouble;
   const std::optional<DiskProbe> probe = probe_disk(directory, patience, trouble);
@@ -85,14 +94,16 @@ int run_doctor(const std::vector<std::string>& arguments) {
   }
   const std::string what = asked.words.empty() ? "" : asked.words[0];
   if (!asked.error && what == "machine" && asked.words.size() <= 2) {
-    const std::vector<Finding> findings =
-        check_machine(asked.words.size() == 2 ? asked.words[1] : "");
-    const int printed = print(asked.as_json ? findings_json(findings) : findings_text(findings));
-    return is_healthy(findings) ? printed : 1;
+    return report(check_machine(asked.words.size() == 2 ? asked.words[1] : ""), asked.as_json);
+  }
+  if (!asked.error && what == "config" && asked.words.size() == 2) {
+    return report(check_config(asked.words[1]), asked.as_json);
   }
   if (asked.error || what != "disk" || asked.words.size() != 2) {
-    return refuse("doctor", asked.error.value_or("expected 'disk DIR', 'machine' or 'cluster'"),
-                  doctor_help);
+    return refuse(
+        "doctor",
+        asked.error.value_or("expected 'disk DIR', 'config FILE', 'machine' or 'cluster'"),
+        doctor_help);
   }
   return examine_disk(asked.words[1], asked.as_json);
 }

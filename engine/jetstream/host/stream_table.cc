@@ -36,6 +36,30 @@ AccountStreams* StreamTable::account_for_stream(std::string_view name) {
   return &add_account(context_.accounts.make(name));
 }
 
+// An account that a JWT describes may not have been resolved yet.
+bool StreamTable::is_unreachable(const AccountStreams& streams) const {
+  return !streams.is_enabled && (streams.account.name() == global_account_name ||
+                                 !context_.step.options->authorization.operators.is_enabled());
+}
+
+void StreamTable::report_if_unreachable(const StreamHost& host) const {
+  if (is_unreachable(host.streams())) {
+    context_.step.log(
+        LogLevel::warning,
+        "JetStream " +
+            stream_label(host.log_id(), host.account().name(), host.stream().config().name) +
+            " is kept, but no client can use it because its account has no JetStream in this "
+            "configuration; move it with 'rubus stream copy NAME --from-store DIR', or restore the "
+            "previous accounts");
+  }
+}
+
+void StreamTable::report_if_unreachable(const AccountStreams& streams) const {
+  for (const auto& [name, host] : streams.by_name) {
+    report_if_unreachable(*host);
+  }
+}
+
 StreamHost* StreamTable::find(LogId log) const {
   const auto found = by_log_.find(log);
   return found == by_log_.end() ? nullptr : found->second;
@@ -140,6 +164,7 @@ StreamHost& StreamTable::install(std::unique_ptr<StreamHost> home) {
   } else {
     second_generation_.insert(log);
   }
+  report_if_unreachable(made);
   if (made.is_busy() || made.state().consumers().is_counting()) {
     made.request_index_work();
   }

@@ -59,6 +59,11 @@ class StreamTable {
   AccountStreams& add_account(Account& account);
   // In operator mode a stream is kept and replicated even while its account's JWT is missing.
   AccountStreams* account_for_stream(std::string_view name);
+  // True if the configuration gives the account no JetStream, so that no client can use its
+  // streams.
+  bool is_unreachable(const AccountStreams& streams) const;
+  // Logs each of its streams if so. A stream is also logged when it is loaded.
+  void report_if_unreachable(const AccountStreams& streams) const;
   StreamHost* find(LogId log) const;
   StreamHost* find(std::uint32_t number) const {
     const auto found = all_.find(number);
@@ -143,6 +148,7 @@ class StreamTable {
   void release_idle_ids();
 
  private:
+  void report_if_unreachable(const StreamHost& host) const;
   SortedMap<LogId, Lost>::const_iterator find_lost(const AccountStreams& streams,
                                                    std::string_view name) const;
   // Null: the bytes say nothing that can be served, and the stream is lost.

@@ -98,6 +98,14 @@ void refuse_text(JetStreamBlock&, const Field& field) {
   }
 }
 
+void refuse_extension(JetStreamBlock&, const Field& field) {
+  if (!field.text().value_or("").empty()) {
+    field.error(
+        "directive \"extension_hint\" is known but not supported: Rubus does not extend a hub's "
+        "JetStream over a leaf connection; remove it, and give each side its own domain");
+  }
+}
+
 void read_sync(JetStreamBlock& block, const Field& field) {
   JetstreamOptions& options = block.config.engine.jetstream;
   options.sync_always =
@@ -228,7 +236,7 @@ constexpr Directive<JetStreamBlock> jetstream_table[] = {
     {"key ek encryption_key", refuse_text},
     {"prev_key prev_ek prev_encryption_key", refuse_text},
     {"cipher", [](JetStreamBlock&, const Field& field) { check_cipher(field); }},
-    {"extension_hint", refuse_text},
+    {"extension_hint", refuse_extension},
     {"limits", read_limits},
     {"tpm", check_tpm},
     {"unique_tag",

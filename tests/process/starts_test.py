@@ -1,0 +1,118 @@
+#!/usr/bin/env python3
+"""What must not pass in silence: unknown options, unreachable streams, leaf nodes.
+
+Usage: starts_test.py [--server PATH] [TEST]...
+"""
+
+import json
+import os
+import signal
+
+import process_case
+import server_process as sp
+from process_case import ProcessCase
+
+ACCOUNTS = """accounts {
+  HOME { jetstream: enabled, users: [{user: home, password: x}] }
+  SYS { users: [{user: sys, password: x}] }
+}
+system_account: SYS
+"""
+UNREACHABLE = r"stream '\$G > OLD' is kept, but no client can use it"
+
+
+class StartCase(ProcessCase):
+    def ask(self, client, subject, body=""):
+        return json.loads(client.replies(subject, body and json.dumps(body))[0].payload)
+
+    def create(self, client, name):
+        answer = self.ask(client, f"$JS.API.STREAM.CREATE.{name}", {"name": name})
+        self.assertNotIn("error", answer)
+        self.assertEqual(self.ask(client, name, "kept")["seq"], 1)
+
+    def doctor(self, *arguments):
+        """The exit code, and the findings by their names."""
+        code, output, errors = self.run_binary("doctor", *arguments, "--json")
+        self.assertTrue(output, errors)
+        return code, {each["what"]: each for each in json.loads(output)["findings"]}
+
+    def doctor_cluster(self, server):
+        return self.doctor("cluster", "-s", f"nats://sys:x@127.0.0.1:{server.port}")
+
+    def store(self, more=""):
+        return f'jetstream {{ store_dir: "{self.workspace.path}/store", {more} }}\n'
+
+
+class Options(StartCase):
+    def test_every_endpoint_refuses_what_it_does_not_know(self):
+        server, _ = self.start_with(self.store() + ACCOUNTS, "-m", sp.free_port())
+        for path in ("varz", "connz", "routez", "leafz", "subsz", "accountz", "accstatz", "healthz",
+                     "gatewayz", "jsz", "raftz", "metrics"):
+            status, _, body = server.get(f"/{path}?js-caught-up=true")
+            self.assertEqual(status, 400, path)
+            self.assertIn('unknown parameter "js-caught-up"', body)
+        self.assertEqual(server.get("/healthz?js-server-only=1&account=NOPE")[0], 400)
+        sp.wait_until(lambda: server.get("/healthz")[0] == 200, "a healthy server")
+        self.assertEqual(server.get("/healthz?js-caught-up-only=1&account=NOPE")[0], 404)
+
+        system = self.connect(server, {"user": "sys", "pass": "x"})
+        for options, is_refused in (({"js-caught-up": True}, True), ({"streams": True}, True),
+                                    ({"js-caught-up": False}, False),
+                                    ({"js-meta-only": True}, False)):
+            answer = self.ask(system, "$SYS.REQ.SERVER.PING.HEALTHZ", options)
+            self.assertEqual(answer.get("data", {}).get("status") != "ok", is_refused, answer)
+
+
+class Stores(StartCase):
+    def test_servers_without_a_store_dir_get_a_directory_each(self):
+        environment = {**os.environ, "TMPDIR": self.workspace.path}
+        for _ in range(2):
+            self.create(self.connect(self.start("-js", env=environment)), "S")
+        self.assertEqual(sorted(os.listdir(self.workspace.path)), ["rubus", "rubus-2"])
+
+    def test_streams_that_new_accounts_hide_are_named_and_can_be_moved(self):
+        server, file = self.start_with(self.store())
+        self.create(self.connect(server), "OLD")
+        self.assertEqual(self.doctor("config", file)[0], 0)
+        self.rewrite(file, self.store() + ACCOUNTS.replace("SYS", '"$SYS"'))
+        server.signal(signal.SIGHUP)
+        server.wait_for(UNREACHABLE)
+        server.stop()
+
+        server, file = self.start_with(self.store() + ACCOUNTS)
+        server.wait_for(UNREACHABLE)
+        for code, findings in (self.doctor("config", file), self.doctor_cluster(server)):
+            self.assertEqual(code, 1)
+            self.assertIn("$G > OLD", findings["streams"]["text"])
+
+        code, _, errors = self.run_binary(
+            "stream", "copy", "OLD", "--from-store", f"{self.workspace.path}/store",
+            "--account", "$G", "--server", f"nats://home:x@127.0.0.1:{server.port}")
+        self.assertEqual(code, 0, errors)
+        home = self.connect(server, {"user": "home", "pass": "x"})
+        info = self.ask(home, "$JS.API.STREAM.INFO.OLD")
+        self.assertEqual(info["state"]["messages"], 1)
+        self.ask(self.connect(server, {"user": "sys", "pass": "x"}), "$JS.API.ACCOUNT.PURGE.$G")
+        self.assertEqual(self.doctor_cluster(server)[0], 0)
+
+
+class LeafNodes(StartCase):
+    def test_a_leaf_that_would_extend_its_hub_is_told_that_it_does_not(self):
+        hub = sp.free_port()
+        self.start_with(ACCOUNTS + f'leafnodes {{ listen: "127.0.0.1:{hub}" }}', name="hub.conf")
+        for settings, account, level in (("domain: house", "SYS", "note"), ("", "SYS", "wrong"),
+                                         ("domain: house, enabled: false", "SYS", "wrong"),
+                                         ("enabled: false", "SYS", None),
+                                         ("domain: house", "HOME", None)):
+            with self.subTest(settings=settings, account=account):
+                server, file = self.start_with(
+                    self.store(settings) + ACCOUNTS + "leafnodes { remotes: [{ url: "
+                    f'"nats://{account.lower()}:x@127.0.0.1:{hub}", account: {account} }}] }}')
+                self.assertEqual("does not extend a hub's JetStream" in server.log(), bool(level))
+                for _, findings in (self.doctor("config", file), self.doctor_cluster(server)):
+                    self.assertEqual(findings.get("leaf nodes", {}).get("level"), level)
+                server.stop()
+
+
+if __name__ == "__main__":
+    process_case.main()
