@@ -255,7 +255,8 @@ Refusal check_account(StreamConfig& config, const StreamRules& rules) {
 Refusal check_feature_level(StreamConfig& config, const StreamRules& rules) {
   const std::string_view setting = first_level_2_setting(config);
   if (!rules.has_feature_level_2 && !setting.empty()) {
-    return invalid(std::string(setting) + " requires feature level 2 on every server");
+    return rules.level_2_pending.value_or(
+        invalid(std::string(setting) + " requires feature level 2 on every server"));
   }
   return std::nullopt;
 }

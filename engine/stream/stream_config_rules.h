@@ -30,6 +30,7 @@ struct StreamRules {
   std::int64_t max_bytes_in_memory = 0;
   std::int64_t max_consumers = 0;
   bool has_feature_level_2 = true;
+  std::optional<ApiError> level_2_pending = std::nullopt;  // the refusal, if the lack will pass
 };
 
 // `name` is that of the request's subject.

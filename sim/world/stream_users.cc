@@ -49,7 +49,7 @@ std::uint64_t number_in(std::string_view inbox) {
 bool is_too_early(const Frame& answer) {
   const std::string text = answer_of(answer);
   return status_of(answer) == 503 || text.starts_with("refused 10005") ||
-         text.starts_with("refused 10008") ||
+         text.starts_with("refused 10008") || text.starts_with("refused 10118") ||
          (answer.raw.find("consumer_create") != std::string::npos &&
           answer_of(answer).starts_with("refused 10059"));
 }

@@ -49,6 +49,7 @@ if(TARGET rubus)
   add_stream_test(cluster_interest interest)
   add_stream_test(cluster_interest_2_shards interest --shards 2 -k paced -k observer -k imported)
   add_stream_test(cluster_healing healing)
+  add_stream_test(cluster_limits_and_health limits_and_health)
   add_stream_test(cluster_mirrors mirrors)
   if(RUBUS_NATS_SERVER)
     add_test(NAME control_cluster_interest COMMAND python3

@@ -1,9 +1,12 @@
 #include "engine/jetstream/api/call.h"
 
 #include "engine/base/text_number.h"
+#include "engine/jetstream/api/offline_stream.h"
+#include "engine/jetstream/catalogue/feature_gate.h"
 #include "engine/jetstream/catalogue/meta_group.h"
 #include "engine/jetstream/context/advisory.h"
 #include "engine/jetstream/host/stream_table.h"
+#include "engine/mqtt_state/protocol.h"
 #include "engine/routing/subject.h"
 #include "engine/stream/publish_headers.h"
 #include "engine/text/quoted.h"
@@ -104,9 +107,24 @@ void ApiCall::serve() {
     }
   } else if (endpoint->needs_cluster && !context.metadata->allows_peers()) {
     refuse(api_errors::cluster_required);
-  } else {
+  } else if (!refuses_pending_transfer()) {
     endpoint->handle(*this);
   }
+}
+
+// Backups and restores check their feature levels in several places, each time for good.
+bool ApiCall::refuses_pending_transfer() {
+  const bool is_restore = endpoint->subject.starts_with("STREAM.RESTORE.");
+  if (!is_restore && !endpoint->subject.starts_with("STREAM.SNAPSHOT.")) {
+    return false;
+  }
+  const std::optional<ApiError> pending =
+      check_level_pending(context, name(0) == mqtt_state::state_stream_name ? feature::mqtt_sessions
+                                                                            : feature::backups);
+  if (pending.has_value() && (is_restore ? find_metadata() != nullptr : find_stream() != nullptr)) {
+    refuse(*pending);
+  }
+  return pending.has_value();
 }
 
 void ApiCall::refuse_unknown(std::string_view subject) {
@@ -191,8 +209,13 @@ StreamHost* ApiCall::find_stream() {
   }
   // Whoever leads the catalogue knows which streams there are.
   const MetaGroup& metadata = *context.metadata;
+  const GroupId group = metadata.latest().find(streams.account.name(), name(0));
+  if (metadata.leads() && endpoint->subject.starts_with("STREAM.INFO.") &&
+      refuses(check_online(metadata, group))) {
+    return nullptr;
+  }
   if ((metadata.leads() || (is_addressed && metadata.leader() != MemberId())) &&
-      metadata.latest().find(streams.account.name(), name(0)) == GroupId()) {
+      group == GroupId()) {
     refuse(metadata.expects_streams() ? api_errors::cluster_not_available
                                       : api_errors::stream_not_found);
   } else if (is_addressed || (is_from_client && home != nullptr && !home->log().has_leader())) {
@@ -214,27 +237,40 @@ void ApiCall::refuse_oversized() {
       "purge it without 'filter', 'seq' and 'keep'"));
 }
 
-void ApiCall::retry_later(StreamHost& home) {
-  const auto retry = [&shared = context, &all = table, &of_account = streams, handler = endpoint,
-                      subject = subject_, kept_headers = std::string(headers),
-                      kept_body = std::string(body), kept_reply = std::string(reply),
-                      kept_sender = std::string(sender), from_client = is_from_client,
-                      kept_asker = asker, cluster = replication, backups = transfers] {
+ApiCall::Retry ApiCall::make_retry() const {
+  return [&shared = context, &all = table, &of_account = streams, handler = endpoint,
+          subject = subject_, kept_headers = std::string(headers), kept_body = std::string(body),
+          kept_reply = std::string(reply), kept_sender = std::string(sender),
+          from_client = is_from_client, addressed = is_addressed, kept_asker = asker,
+          cluster = replication, backups = transfers](std::optional<std::string> consumers) {
     ApiCall call(shared, all, of_account);
     call.headers = kept_headers;
     call.body = kept_body;
     call.reply = kept_reply;
     call.sender = kept_sender;
     call.is_from_client = from_client;
+    call.is_addressed = addressed;
     call.asker = kept_asker;
     call.replication = cluster;
     call.transfers = backups;
+    call.consumers_exceeding = std::move(consumers);
     if (call.is_for(*handler, std::string_view(subject).substr(sizeof("$JS.API.") - 1))) {
       call.serve();
     }
+  };
+}
+
+std::function<void(std::string_view)> ApiCall::retry_with_consumers() const {
+  return [retry = make_retry()](std::string_view found) { retry(std::string(found)); };
+}
+
+void ApiCall::retry_later(StreamHost& home) {
+  const auto step = [retry = make_retry()] {
+    retry(std::nullopt);
     return true;
   };
-  if (!home.wait_for_index(retry, sizeof(retry) + subject_.size() + headers.size() + body.size())) {
+  if (!home.wait_for_index(step,
+                           sizeof(ApiCall) + subject_.size() + headers.size() + body.size())) {
     home_ = nullptr;
     refuse(api_errors::too_many_requests);
   }

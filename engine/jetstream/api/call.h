@@ -9,6 +9,7 @@
 #include <array>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -71,6 +72,8 @@ class ApiCall {
   ConsumerHost* find_consumer(StreamHost& home);
   // Serves the request again from its start once the stream's index has made progress.
   void retry_later(StreamHost& home);
+  // Serves it again with `consumers_exceeding` set to the argument.
+  std::function<void(std::string_view)> retry_with_consumers() const;
   // Calls `step` now, or once the stream is not busy, and then after each index page until it
   // returns true. It gets a call that can answer, but has no body.
   using Step = std::function<bool(ApiCall&, StreamHost&)>;
@@ -130,12 +133,18 @@ class ApiCall {
   RequestInfo asker;                   // of the audit; without a server: nobody watches
   Replication* replication = nullptr;  // for what a cluster decides (cluster_requests.cc)
   Transfers* transfers = nullptr;
+  // Of a stream update: what the stream's leader has said; see MetaGroup.
+  std::optional<std::string> consumers_exceeding;
 
  private:
   std::string type_text() const;
   // Every server hears a request. This one gives the answers that any of them could give.
   bool answers_for_cluster() const;
   void tell_audit(std::string_view answer);
+  // Serves a copy of the request from its start.
+  using Retry = std::function<void(std::optional<std::string> consumers)>;
+  Retry make_retry() const;
+  bool refuses_pending_transfer();
 
   std::string resumed_client_;  // in place of `asker`
   std::string subject_;         // as asked, for the audit

@@ -73,7 +73,8 @@ std::optional<ApiError> check_feature_level(const ApiCall& call, const ApiErrorK
   if (what.empty() || feature_level(call.context) >= feature::consumer_events) {
     return std::nullopt;
   }
-  return kind.with(std::string(what) + " requires feature level 2 on every server");
+  return check_level_pending(call.context, feature::consumer_events)
+      .value_or(kind.with(std::string(what) + " requires feature level 2 on every server"));
 }
 
 std::optional<ApiError> check_consumer_memory(const ApiCall& call, const StreamHost& home,
@@ -402,7 +403,9 @@ void reset(ApiCall& call) {
       (!call.body.empty() &&
        call.refuses_malformed(read_body(call.body, {"JSApiConsumerResetRequest", fields}))) ||
       call.refuses(check_reset(host->state().config(), home->stream(), sequence)) ||
-      call.refuses(check_feature_level(call, api_errors::invalid_reset, "consumer reset"))) {
+      call.refuses(check_feature_level(call, api_errors::invalid_reset, "consumer reset")) ||
+      (host->state().config().deliver_policy == DeliverPolicy::last_per_subject &&
+       call.refuses(check_level_pending(call.context, feature::selecting_resets)))) {
     return;
   }
   sequence = sequence == 0 ? host->state().first_unacknowledged() : sequence;
@@ -420,7 +423,8 @@ std::optional<ApiError> check_redrive(const ApiCall& call, const StreamHost& hom
   const std::uint64_t sequence = message.sequence;
   const DeferredMessages& deferred = consumer.deferred();
   if (feature_level(call.context) < feature::consumer_settings) {
-    return invalid.with("it requires feature level 4 on every server");
+    return check_level_pending(call.context, feature::consumer_settings)
+        .value_or(invalid.with("it requires feature level 4 on every server"));
   }
   if (consumer.config().ack_policy != AckPolicy::explicit_acks) {
     return invalid.with("the consumer's ack policy is not explicit");
@@ -535,7 +539,9 @@ std::optional<ApiError> check_restored_consumer(ApiCall& call, const StreamHost&
   unrestricted.replicas = stream.replicas;
   std::optional<ApiError> error = complete(config, unrestricted, rules_for(call, stream, false));
   if (!error.has_value()) {
-    resolve_restored_settings(call.context, host, name, config);
+    error = resolve_restored_settings(call.context, host, name, config);
+  }
+  if (!error.has_value()) {
     error = judge_room(call, host, config);
   }
   call.context.work += host.stream().messages().subjects().size() * config.filter_subjects.size();

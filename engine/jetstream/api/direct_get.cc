@@ -14,239 +14,317 @@ namespace {
 
 constexpr std::size_t results_max = 1024;  // last messages of subjects
 constexpr std::uint32_t piece_bytes = std::uint32_t{256} << 10U;
+constexpr Duration confirmation_timeout = seconds(10);
+constexpr Duration stall_timeout = seconds(30);  // of a reader that takes nothing
 
 void add_header(std::string& block, std::string_view name, std::string_view value) {
   block.append(name).append(": ").append(value).append("\r\n");
 }
 
-class DirectGet;
-// Lives for as long as something is being read for it.
-using SharedGet = std::shared_ptr<DirectGet>;
-
-// One request on its way through the stream.
-class DirectGet {
+// One request:  select ─▶ confirm ─▶ read ⇄ send ─▶ end.  Whatever it waits for owns it.
+class DirectGet : public std::enable_shared_from_this<DirectGet> {
  public:
-  DirectGet(JetStreamContext& context, AccountStreams& streams, std::string_view stream,
-            std::string_view reply, MessageGetRequest request)
+  DirectGet(JetStreamContext& context, StreamHost& home, std::string_view reply,
+            MessageGetRequest request)
       : context_(context),
-        streams_(streams),
-        stream_(stream),
+        streams_(home.streams()),
+        stream_(home.stream().config().name),
+        host_number_(home.number()),
         reply_(reply),
-        search_(std::move(request)) {}
+        search_(std::move(request)),
+        pin_(home.replica().read_pins()) {}
 
-  void begin(const SharedGet& self, StreamHost& home) {
+  void begin(StreamHost& home) {
     context_.work += search_.work(home.stream().messages());
-    run_or_wait(home, [self, &home] { return self->try_begin(self, home); });
+    const auto step = [self = shared_from_this(), &home] { return self->try_select(home); };
+    if ((home.is_busy() || home.replica().has_overdue_messages() || !step()) &&
+        !home.wait_for_index(step, memory_bytes())) {
+      say("503");
+    }
   }
 
  private:
+  bool is_list() const { return !request_.multi_last.empty(); }
+  // Ends with a status.
+  bool is_batch() const { return is_list() || request_.batch > 0; }
+
   void say(std::string_view status) {
     context_.post.send(streams_.account, reply_, {},
                        std::string("NATS/1.0 ").append(status).append("\r\n\r\n"), {});
   }
 
-  template <class Step>
-  void run_or_wait(StreamHost& home, const Step& step) {
-    if ((home.is_busy() || !step()) &&
-        !home.wait_for_index(step, sizeof(DirectGet) + reply_.size() + request_bytes())) {
-      say("503");
-    }
-  }
-
-  std::uint64_t request_bytes() const {
-    std::uint64_t bytes = request_.next_by_subject.size() + request_.last_by_subject.size();
+  std::uint64_t memory_bytes() const {
+    std::uint64_t bytes = sizeof(DirectGet) + reply_.size() + pin_.sequences().memory_bytes() +
+                          request_.next_by_subject.size() + request_.last_by_subject.size();
     for (const std::string& pattern : request_.multi_last) {
       bytes += 128 + pattern.size();
     }
     return bytes;
   }
 
-  // Each of these returns false while it waits for an index page.
-  bool try_begin(const SharedGet& self, const StreamHost& home) {
+  // ---- select: each returns false to be called again
+  // ----------------------------------------------
+
+  bool try_select(StreamHost& home) {
     const MessageTable& messages = home.stream().messages();
-    if (!(!request_.multi_last.empty() ? begin_list(home)
-          : request_.batch > 0         ? begin_batch(messages)
-                                       : begin_single(messages))) {
+    if (!(is_list()    ? select_list(messages)
+          : is_batch() ? select_batch(messages)
+                       : select_single(messages))) {
+      if (!home.state().wants_index_pages()) {
+        home.request_index_work();
+      }
       return false;
     }
-    if (list_.size() > results_max) {
-      say("413 Too Many Results");
-    } else if (!messages.has(next_)) {  // behind the last one: nobody waits for what may come
-      say(is_list_ ? "404 No Results" : "404 Message Not Found");
-    } else {
-      // What is read lies in memory until it is sent: not much of it comes of one step.
-      constexpr std::uint32_t bytes_per_work = 128;
-      context_.work += 1 + (is_batch_ ? piece_bytes : messages.size_bound(next_)) / bytes_per_work;
-      read(self, home);
-    }
+    next_ = pin_.sequences().empty() ? 0 : pin_.sequences().next_present(0);
+    size_bound_ = messages.size_bound(next_);
+    average_size_ = home.stream().bytes() / std::max<std::uint64_t>(messages.messages(), 1);
+    confirm(home);
     return true;
   }
 
-  bool begin_single(const MessageTable& messages) {
+  bool select_single(const MessageTable& messages) {
     const std::optional<std::uint64_t> found = search_.find(messages);
-    next_ = found.value_or(0);
+    if (found.value_or(0) != 0) {
+      pin_.hold(*found);
+    }
     return found.has_value();
   }
 
-  bool begin_batch(const MessageTable& messages) {
-    const std::optional<std::uint64_t> from = search_.start(messages);
-    const std::optional<std::uint64_t> total = from ? search_.count(messages, *from) : from;
-    const std::optional<std::uint64_t> first = total ? search_.next(messages, *from) : total;
-    is_batch_ = true;
-    left_ = static_cast<std::uint64_t>(request_.batch);
-    next_ = first.value_or(0);
-    total_ = total.value_or(0);
-    return first.has_value();
-  }
-
-  bool begin_list(const StreamHost& home) {
-    const MessageTable& messages = home.stream().messages();
-    std::optional<std::vector<std::uint64_t>> list = search_.last_of_each(messages, results_max);
-    up_to_ = request_.up_to_sequence > 0 ? request_.up_to_sequence : home.committed();
-    if (list.has_value() && request_.up_to_time.has_value()) {
-      const std::optional<std::uint64_t> later = messages.first_since(*request_.up_to_time);
-      if (!later.has_value()) {
+  bool select_batch(const MessageTable& messages) {
+    if (batch_ == nullptr) {
+      const std::optional<std::uint64_t> first = search_.start(messages);
+      if (!first.has_value()) {
         return false;
       }
-      up_to_ = std::min(home.committed(), *later - 1);
+      batch_ = std::make_unique<BatchSearch>(messages, request_, *first);
+      pin_.observe([this](std::uint64_t sequence, std::string_view subject) {
+        batch_->on_removed(sequence, subject);
+      });
     }
-    if (!list.has_value()) {
+    if (!batch_->run(context_.work)) {
       return false;
     }
-    list_ = *std::move(list);
-    is_list_ = is_batch_ = true;
-    const std::uint64_t wanted = static_cast<std::uint64_t>(request_.batch);
-    left_ = wanted > 0 ? std::min<std::uint64_t>(wanted, list_.size()) : list_.size();
-    total_ = list_.size();
-    next_ = list_.empty() ? 0 : list_.front();
+    total_ = batch_->matches();
+    pin_.hold(std::move(batch_->selected()));
+    batch_.reset();
     return true;
   }
 
-  bool try_continue_batch(const SharedGet& self, const StreamHost& home) {
-    const std::optional<std::uint64_t> found = search_.next(home.stream().messages(), last_ + 1);
-    next_ = found.value_or(0);
-    if (found.has_value()) {
-      next_ > home.committed() ? end() : read_more(self, home);
+  bool select_list(const MessageTable& messages) {
+    const auto list = search_.last_of_each(messages, results_max);
+    const std::optional<std::uint64_t> later = list.has_value() && request_.up_to_time.has_value()
+                                                   ? messages.first_since(*request_.up_to_time)
+                                                   : messages.end();
+    if (!list.has_value() || !later.has_value()) {
+      return false;
     }
-    return found.has_value();
+    up_to_ = request_.up_to_sequence > 0 ? request_.up_to_sequence : *later - 1;
+    total_ = list->size();
+    const std::uint64_t wanted =
+        request_.batch > 0 ? std::min(static_cast<std::uint64_t>(request_.batch), total_) : total_;
+    SequenceSet selected;
+    for (std::size_t at = 0; at < wanted && total_ <= results_max; ++at) {
+      selected.add((*list)[at], (*list)[at]);
+    }
+    pin_.hold(std::move(selected));
+    return true;
   }
 
-  void read(const SharedGet& self, const StreamHost& home) {
-    const std::uint64_t last = is_batch_ ? std::max(next_, home.committed()) : next_;
-    context_.read(
-        home.log_id(), next_, last, is_batch_ ? piece_bytes : 1,
-        [self](MessagesRead& read) { self->on_read(self, read); },
-        home.stream().messages().size_bound(next_));
+  // ---- confirm
+  // ------------------------------------------------------------------------------------
+
+  // True if the loss of the entries that are not committed yet could change the answer.
+  bool depends_on_uncommitted(const StreamHost& home) const {
+    if ((is_batch() ? home.stream().last_sequence() : next_) > home.committed()) {
+      return true;
+    }
+    const std::uint64_t removals = request_.last_by_subject.empty()
+                                       ? home.state().removal_index()
+                                       : home.state().last_message_removal_index();
+    return removals > home.log().durable() &&
+           (is_batch() || next_ == 0 || next_ != request_.sequence);
   }
 
-  void on_read(const SharedGet& self, const MessagesRead& read) {
-    StreamHost* const home = streams_.find(stream_);
-    if (home == nullptr || home->log_id() != read.log) {
-      return;
+  // No other leader exists while a majority answers this one within the election timeout.
+  void confirm(StreamHost& home) {
+    StreamReplica& replica = home.replica();
+    std::uint64_t index = 0;
+    if (depends_on_uncommitted(home)) {
+      replica.flush_lazy_entries();
+      index = home.log().last();
     }
-    // The newest of a subject that is written again and again: there is always one on its way to
-    // the disk, and those before it may be gone.
-    if (next_ > home->committed()) {
-      if (!home->replica().replies().add_action(next_,
-                                                [self, read] { self->on_read(self, read); })) {
-        say("503");
+    const std::uint64_t ticket =
+        home.leads() && !home.log().hears_quorum() ? replica.replies().request_read_index() : 0;
+    const auto step = [self = shared_from_this(), &home, index, ticket, term = home.log().term(),
+                       until = context_.step.now + confirmation_timeout] {
+      const bool is_deposed = ticket != 0 && !(home.log().is_leader() && home.log().term() == term);
+      if (!is_deposed && home.log().durable() >= index &&
+          home.replica().replies().granted_read_index() >= ticket) {
+        self->answer(home);
+      } else if (is_deposed || self->context_.step.now >= until) {
+        self->say("503");
+      } else {
+        home.replica().wake_at(until);
+        return false;
       }
+      return true;
+    };
+    if (!step() && !replica.replies().add_get(step, memory_bytes())) {
+      say("503");
+    }
+  }
+
+  void answer(StreamHost& home) {
+    progress_at_ = context_.step.now;
+    if (is_list() && total_ > results_max) {
+      say("413 Too Many Results");
+    } else if (next_ == 0) {
+      say(is_list() ? "404 No Results" : "404 Message Not Found");
+    } else {
+      read_when_ready(home);
+    }
+  }
+
+  // ---- read and send
+  // ------------------------------------------------------------------------------
+
+  void read_when_ready(StreamHost& home) {
+    const auto step = [self = shared_from_this(), &home] { return self->try_read(home); };
+    if (!step() && !home.replica().replies().add_get(step, memory_bytes())) {
+      end_early();
+    }
+  }
+
+  // Nothing reports that a client has read, so it polls: less often the longer that takes.
+  bool try_read(StreamHost& home) {
+    if (context_.may_read() && !(is_batch() && is_reader_behind())) {
+      read(home);
+      return true;
+    }
+    const Duration waited = context_.step.now - progress_at_;
+    if (waited >= stall_timeout || withholds_too_much(home)) {
+      end_early();
+      return true;
+    }
+    home.replica().wake_at(context_.step.now + std::min(waited / 8, milliseconds(100)));
+    return false;
+  }
+
+  const MatchResult& reader() {
+    return route_.find_requester(context_.accounts, streams_.account, reply_);
+  }
+  bool is_reader_behind() { return context_.delivery.is_filling(reader()); }
+
+  // A memory stream no longer counts the payloads that it has removed.
+  bool withholds_too_much(const StreamHost& home) const {
+    return home.log().is_in_memory() &&
+           home.state().read_pins()->withheld().count() * average_size_ >
+               context_.step.memory.share(16, std::uint64_t{64} << 20U);
+  }
+
+  void read(const StreamHost& home) {
+    // What is read lies in memory until it is sent: not much of it comes of one step.
+    constexpr std::uint32_t bytes_per_work = 128;
+    context_.work += sent_ > 0 ? 0 : 1 + (is_batch() ? piece_bytes : size_bound_) / bytes_per_work;
+    context_.read(
+        home.log_id(), next_, pin_.sequences().last(), is_batch() ? piece_bytes : 1,
+        [self = shared_from_this()](MessagesRead& piece) { self->on_read(piece); },
+        std::max(size_bound_, home.stream().messages().size_bound(next_)));
+  }
+
+  void on_read(const MessagesRead& piece) {
+    StreamHost* const home = streams_.find(stream_);
+    if (home == nullptr || home->number() != host_number_) {
+      say("503");  // the replica was deleted, moved or rebuilt, and its pins with it
       return;
     }
-    bool is_any = false;
-    for (const StoredMessage& stored : read.messages) {
+    const std::uint64_t sent_before = sent_;
+    for (const StoredMessage& stored : piece.messages) {
       if (stored.sequence != next_) {
         continue;
       }
       const std::optional<MessageView> message = read_message(stored.bytes.view());
-      if (!message.has_value() || !has_room_for(*message)) {
+      if (!message.has_value()) {
         break;
       }
-      is_any = true;
-      if (!send(*message) || !advance(self, *home)) {
+      if (!send(*message)) {
         return;
       }
+      if (next_ == pin_.sequences().last() || is_full()) {
+        end();
+        return;
+      }
+      next_ = pin_.sequences().next_present(next_ + 1);
     }
-    if (is_any) {
-      read_more(self, *home);
-    } else if (read.damaged == next_ && !home->replica().give_up(next_)) {
-      say("503");  // another server may have it
-    } else if (sent_ == 0) {
+    if (sent_ > sent_before) {
+      progress_at_ = context_.step.now;
+      read_when_ready(*home);
+    } else {
+      on_unreadable(*home, piece.damaged == next_);
+    }
+  }
+
+  // An erasure does not wait for a pin.
+  void on_unreadable(StreamHost& home, bool is_damaged) {
+    const bool is_removed = !home.stream().messages().has(next_);
+    if (is_removed && sent_ == 0 && home.leads()) {
+      pin_.reset();
+      begin(home);
+    } else if (is_removed ? sent_ == 0 : is_damaged && !home.replica().give_up(next_)) {
+      say("503");  // another server may have the answer
+    } else if (sent_ == 0 || is_list()) {
       say("404 Message Not Found");
     } else {
       end();
     }
   }
 
-  void read_more(const SharedGet& self, const StreamHost& home) {
-    if (home.stream().messages().has(next_) && has_room_) {
-      read(self, home);
-    } else {
-      end();
-    }
-  }
-
-  // The message that reaches max_bytes is the last one sent.
-  bool has_room_for(const MessageView& message) {
-    has_room_ = request_.max_bytes <= 0 || bytes_ < request_.max_bytes;
-    bytes_ += static_cast<std::int64_t>(message.subject.size() + message.body.size()) - 2;
-    return has_room_;
+  // The message that reaches the limit is the last one sent. This server does not see the backlog
+  // of another server's client, so that one gets no more than its connection can hold.
+  bool is_full() {
+    const auto is_remote = [](const QueueMatch& queue) { return !queue.remotes.empty(); };
+    return (request_.max_bytes > 0 && bytes_ >= request_.max_bytes) ||
+           (wire_bytes_ >= context_.step.options->limits.max_pending / 2 &&
+            (!reader().peers.empty() || std::ranges::any_of(reader().queues, is_remote)));
   }
 
   // False: nobody listens any more.
   bool send(const MessageView& message) {
     ++sent_;
-    if (request_.no_headers && !is_list_) {
-      last_ = next_;
-      return context_.post.send(streams_.account, reply_, message.payload());
-    }
+    bytes_ += static_cast<std::int64_t>(message.subject.size() + message.body.size()) - 2;
     std::string block;
-    block.reserve(message.header_size + stream_.size() + message.subject.size() + 256);
-    block.append(message.header_size > 0 ? message.headers().substr(0, message.header_size - 2)
-                                         : std::string_view("NATS/1.0\r\n"));
-    add_header(block, "Nats-Stream", stream_);
-    add_header(block, "Nats-Subject", message.subject);
-    add_header(block, "Nats-Sequence", number_text(next_));
-    add_header(block, "Nats-Time-Stamp", go_time_text(message.time));
-    if (is_batch_) {
-      add_header(block, "Nats-Num-Pending", number_text(total_ - sent_));
-      add_header(block, "Nats-Last-Sequence", number_text(last_));
+    if (!request_.no_headers || is_list()) {
+      block.reserve(message.header_size + stream_.size() + message.subject.size() + 256);
+      block.append(message.header_size > 0 ? message.headers().substr(0, message.header_size - 2)
+                                           : std::string_view("NATS/1.0\r\n"));
+      add_header(block, "Nats-Stream", stream_);
+      add_header(block, "Nats-Subject", message.subject);
+      add_header(block, "Nats-Sequence", number_text(next_));
+      add_header(block, "Nats-Time-Stamp", go_time_text(message.time));
+      if (is_batch()) {
+        add_header(block, "Nats-Num-Pending", number_text(total_ - sent_));
+        add_header(block, "Nats-Last-Sequence", number_text(last_));
+      }
+      block.append("\r\n");
     }
-    block.append("\r\n");
     last_ = next_;
+    constexpr std::size_t line_overhead = 32;
+    wire_bytes_ += static_cast<std::int64_t>(line_overhead + reply_.size() + block.size() +
+                                             message.payload().size());
     return context_.post.send(streams_.account, reply_, {}, block, message.payload());
   }
 
-  // False: that was the last one, or the search for the next waits for an index page.
-  bool advance(const SharedGet& self, StreamHost& home) {
-    --left_;
-    if (is_list_) {
-      next_ = sent_ < list_.size() ? list_[sent_] : 0;
-    } else if (is_batch_ && left_ > 0) {
-      const std::optional<std::uint64_t> found =
-          home.is_busy() ? std::nullopt : search_.next(home.stream().messages(), next_ + 1);
-      if (!found.has_value()) {
-        run_or_wait(home, [self, &home] { return self->try_continue_batch(self, home); });
-        return false;
-      }
-      next_ = *found;
-    }
-    if (left_ == 0 || next_ == 0 || next_ > home.committed()) {
-      end();
-      return false;
-    }
-    return true;
-  }
+  void end_early() { sent_ == 0 ? say("503") : end(); }
 
   void end() {
-    if (!is_batch_) {
+    if (!is_batch()) {
       return;
     }
     std::string block = "NATS/1.0 204 EOB\r\n";
-    const bool is_bare = request_.no_headers && !is_list_;
+    const bool is_bare = request_.no_headers && !is_list();
     add_header(block, "Nats-Num-Pending", number_text(is_bare ? total_ : total_ - sent_));
     add_header(block, "Nats-Last-Sequence", number_text(last_));
-    if (is_list_) {
+    if (is_list()) {
       add_header(block, "Nats-UpTo-Sequence", number_text(up_to_));
     }
     block.append("\r\n");
@@ -256,20 +334,23 @@ class DirectGet {
   JetStreamContext& context_;
   AccountStreams& streams_;
   const std::string stream_;
+  const std::uint32_t host_number_;
   const std::string reply_;
   MessageSearch search_;
   const MessageGetRequest& request_ = search_.request();
-  bool is_batch_ = false;  // ends with a status
-  bool is_list_ = false;   // of the last messages of subjects
-  bool has_room_ = true;
-  std::vector<std::uint64_t> list_;
+  std::unique_ptr<BatchSearch> batch_;  // until it has selected
+  ReadPin pin_;
+  Route route_;
+  Instant progress_at_;
+  std::uint32_t size_bound_ = 0;  // of the first message
+  std::uint64_t average_size_ = 0;
   std::uint64_t next_ = 0;   // sequence; 0: none
-  std::uint64_t left_ = 1;   // that may still be sent
   std::uint64_t total_ = 0;  // that match
   std::uint64_t sent_ = 0;
   std::uint64_t last_ = 0;  // sequence that was sent
   std::uint64_t up_to_ = 0;
-  std::int64_t bytes_ = 0;
+  std::int64_t bytes_ = 0;  // as `max_bytes` counts them
+  std::int64_t wire_bytes_ = 0;
 };
 
 }  // namespace
@@ -307,9 +388,7 @@ bool begin_direct_get(JetStreamContext& context, AccountStreams& streams, std::s
     context.post.send(streams.account, reply, {}, "NATS/1.0 " + fault + "\r\n\r\n", {});
     return true;
   }
-  const SharedGet get =
-      std::make_shared<DirectGet>(context, streams, stream, reply, std::move(request));
-  get->begin(get, *home);
+  std::make_shared<DirectGet>(context, *home, reply, std::move(request))->begin(*home);
   return true;
 }
 

@@ -1,7 +1,8 @@
 // $JS.API.DIRECT.GET: messages of a stream as messages, without JSON around them.
 //
-// One, several in a row, or the last of several subjects. They are read in pieces and sent as they
-// come; a reader that is slow or gone ends it. Source: jetstream_api.md section 8.
+// One, several in a row, or the last of several subjects. A request selects and pins its messages
+// at one moment, waits until that state is committed, and then sends them as fast as its reader
+// takes them. See ADR 102.
 #pragma once
 
 #include <string_view>

@@ -66,6 +66,8 @@ void log_unknown(JetStreamContext& context, const std::string& owner, const Meta
   }
 }
 
+constexpr std::string_view lacks_level_4 = "requires feature level 4 on every server";
+
 // What the stream lacks for `replicated` durability; empty if nothing.
 std::string_view obstacle_to_replicated(const JetStreamContext& context,
                                         const StreamConfig& config) {
@@ -76,29 +78,17 @@ std::string_view obstacle_to_replicated(const JetStreamContext& context,
       config.name == mqtt_state::state_stream_name) {
     return "is not available for mirrors, streams with sources or MQTT state";
   }
-  return feature_level(context) < feature::replicated_durability
-             ? "requires feature level 4 on every server"
-             : "";
+  return context.metadata->understands(feature::replicated_durability) ? "" : lacks_level_4;
 }
 
-Durability durability_by_policy(JetStreamContext& context, std::string_view account,
-                                const StreamConfig& config, const std::string& owner) {
+bool is_replicated_by_policy(const JetStreamContext& context, std::string_view account,
+                             const StreamConfig& config) {
   const std::vector<StreamPolicy>& policies = context.step.options->jetstream.policies;
   const auto policy = std::ranges::find_if(policies, [&](const StreamPolicy& each) {
     return each.consumer.empty() && matches_name(each.account, account) &&
            matches_name(each.stream, config.name);
   });
-  if (policy == policies.end() || !policy->has_replicated_durability) {
-    return Durability::fsync;
-  }
-  const std::string_view obstacle = obstacle_to_replicated(context, config);
-  if (obstacle.empty()) {
-    return Durability::replicated;
-  }
-  context.step.log(LogLevel::info, "JetStream " + owner +
-                                       " keeps fsync durability: its policy's 'replicated' " +
-                                       std::string(obstacle));
-  return Durability::fsync;
+  return policy != policies.end() && policy->has_replicated_durability;
 }
 
 // Follows the dead letters of the consumers that this server knows. The hop limit stops the rest.
@@ -151,7 +141,7 @@ std::string_view obstacle_to_setting(JetStreamContext& context, const StreamHost
     return "requires the ack policy explicit";
   }
   if (feature_level(context) < feature::consumer_settings) {
-    return "requires feature level 4 on every server";
+    return lacks_level_4;
   }
   return key == dead_letter_key && leads_back(context, home, value)
              ? "forms a cycle: the dead letters would return to this stream"
@@ -197,19 +187,28 @@ std::optional<ApiError> resolve_settings(JetStreamContext& context, std::string_
   const auto given = std::ranges::find(config.metadata, durability_key, [](const auto& entry) {
     return std::string_view(entry.first);
   });
-  if (given == config.metadata.end()) {
-    config.durability = durability_by_policy(context, account, config, owner);
-  } else if (given->second == "fsync") {
-    config.durability = Durability::fsync;
-  } else if (given->second != "replicated") {
+  const bool is_given = given != config.metadata.end();
+  if (is_given && given->second != "fsync" && given->second != "replicated") {
     return api_errors::stream_invalid_config.with(
         "metadata rubus.durability must be \"fsync\" or \"replicated\"");
-  } else if (const auto obstacle = obstacle_to_replicated(context, config); !obstacle.empty()) {
-    return api_errors::stream_invalid_config.with("metadata rubus.durability=replicated " +
-                                                  std::string(obstacle));
-  } else {
-    config.durability = Durability::replicated;
   }
+  const bool is_wanted =
+      is_given ? given->second == "replicated" : is_replicated_by_policy(context, account, config);
+  const std::string obstacle(is_wanted ? obstacle_to_replicated(context, config) : "");
+  if (auto pending = check_level_pending(context, feature::replicated_durability);
+      pending.has_value() && obstacle == lacks_level_4) {
+    return pending;
+  }
+  if (!obstacle.empty() && is_given) {
+    return api_errors::stream_invalid_config.with("metadata rubus.durability=replicated " +
+                                                  obstacle);
+  }
+  if (!obstacle.empty()) {
+    context.step.log(
+        LogLevel::info,
+        "JetStream " + owner + " keeps fsync durability: its policy's 'replicated' " + obstacle);
+  }
+  config.durability = is_wanted && obstacle.empty() ? Durability::replicated : Durability::fsync;
   log_unknown(context, owner, config.metadata, {durability_key});
   if (config.durability != (current == nullptr ? Durability::fsync : current->durability)) {
     context.step.log(LogLevel::info, "JetStream " + owner + " gets " +
@@ -233,6 +232,10 @@ std::optional<ApiError> resolve_settings(JetStreamContext& context, const Stream
     const bool is_new = !value.empty() && value != before.*setting.value;
     const std::string obstacle(
         is_new ? obstacle_to_setting(context, home, config, setting.key, value) : "");
+    if (auto pending = check_level_pending(context, feature::consumer_settings);
+        pending.has_value() && obstacle == lacks_level_4) {
+      return pending;
+    }
     if (!obstacle.empty() && is_given) {
       return ApiErrorKind{400, api_errors::consumer_create_failed.error_code, "metadata {err}"}
           .with(std::string(setting.key) + " " + obstacle);
@@ -255,15 +258,19 @@ std::optional<ApiError> resolve_settings(JetStreamContext& context, const Stream
   return std::nullopt;
 }
 
-void resolve_restored_settings(JetStreamContext& context, const StreamHost& home,
-                               std::string_view name, ConsumerConfig& config) {
-  if (const std::optional<ApiError> error =
-          resolve_settings(context, home, name, nullptr, config)) {
+std::optional<ApiError> resolve_restored_settings(JetStreamContext& context, const StreamHost& home,
+                                                  std::string_view name, ConsumerConfig& config) {
+  std::optional<ApiError> error = resolve_settings(context, home, name, nullptr, config);
+  if (error.has_value() && error->error_code == api_errors::cluster_not_available.error_code) {
+    return error;
+  }
+  if (error.has_value()) {
     config.settings = {};
     context.step.log(LogLevel::warning,
                      "JetStream " + consumer_label(home, name) +
                          " is restored without its settings: " + error->description);
   }
+  return std::nullopt;
 }
 
 }  // namespace rubus

@@ -22,8 +22,9 @@ std::optional<ApiError> resolve_settings(JetStreamContext& context, std::string_
 std::optional<ApiError> resolve_settings(JetStreamContext& context, const StreamHost& home,
                                          std::string_view name, const ConsumerConfig* current,
                                          ConsumerConfig& config);
-// A restore keeps a consumer whose settings are refused, without them, and logs why.
-void resolve_restored_settings(JetStreamContext& context, const StreamHost& home,
-                               std::string_view name, ConsumerConfig& config);
+// A restore keeps a consumer whose settings are refused, without them, and logs why. It fails
+// only if the refusal will pass.
+std::optional<ApiError> resolve_restored_settings(JetStreamContext& context, const StreamHost& home,
+                                                  std::string_view name, ConsumerConfig& config);
 
 }  // namespace rubus

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <span>
 
+#include "engine/base/ensure.h"
 #include "engine/routing/pattern_set.h"
 #include "engine/stream/subject_filter.h"
 
@@ -39,6 +40,13 @@ bool for_each_wanted(const SubjectTable& subjects, std::span<const std::string> 
     });
   }
   return is_done;
+}
+
+// A message counts at least one byte towards `max_bytes`.
+std::uint64_t batch_size(const MessageGetRequest& request) {
+  constexpr std::int64_t size_max = 1'000'000;
+  return static_cast<std::uint64_t>(
+      std::min({request.batch, request.max_bytes > 0 ? request.max_bytes : size_max, size_max}));
 }
 
 }  // namespace
@@ -95,24 +103,6 @@ std::optional<std::uint64_t> MessageSearch::next(const MessageTable& messages,
   return std::nullopt;
 }
 
-std::optional<std::uint64_t> MessageSearch::count(const MessageTable& messages,
-                                                  std::uint64_t sequence) {
-  const MessageFilter filter(messages, {request_.next_by_subject});
-  if (!count_.has_value()) {
-    count_ = counting_.begin(filter, sequence);
-    if (counting_.is_done()) {
-      return count_;
-    }
-    messages_before_ = messages.messages() - messages.messages_from(sequence);
-  }
-  // Nothing tells a search about removals. If one hit what it has yet to subtract, it starts again.
-  if (counting_.is_subtracting() &&
-      messages_before_ != messages.messages() - messages.messages_from(sequence)) {
-    count_ = counting_.begin(filter, sequence, MatchCount::Side::after_start);
-  }
-  return counting_.advance(filter, *count_) ? count_ : std::nullopt;
-}
-
 std::optional<std::uint64_t> MessageSearch::find(const MessageTable& messages) {
   if (!request_.last_by_subject.empty() && !has_wildcard(request_.last_by_subject)) {
     const StreamSubject* const subject = messages.subjects().find(request_.last_by_subject);
@@ -145,7 +135,7 @@ bool MessageSearch::find_last(const MessageTable& messages, const StreamSubject&
   for (std::uint64_t below = last.sequence + 1;; below = last.sequence) {
     last.sequence = messages.previous_of(subject, below);
     if (last.sequence < std::max<std::uint64_t>(1, request_.sequence)) {
-      last = {0, true};
+      last = {0, true, last.began_at};
       return true;
     }
     if (!messages.load_result(subject, last.sequence, Prefetch::none) ||
@@ -161,25 +151,37 @@ bool MessageSearch::find_last(const MessageTable& messages, const StreamSubject&
   }
 }
 
+std::optional<std::uint64_t> MessageSearch::upper_bound(const MessageTable& messages) {
+  if (!request_.up_to_time.has_value()) {
+    return request_.up_to_sequence == 0 ? messages.end() - 1 : request_.up_to_sequence;
+  }
+  const std::uint64_t added = messages.next(up_to_end_);
+  if (!up_to_.has_value() ||
+      (added < messages.end() && messages.time_bound(added) < *request_.up_to_time)) {
+    up_to_ = messages.last_before(*request_.up_to_time);
+  }
+  up_to_end_ = messages.end();
+  return up_to_;
+}
+
 std::optional<std::vector<std::uint64_t>> MessageSearch::last_of_each(const MessageTable& messages,
                                                                       std::size_t count_max) {
   constexpr std::size_t searched_subjects_max = 16'384;
-  if (!up_to_.has_value() && request_.up_to_time.has_value()) {
-    up_to_ = messages.last_before(*request_.up_to_time);
-    if (!up_to_.has_value()) {
-      return std::nullopt;
-    }
-  } else if (!up_to_.has_value()) {
-    up_to_ = request_.up_to_sequence == 0 ? messages.end() - 1 : request_.up_to_sequence;
+  const std::optional<std::uint64_t> up_to = upper_bound(messages);
+  if (!up_to.has_value()) {
+    return std::nullopt;
   }
   std::vector<std::uint64_t> sequences;
   std::size_t unfinished = 0;
   const auto take = [&](const StreamSubject& subject) {
-    if (subject.not_before > *up_to_) {
+    if (subject.not_before > *up_to) {
       return true;
     }
+    const std::uint64_t newest = std::min(*up_to, subject.last);
     const auto known = lasts_.find(subject.number);
-    Last last = known == lasts_.end() ? Last{std::min(*up_to_, subject.last)} : known->second;
+    Last last = known == lasts_.end() || known->second.began_at < newest
+                    ? Last{newest, false, newest}
+                    : known->second;
     const bool is_done = find_last(messages, subject, last);
     if (!is_done || known != lasts_.end() ||
         (!messages.pages().is_all_loaded() && lasts_.size() < searched_subjects_max)) {
@@ -202,6 +204,64 @@ std::optional<std::vector<std::uint64_t>> MessageSearch::last_of_each(const Mess
   std::sort(sequences.begin(), sequences.end());
   sequences.erase(std::unique(sequences.begin(), sequences.end()), sequences.end());
   return sequences;
+}
+
+BatchSearch::BatchSearch(const MessageTable& messages, const MessageGetRequest& request,
+                         std::uint64_t first)
+    : filter_(messages, {request.next_by_subject}),
+      first_(first),
+      selected_max_(batch_size(request)),
+      counted_end_(first),
+      position_(first) {}
+
+bool BatchSearch::run(std::uint64_t& work) { return count() && select(work); }
+
+// Messages that arrive during one pass are counted in the next.
+bool BatchSearch::count() {
+  while (counting_.advance(filter_, matches_)) {
+    if (counted_end_ >= filter_.messages().end()) {
+      return true;
+    }
+    const auto side =
+        counted_end_ == first_ ? MatchCount::Side::shorter : MatchCount::Side::after_start;
+    matches_ += counting_.begin(filter_, counted_end_, side);
+    counted_end_ = filter_.messages().end();
+  }
+  return false;
+}
+
+bool BatchSearch::select(std::uint64_t& work) {
+  constexpr std::uint64_t per_round_max = 20'000;
+  const MessageTable& messages = filter_.messages();
+  for (std::uint64_t left = per_round_max; selected_.count() < std::min(selected_max_, matches_);
+       --left, ++work) {
+    const std::optional<std::uint64_t> found =
+        filter_.matches_all() ? messages.next(position_) : cursor_.next(filter_, position_);
+    if (!found.has_value() || left == 0) {
+      return false;
+    }
+    ensure(*found < messages.end(), "a match that was counted is found");
+    selected_.add(*found, *found);
+    position_ = *found + 1;
+  }
+  return true;
+}
+
+void BatchSearch::on_removed(std::uint64_t sequence, std::string_view subject) {
+  if (sequence == 0) {
+    counting_ = {};
+    matches_ = 0;
+    selected_.clear();
+    return;
+  }
+  const bool was_counted =
+      counting_.has_surplus(sequence) ||
+      (sequence >= first_ && sequence < counted_end_ && !counting_.lacks(sequence));
+  if (was_counted && filter_.matches(subject)) {
+    ensure(matches_ > 0, "a match that is removed was counted");
+    --matches_;
+  }
+  selected_.remove(sequence, sequence);
 }
 
 }  // namespace rubus

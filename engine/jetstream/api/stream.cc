@@ -1,5 +1,6 @@
 // $JS.API.STREAM.…: streams are shown and emptied; single messages are read and removed.
 #include <algorithm>
+#include <memory>
 
 #include "engine/base/ensure.h"
 #include "engine/base/text_number.h"
@@ -227,59 +228,78 @@ void write_message(JsonWriter& json, std::uint64_t sequence, const MessageView& 
   json.end_object();
 }
 
-void answer_with_message(ApiCall& call, StreamHost& home, std::uint64_t sequence,
-                         bool without_headers) {
-  constexpr std::uint32_t bytes_per_work = 128;
-  const std::uint32_t size = home.stream().messages().size_bound(sequence);
-  // What is read lies in memory until it is answered: not much of it comes of one step.
-  call.context.work += size / bytes_per_work;
-  // It may be on its way to the disk still, and be gone again when it is there: it is read now, and
-  // the answer waits. The request is over by then: what the answer needs is kept.
-  JetStreamContext& context = call.context;
-  context.read(
-      home.log_id(), sequence, sequence, 1,
-      [&context, &table = call.table, &streams = call.streams, endpoint = *call.endpoint,
-       reply = std::string(call.reply), sequence, without_headers](MessagesRead& read) {
-        StreamHost* const now = table.find(read.log);
-        if (now == nullptr || !now->leads()) {
-          return;  // it is no more, or somebody else knows better
-        }
-        ApiCall later(context, table, streams);
-        later.endpoint = &endpoint;
-        later.reply = reply;
-        later.be_about(*now);
-        const std::optional<MessageView> message =
-            read.messages.empty() ? std::nullopt : read_message(read.messages.front().bytes.view());
-        if (!message.has_value() || read.messages.front().sequence != sequence) {
-          const bool is_gone = read.damaged != sequence || now->replica().give_up(sequence);
-          later.refuse(is_gone ? ApiError(api_errors::no_message_found)
-                               : ApiError(api_errors::cluster_not_available));
-          return;
-        }
-        later.answer(now, [&](JsonWriter& json) {
-          write_message(json, sequence, *message, without_headers);
-        });
-      },
-      size);
-}
+// One request. It pins the message that it finds until the store has read it.
+class MessageGet : public std::enable_shared_from_this<MessageGet> {
+ public:
+  MessageGet(StreamHost& home, MessageGetRequest request)
+      : search_(std::move(request)), pin_(home.replica().read_pins()) {}
+
+  void begin(ApiCall& call, StreamHost& home) {
+    call.context.work += search_.work(home.stream().messages());
+    call.continue_with(home, [self = shared_from_this()](ApiCall& now, StreamHost& host) {
+      const std::optional<std::uint64_t> sequence = self->search_.find(host.stream().messages());
+      if (sequence == 0) {
+        now.refuse(api_errors::no_message_found);
+      } else if (sequence.has_value()) {
+        self->read(now, host, *sequence);
+      }
+      return sequence.has_value();
+    });
+  }
+
+ private:
+  // The message may not be committed yet: it is read now, and the answer waits.
+  void read(ApiCall& call, StreamHost& home, std::uint64_t sequence) {
+    constexpr std::uint32_t bytes_per_work = 128;
+    const std::uint32_t size = home.stream().messages().size_bound(sequence);
+    // What is read lies in memory until it is answered: not much of it comes of one step.
+    call.context.work += size / bytes_per_work;
+    pin_.hold(sequence);
+    call.context.read(
+        home.log_id(), sequence, sequence, 1,
+        [self = shared_from_this(), &context = call.context, &table = call.table,
+         &streams = call.streams, endpoint = *call.endpoint, reply = std::string(call.reply),
+         number = home.number()](MessagesRead& result) {
+          StreamHost* const host = table.find(number);
+          if (host == nullptr || !host->leads()) {
+            return;  // it is no more, or somebody else knows better
+          }
+          ApiCall later(context, table, streams);
+          later.endpoint = &endpoint;
+          later.reply = reply;
+          later.be_about(*host);
+          self->on_read(later, *host, result);
+        },
+        size);
+  }
+
+  void on_read(ApiCall& call, StreamHost& home, const MessagesRead& result) {
+    const std::uint64_t sequence = pin_.sequences().last();
+    pin_.reset();
+    const std::optional<MessageView> message =
+        result.messages.empty() ? std::nullopt : read_message(result.messages.front().bytes.view());
+    if (message.has_value() && result.messages.front().sequence == sequence) {
+      call.answer(&home, [&](JsonWriter& json) {
+        write_message(json, sequence, *message, search_.request().no_headers);
+      });
+    } else if (!home.stream().messages().has(sequence)) {
+      begin(call, home);  // an erasure does not wait for a pin
+    } else if (result.damaged != sequence || home.replica().give_up(sequence)) {
+      call.refuse(api_errors::no_message_found);
+    } else {
+      call.refuse(api_errors::cluster_not_available);
+    }
+  }
+
+  MessageSearch search_;
+  ReadPin pin_;
+};
 
 void get_message(ApiCall& call) {
   MessageGetRequest request;
-  StreamHost* const home = call.read_for_stream(request);
-  if (home == nullptr) {
-    return;
+  if (StreamHost* const home = call.read_for_stream(request)) {
+    std::make_shared<MessageGet>(*home, std::move(request))->begin(call, *home);
   }
-  MessageSearch search(std::move(request));
-  call.context.work += search.work(home->stream().messages());
-  call.continue_with(*home, [search = std::move(search)](ApiCall& now, StreamHost& host) mutable {
-    const std::optional<std::uint64_t> sequence = search.find(host.stream().messages());
-    if (sequence == 0) {
-      now.refuse(api_errors::no_message_found);
-    } else if (sequence.has_value()) {
-      answer_with_message(now, host, *sequence, search.request().no_headers);
-    }
-    return sequence.has_value();
-  });
 }
 
 constexpr std::string_view no_page = R"(,"total":0,"offset":0,"limit":0)";
@@ -303,7 +323,8 @@ StreamRules stream_rules(const ApiCall& call, const StreamConfig& config, bool i
   rules.max_bytes_in_file = limits.disk_max_stream_bytes;
   rules.max_bytes_in_memory = limits.memory_max_stream_bytes;
   rules.max_consumers = limits.max_consumers;
-  rules.has_feature_level_2 = feature_level(call.context) >= feature::stream_features;
+  rules.has_feature_level_2 = call.context.metadata->understands(feature::stream_features);
+  rules.level_2_pending = check_level_pending(call.context, feature::stream_features);
   return rules;
 }
 

@@ -5,9 +5,10 @@
 
 #include "engine/base/text_number.h"
 #include "engine/jetstream/api/extension_settings.h"
+#include "engine/jetstream/api/offline_stream.h"
 #include "engine/jetstream/api/page.h"
 #include "engine/jetstream/api/stream_assignment.h"
-#include "engine/jetstream/catalogue/feature_gate.h"
+#include "engine/jetstream/host/state/consumer_limits.h"
 #include "engine/jetstream/host/stream_table.h"
 #include "engine/meta/config_memory.h"
 #include "engine/meta/promises.h"
@@ -24,7 +25,8 @@ namespace rubus {
 namespace {
 
 RequestOrigin origin_for_command(const ApiCall& call) {
-  return feature_level(call.context) >= feature::request_origins ? call.origin() : RequestOrigin();
+  return call.context.metadata->understands(feature::request_origins) ? call.origin()
+                                                                      : RequestOrigin();
 }
 
 // Calls `use` with the account's other streams that share their limits with `config`.
@@ -111,7 +113,9 @@ std::optional<ApiError> check_reservation(const ApiCall& call, const StreamWante
 
 // An older release that finds a reply address in the metadata log would take it for a subject.
 std::string reply_for_command(const ApiCall& call) {
-  const bool is_understood = call.context.metadata->understands(feature::reply_addresses);
+  const MetaGroup& metadata = *call.context.metadata;
+  const bool is_understood =
+      metadata.commits_at_once() || metadata.understands(feature::reply_addresses);
   return std::string(is_understood ? call.reply : read_reply_address(call.reply).subject);
 }
 
@@ -207,6 +211,23 @@ StreamRules update_rules(const ApiCall& call, const StreamRequest& request) {
   return rules;
 }
 
+// False if a consumer exceeds the new limits, or if the stream's leader is being asked.
+bool consumers_fit(ApiCall& call, GroupId group, const ConsumerLimits& limits) {
+  constexpr ApiErrorKind violated{500, 10069, "change to limits violates consumers: {err}"};
+  const StreamHost* const host = call.streams.find(call.name(0));
+  const auto& ask = call.context.metadata->ask_consumers_exceeding;
+  if (!call.consumers_exceeding.has_value() && ask != nullptr &&
+      (host == nullptr || !host->leads()) && ask(group, limits, call.retry_with_consumers())) {
+    return false;
+  }
+  const std::string names = call.consumers_exceeding.value_or(
+      host == nullptr ? std::string() : names_exceeding(host->state().consumers(), limits));
+  if (!names.empty()) {
+    call.refuse(violated.with(names));
+  }
+  return names.empty();
+}
+
 void update_stream(ApiCall& call) {
   if (StreamHost* const host = call.streams.find(call.name(0));
       host != nullptr && call.context.metadata->commits_at_once() && host->is_busy()) {
@@ -225,6 +246,9 @@ void update_stream(ApiCall& call) {
       find_assignment(call, call.streams.account.name(), call.name(0));
   if (!wanted.has_value() || call.refuses(check_mqtt_state(&wanted->config, request.config)) ||
       call.refuses(check_update(wanted->config, request.config)) ||
+      call.refuses(check_online(*metadata, wanted->group)) ||
+      (request.config.consumer_limits != wanted->config.consumer_limits &&
+       !consumers_fit(call, wanted->group, request.config.consumer_limits)) ||
       call.refuses(
           resolve_settings(call.context, wanted->account, &wanted->config, request.config))) {
     return;
@@ -311,7 +335,7 @@ void purge_account(ApiCall& call) {
                             std::string(call.sender));
   RequestOrigin origin = call.origin();
   origin.account = call.streams.account.name();
-  const bool has_origins = feature_level(call.context) >= feature::request_origins;
+  const bool has_origins = metadata->understands(feature::request_origins);
   // The leader that commits the last deletion replies.
   const bool replies_at_commit = has_origins && !groups.empty() && !call.reply.empty();
   for (const GroupId group : groups) {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "engine/jetstream/catalogue/catalogue_keeper.h"
+#include "engine/jetstream/catalogue/feature_gate.h"
 #include "engine/jetstream/catalogue/replica_memory.h"
 #include "engine/jetstream/context/jetstream_context.h"
 #include "engine/meta/placement.h"
@@ -57,6 +58,11 @@ bool MetaGroup::leads() const { return cluster_ == nullptr || cluster_->leads();
 
 MemberId MetaGroup::leader() const {
   return cluster_ == nullptr ? only_member : cluster_->leader();
+}
+
+bool MetaGroup::understands(FeatureLevel level) const {
+  return (cluster_ == nullptr ? supported_feature_level(context_) : latest_.feature_level()) >=
+         level;
 }
 
 bool MetaGroup::expects_streams() const {

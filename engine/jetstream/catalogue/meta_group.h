@@ -5,6 +5,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -40,12 +41,11 @@ class MetaGroup {
   // True if propose() carries a command out before it returns. The change is then durable only once
   // the stream's log is.
   bool commits_at_once() const { return cluster_ == nullptr; }
-  // True if every server that may read a command has this level.
-  bool understands(FeatureLevel level) const {
-    return cluster_ == nullptr || certain_.feature_level() >= level;
-  }
+  // True if every server that may read the next command has this level. A level that is only
+  // proposed counts, because it precedes the command in the same log.
+  bool understands(FeatureLevel level) const;
   // True until a new cluster has committed its first feature level.
-  bool is_founding() const { return !understands(1); }
+  bool is_founding() const { return cluster_ != nullptr && certain_.feature_level() == 0; }
   // The "did_create" of a reply. A standalone nats-server also says so of a stream that existed.
   bool did_create(StreamAnswer answer) const {
     return answer == StreamAnswer::created ||
@@ -65,6 +65,11 @@ class MetaGroup {
   // From any server, once feature::node_reports is committed. The command may be lost or be applied
   // twice: repeat it until certain() shows its effect.
   void submit(const CatalogueCommand& command);
+
+  // Asks the leader of a stream which of its consumers exceed the limits. `then` gets their names
+  // in a later step, or none if no answer comes. False: nobody was asked. Set in a cluster.
+  using Then = std::function<void(std::string_view names)>;
+  std::function<bool(GroupId, const ConsumerLimits&, Then)> ask_consumers_exceeding;
 
  private:
   const JetStreamContext& context_;

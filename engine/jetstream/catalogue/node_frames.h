@@ -30,8 +30,10 @@ enum class NodeFrame : std::uint8_t {
   report = 69,                  // node_report.h
   replica_status_request = 72,  // memory_recovery.h
   replica_status = 73,
-  snapshot_skip = 76,  // snapshot_receiver.h
-  memory_report = 80,  // memory_report.h
+  snapshot_skip = 76,    // snapshot_receiver.h
+  memory_report = 80,    // memory_report.h
+  limits_question = 84,  // limit_questions.h
+  limits_answer = 85,
 };
 
 // Version and kind; the rest is packed behind them.

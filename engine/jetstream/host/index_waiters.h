@@ -1,4 +1,4 @@
-// IndexWaiters: the requests to one stream that wait for its index, in the order of their arrival.
+// IndexWaiters: requests to one stream that wait, such as for its index, in order of arrival.
 #pragma once
 
 #include <cstdint>
@@ -11,7 +11,7 @@ namespace rubus {
 
 class IndexWaiters {
  public:
-  // Returns true when the request is done, and false to be called again after the next page.
+  // Returns true when the request is done, and false to be called again in the next run().
   using Step = std::function<bool()>;
 
   explicit IndexWaiters(MemoryBudget& memory)

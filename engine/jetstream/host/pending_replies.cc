@@ -28,30 +28,17 @@ std::uint64_t PendingReplies::request_read_index() {
   return last_ticket_;
 }
 
-bool PendingReplies::add_action(std::uint64_t sequence, std::function<void()> action) {
-  constexpr std::size_t waiting_max = 256;  // sequences, and actions per sequence
-  if (!actions_.contains(sequence) && actions_.size() >= waiting_max) {
-    return false;
+void PendingReplies::continue_gets() {
+  if (!gets_.empty()) {
+    gets_.run([] { return true; });
   }
-  std::vector<std::function<void()>>& actions = actions_[sequence];
-  if (actions.size() >= waiting_max) {
-    return false;
-  }
-  actions.push_back(std::move(action));
-  return true;
 }
 
-void PendingReplies::on_commit(std::uint64_t index, std::uint64_t sequence) {
+void PendingReplies::on_commit(std::uint64_t index) {
   by_index_.release(index, [this](std::string_view reply, std::string_view text) {
     context_.post.send(account_, reply, text);
   });
-  while (!actions_.empty() && actions_.begin()->first <= sequence) {
-    const std::vector<std::function<void()>> actions = std::move(actions_.begin()->second);
-    actions_.erase(actions_.begin());
-    for (const std::function<void()>& action : actions) {
-      action();
-    }
-  }
+  continue_gets();
 }
 
 void PendingReplies::on_read_index(ReadTicket ticket, bool is_granted) {
@@ -61,11 +48,9 @@ void PendingReplies::on_read_index(ReadTicket ticket, bool is_granted) {
       context_.post.send(account_, reply, text);
     }
   });
+  continue_gets();
 }
 
-void PendingReplies::on_leadership_lost() {
-  by_ticket_.clear();
-  actions_.clear();
-}
+void PendingReplies::on_leadership_lost() { by_ticket_.clear(); }
 
 }  // namespace rubus

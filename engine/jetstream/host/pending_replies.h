@@ -1,14 +1,13 @@
-// PendingReplies: replies and actions that wait until the state they depend on is committed.
+// PendingReplies: replies and direct gets that wait until the state they depend on is committed.
 // If the log is committed already, a reply waits for ReadIndex instead. See ADR 16.
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <string_view>
-#include <vector>
+#include <utility>
 
-#include "engine/base/sorted.h"
 #include "engine/jetstream/host/held_answers.h"
+#include "engine/jetstream/host/index_waiters.h"
 #include "engine/jetstream/host/stream_log.h"
 #include "engine/jetstream/host/stream_scheduler.h"
 
@@ -23,20 +22,25 @@ class PendingReplies {
   std::size_t awaiting_commit() const { return by_index_.size(); }
   std::uint64_t bytes_awaiting_commit() const { return by_index_.bytes(); }
   std::uint64_t bytes() const { return by_index_.bytes() + by_ticket_.bytes(); }
-  bool empty() const { return by_index_.size() + by_ticket_.size() + actions_.size() == 0; }
+  // Without the gets, which continue on a follower.
+  bool empty() const { return by_index_.size() + by_ticket_.size() == 0; }
   bool is_full() const {
     return bytes() > context_.step.memory.share(16, std::uint64_t{64} << 20U);
   }
 
   void add(std::string_view reply, std::string_view text);
-  // Runs `action` when the message is committed. Returns false if too many actions wait.
-  bool add_action(std::uint64_t sequence, std::function<void()> action);
+  // Calls `step` after each commit, ReadIndex result and timer of the stream, until it returns
+  // true. `step_bytes` is what it holds. Returns false if too much waits already.
+  [[nodiscard]] bool add_get(IndexWaiters::Step step, std::uint64_t step_bytes) {
+    return gets_.add(std::move(step), step_bytes);
+  }
+  void continue_gets();
 
   // Leadership is confirmed as of now once granted_read_index() has reached the result.
   std::uint64_t request_read_index();
   std::uint64_t granted_read_index() const { return granted_ticket_; }
 
-  void on_commit(std::uint64_t index, std::uint64_t sequence);
+  void on_commit(std::uint64_t index);
   void on_read_index(ReadTicket ticket, bool is_granted);
   void end_round() { has_ticket_ = false; }
   // Replies that wait for an entry stay: the next leader may still commit it.
@@ -49,7 +53,7 @@ class PendingReplies {
   StreamScheduler& scheduler_;
   HeldAnswers by_index_;
   HeldAnswers by_ticket_;
-  SortedMap<std::uint64_t, std::vector<std::function<void()>>> actions_;  // by sequence
+  IndexWaiters gets_{context_.step.memory};
   std::uint64_t last_ticket_ = 0;
   std::uint64_t granted_ticket_ = 0;
   bool has_ticket_ = false;  // the replies of one round share a ReadIndex request

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -22,6 +23,11 @@ class StreamExpiry {
   // Removes a bounded number of messages. If more have expired, next_due() is in the past.
   void expire();
   Instant next_due();
+  // True if a message may have expired by `time`. Its index page tells, which expire() loads.
+  bool is_due_by(WallTime time) {
+    const std::optional<WallTime> expiry = stream_.next_expiry();
+    return expiry.has_value() && *expiry <= time;
+  }
 
  private:
   std::vector<std::string> subjects_to_mark(const std::vector<std::uint64_t>& expired) const;

@@ -1,5 +1,6 @@
 #include "engine/jetstream/host/stream_host.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "engine/base/ensure.h"
@@ -8,9 +9,11 @@
 #include "engine/jetstream/host/publish_admission.h"
 #include "engine/jetstream/host/sourcing/consumer_names.h"
 #include "engine/jetstream/host/sourcing/stream_sources.h"
+#include "engine/jetstream/host/state/consumer_limits.h"
 #include "engine/jetstream/host/stream_expiry.h"
 #include "engine/mqtt_state/live_copy.h"
 #include "engine/mqtt_state/protocol.h"
+#include "engine/text/quoted.h"
 
 namespace rubus {
 
@@ -48,9 +51,31 @@ void StreamHost::lead() {
   led_since_ = context_.step.wall;
   end_replay();
   replica_.commits_.catch_up();
+  note_overdue_messages();
   consumers_.begin_serving();
   listen();
   replica_.go_on();
+}
+
+// The MQTT coordinator cannot wait, and checks the expiry of each message that it delivers.
+void StreamHost::note_overdue_messages() {
+  const StreamConfig& config = stream().config();
+  if (leads() && !config.is_restoring && config.name != mqtt_state::state_stream_name &&
+      (state().is_busy() || expiry_->is_due_by(context_.step.wall))) {
+    replica_.overdue_at_ = context_.step.wall;
+    request_index_work();
+  }
+}
+
+void StreamHost::expire_overdue_messages() {
+  if (!replica_.has_overdue_messages() || !leads() || state().is_busy()) {
+    return;
+  }
+  expiry_->expire();
+  if (!state().is_busy() &&
+      !expiry_->is_due_by(std::min(replica_.overdue_at_, context_.step.wall))) {
+    replica_.overdue_at_ = {};
+  }
 }
 
 void StreamHost::follow() {
@@ -59,7 +84,7 @@ void StreamHost::follow() {
   }
   ensure(!is_astray(), "the state of a follower matches its log");
   replica_.role_ = StreamRole::follower;
-  led_since_ = {};
+  led_since_ = replica_.overdue_at_ = {};
   stop_listening();
   admission_->on_leadership_lost();
   replica_.replies().on_leadership_lost();
@@ -158,7 +183,7 @@ void StreamHost::on_durable(std::uint64_t index) {
   replica_.log_.on_durable(index);
   replica_.commits_.on_commit(index);
   writer().republisher().on_commit(context_, account(), committed());
-  replica_.replies().on_commit(index, committed());
+  replica_.replies().on_commit(index);
   replica_.commits_.free_payloads(index);
   if (replica_.role_ == StreamRole::draining && log().is_final()) {
     save_checkpoint();
@@ -173,6 +198,10 @@ void StreamHost::on_durable(std::uint64_t index) {
 
 void StreamHost::on_timer() {
   replica_.scheduler_.on_timer();
+  replica_.replies().continue_gets();
+  if (replica_.has_overdue_messages() && leads()) {
+    request_index_work();  // a leadership transfer may have interrupted their removal
+  }
   admission_->on_timer();
   run_sources();
   if (!serves()) {
@@ -249,6 +278,9 @@ bool StreamHost::continue_index_work(bool is_serving) {
   if (state().is_deleted()) {
     replica_.role_ = StreamRole::closed;
   }
+  if (is_valid && is_live) {
+    expire_overdue_messages();
+  }
   if (is_valid && is_live && !is_busy() && replica_.has_leader_role()) {
     serve_after_wait();
   }
@@ -292,7 +324,27 @@ void StreamHost::serve_after_wait() {
   replica_.go_on();  // timers were ignored while it waited
 }
 
+// The meta leader refuses an update that a consumer exceeds, but a consumer may be created or
+// changed after that check. This precedes the update in the log, so that no crash separates them.
+void StreamHost::limit_consumers(const ConsumerLimits& limits) {
+  for (const Consumer* const consumer : consumers_exceeding(state().consumers(), limits)) {
+    context_.step.log(LogLevel::warning,
+                      "Consumer lowered to its stream's new consumer_limits: account=" +
+                          in_quotes(account().name()) +
+                          " stream=" + in_quotes(stream().config().name) +
+                          " consumer=" + in_quotes(consumer->name()));
+    writer().put_consumer({consumer->number(), consumer->name(), consumer->created(),
+                           within_limits(consumer->config(), limits)});
+    replica_.state_.consumers().mark_active(consumer->number());
+  }
+}
+
 void StreamHost::configure(StreamConfig config) {
+  const bool has_new_expiry =
+      config.max_age != stream().config().max_age || stream().config().is_restoring;
+  if (config.consumer_limits != stream().config().consumer_limits) {
+    limit_consumers(config.consumer_limits);
+  }
   const bool has_new_subjects =
       config.subjects != stream().config().subjects || stream().config().is_restoring;
   const bool has_new_retention = config.retention != stream().config().retention;
@@ -318,6 +370,9 @@ void StreamHost::configure(StreamConfig config) {
   }
   if (serves()) {
     expiry_->expire();
+  }
+  if (has_new_expiry) {
+    note_overdue_messages();
   }
   if (state().logs_memory_consumers() != logged_memory_consumers && !log().is_in_memory()) {
     save_checkpoint();

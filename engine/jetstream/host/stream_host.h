@@ -165,6 +165,9 @@ class StreamHost {
  private:
   void listen();
   void end_replay();
+  void note_overdue_messages();
+  void expire_overdue_messages();
+  void limit_consumers(const ConsumerLimits& limits);
   void serve_after_wait();
   void configure_sources();
   void run_sources();

@@ -19,6 +19,13 @@ void StreamReplica::flush_lazy_entries() {
   }
 }
 
+std::weak_ptr<ReadPins> StreamReplica::read_pins() {
+  if (state_.read_pins() == nullptr) {
+    state_.open_read_pins([this] { scheduler_.request_end_round(); });
+  }
+  return state_.read_pins();
+}
+
 void StreamReplica::answer(std::string_view reply, std::string_view text) {
   if (reply.empty()) {
     return;

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string_view>
 
 #include "engine/jetstream/host/advisories.h"
@@ -49,8 +50,12 @@ class StreamReplica {
   }
   // True if it also accepts, expires and delivers them.
   bool serves() const { return is_writable() && !stream().config().is_restoring; }
-  // True while the state waits for index pages, or is in the middle of a large removal.
-  bool is_busy() const { return state_.is_busy(); }
+  // True while the state waits for index pages or is in the middle of a large removal, and while
+  // the leader removes overdue messages.
+  bool is_busy() const { return state_.is_busy() || (has_overdue_messages() && leads()); }
+  // True until it has removed the messages that had expired when it began to lead, or when an
+  // update changed max_age. No client may see them.
+  bool has_overdue_messages() const { return overdue_at_ != WallTime(); }
   // True while it drains for a leadership transfer. Its consumers deliver nothing then.
   bool is_paused() const { return is_paused_; }
   // The sequence of the last committed message.
@@ -71,6 +76,8 @@ class StreamReplica {
   void wake_at(Instant at) { scheduler_.wake_at(at); }
   void go_on() { scheduler_.wake_next_step(); }
   void flush_lazy_entries();
+  // For a ReadPin.
+  std::weak_ptr<ReadPins> read_pins();
   // Sends the reply once everything that has happened so far is committed.
   void answer(std::string_view reply, std::string_view text);
   // A reader needs a corrupt message. Returns false while another replica may still supply it.
@@ -92,6 +99,7 @@ class StreamReplica {
   StreamRole role_ = StreamRole::follower;
   bool is_running_waiters_ = false;
   bool is_paused_ = false;
+  WallTime overdue_at_;  // 0: no message is overdue
   StreamLog log_;
   StreamScheduler scheduler_{context_, number_};
   ReplicaState state_;

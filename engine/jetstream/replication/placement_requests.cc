@@ -28,8 +28,9 @@ bool holds_replica(const std::vector<MemberId>& members, MemberId member) {
 // Like ApiCall::find_metadata(), for requests that need feature::stream_moves.
 MetaGroup* find_metadata_for_move(ApiCall& call) {
   MetaGroup* const metadata = call.find_metadata();
-  if (metadata != nullptr && feature_level(call.context) < feature::stream_moves) {
-    call.refuse(moves_need_upgrade);
+  if (metadata != nullptr && !metadata->understands(feature::stream_moves)) {
+    call.refuse(
+        check_level_pending(call.context, feature::stream_moves).value_or(moves_need_upgrade));
     return nullptr;
   }
   return metadata;

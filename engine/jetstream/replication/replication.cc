@@ -223,6 +223,10 @@ bool Replication::on_frame(MemberId from, const Slice& frame) {
       return roll_call_.on_question(from, text);
     case NodeFrame::list_answer:
       return roll_call_.on_answer(text);
+    case NodeFrame::limits_question:
+      return limit_questions_.on_question(from, text);
+    case NodeFrame::limits_answer:
+      return limit_questions_.on_answer(text);
     case NodeFrame::message_question:
       return repair_.on_question(from, text);
     case NodeFrame::message_answer:

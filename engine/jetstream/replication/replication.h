@@ -30,6 +30,7 @@
 #include "engine/jetstream/replication/group_record.h"
 #include "engine/jetstream/replication/leader_balancer.h"
 #include "engine/jetstream/replication/leader_transfers.h"
+#include "engine/jetstream/replication/limit_questions.h"
 #include "engine/jetstream/replication/memory/memory_replicas.h"
 #include "engine/jetstream/replication/memory_reporter.h"
 #include "engine/jetstream/replication/message_repair.h"
@@ -189,6 +190,7 @@ class Replication {
   SnapshotReceiver receiver_{context_, streams_, groups_, links_};
   MetadataSnapshots metadata_snapshots_{context_.step, catalogue_, groups_};
   RollCall roll_call_;
+  LimitQuestions limit_questions_{context_, meta_group_, streams_, links_};
   MessageRepair repair_;
   ClusterSpace space_;
   StreamAdoption adoption_{context_, streams_};

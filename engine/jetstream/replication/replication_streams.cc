@@ -446,6 +446,7 @@ void Replication::look() {
   quorum_watch_.update();
   stop_if_removed();
   roll_call_.look();
+  limit_questions_.expire();
   repair_.look();
   snapshots_.sweep();
   receiver_.sweep();

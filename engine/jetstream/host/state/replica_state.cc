@@ -10,6 +10,7 @@ namespace rubus {
 ReplicaState::ReplicaState(JetStreamContext& context, AccountStreams& account, StreamConfig config,
                            WallTime created, const StreamLog& log)
     : step_(context.step),
+      log_(log),
       may_fail_over_(log.may_fail_over()),
       stream_(std::move(config), created, context.step.table_seed),
       backlog_(context.step.memory),
@@ -279,13 +280,27 @@ void ReplicaState::continue_entry() {
   consumers_.continue_counting();
 }
 
-void ReplicaState::propagate_removals() {
+void ReplicaState::propagate_removals(bool needs_commit) {
+  // Consumer progress is applied before it is appended.
+  const std::uint64_t index = needs_commit ? log_.last() + 1 : 0;
   if (const std::uint64_t first = stream_.take_emptied(); first != 0) {
     consumers_.on_emptied(stream_.last_sequence() + 1);
+    if (read_pins_ != nullptr) {
+      read_pins_->on_removed(0, {});
+    }
+    removal_index_ = last_message_removal_index_ = std::max(removal_index_, index);
     release(first, stream_.last_sequence());
   }
   for (const Stream::Removed& removed : stream_.removed()) {
-    consumers_.on_removed(removed, stream_.messages().subjects().at(removed.subject).name());
+    const StreamSubject& subject = stream_.messages().subjects().at(removed.subject);
+    consumers_.on_removed(removed, subject.name());
+    if (read_pins_ != nullptr) {
+      read_pins_->on_removed(removed.sequence, subject.name());
+    }
+    removal_index_ = std::max(removal_index_, index);
+    if (subject.messages == 0 || subject.last < removed.sequence) {
+      last_message_removal_index_ = std::max(last_message_removal_index_, index);
+    }
     release(removed.sequence, removed.sequence);
   }
   stream_.clear_removed();
@@ -293,12 +308,31 @@ void ReplicaState::propagate_removals() {
   usage_.update();
 }
 
+// A backup's pin comes first, because the backup looks for removed messages among its own.
 void ReplicaState::release(std::uint64_t first, std::uint64_t last) {
-  pin_.on_removed(first, last, [this](std::uint64_t from, std::uint64_t to) { drop(from, to); });
+  pin_.on_removed(first, last,
+                  [this](std::uint64_t from, std::uint64_t to) { drop_unless_read(from, to); });
 }
 
 void ReplicaState::unpin_below(std::uint64_t sequence) {
-  pin_.advance(sequence, [this](std::uint64_t from, std::uint64_t to) { drop(from, to); });
+  pin_.advance(sequence,
+               [this](std::uint64_t from, std::uint64_t to) { drop_unless_read(from, to); });
+}
+
+void ReplicaState::open_read_pins(std::function<void()> on_released) {
+  read_pins_ = std::make_shared<ReadPins>(
+      [this, notify = std::move(on_released)](std::uint64_t first, std::uint64_t last) {
+        drop(first, last);
+        notify();
+      });
+}
+
+void ReplicaState::drop_unless_read(std::uint64_t first, std::uint64_t last) {
+  if (read_pins_ == nullptr || read_pins_->empty()) [[likely]] {
+    drop(first, last);
+    return;
+  }
+  read_pins_->filter(first, last, [this](std::uint64_t from, std::uint64_t to) { drop(from, to); });
 }
 
 void ReplicaState::drop(std::uint64_t first, std::uint64_t last) {

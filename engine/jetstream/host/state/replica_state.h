@@ -10,12 +10,15 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <memory>
+#include <type_traits>
 #include <vector>
 
 #include "engine/jetstream/host/state/consumer_set.h"
 #include "engine/jetstream/host/state/entry_backlog.h"
 #include "engine/jetstream/host/state/payload_pin.h"
+#include "engine/jetstream/host/state/read_pins.h"
 #include "engine/jetstream/host/state/source_positions.h"
 #include "engine/jetstream/host/state/stream_entries.h"
 #include "engine/jetstream/host/state/usage_charge.h"
@@ -47,7 +50,8 @@ class ReplicaState {
   template <class Entry>
   [[nodiscard]] bool apply(const Entry& entry) {
     const bool is_valid = execute(entry);
-    propagate_removals();
+    // If a crash loses an expiry, the messages expire again.
+    propagate_removals(!std::is_same_v<Entry, ExpiredEntry>);
     return is_valid;
   }
 
@@ -91,6 +95,13 @@ class ReplicaState {
   const PayloadPin& pin() const { return pin_; }
   void pin_messages() { pin_.begin(stream_.messages().first(), stream_.messages().end()); }
   void unpin_below(std::uint64_t sequence);
+  // Null until the stream's first get request; see StreamReplica::read_pins().
+  const std::shared_ptr<ReadPins>& read_pins() const { return read_pins_; }
+  void open_read_pins(std::function<void()> on_released);
+  // Once the log is committed up to these indexes, no crash brings back a removed message, or a
+  // removed message that was the last of its subject. They may lie one past the log's end.
+  std::uint64_t removal_index() const { return removal_index_; }
+  std::uint64_t last_message_removal_index() const { return last_message_removal_index_; }
   bool is_deleted() const { return is_deleted_; }
   // The messages that the last DeliveryStep or AckStep finished for its consumer.
   const std::vector<std::uint64_t>& finished() const { return finished_; }
@@ -136,11 +147,13 @@ class ReplicaState {
   void apply_retention(std::uint64_t sequence);
   void remove_without_interest();
   void check_interest();
-  void propagate_removals();
+  void propagate_removals(bool needs_commit = true);
   void release(std::uint64_t first, std::uint64_t last);
+  void drop_unless_read(std::uint64_t first, std::uint64_t last);
   void drop(std::uint64_t first, std::uint64_t last);
 
   const StepContext& step_;
+  const StreamLog& log_;
   const bool may_fail_over_;
   bool is_deleted_ = false;
   bool has_unindexed_messages_ = false;
@@ -154,6 +167,9 @@ class ReplicaState {
   ReleasedPayloads released_;
   SourcePositions source_positions_;
   PayloadPin pin_;
+  std::shared_ptr<ReadPins> read_pins_;
+  std::uint64_t removal_index_ = 0;
+  std::uint64_t last_message_removal_index_ = 0;
   std::unique_ptr<mqtt_state::SessionTable> mqtt_sessions_;
   std::vector<std::uint64_t> finished_;
 };

@@ -21,7 +21,7 @@ constexpr std::uint64_t checkpoint_bytes_per_entry = 16;
 constexpr std::uint64_t root_key = 0;
 // Parts of the duplicate window count up from here, above the key of any page.
 constexpr std::uint64_t first_ids_key = std::uint64_t{0xFF} << 56U;
-// The removed messages whose payloads a backup still pinned. A restart frees them.
+// The removed messages whose payloads a backup or a get still pinned. A restart frees them.
 constexpr std::uint64_t withheld_key = std::uint64_t{0xFD} << 56U;
 constexpr std::uint64_t source_positions_key = withheld_key + 1;
 constexpr std::uint64_t mqtt_sessions_key = withheld_key + 16;
@@ -74,7 +74,12 @@ void StreamCheckpoints::save() {
   for (DuplicateWindow::Part& part : stream.message_ids().take_changed_parts(allows_id_parts)) {
     checkpoint.parts.push_back({first_ids_key + part.number, std::move(part.bytes)});
   }
-  const SequenceSet& withheld = state_.pin().withheld();
+  SequenceSet withheld = state_.pin().withheld();
+  if (state_.read_pins() != nullptr && feature_level(context_) >= feature::backups) {
+    for (const auto& [first, last] : state_.read_pins()->withheld().ranges()) {
+      withheld.add(first, last);
+    }
+  }
   if (std::exchange(has_withheld_part_, !withheld.empty()) || !withheld.empty()) {
     checkpoint.parts.push_back({withheld_key, encode_withheld(withheld)});
   }

@@ -1,0 +1,150 @@
+"""Limits, health checks and feature levels that involve more than one server."""
+
+import json
+import os
+import shutil
+
+from cluster_case import main, sp
+from streams_test import StreamCase
+
+MIB = 2**20
+
+
+def health(node):
+    return sp.http_get(node.monitor_port, "/healthz")[0]
+
+
+class Limits(StreamCase):
+    def test_an_account_may_use_more_than_one_server_has(self):
+        nodes = self.stream_mesh(store="max_file_store: 100MB", top="""no_auth_user: home
+            accounts { HOME { users: [{user: home, password: x}]
+                              jetstream: {max_file: 250MB} } }""")
+        client = nodes[0].connect()
+        for name in "ABC":
+            self.create(client, name, 1, max_bytes=80 * MIB)
+        refused = self.ask(client, "STREAM.CREATE.D",
+                           json.dumps({"name": "D", "max_bytes": 15 * MIB}))
+        self.assertEqual(refused["error"]["err_code"], 10047)
+
+    def test_consumer_limits_cannot_fall_below_a_consumer_wherever_the_stream_is(self):
+        client = self.stream_mesh(top='server_tags: ["nNUMBER"]')[0].connect()
+        limits = {"max_ack_pending": 20, "inactive_threshold": 3600 * 10**9}
+        for number in range(3):  # two of them are not on the meta leader
+            name = f"S{number}"
+            config = self.create(client, name, 1, placement={"tags": [f"n{number}"]},
+                                 consumer_limits=limits)["config"]
+            self.add_consumer(client, name, 10)
+            for change, is_refused in (({"max_ack_pending": 9}, True),
+                                       ({"inactive_threshold": 60 * 10**9}, True),
+                                       ({"max_ack_pending": 10}, False)):
+                answer = self.ask(client, f"STREAM.UPDATE.{name}",
+                                  json.dumps(config | {"consumer_limits": limits | change}))
+                self.assertEqual(answer.get("error", {}).get("description"),
+                                 "change to limits violates consumers: C" if is_refused else None)
+
+    def test_a_consumer_that_the_check_missed_is_lowered(self):
+        nodes = self.stream_mesh()
+        meta = self.meta_leader()
+        client = meta.connect()
+        for name in "ABC":  # one for each pair of servers
+            info = self.create(client, name, 2)
+            if meta.name not in str(info["cluster"]["replicas"]) + info["cluster"]["leader"]:
+                break
+        self.add_consumer(client, name, 20)
+        leader = self.leader(client, name)
+        leader.kill()
+        self.assertIsNone(self.request(client, f"$JS.API.STREAM.UPDATE.{name}", json.dumps(
+            info["config"] | {"consumer_limits": {"max_ack_pending": 5}})))
+        leader.start()
+        self.ask(client, f"CONSUMER.INFO.{name}.C",
+                 until=lambda answer: answer.get("config", {}).get("max_ack_pending") == 5)
+        self.wait_log(nodes, "Consumer lowered")
+
+    def test_a_stream_without_a_running_server_is_offline_and_takes_no_update(self):
+        nodes = self.stream_mesh(top='server_tags: ["nNUMBER"]')
+        meta = self.meta_leader()
+        client, holder = meta.connect(), next(node for node in nodes if node is not meta)
+        placement = {"tags": [f"n{nodes.index(holder)}"]}
+        config = self.create(client, "S", 1, placement=placement)["config"]
+        holder.kill()
+        for request, body in (("INFO", ""), ("UPDATE", json.dumps(config | {"max_msgs": 1}))):
+            self.ask(client, f"STREAM.{request}.S", body,
+                     until=lambda answer: answer.get("error", {}).get("err_code") == 10118)
+        holder.start()
+        info = self.ask(client, "STREAM.INFO.S", until=lambda answer: "config" in answer)
+        self.assertEqual(info["config"]["max_msgs"], -1)
+
+    def add_consumer(self, client, stream, max_ack_pending):
+        config = {"durable_name": "C", "ack_policy": "explicit", "max_ack_pending": max_ack_pending}
+        self.ask(client, f"CONSUMER.CREATE.{stream}.C",
+                 json.dumps({"stream_name": stream, "config": config}),
+                 until=lambda answer: "config" in answer)
+
+    def meta_leader(self):
+        def find():
+            document = json.loads(sp.http_get(self.nodes[0].monitor_port, "/jsz")[2])
+            name = document["meta_cluster"].get("leader")
+            return next((node for node in self.nodes if node.name == name), None)
+        return sp.wait_until(find, "a meta leader")
+
+
+class Health(StreamCase):
+    def test_an_emptied_server_is_unhealthy_until_it_has_its_replicas(self):
+        nodes = self.stream_mesh()
+        client, node, count = nodes[0].connect(), nodes[2], 500
+
+        def held():
+            return json.loads(sp.http_get(node.monitor_port, "/jsz")[2]).get("messages")
+
+        for name in "AB":
+            self.create(client, name)
+            for _ in range(count - 1):
+                client.pub(f"{name.lower()}.x", "x" * 1000)
+            self.publish(client, f"{name.lower()}.x", "last")
+        sp.wait_until(lambda: held() == 2 * count, "the first copy")
+        node.kill()
+        shutil.rmtree(node.store)
+        os.makedirs(node.store)
+        node.start()
+        sp.wait_until(lambda: health(node) == 200, "a healthy server", 60)
+        self.assertEqual(held(), 2 * count)
+
+
+class FeatureLevels(StreamCase):
+    SETTINGS = ({"republish": {"src": "s.>", "dest": "copy.>"}},
+                {"metadata": {"rubus.durability": "replicated"}}, {})
+
+    def configure(self, nodes):
+        for node in nodes:
+            node.configure(routes=[each.url for each in nodes], cluster="jetstream_peers: 3",
+                           top=f'jetstream {{ store_dir: "{self.workspace.path}/{node.name}"\n'
+                               "policies: [{stream: S2, durability: replicated}] }")
+
+    def test_a_new_cluster_refuses_no_setting_for_good_and_drops_none(self):
+        nodes = [self.node() for _ in range(3)]
+        self.configure(nodes)
+        clients = [node.start().connect() for node in nodes[:2]]
+        nodes[2].launch()
+        waiting = {f"S{number}": settings for number, settings in enumerate(self.SETTINGS)}
+        for client in clients:
+            client.sub("answer.*")
+
+        def create_all():
+            for client in clients:
+                for name, settings in waiting.items():
+                    client.pub(f"$JS.API.STREAM.CREATE.{name}", json.dumps(
+                        {"name": name, "num_replicas": 3, **settings}), reply=f"answer.{name}")
+                for message in client.sync().take():
+                    answer = json.loads(message.payload or "{}")
+                    self.assertNotIn("requires feature level", str(answer))
+                    if "config" in answer:
+                        waiting.pop(answer["config"]["name"], None)
+            return not waiting
+        end = sp.time.monotonic() + 60
+        while not create_all():
+            self.assertLess(sp.time.monotonic(), end, waiting)
+        self.wait_log(nodes, r"S2. gets replicated durability")
+
+
+if __name__ == "__main__":
+    main()
