@@ -44,6 +44,7 @@ add_library(rubus_sim_world STATIC
   client/server_frames.cc
   client/speech.cc
   client/stream_words.cc
+  model/bucket_history.cc
   model/calm.cc
   model/cluster_model.cc
   model/consumer_model.cc
@@ -121,6 +122,7 @@ add_library(rubus_sim_tasks STATIC
   tasks/network_tasks.cc
   tasks/operator_tasks.cc
   tasks/oversized_tasks.cc
+  tasks/read_tasks.cc
   tasks/space_tasks.cc
   tasks/strict_client.cc
   tasks/task.cc)

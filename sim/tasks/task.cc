@@ -47,7 +47,7 @@ std::vector<Task> all_tasks() {
   std::vector<Task> all;
   for (const auto list : {feature_tasks, mqtt_tasks, network_tasks, operator_tasks, space_tasks,
                           memory_tasks, oversized_tasks, access_tasks, flush_tasks, leader_tasks,
-                          copy_tasks, durability_tasks, consumer_setting_tasks}) {
+                          copy_tasks, durability_tasks, consumer_setting_tasks, read_tasks}) {
     const std::vector<Task> tasks = list();
     all.insert(all.end(), tasks.begin(), tasks.end());
   }
