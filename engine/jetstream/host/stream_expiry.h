@@ -26,7 +26,8 @@ class StreamExpiry {
   // True if a message may have expired by `time`. Its index page tells, which expire() loads.
   bool is_due_by(WallTime time) {
     const std::optional<WallTime> expiry = stream_.next_expiry();
-    return expiry.has_value() && *expiry <= time;
+    return expiry.has_value() && *expiry <= time &&
+           (next_due() <= step_.now || !stream_.messages().pages().wanted().empty());
   }
 
  private:
