@@ -162,6 +162,11 @@ class Generator(random.Random):
             step = step if isinstance(step, Step) else Step([step])
             self.steps.append(dataclasses.replace(step, name=function.__name__))
 
+    def check_state(self):
+        """A step that compares the stream's state, to notice a divergence before its effects."""
+        self.added_checks += 1
+        return api(f"STREAM.INFO.{self.stream}")
+
     def weighted(self, entries):
         return self.choices(entries, [entry[1] for entry in entries])[0]
 

@@ -37,6 +37,8 @@ class Account:
             self._wait(step)
         elif step.event == "step_down":
             self.cancel_pulls()
+            for consumer in self._consumers() if self.is_cluster else ():
+                consumer.is_pinned = False
         elif step.event == "restart":
             self._restart()
         for consumer in self._consumers() if step.event in ("step_down", "restart") else ():

@@ -139,8 +139,10 @@ class Consumer:
             self.stream.on_finished(each)
 
     def acknowledge(self, subject, body):
-        """False if the server does not confirm it, because a reset has undone the delivery."""
+        """False without a confirmation: a reset or a lost memory stream undid the delivery."""
         deliveries, sequence, consumer_seq = map(int, subject.split(".")[4:7])
+        if sequence > self.stream.last:
+            return False
         named = {"consumer_seq": consumer_seq, "stream_seq": sequence, "deliveries": deliveries}
         kind, _, detail = (body or "+ACK").partition(" ")
         entry, self.active_at = self.pending.get(sequence), self.client.now

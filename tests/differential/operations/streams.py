@@ -85,6 +85,8 @@ def publish_with_headers(g):
     if g.chance(0.4 if "Nats-Expected-Last-Subject-Sequence" in headers else 0.02):
         headers["Nats-Expected-Last-Subject-Sequence-Subject"] = g.pattern()
     yield request(g.subject(), g.payload(), headers)
+    if "Nats-Expected-Last-Msg-Id" in headers:
+        yield g.check_state()  # a wrong one can cost a stream of nats-server its leader
 
 
 @operation(0.5, "streams", "kv")
@@ -165,9 +167,7 @@ def purge(g):
 
 @operation(3, "streams", "consumers")
 def delete_message(g):
-    """The error code depends on the first sequence, so the state is compared beforehand."""
-    g.added_checks += 1
-    yield api(f"STREAM.INFO.{g.stream}")
+    yield g.check_state()  # the error code depends on the first sequence
     yield api(f"STREAM.MSG.DELETE.{g.stream}",
               {"seq": g.stream_sequence(), "no_erase": g.chance(0.8)})
 
