@@ -12,6 +12,7 @@ add_library(rubus_config STATIC
   language/config_world.cc
   mosquitto/access_files.cc
   mosquitto/conversion.cc
+  mosquitto/listeners.cc
   mosquitto/password_hash.cc
   mosquitto/set_up.cc
   mosquitto/text_lines.cc
