@@ -16,7 +16,6 @@ namespace rubus {
 class ExpiryClock {
  public:
   WallTime read(const Stream& stream, WallTime wall, Instant now);
-  Duration lag() const { return lag_; }
   // When it catches up with the wall clock; Instant::never() if it is not behind.
   Instant catches_up_at() const { return lag_ > Duration() ? lag_until_ : Instant::never(); }
 
