@@ -22,7 +22,7 @@ std::string host_and_port(std::string_view host, std::uint16_t port) {
 }  // namespace
 
 bool read_leaf_info(std::string_view json, LeafInfo& info) {
-  const std::array<JsonField, 27> fields = {{{"server_id", &info.server_id},
+  const std::array<JsonField, 28> fields = {{{"server_id", &info.server_id},
                                              {"server_name", &info.server_name},
                                              {"version", &info.version},
                                              {"proto", &info.protocol},
@@ -47,6 +47,7 @@ bool read_leaf_info(std::string_view json, LeafInfo& info) {
                                              {"rubus_origins", &info.message_origins},
                                              {"rubus_credit", &info.publish_credit},
                                              {"rubus_paths", &info.message_paths},
+                                             {"rubus_headers", &info.added_headers},
                                              {"leafnode_urls", &info.leafnode_urls},
                                              {"ws_connect_urls", &info.websocket_urls}}};
   return read_json_fields(json, fields);
@@ -106,6 +107,7 @@ std::string leaf_info_line(const LeafInfo& info, const Options& options) {
   member.truth_if_set("rubus_origins", info.message_origins);
   member.truth_if_set("rubus_credit", info.publish_credit);
   member.truth_if_set("rubus_paths", info.message_paths);
+  member.truth_if_set("rubus_headers", info.added_headers);
   member.end();
   return line.append(" \r\n");
 }

@@ -45,6 +45,7 @@ struct LeafInfo {
   bool message_origins = false;
   bool publish_credit = false;  // rubus_credit, told in the same way: see PublishWindows
   bool message_paths = false;   // rubus_paths, likewise: PATH lines and ReaderWindows
+  bool added_headers = false;   // rubus_headers, likewise: they may exceed max_payload (ADR 110)
 };
 
 struct LeafConnect {

@@ -295,6 +295,7 @@ void LeafSession::answer_connect(const std::optional<Permissions>& rights) {
   info.compression.clear();
   info.connect_info = true;
   info.message_origins = info.publish_credit = info.message_paths = true;
+  info.added_headers = true;
   info.remote_account = link_.account->name();
   info.account_is_system = link_.account->is_system();
   info.import_filter = import_told(rights);
@@ -324,6 +325,7 @@ void LeafSession::on_info(std::string_view json) {
     link_.form.message_origins = link_.form.message_origins || info.message_origins;
     link_.windows.has_leaf_credit = link_.windows.has_leaf_credit || info.publish_credit;
     link_.role.reads_paths = link_.role.reads_paths || info.message_paths;
+    link_.note_payload_limit(info.max_payload, info.added_headers);
     return;
   }
   table_.learn_urls(dial_, transport_ != nullptr ? info.websocket_urls : info.leafnode_urls);
@@ -455,8 +457,11 @@ void LeafSession::on_answer(const LeafInfo& info) {
   link_.form.message_origins = info.message_origins;
   link_.windows.has_leaf_credit = info.publish_credit;
   link_.role.reads_paths = info.message_paths;
+  link_.note_payload_limit(info.max_payload, info.added_headers);
   if (info.message_origins) {
-    link_.send("INFO {\"rubus_origins\":true,\"rubus_credit\":true,\"rubus_paths\":true}\r\n");
+    link_.send(
+        "INFO {\"rubus_origins\":true,\"rubus_credit\":true,\"rubus_paths\":true,"
+        "\"rubus_headers\":true}\r\n");
   }
   const Permissions filter = spoke_filter(*remote, info);
   Permissions inbound;

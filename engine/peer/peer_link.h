@@ -91,6 +91,8 @@ class PeerLink {
   }
   // Only what may_take() allowed.
   void forward(Account& account, const PublishCommand& publish, const MessageSource& source);
+  // What a leaf connection's INFO says; 0 if it names no limit.
+  void note_payload_limit(std::int64_t max_payload, bool accepts_added_headers);
   // A consumer's message with this reply subject is being forwarded.
   void note_delivery(const Account& in, std::string_view reply);
   // A group that the peer shall serve with the message that is being fanned out.
@@ -259,6 +261,7 @@ class PeerLink {
   [[gnu::noinline]] void send_origin(const PublishCommand& publish, const MessageSource& source);
   [[gnu::noinline]] void send_path(const MessageSource& source);
   void send_scope(LeaderScope scope);
+  bool forward_trimmed(Account& from, const PublishCommand& publish, const MessageSource& source);
   void note_slow();
   void apply_parser_limits();
 
@@ -281,6 +284,8 @@ class PeerLink {
   OwnedSubscriptions owned_;
   LastRoute last_route_;
   bool has_ignored_ = false;
+  std::int64_t remote_payload_max_ = 0;
+  Instant next_trim_warning_;
   ParkedInterest parked_{context_.step.memory};
   std::string unknown_account_;  // the last one logged
   std::vector<std::string_view> queues_;

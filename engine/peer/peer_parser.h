@@ -46,6 +46,7 @@ enum class PeerResult : std::uint8_t {
 struct PeerParserLimits {
   std::int64_t max_control_line = 65'536;
   std::int64_t max_payload = 1'048'576;  // -1: unlimited
+  std::uint32_t header_allowance = 0;    // header bytes that max_payload does not count
 };
 
 class PeerParser {

@@ -245,7 +245,8 @@ PeerResult PeerParser::parse_message(std::string_view argument, bool is_in_input
       !parse_sizes(words_.size() - sizes, sizes)) {
     return end(PeerResult::argument_error);
   }
-  if (limits.max_payload >= 0 && message_.message.total_size > limits.max_payload) {
+  const std::uint32_t excused = std::min(message_.message.header_size, limits.header_allowance);
+  if (limits.max_payload >= 0 && message_.message.total_size - excused > limits.max_payload) {
     return end(PeerResult::payload_exceeded);
   }
   note_subject();
