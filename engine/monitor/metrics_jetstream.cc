@@ -208,6 +208,13 @@ void add_backup_age(MetricsText& metrics, const StreamHost& host, WallTime now,
         {{"account", host.account().name()}, {"server_id", server_id}}};
     metrics.add("rubus_backup_age_seconds", MetricKind::gauge,
                 "Time since the last complete backup started.", labels, seconds_text(now - *time));
+    std::uint64_t vanished = 0;
+    for (const auto& [key, value] : host.stream().config().metadata) {
+      vanished = key == "vanished_streams" ? parse_unsigned(value).value_or(0) : vanished;
+    }
+    metrics.add("rubus_backup_vanished_streams", MetricKind::gauge,
+                "Vanished streams whose last archive the backup directory still keeps.", labels,
+                vanished);
   }
 }
 
