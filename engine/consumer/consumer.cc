@@ -1,7 +1,6 @@
 #include "engine/consumer/consumer.h"
 
 #include <algorithm>
-#include <iterator>
 
 #include "engine/base/ensure.h"
 #include "engine/consumer/key_order.h"
@@ -117,17 +116,6 @@ void Consumer::configure(ConsumerConfig config, const Stream& stream) {
   }
 }
 
-SequencePair Consumer::reported_ack_floor() const {
-  SequencePair floor = ack_floor_;
-  if (!config_.settings.order_by.empty()) {
-    floor.consumer = delivered_.consumer;
-    pending_.for_each([&floor](const PendingMessage& each) {
-      floor.consumer = std::min(floor.consumer, each.consumer_sequence - 1);
-    });
-  }
-  return floor;
-}
-
 // Redriven copies stay, because the dead-letter stream may no longer have them.
 void Consumer::forget_delivered(std::uint64_t repeated_from) {
   const auto is_repeated = [&](std::uint64_t each) {
@@ -140,6 +128,7 @@ void Consumer::forget_delivered(std::uint64_t repeated_from) {
   deferred_.restart(is_repeated);
   pending_.clear();
   dead_letters_.clear();
+  set_aside_ = 0;
   first_round_ = {};
   cursor_ = {};
   if (key_order_ != nullptr) {
@@ -184,8 +173,8 @@ void Consumer::on_removed(const Stream::Removed& removed) {
       key_order_->on_removed_unread(filter_.messages().subjects().at(removed.subject).name());
     }
   }
-  if (!dead_letters_.empty()) {
-    dead_letters_.erase(removed.sequence);
+  if (!dead_letters_.empty() && !deferred_.contains(removed.sequence)) {
+    erase_dead_letter(removed.sequence, End::lost);
   }
   if (deferred_.release(removed.sequence)) {
     drop(removed.sequence, End::lost);
@@ -350,6 +339,45 @@ void Consumer::drop(std::uint64_t sequence, End how) {
   }
 }
 
+// It frees its key and its place under max_ack_pending, but keeps its redriven copy.
+void Consumer::set_aside(std::uint64_t sequence, bool is_terminated) {
+  if (const std::optional<PendingMessage> message = pending_.find(sequence)) {
+    dead_letters_[sequence] = {message->consumer_sequence, message->deliveries};
+    pending_.erase(sequence);
+    if (key_order_ != nullptr) {
+      key_order_->on_finished(sequence);
+    }
+  } else if (!dead_letters_.contains(sequence) || leaving_.contains(sequence)) {
+    return;
+  }
+  if (!leaving_.contains(sequence)) {
+    leaving_.begin(sequence, is_terminated, {});
+  }
+  ++set_aside_;
+}
+
+bool Consumer::erase_dead_letter(std::uint64_t sequence, End how) {
+  if (dead_letters_.empty() || dead_letters_.erase(sequence) == 0) {
+    return false;
+  }
+  if (leaving_.end(sequence, how)) {
+    --set_aside_;
+    deferred_.erase_copy(sequence);
+  }
+  return true;
+}
+
+std::optional<std::uint64_t> Consumer::first_staying_dead_letter() const {
+  if (dead_letters_.size() > set_aside_) {
+    for (const auto& [sequence, dead] : dead_letters_) {
+      if (!leaving_.contains(sequence)) {
+        return sequence;
+      }
+    }
+  }
+  return std::nullopt;
+}
+
 // The message itself may have left the stream since.
 void Consumer::acknowledge_up_to(std::uint64_t sequence, WallTime wall,
                                  std::vector<std::uint64_t>& settled) {
@@ -370,7 +398,8 @@ void Consumer::acknowledge(std::uint64_t sequence, WallTime wall,
     drop(sequence, End::moved);
     ack_floor_.last_active = wall;
   }
-  if (!dead_letters_.empty() && dead_letters_.erase(sequence) > 0) {
+  if (erase_dead_letter(sequence,
+                        config_.settings.dead_letter.empty() ? End::returned : End::moved)) {
     settled.push_back(sequence);
     ack_floor_.last_active = wall;
   }
@@ -408,9 +437,13 @@ void Consumer::apply(const ConsumerEvent& event, const EventTime& time) {
       }
       break;
     case ConsumerEvent::Kind::released:
-      if (deferred_.release(event.sequence) || leaving_.contains(event.sequence)) {
+      if (!erase_dead_letter(event.sequence, End::lost) &&
+          (deferred_.release(event.sequence) || leaving_.contains(event.sequence))) {
         drop(event.sequence, End::lost);
       }
+      break;
+    case ConsumerEvent::Kind::set_aside:
+      set_aside(event.sequence, event.value != 0);
       break;
     case ConsumerEvent::Kind::redriven:
       if (!message.has_value()) {
@@ -496,72 +529,6 @@ void Consumer::write(PackWriter& writer) const {
   }
 }
 
-ConsumerPosition Consumer::position() const {
-  ConsumerPosition result{delivered_, reported_ack_floor(), {}, {}};
-  result.pending.reserve(pending_.size());
-  result.dead_letters.reserve(dead_letters_.size() + pending_.exhausted().size());
-  pending_.for_each([&](const PendingMessage& message) {
-    const bool is_dead = pending_.exhausted().contains(message.sequence);
-    (is_dead ? result.dead_letters : result.pending).push_back(message);
-  });
-  for (const auto& [sequence, dead] : dead_letters_) {
-    result.dead_letters.push_back({sequence, dead.consumer_sequence, dead.deliveries});
-  }
-  return result;
-}
-
-void Consumer::restore(const ConsumerPosition& position, const Stream& stream, Instant now,
-                       WallTime wall) {
-  reset(std::min(position.delivered.stream, stream.last_sequence()) + 1);
-  delivered_ = {position.delivered.consumer, next_ - 1, position.delivered.last_active};
-  ack_floor_ = {std::min(position.ack_floor.consumer, delivered_.consumer),
-                std::min(position.ack_floor.stream, delivered_.stream),
-                position.ack_floor.last_active};
-  const auto sanitized = [](PendingMessage message) {
-    message.consumer_sequence = std::max<std::uint64_t>(message.consumer_sequence, 1);
-    message.deliveries = std::clamp<std::uint32_t>(message.deliveries, 1, 1U << 30U);
-    return message;
-  };
-  for (const PendingMessage& message : position.pending) {
-    if (message.sequence < next_ && config_.ack_policy != AckPolicy::none) {
-      pending_.put(sanitized(message), EventTime::recorded(message.since, now, wall));
-    }
-  }
-  for (const PendingMessage& each : position.dead_letters) {
-    if (each.sequence < next_ && !pending_.contains(each.sequence)) {
-      const PendingMessage message = sanitized(each);
-      dead_letters_[message.sequence] = {message.consumer_sequence, message.deliveries};
-    }
-  }
-  reconcile(stream);
-}
-
-void Consumer::reconcile(const Stream& stream) {
-  const auto is_gone = [&](std::uint64_t each) {
-    return !stream.messages().has(each) && deferred_.find_copy(each) == nullptr;
-  };
-  std::vector<std::uint64_t> initial;
-  first_round_.for_each([&](std::uint64_t each) {
-    if (!is_gone(each)) {
-      initial.push_back(each);
-    }
-  });
-  first_round_ = InitialSequences(initial);
-  left_ = first_round_.size() + count_.begin(filter_, next_);
-  std::vector<std::uint64_t> gone;
-  pending_.for_each([&](const PendingMessage& message) {
-    if (is_gone(message.sequence)) {
-      gone.push_back(message.sequence);
-    }
-  });
-  std::ranges::copy_if(deferred_.held(), std::back_inserter(gone), is_gone);
-  for (const std::uint64_t sequence : gone) {
-    deferred_.release(sequence);
-    drop(sequence, End::lost);
-  }
-  absl::erase_if(dead_letters_, [&is_gone](const auto& each) { return is_gone(each.first); });
-}
-
 bool Consumer::read(PackReader& reader, Instant now, WallTime wall) {
   for (SequencePair* const pair : {&delivered_, &ack_floor_}) {
     pair->consumer = reader.number();
@@ -592,7 +559,11 @@ bool Consumer::read(PackReader& reader, Instant now, WallTime wall) {
     leaving_.read(reader);
   }
   for (const auto& [sequence, entry] : leaving_.all()) {
-    pending_.contains(sequence) ? pending_.stop_timer(sequence) : reader.fail();
+    if (dead_letters_.contains(sequence)) {
+      ++set_aside_;
+    } else {
+      pending_.contains(sequence) ? pending_.stop_timer(sequence) : reader.fail();
+    }
   }
   return !reader.failed();
 }

@@ -97,9 +97,7 @@ class Consumer {
   // It has delivered, held back or skipped every message below it.
   std::uint64_t first_unread() const { return first_round_.empty() ? next_ : first_round_.front(); }
   // Where a reset without a sequence starts.
-  std::uint64_t first_unacknowledged() const {
-    return (pending_.empty() && deferred_.held().empty() ? delivered_ : ack_floor_).stream + 1;
-  }
+  std::uint64_t first_unacknowledged() const;
   std::size_t unacknowledged() const {
     const bool counts_exhausted = !config_.settings.dead_letter.empty();  // they are about to leave
     return pending_.size() - (counts_exhausted ? 0 : pending_.exhausted().size());
@@ -132,6 +130,13 @@ class Consumer {
   // The first and last step of next(), for a leader that chooses by key.
   std::optional<NextMessage> next_redelivery(Instant now);
   std::optional<NextMessage> next_unread(const Stream& stream, std::uint64_t last);
+  // Takes a due message out of the redelivery queue and puts it back. Only the leader does so.
+  void postpone_redelivery(std::uint64_t sequence) { pending_.stop_timer(sequence); }
+  void resume_redelivery(std::uint64_t sequence) {
+    if (!leaving_.contains(sequence)) {
+      pending_.requeue(sequence);
+    }
+  }
   // Until it is set to null, `order` hears of every message that is finished or removed.
   void set_key_order(KeyOrder* order) { key_order_ = order; }
   bool is_looking() const { return is_looking_; }
@@ -182,6 +187,10 @@ class Consumer {
   std::optional<std::uint64_t> first_dead_letter() const {
     return dead_letters_.empty() ? std::nullopt : std::optional(dead_letters_.begin()->first);
   }
+
+  // The first dead letter that is not leaving. Visits the leaving ones.
+  std::optional<std::uint64_t> first_staying_dead_letter() const;
+  bool has_pending_leaving() const { return leaving_.all().size() > set_aside_; }
 
   // When what was handed out and not acknowledged waits again, or is given up.
   Instant next_due() const { return pending_.next_due(); }
@@ -240,6 +249,9 @@ class Consumer {
                          std::vector<std::uint64_t>& settled);
   void erase_pending(std::uint64_t sequence, LeavingMessages::End how);
   void drop(std::uint64_t sequence, LeavingMessages::End how);
+  void set_aside(std::uint64_t sequence, bool is_terminated);
+  bool erase_dead_letter(std::uint64_t sequence, LeavingMessages::End how);
+  std::uint64_t below_unfinished(std::uint64_t sequence) const;
 
   const std::uint32_t number_;
   const std::string name_;
@@ -260,6 +272,7 @@ class Consumer {
   PendingMessages pending_{config_};
   // Never delivered again, but not acknowledged: they stay in a work queue or interest stream.
   SortedMap<std::uint64_t, DeadLetter> dead_letters_;
+  std::size_t set_aside_ = 0;  // how many of them are leaving
   DeferredMessages deferred_;
   LeavingMessages leaving_;
   KeyOrder* key_order_ = nullptr;

@@ -19,8 +19,9 @@ struct ConsumerEvent {
     leaving = 7,         // on its way to the dead-letter stream; `value` is 1 if it was terminated
     released = 8,        // a held message no longer matches, or a leaving one cannot be read
     redriven = 9,        // `text` is a copy of the message, and `value` the stream's last sequence
+    set_aside = 10,      // leaving, but no longer pending; `value` as for `leaving`
   };
-  static constexpr Kind last_kind = Kind::redriven;
+  static constexpr Kind last_kind = Kind::set_aside;
   // The `value` of a reset that skips all but the last stored message of each subject.
   static constexpr std::int64_t selects_last_per_subject = 1;
 

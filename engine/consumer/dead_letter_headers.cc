@@ -1,11 +1,14 @@
 #include "engine/consumer/dead_letter_headers.h"
 
 #include <algorithm>
+#include <array>
+#include <limits>
 
 #include "engine/base/text_number.h"
 #include "engine/routing/subject.h"
 #include "engine/text/go_text.h"
 #include "engine/text/json_members.h"
+#include "engine/wire/header_edit.h"
 #include "engine/wire/header_read.h"
 
 namespace rubus {
@@ -87,6 +90,39 @@ std::optional<RedrivenMessage> read_dead_letter(std::string_view headers,
   write_message_start(message.bytes, time, subject, static_cast<std::uint32_t>(block.size()));
   message.bytes.append(block).append(payload).append("\r\n");
   return message;
+}
+
+// By way of a dead letter's headers, so that both forms pass the same checks.
+std::optional<RedrivenMessage> read_compact_redrive(std::string_view tokens,
+                                                    std::string_view body) {
+  std::array<std::uint64_t, 3> numbers{};
+  for (std::uint64_t& number : numbers) {
+    const std::size_t dot = tokens.find('.');
+    const std::optional<std::uint64_t> value = parse_unsigned(tokens.substr(0, dot));
+    if (dot == std::string_view::npos || !value.has_value()) {
+      return std::nullopt;
+    }
+    number = *value;
+    tokens.remove_prefix(dot + 1);
+  }
+  const auto [sequence, time, header_size] = numbers;
+  if (time > std::numeric_limits<std::int64_t>::max() || header_size > body.size() ||
+      std::ranges::any_of(tokens, is_control_byte)) {
+    return std::nullopt;
+  }
+  const MessageView original{WallTime{static_cast<std::int64_t>(time)}, tokens, body,
+                             static_cast<std::uint32_t>(header_size)};
+  return read_dead_letter(dead_letter_headers(original, {{}, {}, {}, sequence, 0, false, {}}),
+                          body.substr(header_size));
+}
+
+std::string renumbered_bytes(const RedrivenMessage& message) {
+  const MessageView view = read_message(message.bytes).value_or(MessageView());
+  const std::string block =
+      set_header(view.headers(), "Rubus-Redriven-Sequence", number_text(message.sequence));
+  std::string bytes;
+  write_message_start(bytes, view.time, view.subject, static_cast<std::uint32_t>(block.size()));
+  return bytes.append(block).append(view.body.substr(view.header_size));
 }
 
 }  // namespace rubus

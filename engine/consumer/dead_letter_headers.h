@@ -22,6 +22,11 @@ inline constexpr std::string_view detail = "Rubus-Dead-Letter-Detail";
 inline constexpr std::string_view hops = "Rubus-Dead-Letter-Hops";
 }  // namespace dead_letter_header
 
+// No message is redriven in an account while a client subscribes to exactly this subject, as
+// `rubus backup` does. The refusal has this description. See ADR 109.
+inline constexpr std::string_view backup_marker_subject = "_INBOX.rubus-backup";
+inline constexpr std::string_view redrive_waits_for_backup = "a backup is in progress";
+
 struct DeadLetterFacts {
   std::string_view message_id;
   std::string_view stream;
@@ -45,5 +50,12 @@ struct RedrivenMessage {
 
 // Nullopt unless the headers give a valid subject, sequence and time.
 std::optional<RedrivenMessage> read_dead_letter(std::string_view headers, std::string_view payload);
+
+// The form of a redrive request for a dead letter that exceeds max_payload. The subject ends with
+// "SEQUENCE.TIME.HEADER_SIZE.SUBJECT", and the body is the original message with its headers.
+std::optional<RedrivenMessage> read_compact_redrive(std::string_view tokens, std::string_view body);
+
+// The bytes of a copy that gets another sequence. A header names the one that it had.
+std::string renumbered_bytes(const RedrivenMessage& message);
 
 }  // namespace rubus

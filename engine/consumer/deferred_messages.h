@@ -18,6 +18,10 @@ class DeferredMessages {
   // Includes the two copies of a checkpoint.
   static constexpr std::uint64_t held_bytes_each = 24;
 
+  // A consumer that has reached either limit accepts no further copy.
+  static constexpr std::size_t copies_max = 1024;
+  static constexpr std::uint64_t copy_bytes_max = std::uint64_t{1} << 20U;
+
   struct Copy {
     std::uint64_t position = 0;  // the stream's last sequence at the redrive
     std::uint64_t number = 0;    // from 1, in the order of the redrives
@@ -31,6 +35,8 @@ class DeferredMessages {
     const auto found = copies_.empty() ? copies_.end() : copies_.find(sequence);
     return found == copies_.end() ? nullptr : &found->second;
   }
+  // By sequence, delivered or not.
+  const SortedMap<std::uint64_t, Copy>& all_copies() const { return copies_; }
   std::size_t copies() const { return copies_.size(); }
   std::uint64_t copy_bytes() const { return copy_bytes_; }
   std::uint64_t undelivered() const { return held_.size() + queued_.size(); }

@@ -155,6 +155,29 @@ void KeyOrder::add_pending(std::uint64_t sequence, Key key) {
   });
 }
 
+void KeyOrder::add_inherited(std::uint64_t sequence, Key key) {
+  add_pending(sequence, key);
+  inherited_.emplace(key, sequence);
+}
+
+// The oldest inherited message of the key, once the end of the previous one is committed; or 0.
+std::uint64_t KeyOrder::redeliverable(Key key) const {
+  const auto first = inherited_.lower_bound({key, 0});
+  return first != inherited_.end() && first->first == key && (*keys_.find(key))->uncommitted == 0
+             ? first->second
+             : 0;
+}
+
+bool KeyOrder::postpone_redelivery(std::uint64_t sequence) {
+  const auto found = inherited_.empty() ? messages_.end() : messages_.find(sequence);
+  if (found == messages_.end() || !inherited_.contains({found->second, sequence}) ||
+      redeliverable(found->second) == sequence) {
+    return false;
+  }
+  postponed_.insert(sequence);
+  return true;
+}
+
 void KeyOrder::on_finished(std::uint64_t sequence) {
   const auto found = messages_.find(sequence);
   if (found == messages_.end()) {
@@ -162,6 +185,10 @@ void KeyOrder::on_finished(std::uint64_t sequence) {
   }
   const Key key = found->second;
   messages_.erase(found);
+  if (!inherited_.empty()) {
+    inherited_.erase({key, sequence});
+    postponed_.erase(sequence);
+  }
   change(key, [&](State& state) {
     state.pending -= leave_line(state, sequence) ? 0 : 1;
     ++state.uncommitted;
@@ -198,6 +225,9 @@ void KeyOrder::seal(std::uint64_t mark) {
 void KeyOrder::release_oldest() {
   for (const Key key : sealed_.front().keys) {
     change(key, [](State& state) { --state.uncommitted; });
+    if (!postponed_.empty() && postponed_.erase(redeliverable(key)) > 0) {
+      resumed_.push_back(redeliverable(key));
+    }
   }
   blocks_all_ -= sealed_.front().blocks_all ? 1 : 0;
   sealed_.pop_front();

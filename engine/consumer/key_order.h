@@ -54,6 +54,12 @@ class KeyOrder {
   void add_waiting(std::uint64_t sequence, std::string_view subject, Place place);
   // `key` is used only if the message was not waiting.
   void add_pending(std::uint64_t sequence, Key key);
+  // For a message that was delivered before this order existed, so that its key may have several.
+  void add_inherited(std::uint64_t sequence, Key key);
+  // True if this pending message has to wait for an earlier one. take_resumed() names it later.
+  bool postpone_redelivery(std::uint64_t sequence);
+  std::vector<std::uint64_t> take_resumed() { return std::exchange(resumed_, {}); }
+  const SortedSet<std::uint64_t>& postponed() const { return postponed_; }
   // The message is acknowledged, given up or removed.
   void on_finished(std::uint64_t sequence);
   // The stream has removed a message that the consumer had not reached.
@@ -69,7 +75,10 @@ class KeyOrder {
   void block_all();
   bool is_all_blocked() const { return blocks_all_ > 0; }
   // True if a commit would make a message ready.
-  bool awaits_commit() const { return is_all_blocked() || contended_ > 0; }
+  bool awaits_commit() const {
+    return is_all_blocked() || contended_ > 0 ||
+           (!postponed_.empty() && !(sealed_.empty() && unsealed_.keys.empty()));
+  }
   // How many messages it would make ready.
   std::uint64_t contended_keys() const { return contended_; }
 
@@ -79,7 +88,7 @@ class KeyOrder {
   std::uint64_t size() const { return keys_.size(); }
   std::uint64_t memory_bytes() const {
     return messages_.size() * message_bytes_each + keys_.size() * 128 + keys_peak_ * 64 +
-           name_bytes_;
+           inherited_.size() * 32 + postponed_.size() * 16 + name_bytes_;
   }
 
  private:
@@ -110,6 +119,7 @@ class KeyOrder {
   template <class Change>
   void change(Key key, const Change& apply);
   void forget(Key key, const State& state);
+  std::uint64_t redeliverable(Key key) const;
   bool leave_line(State& state, std::uint64_t sequence);
 
   std::uint64_t tokens_;
@@ -121,9 +131,12 @@ class KeyOrder {
   LookupMap<Key, std::unique_ptr<State>> keys_;
   std::size_t keys_peak_ = 0;  // the table does not shrink until it is empty
   std::vector<State*> blocked_;
-  SortedMap<std::uint64_t, Key> messages_;       // pending and waiting
-  SortedMap<std::uint64_t, Place> copy_places_;  // of the waiting copies
-  SortedMap<Place, std::uint64_t> ready_;        // the first in line for each free key
+  SortedMap<std::uint64_t, Key> messages_;              // pending and waiting
+  SortedMap<std::uint64_t, Place> copy_places_;         // of the waiting copies
+  SortedMap<Place, std::uint64_t> ready_;               // the first in line for each free key
+  SortedSet<std::pair<Key, std::uint64_t>> inherited_;  // pending
+  SortedSet<std::uint64_t> postponed_;                  // some of those
+  std::vector<std::uint64_t> resumed_;
   Finished unsealed_;
   SlimDeque<Finished> sealed_;
   std::uint64_t blocks_all_ = 0;

@@ -1,4 +1,5 @@
-// LeavingMessages: the pending messages that wait until a dead-letter stream has stored them.
+// LeavingMessages: the messages that wait until a dead-letter stream has stored them. Each is
+// pending, or set aside among the consumer's dead letters (ADR 108).
 // Invariant: each one that begins to leave is still here, or counts as moved, lost or returned.
 #pragma once
 

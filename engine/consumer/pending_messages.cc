@@ -157,6 +157,13 @@ void PendingMessages::stop_timer(std::uint64_t sequence) {
   found->second.is_stopped = true;
 }
 
+void PendingMessages::requeue(std::uint64_t sequence) {
+  const auto found = entries_.find(sequence);
+  if (found != entries_.end() && found->second.is_stopped && !exhausted_.contains(sequence)) {
+    enqueue(*found);
+  }
+}
+
 void PendingMessages::exhaust(std::uint64_t sequence) {
   stop_timer(sequence);
   exhausted_.insert(sequence);

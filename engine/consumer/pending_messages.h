@@ -87,6 +87,8 @@ class PendingMessages {
   std::uint64_t next_queued() const { return queue_order_.begin()->second; }
   bool is_last_delivery(std::uint32_t deliveries) const;
   void stop_timer(std::uint64_t sequence);
+  // Undoes stop_timer() for a message that was queued. Does nothing if it has changed since.
+  void requeue(std::uint64_t sequence);
   // Stops the timer for good. The message stays here until the log makes it a dead letter.
   void exhaust(std::uint64_t sequence);
   const SortedSet<std::uint64_t>& exhausted() const { return exhausted_; }

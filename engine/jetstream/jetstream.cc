@@ -7,6 +7,7 @@
 #include "engine/base/text_number.h"
 #include "engine/consumer/ack.h"
 #include "engine/jetstream/api/direct_get.h"
+#include "engine/jetstream/api/redrive.h"
 #include "engine/jetstream/api/stray_imports.h"
 #include "engine/jetstream/api/stream_lifecycle.h"
 #include "engine/jetstream/context/ack_scope.h"
@@ -479,7 +480,7 @@ bool JetStream::on_acknowledgement(AccountStreams& streams, const PublishCommand
   }
   // A message that the stream never had is not worth an answer.
   if (subject->sequence.has_value() && *subject->sequence <= home->stream().last_sequence()) {
-    if (!host->load_for_ack(*subject->sequence)) {
+    if (!host->load_for_ack(*subject)) {
       return wait_with(*home, streams, publish, &JetStream::on_acknowledgement);
     }
     host->on_ack(*subject, read_ack(payload_of(publish)), publish.reply);
@@ -513,8 +514,8 @@ void JetStream::on_request(ApiCall& call, std::string_view subject) {
   call.transfers = &transfers_;
   for (const std::span<const ApiEndpoint> part :
        {lifecycle_endpoints(), with_logs([](const auto& logs) { return logs.summary_endpoints(); }),
-        cluster_endpoints(), placement_endpoints(), stream_endpoints(), consumer_endpoints(),
-        transfer_endpoints(), mqtt_endpoints()}) {
+        cluster_endpoints(), placement_endpoints(), stream_endpoints(), redrive_endpoints(),
+        consumer_endpoints(), transfer_endpoints(), mqtt_endpoints()}) {
     for (const ApiEndpoint& endpoint : part) {
       if (call.is_for(endpoint, subject)) {
         context_.work += 100;

@@ -49,6 +49,8 @@ inline constexpr FeatureLevel catalogue_parts = 4;        // a checkpoint part f
 inline constexpr FeatureLevel replicated_durability = 4;  // StreamConfig::durability
 // ConsumerConfig::settings, and the ConsumerEvent steps from `held_back` on.
 inline constexpr FeatureLevel consumer_settings = 4;
+// ConsumerEvent::Kind::set_aside, and confirmations of dead letters that no client can send.
+inline constexpr FeatureLevel safe_dead_letters = 5;
 // OrderedPublish, Live and SyncRound, and the log changes that go with them.
 inline constexpr FeatureLevel ordered_mqtt = 4;
 // TimedRequest, WantsClock and DateWill, and the log changes WillDated and GatewayHeard.

@@ -5,11 +5,13 @@
 #include <limits>
 #include <optional>
 #include <thread>
+#include <utility>
 
 #include "engine/consumer/dead_letter_headers.h"
 #include "engine/routing/subject.h"
 #include "engine/stream/api_error.h"
 #include "engine/text/go_text.h"
+#include "engine/wire/added_headers.h"
 #include "engine/wire/header_read.h"
 #include "io/client/client_command.h"
 #include "io/client/json_view.h"
@@ -52,13 +54,88 @@ std::vector<CommandFlag> redrive_flags(RedriveOptions& options) {
   };
 }
 
+struct RedriveRequest {
+  std::string subject;  // after "$JS.API."
+  std::string body = {};
+  std::string headers = {};
+};
+
+// The original message fitted max_payload, so the compact form leaves out what a server has added.
+RedriveRequest redrive_request(const std::string& consumer, const ClientMessage& letter,
+                               std::uint64_t max_payload) {
+  RedriveRequest request{"CONSUMER.REDRIVE." + consumer, letter.body, letter.headers};
+  if (letter.headers.size() + letter.body.size() <= max_payload) {
+    return request;
+  }
+  if (const std::optional<RedrivenMessage> original = read_dead_letter(letter.headers, {})) {
+    const MessageView view = read_message(original->bytes).value_or(MessageView());
+    const std::string headers = view.header_size + letter.body.size() <= max_payload
+                                    ? std::string(view.headers())
+                                    : without_added_headers(view.headers());
+    request.subject += "." + std::to_string(original->sequence) + "." +
+                       std::to_string(view.time.nanoseconds) + "." +
+                       std::to_string(headers.size()) + "." + std::string(view.subject);
+    request.body.insert(0, headers);
+    request.headers.clear();
+  }
+  return request;
+}
+
+// Repeats requests across leader changes and server restarts, and while a backup runs. Each request
+// of a redrive is safe to repeat.
+class PatientApi {
+ public:
+  explicit PatientApi(const ServerLogin& login) : login_(login), server_(std::in_place, login) {}
+
+  std::uint64_t max_payload() const { return server_->server().max_payload; }
+
+  StreamAnswer ask(const RedriveRequest& request) {
+    constexpr std::chrono::seconds patience{30};
+    auto deadline = std::chrono::steady_clock::now() + patience;
+    for (;;) {
+      StreamAnswer answer = StreamApi(*server_).read(
+          server_->ask("$JS.API." + request.subject, request.body, request.headers));
+      has_answered_ = has_answered_ || answer.problem.empty();
+      if (answer.problem.starts_with(redrive_waits_for_backup)) {
+        deadline = std::chrono::steady_clock::now() + patience;
+        if (!std::exchange(has_met_backup_, true)) {
+          print("Waiting for a backup to end\n");
+        }
+      }
+      if (!is_transient(answer) || std::chrono::steady_clock::now() >= deadline) {
+        return answer;
+      }
+      std::this_thread::sleep_for(std::chrono::milliseconds(100));
+      if (!server_->is_well()) {
+        server_.emplace(login_);
+      }
+    }
+  }
+
+ private:
+  bool is_transient(const StreamAnswer& answer) const {
+    if (answer.error != 0) {
+      return answer.error == api_errors::cluster_not_available.error_code ||
+             answer.error == api_errors::too_many_requests.error_code;
+    }
+    // Before the first answer, the address or the account is more likely wrong.
+    return !answer.problem.empty() && has_answered_ && !server_->is_unwanted() &&
+           server_->trouble().find("Violation") == std::string::npos;
+  }
+
+  const ServerLogin& login_;
+  std::optional<ServerConnection> server_;
+  bool has_answered_ = false;
+  bool has_met_backup_ = false;
+};
+
 class Redrive {
  public:
   Redrive(const ServerLogin& login, std::string stream, const RedriveOptions& options)
-      : server_(login), stream_(std::move(stream)), options_(options) {}
+      : api_(login), stream_(std::move(stream)), options_(options) {}
 
   int run() {
-    const StreamAnswer info = api_.ask("STREAM.INFO." + stream_, "");
+    const StreamAnswer info = api_.ask({"STREAM.INFO." + stream_});
     if (!info.problem.empty()) {
       return complain(redrive_name, info.problem, info.is_missing ? exit_nothing : exit_failed);
     }
@@ -70,8 +147,7 @@ class Redrive {
     const std::uint64_t last =
         std::min(options_.last, number_of(object_of(info.value, "state"), "last_seq"));
     for (std::uint64_t at = options_.first; at <= last && sent_ < options_.count; ++at) {
-      const StreamAnswer found = api_.ask(
-          "STREAM.MSG.GET." + stream_, R"({"next_by_subj":">","seq":)" + std::to_string(at) + "}");
+      const StreamAnswer found = find_from(at);
       const boost::json::object& stored = object_of(found.value, "message");
       at = std::max(at, number_of(stored, "seq"));
       if (found.error == error_no_message || at > last) {
@@ -82,7 +158,7 @@ class Redrive {
         break;
       }
       if (const ClientMessage letter = stored_message(stored);
-          is_selected(letter) && !send_back(at, letter)) {
+          is_selected(letter) && !send_back(at, letter, string_of(stored, "time"))) {
         break;
       }
     }
@@ -109,49 +185,65 @@ class Redrive {
     complain(redrive_name, "#" + std::to_string(sequence) + ": " + problem, exit_failed);
   }
 
-  // A consumer takes only so many until its workers have finished some.
-  StreamAnswer offer(const std::string& consumer, const ClientMessage& letter) {
-    constexpr int attempts_max = 300;
-    constexpr std::chrono::milliseconds pause{100};
-    for (int attempt = 1;; ++attempt) {
-      std::this_thread::sleep_until(next_at_);
-      next_at_ =
-          std::chrono::steady_clock::now() + std::chrono::microseconds(1'000'000 / options_.rate);
-      StreamAnswer answer = api_.read(
-          server_.ask("$JS.API.CONSUMER.REDRIVE." + consumer, letter.body, letter.headers));
-      if (answer.error != api_errors::too_many_requests.error_code || attempt == attempts_max) {
-        return answer;
-      }
-      next_at_ += pause;
+  StreamAnswer find_from(std::uint64_t sequence) {
+    return api_.ask({"STREAM.MSG.GET." + stream_,
+                     R"({"next_by_subj":">","seq":)" + std::to_string(sequence) + "}"});
+  }
+
+  // The stream may have been restored or created again while the redrive waited, so this checks
+  // that the sequence still names the letter. One that is gone needs no deletion.
+  StreamAnswer remove(std::uint64_t sequence, const ClientMessage& letter, std::string_view time) {
+    const auto is_gone = [&](const StreamAnswer& found) {
+      const boost::json::object& stored = object_of(found.value, "message");
+      return found.error == error_no_message ||
+             (found.problem.empty() &&
+              (number_of(stored, "seq") != sequence || string_of(stored, "time") != time ||
+               stored_message(stored).headers != letter.headers));
+    };
+    StreamAnswer answer = find_from(sequence);
+    if (is_gone(answer)) {
+      return {};
     }
+    if (answer.problem.empty()) {
+      answer = api_.ask({"STREAM.MSG.DELETE." + stream_,
+                         R"({"no_erase":true,"seq":)" + std::to_string(sequence) + "}"});
+    }
+    // The answer to an earlier attempt may have been lost.
+    return answer.error != 0 && is_gone(find_from(sequence)) ? StreamAnswer() : answer;
   }
 
   // Returns false if later messages would fail too.
-  bool send_back(std::uint64_t sequence, const ClientMessage& letter) {
+  bool send_back(std::uint64_t sequence, const ClientMessage& letter, std::string_view time) {
     const auto header = [&letter](std::string_view name) {
       return std::string(header_value(letter.headers, name));
     };
     const std::string consumer =
         header(dead_letter_header::stream) + "." + header(dead_letter_header::consumer);
+    std::string note;
     if (!options_.is_dry_run) {
-      if (letter.headers.size() + letter.body.size() > server_.server().max_payload) {
-        report_failure(sequence, "with its headers it exceeds the server's max_payload");
+      const RedriveRequest request = redrive_request(consumer, letter, api_.max_payload());
+      if (request.headers.size() + request.body.size() > api_.max_payload()) {
+        report_failure(sequence, "the message exceeds the server's max_payload");
         return true;
       }
-      StreamAnswer answer = offer(consumer, letter);
+      std::this_thread::sleep_until(next_at_);
+      next_at_ =
+          std::chrono::steady_clock::now() + std::chrono::microseconds(1'000'000 / options_.rate);
+      StreamAnswer answer = api_.ask(request);
       if (answer.error == api_errors::too_many_requests.error_code) {
         report_failure(sequence,
                        "the consumer has not processed the earlier ones; start its workers");
         return false;
       }
-      if (answer.problem.empty() && !options_.keeps) {
-        answer = api_.ask("STREAM.MSG.DELETE." + stream_,
-                          R"({"no_erase":true,"seq":)" + std::to_string(sequence) + "}");
+      if (truth_of(answer.value, "mem_storage")) {
+        note = "; kept, because the consumer has mem_storage";
+      } else if (answer.problem.empty() && !options_.keeps) {
+        answer = remove(sequence, letter, time);
         answer.problem.insert(0, answer.problem.empty() ? "" : "redriven, but not deleted: ");
       }
       if (!answer.problem.empty()) {
         report_failure(sequence, answer.problem);
-        return answer.error != 0;
+        return answer.error != 0 && answer.error != api_errors::cluster_not_available.error_code;
       }
     }
     ++sent_;
@@ -159,11 +251,10 @@ class Redrive {
                               header(dead_letter_header::subject) + ", sequence " +
                               header(dead_letter_header::sequence) + ", " +
                               header(dead_letter_header::reason)) +
-                 "\n") == exit_done;
+                 note + "\n") == exit_done;
   }
 
-  ServerConnection server_;
-  StreamApi api_{server_};
+  PatientApi api_;
   const std::string stream_;
   const RedriveOptions& options_;
   std::chrono::steady_clock::time_point next_at_;

@@ -66,8 +66,9 @@ if(TARGET rubus)
   add_stream_test(cluster_placement placement)
   add_stream_test(cluster_settings settings)
   add_stream_test(cluster_consumer_settings consumer_settings)
+  add_stream_test(cluster_dead_letters dead_letters)
   add_stream_test(cluster_workers workers)
-  set_tests_properties(cluster_consumer_settings cluster_workers PROPERTIES
+  set_tests_properties(cluster_consumer_settings cluster_dead_letters cluster_workers PROPERTIES
     FIXTURES_REQUIRED interop_tools)
   add_stream_test(cluster_accounts accounts)
   add_stream_test(cluster_accounts_2_shards accounts --shards 2 ReloadedLimits Messages

@@ -69,6 +69,28 @@ class Local(CopyCase):
         self.ask(client, "STREAM.INFO.M", until=lambda info: "ahead of its origin" in str(info))
         self.expect(client, "Q", "c")
 
+    def test_a_mirror_skips_no_message_of_a_recreated_origin(self):
+        node = self.alone()
+        client = node.connect()
+        self.create(client, "S", 1)
+        self.fill(client, "s.a", "abc")
+        self.copy(client, "M", mirror={"name": "S"})
+        self.copy(client, "T", sources=[{"name": "S", "opt_start_seq": 3}])
+        self.expect(client, "M", "abc")
+        self.expect(client, "T", "c")
+        self.ask(client, "STREAM.DELETE.S")
+        self.create(client, "S", 1)
+        self.fill(client, "s.a", "defg")
+        for _ in range(2):
+            node.kill()
+            client = node.start().connect()
+            self.ask(client, "STREAM.INFO.M", until=lambda info: "at sequence 1;" in str(info))
+            self.expect(client, "M", "abc")
+            self.expect(client, "T", "cdefg")
+        self.ask(client, "STREAM.PURGE.S", '{"seq":4}')
+        node.kill()
+        self.expect(node.start().connect(), "M", "abcg")
+
     def test_filters_transforms_start_points_and_promotion(self):
         client = self.alone().connect()
         self.create(client, "S", 1, first_seq=1001)
@@ -178,6 +200,22 @@ class Domains(CopyCase):
         self.create(self.there, "S", 1)
         self.fill(self.there, "s.a", "c")
         self.expect(self.here, "T", "abc")
+
+    def test_added_headers_do_not_break_the_leaf_connection(self):
+        if not self.hub.is_rubus:
+            self.skipTest("nats-server sends more than max_payload")
+        large = "x" * (1 << 20)
+        self.create(self.there, "S", 1, republish={"src": "s.>", "dest": "out.>"})
+        self.copy(self.there, "T", sources=[{"name": "S"}])
+        self.copy(self.here, "M", mirror=self.origin("T"))
+        reader = self.leaf.connect().sub("out.>", "out")
+        self.request(reader, "$JS.hub.API.INFO")  # the hub has the subscription now
+        self.fill(self.there, "s.a", ["small"])
+        self.request(self.there, "s.a", large, wait_s=10)
+        self.assertEqual([reader.message().payload.decode() for _ in range(2)], ["small", large])
+        self.wait_count(self.here, "M", 2)
+        self.assertEqual("hdrs" in self.get(self.here, "M", 2), self.leaf.is_rubus)
+        self.assertNotIn("Maximum Payload", self.hub.server.log() + self.leaf.server.log())
 
     def test_a_bucket_is_written_remotely_and_read_locally(self):
         self.create(self.there, "KV_B", 1, subjects=["$KV.B.>"], allow_direct=True)

@@ -10,7 +10,9 @@
 #include "engine/jetstream/context/account_room.h"
 #include "engine/jetstream/host/publish_admission.h"
 #include "engine/jetstream/host/stream_label.h"
+#include "engine/mqtt_state/protocol.h"
 #include "engine/text/go_text.h"
+#include "engine/wire/added_headers.h"
 
 namespace rubus {
 
@@ -20,12 +22,10 @@ constexpr std::size_t deletions_per_entry = 4096;
 constexpr std::size_t omitted_text_max = 2000;
 // Expiry visits every run of ascending timestamps.
 constexpr std::uint64_t clock_steps_max = 10'000;
-// A stored message can exceed max_payload by the headers that a server has added.
-constexpr std::size_t added_headers_max = 4096;
 
 // Large enough for any message that this server accepts and can back up.
 std::uint64_t restored_item_limit(const JetStreamContext& context) {
-  constexpr std::uint64_t subject_and_headers = std::uint64_t{128} << 10U;
+  constexpr std::uint64_t subject_and_headers = (128U << 10U) + added_header_bytes_max;
   return std::max(
       context.step.memory.share(6, std::uint64_t{1} << 30U),
       std::min(payload_limit(context) + subject_and_headers, Transfer::record_size_max));
@@ -33,10 +33,11 @@ std::uint64_t restored_item_limit(const JetStreamContext& context) {
 
 }  // namespace
 
-ArchiveLoader::ArchiveLoader(const ApiCall& request, std::uint64_t first_sequence)
+ArchiveLoader::ArchiveLoader(const ApiCall& request, const archive::StreamState& expected)
     : context_(request.context),
       table_(request.table),
-      first_sequence_(first_sequence),
+      first_sequence_(expected.first_sequence),
+      last_sequence_(std::min(expected.last_sequence, chosen_sequence_max)),
       reader_(restored_item_limit(context_)) {}
 
 void ArchiveLoader::feed(std::string_view chunk) {
@@ -93,7 +94,7 @@ std::optional<ApiError> ArchiveLoader::check_message(StreamHost& host, std::uint
   }
   const std::size_t max_payload = payload_limit(context_);
   if (message.payload().size() > max_payload ||
-      message.body.size() > max_payload + added_headers_max) {
+      message.body.size() > max_payload + added_header_bytes_max) {
     return refusal(" exceeds this server's max_payload");
   }
   if (message.time < stream.last_time() && ++clock_steps_ > clock_steps_max) {
@@ -141,6 +142,9 @@ void ArchiveLoader::end_records(StreamHost& host) {
     host.writer().submit(SkippedEntry{host.stream().stamp(contents.state.last_time)});
   }
   restore_positions(host, contents.state.sources);
+  if (!host.stream().config().mirror.has_value()) {  // it would skip its origin's messages
+    host.writer().skip_to(last_sequence_ + 1);
+  }
   stage_ = Stage::deletions;
 }
 
@@ -174,17 +178,20 @@ void ArchiveLoader::load_consumer(StreamHost& host) {
   const archive::SavedConsumer consumer = reader_.take_consumer();
   ApiCall call(context_, table_, host.streams());
   context_.work += consumer.memory_bytes() + host.stream().messages().messages() / 16;
-  const std::optional<ApiError> error = add_saved_consumer(call, host, consumer);
+  const StreamConfig& config = host.stream().config();
+  const std::string_view copies = config.name == mqtt_state::state_stream_name
+                                      ? std::string_view()
+                                      : reader_.contents().attachment;
+  const std::optional<ApiError> error = add_saved_consumer(call, host, consumer, copies);
   if (!error.has_value()) {
     return;
   }
-  const StreamConfig& config = host.stream().config();
   const std::string cause =
       "consumer " + go_quoted(consumer.asset.name) + ": " + error->description.substr(0, 500);
   // An interest stream would remove the messages that only this consumer needs.
   if (config.retention == Retention::interest &&
       host.find_consumer(consumer.asset.name) == nullptr &&
-      add_saved_consumer(call, host, placeholder_for(consumer)).has_value()) {
+      add_saved_consumer(call, host, placeholder_for(consumer), {}).has_value()) {
     error_ = api_errors::restore_failed.with(cause);
     return;
   }

@@ -16,8 +16,9 @@ namespace rubus {
 
 class ArchiveLoader {
  public:
-  // `first_sequence` is that of the restore request.
-  ArchiveLoader(const ApiCall& request, std::uint64_t first_sequence);
+  // `expected` is the state in the restore request. The stream continues after its last sequence,
+  // also if the archive ends before that.
+  ArchiveLoader(const ApiCall& request, const archive::StreamState& expected);
 
   // An empty chunk ends the archive.
   void feed(std::string_view chunk);
@@ -49,6 +50,7 @@ class ArchiveLoader {
   JetStreamContext& context_;
   StreamTable& table_;
   const std::uint64_t first_sequence_;
+  const std::uint64_t last_sequence_;
   archive::ArchiveReader reader_;
   MqttSessionRestore mqtt_sessions_;
   Stage stage_ = Stage::records;

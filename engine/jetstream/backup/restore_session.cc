@@ -39,7 +39,7 @@ RestoreSession::RestoreSession(const ApiCall& request, const StreamHost& host,
                                const archive::StreamState& expected)
     : Transfer(request.context, host, "RESTORE", "", request.origin().client),
       stage_(Stage::loading),
-      loader_(std::in_place, request, expected.first_sequence),
+      loader_(std::in_place, request, expected),
       chunk_bytes_(std::min(expected.bytes, first_chunk_bytes_max)),
       has_client_(true),
       active_at_(now()) {

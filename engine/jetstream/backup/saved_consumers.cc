@@ -7,7 +7,9 @@
 
 #include "engine/archive/message_block.h"
 #include "engine/consumer/consumer_config_json.h"
+#include "engine/consumer/saved_copies.h"
 #include "engine/jetstream/api/consumer.h"
+#include "engine/jetstream/catalogue/feature_gate.h"
 #include "engine/text/json_writer.h"
 
 namespace rubus {
@@ -62,9 +64,11 @@ ConsumerPosition position_of(const archive::ConsumerState& state) {
 }
 
 // The archive's format knows no deferred messages. Ending before the first held one skips none.
+// The delivery of a redriven copy can have taken the position beyond unread messages.
 ConsumerPosition portable_position(const Consumer& consumer) {
   ConsumerPosition position = consumer.position();
   const DeferredMessages& deferred = consumer.deferred();
+  position.delivered.stream = std::min(position.delivered.stream, consumer.first_unread() - 1);
   if (!deferred.held().empty()) {
     position.delivered.stream = std::min(position.delivered.stream, *deferred.held().begin() - 1);
   }
@@ -78,12 +82,45 @@ ConsumerPosition portable_position(const Consumer& consumer) {
   return position;
 }
 
+std::optional<ApiError> check_copies(const JetStreamContext& context, const StreamHost& host,
+                                     const ConsumerConfig& config,
+                                     const std::optional<std::vector<RedrivenMessage>>& copies) {
+  const auto is_misplaced = [&](const RedrivenMessage& each) {
+    return each.sequence > host.stream().last_sequence() ||
+           config.ack_policy != AckPolicy::explicit_acks;
+  };
+  if (!copies.has_value() || std::ranges::any_of(*copies, is_misplaced)) {
+    return api_errors::consumer_create_failed.with("its redriven messages are corrupt");
+  }
+  if (!copies->empty() && feature_level(context) < feature::consumer_settings) {
+    return api_errors::consumer_create_failed.with(
+        "its redriven messages require feature level 4 on every server");
+  }
+  return std::nullopt;
+}
+
+// The stream itself delivers a message again if the saved position ends before it.
+void add_copies(const Stream& stream, ConsumerHost& consumer,
+                const std::vector<RedrivenMessage>& copies) {
+  const Consumer& state = consumer.state();
+  for (const auto& [sequence, bytes] : copies) {
+    if (!state.find_pending(sequence).has_value() &&
+        (sequence < state.first_unread() || !stream.messages().has(sequence))) {
+      consumer.redrive(sequence, bytes);
+    }
+  }
+}
+
 // Checked before the position is expanded, which takes as much memory again for a moment.
-bool has_memory_for_position(const StreamHost& host, const archive::ConsumerState& state) {
+bool has_memory_for_position(const StreamHost& host, const archive::ConsumerState& state,
+                             const std::vector<RedrivenMessage>& copies) {
   constexpr std::uint64_t pending_bytes = 72;
   constexpr std::uint64_t dead_letter_bytes = 40;
-  const std::uint64_t bytes =
+  std::uint64_t bytes =
       state.pending.size() * pending_bytes + fewest_dead_letters(state) * dead_letter_bytes;
+  for (const RedrivenMessage& each : copies) {
+    bytes += 3 * each.bytes.size();
+  }
   return host.log().admits(Growth::consumers, bytes) || host.log().admits(Growth::clients, bytes);
 }
 
@@ -114,7 +151,8 @@ archive::SavedConsumer save_consumer(const Consumer& consumer) {
 }
 
 std::optional<ApiError> add_saved_consumer(ApiCall& call, StreamHost& host,
-                                           const archive::SavedConsumer& saved) {
+                                           const archive::SavedConsumer& saved,
+                                           std::string_view attachment) {
   JetStreamContext& context = call.context;
   ConsumerRequest request;
   if (auto error = read_consumer_request(R"({"config":)" + saved.asset.config + "}",
@@ -129,7 +167,11 @@ std::optional<ApiError> add_saved_consumer(ApiCall& call, StreamHost& host,
   if (auto error = check_restored_consumer(call, host, saved.asset.name, config)) {
     return error;
   }
-  if (!has_memory_for_position(host, saved.state)) {
+  const auto copies = read_saved_copies(attachment, saved.asset.name);
+  if (auto error = check_copies(context, host, config, copies)) {
+    return error;
+  }
+  if (!has_memory_for_position(host, saved.state, *copies)) {
     return api_errors::insufficient_resources;
   }
   const std::uint32_t number = host.state().consumers().last_number() + 1;
@@ -138,6 +180,7 @@ std::optional<ApiError> add_saved_consumer(ApiCall& call, StreamHost& host,
   host.writer().restore_consumer(
       {{number, saved.asset.name, created, std::move(config)}, position_of(saved.state)});
   host.consumers().sync();
+  add_copies(host.stream(), *host.find_consumer(number), *copies);
   host.log().charge_consumer(host.find_consumer(number)->memory_bytes());
   return std::nullopt;
 }

@@ -25,7 +25,12 @@ void restore_positions(StreamHost& host, const std::vector<archive::SourceState>
   constexpr std::size_t suffix_slack = 4096;  // a suffix is usually the key
   SortedSet<std::string> configured;
   for (const SourceConfig& source : host.stream().config().sources) {
-    configured.insert(source_key(source));
+    for (const std::string_view prefix : {std::string_view(), consumer_note, start_note}) {
+      configured.insert(std::string(prefix) + source_key(source));
+    }
+  }
+  if (host.stream().config().mirror.has_value()) {
+    configured.emplace(mirror_note);
   }
   std::size_t ancestors = 0;
   for (const auto& [key, sequence, identity] : saved) {
@@ -34,9 +39,8 @@ void restore_positions(StreamHost& host, const std::vector<archive::SourceState>
         host.writer().submit(
             SourcePosition{key, std::min(sequence, host.stream().last_sequence()), {}});
       }
-    } else if (key.starts_with(consumer_note)
-                   ? configured.contains(key.substr(consumer_note.size()))
-                   : configured.contains(key) && is_valid_identity(identity)) {
+    } else if (configured.contains(key) &&
+               (key.starts_with(consumer_note) || is_valid_identity(identity))) {
       host.writer().submit(
           SourcePosition{key, sequence, identity.substr(0, key.size() + suffix_slack)});
     }

@@ -4,10 +4,12 @@
 #include <utility>
 
 #include "engine/base/text_number.h"
+#include "engine/consumer/saved_copies.h"
 #include "engine/jetstream/backup/mqtt_sessions.h"
 #include "engine/jetstream/backup/saved_consumers.h"
 #include "engine/jetstream/backup/saved_positions.h"
 #include "engine/jetstream/backup/transfer.h"
+#include "engine/mqtt_state/protocol.h"
 #include "engine/stream/stream_config_json.h"
 
 namespace rubus {
@@ -24,6 +26,19 @@ std::deque<archive::SavedConsumer> save_consumers(const StreamHost& host) {
     }
   }
   return saved;
+}
+
+std::string attachment_of(const StreamHost& host, bool includes_consumers) {
+  if (host.stream().config().name == mqtt_state::state_stream_name) {
+    return saved_mqtt_sessions(host);
+  }
+  std::string copies;
+  for (const auto& [name, consumer] : host.consumers()) {
+    if (includes_consumers) {
+      append_saved_copies(copies, name, consumer->state().deferred());
+    }
+  }
+  return copies;
 }
 
 // nats-server would restore a memory stream from tar as empty.
@@ -64,7 +79,7 @@ SnapshotReader::SnapshotReader(JetStreamContext& context, StreamHost& host, bool
   for (const archive::SavedConsumer& consumer : consumers_) {
     consumer_bytes_ += consumer.memory_bytes();
   }
-  writer_.attach(saved_mqtt_sessions(host));
+  writer_.attach(attachment_of(host, includes_consumers));
   reads_->next = host.stream().messages().first();
   host.pin_messages();
 }

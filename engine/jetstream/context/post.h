@@ -17,6 +17,12 @@
 
 namespace rubus {
 
+// The reply subjects of dead letters.
+inline constexpr std::string_view dead_letter_reply_prefix = "$JSC.R.DL.";
+// Before such a subject in a reply address: the answer is an event, which no client can send. No
+// subject contains a line feed. See ADR 108.
+inline constexpr char confirmation_mark = '\n';
+
 class Post {
  public:
   Post(StepContext& step, Delivery& delivery) : step_(step), delivery_(delivery) {}
@@ -31,7 +37,9 @@ class Post {
   // `headers` is a whole block, or empty.
   bool send(Account& account, std::string_view address, std::string_view reply,
             std::string_view headers, std::string_view payload) {
-    const ReplyAddress to = read_reply_address(address);
+    const ReplyAddress to = address.starts_with(confirmation_mark)
+                                ? ReplyAddress{address.substr(1), OriginKind::event}
+                                : read_reply_address(address);
     return publish(account, to.origin, to.subject, reply, headers, payload);
   }
   // An advisory or a metric.

@@ -65,12 +65,6 @@ void ConsumerHost::ask(std::string_view body, std::string_view reply) {
   config().priority_policy == PriorityPolicy::prioritized ? pump_in_next_step() : pump();
 }
 
-bool ConsumerHost::load_for_ack(std::uint64_t sequence) const {
-  return !home_.is_busy() &&
-         (consumer_->filter().matches_all() || home_.stream().messages().pages().is_all_loaded() ||
-          consumer_->pending().contains(sequence) || home_.stream().messages().load(sequence));
-}
-
 void ConsumerHost::on_ack(const AckSubject& subject, const Ack& ack, std::string_view reply) {
   note_activity();
   if (!acks_.on_ack(subject, ack)) {
@@ -274,8 +268,8 @@ void ConsumerHost::on_timer() {
     home_.advisories().consumer_pause(*consumer_);
   }
   if (config().inactive_threshold > Duration()) {
-    is_abandoned_ =
-        inactivity_.has_expired(*consumer_, now(), has_client() || !consumer_->leaving().empty());
+    const bool has_letters = !consumer_->leaving().empty() || consumer_->deferred().copies() > 0;
+    is_abandoned_ = inactivity_.has_expired(*consumer_, now(), has_client() || has_letters);
   }
   pump();
 }
@@ -320,7 +314,7 @@ Duration ConsumerHost::overdue() {
 bool ConsumerHost::is_idle() const {
   const bool lacks_client = is_unheard_ || (!config().is_push() && pulls_.empty());
   return (lacks_client || !consumer_->has_next()) && !is_delayed_ && home_.serves() &&
-         home_.log().durable() >= begins_at_ && consumer_->leaving().empty();
+         home_.log().durable() >= begins_at_ && (mover_ == nullptr || consumer_->leaving().empty());
 }
 
 void ConsumerHost::pump() {
@@ -477,7 +471,8 @@ bool ConsumerHost::find_next(Ready& ready) {
       retry_after(milliseconds(100));
       return false;
     }
-    if (now() < pacer_.holds_until()) {
+    // A redriven copy can have a sequence that is not committed yet.
+    if (now() < pacer_.holds_until() || next->sequence > home_.committed()) {
       is_delayed_ = true;
       return false;
     }

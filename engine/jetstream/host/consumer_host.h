@@ -43,7 +43,7 @@ class ConsumerHost {
   // `body` is a pull request.
   void ask(std::string_view body, std::string_view reply);
   // Returns false if on_ack() has to wait for the stream's index.
-  bool load_for_ack(std::uint64_t sequence) const;
+  bool load_for_ack(const AckSubject& subject) const { return acks_.load_for(subject); }
   void on_ack(const AckSubject& subject, const Ack& ack, std::string_view reply);
   void on_flow_answer(std::string_view subject, std::string_view headers);
   // Logs a new configuration and applies it to what has been delivered.
@@ -52,7 +52,7 @@ class ConsumerHost {
   void reset(std::uint64_t sequence);
   // Creation stops at the end of the stream; this moves on to a later opt_start_seq.
   void skip_to_start_sequence();
-  // `bytes` is a copy of the finished message `sequence`. Like a reset, it waits for its commit.
+  // `bytes` is a message to deliver under `sequence`. Like a reset, it waits for its commit.
   void redrive(std::uint64_t sequence, std::string_view bytes);
   void unpin(std::string_view group, std::string_view reason);
 

@@ -9,6 +9,7 @@
 #include "engine/base/text_number.h"
 #include "engine/consumer/dead_letter_headers.h"
 #include "engine/jetstream/context/account_room.h"
+#include "engine/jetstream/context/moved_message.h"
 #include "engine/jetstream/host/message_growth.h"
 #include "engine/jetstream/host/stream_replica.h"
 #include "engine/text/json_writer.h"
@@ -59,7 +60,13 @@ PublishAdmission::PublishAdmission(JetStreamContext& context, StreamReplica& hos
       fast_batches_(context, stream_.config()) {}
 
 void PublishAdmission::on_publish(const PublishCommand& publish) {
-  if (queue_.empty() && is_open() && !is_held() && load_index_for(publish)) {
+  if (publish.origin.kind == OriginKind::output &&
+      publish.reply.starts_with(dead_letter_reply_prefix)) [[unlikely]] {
+    const std::string address = confirmation_mark + std::string(publish.reply);
+    PublishCommand letter = publish;
+    letter.reply = address;
+    on_publish(letter);
+  } else if (queue_.empty() && is_open() && !is_held() && load_index_for(publish)) {
     process(publish);
   } else {
     enqueue(publish);
@@ -242,7 +249,7 @@ void PublishAdmission::process(const PublishCommand& publish) {
     publish_atomic(message, headers, reply);
     return;
   }
-  const Result result = store(message, headers, source);
+  const Result result = store(message, headers, source, reply.starts_with(confirmation_mark));
   if (stream_.config().durability == Durability::replicated &&
       dead_letter_hops(message.headers()) > 0) {
     host_.writer().require_disks();  // the reply lets another stream drop its copy
@@ -258,10 +265,10 @@ void PublishAdmission::process(const PublishCommand& publish) {
 }
 
 PublishAdmission::Result PublishAdmission::store(const MessageView& message,
-                                                 const PublishHeaders& headers,
-                                                 const Slice* source) {
+                                                 const PublishHeaders& headers, const Slice* source,
+                                                 bool is_dead_letter) {
   if (!stream_.config().allow_counters || stream_.config().is_sealed) {
-    return validate_and_store(message, headers, source);
+    return validate_and_store(message, headers, source, is_dead_letter);
   }
   Counter counter = stream_.counters().current(stream_.messages(), message.subject);
   MessageView counted = message;
@@ -297,11 +304,13 @@ std::optional<ApiError> PublishAdmission::add_to_counters(std::deque<BatchMember
 
 PublishAdmission::Result PublishAdmission::validate_and_store(const MessageView& message,
                                                               const PublishHeaders& headers,
-                                                              const Slice* source) {
+                                                              const Slice* source,
+                                                              bool is_dead_letter) {
   if (auto error = check_schedule_zone(stream_, message, headers, context_.time_zones.names())) {
     return {PublishVerdict::Kind::refuse, 0, std::move(*error)};
   }
-  PublishVerdict verdict = stream_.judge(message, headers);
+  PublishVerdict verdict =
+      is_dead_letter ? judge_moved(stream_, message, headers) : stream_.judge(message, headers);
   if (verdict.kind != PublishVerdict::Kind::store) {
     return {verdict.kind, verdict.duplicate_of, std::move(verdict.error)};
   }

@@ -36,7 +36,8 @@ class PublishAdmission {
 
   void on_publish(const PublishCommand& publish);
   // Validates a message and stores it, without queueing or replying.
-  Result store(const MessageView& message, const PublishHeaders& headers, const Slice* source);
+  Result store(const MessageView& message, const PublishHeaders& headers, const Slice* source,
+               bool is_dead_letter = false);
   // Applies subject_transform. The result is valid until the next call.
   std::string_view stored_subject(std::string_view subject);
   // Checks the limits of memory, disk, account and server for `bytes` of messages from `first` on.
@@ -69,7 +70,7 @@ class PublishAdmission {
   bool is_congested() const;
   bool is_held() const;
   Result validate_and_store(const MessageView& message, const PublishHeaders& headers,
-                            const Slice* source);
+                            const Slice* source, bool is_dead_letter = false);
   std::optional<ApiError> add_to_counters(std::deque<BatchMember>& members) const;
   void answer(std::string_view reply, std::string_view text);
   bool reserve_memory(const MessageView& message);

@@ -3,11 +3,25 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/base/text_number.h"
 #include "engine/jetstream/catalogue/feature_gate.h"
 #include "engine/jetstream/host/stream_replica.h"
 #include "engine/text/go_text.h"
 
 namespace rubus {
+
+namespace {
+
+// Nullopt for the placeholder of a program that builds its ack subjects itself.
+std::optional<WallTime> acknowledged_time(const AckSubject& subject) {
+  constexpr std::uint64_t year_2001 = 1'000'000'000'000'000'000;
+  const std::uint64_t time = parse_unsigned(subject.time).value_or(0);
+  return time >= year_2001 && time < 9 * year_2001
+             ? std::optional(WallTime{static_cast<std::int64_t>(time)})
+             : std::nullopt;
+}
+
+}  // namespace
 
 void AckHandler::record(const ConsumerEvent& event) {
   home_.writer().record_event(consumer_, event);
@@ -18,12 +32,50 @@ bool AckHandler::logs_events() const {
          config().settings != ConsumerSettings();
 }
 
-bool AckHandler::on_ack(const AckSubject& subject, const Ack& ack) {
+// Only such an ack can be for a message of an earlier stream with this name.
+std::optional<WallTime> AckHandler::time_before_stream(const AckSubject& subject) const {
+  const std::optional<WallTime> time = acknowledged_time(subject);
+  return time.has_value() && *time < home_.stream().created() ? time : std::nullopt;
+}
+
+bool AckHandler::load_for(const AckSubject& subject) const {
+  const MessageTable& messages = home_.stream().messages();
+  if (home_.is_busy() || messages.pages().is_all_loaded()) {
+    return !home_.is_busy();
+  }
+  const bool needs_subject =
+      !consumer_.filter().matches_all() && !consumer_.pending().contains(*subject.sequence);
+  return !(needs_subject || time_before_stream(subject).has_value()) ||
+         messages.load(*subject.sequence);
+}
+
+// A worker can outlive a restore or the deletion of its stream, after which sequences repeat.
+bool AckHandler::is_for_another_message(const AckSubject& subject) const {
   const std::uint64_t sequence = *subject.sequence;
-  if (consumer_.leaving().contains(sequence)) {
+  if (const DeferredMessages::Copy* const copy = consumer_.deferred().find_copy(sequence)) {
+    const WallTime own = read_message(copy->bytes).value_or(MessageView()).time;
+    return acknowledged_time(subject).value_or(own) != own;
+  }
+  const std::optional<WallTime> time = time_before_stream(subject);
+  const MessageTable& messages = home_.stream().messages();
+  if (!time.has_value() || !(messages.has(sequence) || config().has_cumulative_acks())) {
+    return false;
+  }
+  const std::uint64_t newest = messages.has(sequence) ? sequence : messages.previous(sequence);
+  return newest != 0 && *time < messages.time_bound(newest);
+}
+
+bool AckHandler::on_ack(const AckSubject& subject, const Ack& ack) {
+  if (is_for_another_message(subject)) {
+    return false;
+  }
+  const std::uint64_t sequence = *subject.sequence;
+  const PendingMessages& pending = consumer_.pending();
+  const bool has_destination = !config().settings.dead_letter.empty();
+  if (consumer_.leaving().contains(sequence) &&
+      (has_destination || pending.contains(sequence) || ack.kind != AckKind::done)) {
     return true;  // only the dead-letter stream can finish it
   }
-  const PendingMessages& pending = consumer_.pending();
   std::optional<PendingMessage> message = consumer_.find_pending(sequence);
   if (message.has_value()) {  // advisories name the delivery that the client refers to
     message->consumer_sequence = subject.consumer_sequence;
@@ -60,9 +112,11 @@ bool AckHandler::on_ack(const AckSubject& subject, const Ack& ack) {
       if (message.has_value()) {
         home_.advisories().terminated(consumer_, *message, ack.detail);
       }
-      if (!config().settings.dead_letter.empty() && pending.contains(sequence)) {
+      if (has_destination && pending.contains(sequence)) {
         record({ConsumerEvent::Kind::leaving, sequence, 1,
                 ack.detail.substr(0, LeavingMessages::detail_size_max)});
+      } else if (has_destination && message.has_value() && may_set_aside()) {
+        record({ConsumerEvent::Kind::set_aside, sequence, 1});
       } else {
         acknowledge(subject);
       }
@@ -109,16 +163,32 @@ void AckHandler::leave_after_last_delivery(std::uint64_t sequence) {
   }
 }
 
-// Without a destination they end as they would have ended without the setting.
-void AckHandler::return_leaving_messages() {
-  const LeavingMessages& leaving = consumer_.leaving();
-  while (!leaving.empty() && home_.serves()) {
-    const std::uint64_t sequence = leaving.all().begin()->first;
-    const bool is_terminated = leaving.all().begin()->second.is_terminated;
-    record({ConsumerEvent::Kind::dead_letter, sequence});
-    if (is_terminated) {
-      home_.writer().record_ack(consumer_, sequence);
+bool AckHandler::may_set_aside() const {
+  return home_.serves() && feature_level(context_) >= feature::safe_dead_letters;
+}
+
+// Without a destination they wait for one, but hold up no other message.
+void AckHandler::set_leaving_messages_aside() {
+  if (!consumer_.has_pending_leaving() || !may_set_aside()) {
+    return;
+  }
+  for (const auto& [sequence, entry] : consumer_.leaving().all()) {
+    if (consumer_.pending().contains(sequence)) {
+      record({ConsumerEvent::Kind::set_aside, sequence});  // leaves leaving() as it is
     }
+  }
+}
+
+// They reached max_deliver while there was no destination. A few at a time bound the memory.
+void AckHandler::move_earlier_dead_letters() {
+  constexpr std::size_t leaving_max = 64;
+  while (consumer_.dead_letters() > 0 && consumer_.leaving().all().size() < leaving_max &&
+         may_set_aside()) {
+    const std::optional<std::uint64_t> sequence = consumer_.first_staying_dead_letter();
+    if (!sequence.has_value()) {
+      return;
+    }
+    record({ConsumerEvent::Kind::set_aside, *sequence});
   }
 }
 
@@ -126,12 +196,12 @@ void AckHandler::announce_given_up() {
   const SortedSet<std::uint64_t>& exhausted = consumer_.pending().exhausted();
   const bool has_destination = !config().settings.dead_letter.empty();
   while (!exhausted.empty() && home_.leads() && !home_.is_busy() && logs_events()) {
-    record({has_destination ? ConsumerEvent::Kind::leaving : ConsumerEvent::Kind::dead_letter,
-            *exhausted.begin()});
+    const std::uint64_t sequence = *exhausted.begin();
+    // A redriven copy may be all that is left of its message.
+    const bool leaves = has_destination || consumer_.deferred().contains(sequence);
+    record({leaves ? ConsumerEvent::Kind::leaving : ConsumerEvent::Kind::dead_letter, sequence});
   }
-  if (!has_destination) {
-    return_leaving_messages();
-  }
+  has_destination ? move_earlier_dead_letters() : set_leaving_messages_aside();
   for (const GivenUp& each : std::exchange(consumer_.given_up(), {})) {
     if (each.reason == GivenUp::Reason::deliveries) {
       home_.advisories().max_deliver(consumer_, each.message);

@@ -17,8 +17,10 @@ class AckHandler {
   AckHandler(JetStreamContext& context, StreamReplica& home, Consumer& consumer)
       : context_(context), home_(home), consumer_(consumer) {}
 
+  // Returns false if on_ack() has to wait for the stream's index.
+  bool load_for(const AckSubject& subject) const;
   // Returns false if a crash or reset undid the delivery. It will be repeated, so the client must
-  // get no confirmation.
+  // get no confirmation. The same goes for the ack of a message that only shares the sequence.
   bool on_ack(const AckSubject& subject, const Ack& ack);
   // Logs and announces the messages that have reached max_deliver or have left the stream.
   void announce_given_up();
@@ -30,7 +32,11 @@ class AckHandler {
   void acknowledge(const AckSubject& subject);
   void sample(const PendingMessage& message);
   void leave_after_last_delivery(std::uint64_t sequence);
-  void return_leaving_messages();
+  std::optional<WallTime> time_before_stream(const AckSubject& subject) const;
+  bool is_for_another_message(const AckSubject& subject) const;
+  bool may_set_aside() const;
+  void set_leaving_messages_aside();
+  void move_earlier_dead_letters();
 
   JetStreamContext& context_;
   StreamReplica& home_;

@@ -5,7 +5,9 @@
 
 #include "engine/base/text_number.h"
 #include "engine/consumer/dead_letter_headers.h"
+#include "engine/jetstream/catalogue/feature_gate.h"
 #include "engine/jetstream/catalogue/meta_group.h"
+#include "engine/jetstream/host/sourcing/origin_protocol.h"
 #include "engine/jetstream/host/stream_replica.h"
 #include "engine/routing/origin_rules.h"
 #include "engine/text/go_json.h"
@@ -35,7 +37,7 @@ DeadLetterMover::DeadLetterMover(JetStreamContext& context, StreamReplica& home,
           },
           OriginKind::reply),
       subscriptions_(home.account()),
-      reply_prefix_("$JSC.R." + context.tokens.token(12) + "."),
+      reply_prefix_(std::string(dead_letter_reply_prefix) + context.tokens.token(12) + "."),
       reported_losses_(consumer.leaving().lost()) {}
 
 bool DeadLetterMover::is_current(std::uint64_t sequence, const Letter& letter) const {
@@ -183,12 +185,14 @@ void DeadLetterMover::send(std::uint64_t sequence, Letter& letter, const Message
   }
   const LeavingMessages::Entry& entry = consumer_.leaving().all().find(sequence)->second;
   const std::string identity = number_text(sequence) + "." + number_text(letter.number);
-  const std::string id = own + "." + consumer_.name() + "." +
+  // A restored consumer keeps its creation time and counts from 1 again. Its stream is a new one.
+  const std::string incarnation = stream_identity_text(home_.stream().created());
+  const std::string id = own + "." + incarnation + "." + consumer_.name() + "." +
                          number_text(static_cast<std::uint64_t>(consumer_.created().nanoseconds)) +
                          "." + identity;
   const std::string headers = dead_letter_headers(
       message, {id, own, consumer_.name(), sequence,
-                consumer_.pending().find(sequence).value_or(PendingMessage()).deliveries,
+                consumer_.find_pending(sequence).value_or(PendingMessage()).deliveries,
                 entry.is_terminated, entry.detail});
   letter.state = State::sent;
   due_ = context_.step.now + letter_answer_timeout;
@@ -198,8 +202,14 @@ void DeadLetterMover::send(std::uint64_t sequence, Letter& letter, const Message
   }
 }
 
-// Only records what arrived; see InboxService. Ordinary subscribers may answer too.
+// Only records what arrived; see InboxService. Ordinary subscribers may answer too, but only a
+// stream answers with an event. Before feature level 5 it may send ordinary output instead.
 void DeadLetterMover::on_reply(const PublishCommand& publish) {
+  const OriginKind origin = publish.origin.kind;
+  if (origin != OriginKind::event &&
+      (origin != OriginKind::output || feature_level(context_) >= feature::safe_dead_letters)) {
+    return;
+  }
   const std::string_view identity =
       publish.subject.substr(std::min(reply_prefix_.size(), publish.subject.size()));
   const std::size_t dot = identity.find('.');
@@ -209,14 +219,17 @@ void DeadLetterMover::on_reply(const PublishCommand& publish) {
     return;
   }
   std::string stream;
+  std::string domain;  // a leaf node can have a stream with the same name and subject
   std::string description;
   std::uint64_t sequence = 0;
   const GoField error_fields[] = {{"description", &description}};
   const GoObject error{"ApiError", error_fields};
-  const GoField fields[] = {{"stream", &stream}, {"seq", &sequence}, {"error", &error}};
+  const GoField fields[] = {
+      {"stream", &stream}, {"domain", &domain}, {"seq", &sequence}, {"error", &error}};
   const MessageView reply{{}, publish.subject, publish.body, publish.header_size};
   if (!read_go_json(reply.payload(), false, {"PubAck", fields}).empty() ||
-      stream != found->second.target) {
+      stream != found->second.target ||
+      (sequence > 0 && domain != context_.step.options->jetstream.domain)) {
     return;
   }
   if (description.empty() && sequence > 0) {

@@ -24,11 +24,21 @@ OrderedDelivery::OrderedDelivery(JetStreamContext& context, StreamReplica& home,
   consumer_.set_key_order(&keys_);
 }
 
+OrderedDelivery::~OrderedDelivery() {
+  consumer_.set_key_order(nullptr);
+  for (const std::uint64_t sequence : keys_.postponed()) {
+    consumer_.resume_redelivery(sequence);
+  }
+}
+
 void OrderedDelivery::follow_commits() {
   keys_.seal(home_.commit_mark());
   for (auto mark = keys_.oldest_mark(); mark.has_value() && home_.is_committed(*mark);
        mark = keys_.oldest_mark()) {
     keys_.release_oldest();
+  }
+  for (const std::uint64_t sequence : keys_.take_resumed()) {
+    consumer_.resume_redelivery(sequence);
   }
 }
 
@@ -78,7 +88,7 @@ bool OrderedDelivery::complete_keys() {
     const std::string_view subject =
         copy != nullptr ? subject_of_copy(*copy) : messages.subject_of(sequence).name();
     if (sequence == pending) {
-      keys_.add_pending(sequence, keys_.key_of(subject));
+      keys_.add_inherited(sequence, keys_.key_of(subject));
     } else if (consumer_.filter().matches(subject)) {
       keys_.add_waiting(sequence, subject, {sequence, 0});
     } else {
@@ -120,11 +130,24 @@ OrderedDelivery::Choice OrderedDelivery::choose() {
   if (!home_.log().hears_quorum()) {  // another leader may have moved on
     home_.wake_at(context_.step.now + milliseconds(50));
   } else if (complete_keys() && !keys_.is_all_blocked()) {
-    const std::optional<NextMessage> again = consumer_.next_redelivery(context_.step.now);
-    choice = again.has_value() ? Choice{again} : choose_by_key();
+    choice = choose_due_or_next();
   }
   is_waiting_ = !choice.message.has_value();
   return choice;
+}
+
+// Deliveries from before the setting can have left a key with several pending messages.
+OrderedDelivery::Choice OrderedDelivery::choose_due_or_next() {
+  while (const std::optional<NextMessage> again = consumer_.next_redelivery(context_.step.now)) {
+    if (!keys_.postpone_redelivery(again->sequence)) {
+      return {again};
+    }
+    consumer_.postpone_redelivery(again->sequence);
+    if (!has_work_left()) {
+      return {.is_delayed = true};
+    }
+  }
+  return choose_by_key();
 }
 
 OrderedDelivery::Choice OrderedDelivery::choose_by_key() {

@@ -24,7 +24,7 @@ class OrderedDelivery {
   };
 
   OrderedDelivery(JetStreamContext& context, StreamReplica& home, Consumer& consumer);
-  ~OrderedDelivery() { consumer_.set_key_order(nullptr); }
+  ~OrderedDelivery();
   OrderedDelivery(const OrderedDelivery&) = delete;
   OrderedDelivery& operator=(const OrderedDelivery&) = delete;
 
@@ -47,6 +47,7 @@ class OrderedDelivery {
   bool has_work_left();
   bool complete_keys();
   bool add_copies_before(std::uint64_t sequence);
+  Choice choose_due_or_next();
   Choice choose_by_key();
   bool may_hold_back() const;
 

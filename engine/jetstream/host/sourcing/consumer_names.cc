@@ -97,10 +97,12 @@ std::vector<SourcePosition> notes_after_update(const StreamConfig& config,
   SortedSet<std::string> configured;
   for (const SourceConfig& source : config.sources) {
     configured.insert(consumer_note_key(source));
+    configured.insert(std::string(start_note) + source_key(source));
   }
   std::vector<SourcePosition> erasures;
   for (const auto& [key, position] : positions.all()) {
-    if (key.starts_with(consumer_note) && !configured.contains(key)) {
+    if ((key.starts_with(consumer_note) || key.starts_with(start_note)) &&
+        !configured.contains(key)) {
       erasures.push_back({key, 0, {}});
     }
   }

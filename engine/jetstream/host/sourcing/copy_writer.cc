@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "engine/base/text_number.h"
+#include "engine/jetstream/context/moved_message.h"
 #include "engine/jetstream/host/publish_admission.h"
 #include "engine/jetstream/host/stream_replica.h"
 
@@ -17,61 +18,104 @@ CopyWriter::CopyWriter(StepContext& step, RandomStream& tokens, StreamReplica& r
       admission_(admission),
       source_(source),
       is_mirror_(replica.stream().config().mirror.has_value()),
-      position_(replica.state().source_positions().find(source_key(source))),
+      position_(replica.state().source_positions().find(is_mirror_ ? std::string(mirror_note)
+                                                                   : source_key(source))),
+      start_sequence_(source.start_sequence),
       rewriters_(source.transforms.size()) {
+  const SourcePositions& notes = replica.state().source_positions();
   if (is_mirror_) {
-    position_.sequence = replica.stream().last_sequence();
+    is_comparing_ = position_.sequence != 0;
+    position_.sequence = is_comparing_ ? position_.sequence - 1 : copied();
+  } else if (notes.find(std::string(start_note) + position_.key).sequence == start_sequence_) {
+    start_sequence_ = 0;
   }
 }
 
+// A purge can move the end of a mirror.
+std::uint64_t CopyWriter::copied() const {
+  return is_mirror_ && !is_comparing_ ? replica_.stream().last_sequence() : position_.sequence;
+}
+
 void CopyWriter::begin(std::uint64_t skipped, const std::string& identity) {
-  if (is_mirror_) {
-    if (!replica_.stream().config().is_sealed) {
-      replica_.writer().skip_to(skipped + 1);
-    }
-    position_.sequence = replica_.stream().last_sequence();
-    return;
-  }
   if (!identity.empty() && !position_.identity.empty() && identity != position_.identity) {
     restart(0);
   }
   position_.identity = identity;
+  if (is_mirror_ && !replica_.stream().config().is_sealed) {
+    if (skipped >= replica_.stream().last_sequence()) {
+      end_comparison();
+    }
+    replica_.writer().skip_to(skipped + 1);
+  }
+  position_.sequence = copied();
+  save_position();
 }
 
+// begin() logs the position together with the new identity. Until then the log keeps the old one,
+// so that another leader gets the same refusal.
 void CopyWriter::restart(std::uint64_t restored) {
-  position_.sequence = std::min(position_.sequence, restored);
+  const std::uint64_t before = copied();
+  position_.sequence = std::min(before, restored);
+  position_.identity.clear();
+  is_comparing_ = is_mirror_ && position_.sequence < replica_.stream().last_sequence();
+  if (!is_mirror_ && before >= start_sequence_ && position_.sequence + 1 < start_sequence_) {
+    replica_.writer().submit(SourcePosition{
+        std::string(start_note) + position_.key, std::exchange(start_sequence_, 0), {}});
+  }
   step_.log(LogLevel::warning, "JetStream stream '" + replica_.account().name() + " > " +
                                    replica_.stream().config().name + "': source '" + source_.name +
                                    (restored == 0 ? "' was recreated and is copied from its start"
                                                   : "' was restored and is copied after sequence " +
                                                         number_text(position_.sequence)));
-  position_.identity.clear();
-  save_position();
+}
+
+void CopyWriter::end_comparison() {
+  if (std::exchange(is_comparing_, false)) {
+    save_position();
+  }
 }
 
 void CopyWriter::save_position() {
   std::string().swap(body_);
-  if (!is_mirror_ &&
-      replica_.state().source_positions().find(position_.key).sequence != position_.sequence) {
-    replica_.writer().submit(position_);
+  SourcePosition wanted = position_;
+  if (is_mirror_) {
+    wanted.sequence = is_comparing_ ? position_.sequence + 1 : 0;
+  }
+  const SourcePosition logged = replica_.state().source_positions().find(position_.key);
+  const bool needs_identity = is_mirror_ || wanted.sequence > 0;
+  if (logged.sequence != wanted.sequence ||
+      (needs_identity && logged.identity != wanted.identity)) {
+    replica_.writer().submit(wanted);
   }
 }
 
-std::optional<ApiError> CopyWriter::store(const QueuedCopy& copy) {
-  // A purge can move the end of a mirror.
-  const std::uint64_t copied = is_mirror_ ? replica_.stream().last_sequence() : position_.sequence;
-  if (is_mirror_ && source_.has_consumer && copy.sequence <= copied &&
-      copy.message.time > replica_.stream().last_time()) {
-    // Not a redelivery. Skipping it would acknowledge it, and the origin would remove it.
-    return ApiErrorKind{500, 10029, "the mirror is ahead of its origin; recreate the mirror"};
+// A mirror keeps the origin's timestamps, so they tell a new message from one that it has copied.
+bool CopyWriter::is_ahead_of(const QueuedCopy& copy) const {
+  const Stream& stream = replica_.stream();
+  if (!is_mirror_ || !(is_comparing_ || source_.has_consumer) ||
+      copy.sequence > stream.last_sequence() || copy.sequence < start_sequence_) {
+    return false;
   }
-  if (copy.sequence <= copied || copy.sequence < source_.start_sequence) {
+  const MessageTable& messages = stream.messages();
+  return messages.has(copy.sequence) && messages.is_loaded(copy.sequence)
+             ? copy.message.time != messages.at(copy.sequence).time
+             : copy.message.time > stream.last_time();
+}
+
+std::optional<ApiError> CopyWriter::store(const QueuedCopy& copy) {
+  if (is_comparing_ && copy.sequence <= replica_.stream().last_sequence()) {
+    position_.sequence = std::max(position_.sequence, copy.sequence);
+    return std::nullopt;
+  }
+  end_comparison();
+  const std::uint64_t before = copied();
+  if (copy.sequence <= before || copy.sequence < start_sequence_) {
     return std::nullopt;
   }
   position_.sequence = copy.sequence;
   std::optional<ApiError> error = admit_and_store(copy);
   if (error.has_value()) {
-    position_.sequence = copied;
+    position_.sequence = before;
   }
   return error;
 }
@@ -125,7 +169,7 @@ std::optional<ApiError> CopyWriter::admit_and_store(const QueuedCopy& copy) {
   PublishHeaders checked;
   checked.message_id = is_mirror_ ? std::string_view() : headers.message_id;
   checked.rollup = stream.config().allow_rollup ? headers.rollup : std::string_view();
-  PublishVerdict verdict = stream.judge(message, checked);
+  PublishVerdict verdict = judge_moved(stream, message, checked);
   if (verdict.kind == PublishVerdict::Kind::duplicate) {
     return std::nullopt;
   }

@@ -21,16 +21,22 @@ class CopyWriter {
 
   bool is_mirror() const { return is_mirror_; }
   const SourcePosition& position() const { return position_; }
+  // opt_start_seq, unless that was meant for an origin that is gone.
+  std::uint64_t start_sequence() const { return start_sequence_; }
   // The origin's consumer starts after `skipped`.
   void begin(std::uint64_t skipped, const std::string& identity);
   // The origin is another stream now, which has the same messages up to `restored`.
   void restart(std::uint64_t restored);
+  // True if this is a mirror that has used the copy's sequence for another message.
+  bool is_ahead_of(const QueuedCopy& copy) const;
   // After an error nothing has changed, and the message can be offered again.
   std::optional<ApiError> store(const QueuedCopy& copy);
   // Logs the position if the stored messages do not imply it.
   void save_position();
 
  private:
+  std::uint64_t copied() const;
+  void end_comparison();
   std::string_view transform(std::string_view subject);
   void rewrite_headers(MessageView& message);
   std::optional<ApiError> admit_and_store(const QueuedCopy& copy);
@@ -42,6 +48,9 @@ class CopyWriter {
   const SourceConfig& source_;
   const bool is_mirror_;
   SourcePosition position_;
+  std::uint64_t start_sequence_;
+  // The mirror's origin is another stream now, so the mirror compares the sequences that it has.
+  bool is_comparing_ = false;
   std::vector<SubjectRewriter> rewriters_;  // one per transform
   std::string body_;                        // reused until save_position()
 };

@@ -21,6 +21,7 @@ constexpr Duration probing_max = seconds(300);
 constexpr Duration refused_copy_retry = milliseconds(100);
 constexpr Duration refused_copy_patience = seconds(1);
 constexpr Duration dropped_copy_retry = seconds(3);
+constexpr Duration reused_sequence_retry = seconds(10);
 constexpr std::size_t inbox_token_size = 12;
 constexpr std::uint64_t copy_work = 20;  // see JetStreamContext::work
 
@@ -162,7 +163,9 @@ void SourceLink::request() {
                                  {label + "domain", context_.step.options->jetstream.domain},
                                  {label + "stream", replica_.stream().config().name}},
                                 is_legacy_};
-  const OriginRequest message = consumer_request(source_, consumer, writer_.position());
+  SourceConfig source = source_;
+  source.start_sequence = writer_.start_sequence();
+  const OriginRequest message = consumer_request(source, consumer, writer_.position());
   const std::string reply = "$JSC.R." + token;
   subscriptions_.add(response_inbox_, reply);
   request_subject_ = message.subject;
@@ -229,6 +232,10 @@ void SourceLink::store_queued() {
     return;
   }
   while (!queue_.empty() && admission_.is_open()) {
+    if (writer_.is_ahead_of(queue_.front())) {
+      stop_at_reused_sequence();
+      break;
+    }
     if (std::optional<ApiError> error = writer_.store(queue_.front())) {
       report(*std::move(error));
       release_refused();
@@ -245,6 +252,19 @@ void SourceLink::store_queued() {
   } else if (!queue_.empty()) {
     replica_.wake_at(now() + refused_copy_retry);
   }
+}
+
+// Skipping the message would lose it: a work queue would take that for an acknowledgement. A later
+// connection finds out whether the origin has been purged or replaced.
+void SourceLink::stop_at_reused_sequence() {
+  const std::uint64_t sequence = queue_.front().sequence;
+  pending_ += queue_.size();
+  queue_.clear();
+  const std::string text =
+      "the mirror is ahead of its origin, which has another message at sequence " +
+      number_text(sequence) + "; recreate the mirror";
+  fail(setup_error(text));
+  deadline_ = now() + reused_sequence_retry;
 }
 
 // What waits behind a refused message can be fetched again, so it gives up its memory. The refused

@@ -60,6 +60,7 @@ class SourceLink {
   void on_response(const OriginResponse& response);
   void probe_origin();
   void store_queued();
+  void stop_at_reused_sequence();
   void release_refused();
   void reply_to_flow_control();
   void disconnect();

@@ -9,6 +9,17 @@
 
 namespace rubus {
 
+namespace {
+
+FeatureLevel level_of(const ConsumerEvent& event) {
+  if (event.kind == ConsumerEvent::Kind::set_aside) {
+    return feature::safe_dead_letters;
+  }
+  return event.needs_consumer_settings() ? feature::consumer_settings : feature::consumer_events;
+}
+
+}  // namespace
+
 bool LogReplay::replay(const StoredEntry& entry) {
   PackReader reader(entry.bytes.view());
   const EntryKind kind{reader.byte()};
@@ -178,9 +189,7 @@ bool LogReplay::replay_progress(PackReader& reader) {
     }
     bool is_valid = false;
     if (const ConsumerEvent* const event = steps.event()) {
-      is_valid = supported_feature_level(context_) >= (event->needs_consumer_settings()
-                                                           ? feature::consumer_settings
-                                                           : feature::consumer_events) &&
+      is_valid = supported_feature_level(context_) >= level_of(*event) &&
                  state_.apply(EventStep{*consumer, *event, wall});
     } else if (steps.is_delivery()) {
       is_valid = replay_delivery(*consumer, steps.sequence(), wall);

@@ -12,7 +12,8 @@ namespace rubus {
 namespace {
 
 bool is_note(std::string_view key) {
-  return key.starts_with(consumer_note) || key.starts_with(ancestor_note);
+  return key.starts_with(consumer_note) || key.starts_with(ancestor_note) ||
+         key.starts_with(start_note);
 }
 
 }  // namespace

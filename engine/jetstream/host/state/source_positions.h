@@ -27,12 +27,17 @@ struct SourcePosition {
 
 // "ORIGIN FILTERS DESTINATIONS"
 std::string source_key(const SourceConfig& source);
-// Two kinds of notes are kept like positions, under keys that no source can have, because a stream
+// Notes are kept like positions, under keys that no source can have, because a stream
 // name has no dot. A note with sequence 0 is absent. See ADR 89.
 // Before a source's key: `identity` is the suffix from which its consumer's name is made.
 inline constexpr std::string_view consumer_note = "consumer.";
 // Before an identity: this stream was restored from that one, and equals it up to `sequence`.
 inline constexpr std::string_view ancestor_note = "ancestor.";
+// Before a source's key: the opt_start_seq `sequence` was meant for an origin that is gone.
+inline constexpr std::string_view start_note = "start.";
+// A mirror's origin has `identity`. From `sequence` on, the mirror's messages may be those of an
+// earlier origin. This one is present with sequence 0 too, which means none. See ADR 109.
+inline constexpr std::string_view mirror_note = "mirror.";
 // The header's value: "ORIGIN SEQUENCE FILTERS DESTINATIONS SUBJECT [IDENTITY]".
 void append_source_header(std::string& text, const SourcePosition& position,
                           std::string_view subject);
