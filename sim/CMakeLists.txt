@@ -123,6 +123,7 @@ add_library(rubus_sim_tasks STATIC
   tasks/operator_tasks.cc
   tasks/oversized_tasks.cc
   tasks/read_tasks.cc
+  tasks/restore_tasks.cc
   tasks/space_tasks.cc
   tasks/strict_client.cc
   tasks/task.cc)

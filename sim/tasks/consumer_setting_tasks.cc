@@ -30,15 +30,23 @@ struct Reading {
 class Workers {
  public:
   Workers(TaskWorld& world, bool is_ordered, bool has_dead_letters)
-      : world_(world), is_ordered_(is_ordered), has_dead_letters_(has_dead_letters) {
+      : world_(world), was_always_ordered_(is_ordered), has_dead_letters_(has_dead_letters) {
+    declare(is_ordered);
+  }
+
+  void declare(bool is_ordered) {
     std::string metadata = R"("owner":"task")";
     metadata += is_ordered ? R"(,"rubus.order_by":"2")" : "";
-    metadata += has_dead_letters ? R"(,"rubus.dead_letter":"D.in")" : "";
-    world.api("CONSUMER.CREATE.S.C",
-              R"({"stream_name":"S","config":{"durable_name":"C","ack_policy":"explicit",)"
-              R"("ack_wait":400000000,"max_ack_pending":12,"max_deliver":)" +
-                  (has_dead_letters ? number_text(worker_deliveries_max) : "-1") +
-                  R"(,"metadata":{)" + metadata + "}}}");
+    metadata += has_dead_letters_ ? R"(,"rubus.dead_letter":"D.in")" : "";
+    const std::string info =
+        world_.api("CONSUMER.CREATE.S.C",
+                   R"({"stream_name":"S","config":{"durable_name":"C","ack_policy":"explicit",)"
+                   R"("ack_wait":400000000,"max_ack_pending":12,"max_deliver":)" +
+                       (has_dead_letters_ ? number_text(worker_deliveries_max) : "-1") +
+                       R"(,"metadata":{)" + metadata + "}}}");
+    is_ordered_ = is_ordered;
+    was_always_ordered_ = was_always_ordered_ && is_ordered;
+    deliveries_before_ = number_in(info, "consumer_seq");
   }
 
   void publish(std::uint64_t count) {
@@ -128,8 +136,8 @@ class Workers {
         "sequence " + number_text(delivery.sequence) + " of key " + reading.key;
     require(!reading.is_confirmed, name + " arrives after its confirmed ack");
     for (const auto& [sequence, other] : readings_) {
-      if (is_ordered_ && other.key == reading.key) {
-        require(sequence <= delivery.sequence || !other.was_delivered,
+      if (is_ordered_ && delivery.number > deliveries_before_ && other.key == reading.key) {
+        require(sequence <= delivery.sequence || !other.was_delivered || !was_always_ordered_,
                 name + " arrives after a later one");
         // Deliveries that faults swallowed count towards max_deliver too.
         require(sequence >= delivery.sequence || other.was_acknowledged || other.may_be_dead ||
@@ -172,7 +180,9 @@ class Workers {
   }
 
   TaskWorld& world_;
-  const bool is_ordered_;
+  bool is_ordered_ = false;
+  bool was_always_ordered_;
+  std::uint64_t deliveries_before_ = 0;  // the last declaration
   const bool has_dead_letters_;
   std::uint64_t published_ = 0;
   std::map<std::uint64_t, Reading> readings_;  // by sequence
@@ -203,6 +213,17 @@ void keep_order_per_key(TaskWorld& world) {
   require(number_in(info.substr(info.find("ack_floor")), "stream_seq") ==
               number_in(world.api("STREAM.INFO.S"), "last_seq"),
           "the ack floor does not reach the end: " + info);
+}
+
+// A key can have several pending messages when the setting arrives.
+void change_order(TaskWorld& world) {
+  world.create_stream("S", long_window);
+  Workers workers(world, false, false);
+  for (int turn = 0; turn < 8; ++turn) {
+    work_through_faults(world, workers, 1 + static_cast<int>(draw(world, 8)));
+    workers.declare(turn % 2 == 0 || one_in(world, 4));
+  }
+  workers.finish();
 }
 
 void create_dead_letter_stream(TaskWorld& world) {
@@ -245,6 +266,7 @@ void purge_waiting_dead_letters(TaskWorld& world) {
 
 std::vector<Task> consumer_setting_tasks() {
   return {{.name = "settings/order_by", .play = keep_order_per_key},
+          {.name = "settings/new_order", .play = change_order},
           {.name = "settings/dead_letter", .play = move_dead_letters},
           {.name = "settings/lost_dead_letters", .play = purge_waiting_dead_letters}};
 }

@@ -103,8 +103,8 @@ void update_sources_and_origins(TaskWorld& world) {
   std::uint64_t published = 0;  // to each origin
   const auto publish = [&] {
     const std::string number = number_text(++published);
-    ask_edge(world, "I." + number, number);
-    ask_edge(world, "L." + number, number);
+    ask_edge(world, "I." + number, "copy " + number);
+    ask_edge(world, "L." + number, "copy " + number);
   };
   for (int round = 0; round < 6; ++round) {
     if (one_in(world, 2)) {

@@ -45,9 +45,10 @@ Scenario task_scenario(const Task& task, std::uint64_t seed) {
 
 std::vector<Task> all_tasks() {
   std::vector<Task> all;
-  for (const auto list : {feature_tasks, mqtt_tasks, network_tasks, operator_tasks, space_tasks,
-                          memory_tasks, oversized_tasks, access_tasks, flush_tasks, leader_tasks,
-                          copy_tasks, durability_tasks, consumer_setting_tasks, read_tasks}) {
+  for (const auto list :
+       {feature_tasks, mqtt_tasks, network_tasks, operator_tasks, space_tasks, memory_tasks,
+        oversized_tasks, access_tasks, flush_tasks, leader_tasks, copy_tasks, durability_tasks,
+        consumer_setting_tasks, read_tasks, restore_tasks}) {
     const std::vector<Task> tasks = list();
     all.insert(all.end(), tasks.begin(), tasks.end());
   }

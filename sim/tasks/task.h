@@ -40,6 +40,7 @@ std::vector<Task> network_tasks();
 std::vector<Task> operator_tasks();
 std::vector<Task> oversized_tasks();
 std::vector<Task> read_tasks();
+std::vector<Task> restore_tasks();
 std::vector<Task> space_tasks();
 
 }  // namespace rubus::sim

@@ -1,0 +1,297 @@
+// Backups of a whole account under traffic, and what follows their restore (ADRs 108 and 109).
+//
+// Jobs go from the work queue J to the dead-letter stream D and are redriven, while the consumer
+// gains and loses both settings. M mirrors the work queue Q, and T sources the interest stream I
+// and the limits stream L. Each message that was acknowledged before a backup began, or after its
+// restore, must reach a worker or the copy. It may do so twice.
+#include <algorithm>
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "engine/base/text_number.h"
+#include "sim/client/stream_words.h"
+#include "sim/tasks/backup_steps.h"
+#include "sim/tasks/task.h"
+#include "sim/world/load_connection.h"
+
+namespace rubus::sim {
+namespace {
+
+constexpr std::size_t archive_chunk_bytes = 4096;
+
+// Unlike TaskWorld::api(), it accepts a response in which a source reports an error.
+std::string stream_state(TaskWorld& world, const std::string& stream) {
+  std::string info;
+  world.eventually(seconds(15), "stream " + stream + " does not answer", [&] {
+    info = world.request("$JS.API.STREAM.INFO." + stream, R"({"subjects_filter":">"})").payload();
+    return mentions(info, R"("state")");
+  });
+  return info.substr(info.find(R"("state")"));
+}
+
+// Every message has a subject of its own, which is its payload too.
+class Jobs {
+ public:
+  explicit Jobs(TaskWorld& world) : world_(world) {
+    world.create_stream("J", R"(,"retention":"workqueue")");
+    world.create_stream("D", R"(,"duplicate_window":3600000000000)");
+    world.subscribe("redriven.*");
+    declare(true, false);
+  }
+
+  void declare(bool has_target, bool is_ordered) {
+    std::string metadata = R"("owner":"task")";
+    metadata += is_ordered ? R"(,"rubus.order_by":"2")" : "";
+    metadata += has_target ? R"(,"rubus.dead_letter":"D.in")" : "";
+    world_.api("CONSUMER.CREATE.J.C",
+               R"({"stream_name":"J","config":{"durable_name":"C","ack_policy":"explicit",)"
+               R"("ack_wait":1000000000,"max_ack_pending":12,"max_deliver":2,"metadata":{)" +
+                   metadata + "}}}");
+    has_target_ = has_target;
+  }
+
+  Frame fetch() {
+    return world_.request("$JS.API.CONSUMER.MSG.NEXT.J.C", R"({"batch":1,"expires":100000000})");
+  }
+
+  // The worker keeps some messages for later, also across a restore.
+  void work() {
+    if (Frame job = fetch(); !job.reply.empty()) {
+      in_hand_.push_back(std::move(job));
+    }
+    while (!in_hand_.empty() && !one_in(world_, 3)) {
+      const auto at = in_hand_.begin() + draw(world_, in_hand_.size());
+      const Frame job = *at;
+      in_hand_.erase(at);
+      const std::int64_t choice = draw(world_, 8);
+      if (choice < 2) {
+        acknowledge(job);
+      } else if (choice < 5) {
+        terminate(job);
+      } else if (choice < 7) {
+        world_.send({job.reply, "", "", "-NAK"});
+      }
+    }
+  }
+
+  void acknowledge(const Frame& job) {
+    finished_.insert(job.subject);
+    world_.send({job.reply, "", "", "+ACK"});
+  }
+
+  // Without a target that discards the job. So may a termination that is still on its way.
+  void terminate(const Frame& job) {
+    const Frame answer = world_.request(job.reply, "+TERM");
+    if (!has_target_ || answer.subject.empty() || status_of(answer) != 0) {
+      finished_.insert(job.subject);
+    }
+  }
+
+  // Does what `rubus stream redrive` does with the next dead letter.
+  void redrive() {
+    const Frame letter = world_.request(
+        "$JS.API.DIRECT.GET.D", R"({"next_by_subj":">","seq":)" + number_text(next_letter_) + "}");
+    const std::string sequence(sim::header_value(letter.raw, "Nats-Sequence"));
+    next_letter_ = parse_unsigned(sequence).value_or(0) + 1;
+    if (sequence.empty()) {
+      return;
+    }
+    const std::string reply = "redriven." + number_text(++redrives_);
+    world_.send({"$JS.API.CONSUMER.REDRIVE.J.C", reply,
+                 letter.raw.substr(letter.body_begin, letter.header_size),
+                 std::string(letter.payload())});
+    world_.wait(milliseconds(200));
+    for (const Frame& answer : world_.take_received()) {
+      if (answer.subject == reply && mentions(answer.payload(), R"("success":true)")) {
+        world_.request("$JS.API.STREAM.MSG.DELETE.D", R"({"seq":)" + sequence + "}");
+      }
+    }
+  }
+
+  void finish() {
+    declare(true, one_in(world_, 2));
+    world_.eventually(seconds(120), "jobs or dead letters remain", [&] {
+      redrive();
+      for (Frame job = fetch(); !job.reply.empty(); job = fetch()) {
+        acknowledge(job);
+      }
+      const std::string info = world_.api("CONSUMER.INFO.J.C");
+      require(number_in(info, "dead_letters_lost") == 0, "a dead letter counts as lost: " + info);
+      return number_in(info, "redriven") + number_in(stream_state(world_, "J"), "messages") +
+                 number_in(stream_state(world_, "D"), "messages") ==
+             0;
+    });
+  }
+
+  bool is_finished(const std::string& subject) const { return finished_.contains(subject); }
+
+ private:
+  TaskWorld& world_;
+  bool has_target_ = false;
+  std::uint64_t next_letter_ = 1;
+  std::uint64_t redrives_ = 0;
+  std::vector<Frame> in_hand_;
+  std::set<std::string> finished_;
+};
+
+class BusyAccount {
+ public:
+  explicit BusyAccount(TaskWorld& world) : world_(world), jobs_(world) {
+    world.create_stream("Q", R"(,"retention":"workqueue")");
+    world.create_stream("I", R"(,"retention":"interest")");
+    world.create_stream("L");
+    create_copy("M", R"("mirror":{"name":"Q"})");
+    create_copy("T", R"("sources":[{"name":"I"},{"name":"L"}])");
+    world.eventually(seconds(30), "a source does not connect",
+                     [&] { return number_in(stream_state(world, "I"), "consumer_count") == 1; });
+  }
+
+  void run_traffic(std::int64_t steps) {
+    for (; steps > 0; --steps) {
+      const std::int64_t choice = draw(world_, 20);
+      if (choice < 4) {
+        publish("J.k" + std::to_string(draw(world_, 3)));
+      } else if (choice < 8) {
+        publish(std::string(1, "QQIL"[choice - 4]));
+      } else if (choice < 15) {
+        jobs_.work();
+      } else if (choice < 18) {
+        jobs_.redrive();
+      } else {
+        jobs_.declare(!one_in(world_, 3), one_in(world_, 2));
+      }
+    }
+  }
+
+  // As `rubus backup` does it: a stream comes before those that it moves messages to.
+  void back_up() {
+    std::vector<std::string> order{"J", "Q", "I", "D", "M", "T"};
+    order.insert(order.begin() + draw(world_, order.size() + 1), "L");
+    covered_ = acknowledged_;
+    LoadConnection marker(world_.stage(), world_.nodes()[0], "a backup", "_INBOX.rubus-backup");
+    marker.flush();
+    world_.wait(milliseconds(100));
+    for (const std::string& stream : order) {
+      backups_[stream] = take_backup(world_, "$JS.API.", stream, archive_chunk_bytes);
+      run_traffic(draw(world_, 8));
+      marker.read([](const Frame& /*frame*/) {});
+      marker.flush();
+    }
+    marker.close();
+  }
+
+  // As `rubus restore` does it: an origin continues after the end of its mirror.
+  void restore() {
+    std::vector<std::string> order;
+    for (const auto& [stream, backup] : backups_) {
+      world_.api("STREAM.DELETE." + stream);
+      order.insert(order.begin() + draw(world_, order.size() + 1), stream);
+    }
+    world_.wait(seconds(1));
+    std::string& origin = backups_["Q"].restore_request;
+    const std::string key = R"("last_seq":)";
+    const std::uint64_t own = number_in(origin, "last_seq");
+    origin.replace(
+        origin.find(key) + key.size(), number_text(own).size(),
+        number_text(std::max(own, number_in(backups_["M"].restore_request, "last_seq"))));
+    for (const std::string& stream : order) {
+      restore_backup(world_, "$JS.API.", backups_[stream], archive_chunk_bytes);
+    }
+    acknowledged_ = covered_;
+    jobs_.declare(one_in(world_, 2), one_in(world_, 2));  // the settings have gone back too
+  }
+
+  void finish() {
+    jobs_.finish();
+    for (const std::string& subject : acknowledged_) {
+      require(subject.front() != 'J' || jobs_.is_finished(subject), "a job is lost: " + subject);
+    }
+    world_.eventually(seconds(60), "a mirror or source lacks a message", [&] {
+      const std::string copied = stream_state(world_, "M") + stream_state(world_, "T");
+      return std::ranges::all_of(acknowledged_, [&](const std::string& subject) {
+        return subject.front() == 'J' || mentions(copied, "\"" + subject + "\"");
+      });
+    });
+  }
+
+ private:
+  void create_copy(const std::string& name, const std::string& origins) {
+    const std::string replicas = number_text(std::min<std::uint64_t>(world_.nodes().size(), 3));
+    const std::string config =
+        R"({"name":")" + name + R"(","num_replicas":)" + replicas + "," + origins + "}";
+    world_.eventually(seconds(15), "stream " + name + " is not created", [&] {
+      return mentions(world_.request("$JS.API.STREAM.CREATE." + name, config).payload(), "state");
+    });
+  }
+
+  void publish(const std::string& prefix) {
+    std::string subject = prefix + "." + number_text(++published_);
+    if (number_in(world_.request(subject, subject).payload(), "seq") != 0) {
+      acknowledged_.push_back(std::move(subject));
+    }
+  }
+
+  TaskWorld& world_;
+  Jobs jobs_;
+  std::uint64_t published_ = 0;
+  std::vector<std::string> acknowledged_;
+  std::vector<std::string> covered_;  // by the last backup
+  std::map<std::string, Backup> backups_;
+};
+
+void restore_busy_account(TaskWorld& world) {
+  BusyAccount account(world);
+  for (int round = 0; round < 2; ++round) {
+    account.run_traffic(60);
+    world.end_faults();
+    account.run_traffic(20);
+    account.back_up();
+    account.run_traffic(draw(world, 20));
+    account.restore();
+    account.run_traffic(20);
+    world.faults().start();
+  }
+  account.run_traffic(30);
+  account.finish();
+}
+
+// Only J goes back, so D and a worker still know its sequences 1 and 2 as those of other jobs.
+void repeat_sequences(TaskWorld& world) {
+  Jobs jobs(world);
+  const Backup backup = take_backup(world, "$JS.API.", "J", archive_chunk_bytes);
+  const auto publish_and_fetch = [&](const std::string& subject) {
+    world.request(subject, subject);
+    Frame job = jobs.fetch();
+    require(job.subject == subject, "a worker does not get " + subject);
+    return job;
+  };
+  jobs.terminate(publish_and_fetch("J.old.1"));
+  const Frame kept = publish_and_fetch("J.old.2");
+  world.wait(milliseconds(500));
+  world.api("STREAM.DELETE.J");
+  restore_backup(world, "$JS.API.", backup, archive_chunk_bytes);
+  world.wait(seconds(1));
+  jobs.terminate(publish_and_fetch("J.new.1"));
+  publish_and_fetch("J.new.2");
+  jobs.acknowledge(kept);
+  world.wait(milliseconds(500));
+  jobs.redrive();
+  jobs.redrive();
+  world.faults().start();
+  jobs.finish();
+  for (const char* const subject : {"J.old.1", "J.new.1", "J.new.2"}) {
+    require(jobs.is_finished(subject), std::string("a job is lost: ") + subject);
+  }
+}
+
+}  // namespace
+
+std::vector<Task> restore_tasks() {
+  return {{.name = "restores/account", .play = restore_busy_account},
+          {.name = "restores/sequences", .play = repeat_sequences, .has_random_faults = false}};
+}
+
+}  // namespace rubus::sim
