@@ -57,7 +57,8 @@ bool needs_new_sequence(const Stream& stream, const Consumer& consumer,
 std::optional<ApiError> check_consumer(const ApiCall& call, const Consumer& consumer,
                                        const RedrivenMessage& message) {
   if (feature_level(call.context) < feature::consumer_settings) {
-    return cannot_redrive.with("it requires feature level 4 on every server");
+    return check_level_pending(call.context, feature::consumer_settings)
+        .value_or(cannot_redrive.with("it requires feature level 4 on every server"));
   }
   if (consumer.config().ack_policy != AckPolicy::explicit_acks) {
     return cannot_redrive.with("the consumer's ack policy is not explicit");
