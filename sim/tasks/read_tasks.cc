@@ -327,7 +327,6 @@ void slow_reader(TaskWorld& world) {
   for (std::uint64_t key = 0; key < count; ++key) {
     require(world.publish({{subject_of(one_key, key), 50'000}}).stored == 1, "a publish fails");
   }
-  const std::uint32_t leader = world.leader_of("S");
   for (Node& node : world.nodes()) {
     LoadConnection client(world.stage(), node, "client", "answer");
     client.publish(direct_get, "answer",
@@ -345,7 +344,7 @@ void slow_reader(TaskWorld& world) {
         }
       });
     }
-    require(received + *pending == count && (*pending == 0 || node.number() != leader),
+    require(received == count && pending == 0U,
             "a slow reader gets " + number_text(received) + " messages");
     client.close();
   }

@@ -1,4 +1,4 @@
-"""Limits, health checks and feature levels that involve more than one server."""
+"""Limits, large reads, health checks and feature levels that involve more than one server."""
 
 import json
 import os
@@ -86,6 +86,22 @@ class Limits(StreamCase):
             name = document["meta_cluster"].get("leader")
             return next((node for node in self.nodes if node.name == name), None)
         return sp.wait_until(find, "a meta leader")
+
+
+class Batches(StreamCase):
+    def test_a_batch_waits_for_its_reader_on_every_server(self):
+        nodes = self.stream_mesh(top="max_pending: 2MB")
+        client, count = nodes[0].connect(), 200
+        self.create(client, "S", 1, allow_direct=True)
+        for number in range(count):
+            self.publish(client, f"s.{number}", "x" * 100_000)
+        readers = [node.connect().sub(node.name) for node in nodes]
+        for node, reader in zip(nodes, readers, strict=True):
+            reader.pub("$JS.API.DIRECT.GET.S", '{"multi_last":["s.>"]}', reply=node.name)
+        for reader in readers:  # the others read nothing meanwhile
+            for number in range(count):
+                self.assertIn(f"Nats-Subject: s.{number}\r".encode(), reader.message().headers)
+            self.assertIn(b"204 EOB\r\nNats-Num-Pending: 0\r", reader.message().headers)
 
 
 class Health(StreamCase):

@@ -60,7 +60,8 @@ class Options(StartCase):
                                     ({"js-caught-up": False}, False),
                                     ({"js-meta-only": True}, False)):
             answer = self.ask(system, "$SYS.REQ.SERVER.PING.HEALTHZ", options)
-            self.assertEqual(answer.get("data", {}).get("status") != "ok", is_refused, answer)
+            status = (answer.get("data") or {}).get("status")
+            self.assertEqual(status != "ok", is_refused, answer)
 
 
 class Stores(StartCase):

@@ -6,6 +6,7 @@
 #include "engine/base/text_number.h"
 #include "engine/jetstream/api/message_search.h"
 #include "engine/jetstream/host/stream_host.h"
+#include "engine/peer/peer_link.h"
 #include "engine/text/go_text.h"
 
 namespace rubus {
@@ -279,13 +280,15 @@ class DirectGet : public std::enable_shared_from_this<DirectGet> {
     }
   }
 
-  // The message that reaches the limit is the last one sent. This server does not see the backlog
-  // of another server's client, so that one gets no more than its connection can hold.
+  // The message that reaches the limit is the last one sent. A server without reader windows does
+  // not tell of its client's backlog, so that client gets no more than its connection can hold.
   bool is_full() {
-    const auto is_remote = [](const QueueMatch& queue) { return !queue.remotes.empty(); };
+    const auto is_unpaced = [](const Subscription* remote) {
+      return !remote->peer->role.reads_paths;
+    };
     return (request_.max_bytes > 0 && bytes_ >= request_.max_bytes) ||
            (wire_bytes_ >= context_.step.options->limits.max_pending / 2 &&
-            (!reader().peers.empty() || std::ranges::any_of(reader().queues, is_remote)));
+            std::ranges::any_of(reader().peers, is_unpaced));
   }
 
   // False: nobody listens any more.
@@ -309,8 +312,11 @@ class DirectGet : public std::enable_shared_from_this<DirectGet> {
     }
     last_ = next_;
     constexpr std::size_t line_overhead = 32;
-    wire_bytes_ += static_cast<std::int64_t>(line_overhead + reply_.size() + block.size() +
-                                             message.payload().size());
+    const std::size_t size = reply_.size() + block.size() + message.payload().size();
+    wire_bytes_ += static_cast<std::int64_t>(line_overhead + size);
+    if (is_batch() && reply_.starts_with("_R_.")) {
+      Delivery::count_output(reader(), size);  // the import forwards it under another subject
+    }
     return context_.post.send(streams_.account, reply_, {}, block, message.payload());
   }
 
