@@ -106,7 +106,12 @@ std::optional<std::string> mqtt_start_error(const ServerConfig& config) {
   for (std::size_t at = 0; at < config.mqtt_listener_count() && !error; ++at) {
     const ListenerOptions& listener = options.mqtt_listener_at(at);
     error = mosquitto_access_error(options, listener);
-    error = error ? error : listener_login_error(options.authorization, listener, "mqtt");
+    // On a further port, a login of its own takes the place of the server's users.
+    const bool has_own_login =
+        at > 0 && !listener.username.empty() && listener.no_auth_user.empty();
+    if (!error && !has_own_login) {
+      error = listener_login_error(options.authorization, listener, "mqtt");
+    }
   }
   return error;
 }

@@ -25,7 +25,7 @@ def run_case(options, broker, index, case):
     with Context(options, broker, case.version, index) as context:
         try:
             case.function(context)
-            assert not context.broker.crashed(), "a server has exited"
+            assert not (context.broker and context.broker.crashed()), "a server has exited"
         except Exception as error:
             places = [f"    {Path(frame.filename).name}:{frame.lineno}: {frame.line}"
                       for frame in traceback.extract_tb(error.__traceback__)

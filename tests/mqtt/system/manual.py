@@ -10,6 +10,7 @@ from case import case, case5
 from raw_client import equal
 
 from system.mosquitto_files import hashed, on_port
+from system.outages import read_until
 
 DOCS = Path(__file__).resolve().parents[3] / "docs"
 
@@ -49,7 +50,7 @@ def bridge_copies_retained_messages_and_carries_traffic(t):
                           ("server-key.pem", f'"{made.server_key}"'),
                           ("port: 1883", f'listen: "127.0.0.1:{ports[0]}"'),
                           ("port: 8883", f'listen: "127.0.0.1:{ports[1]}"'),
-                          ("listeners: [\n", f"listeners: [\n{listener}")):
+                          ("  ]\n", f"{listener}]\n")):
         config = config.replace(written, str(used))
     new, = t.start(top=re.sub("^(listen|jetstream).*", "", config, flags=re.M))
     zigbee = {**on_port(new, ports[0]), "username": "zigbee", "password": "z"}
@@ -84,7 +85,10 @@ def small_mosquitto_keeps_an_outgoing_bridge(t):
     small.config.write_text(f"user {getpass.getuser()}\n")
     restart_with(small, relay.replace("cloud.example:1883", f"127.0.0.1:{remote.mqtt}")
                  .replace("listener 1886", f"listener {small.mqtt}"))
-    far.receives("21")
-    near.receives("on").publish("sensors/hall", "22")
-    far.receives("22").publish("commands/lamp", "off").subscribe("private").quiet()
-    near.receives("off")
+    far.message(text="21")  # a bridge that starts may send a retained message twice
+    near.message(text="on")
+    near.publish("sensors/hall", "22")
+    far.publish("commands/lamp", "off")
+    read_until(far, "22")
+    read_until(near, "off")
+    far.subscribe("private").quiet()
