@@ -55,17 +55,17 @@ class LetterCase(SettingsCase):
 class Settings(LetterCase):
     def test_a_declaration_without_the_target_destroys_nothing(self):
         self.recreate(retention="workqueue")
-        config = {"max_deliver": 1, "max_ack_pending": 2}
+        config = {"max_deliver": 1}
         self.consumer(dead_letter="d.x", config=config)
         self.terminate("redriven")
         self.rubus("redrive", "D")
         self.consumer(dead_letter="nowhere", config=config)
         self.store("waiting", "late")
-        first = self.expect("redriven", "waiting")
+        first = self.expect("redriven", "waiting", "late")
         self.answer(first["waiting"], "+TERM unreadable")
         self.consumer(config=config)
         self.answer(first["redriven"], "-NAK")
-        self.answer(self.expect("late")["late"], "-NAK")
+        self.answer(first["late"], "-NAK")
         self.expect()
         self.info(lambda info: info["num_ack_pending"] == 0)
         self.restart()
