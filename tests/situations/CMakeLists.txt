@@ -2,7 +2,7 @@
 find_program(RUBUS_NATS_SERVER nats-server
              HINTS $ENV{RUBUS_TOOLS}/bin $ENV{HOME}/.cache/rubus/bin /opt/nats/bin)
 
-foreach(name settings)
+foreach(name links settings)
   set(command python3 ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py --servers)
   if(TARGET rubus)
     add_test(NAME situations_${name} COMMAND ${command} $<TARGET_FILE:rubus>)

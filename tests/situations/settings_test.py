@@ -70,6 +70,15 @@ class ThreeServers(Situation):
             self.assertEqual(self.placed(client, name, num_replicas=2, storage="memory"),
                              {"n2", "n3"})
 
+    def test_a_stream_whose_only_server_is_down_is_reported_offline(self):
+        nodes = self.stream_mesh()
+        (name,) = self.placed(nodes[0].connect(), "S")
+        next(each for each in nodes if each.name == name).server.stop()
+        client = next(each for each in nodes if each.name != name).connect()
+        for request, body in ("INFO", ""), ("UPDATE", '{"name": "S", "num_replicas": 3}'):
+            self.ask(client, f"STREAM.{request}.S", body,
+                     lambda answer: answer.get("error", {}).get("err_code") == 10118)
+
 
 if __name__ == "__main__":
     main()

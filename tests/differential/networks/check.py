@@ -133,7 +133,7 @@ class Check:
                 receiver = max(prediction.paths, key=prediction.most.get)
                 self.note("CIRCLES: ", key, prediction, receiver, float("inf"))
             else:
-                self.findings["CIRCLES: some message"].append((0, f"  --seed {self.network.seed}\n"))
+                self.findings["CIRCLES"].append((0, f"  --seed {self.network.seed}\n"))
 
 
 def check_seed(options, seed):

@@ -104,8 +104,6 @@ class Prediction:
             ))
 
     def deliver(self, copy, served):
-        # A stream import carries no answer back, and a republished message has no reply subject.
-        is_answered = self.probe.is_request and not {"stream", "republish"} & dict(copy.path).keys()
         stream = self.tenant.stream_at(copy.site, copy.account)
         if copy.subject.startswith("$JS."):
             if stream and copy.subject.startswith("$JS.API."):
@@ -116,18 +114,28 @@ class Prediction:
                     and each.name not in served):
                 served.add(each.name)
                 self.add(each.name, copy)
-                if is_answered and each.role != "observer":
-                    self.add(ANSWER + each.name, copy)
+                if each.role != "observer":
+                    self.answer(each.name, copy)
         if stream and matches(stream.pattern, copy.subject):
             self.add(stream.name, copy)
-            if is_answered:
-                self.add(ANSWER + "a stream", copy)  # an ack does not name its account
+            self.answer("a stream", copy)  # an ack does not name its account
             if any(each.name == "worker of " + stream.name for each in self.tenant.workers):
                 self.add("worker of " + stream.name, copy)
                 self.add("consumer of " + stream.name, copy)
             if stream.republishes:
                 self.entries.append(
                     copy.step("republish", f"by {stream.name}", subject="copy" + copy.subject[1:]))
+
+    def answer(self, receiver, copy):
+        """A stream import carries no answer back, unless it leads to the requester's account."""
+        steps = [kind for kind, _ in copy.path]
+        if not self.probe.is_request or "republish" in steps:
+            return
+        if "stream" not in steps:
+            self.add(ANSWER + receiver, copy)
+        elif any(account == self.probe.account
+                 for _, account, _ in (*copy.visited, copy.place)[steps.index("stream") + 1:]):
+            self.add(ANSWER + receiver, dataclasses.replace(copy, is_optional=True))
 
     def add(self, receiver, copy):
         self.most[receiver] += 1
