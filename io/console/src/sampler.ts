@@ -1,6 +1,6 @@
 // A subscription with an allowance that the server enforces, so a flood never queues up for it.
-import type {Subscription} from "@nats-io/nats-core";
-import {type Message, observer, received} from "./bus";
+import {PermissionViolationError, type Subscription} from "@nats-io/nats-core";
+import {connectionEvents, type Message, observer, received} from "./bus";
 import {every} from "./dom";
 
 const intervalMs = 500;
@@ -18,6 +18,12 @@ export class Sampler {
   constructor(private readonly subject: string, signal: AbortSignal,
               private readonly onMessage: (message: Message) => void) {
     if (signal.aborted) return;
+    // The refusal names the observer's queue group, so the client finds no subscription for it.
+    connectionEvents.addEventListener("error", event => {
+      const {detail} = event as CustomEvent<Error>;
+      if (detail instanceof PermissionViolationError && detail.operation === "subscription" &&
+          detail.subject === subject) this.error = detail.message.replace(/ using queue .*/, "");
+    }, {signal});
     this.renew();
     every(intervalMs, signal, () => this.renew());
     signal.addEventListener("abort", () => this.subscription?.unsubscribe());
