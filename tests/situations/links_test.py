@@ -56,7 +56,8 @@ class Links(ClusterCase):
             A='imports: [{stream: {account: T, subject: "e.>"}, prefix: t}]'), count=2)
         subscriber = hub.connect("B").sub("t.e.>", "1").sub("t.e.>", "2", "group")
         for number, leaf in enumerate(leaves):
-            sp.wait_until(lambda number=number, client=leaf.connect("T"): f"t.e.{number}" in (
+            client = leaf.connect("T")
+            sp.wait_until(lambda number=number, client=client: f"t.e.{number}" in (
                 self.first_arrivals(client, [f"e.{number}"], subscriber, "12")), "a message")
 
     def test_the_dialling_side_announces_its_connection(self):
