@@ -74,7 +74,8 @@ class Race {
         finished_(history.state()),
         answered_(history.state()),
         writer_(world.stage(), any_node(world), "writer", "written"),
-        reader_(world.stage(), any_node(world), "reader", "read.*") {}
+        reader_(world.stage(), any_node(world), "reader", "read.*"),
+        watcher_(world.stage(), any_node(world), "watcher", "watch") {}
 
   void put(std::uint64_t key) {
     writer_.publish(subject_of(one_key, key), "written", value_);
@@ -94,11 +95,15 @@ class Race {
   void finish() {
     const Instant until = world_.now() + seconds(20);
     while (!open_.empty() || answered_ < history_.state()) {
-      require(world_.now() < until, "a read or a write gets no answer");
+      require(world_.now() < until,
+              "no answer to " + (open_.empty() ? "a write"
+                                               : open_.begin()->second.watcher +
+                                                     request_of(open_.begin()->second.read)));
       exchange(milliseconds(2));
     }
     writer_.close();
     reader_.close();
+    watcher_.close();
   }
 
  private:
@@ -136,8 +141,7 @@ class Race {
       open.watcher = name;
       reader_.publish("$JS.API.CONSUMER.CREATE.S." + name, "read.api",
                       R"({"stream_name":"S","config":{"ack_policy":"none","deliver_policy":)"
-                      R"("last_per_subject","deliver_subject":"read.)" +
-                          name + R"(","filter_subject":")" +
+                      R"("last_per_subject","deliver_subject":"watch","filter_subject":")" +
                           subject_of(read.divisor, read.remainder) + "\"}}");
     } else {
       reader_.publish(open.is_json ? message_get : direct_get, "read." + name, request_of(read));
@@ -172,6 +176,7 @@ class Race {
   void exchange(Duration time) {
     reader_.flush();
     writer_.flush();
+    watcher_.flush();
     world_.wait(time);
     writer_.read([this](const Frame& frame) {
       require(status_of(frame) == 0 && !mentions(frame.payload(), "error"),
@@ -179,7 +184,9 @@ class Race {
       finished_ = std::max(finished_, ++answered_);
       is_removing_ = false;
     });
-    reader_.read([this](const Frame& frame) { on_message(frame); });
+    for (LoadConnection* const connection : {&reader_, &watcher_}) {
+      connection->read([this](const Frame& frame) { on_message(frame); });
+    }
   }
 
   void on_message(const Frame& frame) {
@@ -234,6 +241,7 @@ class Race {
   std::map<std::string, OpenRead> open_;  // by reply subject
   LoadConnection writer_;
   LoadConnection reader_;
+  LoadConnection watcher_;
 };
 
 // Large values make an answer take several reads, and a long history fills several index pages.
