@@ -14,6 +14,11 @@ if(TARGET rubus)
                    --reference ${RUBUS_NATS_SERVER} --sequences 200 --jobs 6 --shrink 0
                    --output ${CMAKE_CURRENT_BINARY_DIR})
   set_tests_properties(differential PROPERTIES LABELS interop)
+  add_test(NAME differential_networks
+           COMMAND python3 ${here}/differential.py --server $<TARGET_FILE:rubus>
+                   --reference ${RUBUS_NATS_SERVER} --seed 2 --networks 2
+                   --output ${CMAKE_CURRENT_BINARY_DIR})
+  set_tests_properties(differential_networks PROPERTIES LABELS interop)
   foreach(name cli regressions cluster_regressions)
     add_test(NAME differential_${name}
              COMMAND python3 ${here}/${name}_test.py --servers $<TARGET_FILE:rubus>)
