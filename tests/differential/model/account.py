@@ -167,7 +167,8 @@ class Account:
     def _consumer_request(self, verb, stream, name, request, reply):
         if verb == "LIST":
             listed = sorted(stream.consumers.items())[request.get("offset", 0):]
-            return {"consumers": [{"name": name} | each.info() for name, each in listed]}
+            return {"consumers": [{"name": name} | each.info(each.has_lost_pending)
+                                  for name, each in listed]}
         if verb == "CREATE" and name not in stream.consumers:
             stream.consumers[name] = Consumer(name, reply["config"], stream, self.client)
             self._expect_action("CREATED", stream.consumers[name], "create")
@@ -179,10 +180,12 @@ class Account:
         if verb == "CREATE":
             filters, consumer.config = consumer.filters, reply["config"]
             consumer.active_at = self.client.now
+            had_lost_pending = consumer.has_lost_pending
             if filters != consumer.filters:
                 stream.drop_unneeded()
             if not consumer.undelivered() + consumer.queued():
                 consumer.serve()  # the reply precedes deliveries, but not the end of a pull
+            return consumer.info(had_lost_pending)  # it also precedes the time of a new loss
         elif verb == "DELETE":
             self._delete_consumer(consumer)
         elif verb == "PAUSE":
@@ -195,8 +198,8 @@ class Account:
             consumer.reset(sequence)
             consumer.select_last_per_subject()
             stream.drop_unneeded()
-            return consumer.info() | {"reset_seq": sequence}
-        return consumer.info() if "delivered" in reply else None
+            return consumer.info(False) | {"reset_seq": sequence}
+        return consumer.info(consumer.has_lost_pending) if "delivered" in reply else None
 
     def _not_found(self, kind, verb, stream, consumer, request):
         """The expected fields, if the request needs something that does not exist."""

@@ -82,14 +82,14 @@ class Consumer:
     def is_paused(self):
         return self.config.get("pause_until", "").startswith("2099")
 
-    def info(self):
+    def info(self, has_lost_pending):
         def position(pair, is_active):
             return {"consumer_seq": pair[0], "stream_seq": pair[1],
                     "last_active": "TIME" if is_active else None}
 
         repeated = len(self.dead_letters) + sum(p.deliveries > 1 for p in self.pending.values())
-        floor = position(self.floor, self.has_acked or self.has_lost_pending)
-        if self.has_lost_pending is None and not self.has_acked:
+        floor = position(self.floor, self.has_acked or has_lost_pending)
+        if has_lost_pending is None and not self.has_acked:
             del floor["last_active"]  # the time of a loss is not logged, but a checkpoint has it
         return {"delivered": position(self.delivered, self.has_delivered), "ack_floor": floor,
                 "num_ack_pending": len(self.pending), "num_waiting": len(self.pulls),
