@@ -8,6 +8,8 @@
 #include "engine/accounts/service_step.h"
 #include "engine/base/ensure.h"
 #include "engine/delivery.h"
+#include "engine/links/peer_links.h"
+#include "engine/routing/audience.h"
 #include "engine/routing/crossing_rules.h"
 #include "engine/routing/origin_rules.h"
 #include "engine/routing/subject.h"
@@ -158,7 +160,11 @@ void AccountImports::count_interest(Account& joined) const {
 
 // ---- streams ----
 
+// A hub chooses a server of a leaf cluster for each group, and each of them would send it a copy.
+// So a hub's group gets a plain shadow there, and the one server that runs imports serves it.
 void AccountImports::add_shadows(Subscription& original) {
+  const bool is_hubs_group = original.is_queue() && accounts_.step.options->cluster.enabled &&
+                             side_of(original) == InterestSide::leaf_hub;
   for (const std::shared_ptr<const StreamImportRule>& rule : streams_) {
     const std::optional<std::string> wish = rule->wish_there(original.subject());
     Account* const exporter = accounts_.find(rule->account());
@@ -172,8 +178,13 @@ void AccountImports::add_shadows(Subscription& original) {
     shadow.next = original.shadows;
     shadow.home = this;
     shadow.place = shadows_.size() - 1;
-    shadow.subscription =
-        Subscription::create_shadow(&shadow, original.session, *wish, original.queue());
+    shadow.subscription = Subscription::create_shadow(&shadow, original.session, *wish,
+                                                      is_hubs_group ? "" : original.queue());
+    if (is_hubs_group) {
+      shadow.subscription->focus = is_observer_queue(original.queue())
+                                       ? Focus::none
+                                       : std::min(Focus{original.focus}, Focus::prefix);
+    }
     shadow.subscription->is_concealed = original.is_concealed;
     shadow.subscription->is_observer = original.is_observer;
     shadow.subscription->is_for_stream =

@@ -6,7 +6,6 @@
 #include "engine/client/client_session.h"
 #include "engine/delivery.h"
 #include "engine/delivery/imported_origin.h"
-#include "engine/delivery/stored_subject.h"
 #include "engine/delivery/traced_delivery.h"
 #include "engine/mqtt/session.h"
 #include "engine/peer/peer_link.h"
@@ -32,6 +31,7 @@ struct FanOut {
   const MessageSource& source;
   const PublishCommand& publish;  // as peers are told of it
   const PublishCommand& shown;    // as clients see it
+  const MatchResult& wanted;
   const Delivery& delivery;
 
   bool is_traced() const { return source.trace != nullptr; }
@@ -67,14 +67,25 @@ void count_if_output(const FanOut& fan, Subscription& remote) {
   }
 }
 
+// For a hub's group with a plain shadow (AccountImports::add_shadows): the hub is the last choice.
+bool needs_hub(const FanOut& fan, std::string_view queue) {
+  if (is_observer_queue(queue)) {
+    return is_shown_to_observers(fan.publish);
+  }
+  return std::ranges::none_of(fan.wanted.queues,
+                              [queue](const QueueMatch& each) { return each.name == queue; });
+}
+
 // However many wishes behind it want the message, a link gets it once, with all the groups that it
 // shall serve.
 bool offer_imported(const FanOut& fan, const Shadow& shadow, std::string_view subject) {
   Subscription& original = *shadow.original;
   PeerLink& link = *original.peer;
-  // The hub has chosen a server for each queue group as well.
-  const bool is_for_another_server =
-      link.role.is_spoke && !original.is_queue() && fan.source.hub_copy == HubCopy::other;
+  const bool is_for_another_server = link.role.is_spoke && fan.source.hub_copy == HubCopy::other;
+  if (original.is_queue() && !shadow.subscription->is_queue() &&
+      !needs_hub(fan, original.queue())) {
+    return false;
+  }
   if (is_for_another_server || !link.may_take_imported(fan.source, original, subject)) {
     return false;
   }
@@ -92,7 +103,7 @@ bool offer_imported(const FanOut& fan, const Shadow& shadow, std::string_view su
                                        original.queue()) == place->queues.end()) {
     place->queues.push_back(original.queue());
   }
-  return true;
+  return !is_observer_queue(original.queue());
 }
 
 // A wish that came by way of an import: the message goes to the original, under its name there.
@@ -466,7 +477,7 @@ bool Delivery::fan_out_as(Account& account, const MessageSource& source,
   if (wanted.has_imported_streams && source.imported_streams == ImportedStreams::due) [[unlikely]] {
     return fan_out_and_store(account, source, publish, shown, wanted);
   }
-  const FanOut fan{step_, state_, account, source, publish, shown, *this};
+  const FanOut fan{step_, state_, account, source, publish, shown, wanted, *this};
   state_.asked += wanted.plain.size();
   const LeaderChoice leader = wanted.services.empty() || leaders == nullptr
                                   ? LeaderChoice()
@@ -544,50 +555,6 @@ void Delivery::pause_if_closed(const MessageSource& source, std::uint64_t gate) 
              !std::exchange(source.peer->is_throttled, true)) {
     flow.wait(gate, {source.peer->wire.id(), {}});
   }
-}
-
-// A route carries the subject that finds the reader; the one that the message was published on
-// travels behind the '@' of its reply (cluster_protocol.md section C).
-bool Delivery::hand_out(Account& account, std::string_view target, const PublishCommand& stored,
-                        const MatchResult& wanted) {
-  const auto is_leaf_import = [](const Subscription* each) { return each->session == nullptr; };
-  const bool is_near =
-      wanted.peers.empty() && wanted.services.empty() &&
-      std::none_of(wanted.plain.begin(), wanted.plain.end(), is_leaf_import) &&
-      std::all_of(wanted.queues.begin(), wanted.queues.end(), [](const QueueMatch& each) {
-        return each.remotes.empty() && each.imported.empty();
-      });
-  const MessageSource source = MessageSource::of_engine();
-  if (is_near) {
-    PublishCommand routed = stored;
-    routed.subject = target;
-    return fan_out_as(account, source, routed, stored, wanted);
-  }
-  RewrittenPublish carried(stored);
-  carried.set_subject(std::string(target));
-  if (!stored.reply.empty()) {
-    carried.set_reply(std::string(stored.reply).append("@").append(stored.subject));
-  }
-  return fan_out_as(account, source, carried.command(), stored, wanted);
-}
-
-bool Delivery::pass_on(Account& account, const MessageSource& source, const PublishCommand& publish,
-                       const MatchResult& wanted) {
-  if (source.path != nullptr && is_circling(account, source, publish.subject)) [[unlikely]] {
-    return false;
-  }
-  if (is_timed_reply(publish.reply) && source.peer != nullptr &&
-      source.kind != ConnectionKind::leaf) [[unlikely]] {
-    latency->on_remote_request(account, publish.reply, wanted);
-  }
-  const std::size_t at = stored_subject_mark(publish.reply);
-  if (at == std::string_view::npos) [[likely]] {
-    return fan_out(account, source, publish, wanted);
-  }
-  RewrittenPublish stored(publish);
-  stored.set_subject(std::string(publish.reply.substr(at + 1)));
-  stored.set_reply(std::string(publish.reply.substr(0, at)));
-  return fan_out_as(account, source, publish, stored.command(), wanted);
 }
 
 }  // namespace rubus

@@ -1,7 +1,11 @@
-// Delivery: a message that goes on in an account under a new name.
+// Delivery: a message that goes on under a new name, or shows another subject than it travels on.
+#include <algorithm>
+
 #include "engine/accounts/account.h"
+#include "engine/accounts/service_latency.h"
 #include "engine/accounts/service_step.h"
 #include "engine/delivery.h"
+#include "engine/delivery/stored_subject.h"
 #include "engine/delivery/traced_delivery.h"
 
 namespace rubus {
@@ -49,6 +53,50 @@ bool Delivery::republish(Account& account, const MessageSource& source, Rewritte
   const MatchResult& wanted =
       account.cache().find(account.index(), message.command().subject)->result;
   return !wanted.empty() && pass_on(account, from, message.command(), wanted);
+}
+
+// A route carries the subject that finds the reader; the one that the message was published on
+// travels behind the '@' of its reply (cluster_protocol.md section C).
+bool Delivery::hand_out(Account& account, std::string_view target, const PublishCommand& stored,
+                        const MatchResult& wanted) {
+  const auto is_leaf_import = [](const Subscription* each) { return each->session == nullptr; };
+  const bool is_near =
+      wanted.peers.empty() && wanted.services.empty() &&
+      std::none_of(wanted.plain.begin(), wanted.plain.end(), is_leaf_import) &&
+      std::all_of(wanted.queues.begin(), wanted.queues.end(), [](const QueueMatch& each) {
+        return each.remotes.empty() && each.imported.empty();
+      });
+  const MessageSource source = MessageSource::of_engine();
+  if (is_near) {
+    PublishCommand routed = stored;
+    routed.subject = target;
+    return fan_out_as(account, source, routed, stored, wanted);
+  }
+  RewrittenPublish carried(stored);
+  carried.set_subject(std::string(target));
+  if (!stored.reply.empty()) {
+    carried.set_reply(std::string(stored.reply).append("@").append(stored.subject));
+  }
+  return fan_out_as(account, source, carried.command(), stored, wanted);
+}
+
+bool Delivery::pass_on(Account& account, const MessageSource& source, const PublishCommand& publish,
+                       const MatchResult& wanted) {
+  if (source.path != nullptr && is_circling(account, source, publish.subject)) [[unlikely]] {
+    return false;
+  }
+  if (is_timed_reply(publish.reply) && source.peer != nullptr &&
+      source.kind != ConnectionKind::leaf) [[unlikely]] {
+    latency->on_remote_request(account, publish.reply, wanted);
+  }
+  const std::size_t at = stored_subject_mark(publish.reply);
+  if (at == std::string_view::npos) [[likely]] {
+    return fan_out(account, source, publish, wanted);
+  }
+  RewrittenPublish stored(publish);
+  stored.set_subject(std::string(publish.reply.substr(at + 1)));
+  stored.set_reply(std::string(publish.reply.substr(0, at)));
+  return fan_out_as(account, source, publish, stored.command(), wanted);
 }
 
 }  // namespace rubus

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "engine/routing/origin_rules.h"
 #include "engine/wire/header_read.h"
 
 namespace rubus {
@@ -37,7 +38,8 @@ bool is_shown_to_observers(const PublishCommand& publish) {
   const bool is_status = publish.has_headers && publish.header_size == publish.total_size &&
                          publish.body.starts_with("NATS/1.0 ");
   return !is_status && !publish.reply.starts_with("$JS.") &&
-         !publish.subject.starts_with("_INBOX.") && !publish.subject.starts_with("_R_.") &&
+         !is_jetstream_request(publish.subject) && !publish.subject.starts_with("_INBOX.") &&
+         !publish.subject.starts_with("_R_.") &&
          (publish.origin.kind > OriginKind::output || is_republished(publish));
 }
 

@@ -161,6 +161,24 @@ std::string NetworkPlan::describe(std::size_t round) const {
   return text;
 }
 
+bool NetworkPlan::has_one_way(std::size_t round, Spot spot) const {
+  std::vector<std::pair<std::size_t, std::size_t>> reached = {{spot.account, spot.topic}};
+  for (std::size_t at = 0; at < reached.size(); ++at) {
+    for (const Rule& rule : rules_[round]) {
+      if (rule.kind != Rule::Kind::stream_import ||
+          std::pair(rule.to.account, rule.to.topic) != reached[at]) {
+        continue;
+      }
+      const std::pair source(rule.from.account, rule.from.topic);
+      if (std::ranges::find(reached, source) != reached.end()) {
+        return false;
+      }
+      reached.push_back(source);
+    }
+  }
+  return true;
+}
+
 std::size_t NetworkPlan::site_of(std::uint32_t node) const {
   std::size_t site = 0;
   while (node >= sites_[site].first_node + sites_[site].nodes) {

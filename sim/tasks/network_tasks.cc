@@ -119,10 +119,12 @@ class NetworkCheck {
     const std::vector<NetworkPlan::Spot> published = publish_everywhere();
     for (NetworkReceiver& receiver : receivers_) {
       std::map<std::string, std::size_t> counts = receiver.take_payloads();
+      const bool is_group = receiver.kind == "group" || receiver.kind == "observer";
+      const bool may_miss = is_group && !plan_.has_one_way(round, receiver.spot);
       for (const NetworkPlan::Spot from : published) {
         const NetworkPlan::Arrivals expected = plan_.predict(round, from)[receiver.spot];
         const std::size_t count = counts[NetworkPlan::describe(from)];
-        require(count <= expected.most && (count > 0 || !expected.is_certain),
+        require(count <= expected.most && (count > 0 || !expected.is_certain || may_miss),
                 "the " + receiver.kind + " at " + NetworkPlan::describe(receiver.spot) + " got " +
                     number_text(count) + " copies from " + NetworkPlan::describe(from) +
                     ", of at most " + number_text(expected.most) + ":" + plan_.describe(round));

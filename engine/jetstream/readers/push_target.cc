@@ -3,9 +3,11 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/accounts/account_imports.h"
 #include "engine/jetstream/readers/status_block.h"
 #include "engine/routing/audience.h"
 #include "engine/routing/origin_rules.h"
+#include "engine/routing/subject.h"
 #include "engine/stream/stream_config_rules.h"
 #include "engine/text/quoted.h"
 
@@ -58,8 +60,14 @@ bool PushTarget::is_bound() {
     return false;
   }
   const MatchResult& match = subscribers();
+  // A hub's group can have a plain shadow.
+  const auto is_imported_group = [&config](const Subscription* each) {
+    return each->kind == SubscriptionKind::shadow && !has_wildcard(each->subject()) &&
+           each->shadow->original->queue() == config.deliver_group;
+  };
   return has_literal_subscriber(match, config.deliver_group) ||
-         (config.deliver_group.empty() && !match.services.empty());
+         (config.deliver_group.empty() ? !match.services.empty()
+                                       : std::ranges::any_of(match.plain, is_imported_group));
 }
 
 void PushTarget::on_delivered(std::uint64_t bytes) {
