@@ -264,6 +264,7 @@ void one_moment(TaskWorld& world) {
     race.run(mode);
     race.finish();
   }
+  world.wait(seconds(2));  // the followers finish what they apply in slices
 }
 
 // Requests wait for the store or for a leader, so they are served before any timer has run.
@@ -302,6 +303,7 @@ void expired_at_start(TaskWorld& world) {
     });
   }
   client.close();
+  world.wait(seconds(2));  // the followers finish what they apply in slices
 }
 
 // The leader applies a removal that it cannot commit, and the next leader never has it.

@@ -63,9 +63,9 @@ class References(unittest.TestCase):
                 self.assert_within(words(first_column(text)), sum(known, []), "no such directive")
 
     def test_the_metrics_are_those_in_the_code(self):
-        # rubus_origins, rubus_credit, rubus_headers and rubus_core_only are keys of INFO;
-        # rubus_sources is one of a backup, and rubus_settings one of /jsz.
-        metric = r'"(rubus_(?!(?:origins|credit|headers|core_only|sources|settings)\b)\w+)"'
+        # These are keys of INFO, CONNECT, a backup or /jsz.
+        keys = "origins|credit|headers|paths|core_only|observer|sources|settings"
+        metric = rf'"(rubus_(?!(?:{keys})\b)\w+)"'
         self.assert_same(re.findall(metric, sources("engine/**/*.cc")),
                          first_column(section("docs/metrics.md", "Rubus metrics")), "metrics.md")
 

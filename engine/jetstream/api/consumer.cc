@@ -415,68 +415,6 @@ void reset(ApiCall& call) {
   host->pump();
 }
 
-std::optional<ApiError> check_redrive(const ApiCall& call, const StreamHost& home,
-                                      const Consumer& consumer, const RedrivenMessage& message) {
-  constexpr std::size_t copies_max = 1024;
-  constexpr std::uint64_t copy_bytes_max = std::uint64_t{1} << 20U;
-  constexpr ApiErrorKind invalid{400, api_errors::bad_request.error_code, "cannot redrive: {err}"};
-  const std::uint64_t sequence = message.sequence;
-  const DeferredMessages& deferred = consumer.deferred();
-  if (feature_level(call.context) < feature::consumer_settings) {
-    return check_level_pending(call.context, feature::consumer_settings)
-        .value_or(invalid.with("it requires feature level 4 on every server"));
-  }
-  if (consumer.config().ack_policy != AckPolicy::explicit_acks) {
-    return invalid.with("the consumer's ack policy is not explicit");
-  }
-  if (!consumer.filter().matches(read_message(message.bytes).value_or(MessageView()).subject)) {
-    return invalid.with("the consumer's filter does not match the subject");
-  }
-  if (consumer.leaving().contains(sequence) || deferred.copies() >= copies_max ||
-      deferred.copy_bytes() >= copy_bytes_max) {
-    return api_errors::too_many_requests;
-  }
-  // The copy is delivered and acknowledged under that sequence.
-  if (sequence > home.stream().last_sequence() || consumer.find_pending(sequence).has_value() ||
-      deferred.contains(sequence) ||
-      (home.stream().messages().has(sequence) &&
-       (sequence >= consumer.first_unread() ||
-        home.stream().config().retention == Retention::workqueue))) {
-    return invalid.with("the consumer has not finished sequence " + number_text(sequence));
-  }
-  return check_consumer_memory(call, home, 3 * message.bytes.size());
-}
-
-// The request has the headers and payload of a dead letter.
-void redrive(ApiCall& call) {
-  StreamHost* const home = call.find_stream();
-  ConsumerHost* const host = home == nullptr ? nullptr : call.find_consumer(*home);
-  if (host == nullptr) {
-    return;
-  }
-  const std::optional<RedrivenMessage> message = read_dead_letter(call.headers, call.body);
-  if (!message.has_value()) {
-    call.refuse(ApiErrorKind{400, api_errors::bad_request.error_code,
-                             "cannot redrive: the headers are not those of a dead letter"});
-    return;
-  }
-  const Consumer& consumer = host->state();
-  const bool is_duplicate = consumer.deferred().find_copy(message->sequence) != nullptr &&
-                            !consumer.leaving().contains(message->sequence);
-  if (!is_duplicate) {
-    if (call.refuses(check_redrive(call, *home, consumer, *message))) {
-      return;
-    }
-    home->log().charge_consumer(3 * message->bytes.size());
-    host->redrive(message->sequence, message->bytes);
-  }
-  call.answer(home, [is_duplicate](JsonWriter& json) {
-    json.truth("success", true);
-    json.truth_if_set("duplicate", is_duplicate);
-  });
-  host->pump();
-}
-
 void unpin(ApiCall& call) {
   StreamHost* const home = call.find_stream();
   std::string group;
@@ -505,7 +443,7 @@ void unpin(ApiCall& call) {
 
 constexpr std::string_view no_page = R"(,"total":0,"offset":0,"limit":0,"consumers":[])";
 
-constexpr std::array<ApiEndpoint, 12> endpoints = {{
+constexpr std::array<ApiEndpoint, 11> endpoints = {{
     {"CONSUMER.DURABLE.CREATE.*.*", "consumer_create", "", create_durable},
     {"CONSUMER.CREATE.*", "consumer_create", "", create_nameless},
     {"CONSUMER.CREATE.*.*", "consumer_create", "", create_named},
@@ -515,7 +453,6 @@ constexpr std::array<ApiEndpoint, 12> endpoints = {{
     {"CONSUMER.INFO.*.*", "consumer_info", "", info},
     {"CONSUMER.DELETE.*.*", "consumer_delete", "", remove},
     {"CONSUMER.RESET.*.*", "consumer_reset", R"(,"reset_seq":0)", reset},
-    {"CONSUMER.REDRIVE.*.*", "consumer_redrive", "", redrive},
     {"CONSUMER.UNPIN.*.*", "consumer_unpin", "", unpin},
     {"CONSUMER.PAUSE.*.*", "consumer_pause",
      R"(,"paused":false,"pause_until":"0001-01-01T00:00:00Z")", pause},

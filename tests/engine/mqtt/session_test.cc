@@ -90,10 +90,10 @@ TEST(MqttSession, input_waits_for_a_slow_password_check) {
   }
 }
 
-TEST(MqttSession, an_open_server_waits_ten_seconds_for_connect) {
+TEST(MqttSession, an_open_server_waits_thirty_seconds_for_connect) {
   Broker broker;
   const int client = broker.open_peer(ConnectionKind::mqtt, {});
-  broker.advance(seconds(9));
+  broker.advance(seconds(29));
   EXPECT_FALSE(broker.is_closed(client));
   broker.advance(seconds(1));
   EXPECT_TRUE(broker.is_closed(client));

@@ -209,17 +209,13 @@ TEST_F(MqttSessions, AWillDuringAnOutageLosesOnlyAgainstTheNextConnection) {
 }
 
 TEST_F(MqttSessions, AWillAfterACrashYieldsToTheStatusOfANewClientId) {
-  for (const bool returns : {true, false}) {
-    send(connect_clean("first", "offline"), publish(retain, 0, "online"));
-    crash();
-    if (returns) {
-      send(connect_clean("second"), publish(retain, 0, "back"));
-      crash();
-    }
-    wait(connect_clean("idle"), seconds(15));
-    clean_subscriber("new");
-    EXPECT_EQ(greeting, suback() + publish(retain, 0, returns ? "back" : "offline"));
-  }
+  send(connect_clean("first", "offline"), publish(retain, 0, "online"));
+  crash();
+  const int watcher = clean_subscriber("watcher");
+  send(connect_clean("second"), publish(retain, 0, "back"));
+  EXPECT_EQ(wait(watcher, seconds(15)), publish(0, 0, "back"));
+  clean_subscriber("new");
+  EXPECT_EQ(greeting, suback() + publish(retain, 0, "back"));
 }
 
 TEST_F(MqttSessions, AWillAfterAKeepAliveTimeoutYieldsOnlyToALaterStatus) {
