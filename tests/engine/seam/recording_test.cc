@@ -100,7 +100,7 @@ TEST(Recording, another_version_is_named) {
   RecordingReader reader(file);
   RecordingHeader header;
   EXPECT_FALSE(reader.read_header(header));
-  EXPECT_EQ(reader.why(), "recording version 9 is not supported: this build reads 2 to 6");
+  EXPECT_EQ(reader.why(), "recording version 9 is not supported: this build reads 2 to 7");
 }
 
 }  // namespace
