@@ -8,10 +8,10 @@
 #include "engine/base/visit.h"
 #include "engine/connections/account_updates.h"
 #include "engine/connections/connection_limits.h"
+#include "engine/delivery/route_backlog.h"
 #include "engine/jetstream/host/publish_trace.h"
 #include "engine/jetstream/replication/replication.h"
 #include "engine/observer/observer.h"
-#include "engine/peer/route_backlog.h"
 #include "engine/system/server_json.h"
 #include "engine/tracer.h"
 

@@ -104,6 +104,7 @@ FindingLevel extension_level(bool has_jetstream, const std::string& domain) {
 std::vector<Finding> check_config(const std::string& file) {
   const ConfigOutcome outcome = configure({{"c", file}}, world_config_source());
   std::vector<Finding> findings;
+  findings.reserve(outcome.errors.size());
   for (const std::string& error : outcome.errors) {
     findings.push_back({FindingLevel::wrong, "file", error});
   }

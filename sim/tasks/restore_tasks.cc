@@ -64,7 +64,7 @@ class Jobs {
     }
     while (!in_hand_.empty() && !one_in(world_, 3)) {
       const auto at = in_hand_.begin() + draw(world_, in_hand_.size());
-      const Frame job = *at;
+      const Frame job = std::move(*at);
       in_hand_.erase(at);
       const std::int64_t choice = draw(world_, 8);
       if (choice < 2) {

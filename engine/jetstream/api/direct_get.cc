@@ -37,7 +37,7 @@ class DirectGet : public std::enable_shared_from_this<DirectGet> {
 
   void begin(StreamHost& home) {
     context_.work += search_.work(home.stream().messages());
-    const auto step = [self = shared_from_this(), &home] { return self->try_select(home); };
+    const auto step = [self = weak_from_this().lock(), &home] { return self->try_select(home); };
     if ((home.is_busy() || home.replica().has_overdue_messages() || !step()) &&
         !home.wait_for_index(step, memory_bytes())) {
       say("503");
@@ -156,8 +156,8 @@ class DirectGet : public std::enable_shared_from_this<DirectGet> {
     }
     const std::uint64_t ticket =
         home.leads() && !home.log().hears_quorum() ? replica.replies().request_read_index() : 0;
-    const auto step = [self = shared_from_this(), &home, index, ticket, term = home.log().term(),
-                       until = context_.step.now + confirmation_timeout] {
+    const auto step = [self = weak_from_this().lock(), &home, index, ticket,
+                       term = home.log().term(), until = context_.step.now + confirmation_timeout] {
       const bool is_deposed = ticket != 0 && !(home.log().is_leader() && home.log().term() == term);
       if (!is_deposed && home.log().durable() >= index &&
           home.replica().replies().granted_read_index() >= ticket) {
@@ -190,7 +190,7 @@ class DirectGet : public std::enable_shared_from_this<DirectGet> {
   // ------------------------------------------------------------------------------
 
   void read_when_ready(StreamHost& home) {
-    const auto step = [self = shared_from_this(), &home] { return self->try_read(home); };
+    const auto step = [self = weak_from_this().lock(), &home] { return self->try_read(home); };
     if (!step() && !home.replica().replies().add_get(step, memory_bytes())) {
       end_early();
     }
@@ -229,7 +229,7 @@ class DirectGet : public std::enable_shared_from_this<DirectGet> {
     context_.work += sent_ > 0 ? 0 : 1 + (is_batch() ? piece_bytes : size_bound_) / bytes_per_work;
     context_.read(
         home.log_id(), next_, pin_.sequences().last(), is_batch() ? piece_bytes : 1,
-        [self = shared_from_this()](MessagesRead& piece) { self->on_read(piece); },
+        [self = weak_from_this().lock()](MessagesRead& piece) { self->on_read(piece); },
         std::max(size_bound_, home.stream().messages().size_bound(next_)));
   }
 

@@ -236,7 +236,7 @@ class MessageGet : public std::enable_shared_from_this<MessageGet> {
 
   void begin(ApiCall& call, StreamHost& home) {
     call.context.work += search_.work(home.stream().messages());
-    call.continue_with(home, [self = shared_from_this()](ApiCall& now, StreamHost& host) {
+    call.continue_with(home, [self = weak_from_this().lock()](ApiCall& now, StreamHost& host) {
       const std::optional<std::uint64_t> sequence = self->search_.find(host.stream().messages());
       if (sequence == 0) {
         now.refuse(api_errors::no_message_found);
@@ -257,7 +257,7 @@ class MessageGet : public std::enable_shared_from_this<MessageGet> {
     pin_.hold(sequence);
     call.context.read(
         home.log_id(), sequence, sequence, 1,
-        [self = shared_from_this(), &context = call.context, &table = call.table,
+        [self = weak_from_this().lock(), &context = call.context, &table = call.table,
          &streams = call.streams, endpoint = *call.endpoint, reply = std::string(call.reply),
          number = home.number()](MessagesRead& result) {
           StreamHost* const host = table.find(number);
