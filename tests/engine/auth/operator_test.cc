@@ -92,7 +92,7 @@ TEST(OperatorMode, the_jobs_of_abandoned_logins_are_bounded) {
     shard.hang_up(client);
     client = shard.begin_login(1, padding);
   }
-  EXPECT_EQ(shard.take(client), violation);
+  EXPECT_EQ(shard.take(client), "-ERR 'Authentication Timeout'\r\n");
   EXPECT_EQ(shard.send(established, "PING\r\n"), "PONG\r\n");
   while (shard.finish_job(true)) {
   }
