@@ -179,7 +179,11 @@ void LeafSession::join() {
   link_.send("LS+ " + table_.loop_subject(*link_.account) + "\r\n");
   link_.wire.arm_ping(std::min(context_.step.options->leaf.ping_interval, first_ping_max));
   table_.on_joined(*this);
-  context_.tell_connected(record(nullptr).connection);
+  if (is_dialed()) {
+    context_.tell_connected(record(nullptr).connection);
+  } else {
+    context_.tell_counted(link_.account->name());
+  }
 }
 
 // A connection keeps its account and rights until the configuration no longer has them.

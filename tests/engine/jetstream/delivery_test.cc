@@ -30,7 +30,7 @@ class Deliveries : public testing::Test {
     fill(messages);
   }
   std::string pull(std::string_view body = R"({"batch":100,"no_wait":true})",
-                   std::string_view inbox = "inbox.p") {
+                   std::string_view inbox = "push") {
     return stage->publish("$JS.API.CONSUMER.MSG.NEXT.S.C", inbox, body);
   }
   std::string ack(int sequence, std::string_view word = "+ACK") {
@@ -150,8 +150,8 @@ TEST_F(Deliveries, a_new_filter_releases_messages_of_an_interest_stream) {
 TEST_F(Deliveries, a_new_deliver_subject_gets_the_pending_messages) {
   stage->send("SUB old 2\r\n");
   set_up(2, R"("deliver_subject":"old")");
-  stage->send("UNSUB 2\r\n");
-  EXPECT_EQ(messages_in(configure(R"("deliver_subject":"inbox.new")")), 2U);
+  stage->send("UNSUB 2\r\nSUB new 3\r\n");
+  EXPECT_EQ(messages_in(configure(R"("deliver_subject":"new")")), 2U);
 }
 
 TEST_F(Deliveries, inactivity_starts_at_the_last_ack_or_deadline) {
@@ -236,22 +236,25 @@ TEST_F(Deliveries, the_lowest_priority_number_is_served_first) {
 }
 
 TEST_F(Deliveries, a_rate_limit_allows_one_burst_and_can_be_lifted) {
+  stage->send("SUB push 2\r\n");
   stage->add_stream("S", R"(,"max_msg_size":2100)");
   fill(20, 960);  // about 1,000 bytes with the subjects
-  EXPECT_EQ(messages_in(configure(R"("deliver_subject":"inbox.p","rate_limit_bps":8000)")), 2U);
+  EXPECT_EQ(messages_in(configure(R"("deliver_subject":"push","rate_limit_bps":8000)")), 2U);
   EXPECT_EQ(messages_in(stage.wait(milliseconds(5500))), 5U);
-  EXPECT_EQ(messages_in(configure(R"("deliver_subject":"inbox.p")")), 13U);
+  EXPECT_EQ(messages_in(configure(R"("deliver_subject":"push")")), 13U);
 }
 
 TEST_F(Deliveries, original_replay_does_not_delay_live_messages) {
-  set_up(1, R"("deliver_subject":"inbox.p","replay_policy":"original")");
+  stage->send("SUB push 2\r\n");
+  set_up(1, R"("deliver_subject":"push","replay_policy":"original")");
   stage.wait(seconds(20));
   EXPECT_EQ(messages_in(stage->ask("S.a", "x")), 1U);
 }
 
 TEST_F(Deliveries, a_work_queue_keeps_a_message_until_its_source_has_it) {
+  stage->send("SUB push 2\r\n");
   set_up(1, R"("max_deliver":5)", R"(,"retention":"workqueue","max_consumers":1)");
-  EXPECT_TRUE(has(create("M", R"("direct":true,"sourcing":true,"deliver_subject":"inbox.m")"),
+  EXPECT_TRUE(has(create("M", R"("direct":true,"sourcing":true,"deliver_subject":"push")"),
                   R"("ack_policy":"flow_control")"));
   pull();
   ack(1);
