@@ -30,7 +30,7 @@ class Deliveries : public testing::Test {
     fill(messages);
   }
   std::string pull(std::string_view body = R"({"batch":100,"no_wait":true})",
-                   std::string_view inbox = "push") {
+                   std::string_view inbox = "inbox.p") {
     return stage->publish("$JS.API.CONSUMER.MSG.NEXT.S.C", inbox, body);
   }
   std::string ack(int sequence, std::string_view word = "+ACK") {

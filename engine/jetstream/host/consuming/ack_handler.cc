@@ -67,7 +67,7 @@ bool AckHandler::is_for_another_message(const AckSubject& subject) const {
 
 bool AckHandler::on_ack(const AckSubject& subject, const Ack& ack) {
   if (is_for_another_message(subject)) {
-    return false;
+    return true;  // answered like a repeated ack
   }
   const std::uint64_t sequence = *subject.sequence;
   const PendingMessages& pending = consumer_.pending();
