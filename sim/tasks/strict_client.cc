@@ -26,13 +26,13 @@ StrictClient::StrictClient(TaskWorld& world, Node& node, std::string stream, Dur
       api_(world.knobs().leaf != 0 ? "$JS.hub.API." : "$JS.API."),
       wait_max_(wait_max),
       expects_crash_(expects_crash),
-      connection_(world.stage(), node, name_, name_ + ".>"),
+      connection_(world.stage(), node, name_, name_ + ".>,push." + name_),
       subscriber_(world.stage(), node, name_ + "'s subscriber", stream_ + ".>") {
   create_consumer("pull", R"("ack_policy":"explicit","ack_wait":)" +
                               number_text(expects_crash ? 1'000'000'000U : 60'000'000'000U));
   create_consumer("late", R"("ack_policy":"none")");
   if (!expects_crash) {
-    create_consumer("push", R"("ack_policy":"none","deliver_subject":")" + name_ + R"(.push")");
+    create_consumer("push", R"("ack_policy":"none","deliver_subject":"push.)" + name_ + "\"");
   }
   connection_.publish(api_ + "CONSUMER.MSG.NEXT." + stream_ + ".late" + name_, name_ + ".late", {});
   pull();

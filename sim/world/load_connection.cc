@@ -27,7 +27,11 @@ LoadConnection::LoadConnection(Stage& stage, Node& node, std::string name, std::
       name_(std::move(name)) {
   unsent_ = R"(CONNECT {"verbose":false,"headers":true,"no_responders":true)";
   unsent_.append(user.empty() ? "}" : R"(,"user":")" + user + R"(","pass":")" + user + R"("})");
-  unsent_.append("\r\nSUB ").append(subject).append(" 1\r\n");
+  const std::size_t comma = subject.find(',');
+  unsent_.append("\r\nSUB ").append(subject.substr(0, comma)).append(" 1\r\n");
+  if (comma != std::string_view::npos) {
+    unsent_.append("SUB ").append(subject.substr(comma + 1)).append(" 2\r\n");
+  }
   flush();
 }
 
