@@ -16,7 +16,7 @@ Wire& connect_workload(Stage& stage, Node& node, ConnectionKind kind);
 
 class LoadConnection {
  public:
-  // Connects and subscribes to `subject`. `name` identifies the connection in violations.
+  // Subscribes to `subject`, or to two with a comma between. `name` identifies it in violations.
   // A `user` logs in with its name as the password.
   LoadConnection(Stage& stage, Node& node, std::string name, std::string_view subject,
                  const std::string& user = {});
