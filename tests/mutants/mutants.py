@@ -275,7 +275,7 @@ def main():
     parser.add_argument("--check", action="store_true")
     parser.add_argument("--seconds", type=int, default=120, help="of processor time, each search")
     parser.add_argument("--report", help="a file for the table")
-    options = parser.parse_args()
+    options = parser.parse_intermixed_args()
     mutants = read_mutants()
     wrong = misfits(mutants)
     if wrong:
