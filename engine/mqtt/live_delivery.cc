@@ -5,21 +5,10 @@
 
 #include "engine/mqtt/message_headers.h"
 #include "engine/mqtt/session.h"
+#include "engine/routing/audience.h"
 #include "engine/routing/subject.h"
-#include "engine/wire/header_read.h"
 
 namespace rubus::mqtt {
-
-namespace {
-
-// A batched direct get has the first header too.
-bool is_republished(const PublishCommand& publish) {
-  const std::string_view headers = publish.body.substr(0, publish.header_size);
-  return !header_value(headers, "Nats-Last-Sequence").empty() &&
-         header_value(headers, "Nats-Num-Pending").empty();
-}
-
-}  // namespace
 
 bool LiveDelivery::is_for_others(const Filter& filter, const PublishCommand& publish) const {
   // A consumer's delivery shows the subject of the stored message, not the one that matched.
