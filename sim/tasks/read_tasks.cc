@@ -11,6 +11,7 @@
 #include "sim/model/bucket_history.h"
 #include "sim/tasks/task.h"
 #include "sim/world/load_connection.h"
+#include "sim/world/replicas.h"
 
 namespace rubus::sim {
 namespace {
@@ -244,6 +245,14 @@ class Race {
   LoadConnection watcher_;
 };
 
+// Replicas are compared at their last entry, but a follower applies an entry only when it hears of
+// the commit. A task that ends right after a write must wait for that.
+void wait_for_followers(TaskWorld& world) {
+  world.wait(milliseconds(50));  // the last entries are still on their way
+  world.eventually(seconds(1), "a follower does not reach its leader's state",
+                   [&world] { return compare_replicas(world.nodes(), true).empty(); });
+}
+
 // Large values make an answer take several reads, and a long history fills several index pages.
 void one_moment(TaskWorld& world) {
   const bool has_history = one_in(world, 2);
@@ -264,7 +273,7 @@ void one_moment(TaskWorld& world) {
     race.run(mode);
     race.finish();
   }
-  world.wait(seconds(2));  // the followers finish what they apply in slices
+  wait_for_followers(world);
 }
 
 // Requests wait for the store or for a leader, so they are served before any timer has run.
@@ -303,7 +312,7 @@ void expired_at_start(TaskWorld& world) {
     });
   }
   client.close();
-  world.wait(seconds(2));  // the followers finish what they apply in slices
+  wait_for_followers(world);
 }
 
 // The leader applies a removal that it cannot commit, and the next leader never has it.
