@@ -96,6 +96,30 @@ std::optional<MappingOptions> read_mapping(const Field& field, const std::string
                                                        : std::nullopt;
 }
 
+// Why an account cannot have this default domain; empty if it can.
+std::string_view default_domain_obstacle(const Options& options, const std::string& name,
+                                         const std::string& domain) {
+  if (options.authorization.operators.is_enabled()) {
+    return "in operator mode, the account's JWT holds its mappings";
+  }
+  if (!is_valid_literal(domain) || domain.find_first_of(".{$") != std::string::npos) {
+    return "it needs the name of a domain";
+  }
+  if (options.jetstream.enabled && domain == options.jetstream.domain) {
+    return "that is this server's own domain";
+  }
+  const auto found = std::ranges::find(options.accounts, name, &AccountOptions::name);
+  if (name == options.system_account || (name != "$G" && found == options.accounts.end())) {
+    return "the account is not configured, or is the system account";
+  }
+  const auto is_named = [&options](const AccountOptions& each) {
+    return each.name != "$G" && each.name != options.system_account;
+  };
+  const bool has_jetstream = name == "$G" ? std::ranges::none_of(options.accounts, is_named)
+                                          : found->jetstream.has_value();
+  return options.jetstream.enabled && has_jetstream ? "the account has its own JetStream here" : "";
+}
+
 }  // namespace
 
 std::vector<MappingOptions> read_mapping_list(const Field& field) {
@@ -123,6 +147,33 @@ void read_mappings(ConfigReading& reading, const Field& field) {
   global.mappings = read_mapping_list(field);
   if (!global.mappings.empty()) {
     reading.accounts.push_back(std::move(global));
+  }
+}
+
+void settle_default_domains(ConfigReading& reading, ConfigReport& report) {
+  if (reading.default_domains == nullptr) {
+    return;
+  }
+  std::vector<AccountOptions>& accounts = reading.config.engine.accounts;
+  for (const ConfigEntry& entry : reading.default_domains->entries) {
+    const std::string& domain = entry.value.text;
+    const std::string_view reason =
+        default_domain_obstacle(reading.config.engine, entry.key, domain);
+    if (!reason.empty()) {
+      report.remark(entry.value.place, "default_js_domain",
+                    "is ignored for " + go_quote(entry.key) + ": " + std::string(reason));
+      continue;
+    }
+    auto account = std::ranges::lower_bound(accounts, entry.key, {}, &AccountOptions::name);
+    if (account == accounts.end() || account->name != entry.key) {
+      account = accounts.emplace(account);
+      account->name = entry.key;
+    }
+    const std::string prefix = "$JS." + domain + ".API.";
+    account->mappings.push_back({"$JS.API.>", {{prefix + ">", 100, {}}}});
+    for (const char* const bucket : {"$KV.>", "$OBJ.>"}) {
+      account->mappings.push_back({bucket, {{prefix + bucket, 100, {}}}});
+    }
   }
 }
 

@@ -166,7 +166,7 @@ void read_write_timeout(ConfigReading& reading, const Field& field) {
   }
 }
 
-void check_js_domains(const Field& field) {
+void read_default_domains(ConfigReading& reading, const Field& field) {
   if (field.value.kind != ConfigKind::map) {
     return field.error("error default_js_domain config: unsupported type " +
                        std::string(go_type_name(field.value.kind)));
@@ -176,7 +176,7 @@ void check_js_domains(const Field& field) {
       field.report.wrong_type(entry.value, ConfigKind::text);
     }
   }
-  field.remark("is ignored: clients name the domain themselves");
+  reading.default_domains = &field.value;
 }
 
 void read_server_name(ConfigReading& reading, const Field& field) {
@@ -341,7 +341,7 @@ constexpr Directive<ConfigReading> top_table[] = {
     {"prometheus", read_prometheus},
     {"jetstream", read_jetstream},
     {"store_dir storedir", [](Reading& r, const Field& f) { read_store_dir(r.config, f); }},
-    {"default_js_domain", [](Reading&, const Field& f) { check_js_domains(f); }},
+    {"default_js_domain", read_default_domains},
     {"feature_flags", read_feature_flags},
     {"websocket ws", read_websocket},
     {"mqtt", read_mqtt},
@@ -418,6 +418,7 @@ ConfigOutcome read_tree(const ConfigTree& tree, const std::string& path, const S
   }
   settle_operator_mode(reading, report);
   settle_anonymous_access(reading, report);
+  settle_default_domains(reading, report);
   check_callout_names(reading.config.engine, report);
   outcome.config = std::move(reading.config);
   outcome.errors = report.errors();

@@ -41,6 +41,7 @@ struct ConfigReading {
   bool system_account_named = false;
   bool has_authorization_block = false;
   std::optional<ConfigPlace> ignore_unknown_credentials_place;
+  const ConfigValue* default_domains = nullptr;  // of default_js_domain
 };
 
 // ---- authorization ------------------------------------------------------------------------------
@@ -100,6 +101,8 @@ void read_accounts(ConfigReading& reading, const Field& field);
 void read_tls(ConfigReading& reading, const Field& field);
 void check_tls(Checked&, const Field& field);
 void read_mappings(ConfigReading& reading, const Field& field);
+// Turns default_js_domain into mappings, once the accounts are known.
+void settle_default_domains(ConfigReading& reading, ConfigReport& report);
 void read_cluster(ConfigReading& reading, const Field& field);
 void read_gateway(ConfigReading&, const Field& field);
 void read_leafnodes(ConfigReading& reading, const Field& field);
