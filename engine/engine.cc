@@ -9,6 +9,7 @@
 #include "engine/connections/account_updates.h"
 #include "engine/connections/connection_limits.h"
 #include "engine/delivery/route_backlog.h"
+#include "engine/jetstream/api/lowered_limits.h"
 #include "engine/jetstream/host/publish_trace.h"
 #include "engine/jetstream/replication/replication.h"
 #include "engine/observer/observer.h"
@@ -438,6 +439,10 @@ void Engine::on(const JobDone& done) {
       peer.on_job_done(done.accepted);
     }
   });
+}
+
+std::optional<std::string> Engine::reload_refusal(const Options& fresh) const {
+  return find_exceeded_limit(jetstream_.context(), jetstream_.streams(), fresh);
 }
 
 void Engine::on(const OptionsChanged& changed) {

@@ -112,6 +112,9 @@ std::optional<std::string> ServerProcess::take(const ConfigOutcome& outcome) {
   if (auto refusal = reload_refusal(config_, outcome.config)) {
     return refusal;
   }
+  if (auto refusal = shards_.reload_refusal(outcome.config.engine)) {
+    return refusal;
+  }
   return apply(outcome.config);
 }
 

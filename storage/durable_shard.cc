@@ -144,6 +144,10 @@ void DurableShard::describe(std::string& text) const {
   }
 }
 
+std::optional<std::string> DurableShard::reload_refusal(const Options& fresh) const {
+  return engine_->reload_refusal(fresh);
+}
+
 const ReachedMarks& DurableShard::reached() const { return engine_->reached(); }
 
 }  // namespace rubus

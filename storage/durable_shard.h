@@ -12,6 +12,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -44,6 +45,8 @@ class DurableShard {
 
   BlockPool& blocks() { return blocks_; }
   bool is_memory_short() const;
+  // Why the streams that exist rule out a reload with these options.
+  std::optional<std::string> reload_refusal(const Options& fresh) const;
 
   // Hash of all state that can influence a later decision.
   std::uint64_t digest() const;

@@ -280,6 +280,11 @@ ShardLoop* ShardGroup::first_loop() const {
   return shards_.empty() ? nullptr : shards_.front()->loop.get();
 }
 
+std::optional<std::string> ShardGroup::reload_refusal(const Options& options) const {
+  const ShardLoop* const first = first_loop();
+  return first == nullptr ? std::nullopt : first->shard().reload_refusal(options);
+}
+
 void ShardGroup::adopt_client(int descriptor, const Address& remote,
                               const std::shared_ptr<Negotiated>& negotiated) {
   SocketUnderWay socket(descriptor);

@@ -69,6 +69,8 @@ class ShardGroup {
 
   const ServerSecrets& secrets() const { return secrets_; }
   void set_tls(const TlsContexts& tls);
+  // Asks the first shard, which has the streams and runs on the main thread.
+  std::optional<std::string> reload_refusal(const Options& options) const;
   void set_options(const Options& options);
   void tell_all(const Input& input);
   // From any thread.

@@ -2,7 +2,9 @@
 
 import json
 import os
+import pathlib
 import shutil
+import signal
 
 from cluster_case import main, sp
 from streams_test import StreamCase
@@ -42,6 +44,41 @@ class Limits(StreamCase):
                 self.assertEqual(answer.get("error", {}).get("description"),
                                  "change to limits violates consumers: C" if is_refused else None)
 
+    def test_max_consumers_cannot_fall_below_their_number_wherever_the_stream_is(self):
+        client = self.stream_mesh(top='server_tags: ["nNUMBER"]')[0].connect()
+        for number in range(3):
+            name = f"S{number}"
+            config = self.create(client, name, 1, placement={"tags": [f"n{number}"]})["config"]
+            for consumer in "CD":
+                self.add_consumer(client, name, 10, consumer)
+            for limit, code in (1, 10069), (2, None), (1, 10069), (-1, None):
+                answer = self.ask(client, f"STREAM.UPDATE.{name}",
+                                  json.dumps(config | {"max_consumers": limit}))
+                self.assertEqual(answer.get("error", {}).get("err_code"), code)
+
+    def test_a_reload_cannot_lower_an_accounts_limits_below_what_exists(self):
+        node = self.stream_mesh(top="""no_auth_user: home
+            accounts { HOME { users: [{user: home, password: x}], jetstream: {} } }""")[0]
+        client, file = node.connect(), pathlib.Path(node.file)
+        self.create(client, "T", 1, storage="memory")
+        self.create(client, "S", max_bytes=2000)
+        for consumer in "CD":
+            self.add_consumer(client, "S", 10, consumer)
+        sp.wait_until(lambda: node.server.get_json("/jsz")["consumers"] == 2, "both consumers")
+        text = file.read_text()
+
+        def reload(limits):
+            file.write_text(text.replace("jetstream: {}", f"jetstream: {{{limits}}}"))
+            position = node.server.mark()
+            node.server.signal(signal.SIGHUP)
+            return node.server.wait_for("Reloaded server|Failed to reload.*", after=position)[0]
+
+        for limit in ("max_streams: 1", "max_consumers: 1", "max_ack_pending: 9",
+                      "disk_max_stream_bytes: 1999", "max_bytes_required: true"):
+            self.assertRegex(reload(limit), "cannot lower .*" + limit.partition(":")[0])
+        self.assertIn("Reloaded", reload("max_streams: 2, max_consumers: 2, max_ack_pending: 10, "
+                                         "disk_max_stream_bytes: 2000, max_file: 1"))
+
     def test_a_consumer_that_the_check_missed_is_lowered(self):
         nodes = self.stream_mesh()
         meta = self.meta_leader()
@@ -74,9 +111,10 @@ class Limits(StreamCase):
         info = self.ask(client, "STREAM.INFO.S", until=lambda answer: "config" in answer)
         self.assertEqual(info["config"]["max_msgs"], -1)
 
-    def add_consumer(self, client, stream, max_ack_pending):
-        config = {"durable_name": "C", "ack_policy": "explicit", "max_ack_pending": max_ack_pending}
-        self.ask(client, f"CONSUMER.CREATE.{stream}.C",
+    def add_consumer(self, client, stream, max_ack_pending, name="C"):
+        config = {"name": name, "durable_name": name, "ack_policy": "explicit",
+                  "max_ack_pending": max_ack_pending}
+        self.ask(client, f"CONSUMER.CREATE.{stream}.{name}",
                  json.dumps({"stream_name": stream, "config": config}),
                  until=lambda answer: "config" in answer)
 

@@ -54,13 +54,11 @@ def position_was_ignored(c):
             c.our_fields.get(f"{consumer}.ack_floor.stream_seq", first) < first - 1)
 
 
-def was_dropped_for_limit(c):
-    """nats-server lacks a stream or consumer, and the reloaded limits could be the cause."""
-    limits = c.history.sequence.limits[1]
-    if 10059 in c.their_fields.values():
-        return any(name.endswith("max_stream_bytes") for name in limits)
-    return "max_ack_pending" in limits and (
-        10014 in c.their_fields.values() or ".consumers." in c.path)
+def exceeds_max_consumers(c):
+    """nats-server's reply to an update shows more consumers than the new limit."""
+    limit = c.their_fields.get(f"{c.message}config.max_consumers", -1)
+    return c.sent(r"API\.STREAM\.UPDATE") and (
+        0 < limit < c.their_fields.get(f"{c.message}state.consumer_count", 0))
 
 
 def with_resets(c):
@@ -276,11 +274,8 @@ STREAMS_DIVERGE = [Deliberate(*each, diverges=EVERYTHING) for each in [
      lambda c: not c.their_fields and c.is_cluster() and c.was_refused(10070)),
     ("A wrong `Nats-Expected-Last-Msg-Id` affects only its message", r"\.duplicate$", True,
      lambda c: c.is_cluster() and c.was_refused(10070) and 10071 in c.their_fields.values()),
-    ("A restart keeps what exceeds a lowered limit", INFO, modelled,
-     lambda c: c.theirs is None and c.after("'reload'", "'restart'") and was_dropped_for_limit(c)),
-    ("A restart keeps what exceeds a lowered limit", ERROR, 10148,
-     lambda c: c.theirs is None and c.sent(r"CONSUMER\.CREATE") and
-     c.after("'reload'", "'restart'") and "max_ack_pending" in c.history.sequence.limits[1]),
+    ("`max_consumers` cannot fall below the number of consumers", ERROR, 10069,
+     lambda c: c.theirs is None and exceeds_max_consumers(c)),
     ("A restart keeps messages below an updated `first_seq`", r"^reply.*\.status$", modelled,
      lambda c: c.theirs == "404 No Results" and
      c.after(r'STREAM\.UPDATE.*"first_seq":[1-9]', "'restart'")),
@@ -307,9 +302,6 @@ STREAMS_DIVERGE = [Deliberate(*each, diverges=EVERYTHING) for each in [
      lambda c: 10014 if c.sent(r"API\.CONSUMER\.INFO") else 10100,
      lambda c: c.theirs is None and c.is_cluster() and c.was_refused(10100) and
      c.sent(r"API\.CONSUMER\.(INFO|CREATE)")),
-    ("Creating an existing stream again ignores `max_streams`", INFO, modelled,
-     lambda c: has_error(c, 10027) and c.after("'reload'") and c.sent(r"API\.STREAM\.CREATE\.") and
-     not c.sent(r"STREAM\.CREATED")),
     ("A cumulative ack covers earlier dead letters", STATE, modelled,
      lambda c: c.after('"interest"') and
      c.after('"ack_policy":"all"', "MAX_DELIVERIES", "acknowledge")),

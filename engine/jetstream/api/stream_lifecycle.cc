@@ -212,16 +212,25 @@ StreamRules update_rules(const ApiCall& call, const StreamRequest& request) {
 }
 
 // False if a consumer exceeds the new limits, or if the stream's leader is being asked.
-bool consumers_fit(ApiCall& call, GroupId group, const ConsumerLimits& limits) {
+bool consumers_fit(ApiCall& call, const StreamWanted& current, const StreamConfig& wanted) {
   constexpr ApiErrorKind violated{500, 10069, "change to limits violates consumers: {err}"};
+  const std::int64_t before = current.config.max_consumers;
+  const std::int64_t count_max =
+      before <= 0 || wanted.max_consumers < before ? wanted.max_consumers : 0;
+  const ConsumerLimits& limits = wanted.consumer_limits;
+  if (count_max <= 0 && limits == current.config.consumer_limits) {
+    return true;
+  }
   const StreamHost* const host = call.streams.find(call.name(0));
   const auto& ask = call.context.metadata->ask_consumers_exceeding;
   if (!call.consumers_exceeding.has_value() && ask != nullptr &&
-      (host == nullptr || !host->leads()) && ask(group, limits, call.retry_with_consumers())) {
+      (host == nullptr || !host->leads()) &&
+      ask(current.group, limits, count_max, call.retry_with_consumers())) {
     return false;
   }
   const std::string names = call.consumers_exceeding.value_or(
-      host == nullptr ? std::string() : names_exceeding(host->state().consumers(), limits));
+      host == nullptr ? std::string()
+                      : names_exceeding(host->state().consumers(), limits, count_max));
   if (!names.empty()) {
     call.refuse(violated.with(names));
   }
@@ -247,8 +256,7 @@ void update_stream(ApiCall& call) {
   if (!wanted.has_value() || call.refuses(check_mqtt_state(&wanted->config, request.config)) ||
       call.refuses(check_update(wanted->config, request.config)) ||
       call.refuses(check_online(*metadata, wanted->group)) ||
-      (request.config.consumer_limits != wanted->config.consumer_limits &&
-       !consumers_fit(call, wanted->group, request.config.consumer_limits)) ||
+      !consumers_fit(call, *wanted, request.config) ||
       call.refuses(
           resolve_settings(call.context, wanted->account, &wanted->config, request.config))) {
     return;

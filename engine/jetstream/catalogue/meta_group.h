@@ -69,7 +69,8 @@ class MetaGroup {
   // Asks the leader of a stream which of its consumers exceed the limits. `then` gets their names
   // in a later step, or none if no answer comes. False: nobody was asked. Set in a cluster.
   using Then = std::function<void(std::string_view names)>;
-  std::function<bool(GroupId, const ConsumerLimits&, Then)> ask_consumers_exceeding;
+  std::function<bool(GroupId, const ConsumerLimits&, std::int64_t count_max, Then)>
+      ask_consumers_exceeding;
 
  private:
   const JetStreamContext& context_;

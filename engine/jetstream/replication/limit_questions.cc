@@ -15,20 +15,22 @@ LimitQuestions::LimitQuestions(JetStreamContext& context, MetaGroup& metadata,
                                const StreamTable& streams, MemberLinks& links)
     : context_(context), streams_(streams), links_(links) {
   metadata.ask_consumers_exceeding = [this](GroupId group, const ConsumerLimits& limits,
-                                            MetaGroup::Then then) {
-    return ask(group, limits, std::move(then));
+                                            std::int64_t count_max, MetaGroup::Then then) {
+    return ask(group, limits, count_max, std::move(then));
   };
 }
 
-bool LimitQuestions::ask(GroupId group, const ConsumerLimits& limits, MetaGroup::Then then) {
+bool LimitQuestions::ask(GroupId group, const ConsumerLimits& limits, std::int64_t count_max,
+                         MetaGroup::Then then) {
   constexpr std::size_t open_max = 4;  // each holds a request of up to max_payload
-  if (open_.size() >= open_max || limits == ConsumerLimits()) {
+  if (open_.size() >= open_max || (limits == ConsumerLimits() && count_max <= 0)) {
     return false;
   }
   std::string text;
   PackWriter writer(text);
   writer.signed_number(limits.inactive_threshold.nanoseconds);
   writer.signed_number(limits.max_ack_pending);
+  writer.signed_number(count_max);
   const std::string frame = stream_note(NodeFrame::limits_question, {++tickets_, group, text});
   bool is_asked = false;
   for (const MemberId member : context_.metadata->latest().find(group)->members) {
@@ -50,9 +52,10 @@ bool LimitQuestions::on_question(MemberId from, std::string_view frame) {
   }
   PackReader reader(asked->text);
   const ConsumerLimits limits{Duration{reader.signed_number()}, reader.signed_number()};
+  const std::int64_t count_max = reader.signed_number();
   const StreamHost* const host = streams_.find(context_.groups->log_of(asked->group));
   if (reader.is_done() && host != nullptr && host->leads()) {
-    const std::string names = names_exceeding(host->state().consumers(), limits);
+    const std::string names = names_exceeding(host->state().consumers(), limits, count_max);
     send_node_frame(links_, context_.step.pool, from,
                     stream_note(NodeFrame::limits_answer, {asked->number, asked->group, names}));
   }

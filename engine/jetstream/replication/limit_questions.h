@@ -1,5 +1,6 @@
-// LimitQuestions: before it changes a stream's `consumer_limits`, the meta leader asks the stream's
-// leader which consumers exceed them. Only that server knows them all.
+// LimitQuestions: before it changes a stream's `consumer_limits` or lowers `max_consumers`, the
+// meta leader asks the stream's leader which consumers exceed them. Only that server knows them
+// all.
 //
 //   question: ticket, group, the limits        answer: ticket, group, the names of the consumers
 #pragma once
@@ -33,7 +34,8 @@ class LimitQuestions {
     Instant until;
   };
 
-  bool ask(GroupId group, const ConsumerLimits& limits, MetaGroup::Then then);
+  bool ask(GroupId group, const ConsumerLimits& limits, std::int64_t count_max,
+           MetaGroup::Then then);
 
   JetStreamContext& context_;
   const StreamTable& streams_;

@@ -11,6 +11,11 @@ LIMITS = {"max_streams": [1, 2], "max_consumers": [1, 2], "max_ack_pending": [2,
 def open_account(g):
     g.replicas = 1  # a nats-server cluster learns its usage late; a single server knows it
     g.limits = [{"max_file": 100_000, "max_mem": 100_000} | g.some(LIMITS, 0.3) for _ in range(2)]
+    before, after = g.limits
+    # Rubus refuses a reload that existing streams or consumers exceed, and a refusal would reach
+    # the other sequences on the same servers. So a reload lowers only the total sizes.
+    for name in sorted(after.keys() - {"max_file", "max_mem"}):
+        before[name] = min(before.get(name, after[name]), after[name])
     if g.chance(0.5):
         yield subscribe("$JS.EVENT.ADVISORY.API")
     yield create_stream(g, **g.some({"max_bytes": [400], "max_consumers": [1, 3]}, 0.3))

@@ -1,5 +1,7 @@
 #include "engine/jetstream/host/state/consumer_limits.h"
 
+#include "engine/base/text_number.h"
+
 namespace rubus {
 
 namespace {
@@ -24,7 +26,15 @@ std::vector<const Consumer*> consumers_exceeding(const ConsumerSet& consumers,
   return found;
 }
 
-std::string names_exceeding(const ConsumerSet& consumers, const ConsumerLimits& limits) {
+bool exceeds_count(const ConsumerSet& consumers, std::int64_t count_max) {
+  return exceeds(static_cast<std::int64_t>(consumers.counts().limited), count_max);
+}
+
+std::string names_exceeding(const ConsumerSet& consumers, const ConsumerLimits& limits,
+                            std::int64_t count_max) {
+  if (exceeds_count(consumers, count_max)) {
+    return number_text(consumers.counts().limited) + " consumers exceed max_consumers";
+  }
   constexpr std::size_t text_size_max = 4096;
   std::string names;
   for (const Consumer* const consumer : consumers_exceeding(consumers, limits)) {
