@@ -85,6 +85,7 @@ class Delivery {
   using Departure = std::array<VisitedPlace, 2>;
   const VisitedPlace* leave(const Account& account, const MessageSource& source,
                             std::string_view subject, Departure& departure) const;
+  std::uint64_t subject_space_of(const Account& account) const;
   // Whether the message has been on `subject` in this cluster's `account` before.
   bool has_been_in(const Account& account, const MessageSource& source,
                    std::string_view subject) const {

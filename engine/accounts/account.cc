@@ -1,5 +1,7 @@
 #include "engine/accounts/account.h"
 
+#include <utility>
+
 #include "engine/accounts/account_imports.h"
 #include "engine/accounts/service_responses.h"
 #include "engine/base/ensure.h"
@@ -42,6 +44,7 @@ std::size_t Account::pending_responses() const {
 }
 
 void Account::set_mappings(const std::vector<MappingOptions>& options, std::string_view cluster) {
+  const SubjectMappings replaced = std::exchange(mappings, {});
   mappings.set(options, cluster);
   std::vector<Subscription*> before;
   before.swap(mapped_);
@@ -54,6 +57,9 @@ void Account::set_mappings(const std::vector<MappingOptions>& options, std::stri
     if (interest_ != nullptr) {
       count(*each, 1);
     }
+  }
+  if (interest_ != nullptr) {
+    links_->on_mappings(*this, replaced);
   }
   for (Subscription* const each : before) {
     if (interest_ != nullptr) {

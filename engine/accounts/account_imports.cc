@@ -1,16 +1,19 @@
 #include "engine/accounts/account_imports.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "engine/accounts/account_exports.h"
 #include "engine/accounts/accounts.h"
 #include "engine/accounts/service_latency.h"
 #include "engine/accounts/service_step.h"
 #include "engine/base/ensure.h"
+#include "engine/base/text_number.h"
 #include "engine/delivery.h"
 #include "engine/links/peer_links.h"
 #include "engine/routing/audience.h"
 #include "engine/routing/crossing_rules.h"
+#include "engine/routing/internal_queues.h"
 #include "engine/routing/origin_rules.h"
 #include "engine/routing/subject.h"
 #include "engine/trace/message_trace.h"
@@ -34,6 +37,42 @@ bool is_pull_request(const PublishCommand& publish) {
   return publish.subject.starts_with("$JS.API.CONSUMER.MSG.NEXT.") ||
          (publish.subject.starts_with(acknowledgement_prefix) &&
           publish.body.substr(publish.header_size).starts_with("+NXT"));
+}
+
+// An observer or a leaf cluster is one receiver, so each way to it is a group of its own. The name
+// lists the imports of the way. No value: the way has passed this import before, or too many.
+std::optional<std::string> queue_of_way(std::string_view queue, std::uint64_t subject_space,
+                                        const StreamImportRule& rule) {
+  const std::uint64_t id =
+      hash_of(rule.account(), hash_of(rule.there(), place_id(subject_space, rule.here())));
+  const std::string mark = "~" + number_text(id >> 32U) + "~";
+  if (queue.find(mark) != std::string_view::npos ||
+      std::cmp_greater_equal(std::ranges::count(queue, '~'), path_length_max)) {
+    return std::nullopt;
+  }
+  return std::string(queue) + mark;
+}
+
+// The group of a shadow; empty for a plain one. No value: there is no shadow. See ADR 124.
+std::optional<std::string> queue_of_shadow(const Accounts& accounts, const Account& importer,
+                                           const StreamImportRule& rule, std::string_view wish,
+                                           const Subscription& original) {
+  const std::string_view queue = original.queue();
+  if (original.kind != SubscriptionKind::peer || queue.empty()) {
+    return std::string(queue);
+  }
+  const bool is_hubs = side_of(original) == InterestSide::leaf_hub;
+  // A hub chooses a server of a leaf cluster for each group, and each of them would send it a
+  // copy. So the one server that runs imports serves the hub's groups. A detour has no detour.
+  if (is_hubs && (accounts.step.options->cluster.enabled || is_detour_queue(queue))) {
+    return std::string();
+  }
+  if (is_observer_queue(queue) || is_cluster_queue(queue)) {
+    return queue_of_way(queue, accounts.delivery.subject_space_of(importer), rule);
+  }
+  const bool is_detour = is_hubs && !accounts.links().hub_forbids(accounts.find(rule.account()),
+                                                                  wish, detour_to(queue));
+  return is_detour ? detour_to(queue) : std::string(queue);
 }
 
 }  // namespace
@@ -160,15 +199,16 @@ void AccountImports::count_interest(Account& joined) const {
 
 // ---- streams ----
 
-// A hub chooses a server of a leaf cluster for each group, and each of them would send it a copy.
-// So a hub's group gets a plain shadow there, and the one server that runs imports serves it.
 void AccountImports::add_shadows(Subscription& original) {
-  const bool is_hubs_group = original.is_queue() && accounts_.step.options->cluster.enabled &&
-                             side_of(original) == InterestSide::leaf_hub;
   for (const std::shared_ptr<const StreamImportRule>& rule : streams_) {
     const std::optional<std::string> wish = rule->wish_there(original.subject());
     Account* const exporter = accounts_.find(rule->account());
     if (!wish.has_value() || exporter == nullptr) {
+      continue;
+    }
+    const std::optional<std::string> queue =
+        queue_of_shadow(accounts_, importer_, *rule, *wish, original);
+    if (!queue.has_value()) {
       continue;
     }
     Shadow& shadow = *shadows_.emplace_back(std::make_unique<Shadow>());
@@ -178,9 +218,8 @@ void AccountImports::add_shadows(Subscription& original) {
     shadow.next = original.shadows;
     shadow.home = this;
     shadow.place = shadows_.size() - 1;
-    shadow.subscription = Subscription::create_shadow(&shadow, original.session, *wish,
-                                                      is_hubs_group ? "" : original.queue());
-    if (is_hubs_group) {
+    shadow.subscription = Subscription::create_shadow(&shadow, original.session, *wish, *queue);
+    if (original.is_queue() && queue->empty()) {
       shadow.subscription->focus = is_observer_queue(original.queue())
                                        ? Focus::none
                                        : std::min(Focus{original.focus}, Focus::prefix);

@@ -39,6 +39,16 @@ bool check_weights(const MappingOptions& options, std::string& error) {
   return true;
 }
 
+// A pattern for all subjects that a destination can become. A function may make several tokens.
+std::string pattern_of_destination(std::string_view destination) {
+  std::string pattern = starred_placeholders(destination);
+  if (const std::size_t function = pattern.find("{{"); function != std::string::npos) {
+    const std::size_t dot = pattern.rfind('.', function);
+    pattern.erase(dot == std::string::npos ? 0 : dot + 1).append(">");
+  }
+  return pattern;
+}
+
 }  // namespace
 
 bool is_valid_mapping(const MappingOptions& options, std::string& error) {
@@ -113,6 +123,12 @@ const SubjectTransform* SubjectMapping::choose(RandomStream& random) const {
   return nullptr;
 }
 
+bool SubjectMapping::may_yield(std::string_view pattern) const {
+  return std::ranges::any_of(destinations_, [pattern](const Destination& each) {
+    return subjects_overlap(pattern_of_destination(each.transform.destination()), pattern);
+  });
+}
+
 void SubjectMappings::set(const std::vector<MappingOptions>& options, std::string_view cluster) {
   mappings_.clear();
   std::string error;
@@ -127,6 +143,18 @@ bool SubjectMappings::concerns(std::string_view pattern) const {
   return std::any_of(mappings_.begin(), mappings_.end(), [pattern](const SubjectMapping& each) {
     return subjects_overlap(each.source(), pattern);
   });
+}
+
+bool SubjectMappings::diverts(std::string_view pattern) const {
+  for (const SubjectMapping& each : mappings_) {
+    if (subjects_overlap(each.source(), pattern) && each.may_yield(pattern)) {
+      return false;
+    }
+    if (is_subset(pattern, each.source())) {
+      return true;
+    }
+  }
+  return false;
 }
 
 MappingOutcome SubjectMappings::map(std::string_view subject, RandomStream& random,

@@ -34,6 +34,9 @@ class SubjectMapping {
   // Null: this message is lost.
   const SubjectTransform* choose(RandomStream& random) const;
 
+  // False if no subject that this mapping makes can match `pattern`.
+  bool may_yield(std::string_view pattern) const;
+
   const std::string& source() const { return source_; }
 
  private:
@@ -58,6 +61,8 @@ class SubjectMappings {
   const std::vector<SubjectMapping>& all() const { return mappings_; }
   // Some subject of `pattern` is taken by a mapping.
   bool concerns(std::string_view pattern) const;
+  // Every subject of `pattern` is mapped to one that does not match it.
+  bool diverts(std::string_view pattern) const;
   // `result` is assigned if the outcome is `mapped`.
   MappingOutcome map(std::string_view subject, RandomStream& random, std::string& result);
 

@@ -5,6 +5,7 @@
 #include "engine/accounts/service_latency.h"
 #include "engine/client/client_session.h"
 #include "engine/delivery.h"
+#include "engine/delivery/hub_groups.h"
 #include "engine/delivery/imported_origin.h"
 #include "engine/delivery/route_backlog.h"
 #include "engine/delivery/traced_delivery.h"
@@ -12,6 +13,7 @@
 #include "engine/peer/peer_link.h"
 #include "engine/routing/audience.h"
 #include "engine/routing/inbox_service.h"
+#include "engine/routing/internal_queues.h"
 #include "engine/routing/origin_rules.h"
 #include "engine/routing/reply_address.h"
 
@@ -67,15 +69,6 @@ void count_if_output(const FanOut& fan, Subscription& remote) {
   }
 }
 
-// For a hub's group with a plain shadow (AccountImports::add_shadows): the hub is the last choice.
-bool needs_hub(const FanOut& fan, std::string_view queue) {
-  if (is_observer_queue(queue)) {
-    return is_shown_to_observers(fan.publish);
-  }
-  return std::ranges::none_of(fan.wanted.queues,
-                              [queue](const QueueMatch& each) { return each.name == queue; });
-}
-
 // However many wishes behind it want the message, a link gets it once, with all the groups that it
 // shall serve.
 bool offer_imported(const FanOut& fan, const Shadow& shadow, std::string_view subject) {
@@ -83,7 +76,7 @@ bool offer_imported(const FanOut& fan, const Shadow& shadow, std::string_view su
   PeerLink& link = *original.peer;
   const bool is_for_another_server = link.role.is_spoke && fan.source.hub_copy == HubCopy::other;
   if (original.is_queue() && !shadow.subscription->is_queue() &&
-      !needs_hub(fan, original.queue())) {
+      !needs_hub(fan.source, fan.publish, fan.wanted, original.queue())) {
     return false;
   }
   if (is_for_another_server || !link.may_take_imported(fan.source, original, subject)) {
@@ -232,9 +225,10 @@ void sort_queues(const FanOut& fan) {
   }
 }
 
-bool is_listed(const FanOut& fan, std::string_view queue) {
+// Whether this shard chooses a member of the group.
+bool is_due(const FanOut& fan, std::string_view queue) {
   const MessageSource& source = fan.source;
-  if (source.all_queues) {
+  if (source.peer == nullptr || source.all_queues) {
     return true;
   }
   if (source.queues.size() > unsorted_queues_max) [[unlikely]] {
@@ -305,9 +299,6 @@ bool offer_last(const FanOut& fan, const QueueMatch& queue) {
 
 bool offer_queue(const FanOut& fan, const QueueMatch& queue) {
   RandomStream& choice = fan.step.queue_choice;
-  if (fan.source.peer != nullptr && !is_listed(fan, queue.name)) {
-    return false;
-  }
   const std::size_t members = queue.members.size();
   if (queue.remotes.empty() && queue.imported.empty()) [[likely]] {
     const std::size_t first = members == 1 ? 0 : static_cast<std::size_t>(choice.below(members));
@@ -327,12 +318,39 @@ bool offer_queue(const FanOut& fan, const QueueMatch& queue) {
   return offer_last(fan, queue);
 }
 
+// This server's own import comes first: another leaf server would not return the message to a hub
+// that drops paths.
+bool take_detour(const FanOut& fan, const QueueMatch& detour) {
+  const std::size_t own = detour.imported.size();
+  return (own > 0 && offer_one(fan, detour.imported,
+                               static_cast<std::size_t>(fan.step.queue_choice.below(own)))) ||
+         offer_queue(fan, detour);
+}
+
+// The last way to a group. A peer that knows no detours lists them beside the group itself.
+[[gnu::noinline]] bool offer_detour(const FanOut& fan, const QueueMatch& detour) {
+  const QueueMatch* const direct = find_queue(fan.wanted, without_detour(detour.name));
+  const bool has_other_way =
+      direct != nullptr && (is_due(fan, direct->name) || !fan.source.peer->role.reads_paths);
+  return !has_other_way && take_detour(fan, detour);
+}
+
+[[gnu::noinline]] bool fall_back_to_detour(const FanOut& fan, const QueueMatch& direct) {
+  const QueueMatch* const detour = find_queue(fan.wanted, detour_to(direct.name));
+  return detour != nullptr && take_detour(fan, *detour);
+}
+
 bool offer_queues(const FanOut& fan, const MatchResult& wanted) {
   std::size_t served = 0;
   sort_queues(fan);
   for (const QueueMatch& queue : wanted.queues) {
-    if (!is_observer_queue(queue.name)) [[likely]] {
-      served += offer_queue(fan, queue) ? 1 : 0;
+    if (!is_due(fan, queue.name)) {
+      continue;
+    }
+    if (is_detour_queue(queue.name)) [[unlikely]] {
+      served += offer_detour(fan, queue) ? 1 : 0;
+    } else if (!is_observer_queue(queue.name)) [[likely]] {
+      served += offer_queue(fan, queue) || fall_back_to_detour(fan, queue) ? 1 : 0;
     } else if (is_shown_to_observers(fan.publish)) {
       offer_queue(fan, queue);
     }

@@ -6,10 +6,14 @@
 
 namespace rubus {
 
-std::uint64_t Delivery::place_of(const Account& account, std::string_view subject) const {
+std::uint64_t Delivery::subject_space_of(const Account& account) const {
   const std::string& cluster =
       step_.cluster_name.empty() ? step_.options->identity.server_name : step_.cluster_name;
-  return place_id(subject_space_id(cluster, account.name()), subject);
+  return subject_space_id(cluster, account.name());
+}
+
+std::uint64_t Delivery::place_of(const Account& account, std::string_view subject) const {
+  return place_id(subject_space_of(account), subject);
 }
 
 // Messages carry no path before their first import, so the leaf cluster is added only now.

@@ -7,6 +7,7 @@
 #include "engine/delivery.h"
 #include "engine/delivery/stored_subject.h"
 #include "engine/delivery/traced_delivery.h"
+#include "engine/routing/subject.h"
 
 namespace rubus {
 
@@ -18,10 +19,32 @@ bool is_permitted_response(const MessageSource& source, const PublishCommand& pu
          (source.via == nullptr || source.via->info == nullptr);
 }
 
+bool matches_any(const std::vector<Subscription*>& subscriptions, std::string_view subject) {
+  return std::ranges::any_of(subscriptions, [subject](const Subscription* each) {
+    return subject_matches(each->subject(), subject);
+  });
+}
+
+// The groups to serve with a peer's message that was mapped from `sent`. The peer has already
+// chosen a way for those that also want the subject that it sent.
+std::vector<std::string_view> queues_after_mapping(const MessageSource& source,
+                                                   std::string_view sent,
+                                                   const MatchResult& wanted) {
+  std::vector<std::string_view> queues(source.queues.begin(), source.queues.end());
+  for (const QueueMatch& queue : wanted.queues) {
+    if (!matches_any(queue.members, sent) && !matches_any(queue.remotes, sent) &&
+        !matches_any(queue.imported, sent)) {
+      queues.push_back(queue.name);
+    }
+  }
+  return queues;
+}
+
 }  // namespace
 
 bool Delivery::republish(Account& account, const MessageSource& source, RewrittenPublish& message) {
   MessageSource from = source;
+  std::string sent;  // by a peer, if it was mapped
   if (!account.mappings.empty()) {
     std::string mapped;
     switch (account.mappings.map(message.command().subject, step_.mapping_choice, mapped)) {
@@ -35,13 +58,16 @@ bool Delivery::republish(Account& account, const MessageSource& source, Rewritte
         if (source.trace != nullptr && source.via == nullptr) {
           source.trace->add_mapping(mapped);
         }
+        // The hub may have chosen another server of this cluster for a group.
+        from.all_queues = from.hub_copy == HubCopy::mapped;
+        if (source.peer != nullptr && !from.all_queues) {
+          sent = message.command().subject;
+        }
         message.set_subject(std::move(mapped));
         if (is_permitted_response(source, message.command())) {
           // The requester's permission was for the subject that it named.
           message.set_origin({OriginKind::reply, message.command().origin.is_reply_restricted});
         }
-        // The peer could not know which groups want the new subject.
-        from.all_queues = true;
         break;
       case MappingOutcome::lost:
         return false;
@@ -52,6 +78,11 @@ bool Delivery::republish(Account& account, const MessageSource& source, Rewritte
   }
   const MatchResult& wanted =
       account.cache().find(account.index(), message.command().subject)->result;
+  std::vector<std::string_view> queues;
+  if (!sent.empty() && !wanted.queues.empty()) {
+    queues = queues_after_mapping(source, sent, wanted);
+    from.queues = queues;
+  }
   return !wanted.empty() && pass_on(account, from, message.command(), wanted);
 }
 

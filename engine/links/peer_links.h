@@ -26,6 +26,7 @@ namespace rubus {
 
 class Account;
 class PeerLink;
+class SubjectMappings;
 
 InterestSide side_of(const Subscription& subscription);
 // Of a peer's subscription.
@@ -42,6 +43,10 @@ class PeerLinks {
 
   // A count of `account` changed: tells who can see it.
   void on_change(Account& account, const InterestChange& change) const;
+  // The mappings of `account` have changed, and with them the groups that leaf connections hear of.
+  void on_mappings(const Account& account, const SubjectMappings& before) const;
+  // Whether the permissions that a hub has given `account` exclude this subscription.
+  bool hub_forbids(const Account* account, std::string_view subject, std::string_view queue) const;
 
   // All other shards hear how many clients of `account` this one has.
   void tell_connections(const Account& account) const;

@@ -6,6 +6,7 @@
 #include "engine/peer/leaf_table.h"
 #include "engine/peer/link_event.h"
 #include "engine/peer/peer_tls.h"
+#include "engine/routing/internal_queues.h"
 #include "engine/routing/origin_rules.h"
 #include "engine/text/quoted.h"
 
@@ -153,8 +154,9 @@ void LeafSession::limit(const Permissions& filter, const Permissions& inbound) {
   link_.filter = std::make_unique<PermissionSet>(filter);
   if (link_.role.is_spoke && context_.step.options->cluster.enabled && !restricts_queues(filter)) {
     // By account, because the hub's stream imports carry the group into other accounts.
-    link_.cluster_queue = "_cluster_." + number_text(subject_space_id(context_.step.cluster_name,
-                                                                      link_.account->name()));
+    link_.cluster_queue =
+        std::string(cluster_queue_prefix) +
+        number_text(subject_space_id(context_.step.cluster_name, link_.account->name()));
   }
   const bool is_limited = !inbound.publish_allow.empty() || !inbound.publish_deny.empty() ||
                           inbound.responses.has_value();

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/accounts/account_imports.h"
 #include "engine/base/ensure.h"
 #include "engine/base/text_number.h"
 #include "engine/mqtt_state/live_copy.h"
@@ -98,10 +99,25 @@ void PeerLink::join() {
   if (kind_ == ConnectionKind::leaf) {
     ensure(account != nullptr, "a leaf node is bound to an account");
     announce_all(*account);
+    if (role.is_spoke) {
+      renew_detours();
+    }
     return;
   }
   for (const auto& [name, each] : context_.accounts.all()) {
     announce_all(*each);
+  }
+}
+
+// This hub's permissions may forbid the names of detours that began before it joined.
+void PeerLink::renew_detours() const {
+  for (PeerLink* const link : context_.links.all()) {
+    for (Subscription* at = link->role.is_spoke ? link->first_subscription() : nullptr;
+         at != nullptr; at = at->owner_next) {
+      if (at->is_queue() && at->shadows != nullptr) {
+        link->account->imports()->renew_shadows(*at);
+      }
+    }
   }
 }
 

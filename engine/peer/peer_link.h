@@ -83,6 +83,10 @@ class PeerLink {
   void send(std::string_view line);
   void send_error(std::string_view text);
   void announce_change(Account& account, const InterestChange& change);
+  // Of a leaf connection: announces or withdraws the groups that its account's mappings affect.
+  void on_mappings(const SubjectMappings& before);
+  // Whether the permissions let the peer hear of this subscription.
+  bool is_permitted(std::string_view subject, std::string_view queue) const;
   // Of the messages that follow on a route.
   void set_scope(LeaderScope scope) {
     if (scope != sent_scope_) [[unlikely]] {
@@ -257,6 +261,7 @@ class PeerLink {
   std::uint64_t visible_origin(const LeafInterest& interest) const;
   bool tells_origins() const;
   bool may_tell(std::string_view subject, std::string_view queue);
+  void renew_detours() const;
   [[gnu::noinline]] void on_marked_message(PeerMessage message);
   [[gnu::noinline]] void send_origin(const PublishCommand& publish, const MessageSource& source);
   [[gnu::noinline]] void send_path(const MessageSource& source);

@@ -46,11 +46,19 @@ std::uint64_t PeerLink::visible_origin(const LeafInterest& interest) const {
   return is_first_shard ? interest.direct + interest.hub + interest.routed : 0;
 }
 
-bool PeerLink::may_tell(std::string_view subject, std::string_view queue) {
+bool PeerLink::is_permitted(std::string_view subject, std::string_view queue) const {
   // Each message of a leaf connection is checked, so a wildcard may be wider than the permission.
   return filter == nullptr || filter->may_subscribe(subject, queue) ||
          (kind_ == ConnectionKind::leaf && has_wildcard(subject) &&
           filter->may_subscribe_to_part(subject, queue));
+}
+
+// A peer that chose this link for a group behind a mapping would pass over the members that it can
+// reach. The cluster's own group stands for the mapping itself.
+bool PeerLink::may_tell(std::string_view subject, std::string_view queue) {
+  return is_permitted(subject, queue) &&
+         (kind_ != ConnectionKind::leaf || queue.empty() || queue == cluster_queue ||
+          !account->mappings.diverts(subject));
 }
 
 void PeerLink::tell(const PeerInterest& wish, bool is_wanted) {
@@ -136,6 +144,22 @@ void PeerLink::announce_all(Account& of) {
         tell({context_.links.origin_name(from), of.name(), subject, queue, weight_told(weight)},
              true);
       }
+    }
+  });
+}
+
+void PeerLink::on_mappings(const SubjectMappings& before) {
+  account->interest()->for_each([this, &before](std::string_view subject, std::string_view queue,
+                                                const Interest& interest,
+                                                const InterestByOrigin& origins) {
+    if (queue.empty() || queue == cluster_queue) {
+      return;
+    }
+    const bool was_diverted = before.diverts(subject);
+    const std::uint64_t weight = visible(interest, own_interest(&origins), queue);
+    if (weight != 0 && was_diverted != account->mappings.diverts(subject) &&
+        is_permitted(subject, queue)) {
+      tell({{}, account->name(), subject, queue, weight_told(weight)}, was_diverted);
     }
   });
 }

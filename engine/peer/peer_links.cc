@@ -83,6 +83,21 @@ void PeerLinks::on_change(Account& account, const InterestChange& change) const 
   }
 }
 
+void PeerLinks::on_mappings(const Account& account, const SubjectMappings& before) const {
+  for (PeerLink* const link : links_) {
+    if (link->kind() == ConnectionKind::leaf && link->account == &account) {
+      link->on_mappings(before);
+    }
+  }
+}
+
+bool PeerLinks::hub_forbids(const Account* account, std::string_view subject,
+                            std::string_view queue) const {
+  return std::ranges::any_of(links_, [&](const PeerLink* link) {
+    return link->role.is_spoke && link->account == account && !link->is_permitted(subject, queue);
+  });
+}
+
 void PeerLinks::tell_connections(const Account& account) const {
   for (PeerLink* const link : links_) {
     if (link->is_sibling()) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "engine/routing/internal_queues.h"
 #include "engine/routing/origin_rules.h"
 #include "engine/wire/header_read.h"
 
@@ -57,7 +58,7 @@ bool has_literal_subscriber(const MatchResult& match, std::string_view queue) {
     return narrowest(match.plain) == Focus::literal || narrowest(match.peers) == Focus::literal;
   }
   return std::ranges::any_of(match.queues, [queue](const QueueMatch& each) {
-    return each.name == queue && narrowest(each) == Focus::literal;
+    return without_detour(each.name) == queue && narrowest(each) == Focus::literal;
   });
 }
 

@@ -34,7 +34,7 @@ struct MatchResult {
   std::vector<Subscription*> services;  // the engine itself
   bool has_imported_streams = false;    // `plain` has shadows that are for streams
   std::uint64_t seed = 0;               // of the next
-  LookupMap<std::string_view, std::size_t, SeededHash> by_name;  // only while many are collected
+  LookupMap<std::string_view, std::size_t, SeededHash> by_name;  // of `queues`, if they are many
 
   bool empty() const {
     return plain.empty() && queues.empty() && peers.empty() && services.empty();

@@ -43,6 +43,16 @@ void draw_rules(RandomStream& random, std::size_t site, std::vector<Rule>& rules
   }
 }
 
+// Two accounts import the same messages, so one stream can lack a leader while the other has one.
+void draw_shared_export(RandomStream& random, std::vector<Rule>& rules) {
+  const std::size_t exporter = random.below(NetworkPlan::accounts);
+  for (std::size_t account = 0; account < NetworkPlan::accounts; ++account) {
+    if (account != exporter) {
+      rules.push_back({Rule::Kind::stream_import, {0, exporter, 0}, {0, account, 0}});
+    }
+  }
+}
+
 // Follows one message. A strict walk takes only the ways that it must take.
 class NetworkWalk {
  public:
@@ -130,7 +140,11 @@ NetworkPlan::NetworkPlan(std::uint64_t seed) {
       is_linked = random.below(5) != 0;
     }
     for (std::vector<Rule>& rules : rules_) {
-      draw_rules(random, at, rules);
+      if (at == 0 && site.nodes > 1 && random.below(2) == 0) {
+        draw_shared_export(random, rules);
+      } else {
+        draw_rules(random, at, rules);
+      }
     }
   }
 }
@@ -159,24 +173,6 @@ std::string NetworkPlan::describe(std::size_t round) const {
     text += describe(rule.from) + " to " + describe(rule.to) + ";";
   }
   return text;
-}
-
-bool NetworkPlan::has_one_way(std::size_t round, Spot spot) const {
-  std::vector<std::pair<std::size_t, std::size_t>> reached = {{spot.account, spot.topic}};
-  for (std::size_t at = 0; at < reached.size(); ++at) {
-    for (const Rule& rule : rules_[round]) {
-      if (rule.kind != Rule::Kind::stream_import ||
-          std::pair(rule.to.account, rule.to.topic) != reached[at]) {
-        continue;
-      }
-      const std::pair source(rule.from.account, rule.from.topic);
-      if (std::ranges::find(reached, source) != reached.end()) {
-        return false;
-      }
-      reached.push_back(source);
-    }
-  }
-  return true;
 }
 
 std::size_t NetworkPlan::site_of(std::uint32_t node) const {

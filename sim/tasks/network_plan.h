@@ -60,9 +60,6 @@ class NetworkPlan {
   void shape(Scenario& scenario) const;
   void set_rules(std::uint32_t node, std::size_t round, Options& options) const;
   std::map<Spot, Arrivals> predict(std::size_t round, Spot published) const;
-  // A queue group takes one of its ways, which may end in a mapping or a cycle. False if stream
-  // imports bring the interest of a group at `spot` to some subject twice.
-  bool has_one_way(std::size_t round, Spot spot) const;
   std::string describe(std::size_t round) const;
 
   // To one of the first `hub_nodes` nodes.

@@ -119,12 +119,10 @@ class NetworkCheck {
     const std::vector<NetworkPlan::Spot> published = publish_everywhere();
     for (NetworkReceiver& receiver : receivers_) {
       std::map<std::string, std::size_t> counts = receiver.take_payloads();
-      const bool is_group = receiver.kind == "group" || receiver.kind == "observer";
-      const bool may_miss = is_group && !plan_.has_one_way(round, receiver.spot);
       for (const NetworkPlan::Spot from : published) {
         const NetworkPlan::Arrivals expected = plan_.predict(round, from)[receiver.spot];
         const std::size_t count = counts[NetworkPlan::describe(from)];
-        require(count <= expected.most && (count > 0 || !expected.is_certain || may_miss),
+        require(count <= expected.most && (count > 0 || !expected.is_certain),
                 "the " + receiver.kind + " at " + NetworkPlan::describe(receiver.spot) + " got " +
                     number_text(count) + " copies from " + NetworkPlan::describe(from) +
                     ", of at most " + number_text(expected.most) + ":" + plan_.describe(round));
@@ -153,7 +151,7 @@ class NetworkCheck {
     const NetworkPlan::Site& site = plan_.sites()[at];
     const std::string name = NetworkPlan::account_name(account);
     for (const std::string kind : {"subscriber", "subscriber", "group", "observer", "stream"}) {
-      if (one_in(world_, 3)) {
+      if (one_in(world_, kind == "stream" && at == 0 ? 8 : 3)) {
         continue;
       }
       NetworkReceiver& receiver = receivers_.emplace_back();
@@ -176,7 +174,8 @@ class NetworkCheck {
     }
   }
 
-  // Meanwhile the hub's streams change leaders. A leaf cluster cannot hold what its hub sends.
+  // Meanwhile some streams of the hub change leaders. A leaf cluster cannot hold what its hub
+  // sends.
   std::vector<NetworkPlan::Spot> publish_everywhere() {
     std::vector<NetworkPlan::Spot> published;
     std::deque<SiteClient> publishers;
@@ -190,7 +189,8 @@ class NetworkCheck {
     }
     world_.wait(milliseconds(100));
     for (NetworkReceiver& receiver : receivers_) {
-      if (receiver.kind == "stream" && receiver.spot.site == 0 && plan_.sites().front().nodes > 1) {
+      if (receiver.kind == "stream" && receiver.spot.site == 0 && plan_.sites().front().nodes > 1 &&
+          !one_in(world_, 3)) {
         receiver.clients.front().publish("$JS.API.STREAM.LEADER.STEPDOWN.S", {}, true);
       }
     }

@@ -4,8 +4,11 @@
 Usage: delivery_test.py [--hub PATH] [--leaf PATH] [--shards N] [TEST]...
 """
 
+import itertools
 import json
 import os
+import pathlib
+import signal
 import time
 
 import leaf_case
@@ -142,7 +145,96 @@ class Mappings(SiteCase):
         self.count_copies(hub.connect("A"), "job", workers, 1)
 
 
+class Groups(SiteCase):
+    """One member of a queue group gets each message, whichever ways lead to the group."""
+
+    PLAIN = accounts(A="", B="")
+    A_TO_B = accounts(A=exports("stream", "t.>"), B=imports("stream", "A", "t.>"))
+    B_TO_A = accounts(B=exports("stream", "t.>"), A=imports("stream", "B", "t.>"))
+
+    def need_rubus_hub(self):
+        if not is_rubus(leaf_case.HUB):
+            self.skipTest("nats-server fails this as a hub")
+
+    def test_a_member_behind_a_mapping_is_not_chosen_until_a_reload_removes_it(self):
+        hub = self.hub(top=self.PLAIN).start()
+        mapping = 'mappings: {"t.>": "u.>"}'
+        (mapped,) = self.house(hub, accounts(A=mapping), "A", name="mapped")
+        (plain,) = self.house(hub, self.PLAIN, "A")
+        hidden, worker = (node.connect("A").sub("t.x", "1", "crew") for node in (mapped, plain))
+        publisher = hub.connect("A")
+        wait_interest(hidden, publisher)
+        self.count_copies(publisher, "t.x", [worker], 1)
+
+        def reload(old, new):
+            file = pathlib.Path(mapped.file)
+            file.write_text(file.read_text().replace(old, new))
+            position = mapped.server.mark()
+            mapped.server.signal(signal.SIGHUP)
+            mapped.server.wait_for("Reloaded server configuration", after=position)
+            wait_interest(hidden, publisher)
+
+        reload('"t.>"', '"other.>"')
+        sp.wait_until(lambda: publisher.pub("t.x").sync() and hidden.sync().take(), "a message")
+        reload('"other.>"', '"t.>"')
+        worker.sync().take()
+        self.count_copies(publisher, "t.x", [worker], 1)
+
+    def test_a_group_that_wants_both_names_of_a_mapped_message_gets_one(self):
+        hub = self.hub(top=self.PLAIN).start()
+        (leaf,) = self.house(hub, accounts(A='mappings: {"t.a": "t.b"}'), "A")
+        workers = [node.connect("A").sub("t.>", "1", "crew") for node in (hub, leaf)]
+        publisher = hub.connect("A")
+        wait_interest(workers[1], publisher)
+        for _ in range(10):
+            publisher.pub("t.a")
+        self.assertEqual(sum(len(deliveries(each, publisher)) for each in workers), 10)
+
+    def test_a_cycle_of_imports_takes_no_message_from_a_group(self):
+        self.need_rubus_hub()
+        hub = self.hub(top=self.A_TO_B).start()
+        (cycle,) = self.house(hub, self.B_TO_A, "AB", name="cycle")
+        (plain,) = self.house(hub, self.PLAIN, "A")
+        worker = plain.connect("A").sub("t.x", "1", "crew")
+        for node, account in itertools.product((hub, cycle), "AB"):
+            worker.sync().take()
+            self.count_copies(node.connect(account), "t.x", [worker], 1)
+
+    def test_the_imports_of_two_leaves_serve_a_group_of_the_hub_once(self):
+        hub = self.hub(top=self.PLAIN).start()
+        leaves = [self.house(hub, self.A_TO_B, "AB", name=name)[0] for name in ("first", "second")]
+        workers = [hub.connect("B").sub("t.x", "1", "crew")]
+        for has_member_beside_publisher in (False, True):
+            if has_member_beside_publisher:
+                workers.append(hub.connect("A").sub("t.x", "1", "crew"))
+            # A hub that drops paths gets none of its own messages back.
+            for node in (hub, *leaves) if is_rubus(leaf_case.HUB) else leaves:
+                publisher = node.connect("A")
+                if node is not hub and has_member_beside_publisher:
+                    wait_interest(workers[1], publisher)
+                for worker in workers:
+                    worker.sync().take()
+                self.count_copies(publisher, "t.x", workers, 1)
+
+    def test_a_hub_that_permits_one_group_still_reaches_it_through_the_leaf(self):
+        self.need_rubus_hub()
+        limited = '{user: A, password: A, permissions: {subscribe: ["t.> crew", "$LDS.>"]}}'
+        hub = self.hub(top="accounts { B { users: [{user: B, password: B}] }, A { users: ["
+                           "{user: owner, password: owner}, " + limited + "] } }").start()
+        worker = hub.connect("B").sub("t.x", "1", "crew").sync()
+        self.house(hub, self.A_TO_B, "BA")
+        self.count_copies(hub.connect("owner"), "t.x", [worker], 1)
+
+
 class Domains(SiteCase):
+    def test_a_default_domain_takes_plain_requests_and_bucket_writes_to_the_hub(self):
+        hub = self.hub(top=self.jetstream("hub", "hub") + accounts(A="jetstream: enabled")).start()
+        (leaf,) = self.house(hub, accounts(A="") + "default_js_domain { A: hub }\n", "A")
+        client = leaf.connect("A")
+        self.create(client, "KV_B", 1, subjects=["$KV.B.>"])
+        self.publish(client, "$KV.B.key", "value")
+        self.assertEqual(self.ask(hub.connect("A"), "STREAM.INFO.KV_B")["state"]["messages"], 1)
+
     def test_a_request_for_the_own_domain_stays_at_home(self):
         hub = self.hub(top=accounts(A="")).start()
         houses = [self.house(hub, self.jetstream(name, "home") + accounts(A="jetstream: enabled"),
