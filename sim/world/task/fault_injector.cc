@@ -13,10 +13,6 @@ constexpr std::uint64_t pause_us_max = 12'000'000;
 
 }  // namespace
 
-// All but stale_boot, which only the tasks that ask for it get.
-constexpr auto drawn_fault_kinds = static_cast<std::size_t>(FaultKind::stale_boot);
-static_assert(drawn_fault_kinds + 1 == fault_kinds, "a new kind of fault must reach every task");
-
 FaultInjector::FaultInjector(Stage& stage, Nodes& nodes, Faults& faults)
     : stage_(stage),
       nodes_(nodes),
@@ -118,7 +114,7 @@ void FaultInjector::strike() {
   FaultKind kind = FaultKind::crash;
   do {
     kind = below(2) == 0 ? frequent[random_.below(frequent.size())]
-                         : static_cast<FaultKind>(random_.below(drawn_fault_kinds));
+                         : static_cast<FaultKind>(random_.below(fault_kinds));
   } while (!is_applicable(target_of(kind)));
   play(draw(kind));
 }
@@ -135,7 +131,7 @@ Node* FaultInjector::corrupt_open_files() {
   }
   FaultKind kind = FaultKind::crash;
   while (target_of(kind) != Target::open_files) {
-    kind = static_cast<FaultKind>(random_.below(drawn_fault_kinds));
+    kind = static_cast<FaultKind>(random_.below(fault_kinds));
   }
   play(draw(kind));
   return &nodes_[victim_];
