@@ -165,8 +165,10 @@ void JetStream::on(SpaceChanged& changed) {
 // Comes after each failed attempt to reopen the store, too.
 void JetStream::on(StoreFailed& failed) {
   log_store_fault(failed);
-  if (state_ != State::store_closed &&
-      (failed.fault == StoreFault::outage || failed.fault == StoreFault::mount_lost)) {
+  const auto is_outage = [](StoreFault fault) {
+    return fault == StoreFault::outage || fault == StoreFault::mount_lost;
+  };
+  if (is_outage(failed.fault) && !(state_ == State::store_closed && is_outage(store_fault_))) {
     ++store_outages_;
   }
   state_ = State::store_closed;
