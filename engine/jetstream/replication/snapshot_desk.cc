@@ -115,7 +115,14 @@ void SnapshotDesk::on(const SnapshotWanted& wanted) {
   }
 }
 
+// The next checkpoint grows while it waits, and saving it takes twice its size in memory. A
+// transfer that starts again from a newer checkpoint skips the messages that have arrived.
 bool SnapshotDesk::needs_checkpoint(GroupId group) const {
+  if (const StreamHost* const host = streams_.find(groups_.log_of(group));
+      host != nullptr &&
+      host->stream().messages().unsaved_bytes() >= context_.step.memory.limit() / 16) {
+    return false;
+  }
   const auto first = sending_.lower_bound({group, {}});
   return catching_up_.contains(group) || std::any_of(first, sending_.end(), [&](const auto& each) {
            return each.first.first == group && each.second.made_at + patience > context_.step.now;

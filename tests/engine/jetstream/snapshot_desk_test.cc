@@ -97,6 +97,19 @@ TEST_F(SnapshotSending, repeats_a_failed_read_in_the_middle_of_the_head) {
   EXPECT_EQ(again->keys, std::vector<std::uint64_t>{1});
 }
 
+TEST_F(SnapshotSending, delays_a_checkpoint_only_while_that_would_fit_in_memory) {
+  step.memory.set_limit(1 << 20);
+  begin_with({{0, 1}});
+  for (const std::uint64_t count : {1U, 2U}) {
+    EXPECT_TRUE(desk.needs_checkpoint(id));
+    std::string bytes;
+    write_message_start(bytes, WallTime{1}, "s." + std::string(40'000 + count, 'a'), 0);
+    const Slice entry = Slice::copy_of(pool, bytes + "\r\n");
+    ASSERT_TRUE(streams.apply(log, {at.index + count, at.term, 100 + count, entry}));
+  }
+  EXPECT_FALSE(desk.needs_checkpoint(id));
+}
+
 TEST_F(SnapshotSending, skips_the_messages_that_the_follower_has) {
   send_head_and_hear_skip();
   ask(12);
