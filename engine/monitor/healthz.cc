@@ -199,7 +199,9 @@ bool is_kept_here(const Replication& shared, const CatalogueStream& stream) {
 // the start may take a moment.
 std::string trouble_of(const MonitorFacts& facts, GroupId id, const CatalogueStream& stream) {
   const RaftGroup* const group = facts.jetstream.replication()->groups().find(id);
+  // After a boot in the past, old streams seem to be created in the future.
   if (stream.created > facts.context.started &&
+      stream.created < facts.context.wall + replica_patience &&
       facts.context.wall - stream.created < replica_patience) {
     return {};
   }
