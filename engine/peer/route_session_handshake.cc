@@ -73,9 +73,10 @@ void RouteSession::on_connect(std::string_view json, bool is_member) {
   const bool is_known = connect.username == cluster.username;
   if (is_known && decision.verdict == LoginVerdict::needs_job) {
     phase_ = Phase::checking;
-    if (context_.step.begin_job(std::move(decision.job), id())) {
-      return;
+    if (!context_.step.begin_job(std::move(decision.job), id())) {
+      close("the server was too busy to check its password", false);
     }
+    return;
   }
   on_job_done(is_known && decision.verdict == LoginVerdict::accepted);
 }

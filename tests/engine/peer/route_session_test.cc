@@ -170,6 +170,28 @@ TEST(RouteSession, a_wrong_password_is_refused_without_saying_what_was_wrong) {
   EXPECT_FALSE(has_log(harness, "secret"));
 }
 
+TEST(RouteSession, a_password_that_was_not_checked_is_not_called_wrong) {
+  Options options = clustered();
+  options.cluster.username = "ruser";
+  options.cluster.password = "$2a$11$" + std::string(53, 'a');
+  ShardHarness harness(options);
+  const auto log_in = [&harness] {
+    const int peer = harness.open_peer(ConnectionKind::route, {});
+    harness.take(peer);
+    harness.send_only(peer, connect_line("NB", "CL", R"(,"user":"ruser","pass":"x")"));
+    return peer;
+  };
+  const int skipped = log_in();
+  harness.step({JobDone{harness.jobs().back().ticket, false, job_not_run}});
+  while (harness.jobs().size() <= 4096) {  // the checks of closed connections still wait
+    harness.hang_up(log_in());
+  }
+  for (const int peer : {skipped, log_in()}) {
+    EXPECT_EQ(harness.take(peer), "");
+    EXPECT_TRUE(harness.is_closed(peer));
+  }
+}
+
 TEST(RouteSession, who_begins_with_something_else_than_connect_is_refused) {
   ShardHarness harness(clustered());
   const int peer = harness.open_peer(ConnectionKind::route, {});
