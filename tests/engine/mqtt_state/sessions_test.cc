@@ -367,6 +367,31 @@ TEST_F(MqttSessions, OnePublisherKeepsItsOrderAcrossQosLevels) {
   EXPECT_EQ(wait(persistent, seconds(1)), expected(4));  // packet ids are queue positions
 }
 
+TEST_F(MqttSessions, NoMessageOvertakesOneThatTheStateRefused) {
+  options.mqtt.max_retained_messages = 1;
+  stage->shard.reload(options);
+  const int reader = subscriber("s");
+  const int writer = connect("p");
+  stage->shard.stall_disk(true);
+  send(writer, publish(qos1 | retain, 1, "a") + publish(qos1 | retain, 2, "refused", "T/b"));
+  send(writer, publish(qos1, 3, "later", "T/b"));
+  stage->shard.stall_disk(false);
+  EXPECT_EQ(wait(reader, seconds(1)), publish(qos1, 1, "a"));
+  EXPECT_TRUE(stage->shard.is_closed(writer));
+}
+
+TEST_F(MqttSessions, NoMessageOvertakesOneThatAStreamRefused) {
+  stage->add_stream("T", R"(,"max_msg_size":4)");
+  const int writer = connect("p");
+  stage->shard.stall_disk(true);
+  send(writer, publish(qos1, 1, "a") + publish(qos1, 2, "refused"));
+  send(writer, publish(qos1, 3, "c"));
+  stage->shard.stall_disk(false);
+  wait(writer, seconds(1));
+  EXPECT_TRUE(stage->shard.is_closed(writer));
+  EXPECT_TRUE(has(info("T"), R"("messages":1,)"));
+}
+
 TEST_F(MqttSessions, ARetainedMessageAtQos0DoesNotOvertakeABacklog) {
   options.mqtt.max_ack_pending = 1;
   stage->shard.reload(options);

@@ -178,11 +178,22 @@ Verdict BatchExecutor::publish(Session& session, const Publish& request, Gateway
   if (is_recorded && session.incoming.contains(request.packet_id)) {
     return Verdict::duplicate;
   }
-  if (is_recorded && !log_.admits(Growth::clients)) {
-    return Verdict::no_memory;
+  // The client may send a refused message again, so a smaller one must not overtake it. The
+  // gateway does the same for later batches.
+  const std::pair key(session.connection, request.message.subject);
+  const bool is_deletion = request.message.retain && request.message.payload.empty();
+  if (const auto earlier = refused_.find(key);
+      earlier != refused_.end() && request.message.qos > 0 && !is_deletion) {
+    return earlier->second;
   }
-  const Verdict verdict =
-      router_.route(request.message, {Router::Kind::publish, &session, channel_.translate(time)});
+  const Verdict verdict = is_recorded && !log_.admits(Growth::clients)
+                              ? Verdict::no_memory
+                              : router_.route(request.message, {Router::Kind::publish, &session,
+                                                                channel_.translate(time)});
+  if (request.message.qos > 0 && (verdict == Verdict::no_memory || verdict == Verdict::no_storage ||
+                                  verdict == Verdict::queue_full)) {
+    refused_.emplace(key, verdict);
+  }
   if (is_recorded && (verdict == Verdict::done || is_routed(verdict))) {
     log_.change(session, IncomingRecorded{request.packet_id, request.token});
   }

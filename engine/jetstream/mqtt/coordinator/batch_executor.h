@@ -49,6 +49,8 @@ class BatchExecutor {
   Lifecycle& lifecycle_;
   Broadcast& broadcast_;
   Channel& channel_;
+  // Publishes that were refused for lack of capacity, by connection and subject.
+  SortedMap<std::pair<ConnectionNumber, std::string_view>, Verdict> refused_;
   std::string outcomes_;        // encoded events
   bool may_publish_ = false;    // a message or a will
   bool has_subscribe_ = false;  // whose outcome must precede the retained messages

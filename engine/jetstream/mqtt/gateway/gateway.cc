@@ -299,6 +299,7 @@ bool Gateway::may_begin_batch() const {
 // Keeps the order of one publisher's messages, which reach subscribers by two paths (ADR 86).
 bool Gateway::is_ready(PendingCommand& command) {
   if (Link* const link = find(command.publisher)) {
+    link->commands().refuse_if_later(command);
     if (command.verdict == Verdict::done && !command.is_answered &&
         command.serial < link->last_ordered_serial()) {
       command.verdict.reset();  // plain QoS 0, which a later message would overtake

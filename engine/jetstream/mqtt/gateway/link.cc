@@ -493,9 +493,13 @@ void Link::on_routed(const PendingCommand& pending, const Action& action, Outcom
     return;
   }
   --unacknowledged_;
+  if (!is_accepted && repeats_refused_messages()) {
+    commands_.on_refused(outcome.verdict);
+  }
   const bool awaits_stream = is_accepted && !outcome.stream.empty() && !has_stream_gap_;
   if (awaits_stream) {
-    context_.stream_writes.add(message, outcome, {number_, first_reply_ + replies_.size()});
+    context_.stream_writes.add(message, outcome, {number_, first_reply_ + replies_.size()},
+                               repeats_refused_messages());
   }
   replies_.push_back({request.packet_id, message.qos, result, std::string(reason), bytes,
                       is_slow ? context_.step.now + slow_subscriber_delay : Instant(),
@@ -508,8 +512,8 @@ void Link::on_stored(std::uint64_t number, StateResult result, std::string_view 
   reply.awaits_stream = false;
   reply.result = result;
   reply.reason = reason;
-  if (result == StateResult::unavailable) {
-    // An error code would be final. After a reconnect the client sends the message again.
+  has_stream_gap_ |= result != StateResult::success && repeats_refused_messages();
+  if (result == StateResult::unavailable) {  // an error code would be final
     has_stream_gap_ = true;
     lose(result, reason);
   }

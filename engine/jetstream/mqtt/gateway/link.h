@@ -58,6 +58,7 @@ class Link final : public mqtt::SessionLink {
   }
   mqtt::SessionClient* client() const { return client_; }
 
+  const LinkCommands& commands() const { return commands_; }
   std::uint64_t last_ordered_serial() const { return last_ordered_serial_; }
   bool take_direct_publishes() { return std::exchange(has_published_directly_, false); }
   // Live events are lost: a clean subscriber must start again.
@@ -95,6 +96,8 @@ class Link final : public mqtt::SessionLink {
   bool acknowledges_from_memory() const {
     return context_.may_acknowledge_from_memory() && is_local() && unacknowledged_ == 0;
   }
+  // MQTT 3 has no negative acknowledgement, so a refusal closes the connection.
+  bool repeats_refused_messages() const { return !is_version_5_ || client_ == nullptr; }
   void publish_locally(const StateMessage& message, std::uint16_t packet_id);
   void update_publishing();
   void open(bool is_present, const std::vector<StateSubscription>& subscriptions);

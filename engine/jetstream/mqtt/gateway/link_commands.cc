@@ -39,6 +39,15 @@ std::uint64_t LinkCommands::limit(bool is_local) const {
   return is_local && !context_.step.memory.is_loaded() ? local_bytes_min : 0;
 }
 
+void LinkCommands::refuse_if_later(PendingCommand& unsent) const {
+  Command command;
+  if (refusal_.has_value() && !unsent.verdict.has_value() && !unsent.is_answered &&
+      decode(unsent.bytes, command)) {
+    const Publish* const request = publish_of(command.action);
+    unsent.verdict = request != nullptr && request->message.qos > 0 ? refusal_ : std::nullopt;
+  }
+}
+
 void LinkCommands::release_held() {
   std::move(held_->begin(), held_->end(), std::back_inserter(context_.commands));
   held_.reset();

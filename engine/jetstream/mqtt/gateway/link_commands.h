@@ -22,6 +22,11 @@ class LinkCommands {
   // Above this the connection must stop reading.
   std::uint64_t limit(bool is_local) const;
 
+  // After the refusal of a message that the client will send again. refuse_if_later() then gives
+  // the same verdict to its QoS 1 and 2 messages, which would overtake that one.
+  void on_refused(Verdict verdict) { refusal_ = verdict; }
+  void refuse_if_later(PendingCommand& unsent) const;
+
   // submit() holds commands back until the coordinator knows the connection.
   void hold() { held_ = std::make_unique<std::deque<PendingCommand>>(); }
   void release_held();
@@ -31,6 +36,7 @@ class LinkCommands {
   GatewayContext& context_;
   const ConnectionNumber number_;
   std::uint64_t bytes_ = 0;
+  std::optional<Verdict> refusal_;
   std::unique_ptr<std::deque<PendingCommand>> held_;
 };
 

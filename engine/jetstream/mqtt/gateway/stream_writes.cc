@@ -1,6 +1,7 @@
 #include "engine/jetstream/mqtt/gateway/stream_writes.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace rubus::mqtt_state {
 
@@ -13,12 +14,14 @@ constexpr std::size_t batch_bytes_max = std::size_t{256} << 10U;
 
 }  // namespace
 
-void StreamWrites::add(const StateMessage& message, const Outcome& outcome, Ticket ticket) {
+void StreamWrites::add(const StateMessage& message, const Outcome& outcome, Ticket ticket,
+                       bool is_repeated) {
   auto found = queues_.find(outcome.stream);
   if (found == queues_.end()) {
     found = queues_.emplace(outcome.stream, std::make_unique<Queue>()).first;
   }
-  found->second->writes.push_back({ticket, encode(Publish{message, 0, outcome.token})});
+  found->second->writes.push_back(
+      {ticket, encode(Publish{message, 0, outcome.token}), is_repeated});
   found->second->metadata_index = std::max(found->second->metadata_index, outcome.metadata_index);
 }
 
@@ -29,7 +32,11 @@ void StreamWrites::on_reply(const StoreReply& reply) {
     return;
   }
   Queue& queue = *found->second;
+  SortedSet<ConnectionNumber> refused;
   for (const std::string& error : reply.errors) {
+    if (!error.empty() && queue.writes.front().is_repeated) {
+      refused.insert(queue.writes.front().ticket.first);
+    }
     if (error.empty()) {
       done_(queue.writes.front().ticket, StateResult::success, {});
     } else {
@@ -38,11 +45,24 @@ void StreamWrites::on_reply(const StoreReply& reply) {
     }
     queue.writes.pop_front();
   }
+  if (!refused.empty()) {
+    cancel(queue, refused);
+  }
   queue.batch_size = 0;
   queue.attempts = 0;
   queue.send_at = {};
   if (queue.writes.empty()) {
     queues_.erase(found);
+  }
+}
+
+void StreamWrites::cancel(Queue& queue, const SortedSet<ConnectionNumber>& connections) {
+  for (SlimDeque<Write> all = std::exchange(queue.writes, {}); !all.empty(); all.pop_front()) {
+    if (connections.contains(all.front().ticket.first)) {
+      done_(all.front().ticket, StateResult::unavailable, "a stream refused an earlier message");
+    } else {
+      queue.writes.push_back(std::move(all.front()));
+    }
   }
 }
 

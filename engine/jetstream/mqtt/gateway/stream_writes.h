@@ -20,7 +20,8 @@ class StreamWrites {
   StreamWrites(StepContext& step, Bus& bus, const Account& account, GatewayId gateway, Done done)
       : step_(step), bus_(bus), account_(account), gateway_(gateway), done_(std::move(done)) {}
 
-  void add(const StateMessage& message, const Outcome& outcome, Ticket ticket);
+  // `is_repeated`: after a refusal the client sends it again, and later ones must not overtake it.
+  void add(const StateMessage& message, const Outcome& outcome, Ticket ticket, bool is_repeated);
   void on_reply(const StoreReply& reply);
   void run();
   Instant wake_at() const;
@@ -29,6 +30,7 @@ class StreamWrites {
   struct Write {
     Ticket ticket;
     std::string publish;
+    bool is_repeated = false;
   };
   struct Queue {
     SlimDeque<Write> writes;
@@ -39,6 +41,7 @@ class StreamWrites {
     Instant send_at;
   };
 
+  void cancel(Queue& queue, const SortedSet<ConnectionNumber>& connections);
   void send(std::string_view stream, Queue& queue);
 
   StepContext& step_;
