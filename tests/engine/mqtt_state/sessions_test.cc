@@ -381,10 +381,10 @@ TEST_F(MqttSessions, NoMessageOvertakesOneThatTheStateRefused) {
 }
 
 TEST_F(MqttSessions, NoMessageOvertakesOneThatAStreamRefused) {
-  stage->add_stream("T", R"(,"max_msg_size":4)");
+  stage->add_stream("T", R"(,"max_msg_size":200)");
   const int writer = connect("p");
   stage->shard.stall_disk(true);
-  send(writer, publish(qos1, 1, "a") + publish(qos1, 2, "refused"));
+  send(writer, publish(qos1, 1, "a") + publish(qos1, 2, std::string(300, 'x')));
   send(writer, publish(qos1, 3, "c"));
   stage->shard.stall_disk(false);
   wait(writer, seconds(1));
