@@ -19,13 +19,18 @@ inline const QueueMatch* find_queue(const MatchResult& wanted, std::string_view 
   return found == wanted.queues.end() ? nullptr : &*found;
 }
 
-// Whether this server or an earlier one chooses a way to the group. Imports do not chain, so a peer
-// that imported the message has not served the groups that it reaches by a further import.
+// Whether this server or an earlier one chooses a way to the group. The sender has not served its
+// own members if a mapping has renamed the message here. Nor has it if it imported the message,
+// because imports do not chain.
 inline bool has_way(const MessageSource& source, const QueueMatch* queue) {
+  if (queue == nullptr) {
+    return false;
+  }
   const auto is_senders = [&source](const Subscription* each) { return each->peer == source.peer; };
-  return queue != nullptr &&
-         (source.path == nullptr || !queue->members.empty() || !queue->imported.empty() ||
-          !std::ranges::all_of(queue->remotes, is_senders));
+  return !queue->members.empty() || !queue->imported.empty() ||
+         !std::ranges::all_of(queue->remotes, is_senders) ||
+         (source.path == nullptr && !source.all_queues &&
+          std::ranges::find(source.queues, queue->name) == source.queues.end());
 }
 
 // For a hub's group with a plain shadow: the hub is the last choice.
