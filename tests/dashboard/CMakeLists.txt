@@ -7,10 +7,13 @@ if(TARGET rubus)
            COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/../interop/setup.sh browser)
   set_tests_properties(dashboard_setup PROPERTIES
     FIXTURES_SETUP dashboard_browser LABELS process TIMEOUT 1500)
+  add_test(NAME console_redrive
+           COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/redrive_test.py
+                   --server $<TARGET_FILE:rubus>)
   add_test(NAME dashboard
            COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/dashboard_test.py
                    --server $<TARGET_FILE:rubus>)
-  set_tests_properties(dashboard PROPERTIES
+  set_tests_properties(console_redrive dashboard PROPERTIES
     FIXTURES_REQUIRED dashboard_browser LABELS process TIMEOUT 300)
   add_test(NAME console
            COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/console_test.py

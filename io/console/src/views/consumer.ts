@@ -1,10 +1,11 @@
 // One consumer: why it lags, and what can be done about it.
-import {api, type ConsumerInfo, getMessage, headerOf, jsonRequest, type Message, streamInfo,
+import {api, type ConsumerInfo, getMessage, headerOf, type Message, streamInfo,
         streamOf} from "../bus";
 import {button, card, type Child, confirmed, count, empty, every, fill, go, link, make, notify,
         plural, route, table, timeText, type View, vitals} from "../dom";
 import {messageView, preview} from "../payload";
 import {read} from "../reader";
+import {redrive} from "../redrive";
 import {nameOf} from "../topics";
 
 const lettersShown = 100;
@@ -121,21 +122,19 @@ async function deadLetters(info: ConsumerInfo, signal: AbortSignal): Promise<Chi
   const [letters, remark] = await findLetters(info, target, signal);
   const command = ["rubus", "stream", "redrive", target, "--stream", info.stream_name,
                    "--consumer", info.name];
-  const redrive = (chosen: Message[]) => (): void => confirmed("Redrive",
+  const ask = (chosen: Message[]) => (): void => confirmed("Redrive",
     `This sends ${plural(chosen.length, "dead letter")} back to ${info.name} alone, and removes ${
       chosen.length === 1 ? "it" : "them"} from ${target}.`,
     [...command, "--from", String(chosen[0].seq), "--to", String(chosen.at(-1)?.seq)], async () => {
-      for (const letter of chosen) {
-        await jsonRequest(`$JS.API.CONSUMER.REDRIVE.${info.stream_name}.${info.name}`, letter.data,
-                          letter.headers);
-        await api(`STREAM.MSG.DELETE.${target}`, {seq: letter.seq, no_erase: true});
-      }
-      notify(`Redrove ${plural(chosen.length, "message")}.`);
+      const {moved, kept, gone} = await redrive(info, target, chosen);
+      notify([`Redrove ${plural(moved + kept, "message")}.`,
+              kept > 0 && `${target} keeps ${kept}, because the consumer has mem_storage.`,
+              gone > 0 && `${target} no longer had ${gone}.`].filter(Boolean).join(" "));
       go();
     });
   return card("Dead letters",
     [link(target, ["streams", target]), letters.length > 1 && button("Redrive these",
-      redrive(letters))],
+      ask(letters))],
     make("p", "warning", remark),
     letters.length === 0
       ? !remark && empty("None. Messages that no worker can process will appear here.")
@@ -143,7 +142,7 @@ async function deadLetters(info: ConsumerInfo, signal: AbortSignal): Promise<Chi
         letters.map(each => [
           timeText(each.time), make("bdi", {}, nameOf(about(each, "Subject"))),
           about(each, "Detail") || about(each, "Reason"), preview(each.data),
-          button("Redrive", redrive([each]))])));
+          button("Redrive", ask([each]))])));
 }
 
 export async function consumerView({path: [, stream, name], signal}: View): Promise<Child[]> {
