@@ -465,9 +465,11 @@ void LeafSession::on_answer(const LeafInfo& info) {
   link_.role.reads_paths = info.message_paths;
   link_.note_payload_limit(info.max_payload, info.added_headers);
   if (info.message_origins) {
+    const std::int64_t payload_max = link_.parser.limits.max_payload;
     link_.send(
         "INFO {\"rubus_origins\":true,\"rubus_credit\":true,\"rubus_paths\":true,"
-        "\"rubus_headers\":true}\r\n");
+        "\"rubus_headers\":true,\"max_payload\":" +
+        number_text(static_cast<std::uint64_t>(payload_max > 0 ? payload_max : 0)) + "}\r\n");
   }
   const Permissions filter = spoke_filter(*remote, info);
   Permissions inbound;

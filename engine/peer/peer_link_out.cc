@@ -209,8 +209,7 @@ void PeerLink::send_scope(LeaderScope scope) {
 }
 
 void PeerLink::forward(Account& from, const PublishCommand& publish, const MessageSource& source) {
-  if (kind_ == ConnectionKind::leaf && publish.has_headers &&
-      forward_trimmed(from, publish, source)) {
+  if (kind_ == ConnectionKind::leaf && forward_trimmed(from, publish, source)) {
     return;
   }
   if ((publish.origin != sent_origin_ || publish.subject.starts_with('$')) &&

@@ -5,6 +5,7 @@
 
 #include "engine/base/text_number.h"
 #include "engine/peer/peer_parser.h"
+#include "engine/wire/leaf_sizes.h"
 #include "engine/wire/message_line.h"
 
 namespace rubus {
@@ -245,8 +246,8 @@ PeerResult PeerParser::parse_message(std::string_view argument, bool is_in_input
       !parse_sizes(words_.size() - sizes, sizes)) {
     return end(PeerResult::argument_error);
   }
-  const std::uint32_t excused = std::min(message_.message.header_size, limits.header_allowance);
-  if (limits.max_payload >= 0 && message_.message.total_size - excused > limits.max_payload) {
+  if (!fits_leaf_connection(message_.message, origin_.kind, limits.max_payload,
+                            limits.header_allowance)) {
     return end(PeerResult::payload_exceeded);
   }
   note_subject();

@@ -215,6 +215,12 @@ class Domains(CopyCase):
         self.assertEqual([reader.message().payload.decode() for _ in range(2)], ["small", large])
         self.wait_count(self.here, "M", 2)
         self.assertEqual("hdrs" in self.get(self.here, "M", 2), self.leaf.is_rubus)
+        answer = json.loads(self.request(self.here, "$JS.hub.API.STREAM.MSG.GET.S", '{"seq":2}',
+                                         wait_s=10).payload)
+        if self.leaf.is_rubus:
+            self.assertEqual(len(answer["message"]["data"]), (len(large) + 2) // 3 * 4)
+        else:
+            self.assertIn("exceeds the max_payload", answer["error"]["description"])
         self.assertNotIn("Maximum Payload", self.hub.server.log() + self.leaf.server.log())
 
     def test_a_bucket_is_written_remotely_and_read_locally(self):
