@@ -5,6 +5,7 @@
 // and the limits stream L. Each message that was acknowledged before a backup began, or after its
 // restore, must reach a worker or the copy. It may do so twice.
 #include <algorithm>
+#include <deque>
 #include <map>
 #include <set>
 #include <string>
@@ -82,10 +83,12 @@ class Jobs {
     world_.send({job.reply, "", "", "+ACK"});
   }
 
-  // Without a target that discards the job. So may a termination that is still on its way.
+  // Without a target that discards the job, unless it was redriven. So may a termination that is
+  // still on its way.
   void terminate(const Frame& job) {
     const Frame answer = world_.request(job.reply, "+TERM");
-    if (!has_target_ || answer.subject.empty() || status_of(answer) != 0) {
+    if (!redriven_.contains(job.subject) &&
+        (!has_target_ || answer.subject.empty() || status_of(answer) != 0)) {
       finished_.insert(job.subject);
     }
   }
@@ -106,6 +109,7 @@ class Jobs {
     world_.wait(milliseconds(200));
     for (const Frame& answer : world_.take_received()) {
       if (answer.subject == reply && mentions(answer.payload(), R"("success":true)")) {
+        redriven_.emplace(letter.payload());
         world_.request("$JS.API.STREAM.MSG.DELETE.D", R"({"seq":)" + sequence + "}");
       }
     }
@@ -126,6 +130,7 @@ class Jobs {
     });
   }
 
+  void on_restore() { redriven_.clear(); }
   bool is_finished(const std::string& subject) const { return finished_.contains(subject); }
 
  private:
@@ -135,6 +140,7 @@ class Jobs {
   std::uint64_t redrives_ = 0;
   std::vector<Frame> in_hand_;
   std::set<std::string> finished_;
+  std::set<std::string> redriven_;  // since the last restore
 };
 
 class BusyAccount {
@@ -166,21 +172,35 @@ class BusyAccount {
     }
   }
 
-  // As `rubus backup` does it: a stream comes before those that it moves messages to.
+  // As `rubus backup` does it: a stream comes before those that it moves messages to, unless they
+  // are held, as in a cycle.
   void back_up() {
     std::vector<std::string> order{"J", "Q", "I", "D", "M", "T"};
-    order.insert(order.begin() + draw(world_, order.size() + 1), "L");
     covered_ = acknowledged_;
-    LoadConnection marker(world_.stage(), world_.nodes()[0], "a backup", "_INBOX.rubus-backup");
-    marker.flush();
+    std::deque<LoadConnection> markers;
+    const auto mark = [&](const std::string& subject) {
+      markers.emplace_back(world_.stage(), world_.nodes()[0], "a backup", subject).flush();
+    };
+    mark("_INBOX.rubus-backup");
+    if (one_in(world_, 3)) {
+      std::ranges::reverse(order);
+      for (const char* const stream : {"D", "M", "T"}) {
+        mark(std::string("$JS.SNAPSHOT.HOLD.") + stream);
+      }
+    }
+    order.insert(order.begin() + draw(world_, order.size() + 1), "L");
     world_.wait(milliseconds(100));
     for (const std::string& stream : order) {
       backups_[stream] = take_backup(world_, "$JS.API.", stream, archive_chunk_bytes);
       run_traffic(draw(world_, 8));
-      marker.read([](const Frame& /*frame*/) {});
-      marker.flush();
+      for (LoadConnection& marker : markers) {
+        marker.read([](const Frame& /*frame*/) {});
+        marker.flush();
+      }
     }
-    marker.close();
+    for (LoadConnection& marker : markers) {
+      marker.close();
+    }
   }
 
   // As `rubus restore` does it: an origin continues after the end of its mirror.
@@ -201,6 +221,7 @@ class BusyAccount {
       restore_backup(world_, "$JS.API.", backups_[stream], archive_chunk_bytes);
     }
     acknowledged_ = covered_;
+    jobs_.on_restore();
     jobs_.declare(one_in(world_, 2), one_in(world_, 2));  // the settings have gone back too
   }
 

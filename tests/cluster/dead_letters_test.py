@@ -77,6 +77,20 @@ class Settings(LetterCase):
             self.client, "STREAM.MSG.GET.D", json.dumps({"seq": each}))["message"]["hdrs"]).decode()
             for each in (2, 3, 4)))
 
+    def test_a_termination_without_a_target_discards_no_redriven_message(self):
+        self.recreate(retention="workqueue")
+        self.consumer(dead_letter="d.x")
+        self.terminate("redriven")
+        self.rubus("redrive", "D")
+        self.consumer()
+        self.store("stored")
+        for message in self.expect("redriven", "stored").values():
+            self.answer(message, "+TERM")
+        self.info(lambda info: info["num_ack_pending"] == 0)
+        self.consumer(dead_letter="d.x")
+        self.moved(2)
+        self.assertEqual((self.letters(), self.read_all(self.client)), (["redriven"], {}))
+
     def test_a_new_order_redelivers_one_message_of_a_key_at_a_time(self):
         self.consumer()
         self.store("a1", "a2", "a3", "b1")
@@ -90,6 +104,17 @@ class Settings(LetterCase):
         self.expect("a2")
         self.consumer()
         self.expect("a3")
+
+    def test_an_interest_stream_confirms_no_letter_that_it_would_discard(self):
+        self.ask(self.client, "STREAM.DELETE.D")
+        self.create(self.client, "D", self.replicas, retention="interest")
+        self.consumer(dead_letter="d.x")
+        self.store("a1")
+        self.answer(self.expect("a1")["a1"], "+TERM")
+        self.info(lambda info: "no consumer" in info["rubus"].get("dead_letter_error", ""))
+        self.consumer(stream="D")
+        self.moved(1)
+        self.assertEqual(self.letters(), ["a1"])
 
     def test_only_the_target_confirms_a_dead_letter(self):
         self.ask(self.client, "STREAM.UPDATE.D", json.dumps({
@@ -196,6 +221,14 @@ class Sizes(LetterCase):
             copy = self.expect(payload)[payload]
             self.assertEqual((copy.subject, copy.headers), ("s.a", block or b""))
             self.answer(copy)
+
+    def test_a_republished_message_fits_where_the_original_did(self):
+        self.recreate(max_msg_size=100, republish={"src": "s.>", "dest": "r.>"})
+        self.create(self.client, "R", 1, max_msg_size=100)
+        self.publish(self.client, "s.a", "x" * 100)
+        self.ask(self.client, "STREAM.INFO.R", until=lambda info: info["state"]["messages"] == 1)
+        imitation = b"NATS/1.0\r\nNats-Last-Sequence: 0\r\n\r\n"
+        self.assertIn(b"10054", self.request(self.client, "r.a", "x" * 100, imitation).payload)
 
 
 class Failures(LetterCase):

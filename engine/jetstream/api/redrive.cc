@@ -1,12 +1,11 @@
 #include "engine/jetstream/api/redrive.h"
 
-#include <algorithm>
 #include <array>
 
-#include "engine/accounts/route.h"
 #include "engine/base/text_number.h"
 #include "engine/consumer/dead_letter_headers.h"
 #include "engine/jetstream/catalogue/feature_gate.h"
+#include "engine/jetstream/context/backup_hold.h"
 #include "engine/jetstream/host/stream_host.h"
 
 namespace rubus {
@@ -15,16 +14,6 @@ namespace {
 
 constexpr ApiErrorKind cannot_redrive{400, api_errors::bad_request.error_code,
                                       "cannot redrive: {err}"};
-
-bool is_backup_running(const Account& account) {
-  Route route;
-  const MatchResult& interest = route.find(account, backup_marker_subject);
-  const auto is_marker = [](const Subscription* each) {
-    return each->subject() == backup_marker_subject;
-  };
-  return std::ranges::any_of(interest.plain, is_marker) ||
-         std::ranges::any_of(interest.peers, is_marker);
-}
 
 // The sequence of the copy that an earlier request made of this very message; 0 if there is none.
 std::uint64_t find_earlier_copy(const Consumer& consumer, const RedrivenMessage& message,
@@ -66,7 +55,7 @@ std::optional<ApiError> check_consumer(const ApiCall& call, const Consumer& cons
   if (!consumer.filter().matches(read_message(message.bytes).value_or(MessageView()).subject)) {
     return cannot_redrive.with("the consumer's filter does not match the subject");
   }
-  if (is_backup_running(call.streams.account)) {
+  if (has_exact_subscription(call.streams.account, backup_marker_subject)) {
     return ApiErrorKind{429, api_errors::too_many_requests.error_code, redrive_waits_for_backup};
   }
   if (consumer.deferred().copies() >= DeferredMessages::copies_max ||

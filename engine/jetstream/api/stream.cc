@@ -10,6 +10,7 @@
 #include "engine/jetstream/api/requests.h"
 #include "engine/jetstream/catalogue/feature_gate.h"
 #include "engine/jetstream/catalogue/meta_group.h"
+#include "engine/jetstream/context/backup_hold.h"
 #include "engine/jetstream/host/publish_admission.h"
 #include "engine/jetstream/host/stream_table.h"
 #include "engine/stream/stream_config_rules.h"
@@ -72,6 +73,9 @@ void info(ApiCall& call) {
     json.number("total", matching);
     json.number("offset", wishes.subjects_offset);
     json.number("limit", matching == 0 ? 0 : subjects_per_page);
+    // Below that level, a later leader may not know about holds.
+    json.truth_if_set("rubus_held", feature_level(call.context) >= feature::safe_dead_letters &&
+                                        is_held_for_backup(call.streams.account, call.name(0)));
     write_stream_info(json, call.context, *home, wishes);
   });
 }

@@ -1,5 +1,6 @@
-// A dead letter or the copy of a source has passed the size limits of its first stream, and the
-// server has added headers since. Its headers must not make the next stream refuse it. See ADR 110.
+// A dead letter, a republished message or the copy of a source has passed the size limits of its
+// first stream, and the server has added headers since. Its headers must not make the next stream
+// refuse it. See ADR 110.
 #pragma once
 
 #include <algorithm>

@@ -9,9 +9,11 @@
 #include "engine/base/text_number.h"
 #include "engine/consumer/dead_letter_headers.h"
 #include "engine/jetstream/context/account_room.h"
+#include "engine/jetstream/context/backup_hold.h"
 #include "engine/jetstream/context/moved_message.h"
 #include "engine/jetstream/host/message_growth.h"
 #include "engine/jetstream/host/stream_replica.h"
+#include "engine/routing/audience.h"
 #include "engine/text/json_writer.h"
 #include "engine/wire/header_edit.h"
 
@@ -45,6 +47,18 @@ std::string refusal_text(std::uint64_t sequence, const ApiError& error) {
   write(json, error);
   json.end_object();
   return text;
+}
+
+// A confirmation lets the sender drop its message.
+std::optional<ApiError> check_dead_letter(StreamReplica& target, std::string_view subject) {
+  const StreamConfig& config = target.stream().config();
+  if (is_held_for_backup(target.account(), config.name)) {
+    return api_errors::store_failed.with("a backup or restore is in progress");
+  }
+  if (config.retention == Retention::interest && !target.state().consumers().wants(subject)) {
+    return api_errors::store_failed.with("no consumer of this interest stream would keep it");
+  }
+  return std::nullopt;
 }
 
 }  // namespace
@@ -249,7 +263,13 @@ void PublishAdmission::process(const PublishCommand& publish) {
     publish_atomic(message, headers, reply);
     return;
   }
-  const Result result = store(message, headers, source, reply.starts_with(confirmation_mark));
+  const bool is_letter = reply.starts_with(confirmation_mark);
+  if (const auto error = is_letter ? check_dead_letter(host_, message.subject) : std::nullopt) {
+    refuse(reply, *error);
+    return;
+  }
+  const bool is_copy = publish.origin.kind == OriginKind::output && is_republished(publish);
+  const Result result = store(message, headers, source, is_letter || is_copy);
   if (stream_.config().durability == Durability::replicated &&
       dead_letter_hops(message.headers()) > 0) {
     host_.writer().require_disks();  // the reply lets another stream drop its copy

@@ -112,7 +112,10 @@ bool AckHandler::on_ack(const AckSubject& subject, const Ack& ack) {
       if (message.has_value()) {
         home_.advisories().terminated(consumer_, *message, ack.detail);
       }
-      if (has_destination && pending.contains(sequence)) {
+      // A redriven copy may be all that is left of its message, so it waits for a destination.
+      if (pending.contains(sequence) &&
+          (has_destination ||
+           (consumer_.deferred().find_copy(sequence) != nullptr && may_set_aside()))) {
         record({ConsumerEvent::Kind::leaving, sequence, 1,
                 ack.detail.substr(0, LeavingMessages::detail_size_max)});
       } else if (has_destination && message.has_value() && may_set_aside()) {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "engine/base/text_number.h"
+#include "engine/jetstream/context/backup_hold.h"
 #include "engine/jetstream/host/publish_admission.h"
 #include "engine/jetstream/host/stream_replica.h"
 #include "engine/routing/origin_rules.h"
@@ -231,7 +232,8 @@ void SourceLink::store_queued() {
   if (queue_.empty()) {
     return;
   }
-  while (!queue_.empty() && admission_.is_open()) {
+  const bool is_paused = is_held_for_backup(replica_.account(), replica_.stream().config().name);
+  while (!is_paused && !queue_.empty() && admission_.is_open()) {
     if (writer_.is_ahead_of(queue_.front())) {
       stop_at_reused_sequence();
       break;
