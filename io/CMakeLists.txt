@@ -119,6 +119,7 @@ add_library(rubus_io STATIC
   backup/backup_report.cc
   backup/backup_run.cc
   backup/generation.cc
+  backup/job_step.cc
   backup/lineage.cc
   backup/restore_command.cc
   backup/restore_run.cc

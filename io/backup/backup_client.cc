@@ -5,6 +5,7 @@
 #include <thread>
 #include <utility>
 
+#include "engine/jetstream/context/backup_hold.h"
 #include "engine/stream/api_error.h"
 #include "engine/text/go_text.h"
 #include "io/backup/backup_error.h"
@@ -19,6 +20,10 @@ namespace {
 
 void subscribe_to_marker(ServerConnection& server) {
   server.subscribe(2, "_INBOX.rubus-backup", {});
+}
+
+void subscribe_to_hold(ServerConnection& server, std::uint64_t number, const std::string& stream) {
+  server.subscribe(number, std::string(backup_hold_prefix) + stream, {});
 }
 
 }  // namespace
@@ -67,6 +72,9 @@ ServerConnection& BackupClient::connection() {
     ++connection_number_;
     if (holds_redrives_) {
       subscribe_to_marker(*connection_);
+    }
+    for (const auto& [name, number] : held_streams_) {
+      subscribe_to_hold(*connection_, number, name);
     }
   }
   return *connection_;
@@ -142,6 +150,32 @@ bool BackupClient::hold_redrives() {
     connection_.reset();
   }
   return holds_redrives_;
+}
+
+bool BackupClient::hold_streams(const std::vector<std::string>& names) {
+  ServerConnection trial(login_);  // a permission violation would end the connection
+  std::uint64_t number = 0;
+  for (const std::string& name : names) {
+    subscribe_to_hold(trial, ++number, name);
+  }
+  if (!trial.sync().has_value()) {
+    return false;
+  }
+  ServerConnection& server = connection();
+  for (const std::string& name : names) {
+    if (held_streams_.try_emplace(name, last_subscription_ + 1).second) {
+      subscribe_to_hold(server, ++last_subscription_, name);
+    }
+  }
+  return true;
+}
+
+void BackupClient::release_stream(const std::string& name) {
+  const auto held = held_streams_.extract(name);
+  if (!held.empty() && connection_ != nullptr) {
+    connection_->unsubscribe(held.mapped());
+    connection_->sync();
+  }
 }
 
 }  // namespace rubus::io

@@ -4,9 +4,11 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "io/client/stream_api.h"
 
@@ -41,6 +43,10 @@ class BackupClient {
   // From now on, Rubus refuses redrives in the account while this client is connected. False if the
   // user may not ask for that.
   bool hold_redrives();
+  // Until they are released, Rubus moves no messages to these streams while this client is
+  // connected. False if the user may not ask for that.
+  bool hold_streams(const std::vector<std::string>& names);
+  void release_stream(const std::string& name);
   // Changes with every new connection.
   std::uint64_t connection_number() const { return connection_number_; }
 
@@ -52,6 +58,8 @@ class BackupClient {
   std::string chunk_subject_;
   std::uint64_t connection_number_ = 0;
   bool holds_redrives_ = false;
+  std::map<std::string, std::uint64_t> held_streams_;  // with their subscriptions
+  std::uint64_t last_subscription_ = 2;                // after those for chunks and redrives
 };
 
 }  // namespace rubus::io

@@ -6,6 +6,7 @@
 #include "io/backup/backup_error.h"
 #include "io/backup/backup_report.h"
 #include "io/backup/backup_run.h"
+#include "io/backup/job_step.h"
 #include "io/backup/transfer_progress.h"
 #include "io/client/client_command.h"
 
@@ -103,11 +104,8 @@ int run_backup(const std::vector<std::string>& arguments) {
   if (start.words.front().empty()) {
     return refuse_arguments(command, "DIR is empty");
   }
-  try {
-    return back_up_account(start.words.front(), login, options);
-  } catch (const std::runtime_error& error) {
-    return complain("backup", visible_text(error.what()), exit_failed);
-  }
+  const std::string& path = start.words.front();
+  return run_job_step("backup", path, [&] { return back_up_account(path, login, options); });
 }
 
 }  // namespace rubus::io

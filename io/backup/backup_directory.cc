@@ -21,6 +21,7 @@ namespace rubus::io {
 namespace {
 
 constexpr std::string_view manifests_folder = "generations";
+constexpr std::string_view draft_manifest = "generations/draft";
 constexpr std::string_view archives_folder = "streams";
 constexpr std::string_view expired_folder = "expired";
 constexpr std::string_view restore_record_prefix = "restored-";
@@ -84,26 +85,42 @@ BackupDirectory::BackupDirectory(std::filesystem::path root, Access access)
   }
 }
 
-// An interrupted run leaves archives with the next number. A higher one shows that manifests are
-// lost. An empty manifest counts as damaged, and so keeps their archives until someone removes it.
+// An empty manifest counts as damaged, and so keeps older archives until someone removes it.
 void BackupDirectory::mark_lost_manifest() {
-  std::uint64_t highest = next_number();
+  if (const std::string name = lost_generation(); !name.empty()) {
+    const std::filesystem::path manifest = root_ / manifests_folder / (name + ".json");
+    write_backup_file(manifest, {});
+    damaged_.push_back(manifest.string());
+    last_damaged_number_ = generation_number(name).value_or(0);
+  }
+}
+
+// An interrupted run leaves archives too, with the next number, but it also leaves its draft.
+std::string BackupDirectory::lost_generation() const {
+  if (!std::filesystem::exists(root_ / archives_folder)) {
+    return {};
+  }
+  const std::uint64_t interrupted =
+      std::filesystem::exists(root_ / draft_manifest) ? next_number() : 0;
+  const Generation* const complete = newest_complete();
+  std::uint64_t highest =
+      std::max(last_damaged_number_, complete == nullptr ? 0 : complete->number);
+  const std::set<std::string> used = used_folders();
   std::string name;
   for (const std::filesystem::path& stream : subfolders_of(root_ / archives_folder)) {
     for (const std::filesystem::path& folder : subfolders_of(stream)) {
       const std::string own = folder.filename().string();
-      if (const std::uint64_t number = generation_number(own).value_or(0); number > highest) {
+      const std::uint64_t number = generation_number(own).value_or(0);
+      if (number > highest && number != interrupted &&
+          std::ranges::count(generations_, number, &Generation::number) == 0 &&
+          !used.contains(case_folded_path((stream.filename() / own).string())) &&
+          std::filesystem::exists(folder / saved_metadata_name)) {
         highest = number;
         name = own.substr(0, own.find('Z') + 1);
       }
     }
   }
-  if (!name.empty()) {
-    const std::filesystem::path manifest = root_ / manifests_folder / (name + ".json");
-    write_backup_file(manifest, {});
-    damaged_.push_back(manifest.string());
-    last_damaged_number_ = highest;
-  }
+  return name;
 }
 
 void BackupDirectory::load() {
@@ -171,6 +188,10 @@ void BackupDirectory::remove_restore_records() const {
 }
 
 void BackupDirectory::create_folder(const Generation& generation, SavedStream& stream) const {
+  if (!std::filesystem::exists(root_ / draft_manifest)) {
+    write_backup_file(root_ / draft_manifest, {});
+    sync_backup_folder(root_ / manifests_folder);
+  }
   const std::string usual = stream_folder_name(stream.name) + "/" + generation.name();
   stream.folder = usual;
   for (std::uint64_t copy = 2; !create_backup_folder(path_of(stream)); ++copy) {
@@ -179,7 +200,7 @@ void BackupDirectory::create_folder(const Generation& generation, SavedStream& s
 }
 
 void BackupDirectory::commit(const Generation& generation) {
-  const std::filesystem::path draft = root_ / manifests_folder / "draft";
+  const std::filesystem::path draft = root_ / draft_manifest;
   const std::string json = generation_json(generation);
   write_backup_file(draft, json);
   if (read_backup_file(draft) != json || !read_generation(json).has_value()) {
@@ -238,14 +259,19 @@ void BackupDirectory::remove_manifest(const std::string& name) const {
   }
 }
 
-void BackupDirectory::remove_unused_folders() const {
-  sync_backup_folder(root_ / manifests_folder);
+std::set<std::string> BackupDirectory::used_folders() const {
   std::set<std::string> used;
   for (const Lineage& lineage : lineages_of(generations_)) {
     for (const Lineage::Archive& archive : lineage.archives) {
       used.insert(case_folded_path(archive.stream.folder));
     }
   }
+  return used;
+}
+
+void BackupDirectory::remove_unused_folders() const {
+  sync_backup_folder(root_ / manifests_folder);
+  const std::set<std::string> used = used_folders();
   for (const std::filesystem::path& stream : subfolders_of(root_ / archives_folder)) {
     bool has_removed = false;
     for (const std::filesystem::path& folder : subfolders_of(stream)) {

@@ -1,6 +1,7 @@
 // BackupDirectory: the generations in one directory (ADR 93).
 //
 //   generations/000012-20260301T020000Z.json   a manifest; a generation exists once this does
+//   generations/draft                          the next manifest; it precedes that one's folders
 //   streams/ORDERS/000012-20260301T020000Z/    a saved stream, which later generations can share
 //   restored-CHECKSUM                          an archive was restored as a certain stream
 //   expired/                                   if it exists, deleted manifests leave their names
@@ -13,6 +14,7 @@
 #include <filesystem>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -37,6 +39,9 @@ class BackupDirectory {
   const std::vector<std::string>& damaged_manifests() const { return damaged_; }
   std::uint64_t last_damaged_number() const { return last_damaged_number_; }  // 0: none
   const Generation* newest_complete() const;
+  // The name of a generation that has archives but no manifest, and may be newer than the newest
+  // complete one. Empty if there is none.
+  std::string lost_generation() const;
   std::uint64_t next_number() const;
   std::filesystem::path path_of(const SavedStream& stream) const;
   // Why the files do not verify; empty if they do. Each folder is read once.
@@ -60,6 +65,7 @@ class BackupDirectory {
   void mark_lost_manifest();
   void keep_last_archives(std::vector<bool>& keeps);
   void remove_manifest(const std::string& name) const;
+  std::set<std::string> used_folders() const;  // in lower case
   void remove_unused_folders() const;
 
   const std::filesystem::path root_;

@@ -35,10 +35,8 @@ class BackupRun {
     check_for_total_loss();
     apply_retention();  // a lowered retention makes space for this generation
     history_.emplace(client_, directory_);
-    const std::vector<std::string> order = surveyed_streams_in_order();
-    for (const std::string& name : order) {
-      save(name, Change::any);
-    }
+    const std::vector<Turn> order = surveyed_streams_in_order();
+    save_in_order(order, [](const std::string& /*name*/) { return Change::any; });
     catch_up_with_moves(order);
     if (has_lost_a_stream_) {
       check_for_total_loss();
@@ -56,11 +54,17 @@ class BackupRun {
  private:
   enum class Change : std::uint8_t { any, new_message };
 
-  // A stream's archive shows it at step `from`, and it had no newer message until step `until`.
+  struct Turn {
+    std::string name;
+    std::size_t last_feeder = 0;  // the position of the last stream that moves messages to it
+  };
+
+  // A stream's archive shows it at step `from`, and no message moved to it until step `until`.
   struct Steps {
     std::uint64_t from = 0;
     std::uint64_t until = 0;
     std::uint64_t connection = 0;  // at step `from`
+    std::uint64_t held_by = 0;     // the connection whose hold the server has confirmed
   };
 
   void check_account() const {
@@ -110,14 +114,48 @@ class BackupRun {
     }
   }
 
-  std::vector<std::string> surveyed_streams_in_order() const {
+  std::vector<Turn> surveyed_streams_in_order() const {
     std::vector<StreamLinks> streams;
     for (const auto& [name, found] : account_) {
       if (found.has_value()) {
         streams.push_back(found->links);
       }
     }
-    return save_order(std::move(streams));
+    std::vector<Turn> order;
+    for (const std::string& name : save_order(std::move(streams))) {
+      for (Turn& earlier : order) {
+        if (moves_messages(account_.at(name)->links, account_.at(earlier.name)->links)) {
+          earlier.last_feeder = order.size();
+        }
+      }
+      order.push_back({name, 0});
+    }
+    return order;
+  }
+
+  // In a cycle, a stream is saved before one that feeds it, and is held until then (ADR 126).
+  void save_in_order(const std::vector<Turn>& order,
+                     const std::function<std::optional<Change>(const std::string&)>& change_of) {
+    std::vector<Turn> held;
+    for (std::size_t at = 0; at < order.size(); ++at) {
+      const Turn& turn = order[at];
+      if (const std::optional<Change> change = change_of(turn.name)) {
+        if (turn.last_feeder > at && is_reachable_ && client_.is_rubus() &&
+            client_.hold_streams({turn.name})) {
+          held.push_back(turn);
+        }
+        save(turn.name, *change);
+      }
+      for (const Turn& each : held) {
+        if (Steps& steps = steps_.at(each.name); steps.held_by == client_.connection_number()) {
+          steps.until = step_;
+        }
+        if (each.last_feeder == at) {
+          client_.release_stream(each.name);
+        }
+      }
+      std::erase_if(held, [at](const Turn& each) { return each.last_feeder == at; });
+    }
   }
 
   // Retries `action`. If it still fails, the stream is not in the generation.
@@ -156,12 +194,14 @@ class BackupRun {
     const SavedStream* const earlier = generation_.find(name);
     SavedStream copy;
     std::optional<SavedStream> result;
+    Steps& steps = steps_[name];
     attempt(name, [&](int number) {
       // Taken before the copy, so a change during the copy causes another one next time.
       const std::optional<StreamSurvey> found = survey(name);
       if (!found.has_value()) {
         return;
       }
+      steps.held_by = found->is_held ? client_.connection_number() : 0;
       const bool is_current =
           earlier != nullptr && earlier->created == found->created &&
           (change == Change::any ? is_unchanged(*earlier, *found)
@@ -171,7 +211,6 @@ class BackupRun {
     if (!copy.folder.empty() && (!result.has_value() || result->folder != copy.folder)) {
       std::filesystem::remove_all(directory_.path_of(copy));  // the next one may need the space
     }
-    Steps& steps = steps_[name];
     steps.until = ++step_;
     if (earlier != nullptr && result.has_value() && result->folder == earlier->folder &&
         change == Change::new_message) {
@@ -236,19 +275,18 @@ class BackupRun {
     return change;
   }
 
-  // No order suits a cycle, a redrive, or a link that appeared during the run.
-  void catch_up_with_moves(const std::vector<std::string>& order) {
+  // No order suits a cycle that was not held, a redrive, or a link that appeared during the run.
+  void catch_up_with_moves(const std::vector<Turn>& order) {
     constexpr int rounds = 3;
-    for (int round = 0; round <= rounds; ++round) {
-      for (const std::string& name : order) {
-        const std::optional<Change> change = change_to_check(name);
-        if (change.has_value() && round < rounds) {
-          save(name, *change);
-        } else if (change.has_value()) {
-          remark("backup", visible_text(name) +
-                               ": messages keep moving to it in a cycle of streams, and "
-                               "one that has moved during the backup can be missing");
-        }
+    for (int round = 0; round < rounds; ++round) {
+      save_in_order(order, [this](const std::string& name) { return change_to_check(name); });
+    }
+    for (const Turn& turn : order) {
+      if (change_to_check(turn.name).has_value()) {
+        remark("backup", visible_text(turn.name) +
+                             ": messages keep moving to it in a cycle of streams, and one that has "
+                             "moved during the backup can be missing; upgrade all servers, and "
+                             "allow the user to subscribe to $JS.SNAPSHOT.HOLD.*");
       }
     }
   }

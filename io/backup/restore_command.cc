@@ -5,6 +5,7 @@
 #include <set>
 
 #include "io/backup/backup_error.h"
+#include "io/backup/job_step.h"
 #include "io/backup/lineage.h"
 #include "io/backup/restore_run.h"
 #include "io/backup/transfer_progress.h"
@@ -140,6 +141,10 @@ int restore_account(const std::string& path, const ServerLogin& login,
   for (const std::string& manifest : directory.damaged_manifests()) {
     remark("restore", visible_text(manifest) + " is damaged");
   }
+  if (const std::string lost = options.lists ? "" : directory.lost_generation(); !lost.empty()) {
+    remark("restore", "generation " + visible_text(lost) +
+                          " has no manifest, but streams/ has its archives, which may be newer");
+  }
   const std::vector<OfferedGeneration> offered = offered_generations(directory);
   if (options.lists && options.generation.empty() && !offered.empty()) {
     return list_generations(offered);
@@ -191,11 +196,8 @@ int run_restore(const std::vector<std::string>& arguments) {
   if (std::ranges::count(modes, true) > 1) {
     return refuse_arguments(command, "give only one of --list, --verify, --missing, --overwrite");
   }
-  try {
-    return restore_account(start.words.front(), login, options);
-  } catch (const std::runtime_error& error) {
-    return complain("restore", visible_text(error.what()), exit_failed);
-  }
+  const std::string& path = start.words.front();
+  return run_job_step("restore", path, [&] { return restore_account(path, login, options); });
 }
 
 }  // namespace rubus::io

@@ -59,7 +59,8 @@ class RestoreRun {
   void run() {
     refuse_conflicts();
     read_links();
-    remove_replaced_origins();
+    hold_replaced_streams();
+    remove_linked_streams();
     for_each_saved(streams_, [this](const SavedStream& stream) {
       if (is_left_alone(stream.name)) {
         return "exists, not restored";
@@ -73,6 +74,7 @@ class RestoreRun {
         is_reachable_ = client_.is_reachable();
         throw;
       }
+      client_.release_stream(stream.name);
       return exists(stream.name) ? "replaced" : "restored";
     });
   }
@@ -114,24 +116,54 @@ class RestoreRun {
     }
   }
 
+  // The order does not keep a restored stream's dead letters from a stream that is about to be
+  // replaced if they form a cycle, or if release 0.2.0 wrote the generation.
+  void hold_replaced_streams() {
+    std::vector<std::string> names;
+    for (const SavedStream& stream : streams_) {
+      if (choice_.overwrites && exists(stream.name) && &stream != &streams_.front()) {
+        names.push_back(stream.name);
+      }
+    }
+    if (!names.empty() && client_.is_rubus() && !client_.hold_streams(names)) {
+      remark("restore",
+             "a dead letter can be lost if it moves to a stream that is yet to be replaced; allow "
+             "the user to subscribe to $JS.SNAPSHOT.HOLD.*");
+    }
+  }
+
   // A restored copy would advance its position by reading from the origin that is being replaced,
-  // and then skip messages of the restored origin.
-  void remove_replaced_origins() {
+  // and then skip messages of the restored origin. A copy that is being replaced would acknowledge
+  // the messages of a restored queue.
+  void remove_linked_streams() {
     std::set<std::string> origins;  // of the streams that are restored earlier
+    std::set<std::string> queues;   // among those streams
     for (const SavedStream& stream : streams_) {
       const auto found = archived_.find(stream.name);
       if (found == archived_.end()) {
         continue;
       }
-      if (origins.contains(stream.name) && exists(stream.name) && client_.is_reachable()) {
+      if (exists(stream.name) &&
+          (origins.contains(stream.name) || copies_any(stream.name, queues)) &&
+          client_.is_reachable()) {
         try {
           prepare_replacement(stream).remove();
         } catch (const BackupError& error) {
           remark("restore", visible_text(stream.name + ": " + error.what()));
         }
       }
-      origins.insert(found->second.links.origins.begin(), found->second.links.origins.end());
+      const StreamLinks& links = found->second.links;
+      origins.insert(links.origins.begin(), links.origins.end());
+      if (links.removes_consumed) {
+        queues.insert(stream.name);
+      }
     }
+  }
+
+  bool copies_any(const std::string& existing, const std::set<std::string>& names) const {
+    return std::ranges::any_of(
+        std::ranges::lower_bound(existing_, existing, {}, &ListedStream::name)->origins,
+        [&names](const std::string& origin) { return names.contains(origin); });
   }
 
   ReplacedStream& prepare_replacement(const SavedStream& stream) {

@@ -76,6 +76,7 @@ std::vector<std::string> save_order(std::vector<StreamLinks> streams) {
       }
     }
   };
+  add_all(sends_dead_letters);  // so a cycle is held at a source, which blocks no consumer
   add_all(moves_messages);
   add_all(copies_from);
   std::vector<std::string> order;

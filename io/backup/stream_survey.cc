@@ -19,7 +19,7 @@ ListedStream listed_stream(const boost::json::object& info) {
   const boost::json::object& config = object_of(info, "config");
   const StreamLinks links = links_of_config(config);
   return {links.name, number_of(config, "num_replicas"), links.mirrored(),
-          number_of(object_of(info, "state"), "last_seq")};
+          number_of(object_of(info, "state"), "last_seq"), links.origins};
 }
 
 StreamsByName request_stream_list(BackupClient& client) {
@@ -137,6 +137,7 @@ std::optional<StreamSurvey> survey_stream(BackupClient& client, const std::strin
   survey.links.name = name;
   survey.created = string_of(info.value, "created");
   survey.last_sequence = number_of(object_of(info.value, "state"), "last_seq");
+  survey.is_held = truth_of(info.value, "rubus_held");
   // MQTT sessions change without any of these.
   if (name != mqtt_state::state_stream_name && add_consumers(checksum, client, survey.links)) {
     survey.fingerprint = checksum.text();

@@ -16,6 +16,7 @@ struct ListedStream {
   std::uint64_t replicas = 1;
   std::string mirrored;  // the stream of this account that it mirrors, if any
   std::uint64_t last_sequence = 0;
+  std::vector<std::string> origins;
 };
 
 // All streams, also offline ones, by name.
@@ -28,6 +29,7 @@ struct StreamSurvey {
   // the server cannot report all of that.
   std::string fingerprint;
   std::uint64_t last_sequence = 0;
+  bool is_held = false;  // the servers move no messages to it
 };
 
 // Without the dead-letter subjects, which belong to consumers.

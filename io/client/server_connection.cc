@@ -180,6 +180,11 @@ void ServerConnection::subscribe(std::uint64_t subscription, std::string_view su
   outgoing_.append("\r\n");
 }
 
+void ServerConnection::unsubscribe(std::uint64_t subscription) {
+  append_number(outgoing_.append("UNSUB "), subscription);
+  outgoing_.append("\r\n");
+}
+
 void ServerConnection::flush() {
   if (!outgoing_.empty() && is_well()) {
     wire_->send(outgoing_, now_monotonic() + patience_);

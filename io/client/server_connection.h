@@ -63,6 +63,7 @@ class ServerConnection {
                std::string_view headers = {});
   // Numbers from 1 on; 0 is that of answers.
   void subscribe(std::uint64_t subscription, std::string_view subject, std::string_view queue);
+  void unsubscribe(std::uint64_t subscription);
 
   // Waits until the server has read all that was said; how long that took. Nothing: trouble.
   std::optional<Duration> sync();

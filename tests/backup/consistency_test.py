@@ -4,10 +4,16 @@ import contextlib
 import json
 import re
 import socket
+import subprocess
 import threading
 
 from backup_case import main, rubus, sp
 from generations_test import GenerationsCase
+
+USERS = """no_auth_user: admin, authorization { users: [{user: admin, password: p},
+  {user: backup, password: p, permissions {publish: ["$JS.API.>", "$JS.SNAPSHOT.>"],
+                                           subscribe: "_INBOX.>"}}] }"""
+RESTRICTED = ("--user=backup", "--password=p")
 
 
 def forward(source, target, before_send):
@@ -82,13 +88,103 @@ class Consistency(GenerationsCase):
         self.assertEqual(re.findall(r"(\w): saved", output), list("CBA"))
         self.assertEqual(self.payloads(self.restored(), *"ABC"), expected)
 
-    def test_a_cycle_is_saved_again_until_it_rests_or_is_reported(self):
-        node, = self.servers(rubus())
-        client = node.connect()
+    def add_retry_loop(self, client):
         self.add_queue(client, "JOBS", "RETRY", 12)
         self.add_stream(client, "RETRY", retention="workqueue")
         config = self.must(client, "STREAM.INFO.JOBS")["config"]
         self.must(client, "STREAM.UPDATE.JOBS", config | {"sources": [{"name": "RETRY"}]})
+
+    def add_cycle_of_dead_letters(self, client, jobs):
+        """The server would refuse a consumer that closes it."""
+        self.add_queue(client, "X", "Y", jobs)
+        self.add_queue(client, "Y", "back", jobs)
+        config = self.must(client, "STREAM.INFO.X")["config"]
+        self.must(client, "STREAM.UPDATE.X", config | {"subjects": ["X.>", "back.>"]})
+
+    def add_waiting_letter(self, client, name):
+        job = self.request(client, f"$JS.API.CONSUMER.MSG.NEXT.{name}.worker", "1", wait_s=20)
+        self.request(client, job.reply, "+TERM", wait_s=20)
+        self.ask(client, f"CONSUMER.INFO.{name}.worker",
+                 until=lambda a: "in progress" in a["rubus"].get("dead_letter_error", ""))
+
+    def test_a_busy_cycle_is_held_until_all_of_it_is_saved(self):
+        node, = self.servers(rubus())
+        client = node.connect()
+        self.add_retry_loop(client)
+        self.add_cycle_of_dead_letters(client, 2)
+        names = ("JOBS", "RETRY", "X", "Y")
+        expected = self.payloads(client, "JOBS", "X", "Y")
+
+        def keep_busy():
+            held = [name for name in names
+                    if "rubus_held" in self.must(client, f"STREAM.INFO.{name}")]
+            seen.append(held)
+            for name in names[::2]:
+                self.put(client, f"{name}.a", "new")
+            if held == ["JOBS"]:
+                self.terminate_one(client, "JOBS")
+            elif held == ["X"]:
+                self.add_waiting_letter(client, "Y")
+        seen = []
+        output = self.run_between("backup", node, "SNAPSHOT", keep_busy)
+        self.assertNotIn("cycle", output)
+        self.assertEqual((output.count("saved"), seen), (4, [["JOBS"], ["JOBS"], ["X"], ["X"]]))
+        self.assertEqual(self.payloads(self.restored(), *names), expected | {"new"})
+        self.ask(client, "STREAM.INFO.RETRY", until=lambda a: a["state"]["messages"] == 0)
+        self.ask(client, "CONSUMER.INFO.Y.worker",
+                 until=lambda a: a["rubus"]["dead_letters_moved"] == 2)
+
+    def test_overwriting_a_cycle_feeds_no_stream_that_is_yet_to_be_replaced(self):
+        node, = self.servers(rubus())
+        client = node.connect()
+        self.add_retry_loop(client)
+        self.add_cycle_of_dead_letters(client, 1)
+        holder = node.connect().sub("$JS.SNAPSHOT.HOLD.X", "1").sub("$JS.SNAPSHOT.HOLD.JOBS", "2")
+        self.ask(client, "STREAM.INFO.JOBS", until=lambda a: "rubus_held" in a)
+        self.add_waiting_letter(client, "Y")
+        self.terminate_one(client, "JOBS")
+        names = ("JOBS", "RETRY", "X", "Y")
+        expected = self.payloads(client, *names)
+        self.run_tool("backup", node)
+        holder.unsub("1").unsub("2")
+        self.ask(client, "STREAM.INFO.Y", until=lambda a: a["state"]["messages"] == 0)
+        self.ask(client, "STREAM.INFO.RETRY", until=lambda a: a["state"]["messages"] == 0)
+        seen = []
+
+        def look():
+            seen.append(self.names(client))
+            if len(seen) == 1:
+                self.assertIn("rubus_held", self.must(client, "STREAM.INFO.X"))
+        self.run_between("restore", node, "RESTORE", look, "--overwrite")
+        self.assertEqual(seen[2], ["X", "Y"], "the old JOBS would drain the restored RETRY")
+        self.ask(client, "STREAM.INFO.RETRY", until=lambda a: a["state"]["messages"] == 0)
+        self.assertEqual(self.payloads(client, "JOBS", "Y", "X"), expected)
+
+    def test_a_redrive_that_meets_a_backup_loses_nothing(self):
+        node, = self.servers(rubus())
+        client = node.connect()
+        self.add_stream(client, "FAILED")
+        self.add_queue(client, "JOBS", "FAILED", 6)
+        expected = self.payloads(client, "JOBS")
+        for _ in expected:
+            self.terminate_one(client, "JOBS")
+        redrive = self.enterContext(subprocess.Popen(
+            [rubus(), "stream", "redrive", "FAILED", "--rate=2", "-s",
+             f"127.0.0.1:{node.client_port}"], stdout=subprocess.PIPE, text=True))
+        self.addCleanup(redrive.kill)
+        self.assertIn("#1 to JOBS.worker", redrive.stdout.readline())
+        waits = [lambda: self.assertIn("Waiting for a backup to end\n", redrive.stdout), list]
+        self.run_between("backup", node, "SNAPSHOT", lambda: waits.pop()())
+        self.assertEqual((redrive.wait(60), self.payloads(client, "FAILED")), (0, set()))
+        client = self.restored()
+        copies = self.must(client, "CONSUMER.INFO.JOBS.worker")["rubus"]["redriven"]
+        redriven = {self.fetch(client, "JOBS", "worker", ack=True) for _ in range(copies)}
+        self.assertEqual(redriven | self.payloads(client, "FAILED"), expected)
+
+    def test_without_a_hold_a_cycle_is_saved_again_until_it_rests_or_is_reported(self):
+        node, = self.servers(rubus(), top=USERS)
+        client = node.connect()
+        self.add_retry_loop(client)
         expected = self.payloads(client, "JOBS")
 
         def go_round():
@@ -97,12 +193,14 @@ class Consistency(GenerationsCase):
             self.ask(client, "STREAM.INFO.JOBS", until=lambda a: a["state"]["last_seq"] > last)
             self.ask(client, "STREAM.INFO.RETRY", until=lambda a: a["state"]["messages"] == 0)
         moves = [go_round, lambda: None]
-        output = self.run_between("backup", node, "SNAPSHOT", lambda: moves and moves.pop()())
+        output = self.run_between("backup", node, "SNAPSHOT", lambda: moves and moves.pop()(),
+                                  *RESTRICTED)
         self.assertNotIn("cycle", output)
         self.assertEqual(self.payloads(self.restored(), "JOBS", "RETRY"), expected | {"late"})
         self.assertEqual(len(list(self.folder.glob("streams/*/*"))), 2)
         go_round()
-        self.assertIn("cycle", self.run_between("backup", node, "SNAPSHOT", go_round))
+        self.assertIn("cycle", self.run_between("backup", node, "SNAPSHOT", go_round, *RESTRICTED))
+        self.assertIn("SNAPSHOT.HOLD", self.run_tool("restore", node, "--overwrite", *RESTRICTED))
 
     def test_redrives_are_held_back_and_a_lost_connection_is_made_up_for(self):
         node, = self.servers(rubus())

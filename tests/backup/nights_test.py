@@ -145,7 +145,7 @@ class Nights(JobCase):
         shift = self.random.choice((-9000, -40, -2, 2, 20, 4000)) if "clock" in faults else 0
         self.note(f"faults {faults}, clock {shift:+} days")
         self.leave_space(self.random.randrange(40_000) if "full" in faults else None)
-        printed = ""
+        printed, has_failed = "", False
         for name in ("fetch", "backup", "upload"):
             remote = self.unreachable if f"no {name}" in faults else self.remote
             words, env, usual_s = ["sh", SCRIPT, name, self.volume, remote], self.rclone_env, 1
@@ -156,10 +156,11 @@ class Nights(JobCase):
             delay_s = self.random.uniform(0.001, usual_s)
             code, output = self.step(words, env, delay_s if f"kill {name}" in faults else None)
             printed = output if name == "backup" else printed
-            if code != 0:
+            has_failed = has_failed or code != 0
+            if code != 0 and (name, code) != ("backup", 1):  # the Job defers that failure
                 break
         self.leave_space(None)
-        return printed, code == 0
+        return printed, not has_failed
 
     def run_night(self, live, faults, *flags):
         keep = self.random.choice(((1, 0, 0), (1, 2, 0), (2, 2, 1)))

@@ -96,6 +96,21 @@ class Offsite(JobCase):
         self.rclone("upload")
         self.assertEqual(files_in(self.offsite), files_in(self.folder))
 
+    def test_an_account_that_cannot_be_copied_does_not_stop_the_next(self):
+        self.run_tool("backup", self.server)
+        shutil.copytree(self.folder, self.volume / "A")
+        self.remote.mkdir()
+        (self.remote / "A").touch()
+        self.assertIn("cannot upload", self.rclone("upload", status=1))
+        self.assertEqual(files_in(self.offsite), files_in(self.folder))
+        (self.remote / "A").unlink()
+        self.rclone("upload")
+        for each in (self.volume / "A", self.folder):
+            shutil.rmtree(each)
+        (self.volume / "A").touch()
+        self.assertIn("cannot download", self.rclone("fetch-or-fail", status=1))
+        self.assertEqual(files_in(self.folder), files_in(self.offsite))
+
     def test_a_key_for_one_bucket_is_enough(self):
         bucket = self.enterContext(http.server.ThreadingHTTPServer(("127.0.0.1", 0), Bucket))
         bucket.objects = {}

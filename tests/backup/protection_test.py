@@ -2,7 +2,9 @@
 
 import json
 import os
+import resource
 import shutil
+import signal
 import tarfile
 from pathlib import Path
 
@@ -187,6 +189,52 @@ class FailedRuns(ProtectionCase):
         min(self.folder.glob("generations/*.json")).unlink()
         self.run_tool("backup", node, *ONLY_LAST)
         self.assertEqual([each.exists() for each in archives], [False, False])
+
+    def test_the_loss_of_the_last_complete_manifest_alone_costs_no_archive(self):
+        for has_failed_since in (False, True):
+            shutil.rmtree(self.folder, ignore_errors=True)
+            node, client = self.with_streams("A")
+            self.run_tool("backup", node)
+            self.add_large(client)
+            self.run_tool("backup", node)
+            archive, manifest = self.saved("LARGE"), max(self.folder.glob("generations/*.json"))
+            if has_failed_since:
+                self.put(client, "LARGE.a")
+                self.leave_space(100_000)
+                self.run_tool("backup", node, status=1)
+                self.leave_space(None)
+            manifest.unlink()
+            self.must(client, "STREAM.DELETE.LARGE")
+            self.assertIn(f"{manifest.stem} has no manifest",
+                          self.run_tool("restore", node, "--verify"))
+            self.assertIn(f"{manifest.name} is damaged", self.run_tool("backup", node, *ONLY_LAST))
+            self.nats(node, "stream", "restore", archive)
+
+    def test_an_interrupted_run_is_not_taken_for_a_lost_manifest(self):
+        node, client = self.with_streams("A")
+        self.run_tool("backup", node)
+        self.put(client, "A.a")
+        self.add_large(client)
+
+        def limit_files():
+            resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
+            resource.setrlimit(resource.RLIMIT_FSIZE, (300_000, 300_000))
+        self.run_tool("backup", node, status=-signal.SIGXFSZ, preexec_fn=limit_files)
+        self.assertEqual(len(list(self.folder.glob("streams/A/*/backup.json"))), 2)
+        self.assertNotIn("manifest", self.run_tool("restore", node, "--verify"))
+        self.assertNotIn("damaged", self.run_tool("backup", node, *ONLY_LAST))
+        self.assertEqual(self.archives("A"), 1)
+
+    def test_a_failed_step_of_a_job_fails_only_the_last_one(self):
+        node, _ = self.with_streams("A")
+        failures = str(Path(self.workspace.path, "failures"))
+        step, last = (os.environ | {f"RUBUS_{word}_FAILURES": failures}
+                      for word in ("DEFER", "COLLECT"))
+        self.run_tool("backup", node, env=step)
+        self.run_tool("backup", node, env=last)
+        self.assertIn("these exist", self.run_tool("restore", node, env=step))
+        self.assertIn(f"failed: {self.folder}", self.run_tool("backup", node, env=last, status=1))
+        self.assertEqual(list(self.manifests()), [1, 2, 3])
 
 
 class Clocks(ProtectionCase):

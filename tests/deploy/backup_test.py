@@ -52,6 +52,13 @@ class Backup(unittest.TestCase):
         self.assertEqual([steps(objects, name)["fetch"]["args"][0]
                           for name in ("nats-backup", "nats-restore")], ["fetch", "fetch-or-fail"])
         self.assertNotIn("--report", backup["backup-1"]["args"])
+        for job in (backup, steps(objects, "nats-restore")):
+            modes = [[each["name"] for each in step["env"] if each.get("value") == "/failures/list"]
+                     for step in job.values()]
+            self.assertEqual(modes, [["RUBUS_DEFER_FAILURES"]] * (len(job) - 1)
+                             + [["RUBUS_COLLECT_FAILURES"]])
+            for step in job.values():
+                self.assertIn({"name": "failures", "mountPath": "/failures"}, step["volumeMounts"])
         self.assertEqual(data_of(objects["Secret", "nats-backup"])["1-NATS_PASSWORD"], "secretB")
         self.assertNotIn("secretB", str(backup))
 

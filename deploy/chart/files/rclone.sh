@@ -189,9 +189,31 @@ local_accounts() {
   (cd "$folder" && printf '%s\n' */generations) | sed -nE "s|^($name)/generations$|\1|p"
 }
 
-choose_account() {
-  here=$folder/$1 there=$prefix$1 fetched=''
-  offsite=$(echo "$listing" | sed -n "s|^$1/||p")
+fetch_account() {
+  mkdir -p "$here/generations" "$here/streams" "$here/expired" || say "cannot prepare $here"
+  fetch_manifests
+  fetch_archives
+}
+
+upload_account() {
+  manifests=$(local_manifests)
+  newest=${manifests%%"$nl"*}
+  [ -n "$manifests" ] || return 0
+  upload_generations
+  [ -n "$doubt" ] || delete_expired
+}
+
+# A failure ends only its account's subshell. In a condition, that would run without `set -e`.
+for_each() { # ACCOUNTS
+  for account in $1; do
+    here=$folder/$account there=$prefix$account fetched=''
+    offsite=$(echo "$listing" | sed -n "s|^$account/||p")
+    (
+      if [ "$action" = upload ]; then upload_account; else fetch_account; fi
+      exit "$status"
+    ) &
+    wait $! || status=1
+  done
 }
 
 # `rubus backup` moves the manifests that it deletes into this folder, if it exists.
@@ -212,23 +234,11 @@ listing=$(rclone lsf "$remote" --recursive --files-only --contimeout 20s --timeo
 
 case $action in
   fetch | fetch-or-fail)
-    for account in $(echo "$listing" | sed -nE "s|^($name)/generations/.*|\1|p" | sort -u); do
-      choose_account "$account"
-      mkdir -p "$here/generations" "$here/streams" "$here/expired" || say "cannot prepare $here"
-      fetch_manifests
-      fetch_archives
-    done
+    for_each "$(echo "$listing" | sed -nE "s|^($name)/generations/.*|\1|p" | sort -u)"
     ;;
   upload)
     [ $code = 0 ] || RCLONE_S3_NO_CHECK_BUCKET=false rclone mkdir "$remote"
-    for account in $(local_accounts); do
-      choose_account "$account"
-      manifests=$(local_manifests)
-      newest=${manifests%%"$nl"*}
-      [ -n "$manifests" ] || continue
-      upload_generations
-      [ -n "$doubt" ] || delete_expired
-    done
+    for_each "$(local_accounts)"
     ;;
   *) fail "no such action" ;;
 esac

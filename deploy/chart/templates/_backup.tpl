@@ -65,7 +65,14 @@ resources:
 
 {{/* {ctx, name, spec, job, steps, volumes} */}}
 {{- define "rubus.backupCronJob" -}}
+{{- /* An account that fails must not stop the others or the upload. It fails the last step. */ -}}
+{{- range $index, $step := .steps -}}
+  {{- $variable := eq (add1 $index) (len $.steps | int64) | ternary "RUBUS_COLLECT_FAILURES" "RUBUS_DEFER_FAILURES" -}}
+  {{- include "rubus.addNamed" (list $step "env" (list (dict "name" $variable "value" "/failures/list"))) -}}
+  {{- include "rubus.addNamed" (list $step "volumeMounts" (list (dict "name" "failures" "mountPath" "/failures"))) -}}
+{{- end -}}
 {{- $pod := set (include "rubus.backupPod" . | fromJson) "restartPolicy" "Never" -}}
+{{- include "rubus.addNamed" (list $pod "volumes" (list (dict "name" "failures" "emptyDir" dict))) -}}
 {{- $template := dict "metadata" (include "rubus.jobMetadata" (list .ctx "backup") | fromJson) "spec" $pod -}}
 {{- $spec := set .spec "jobTemplate" (dict "spec" (set .job "template" $template)) -}}
 {{- include "rubus.object" (dict "ctx" .ctx "kind" "batch/v1/CronJob" "path" "backup" "component" "backup"
