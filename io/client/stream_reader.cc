@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "engine/base/text_number.h"
+#include "engine/wire/header_read.h"
 #include "io/client/json_view.h"
 #include "io/process/clock_source.h"
 
@@ -23,33 +24,15 @@ constexpr std::size_t lane_steps_max = 32;
 constexpr int read_attempts_max = 5;
 constexpr int message_not_found = 10037;
 
-std::string_view direct_header(std::string_view headers, std::string_view line_start) {
-  const std::size_t at = headers.find(line_start);
-  if (at == std::string_view::npos) {
-    return {};
-  }
-  headers.remove_prefix(at + line_start.size());
-  return headers.substr(0, headers.find("\r\n"));
+// The server appends its headers to the stored ones, which may have the same names. Returns their
+// position, which is 0 in a status.
+std::size_t added_headers_at(std::string_view headers) {
+  const std::size_t at = headers.rfind("\r\nNats-Stream: ");
+  return at == std::string_view::npos ? 0 : at;
 }
 
-// The server appends its headers to the stored ones, which may have the same names. Returns
-// nothing for a status. `previous` is the sequence that the server sent before in this batch.
-std::optional<StreamRecord> direct_record(ClientMessage& response, std::uint64_t& previous) {
-  const std::size_t own_size = response.headers.rfind("\r\nNats-Stream: ");
-  if (own_size == std::string::npos) {
-    previous =
-        parse_unsigned(direct_header(response.headers, "\nNats-Last-Sequence: ")).value_or(0);
-    return std::nullopt;
-  }
-  const std::string_view added = std::string_view(response.headers).substr(own_size);
-  previous = parse_unsigned(direct_header(added, "\nNats-Last-Sequence: ")).value_or(0);
-  StreamRecord record;
-  record.sequence = parse_unsigned(direct_header(added, "\nNats-Sequence: ")).value_or(0);
-  record.time = direct_header(added, "\nNats-Time-Stamp: ");
-  record.message.subject = direct_header(added, "\nNats-Subject: ");
-  record.message.headers = response.headers.substr(0, own_size) + "\r\n\r\n";
-  record.message.body = std::move(response.body);
-  return record;
+std::uint64_t header_number(std::string_view headers, std::string_view name) {
+  return parse_unsigned(header_value(headers, name)).value_or(0);
 }
 
 }  // namespace
@@ -62,8 +45,9 @@ StreamReader::StreamReader(ServerConnection& server, Duration timeout, StreamSel
 
 std::vector<StreamRecord> StreamReader::read() {
   std::vector<StreamRecord> records;
+  // A single get also returns a message whose malformed headers hide those of a direct get.
   const std::string failure =
-      selection_.uses_direct_get ? read_batch(records) : read_lanes(records);
+      selection_.uses_direct_get && failures_ == 0 ? read_batch(records) : read_lanes(records);
   failures_ = failure.empty() || !records.empty() ? 0 : failures_ + 1;
   if (!server_.is_well()) {
     problem_ = server_.trouble();
@@ -89,26 +73,37 @@ std::string StreamReader::read_batch(std::vector<StreamRecord>& records) {
     if (response->subject != reply) {
       continue;
     }
-    std::uint64_t previous = 0;
-    std::optional<StreamRecord> record = direct_record(*response, previous);
-    if (!records.empty() && previous != records.back().sequence) {
+    const std::size_t stored_size = added_headers_at(response->headers);
+    const std::string_view added = std::string_view(response->headers).substr(stored_size);
+    const std::uint64_t previous = records.empty() ? 0 : records.back().sequence;
+    if (header_number(added, "Nats-Last-Sequence") != previous) {
       return "a response was lost";
     }
-    if (!record.has_value()) {
+    // A mirror may answer for its origin, and may lack messages. Its status does not name it.
+    if (stored_size == 0) {
       if (response->status() == 404) {
-        next_ = selection_.last + 1;
-        return {};
+        return read_lanes(records);
       }
       return response->status() == 204 && !records.empty() ? "" : "the stream is not available";
     }
-    if (record->sequence < next_) {
-      return "the server sent an invalid sequence";
-    }
-    next_ = record->sequence + 1;
-    if (record->sequence > selection_.last) {
+    if (header_value(added, "Nats-Stream") != selection_.stream) {
+      selection_.uses_direct_get = false;
       return {};
     }
-    records.push_back(*std::move(record));
+    const std::uint64_t sequence = header_number(added, "Nats-Sequence");
+    if (sequence < next_) {
+      return "the server sent an invalid sequence";
+    }
+    next_ = sequence + 1;
+    if (sequence > selection_.last) {
+      return {};
+    }
+    StreamRecord& record = records.emplace_back();
+    record.sequence = sequence;
+    record.time = header_value(added, "Nats-Time-Stamp");
+    record.message.subject = header_value(added, "Nats-Subject");
+    record.message.headers = response->headers.substr(0, stored_size) + "\r\n\r\n";
+    record.message.body = std::move(response->body);
   }
   return "JetStream request timed out";
 }

@@ -52,7 +52,7 @@ class StreamReader {
 
   ServerConnection& server_;
   const Duration timeout_;
-  const StreamSelection selection_;
+  StreamSelection selection_;
   std::uint64_t next_;
   std::uint64_t lane_length_ = 1;
   int failures_ = 0;  // in a row

@@ -10,6 +10,7 @@
 #include "engine/mqtt/topic.h"
 #include "engine/text/base64_text.h"
 #include "engine/text/go_text.h"
+#include "engine/wire/header_read.h"
 
 namespace rubus::io {
 
@@ -35,22 +36,13 @@ bool is_exported_as_text(std::string_view payload) {
   return is_valid_utf8(payload);
 }
 
-std::string_view without_blanks(std::string_view text) {
-  text.remove_prefix(std::min(text.find_first_not_of(" \t"), text.size()));
-  return text.substr(0, text.find_last_not_of(" \t") + 1);
-}
-
 // One "Name: value" on each line.
 std::string exported_headers(std::string_view block) {
   std::string text;
-  while (!block.empty()) {
-    const std::string_view line = block.substr(0, block.find("\r\n"));
-    block.remove_prefix(std::min(line.size() + 2, block.size()));
-    if (const std::size_t colon = line.find(':'); colon != std::string_view::npos) {
-      text.append(text.empty() ? "" : "\n").append(without_blanks(line.substr(0, colon)));
-      text.append(": ").append(without_blanks(line.substr(colon + 1)));
-    }
-  }
+  for_each_header(block, [&text](std::string_view name, std::string_view value) {
+    text.append(text.empty() ? "" : "\n").append(name).append(": ").append(value);
+    return true;
+  });
   return text;
 }
 
@@ -58,7 +50,7 @@ std::array<std::string, export_columns.size()> exported_values(const StreamRecor
   const ClientMessage& message = record.message;
   const bool is_text = is_exported_as_text(message.body);
   std::string topic;
-  const bool has_topic = message.headers.find("\r\nNmqtt-Pub:") != std::string::npos &&
+  const bool has_topic = !header_value(message.headers, "Nmqtt-Pub").empty() &&
                          mqtt::subject_to_topic(message.subject, topic);
   return {number_text(record.sequence),
           record.time,

@@ -11,6 +11,7 @@ import json
 import os
 import signal
 import socket
+import subprocess
 from datetime import datetime
 
 import process_case
@@ -171,6 +172,32 @@ class Export(StreamCase):
         self.assertEqual(self.refused(server, "stream", "export", "NONE")[0], NOTHING)
         self.assertEqual(self.refused(server, "stream", "export", "FAST", "--since=soon")[0],
                          MISUSED)
+
+    def test_export_reads_malformed_headers_and_does_not_take_a_mirror_for_its_origin(self):
+        server = self.serve()
+        self.ask(server, "stream", "add", "S", "--subjects", "s")
+        client = self.connect(server)
+        client.send(b"HPUB s 14 17\r\nNATS/1.0\r\nA: bodd\r\n")
+        for _ in range(40):
+            client.pub("s", "x" * 100_000)
+        client.flush()
+        self.ask(server, "request", "s", "the last")
+        export = ("stream", "export", "S", "--format=jsonl")
+        first, *others = map(json.loads, self.ask(server, *export).splitlines())
+        self.assertEqual((first["headers"], first["payload"], len(others)), ("A: b", "odd", 41))
+        self.ask(server, "request", "$JS.API.STREAM.MSG.DELETE.S", '{"seq":1}')
+        self.ask(server, "request", "$JS.API.STREAM.CREATE.SHORT", json.dumps({
+            "name": "SHORT", "mirror": {"name": "S"}, "max_msgs": 1}))
+        sp.wait_until(lambda: self.streams(server)[1]["state"]["last_seq"] == 42, "the mirror")
+        with subprocess.Popen([tool(), *export, "-s", self.url(server)], env=clean_environment(),
+                              stdout=subprocess.PIPE, stderr=subprocess.PIPE) as running:
+            running.stdout.read(1)  # its first batch does not fit into the pipe
+            self.ask(server, "stream", "rm", "S", "--force")
+            sp.wait_until(lambda: "the last" in self.run_tool(
+                "request", "$JS.API.DIRECT.GET.S", '{"seq":42}', "-s", self.url(server))[1],
+                "the mirror's response")
+            self.assertIn(b"stream not found", running.communicate()[1])
+        self.assertEqual(running.returncode, FAILED)
 
     def test_under_its_own_name_the_program_says_more_than_nats_server(self):
         code, out, more = self.run_tool("version")
