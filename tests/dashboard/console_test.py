@@ -57,6 +57,39 @@ class Console(ConsoleCase):
         self.sees("has no number", "No stream stores core.c")
         self.assertRegex(self.row("a"), r"\b1\s+\d+ s")
 
+    def test_a_plot_goes_on_when_its_stream_changes(self):
+        self.stream("RENAMING", subject_transform={"src": "renaming.>", "dest": "renamed.>"})
+        self.stream("AGAIN")
+        for value in "123":
+            self.store("again.a", value)
+        self.open("live?subject=again.a&with=renaming.a", "No stream stores renaming.a")
+        self.broker.propagate(self.node)
+        self.store("renaming.a", "7")
+        self.plots("value and value, 4")
+        self.broker.api("STREAM.DELETE.AGAIN")
+        self.stream("AGAIN")
+        self.store("again.a", "99")
+        self.sees("max 99")
+        self.broker.api("STREAM.DELETE.AGAIN")
+        self.client.pub("again.a", "500").sync()
+        self.sees("max 500", "No stream stores again.a")
+
+    def test_any_valid_name_works_and_an_invalid_one_is_refused(self):
+        self.stream("NAMES")
+        name = "居間\u3000温度\xa0🌡"
+        self.store(f"names.{name}", "21")
+        self.open("live?filter=names.%3E")
+        self.click(f"names.{name}")
+        self.plots("value, 1")
+        self.sees("History from NAMES")
+        self.fill(**{"with": "names/#"})
+        self.click("Add")
+        self.sees("has a wildcard")
+        for typed in ("a..b", "a/#/b"):
+            self.fill(filter=typed)
+            self.click("Watch")
+            self.sees("is not a valid subject")
+
     def test_looking_changes_no_consumer_and_answers_no_request(self):
         self.stream("SEEN")
         self.stream("MAIL", retention="workqueue")
@@ -140,9 +173,10 @@ class Console(ConsoleCase):
             ('{"id":12345678901234567890}', "12345678901234567890"), ("'=1+1", ""), (MARKUP, ""),
             ("AP8=", "")])
         self.open("streams/QUEUE?subject=queue.b&time=2020-01-01T00:00", "=1+1")
-        self.assertEqual(len(self.downloaded("Export JSON", "QUEUE.jsonl").splitlines()), 1)
+        self.store("queue.b", "after the page was opened")
+        self.assertEqual(len(self.downloaded("Export JSON", "QUEUE.jsonl").splitlines()), 2)
         state = self.broker.api("STREAM.INFO.QUEUE")["state"]
-        self.assertEqual((state["messages"], state["consumer_count"]), (4, 0))
+        self.assertEqual((state["messages"], state["consumer_count"]), (5, 0))
         self.assertIsNone(self.browser.run("return window.hit"))
         self.assertEqual(self.browser.run(
             "try { document.body.innerHTML = '<b>' } catch (error) { return error.name }"),
@@ -256,7 +290,7 @@ class Console(ConsoleCase):
         self.stream("EDITED", subjects=["edited.>", "odd,comma.x"], max_age=30 * 86400 * SECOND)
         self.open("edit-stream/EDITED", "Edit stream")
         self.broker.api("STREAM.UPDATE.EDITED", {
-            **self.config("EDITED"), "max_age": 90 * 86400 * SECOND,
+            **self.config("EDITED"), "max_age": 90 * 86400 * SECOND, "max_msgs": 2**63 - 1,
             "subjects": ["edited.>", "odd,comma.x", "garden.>"]})
         self.fill(max_bytes="3M", subjects=self.value("subjects") + "\ntele/a b/#")
         self.click("Save")
@@ -265,6 +299,7 @@ class Console(ConsoleCase):
         config = self.config("EDITED")
         self.assertEqual((config["max_age"], config["max_bytes"], config["subjects"]), (
             90 * 86400 * SECOND, 3 << 20, ["edited.>", "odd,comma.x", "garden.>", "tele.a/%20b.>"]))
+        self.assertEqual(config["max_msgs"], 2**63 - 1)
         self.click("Edit")
         self.fill(max_age="1m")
         self.assertEqual(self.browser.run("return document.forms[0].max_age.placeholder"),
@@ -427,6 +462,10 @@ class Console(ConsoleCase):
         self.look("offline")
         self.open("buckets", "Offline, because")
         self.assertIn("offline", self.row(f"solo{number}"))
+        self.open("live?filter=wide.%3E", "Offline, and so not shown")
+        self.broker.start()
+        self.browser.wait_for("the stream's return",
+                              "return !document.body.innerText.includes('Offline')", deadline_s=30)
 
     def test_a_flood_is_sampled(self):
         self.open("live?filter=flood.%3E", "No messages yet")

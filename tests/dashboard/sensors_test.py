@@ -111,6 +111,7 @@ class Sensors(ConsoleCase):
 
     def test_a_history_appears_in_time_with_and_without_direct_gets(self):
         label = f"Plot of celsius, {len(self.readings.of['home.freezer']):,} points"
+        times = []
         for user, gets in (("admin", "direct"), ("reader", "single")):
             self.open("publish", "Payload")
             if user == "reader":
@@ -120,8 +121,9 @@ class Sensors(ConsoleCase):
             took = self.browser.wait_for(label, "return window.took", deadline_s=120)
             print(f"\n{label} in {took:.2f} s with {gets} gets")
             self.assertTrue(self.browser.run("return [...shares].some(at => at > 0 && at < 1)"))
-            if OPTIONS.within and user == "admin":
-                self.assertLess(took, OPTIONS.within)
+            times.append(took)
+        if OPTIONS.within:
+            self.assertLess(max(times), OPTIONS.within)
         self.assertEqual(self.broker.api("STREAM.INFO.HOME")["state"]["consumer_count"], 0)
 
     def test_axis_labels_are_whole(self):
@@ -132,6 +134,11 @@ class Sensors(ConsoleCase):
         labels = self.browser.wait_for("labels", "return Object.keys(labels).length && labels")
         self.assertTrue(any(re.fullmatch(r"12,\d{3},\d{3}", each) for each in labels), labels)
         self.assertTrue(all(labels.values()), labels)
+        for value in ("20", "-3.4028235e38"):  # what a Modbus sensor reports when it fails
+            self.store("home.broken", value)
+        self.addCleanup(self.broker.api, "STREAM.PURGE.HOME", {"filter": "home.broken"})
+        self.open(overview(subject="home.broken"), "min -3.4028235E38")
+        self.browser.wait_for("a label", "return labels['-2E38']")
 
     def test_a_zoom_fetches_detail_and_stays_and_a_reconnect_fills_in(self):
         self.plot_all("home.hall.climate", "celsius")
@@ -152,14 +159,21 @@ class Sensors(ConsoleCase):
         self.open("live?subject=home.new", "History from HOME")
         self.store("home.new", "1")
         self.plots("value, 1")
+        self.addCleanup(self.broker.api, "STREAM.DELETE.QUEUE")
+        self.stream("QUEUE", retention="workqueue")  # its plot relies on live messages
+        self.store("queue.new", "1")
+        self.fill(**{"with": "queue.new"})
+        self.click("Add")
+        self.plots("value and value, 2")
         self.addCleanup(self.broker.start)
         self.node.kill()
         self.sees("Reconnecting")
-        self.broker.api("STREAM.INFO.HOME")
-        for value in range(17):
-            self.store("home.new", str(value))
+        for stream in ("HOME", "QUEUE"):
+            self.broker.api(f"STREAM.INFO.{stream}")
+            for value in range(17):
+                self.store(f"{stream.lower()}.new", str(value))
         self.broker.start()
-        self.plots("value, 18")
+        self.plots("value and value, 36")
 
     def test_the_first_page_shows_every_sensor_with_its_age(self):
         self.open("live", "Tür 1.OG", "living room/climate", "412")
@@ -281,6 +295,41 @@ class Sensors(ConsoleCase):
         self.assertEqual(self.exported(  # the reader may not use direct gets
             "HOME", "--subject=home.garden", "--format=jsonl", "--since", since, "--until", until,
             "--user=reader", "--password=reader").splitlines(), lines)
+        self.fill(time="2100-01-01T00:00", until="")
+        self.click("Show")
+        self.sees("No messages here")
+
+    def test_a_copy_does_not_make_a_silent_sensor_look_alive(self):
+        self.addCleanup(self.broker.api, "STREAM.DELETE.ARCHIVE")
+        self.stream("ARCHIVE", sources=[{
+            "name": "HOME", "filter_subject": "home.greenhouse",
+            "opt_start_time": iso(self.readings.of["home.greenhouse"][-5][0])}])
+        sp.wait_until(lambda: self.broker.api("STREAM.INFO.ARCHIVE")["state"]["messages"] == 5,
+                      "the copies")
+        self.store("archive.own", "only in the archive")
+        self.open("live", "only in the archive", "greenhouse")
+        self.assertRegex(self.row("greenhouse"), r"silent (7 h|3 d)")
+
+    def test_times_are_local_and_an_hour_that_occurs_twice_is_kept(self):
+        self.addCleanup(self.browser.devtools, "Emulation.setTimezoneOverride", timezoneId="")
+        self.browser.devtools("Emulation.setTimezoneOverride", timezoneId="Europe/Berlin")
+        for route, begin, end in (("live?subject=home.pump", "from", "to"),
+                                  ("streams/HOME?subject=home.pump", "time", "until")):
+            self.open(f"{route}&{begin}=2025-10-26T01:30:00Z", "home/pump", "in Europe/Berlin")
+            self.assertEqual(self.value(begin), "2025-10-26T02:30")
+            self.fill(**{end: "2025-10-26T04:00"})
+            self.click("Show")
+            query = urllib.parse.parse_qs(self.browser.run("return location.hash.split('?')[1]"))
+            self.assertEqual(query[begin] + query[end],
+                             ["2025-10-26T01:30:00.000Z", "2025-10-26T03:00:00.000Z"])
+
+    def test_pins_of_another_tab_are_kept(self):
+        self.open("live?subject=home.pump", "History from HOME")
+        self.browser.run("""localStorage['rubus.overview'] = 'subject=home.meter';
+            dispatchEvent(new StorageEvent('storage', {key: 'rubus.overview'}))""")
+        self.click("Pin to overview")
+        self.click("Overview", "nav a")
+        self.sees("Unpin", "home/meter", "home/pump")
 
 
 if __name__ == "__main__":

@@ -67,18 +67,15 @@ let clockOffset = 0;
 
 // Streams that were last seen to allow direct gets.
 export const directStreams = new Set<string>();
-// Sends "error" with a permission violation as its detail, "disconnect" and "reconnect".
+// Sends "error" with a permission violation as its detail, "disconnect" when a connection is lost,
+// and "reconnect" when both are back.
 export const connectionEvents = new EventTarget();
 
 // A call of the decoder costs more than a short ASCII text does.
 export function textOf(data: Uint8Array): string {
   if (data.length > 64) return decoder.decode(data);
-  let text = "";
-  for (const byte of data) {
-    if (byte > 127) return decoder.decode(data);
-    text += String.fromCharCode(byte);
-  }
-  return text;
+  for (let at = 0; at < data.length; ++at) if (data[at] > 127) return decoder.decode(data);
+  return Reflect.apply(String.fromCharCode, undefined, data) as string;
 }
 
 export const isConnected = (): boolean =>
@@ -135,19 +132,46 @@ function wireHeaders(list: HeaderList): ReturnType<typeof headers> | undefined {
   return list.length > 0 ? block : undefined;
 }
 
-export function readHeaders(lines: string): HeaderList {
-  if (!lines.includes(":")) return [];
-  return lines.split(/\r?\n/).filter(line => line.includes(":")).map(line =>
-    [line.slice(0, line.indexOf(":")).trim(), line.slice(line.indexOf(":") + 1).trim()]);
+// The lines behind the first, as engine/wire/header_read.h reads them.
+export function readHeaders(block: string): HeaderList {
+  if (!block.includes(":")) return [];
+  return block.split("\r\n").slice(1).filter(line => line.includes(":")).map(line => [
+    line.slice(0, line.indexOf(":")),
+    line.slice(line.indexOf(":") + 1).replace(/^[ \t]+|(?<![ \t])[ \t]+$/g, "")]);
 }
 
 export const headerOf = (message: Message, name: string): string =>
   message.headers.find(([each]) => each === name)?.[1] ?? "";
 
+// The client's own fields, in the version that the lock file pins.
+interface RawMessage {
+  _rdata: Uint8Array;
+  _msg: {hdr: number; subject: Uint8Array};
+}
+
 // The client's own parser is slow, reorders headers and throws at names that a server accepts.
 export function headerText(message: Msg): string {
-  const raw = message as unknown as {_rdata: Uint8Array; _msg: {hdr: number}};
+  const raw = message as unknown as RawMessage;
   return raw._msg.hdr > 0 ? textOf(raw._rdata.subarray(0, raw._msg.hdr)) : "";
+}
+
+// The number in the last token of the subject, without decoding the others.
+export function replyNumber(message: Msg): number {
+  const {subject} = (message as unknown as RawMessage)._msg;
+  const [dot, zero] = [0x2E, 0x30];
+  let number = 0;
+  for (let at = subject.lastIndexOf(dot) + 1; at < subject.length; ++at) {
+    number = 10 * number + subject[at] - zero;
+  }
+  return number;
+}
+
+// In one write. The client's own publish encodes twice for each request, which would take a sixth
+// of the time of reading a history.
+export function publishAll(subject: string, requests: [reply: string, ascii: string][]): void {
+  if (/[ \t\r\n]/.test(subject)) throw new Error("A subject cannot contain spaces.");
+  (bus() as unknown as {protocol: {sendCommand(text: string): void}}).protocol.sendCommand(requests
+    .map(([reply, body]) => `PUB ${subject} ${reply} ${body.length}\r\n${body}\r\n`).join(""));
 }
 
 export function received(message: Msg): Message {
@@ -190,6 +214,18 @@ export const jsonRequest = async <T>(subject: string, data: string | Uint8Array,
 
 export const api = <T>(operation: string, body?: object): Promise<T> =>
   jsonRequest<T>(`$JS.API.${operation}`, body ? JSON.stringify(body) : "");
+
+// Reads a configuration and sends it back changed. JSON.parse rounds an integer above 2^53, such as
+// the largest possible limit, so each unchanged one gets its digits back.
+export async function amend<T>(info: string, update: string,
+                               change: (current: T) => object): Promise<void> {
+  const large = /("\w+":)(\d{16,})/g;
+  const response = await request(`$JS.API.${info}`, "");
+  const exact = new Map(Array.from(response.string().matchAll(large),
+                                   ([text, key, digits]) => [key + Number(digits), text]));
+  await jsonRequest(`$JS.API.${update}`,
+    JSON.stringify(change(parsed<T>(response))).replace(large, text => exact.get(text) ?? text));
+}
 
 export interface Listing<T> {
   found: T[];

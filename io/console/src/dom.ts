@@ -36,6 +36,18 @@ export const timeText = (time: string | number): string => new Date(time).toLoca
 export const inputTime = (time: string | number): string =>
   time === "" ? "" : timeText(time).replace(" ", "T");
 
+export const timeZone = Intl.DateTimeFormat().resolvedOptions().timeZone;
+
+export const isoTime = (milliseconds: number): string =>
+  Number.isNaN(milliseconds) ? "" : new Date(milliseconds).toISOString();
+
+// In UTC, from an input that began with inputTime(`before`). An untouched one keeps that time,
+// because an hour occurs twice when daylight saving ends.
+export function enteredTime({value}: HTMLInputElement, before: string): string {
+  const time = Date.parse(value);
+  return isoTime(time === Date.parse(inputTime(before)) ? Date.parse(before) : time);
+}
+
 export function ageText(milliseconds: number): string {
   const seconds = Math.max(0, milliseconds / 1000);
   const [size, unit] = seconds >= 172_800 ? [86_400, "d"] : seconds >= 7200 ? [3600, "h"]

@@ -1,8 +1,8 @@
 // The forms for streams and consumers, each with the equivalent `nats` command.
-import {api, type Config, type ConsumerInfo, streamInfo} from "./bus";
+import {amend, api, type Config, type ConsumerInfo, type StreamInfo, streamInfo} from "./bus";
 import {card, commandText, confirmed, errorText, field, fill, form, go, make, plural, route, select,
         submit, type View} from "./dom";
-import {nameOf, subjectOf} from "./topics";
+import {blank, nameOf, subjectOf} from "./topics";
 
 type Kind = "list" | "number" | "size" | "duration" | "metadata" | string[];
 interface Setting {
@@ -80,7 +80,7 @@ const durationText = (value: unknown): string =>
 // but a topic may contain spaces.
 function parsedList(text: string, shown: Map<string, string>): string[] {
   return text.split("\n").flatMap(line => shown.get(line) ?? line.split(/,|(?<=#)\s/)
-    .flatMap(part => part.includes("/") && !/[*>]/.test(part) ? [part] : part.split(/\s+/))
+    .flatMap(part => part.includes("/") && !/[*>]/.test(part) ? [part] : part.split(blank))
     .map(part => part.trim()).filter(Boolean).map(part => shown.get(part) ?? subjectOf(part)));
 }
 
@@ -185,7 +185,8 @@ async function updateStream(name: string, apply: Apply): Promise<void> {
   const limit = (config: Config, key: string): number =>
     Number(config[key]) > 0 ? Number(config[key]) : Infinity;
   const send = async (): Promise<void> => {
-    await api(`STREAM.UPDATE.${name}`, apply((await streamInfo(name)).config)[0]);
+    await amend<StreamInfo>(`STREAM.INFO.${name}`, `STREAM.UPDATE.${name}`,
+                            ({config}) => apply(config)[0]);
     go(route(["streams", name]));
   };
   const info = await streamInfo(name);
@@ -233,8 +234,8 @@ function consumerNotes({config, rubus_settings: settings = {}}: ConsumerInfo): E
 }
 
 export async function consumerForm({path: [, stream, name = ""]}: View): Promise<HTMLElement> {
-  const load = (): Promise<ConsumerInfo> => api(`CONSUMER.INFO.${stream}.${name}`);
-  const info = name ? await load() : undefined;
+  const load = `CONSUMER.INFO.${stream}.${name}`;
+  const info = name ? await api<ConsumerInfo>(load) : undefined;
   const base = info ? withFilterList(info.config) : {ack_policy: "explicit"};
   return editor({
     title: name ? `Edit consumer ${name}` : `New consumer of ${stream}`, name,
@@ -242,10 +243,12 @@ export async function consumerForm({path: [, stream, name = ""]}: View): Promise
     command: (own, flags) => ["nats", "consumer", name ? "edit" : "add", stream, own, ...flags,
                               ...name ? ["--force"] : ["--pull", "--ack=explicit", "--defaults"]],
     save: async (own, apply) => {
-      const current = name ? withFilterList((await load()).config) : {...base, durable_name: own};
-      await api(`CONSUMER.CREATE.${stream}.${own}`, {
-        stream_name: stream, action: name ? "update" : "create",
-        config: withFilterFields(apply(current)[0])});
+      const create = `CONSUMER.CREATE.${stream}.${own}`;
+      const body = (action: string, current: Config): object =>
+        ({stream_name: stream, action, config: withFilterFields(apply(current)[0])});
+      await (name
+        ? amend<ConsumerInfo>(load, create, ({config}) => body("update", withFilterList(config)))
+        : api(create, body("create", {...base, durable_name: own})));
       go(route(["consumers", stream, own]));
     },
   });

@@ -17,8 +17,17 @@ const timeSteps = [1, 2, 5, 10, 15, 30].flatMap(each => [each, each * 60])
   .concat([1, 3, 6, 12, 24, 48, 96, 168, 336].map(hours => hours * 3600),
           [30, 90, 180, 365, 1825, 3650].map(days => days * 86_400)).sort((a, b) => a - b);
 
-export const valueText = (value: number, isState = false): string =>
-  isState ? (value ? "on" : "off") : value.toLocaleString("en", {maximumSignificantDigits: 15});
+// uPlot's own steps end below what a failed sensor may report, such as the largest float.
+const valueSteps = Array.from({length: 333}, (_, at) => at - 24)
+  .flatMap(power => [1, 2, 2.5, 5].map(each => Number(`${each}e${power}`)));
+const [plain, scientific] = (["standard", "scientific"] as const)
+  .map(notation => new Intl.NumberFormat("en", {notation, maximumSignificantDigits: 15}));
+
+export function valueText(value: number, isState = false): string {
+  if (isState) return value ? "on" : "off";
+  const size = Math.abs(value);
+  return (size >= 1e15 || (size < 1e-6 && size > 0) ? scientific : plain).format(value + 0);
+}
 
 const scaleOf = (series: Series): string => series.isState ? stateScale : `y ${series.field}`;
 
@@ -37,6 +46,9 @@ function labelWidth({ctx}: uPlot, labels: string[] | null): number {
   ctx.restore();
   return Math.ceil(Math.max(26, ...widths)) + 14;
 }
+
+// Half a date, on a side without an axis. A series without readings has none.
+const datePadding: uPlot.PaddingSide = (_, side, hasAxis) => hasAxis[side] ? 0 : 34;
 
 // Readings between two gaps that are too close for a line get a dot.
 function isolated(plot: uPlot, series: number, showsAll: boolean): number[] | null {
@@ -110,8 +122,9 @@ export class Graph {
                   ticks: {show: false}, font};
     const scales = [...new Set(all.map(scaleOf))];
     const valueAxis = (scale: string, at: number): uPlot.Axis => ({
-      ...axis, scale, size: labelWidth,
-      values: (_, ticks) => ticks.map(each => valueText(each, scale === stateScale)),
+      ...axis, scale, size: labelWidth, incrs: valueSteps,
+      values: (_, ticks, _axis, _space, step) => ticks.map(each => scale === stateScale
+        ? valueText(each, true) : valueText(Math.round(each / step) * step)),
       ...scale === stateScale && {splits: () => [0, 1]},
       ...at > 0 && {side: 1, grid: {show: false}},
       ...scales.length > 1 && all.filter(each => scaleOf(each) === scale).length === 1 &&
@@ -124,7 +137,7 @@ export class Graph {
     };
     return {
       width: this.place.clientWidth || 300, height, legend: {show: false},
-      padding: [10, scales.length > 1 ? 0 : 34, 0, 0],
+      padding: [10, datePadding, 0, datePadding],
       scales: {x: {range: () => this.span}, [stateScale]: {range: [-0.15, 1.15]}},
       axes: [{...axis, space: 90, incrs: timeSteps, values: timeLabels}, ...scales.map(valueAxis)],
       series: [{}, ...all.map((each, at): uPlot.Series => ({

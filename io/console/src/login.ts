@@ -6,6 +6,8 @@ import {byId, card, errorText, field, fill, form, go, make, remember, remembered
         submit} from "./dom";
 import {guessNaming} from "./topics";
 
+const lost = new WeakSet<NatsConnection>();
+
 const keepLogin = (text: string): void => remember("rubus.login", text, () => sessionStorage);
 
 function showState(text: string, looks: string): void {
@@ -22,9 +24,15 @@ async function follow(connection: NatsConnection, user: string): Promise<void> {
   for await (const status of connection.status()) {
     if (status.type === "error") onServerError(status.error);
     if (status.type !== "disconnect" && status.type !== "reconnect") continue;
+    if (status.type === "disconnect") {
+      lost.add(connection);
+      showState("Reconnecting", "bad");
+    } else {
+      lost.delete(connection);
+      if (lost.has(bus()) || lost.has(observer())) continue;
+      showServer(bus(), user);
+    }
     connectionEvents.dispatchEvent(new Event(status.type));
-    if (status.type === "disconnect") showState("Reconnecting", "bad");
-    else showServer(bus(), user);
   }
   if (connection === bus() || connection === observer()) go();  // the login is no longer valid
 }

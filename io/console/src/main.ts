@@ -4,7 +4,7 @@ import {button, byId, card, type Child, clearError, errorText, fill, go, make,
         type View} from "./dom";
 import {consumerForm, streamForm} from "./forms";
 import {loginView, resumeLogin, showLoggedOut} from "./login";
-import {bindNaming} from "./topics";
+import {bindNaming, blank} from "./topics";
 import {bucketList, keysView, objectsView} from "./views/buckets";
 import {consumerView} from "./views/consumer";
 import {liveView} from "./views/live";
@@ -46,7 +46,9 @@ async function render(signal: AbortSignal): Promise<Child | Child[]> {
   }
   document.title = `${path.at(-1) || "live"} – Rubus console`;
   // They become parts of API subjects, and a link from elsewhere may have chosen them.
-  if (path.some(name => /[\s.*>]/.test(name))) throw new Error("The address has an invalid name.");
+  if (path.some(name => blank.test(name) || /[.*>]/.test(name))) {
+    throw new Error("The address has an invalid name.");
+  }
   if (isConnected()) {
     return view(shown = {path, parameters, query: name => parameters.get(name) ?? "", signal});
   }

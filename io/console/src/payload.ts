@@ -66,23 +66,25 @@ function plottable(value: unknown): number | boolean | undefined {
     ? plottable(Number(value)) : states.get(value.trim().toLowerCase());
 }
 
+function addValues(found: Values, value: unknown, path: string, depth: number): Values {
+  const plotted = plottable(value);
+  if (plotted !== undefined) {
+    found.set(path || "value", plotted);
+  } else if (typeof value === "object" && value !== null && depth < 4) {
+    const keys = Object.keys(value);
+    for (let at = 0; at < keys.length && at < 256 && found.size < 256; ++at) {
+      const key = keys[at] as keyof typeof value;
+      addValues(found, value[key], path ? `${path}.${key}` : key, depth + 1);
+    }
+  }
+  return found;
+}
+
 // By their path in a JSON payload; a bare number or state is called "value".
 export function valuesIn(data: Uint8Array): Values {
-  const found: Values = new Map();
-  const visit = (value: unknown, path: string, depth: number): void => {
-    const plotted = plottable(value);
-    if (plotted !== undefined) {
-      found.set(path || "value", plotted);
-    } else if (typeof value === "object" && value !== null && depth < 4) {
-      for (const [key, inner] of Object.entries(value).slice(0, 256)) {
-        if (found.size < 256) visit(inner, path ? `${path}.${key}` : key, depth + 1);
-      }
-    }
-  };
   // A failing JSON.parse is slow, and a month has many messages.
   const text = data.length > shownBytesMax ? "" : textOf(data);
-  visit(/^\s*["[{]/.test(text) ? parsed(text) : text, "", 0);
-  return found;
+  return addValues(new Map(), /^\s*["[{]/.test(text) ? parsed(text) : text, "", 0);
 }
 
 export const isFromMqtt = (message: Message): boolean => headerOf(message, "Nmqtt-Pub") !== "";

@@ -1,10 +1,10 @@
 // A plot of one or more series, with its controls. A PlotSpec describes it in an address.
 import {type Message, serverNow} from "./bus";
-import {ageText, button, count, field, fill, form, inputTime, make, type Query, say, select,
-        timeText} from "./dom";
+import {ageText, button, count, enteredTime, field, fill, form, inputTime, isoTime, make,
+        type Query, say, select, timeText, timeZone} from "./dom";
 import {Graph, valueText} from "./graph";
 import {type Range, secondsOf, Series, Source} from "./series";
-import {nameOf, subjectOf} from "./topics";
+import {checkedSubject, nameOf, subjectOf} from "./topics";
 
 export interface PlotSpec {
   series: {subject: string; field: string}[];
@@ -17,8 +17,10 @@ const rangeHours: Record<string, number> =
   {"1 hour": 1, "1 day": 24, "7 days": 168, "30 days": 720, "All": Infinity};
 const custom = "Custom";
 const seriesMax = 6;
-const drawIntervalMs = 250;
-const zone = Intl.DateTimeFormat().resolvedOptions().timeZone;
+// While it reads, it draws again only after both, because drawing slows the reading down.
+const drawIntervalMs = 400;
+const drawProgressStep = 0.1;
+const undrawn = {version: "", to: 0, at: 0, progress: -1, count: 0};
 
 export function readSpec(parameters: URLSearchParams): PlotSpec {
   const text = (name: string): string => parameters.get(name) ?? "";
@@ -26,9 +28,7 @@ export function readSpec(parameters: URLSearchParams): PlotSpec {
   const others = parameters.getAll("with").map(each => each.split(" "))
     .map(([subject, ...words]) => ({subject, field: words.join(" ")}));
   const series = [{subject: text("subject"), field: text("field")}, ...others].slice(0, seriesMax);
-  if (series.some(({subject}) => !/^\S+$/.test(subject))) {
-    throw new Error("The address has an invalid subject.");
-  }
+  for (const {subject} of series) checkedSubject(subject);
   return {series, range: Object.hasOwn(rangeHours, text("range")) ? text("range") : "",
           from: time("from"), to: time("to")};
 }
@@ -36,9 +36,6 @@ export function readSpec(parameters: URLSearchParams): PlotSpec {
 export function specQuery({series: [first, ...others], ...times}: PlotSpec): Query {
   return {...first, with: others.map(each => `${each.subject} ${each.field}`), ...times};
 }
-
-const isoTime = (milliseconds: number): string =>
-  Number.isNaN(milliseconds) ? "" : new Date(milliseconds).toISOString();
 
 class LegendRow {
   readonly element: HTMLElement;
@@ -107,7 +104,7 @@ export class Plot {
   private loading = new AbortController();
   private series: Series[] = [];
   private rows: LegendRow[] = [];
-  private drawn = {version: "", to: 0, at: 0, count: 0};
+  private drawn = undrawn;
 
   constructor(private spec: PlotSpec, private readonly options: PlotOptions) {
     const reset = (): void => this.change({from: "", to: ""});
@@ -145,8 +142,7 @@ export class Plot {
     input.setAttribute("list", names.id);
     return form("row", () => {
       const {series} = this.shownSpec;
-      const subject = subjectOf(input.value);
-      if (!/^\S+$/.test(subject)) throw new Error("Enter a subject or a topic.");
+      const subject = checkedSubject(subjectOf(input.value));
       if (series.length === seriesMax) throw new Error(`A plot has at most ${seriesMax} series.`);
       const unused = [...this.sources.get(subject)?.[0].fields ?? []]
         .find(name => !series.some(each => each.subject === subject && each.field === name));
@@ -156,7 +152,8 @@ export class Plot {
   }
 
   private applyTimes(): void {
-    const [from, to] = this.times.map(each => isoTime(Date.parse(each.value)));
+    const from = enteredTime(this.times[0], this.spec.from);
+    const to = enteredTime(this.times[1], this.spec.to);
     if (from && to && from >= to) throw new Error("The range must begin before it ends.");
     this.change({from, to});
   }
@@ -222,7 +219,7 @@ export class Plot {
     if (this.rows.length !== series.length) this.buildLegend();
     this.timeForm.hidden = !from && !to;
     [this.times[0].value, this.times[1].value] = [inputTime(from), inputTime(to)];
-    this.drawn = {version: "", to: 0, at: 0, count: 0};
+    this.drawn = undrawn;
     this.showState();
   }
 
@@ -243,13 +240,15 @@ export class Plot {
     const [from, to] = this.span();
     const version = String(this.series.map(each => [each.version, each.progress === 1]));
     const isLoading = this.series.some(each => each.progress < 1 && !each.error);
-    if (isLoading && performance.now() < this.drawn.at + drawIntervalMs) return;
+    this.showProgress();
+    if (isLoading && (performance.now() < this.drawn.at + drawIntervalMs ||
+                      this.bar.value < this.drawn.progress + drawProgressStep)) return;
     this.place.hidden = !isLoading && this.series.every(each => each.source.fields.size === 0);
     if (version !== this.drawn.version || to - this.drawn.to > (to - from) / 1000) {
       for (const each of this.series) each.columns.dropBefore(from);
       const total = this.rows.reduce((sum, row, at) => sum + row.summarize(this.series[at]), 0);
       this.graph.draw(this.series, from, to);
-      this.drawn = {version, to, at: performance.now(), count: total};
+      this.drawn = {version, to, at: performance.now(), progress: this.bar.value, count: total};
     }
     this.showState();
   }
@@ -258,12 +257,17 @@ export class Plot {
     this.rows.forEach((row, at) => row.show(this.series[at], this.graph.atCursor(at)));
   }
 
+  // Returns whether all series have been read.
+  private showProgress(): boolean {
+    const progress = this.series.reduce((sum, each) => sum + (each.error ? 1 : each.progress), 0);
+    return (this.bar.value = progress / this.series.length) === 1;
+  }
+
   private showState(): void {
     const {series, drawn} = this;
-    const progress = series.reduce((sum, each) => sum + (each.error ? 1 : each.progress), 0);
-    this.bar.value = progress / series.length;
-    this.bar.style.visibility = progress < series.length ? "" : "hidden";
-    this.place.ariaBusy = String(progress < series.length);
+    const isRead = this.showProgress();
+    this.bar.style.visibility = isRead ? "hidden" : "";
+    this.place.ariaBusy = String(!isRead);
     this.place.ariaLabel = `Plot of ${series.map(each => each.field || "nothing").join(" and ")}, ${
       count(drawn.count)} points`;
     const range = this.timeForm.hidden ? this.rangeName() : custom;
@@ -277,8 +281,8 @@ export class Plot {
       source.sampler.error]);
     notes.push(this.place.hidden
       ? this.source.latest !== undefined && "Its payload has no number, and no state such as ON."
-      : progress === series.length && drawn.count === 0 ? "No readings in this range."
-      : `Times in ${zone}. Drag to zoom.`);
+      : isRead && drawn.count === 0 ? "No readings in this range."
+      : `Times in ${timeZone}. Drag to zoom.`);
     say(this.note, [...new Set(notes)].filter(Boolean).join(" "));
   }
 }

@@ -3,7 +3,7 @@
 // allow them, and otherwise single gets for many ranges of sequences at once.
 import {type Msg, PermissionViolationError} from "@nats-io/nats-core";
 import {bus, connectionEvents, directStreams, getMessage, headerText, type Message, newInbox,
-        readHeaders, storedMessage, timeoutMs} from "./bus";
+        publishAll, readHeaders, replyNumber, storedMessage, timeoutMs} from "./bus";
 import {pause} from "./dom";
 
 export interface Selection {
@@ -20,16 +20,23 @@ interface Batch {
 
 const batchMessagesMax = 4096;
 const batchBytesMax = 2 << 20;
-const lanesMax = 128;
+const lanesMax = 512;  // of all readers together
+const lanesMin = 8;
 const laneStepsMax = 32;
+const sliceMessagesMax = 512;
 const pageBytesMax = 4 << 20;
 const attemptsMax = 4;
 const deniedStreams = new Set<string>();  // to whose direct get the user may not publish
-const directHeaders = new RegExp("\r\nNats-Stream: .*\r\nNats-Subject: ([^\r]*)\r\n" +
+const directHeaders = new RegExp("\r\nNats-Stream: ([^\r]*)\r\nNats-Subject: ([^\r]*)\r\n" +
   "Nats-Sequence: (\\d+)\r\nNats-Time-Stamp: (.*)\r\n.*\r\nNats-Last-Sequence: (\\d+)\r\n\r\n$");
 
-// The token ends the subject of the response.
-type Send = (token: number, body: object) => void;
+let exchanges = 0;  // in progress
+
+// The number ends the subject of the response.
+type Send = (requests: [number: number, ascii: string][]) => void;
+
+const asciiJson = (value: unknown): string => JSON.stringify(value).replace(/[^ -~]/g,
+  letter => "\\u" + letter.charCodeAt(0).toString(16).padStart(4, "0"));
 
 // Many requests or responses without a promise and a timer for each. `onResponse` returns true
 // after the last one.
@@ -38,8 +45,10 @@ async function exchange(subject: string, begin: (send: Send) => void,
   const inbox = `${newInbox()}.`;
   const over = new AbortController();
   const {signal} = over;
-  const send: Send = (token, body) =>
-    bus().publish(subject, JSON.stringify(body), {reply: inbox + token});
+  const send: Send = requests =>
+    publishAll(subject, requests.map(([number, body]) => [inbox + number, body]));
+  ++exchanges;
+  signal.addEventListener("abort", () => --exchanges);
   await new Promise<void>((resolve, reject) => {
     let hasHeard = false;
     const timer = setInterval(() => {
@@ -66,8 +75,10 @@ async function exchange(subject: string, begin: (send: Send) => void,
       const {detail} = event as CustomEvent<Error>;
       if (detail instanceof PermissionViolationError && detail.subject === subject) reject(detail);
     }, {signal});
-    connectionEvents.addEventListener("disconnect",
-      () => reject(new Error("The connection was lost.")), {signal});
+    for (const kind of ["disconnect", "reconnect"]) {  // both discard what was not yet sent
+      connectionEvents.addEventListener(kind,
+        () => reject(new Error("The connection was lost.")), {signal});
+    }
     begin(send);
   }).finally(() => over.abort());
 }
@@ -96,64 +107,67 @@ class Reader {
     }
   }
 
+  // A mirror answers for an origin that is down, and may lack messages. A status does not name its
+  // sender, so single gets confirm that nothing is left.
   private async readDirect(seq: number): Promise<Batch> {
     const {stream, subject, last} = this.selection;
     const size = Math.min(this.batchSize, this.limit, last - seq + 1);
     const batch: Batch = {messages: [], next: seq};
     let previous = "0";
     await exchange(`$JS.API.DIRECT.GET.${stream}`,
-      send => send(0, {seq, next_by_subj: subject, batch: size, max_bytes: batchBytesMax}),
+      send => send([
+        [0, asciiJson({seq, next_by_subj: subject, batch: size, max_bytes: batchBytesMax})]]),
       response => {
         // The server appends its headers to the stored ones, which may have the same names.
         const text = headerText(response);
         const found = directHeaders.exec(text);
-        if (!found) {
-          if (text.startsWith("NATS/1.0 404")) batch.next = last + 1;
-          else if (!text.startsWith("NATS/1.0 204") || batch.next === seq) {
-            throw new Error(`The stream ${stream} is not available.`);
-          }
-          return true;
-        }
-        if (found[4] !== previous) throw new Error("A response was lost.");
-        previous = found[2];
+        if (!found && /^NATS\/1.0 [24]04/.test(text)) return true;
+        if (found?.[1] !== stream) throw new Error(`The stream ${stream} is not available.`);
+        if (found[5] !== previous) throw new Error("A response was lost.");
+        previous = found[3];
         batch.next = Number(previous) + 1;
         if (batch.next > last + 1) return true;
-        batch.messages.push({subject: found[1], seq: Number(previous), time: found[3],
+        batch.messages.push({subject: found[2], seq: Number(previous), time: found[4],
           data: response.data, headers: readHeaders(text.slice(0, found.index))});
         return false;
       });
     this.batchSize = Math.min(batchMessagesMax, this.batchSize * 4);
-    return batch;
+    return batch.next === seq ? this.readLanes(seq) : batch;
   }
 
   // A lane is a range of sequences that is read one message after another.
   private async readLanes(seq: number): Promise<Batch> {
     const {stream, subject, last} = this.selection;
-    const count = Math.min(this.lanes, Math.ceil((last - seq + 1) / this.laneLength));
+    const share = Math.max(lanesMin, Math.floor(lanesMax / (exchanges + 1)));
+    const count = Math.min(this.lanes, share, Math.ceil((last - seq + 1) / this.laneLength));
     const lanes = Array.from({length: count}, (_, at) => ({
       next: seq + at * this.laneLength, last: Math.min(last, seq + (at + 1) * this.laneLength - 1),
       messages: [] as Message[]}));
-    const ask = (send: Send, at: number): void =>
-      send(at, {seq: lanes[at].next, next_by_subj: subject});
-    let [active, total] = [count, 0];
-    await exchange(`$JS.API.STREAM.MSG.GET.${stream}`,
-      send => lanes.forEach((_, at) => ask(send, at)), (response, send) => {
-        if (response.data.length === 0) throw new Error(`The stream ${stream} is not available.`);
-        const at = Number(response.subject.slice(response.subject.lastIndexOf(".") + 1));
-        const lane = lanes[at];
-        const message = storedMessage(response);
-        lane.next = message?.seq ?? last + 1;
-        if (message && message.seq <= lane.last) {
-          lane.messages.push(message);
-          ++lane.next;
-        }
-        this.largest = Math.max(this.largest, response.data.length);
-        total += response.data.length;
-        const goesOn = lane.next <= lane.last && lane.messages.length < laneStepsMax &&
-          total < 4 * batchBytesMax;
-        if (goesOn) ask(send, at);
-        return !goesOn && --active === 0;
-      });
+    const filter = asciiJson(subject);
+    const due = [...lanes.keys()];
+    let [unanswered, total] = [0, 0];
+    const ask = (send: Send): void => {
+      unanswered += due.length;
+      send(due.splice(0).map(at => [at, `{"seq":${lanes[at].next},"next_by_subj":${filter}}`]));
+    };
+    await exchange(`$JS.API.STREAM.MSG.GET.${stream}`, ask, (response, send) => {
+      if (response.data.length === 0) throw new Error(`The stream ${stream} is not available.`);
+      const at = replyNumber(response);
+      const lane = lanes[at];
+      const message = storedMessage(response);
+      lane.next = message?.seq ?? last + 1;
+      if (message && message.seq <= lane.last) {
+        lane.messages.push(message);
+        ++lane.next;
+      }
+      this.largest = Math.max(this.largest, response.data.length);
+      total += response.data.length;
+      if (lane.next <= lane.last && lane.messages.length < laneStepsMax &&
+          total < 4 * batchBytesMax) due.push(at);
+      // The server works on one half of the lanes while the page works on the other.
+      if (--unanswered <= due.length && due.length > 0) ask(send);
+      return unanswered === 0;
+    });
     // The lanes behind an unfinished one are read again, to keep the order.
     const unfinished = lanes.findIndex(lane => lane.next <= lane.last);
     const taken = unfinished < 0 ? lanes : lanes.slice(0, unfinished + 1);
@@ -169,12 +183,20 @@ class Reader {
   }
 }
 
+// Unlike a timer, this is not slowed down in a hidden tab.
+const nextTask = (): Promise<unknown> => new Promise(resolve => {
+  const {port1, port2} = new MessageChannel();
+  port1.onmessage = () => resolve(port1.close());
+  port2.postMessage(undefined);
+});
+
 // Yields batches, each with the share of the selection that has been read. `limit` is how many
 // messages the caller will take at most.
 export async function* read(selection: Selection, signal?: AbortSignal,
                             limit = Infinity): AsyncGenerator<[Message[], number]> {
   const {first, last} = selection;
   const reader = new Reader(selection, limit);
+  const shareBefore = (seq: number): number => Math.min(1, (seq - first) / (last - first + 1));
   let ahead: Promise<Batch> | undefined;
   for (let next = first; next <= last;) {
     const batch: Batch = await (ahead ?? reader.read(next));
@@ -182,7 +204,14 @@ export async function* read(selection: Selection, signal?: AbortSignal,
     next = batch.next;
     ahead = next <= last && limit === Infinity ? reader.read(next) : undefined;
     ahead?.catch(() => undefined);  // the caller may stop before it
-    yield [batch.messages, Math.min(1, (next - first) / (last - first + 1))];
+    // Between slices the page takes responses and asks for more, so the server is never idle.
+    while (batch.messages.length > sliceMessagesMax) {
+      const slice = batch.messages.splice(0, sliceMessagesMax);
+      yield [slice, shareBefore(batch.messages[0].seq)];
+      await nextTask();
+      signal?.throwIfAborted();
+    }
+    yield [batch.messages, shareBefore(next)];
   }
 }
 

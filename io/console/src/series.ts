@@ -1,16 +1,20 @@
 // The readings of one subject: from the stream that stores them, and otherwise live.
-import {getMessage, listStreams, type Message, serverNow, streamInfo, streamOf} from "./bus";
+import {ApiError, connectionEvents, getMessage, listStreams, type Message, serverNow, streamInfo,
+        streamOf} from "./bus";
 import {Columns} from "./columns";
 import {errorText, pause} from "./dom";
 import {retainedMessage} from "./mqtt";
 import {read, sequenceAt} from "./reader";
 import {isRetained, type Values, valuesIn} from "./payload";
 import {Sampler} from "./sampler";
+import {matches} from "./topics";
 
 const liveReadingsMax = 50_000;
 const fieldsMax = 256;
 const pollMs = 5000;
-const housekeeping = /^(battery|linkquality|voltage|rssi)$/i;
+const fillAttemptsMax = 5;
+const streamNotFound = 10059;
+const housekeeping = /^(battery|linkquality|voltage|rssi|id|ts|time|timestamp|last_seen)$/i;
 
 export const secondsOf = (message: Message): number => Date.parse(message.time) / 1000;
 
@@ -48,11 +52,43 @@ export class Source {
       this.hasRetained ||= message !== undefined;
       if (message && !this.latest) this.addLive(message);
     }, () => undefined);
+    let heardUntil = 0;
+    connectionEvents.addEventListener("disconnect", () => {
+      heardUntil = this.latest ? secondsOf(this.latest) : 0;
+    }, {signal});
+    connectionEvents.addEventListener("reconnect",
+      () => void this.fillIn(heardUntil, serverNow() / 1000, signal), {signal});
+  }
+
+  // Adds what is left of the messages that a lost connection has hidden, where the series rely on
+  // live ones. JetStream may need a moment after a restart.
+  private async fillIn(after: number, before: number, signal: AbortSignal): Promise<void> {
+    const {subject} = this;
+    const add = (message?: Message): void => {
+      if (!message || secondsOf(message) <= after || secondsOf(message) >= before) return;
+      this.addLive(message);
+    };
+    for (let left = fillAttemptsMax; left > 0 && !this.isStreamComplete && !signal.aborted;) {
+      try {
+        const {stream} = this;
+        if (!stream) return add(await retainedMessage(subject));
+        const [first, newest] = await Promise.all([sequenceAt(stream, after * 1000),
+                                                   getMessage(stream, {last_by_subj: subject})]);
+        for await (const [messages] of
+          read({stream, subject, first, last: newest?.seq ?? 0}, signal)) messages.forEach(add);
+        return;
+      } catch {
+        --left;
+        await pause(pollMs);
+      }
+    }
   }
 
   private addLive(message: Message): void {
     if (isRetained(message) && message.seq === 0) this.hasRetained = message.data.length > 0;
-    const values = this.valuesOf(this.latest = message);
+    const isEarlier = message.seq > 0 && this.latest && secondsOf(message) < secondsOf(this.latest);
+    if (!isEarlier) this.latest = message;
+    const values = this.valuesOf(message);
     if (this.isStreamComplete) this.live = [];
     else if (this.live.length === liveReadingsMax) this.live.splice(0, liveReadingsMax / 10);
     this.live.push([secondsOf(message), values]);
@@ -71,7 +107,11 @@ export class Source {
   }
 
   async lastStored(): Promise<Message | undefined> {
-    const last = this.stream && await getMessage(this.stream, {last_by_subj: this.subject});
+    const last = this.stream && await getMessage(this.stream, {last_by_subj: this.subject})
+      .catch(error => {
+        if (!(error instanceof ApiError && error.code === streamNotFound)) throw error;
+        [this.stream, this.location, this.isStreamComplete] = [undefined, undefined, false];
+      });
     if (!last) return undefined;
     this.valuesOf(last);
     if (!this.latest || secondsOf(last) > secondsOf(this.latest)) this.latest = last;
@@ -91,6 +131,11 @@ export class Source {
     if (!stream) return;
     const [{config}, first] = await Promise.all([streamInfo(stream),
       getMessage(stream, {seq: 1, next_by_subj: this.subject}), this.lastStored()]);
+    const renamed = (config.subject_transform as {src?: string} | undefined)?.src;
+    if (!first && renamed !== undefined && matches(renamed || ">", this.subject)) {
+      this.stream = undefined;  // it stores the messages under another subject
+      return;
+    }
     const perSubject = Number(config.max_msgs_per_subject);
     this.isStreamComplete = config.retention === "limits" && !(perSubject > 0 && perSubject <= 64);
     if (first) this.oldest = Math.min(this.oldest, secondsOf(first));
@@ -141,9 +186,11 @@ export class Series {
     await source.locate();
     const {stream, subject} = source;
     const newest = await source.lastStored();
+    // A stream that was created anew uses the same sequences again.
+    if (newest && newest.seq < this.next && secondsOf(newest) > this.storedUntil) this.next = 0;
     if (stream && newest && newest.seq >= this.next) {
       const [first, end] = await Promise.all([
-        this.next || sequenceAt(stream, range.from() * 1000),
+        this.next || sequenceAt(stream, Math.max(range.from(), this.storedUntil + 0.001) * 1000),
         range.to * 1000 < serverNow() ? sequenceAt(stream, range.to * 1000 + 1) : Infinity]);
       const selection = {stream, subject, first, last: Math.min(newest.seq, end - 1)};
       for await (const [messages, share] of read(selection, this.signal)) {

@@ -7,6 +7,9 @@ const topicsChoice = "MQTT topics";
 const natsWildcard = /(^|\.)[*>](\.|$)/;
 const mqttWildcard = /(^|\/)(\+(\/|$)|#$)/;
 
+// Only these separate the words of the protocol. A subject may contain other white space.
+export const blank = /[ \t\r\n]/;
+
 const chooser = (): HTMLSelectElement => byId("naming") as HTMLSelectElement;
 export const showsTopics = (): boolean => chooser().value === topicsChoice;
 
@@ -54,14 +57,29 @@ export const nameOf = (subject: string): string =>
 // A text with both slashes and dots can be either, so the names that are shown decide.
 export const isTopic = (text: string): boolean =>
   !natsWildcard.test(text) && !/\/%[0-9A-F]{2}/.test(text) &&
-  (mqttWildcard.test(text) || /\s/.test(text) ||
+  (mqttWildcard.test(text) || blank.test(text) ||
    (text.includes("/") && (showsTopics() || !text.includes("."))));
 
 // The subject for what a person has typed into an input that began with nameOf(`before`).
 export function subjectOf(typed: string, before = ""): string {
   if (typed === nameOf(before)) return before;
-  const text = typed.trim();
+  const text = typed.replace(/^[ \t]+|[ \t]+$/g, "");
   return isTopic(text) ? topicToSubject(text) : text;
+}
+
+// The server would match nothing with it, which looks like an account without messages.
+export function checkedFilter(filter: string): string {
+  if (blank.test(filter) || /(^|\.)(\.|$|>\.)/.test(filter)) {
+    throw new Error(`"${filter}" is not a valid subject or filter.`);
+  }
+  return filter;
+}
+
+export function checkedSubject(subject: string): string {
+  if (natsWildcard.test(checkedFilter(subject))) {
+    throw new Error(`${nameOf(subject)} has a wildcard, but a series needs a single name.`);
+  }
+  return subject;
 }
 
 export function matches(pattern: string, subject: string): boolean {

@@ -1,7 +1,7 @@
 // The tree of subjects: the last message of each, how often it reports, and whether it is silent.
-import {ApiError, forAll, getMessage, headerOf, listStreams, type Message, type StreamInfo,
-        streamInfo} from "./bus";
-import {errorText} from "./dom";
+import {ApiError, connectionEvents, forAll, getMessage, headerOf, listStreams, type Message,
+        type StreamInfo, streamInfo} from "./bus";
+import {errorText, pause} from "./dom";
 import {retainedSubject, unwrapped} from "./mqtt";
 import {isRetained, preview} from "./payload";
 import {matches, mqttState} from "./topics";
@@ -13,8 +13,10 @@ const storedStreamsMax = 100;
 const silentAfterMsMin = 60_000;
 const silentIntervals = 5;
 const silentWithoutHistoryMs = 25 * 3600_000;
-// Devices publish these once, not regularly.
-const announcement = /(^|\.)(config|availability|LWT|status|bridge\..*)$/;
+const retryMs = 5000;
+const unavailable = 10008;
+// Announcements and commands, which nobody publishes regularly.
+const occasional = /(^|\.)(config|availability|LWT|status|set|get|command|(bridge|cmnd)\..*)$/;
 
 export class Branch {
   readonly children = new Map<string, Branch>();
@@ -78,7 +80,7 @@ export class SubjectTree {
     const isCleared = isRetained(message) && message.data.length === 0;
     branch.time = time;
     branch.value = preview(message.data) || (isCleared ? "(cleared)" : "(empty)");
-    branch.isRegular = !isCleared && !announcement.test(message.subject) &&
+    branch.isRegular = !isCleared && !occasional.test(message.subject) &&
       !headerOf(message, "Rubus-Dead-Letter-Stream");
     this.keptBytes -= branch.message?.data.length ?? 0;
     // A copy, because the data is part of a whole WebSocket frame.
@@ -120,47 +122,82 @@ export class SubjectTree {
   }
 }
 
+// Such a stream has the times of its copies, which would make a silent sensor look alive.
+const hasSources = ({config}: StreamInfo): boolean => config.sources !== undefined;
+
+const isTemporary = (error: unknown): boolean =>
+  error instanceof ApiError ? error.code === unavailable : errorText(error).startsWith("No answer");
+
 // Adds retained messages and the last stored message of each subject, and tells what it omits.
+// It tries again while streams are offline, and reads everything anew after a reconnect.
 export class StoredValues {
-  readonly notes: string[] = [];
+  notes: string[] = [];
   isLoading = true;
   private left = storedSubjectsMax;
+  private readonly loaded = new Map<string, string>();  // by stream: why values lack, if any do
+  private due = 0;
 
   constructor(private readonly tree: SubjectTree, private readonly filter: string,
               private readonly signal: AbortSignal) {
-    // A user without access to streams, or a server without them, still has live messages.
-    this.load().catch(error => {
-      if (error instanceof ApiError || errorText(error).startsWith("No answer")) {
-        this.notes.push(`Stored values are not shown: ${errorText(error)}`);
-      }
-    }).finally(() => { this.isLoading = false; });
+    connectionEvents.addEventListener("reconnect", () => {
+      this.loaded.clear();
+      [this.left, this.due] = [storedSubjectsMax, 0];
+    }, {signal});
+    void this.run();
   }
 
-  private async load(): Promise<void> {
+  private async run(): Promise<void> {
+    for (; !this.signal.aborted; await pause(250)) {
+      if (performance.now() < this.due) continue;
+      this.due = Infinity;
+      // A user without access to streams, or a server without them, still has live messages.
+      this.notes = await this.load().catch(error => {
+        if (isTemporary(error)) this.retry();
+        return error instanceof ApiError || isTemporary(error)
+          ? [`Stored values are not shown: ${errorText(error)}`] : [];
+      });
+      this.isLoading = false;
+    }
+  }
+
+  private retry(): void {
+    this.due = Math.min(this.due, performance.now() + retryMs);
+  }
+
+  // Returns the notes.
+  private async load(): Promise<string[]> {
     const {found, offline} = await listStreams();
-    if (offline.length > 0) this.notes.push(`Offline, and so not shown: ${offline.join(", ")}.`);
-    const streams = found.filter(({config, state}) =>
-      state.messages > 0 && !/^(KV_|OBJ_)/.test(config.name));
-    const omitted: string[] = streams.slice(storedStreamsMax).map(each => each.config.name);
+    if (offline.length > 0) this.retry();
+    const streams = found
+      .filter(({config, state}) => state.messages > 0 && !/^(KV_|OBJ_)/.test(config.name))
+      .sort((a, b) => Number(hasSources(a)) - Number(hasSources(b)));
     for (const info of streams.slice(0, storedStreamsMax)) {
-      if (!await this.loadStream(info).catch(() => false)) omitted.push(info.config.name);
+      const {name} = info.config;
+      if (this.loaded.has(name)) continue;
+      await this.loadStream(info).then(
+        isWhole => this.loaded.set(name, isWhole ? "" : "A narrower filter may help."),
+        error => isTemporary(error) ? this.retry() : this.loaded.set(name, errorText(error)));
     }
-    if (omitted.length > 0) {
-      this.notes.push(`Not all stored values of ${omitted.slice(0, 5).join(", ")}${
-        omitted.length > 5 ? " and others" : ""} are shown. A narrower filter may help.`);
-    }
+    const omitted = streams.map(each => each.config.name)
+      .filter(name => this.loaded.get(name) !== "");
+    return [
+      offline.length > 0 ? `Offline, and so not shown: ${offline.join(", ")}.` : "",
+      omitted.length > 0 ? `Not all stored values of ${omitted.slice(0, 5).join(", ")}${
+        omitted.length > 5 ? " and others" : ""} are shown. ${
+        this.loaded.get(omitted[0]) ?? ""}` : ""];
   }
 
   // False if it has too many subjects: listing them would take megabytes.
-  private async loadStream({config: {name}, state}: StreamInfo): Promise<boolean> {
+  private async loadStream(info: StreamInfo): Promise<boolean> {
+    const {config: {name}, state} = info;
     if (this.signal.aborted) return true;
     if (this.filter === ">" && (state.num_subjects ?? 0) > 4 * storedSubjectsMax) return false;
     const filter = name === mqttState ? retainedSubject(this.filter) : this.filter;
     const subjects = Object.entries(
       (await streamInfo(name, {subjects_filter: filter})).state.subjects ?? {})
-      .filter(([subject]) => matches(filter, subject));
+      .filter(([subject]) => matches(filter, subject) &&
+        !(hasSources(info) && this.tree.find(subject)?.value !== undefined));
     const taken = subjects.slice(0, this.left);
-    this.left -= taken.length;
     await forAll(taken, async ([subject, count]) => {
       if (this.signal.aborted) return;
       const [last, first] = await Promise.all([getMessage(name, {last_by_subj: subject}),
@@ -168,6 +205,7 @@ export class StoredValues {
       if (last && name === mqttState) this.tree.addRetained(unwrapped(last));
       else if (last) this.tree.addStored(first ?? last, last, count);
     });
+    this.left -= taken.length;
     return taken.length === subjects.length;
   }
 }

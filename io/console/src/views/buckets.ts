@@ -4,7 +4,7 @@ import {ApiError, forAll, getMessage, headerOf, type HeaderList, jsonRequest, li
 import {button, bytes, card, type Child, commandText, confirmed, count, download, empty, field,
         fill, form, go, link, make, notify, reveal, route, submit, table, timeText, type View,
         withProgress} from "../dom";
-import {messageView, preview, printable} from "../payload";
+import {messageView, parsed, preview, printable} from "../payload";
 import {firstPage, read, type Selection} from "../reader";
 import {offlineMark, offlineNote, partOf} from "./streams";
 
@@ -177,8 +177,8 @@ export async function objectsView({path: [, bucket], query, signal}: View): Prom
   const save = (object: StoredObject) => (): Promise<void> => withProgress(transfers,
     `Downloading ${object.name}`, signal, (...rest) => downloadObject(bucket, object, ...rest));
   const rows = entries
-    .map(each => ({...JSON.parse(textOf(each.data)) as StoredObject, time: each.time}))
-    .filter(each => !each.deleted).map(each => [
+    .map(each => ({...parsed(textOf(each.data)) as StoredObject, time: each.time}))
+    .filter(each => each.name && !each.deleted).map(each => [
       make("bdi", {}, String(each.name)), bytes(each.size), timeText(each.time),
       each.options?.link ? "A link" : button("Download", save(each))]);
   return card(`Object store ${bucket}`, [entries.length === listedMax &&

@@ -1,12 +1,13 @@
 // All subjects with their last values and ages, and beside them the chosen one with its plot.
-import {connectionEvents, type Message, serverNow} from "../bus";
+import {type Message, serverNow} from "../bus";
 import {ageText, button, card, count, empty, every, field, fill, form, go, link, make,
         queryText, route, say, table, type View} from "../dom";
 import {clearRetained} from "../mqtt";
 import {isFromMqtt, messageView} from "../payload";
 import {Plot, readSpec, specQuery} from "../plot";
 import {Sampler} from "../sampler";
-import {nameOf, preferTopics, showsTopics, subjectOf, subjectToTopic} from "../topics";
+import {checkedFilter, nameOf, preferTopics, showsTopics, subjectOf,
+        subjectToTopic} from "../topics";
 import {type Branch, StoredValues, SubjectTree} from "../tree";
 import {pin} from "./overview";
 
@@ -161,10 +162,7 @@ function subjectList(view: View, tree: SubjectTree, rows: SubjectTable): HTMLEle
     if (isFromMqtt(message)) preferTopics();
     tree.addLive(message);
   });
-  let stored = new StoredValues(tree, filter, view.signal);
-  connectionEvents.addEventListener("reconnect", () => {
-    stored = new StoredValues(tree, filter, view.signal);
-  }, {signal: view.signal});
+  const stored = new StoredValues(tree, filter, view.signal);
   const note = make("p", {className: "warning", role: "status"});
   const nothing = empty("No messages yet. ", link("Publish one", ["publish"]),
     ", or start a sensor.");
@@ -196,7 +194,8 @@ function subjectList(view: View, tree: SubjectTree, rows: SubjectTable): HTMLEle
     draw();
   }});
   const input = make("input", {name: "filter", value: nameOf(filter)});
-  const watch = (): void => go(route(["live"], {filter: subjectOf(input.value, filter)}));
+  const watch = (): void =>
+    go(route(["live"], {filter: checkedFilter(subjectOf(input.value, filter) || ">")}));
   return card("Sensors and subjects", [silent], make("div", "row finder",
     field("Search", search),
     form("row", watch, field("Filter", input), make("button", {}, "Watch"))),
@@ -205,7 +204,7 @@ function subjectList(view: View, tree: SubjectTree, rows: SubjectTable): HTMLEle
 
 export function liveView(view: View): HTMLElement {
   const filter = view.query("filter");
-  if (/\s/.test(filter)) throw new Error("A subject cannot contain spaces.");
+  checkedFilter(filter || ">");
   const tree = new SubjectTree();
   const rows = new SubjectTable(tree, filter);
   const panel = make("div", "panel");

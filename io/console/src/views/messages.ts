@@ -1,12 +1,13 @@
 // Browses and exports the messages of a stream that a search selects.
-import {getMessage, type Message, type StreamInfo} from "../bus";
-import {button, card, type Child, download, empty, field, form, go, inputTime, link, make, notify,
-        plural, type Query, reveal, route, table, timeText, type View, withProgress} from "../dom";
+import {getMessage, type Message, type StreamInfo, streamInfo} from "../bus";
+import {button, card, type Child, download, empty, enteredTime, field, form, go, inputTime, link,
+        make, notify, plural, type Query, reveal, route, table, timeText, timeZone, type View,
+        withProgress} from "../dom";
 import {Csv, type Exporter, JsonLines} from "../export";
 import {retainedSubject, unwrapped} from "../mqtt";
 import {messageView, preview} from "../payload";
 import {firstPage, lastPage, read, type Selection, sequenceAt} from "../reader";
-import {mqttState, nameOf, subjectOf} from "../topics";
+import {checkedFilter, mqttState, nameOf, subjectOf} from "../topics";
 
 const pageSize = 25;
 
@@ -17,12 +18,14 @@ const readable = (stream: string, messages: Message[]): Message[] =>
 async function selectionOf(view: View, {config: {name}, state}: StreamInfo): Promise<Selection> {
   const [subject, seq, time, until] = ["subject", "seq", "time", "until"].map(view.query);
   if (seq && time) throw new Error("Give a sequence or a time to start from, not both.");
+  checkedFilter(subject || ">");
   const [first, end] = await Promise.all([
     time ? sequenceAt(name, Date.parse(time)) : Number(seq) || 1,
     until ? sequenceAt(name, Date.parse(until)) : Infinity]);
   const isRetained = name === mqttState && subject && !/^(retained|reserved)\./.test(subject);
   return {stream: name, subject: isRetained ? retainedSubject(subject) : subject || ">",
-          first: Math.max(first, state.first_seq), last: Math.min(end - 1, state.last_seq)};
+          first: Math.min(Math.max(first, state.first_seq), state.last_seq + 1),
+          last: Math.min(end - 1, state.last_seq)};
 }
 
 function searchForm(view: View): HTMLElement {
@@ -34,15 +37,19 @@ function searchForm(view: View): HTMLElement {
   const [time, until] = [timeInput("time"), timeInput("until")];
   seq.oninput = () => { time.value = ""; };
   time.oninput = () => { seq.value = ""; };
-  const search = (): void => go(route(view.path, {
-    subject: subjectOf(subject.value, view.query("subject")), seq: seq.value, time: time.value,
-    until: until.value}));
+  const search = (): void => {
+    const filter = subjectOf(subject.value, view.query("subject"));
+    go(route(view.path, {
+      subject: filter && checkedFilter(filter), time: enteredTime(time, view.query("time")),
+      seq: seq.value, until: enteredTime(until, view.query("until"))}));
+  };
   return form("row", search, field("Subject or topic", subject), field("From sequence", seq),
-              field("Or from time", time), field("Before", until), make("button", {}, "Show"));
+              field("Or from time", time), field("Before", until), make("button", {}, "Show"),
+              make("small", {}, `Times in ${timeZone}.`));
 }
 
-function exportButtons(selection: Selection, ticked: () => Message[], signal: AbortSignal): Child {
-  const {stream} = selection;
+function exportButtons(view: View, ticked: () => Message[]): Child {
+  const {path: [, stream], signal} = view;
   const place = make("div", "stack");
   const save = (ending: string, create: () => Exporter) => (): Promise<void> =>
     withProgress(place, `Exporting ${stream}.${ending}`, signal, async (report, cancelled) => {
@@ -51,6 +58,8 @@ function exportButtons(selection: Selection, ticked: () => Message[], signal: Ab
       if (total > 0) {
         exporter.add(chosen);
       } else {
+        // With what has arrived since the page was opened.
+        const selection = await selectionOf(view, await streamInfo(stream));
         for await (const [messages, share] of read(selection, cancelled)) {
           exporter.add(readable(stream, messages));
           total += messages.length;
@@ -63,11 +72,11 @@ function exportButtons(selection: Selection, ticked: () => Message[], signal: Ab
     });
   place.append(make("div", "row", button("Export CSV", save("csv", () => new Csv())),
     button("Export JSON", save("jsonl", () => new JsonLines())),
-    make("small", {}, "The ticked messages, or else all pages of this search. Times in UTC.")));
+    make("small", {}, "The ticked messages, or else all pages of this search, with UTC times.")));
   return place;
 }
 
-function messageTable(selection: Selection, messages: Message[], signal: AbortSignal): Child[] {
+function messageTable(view: View, messages: Message[]): Child[] {
   const boxes = messages.map(each =>
     make("input", {type: "checkbox", ariaLabel: `Select ${each.seq}`}));
   const cell = make("td", {colSpan: 5});
@@ -85,7 +94,7 @@ function messageTable(selection: Selection, messages: Message[], signal: AbortSi
       messages.map((each, at) => [
         boxes[at], button(String(each.seq), () => open(each, at)), timeText(each.time),
         make("bdi", {title: nameOf(each.subject)}, nameOf(each.subject)), preview(each.data)])),
-    exportButtons(selection, () => messages.filter((_, at) => boxes[at].checked), signal)];
+    exportButtons(view, () => messages.filter((_, at) => boxes[at].checked))];
 }
 
 // The page begins at the sequence `at` or ends at `upto`. Neither changes the selection.
@@ -111,6 +120,6 @@ export async function messageBrowser(view: View, info: StreamInfo): Promise<HTML
     hasLater && to("Later", {at: String(bottom + 1)}),
     hasLater && to("Newest", {upto: String(Number.MAX_SAFE_INTEGER)})],
     searchForm(view),
-    ...messages.length > 0 ? messageTable(selection, readable(stream, messages), view.signal)
+    ...messages.length > 0 ? messageTable(view, readable(stream, messages))
       : [empty("No messages here. Change the search, or ", link("publish one", ["publish"]), ".")]);
 }

@@ -6,29 +6,32 @@ import {nameOf} from "../topics";
 
 const pinsMax = 24;
 // Each is the query of a plot. The browser remembers them when the person changes them.
-let pins = remembered("rubus.overview").split(" ").filter(Boolean);
+const saved = (): string[] => remembered("rubus.overview").split(" ").filter(Boolean);
+let current = saved();
+addEventListener("storage", ({key}) => {  // from another tab
+  if (key === "rubus.overview") current = saved();
+});
 
-const address = (): string => route(["overview"], {plot: pins});
-const save = (): void => remember("rubus.overview", pins.join(" "));
+const address = (pins: string[]): string => route(["overview"], {plot: pins});
+const save = (pins: string[]): void => remember("rubus.overview", (current = pins).join(" "));
 
 export function pin(query: string): void {
-  if (pins.length >= pinsMax) throw new Error(`The overview holds at most ${pinsMax} plots.`);
-  if (!pins.includes(query)) pins.push(query);
-  save();
+  if (current.length >= pinsMax) throw new Error(`The overview holds at most ${pinsMax} plots.`);
+  save([...new Set([...current, query])]);
   notify("Pinned to the overview.");
 }
 
-function pinned(query: string, at: number, signal: AbortSignal): HTMLElement {
-  const spec = readSpec(new URLSearchParams(query));
+function pinned(pins: string[], at: number, signal: AbortSignal): HTMLElement {
+  const spec = readSpec(new URLSearchParams(pins[at]));
   const plot = new Plot(spec, {signal, onChange: fresh => {
     pins[at] = queryText(specQuery(fresh));
-    save();
-    history.pushState(null, "", address());
+    save(pins);
+    history.pushState(null, "", address(pins));
   }});
   const unpin = (): void => {
     pins.splice(at, 1);
-    save();
-    go(address());
+    save(pins);
+    go(address(pins));
   };
   return card([...new Set(spec.series.map(each => nameOf(each.subject)))].join(", "),
     [make("div", "row", button("Open", () => go(route(["live"], specQuery(plot.shownSpec)))),
@@ -37,12 +40,13 @@ function pinned(query: string, at: number, signal: AbortSignal): HTMLElement {
 
 export function overviewView({parameters, signal}: View): Child {
   if (parameters.has("plot")) {
-    pins = parameters.getAll("plot").slice(0, pinsMax)
+    current = parameters.getAll("plot").slice(0, pinsMax)
       .map(each => queryText(specQuery(readSpec(new URLSearchParams(each)))));
   }
-  history.replaceState(null, "", address());
+  const pins = current;
+  history.replaceState(null, "", address(pins));
   return pins.length > 0
-    ? make("div", "pins", ...pins.map((each, at) => pinned(each, at, signal)))
+    ? make("div", "pins", ...pins.map((_, at) => pinned(pins, at, signal)))
     : card("Overview", [], empty("No plots yet. Choose a sensor under ", link("Live", ["live"]),
         " and pin its plot. This page's address then keeps it."));
 }

@@ -1,5 +1,5 @@
 // Publishes a NATS or MQTT message, or sends a request and shows its response.
-import {publish, readHeaders, received, request} from "../bus";
+import {type HeaderList, publish, received, request} from "../bus";
 import {button, card, type Child, commandText, field, fill, form, make, select, submit,
         type View} from "../dom";
 import {clearRetained, publishMqtt} from "../mqtt";
@@ -44,10 +44,17 @@ class PublishForm {
     return this.protocol.value === "MQTT";
   }
 
+  private get headerList(): HeaderList {
+    return this.headers.value.split("\n").filter(line => line.trim()).map(line => {
+      const [name, ...value] = line.split(":");
+      return [name.trim(), value.join(":").trim()];
+    });
+  }
+
   private update(): void {
     for (const each of this.forMqtt) each.hidden = !this.isMqtt;
     for (const each of this.forNats) each.hidden = this.isMqtt;
-    this.name.pattern = this.isMqtt ? "[^+#]+" : "(?!(.*\\.)?[*>](\\.|$))\\S+";
+    this.name.pattern = this.isMqtt ? "[^+#]+" : "(?!(.*\\.)?[*>](\\.|$))[^ \\t]+";
     this.name.title = this.isMqtt ? "No wildcards" : "No spaces or wildcards";
     fill(this.command, commandText(this.isMqtt ? this.mqttWords() : this.natsWords("pub")));
   }
@@ -55,21 +62,20 @@ class PublishForm {
   private natsWords(verb: string): string[] {
     const [subject, payload] = [this.name.value, this.payload.value];
     return ["nats", verb, ...(subject + payload).includes("{{") ? ["--no-templates"] : [],
-      ...readHeaders(this.headers.value).map(([name, value]) => `--header=${name}:${value}`), "--",
+      ...this.headerList.map(([name, value]) => `--header=${name}:${value}`), "--",
       subject || "SUBJECT", payload];
   }
 
   private mqttWords(): string[] {
     return ["mosquitto_pub", "-V", "5", "-t", this.name.value || "TOPIC", "-q", this.qos.value,
       ...this.retain.checked ? ["-r"] : [],
-      ...readHeaders(this.headers.value)
-        .flatMap(pair => ["-D", "publish", "user-property", ...pair]),
+      ...this.headerList.flatMap(pair => ["-D", "publish", "user-property", ...pair]),
       "-m", this.payload.value];
   }
 
   private async send(): Promise<void> {
     const [name, payload] = [this.name.value, this.payload.value];
-    const properties = readHeaders(this.headers.value);
+    const properties = this.headerList;
     const qos = Number(this.qos.value);
     fill(this.result);
     await (this.isMqtt
@@ -83,8 +89,7 @@ class PublishForm {
     if (!this.name.reportValidity()) return;
     fill(this.result);
     const began = performance.now();
-    const response =
-      await request(this.name.value, this.payload.value, readHeaders(this.headers.value));
+    const response = await request(this.name.value, this.payload.value, this.headerList);
     fill(this.result, card(`Response after ${(performance.now() - began).toFixed(0)} ms`, [],
       messageView(received(response)),
       make("pre", "command", commandText(this.natsWords("request")))));
