@@ -18,7 +18,8 @@ import server_process as sp
 # Without the second row Chromium asks hosts of its maker for updates at every start.
 FLAGS = ["--headless=new", "--no-sandbox", "--disable-gpu", "--disable-quic", "--no-first-run",
          "--disable-background-networking", "--disable-component-update", "--disable-sync",
-         "--disable-dev-shm-usage", "--force-color-profile=srgb", "--lang=en-GB"]
+         "--disable-dev-shm-usage", "--force-color-profile=srgb", "--lang=en-GB",
+         "--hide-scrollbars"]
 
 
 class BrowserMissing(Exception):

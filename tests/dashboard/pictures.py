@@ -1,17 +1,21 @@
 #!/usr/bin/env python3
-"""Makes the pictures of the dashboard for the documentation: a small cluster at work.
+"""Makes the pictures of the dashboard and the console for the documentation.
 
 Usage: pictures.py --server PATH --out DIRECTORY [--servers COUNT] [--seconds N] [--all]
 Starts COUNT servers (3) with two accounts, their streams and consumers, a leaf node (with 2 servers
 and more) and a handful of clients, lets them talk for N seconds (150) and writes dashboard.png;
-with --all also dashboard-dark.png and dashboard-phone.png. ./dev screenshot runs it.
+with --all also dashboard-dark.png and dashboard-phone.png. Then sensors_test.py shows a month of
+readings for console.png. ./dev screenshot runs it.
 """
 
 import argparse
 import json
 import math
 import os
+import shutil
+import subprocess
 import sys
+import tempfile
 import threading
 import time
 
@@ -113,6 +117,14 @@ def picture(browser, url, out, seconds, is_all):
         browser.picture(os.path.join(out, name + ".png"))
 
 
+def console_picture(server, out):
+    with tempfile.TemporaryDirectory() as folder:
+        subprocess.run([sys.executable, os.path.join(os.path.dirname(__file__), "sensors_test.py"),
+                        "--server", server, "--pictures", folder, "--days", "30",
+                        "-k", "first_page"], check=True)
+        shutil.copy(os.path.join(folder, "console.png"), out)
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--server", required=True)
@@ -145,6 +157,7 @@ def main():
         for server in servers:
             server.kill()
         workspace.remove()
+    console_picture(options.server, options.out)
 
 
 if __name__ == "__main__":

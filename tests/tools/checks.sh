@@ -199,7 +199,7 @@ command_console_month() {
   setup_build
   setup_test_packages
   need_packages chromium chromium-driver
-  build release rubus
+  [[ " $* " =~ \ (--server|--help|-h)[\ =] ]] || build release rubus
   python3 tests/dashboard/sensors_test.py --server build/release/rubus --days 30 "$@"
 }
 
