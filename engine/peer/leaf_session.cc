@@ -33,6 +33,7 @@ void LeafSession::on_bytes(const Slice& bytes) {
   }
   link_.last_activity = context_.step.wall;
   link_.wire.keepalive.on_input(context_.step.now);
+  silence_.on_heard();
   if (phase_ == Phase::checking || link_.must_yield || link_.intake.is_holding()) {
     link_.intake.hold(bytes);
     return;
@@ -82,6 +83,7 @@ void LeafSession::take(PeerResult result) {
       return;
     case PeerResult::pong:
       link_.wire.keepalive.on_pong(context_.step.now);
+      silence_.on_pong();
       return;
     case PeerResult::error:
       on_error(link_.parser.argument());
@@ -264,7 +266,7 @@ void LeafSession::on_timer(const Timer& timer) {
       refuse(stale_leaf_error);
       return;
     case TimerKind::ping:
-      on_ping_timer();
+      on_ping_timer(timer);
       return;
     case TimerKind::write_deadline:
       if (link_.wire.on_write_timer() == WriteVerdict::slow) {
@@ -290,25 +292,37 @@ void LeafSession::on_timer(const Timer& timer) {
   }
 }
 
-void LeafSession::on_ping_timer() {
-  const LeafOptions& leaf = context_.step.options->leaf;
-  // A PING would wait behind the backlog, whose progress the write deadline checks.
-  const bool has_backlog = link_.wire.stalled_for() > Duration();
-  switch (has_backlog ? KeepaliveVerdict::wait
-                      : link_.wire.keepalive.on_timer(context_.step.now, leaf.ping_interval,
-                                                      leaf.ping_max)) {
-    case KeepaliveVerdict::wait:
-      break;
-    case KeepaliveVerdict::ping:
-      link_.send("PING\r\n");
-      break;
-    case KeepaliveVerdict::stale:
-      ++context_.step.counters.stale_leafs;
-      reason_ = CloseReason::stale_connection;
-      refuse("Stale Connection");
-      return;
+void LeafSession::on_ping_timer(const Timer& timer) {
+  const bool is_silent = !silence_.on_timer(timer.deadline);
+  if (!is_silent && (context_.step.now < keepalive_at_ || keep_alive())) {
+    arm_ping_timer();
+    return;
   }
-  link_.wire.arm_ping(leaf.ping_interval);
+  ++context_.step.counters.stale_leafs;
+  reason_ = CloseReason::stale_connection;
+  link_.log(LogLevel::error, "Stale Connection");
+  link_.send_error("Stale Connection");
+  close("Stale Connection", !is_silent);
+}
+
+// Returns false if `ping_max` pings are unanswered.
+bool LeafSession::keep_alive() {
+  const LeafOptions& leaf = context_.step.options->leaf;
+  keepalive_at_ = context_.step.now + leaf.ping_interval;
+  // A PING would wait behind the backlog, whose progress the write deadline checks.
+  if (link_.wire.stalled_for() > Duration()) {
+    return true;
+  }
+  const KeepaliveVerdict verdict =
+      link_.wire.keepalive.on_timer(context_.step.now, leaf.ping_interval, leaf.ping_max);
+  if (verdict == KeepaliveVerdict::ping) {
+    silence_.ping();
+  }
+  return verdict != KeepaliveVerdict::stale;
+}
+
+void LeafSession::arm_ping_timer() {
+  link_.wire.arm_ping(std::min(keepalive_at_, silence_.due_at()) - context_.step.now);
 }
 
 // Large payloads are read in one go; nothing is read while a login is being checked, nor for a

@@ -23,6 +23,7 @@
 #include "engine/peer/peer_link.h"
 #include "engine/peer/peer_records.h"
 #include "engine/seam/close_reason.h"
+#include "engine/wire/silence_watch.h"
 
 namespace rubus {
 
@@ -38,7 +39,10 @@ class LeafSession {
   // What happened (inputs).
   void open();
   void on_bytes(const Slice& bytes);
-  void on_sent(std::uint64_t count) { link_.wire.on_sent(count); }
+  void on_sent(std::uint64_t count) {
+    link_.wire.on_sent(count);
+    silence_.on_sent(count);
+  }
   void on_tls(const TlsChanged& changed);
   void on_signed(const JobDone& done);
   void on_timer(const Timer& timer);
@@ -107,7 +111,9 @@ class LeafSession {
   bool closes_loop(std::string_view subject);
   void on_message(const PeerMessage& message);
   void on_error(std::string_view text);
-  void on_ping_timer();
+  void on_ping_timer(const Timer& timer);
+  bool keep_alive();
+  void arm_ping_timer();
   void settle_reading();
 
   // Handshake (leaf_session_handshake.cc).
@@ -155,6 +161,8 @@ class LeafSession {
   std::shared_ptr<const TlsFacts> tls_facts_;
   Login login_;                          // of an accepted connection
   SortedSet<std::string> heard_tokens_;  // loop tokens the peer is interested in
+  Instant keepalive_at_;
+  SilenceWatch silence_{context_.step, link_.wire, link_.intake};
 };
 
 }  // namespace rubus

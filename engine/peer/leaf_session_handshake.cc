@@ -179,7 +179,13 @@ void LeafSession::join() {
                                 in_quotes(link_.remote_name));
   link_.join();
   link_.send("LS+ " + table_.loop_subject(*link_.account) + "\r\n");
-  link_.wire.arm_ping(std::min(context_.step.options->leaf.ping_interval, first_ping_max));
+  keepalive_at_ =
+      context_.step.now + std::min(context_.step.options->leaf.ping_interval, first_ping_max);
+  // Only the end that dialed can open a replacement, and the other end might not notice a close.
+  if (is_dialed()) {
+    silence_.start();
+  }
+  arm_ping_timer();
   table_.on_joined(*this);
   if (is_dialed()) {
     context_.tell_connected(record(nullptr).connection);

@@ -70,7 +70,7 @@ void MemberSession::on_timer(const Timer& timer, bool has_route) {
     heard_at_ = now;  // who did not run himself has not read yet what came meanwhile
   }
   routed_at_ = has_route ? now : routed_at_;
-  if (now - heard_at_ > silence_max) {
+  if (is_silent()) {
     close("Stale Connection");
     return;
   }
@@ -84,6 +84,8 @@ void MemberSession::on_timer(const Timer& timer, bool has_route) {
   }
   wire.arm_ping(life_interval);
 }
+
+bool MemberSession::is_silent() const { return context_.step.now - heard_at_ > silence_max; }
 
 void MemberSession::close(std::string_view why) { carrier_.close(why, false); }
 

@@ -29,6 +29,7 @@ class MemberSession {
   void on_bytes(Slice bytes);
   // Is the other end alive, is it to hear that we are? `has_route`: one to its server stands.
   void on_timer(const Timer& timer, bool has_route);
+  bool is_silent() const;
   void close(std::string_view why);
 
   // Null: more waits than should.

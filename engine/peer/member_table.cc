@@ -117,7 +117,7 @@ MemberTable::Attempt* MemberTable::attempt_of(DialTicket dial) {
   return found == attempts_.end() ? nullptr : &found->second;
 }
 
-const RouteSession* MemberTable::route_beside(DialTicket dial) const {
+RouteSession* MemberTable::route_beside(DialTicket dial) const {
   for (const auto& [server_id, attempt] : attempts_) {
     if (attempt.pending == dial) {
       return route_to(server_id);
@@ -126,7 +126,7 @@ const RouteSession* MemberTable::route_beside(DialTicket dial) const {
   return nullptr;
 }
 
-const RouteSession* MemberTable::route_to(std::string_view server_id) const {
+RouteSession* MemberTable::route_to(std::string_view server_id) const {
   const auto found = routes_.members().find(server_id);
   return found == routes_.members().end() ? nullptr : found->second;
 }
@@ -150,9 +150,13 @@ std::string MemberTable::admit(const MemberNode& node, bool is_dialed) {
   if (introduced_.value == 0) {
     return "clustered JetStream is not running on this server";
   }
-  const RouteSession* const route = route_to(node.server_id);
+  RouteSession* const route = route_to(node.server_id);
   if (route == nullptr || route->is_dialed() != is_dialed) {
     return "only the server that dialed the route may open it";
+  }
+  route->on_peer_returned();
+  if (route->is_suspect()) {  // that server could become a leader that clients cannot reach
+    return "the route between the two servers is still silent";
   }
   std::string trouble = twin_trouble(node);
   if (!trouble.empty()) {

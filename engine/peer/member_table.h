@@ -39,9 +39,9 @@ class MemberTable {
 
   // ---- of sessions ------------------------------------------------------------------------------
   // The route beside which the link is dialed; null: it is not wanted any more.
-  const RouteSession* route_beside(DialTicket dial) const;
+  RouteSession* route_beside(DialTicket dial) const;
   // Null: none that joined.
-  const RouteSession* route_to(std::string_view server_id) const;
+  RouteSession* route_to(std::string_view server_id) const;
   // Empty: `node` may have its link, and has no other. Else why it may not.
   std::string admit(const MemberNode& node, bool is_dialed);
   void on_closed(DialTicket dial, Instant joined);

@@ -12,7 +12,7 @@ constexpr std::uint32_t refusals_in_passing = 4;
 // A connect that is lost on its way is repeated by the kernel after a second. Short attempts find a
 // link that is back sooner than that; a long one now and then finds a server that is far away.
 constexpr Duration patience_usual = milliseconds(400);
-constexpr Duration patience_long = seconds(3);
+constexpr Duration patience_long = seconds(2);
 constexpr std::uint32_t attempts_per_long_one = 8;
 
 }  // namespace

@@ -75,6 +75,7 @@ void RouteSession::on_bytes(const Slice& bytes) {
   }
   link_.last_activity = context_.step.wall;
   heard_at_ = context_.step.now;
+  silence_.on_heard();
   if (phase_ == Phase::member) {
     member_->on_bytes(bytes);
     return;
@@ -180,6 +181,7 @@ bool RouteSession::run_command(PeerResult result) {
       return true;
     case PeerResult::pong:
       link_.wire.keepalive.on_pong(context_.step.now);
+      silence_.on_pong();
       return true;
     case PeerResult::error:
       link_.log(LogLevel::error, "Route Error " + in_quotes(link_.parser.argument()));
@@ -232,7 +234,7 @@ void RouteSession::on_timer(const Timer& timer) {
       if (member_ != nullptr) {
         member_->on_timer(timer, members_.route_to(member_->node().server_id) != nullptr);
       } else {
-        on_ping_timer();
+        on_ping_timer(timer);
       }
       return;
     case TimerKind::write_deadline:
@@ -261,25 +263,51 @@ void RouteSession::on_timer(const Timer& timer) {
   }
 }
 
-void RouteSession::on_ping_timer() {
+void RouteSession::on_ping_timer(const Timer& timer) {
   const ClusterOptions& cluster = context_.step.options->cluster;
+  const Instant now = context_.step.now;
+  const bool is_silent = !silence_.on_timer(timer.deadline);
+  const bool is_due = now >= keepalive_at_;
   // A route is pinged whatever came in: messages one way say nothing about the other.
-  if (link_.wire.keepalive.on_timer(context_.step.now, Duration{}, cluster.ping_max) ==
-      KeepaliveVerdict::stale) {
+  if (is_silent || (is_due && link_.wire.keepalive.on_timer(now, Duration{}, cluster.ping_max) ==
+                                  KeepaliveVerdict::stale)) {
     ++context_.step.counters.stale_routes;
     context_.step.reached.mark(Reached::route_stale);
     link_.send_error("Stale Connection");
-    close("Stale Connection", true);
+    close("Stale Connection", !is_silent);
     return;
   }
-  link_.wire.send("PING\r\n");
-  link_.wire.arm_ping(cluster.ping_interval);
+  if (is_due) {
+    keepalive_at_ = now + cluster.ping_interval;
+    silence_.ping();
+  }
+  arm_ping_timer();
+}
+
+void RouteSession::arm_ping_timer() {
+  link_.wire.arm_ping(std::min(keepalive_at_, silence_.due_at()) - context_.step.now);
+}
+
+// The PING also tells a peer that was only busy that this end of the route works.
+void RouteSession::on_member_link_closed(bool was_silent) {
+  ping();
+  if (was_silent) {
+    silence_.suspect();
+    arm_ping_timer();
+  }
+}
+
+void RouteSession::on_peer_returned() {
+  if (is_suspect()) {
+    silence_.hurry();
+    arm_ping_timer();
+  }
 }
 
 // Asks at once for a sign of life, which also makes the kernel find out that the peer is gone.
 void RouteSession::ping() {
   if (phase_ == Phase::joined) {
-    link_.wire.send("PING\r\n");
+    silence_.ping();
   }
 }
 
@@ -326,6 +354,9 @@ void RouteSession::close(std::string_view why, bool after_flush) {
   table_.on_closed(*this);
   if (was_member) {
     context_.members.leave(*member_);
+    if (RouteSession* const route = members_.route_to(member_->node().server_id)) {
+      route->on_member_link_closed(member_->is_silent());
+    }
   }
   members_.on_closed(dial_, was_member ? joined_at_ : Instant::never());
 }
@@ -344,9 +375,12 @@ void RouteSession::join() {
   link_.wire.disarm(TimerKind::authentication);
   link_.join();
   if (!info_.rubus.empty()) {
+    // Not towards nats-server, which refuses a new route for as long as it has the old one.
+    silence_.start();
     ping();  // the word that the other end may be waiting for
   }
-  link_.wire.arm_ping(first_ping);
+  keepalive_at_ = context_.step.now + first_ping;
+  arm_ping_timer();
   context_.step.reached.mark(Reached::route_registered);
   context_.members.reconsider();
   if (was_spare) {

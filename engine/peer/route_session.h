@@ -27,6 +27,7 @@
 #include "engine/peer/peer_link.h"
 #include "engine/peer/peer_records.h"
 #include "engine/peer/route_info.h"
+#include "engine/wire/silence_watch.h"
 
 namespace rubus {
 
@@ -43,7 +44,10 @@ class RouteSession {
   // What happened (inputs).
   void open();
   void on_bytes(const Slice& bytes);
-  void on_sent(std::uint64_t count) { link_.wire.on_sent(count); }
+  void on_sent(std::uint64_t count) {
+    link_.wire.on_sent(count);
+    silence_.on_sent(count);
+  }
   void on_tls(const TlsChanged& changed);
   void on_job_done(bool accepted);
   void on_timer(const Timer& timer);
@@ -57,6 +61,11 @@ class RouteSession {
   void close(std::string_view why, bool after_flush);
   void ping();
   void send_info();
+  // The peer answers on a new replication connection. If this route is suspect, it is closed
+  // unless it recovers at once.
+  void on_peer_returned();
+  // Silent since the last replication connection went silent.
+  bool is_suspect() const { return silence_.is_suspect(); }
 
   PeerLink& link() { return link_; }
   const PeerLink& link() const { return link_; }
@@ -110,7 +119,9 @@ class RouteSession {
   void read_on_as_member();
   void on_first_info(RouteInfo info);
   void on_later_info(RouteInfo info);
-  void on_ping_timer();
+  void on_ping_timer(const Timer& timer);
+  void arm_ping_timer();
+  void on_member_link_closed(bool was_silent);
   RouteConnect own_connect() const;
   void settle_reading();
   HistoryEvent& record_opening(EventKind kind);
@@ -129,6 +140,8 @@ class RouteSession {
   RouteConnect connect_;  // of the peer, if it dialed
   MemberId told_member_;
   std::unique_ptr<MemberSession> member_;  // null: a route
+  Instant keepalive_at_;
+  SilenceWatch silence_{context_.step, link_.wire, link_.intake};
 };
 
 }  // namespace rubus

@@ -117,11 +117,12 @@ void RouteSession::accept_login() {
 
 // Whom a link for logs has reached: nobody else is told of members, nor who may log in here.
 void RouteSession::greet_member(RouteInfo info) {
-  const RouteSession* const beside = members_.route_beside(dial_);
+  RouteSession* const beside = members_.route_beside(dial_);
   if (beside == nullptr || beside->info().server_id != info.server_id || info.member.value == 0) {
     close("the replication connection and the route reach different servers", false);
     return;
   }
+  beside->on_peer_returned();
   info_ = std::move(info);
   RouteConnect connect = own_connect();
   connect.server_name = context_.step.options->identity.server_name;

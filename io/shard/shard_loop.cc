@@ -236,6 +236,10 @@ void ShardLoop::close(TcpSocket& socket, CloseCause cause) {
   free_slots_.push_back(connection.slot);
   --open_;
   note_gone(self->kind);
+  // The kernel would otherwise deliver these bytes later, after those of the next connection.
+  if (self->kind == ConnectionKind::route || self->kind == ConnectionKind::leaf) {
+    self->discard_if_stuck();
+  }
   if (self->state.is_refused && cause == CloseCause::peer_closed) {
     refused_.keep(self->release(), now_monotonic());
   } else {

@@ -1,5 +1,7 @@
 #include "io/shard/tcp_socket.h"
 
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -115,6 +117,16 @@ int TcpSocket::release() {
   closed_ = true;
   boost::system::error_code ignored;
   return socket_.release(ignored);
+}
+
+void TcpSocket::discard_if_stuck() {
+  tcp_info info{};
+  socklen_t size = sizeof info;
+  if (::getsockopt(socket_.native_handle(), IPPROTO_TCP, TCP_INFO, &info, &size) == 0 &&
+      info.tcpi_retransmits >= 2) {
+    const linger reset{1, 0};
+    ::setsockopt(socket_.native_handle(), SOL_SOCKET, SO_LINGER, &reset, sizeof reset);
+  }
 }
 
 void TcpSocket::close() {

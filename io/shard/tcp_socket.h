@@ -72,6 +72,8 @@ class TcpSocket {
   void wait_writable();
   bool is_waiting_writable() const { return waiting_write_; }
 
+  // After two retransmissions in vain, makes close() discard what the peer has not received.
+  void discard_if_stuck();
   void close();
   // Like close(), but the caller takes over the descriptor.
   int release();

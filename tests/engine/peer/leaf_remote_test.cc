@@ -93,6 +93,22 @@ int join(HubSide& hub, std::string_view more = {}) {
   return connection;
 }
 
+TEST(LeafRemote, replaces_a_connection_that_went_silent) {
+  HubSide hub(leaf());
+  const int connection = join(hub);
+  for (int second = 0; second < 20; ++second) {
+    hub.shard.advance(seconds(1));
+    if (hub.shard.take(connection).find("PING\r\n") != std::string::npos) {
+      hub.shard.send(connection, "PONG\r\n");
+    }
+  }
+  EXPECT_TRUE(hub.is_quiet());
+  for (int tenth = 0; tenth < 75; ++tenth) {
+    hub.shard.advance(milliseconds(100));
+  }
+  EXPECT_EQ(hub.resolve({1}), "hub.example");
+}
+
 TEST(LeafRemote, resolves_dials_and_says_the_recorded_connect) {
   HubSide hub(leaf());
   EXPECT_EQ(hub.resolve({1}), "hub.example");

@@ -134,6 +134,41 @@ TEST(MemberLinks, that_fell_silent_end_within_two_seconds) {
   EXPECT_TRUE(stage.is_linked());
 }
 
+TEST(MemberLinks, return_only_beside_a_route_that_works) {
+  Pair stage;
+  stage.advance(seconds(20));
+  MemberStage::Wire* const old_route = stage.wires(false)[0];
+  old_route->is_silent = stage.wires(true)[0]->is_silent = true;
+  stage.advance(milliseconds(2050));
+  for (int turn = 0; turn < 100 && !stage.is_linked(); ++turn) {
+    stage.advance(milliseconds(10));
+  }
+  EXPECT_TRUE(stage.is_linked());
+  EXPECT_FALSE(old_route->ends[0].is_open || old_route->ends[1].is_open);
+  EXPECT_EQ(stage.wires(false).size(), 1U);
+}
+
+TEST(MemberLinks, that_fell_silent_alone_leave_the_route_open) {
+  Pair stage;
+  MemberStage::Wire* const route = stage.wires(false)[0];
+  stage.wires(true)[0]->is_silent = true;
+  stage.advance(seconds(20));
+  EXPECT_TRUE(stage.is_linked());
+  EXPECT_TRUE(route->ends[0].is_open && route->ends[1].is_open);
+}
+
+TEST(SilentRoute, is_replaced_also_without_jetstream) {
+  MemberStage stage({{}, {0}});
+  stage.advance(seconds(20));
+  MemberStage::Wire* const old_route = stage.wires(false)[0];
+  old_route->is_silent = true;
+  stage.advance(milliseconds(3900));
+  EXPECT_TRUE(old_route->ends[0].is_open && old_route->ends[1].is_open);
+  stage.advance(milliseconds(2500));
+  EXPECT_FALSE(old_route->ends[0].is_open || old_route->ends[1].is_open);
+  EXPECT_EQ(stage[0].routes.members().size(), 1U);
+}
+
 TEST(MemberLinks, outlive_a_route_that_comes_back_and_no_other) {
   Pair stage;
   stage.cut(*stage.wires(false)[0]);

@@ -1,0 +1,83 @@
+#include "engine/wire/silence_watch.h"
+
+#include <algorithm>
+
+#include "engine/base/ensure.h"
+
+namespace rubus {
+
+namespace {
+
+constexpr Duration watch_ping_interval = seconds(2);
+constexpr Duration watch_silence_max = seconds(4);
+// Longer than the pauses of a throttled process.
+constexpr Duration watch_pause_max = milliseconds(400);
+constexpr Duration slow_link_byte_time = microseconds(80);  // 100 kbit/s
+
+}  // namespace
+
+void SilenceWatch::start() { ping_at_ = step_.now + watch_ping_interval; }
+
+void SilenceWatch::ping() {
+  last_ping_ = sent_ + wire_.outbound().size();
+  if (unanswered_++ == 0) {
+    awaited_ = last_ping_;
+    waiting_since_ = step_.now;
+  }
+  if (ping_at_ != Instant::never()) {
+    ping_at_ = step_.now + watch_ping_interval;
+  }
+  wire_.send("PING\r\n");
+}
+
+void SilenceWatch::on_heard() {
+  waiting_since_ = step_.now;
+  hurried_until_ = Instant::never();
+  is_suspect_ = false;
+}
+
+void SilenceWatch::on_pong() {
+  if (unanswered_ > 0 && --unanswered_ == 0) {
+    confirmed_ = last_ping_;
+  }
+  awaited_ = last_ping_;
+}
+
+void SilenceWatch::suspect() { is_suspect_ = ping_at_ != Instant::never(); }
+
+void SilenceWatch::hurry() {
+  ensure(is_suspect_, "only a suspect connection is hurried");
+  hurried_until_ = std::min(hurried_until_, step_.now + watch_pause_max);
+}
+
+Instant SilenceWatch::silent_at() const {
+  if (ping_at_ == Instant::never() || unanswered_ == 0) {
+    return Instant::never();
+  }
+  const auto backlog = static_cast<std::int64_t>(is_suspect_ ? 0 : awaited_ - confirmed_);
+  return std::min(hurried_until_,
+                  waiting_since_ + watch_silence_max + slow_link_byte_time * backlog);
+}
+
+bool SilenceWatch::on_timer(Instant deadline) {
+  // The answer may wait in the socket while this server does not run or does not read.
+  const bool is_paused = intake_.is_paused();
+  if (is_paused || step_.now - deadline > watch_pause_max) {
+    on_heard();
+  }
+  if (step_.now >= silent_at()) {
+    return false;
+  }
+  if (step_.now >= ping_at_) {
+    ping_at_ = step_.now + watch_ping_interval;
+    // A server that does not read answers no PING, so it shows by its own that it is alive.
+    if (unanswered_ == 0 || is_paused) {
+      ping();
+    }
+  }
+  return true;
+}
+
+Instant SilenceWatch::due_at() const { return std::min(ping_at_, silent_at()); }
+
+}  // namespace rubus

@@ -1,0 +1,60 @@
+// SilenceWatch: decides when a route or a leaf connection has gone silent and must be replaced
+// (engine/decisions/0121-silent-connections.md).
+//
+// After a network outage TCP waits out its retransmission backoff, which can be as long as the
+// outage. A new connection works at once. The watch sends a PING every two seconds. The peer is
+// silent if nothing arrives for four seconds after one, plus the time that the bytes ahead of that
+// PING need on a slow link. Every PING of the session goes through ping(), so that each PONG can be
+// matched with one.
+#pragma once
+
+#include <cstdint>
+
+#include "engine/base/time.h"
+#include "engine/wire/intake.h"
+#include "engine/wire/wire.h"
+
+namespace rubus {
+
+class SilenceWatch {
+ public:
+  SilenceWatch(const StepContext& step, Wire& wire, const Intake& intake)
+      : step_(step), wire_(wire), intake_(intake) {}
+
+  // Until then the watch sends nothing and never reports silence.
+  void start();
+  void ping();
+  void on_heard();
+  void on_pong();
+  void on_sent(std::uint64_t bytes) { sent_ += bytes; }
+
+  // Another connection to the same peer went silent, so a backlog no longer explains silence here.
+  void suspect();
+  // True from suspect() until something arrives.
+  bool is_suspect() const { return is_suspect_; }
+  // The suspect peer answers on a new connection, so this one must deliver something soon.
+  void hurry();
+
+  // Sends a PING if one is due. Returns false if the peer is silent. `deadline` is the timer's.
+  bool on_timer(Instant deadline);
+  Instant due_at() const;
+
+ private:
+  Instant silent_at() const;
+
+  const StepContext& step_;
+  Wire& wire_;
+  const Intake& intake_;
+  Instant ping_at_ = Instant::never();
+  Instant waiting_since_;  // the oldest unanswered PING, or the last input after it
+  Instant hurried_until_ = Instant::never();
+  std::uint32_t unanswered_ = 0;
+  bool is_suspect_ = false;
+  // Positions in the outbound byte stream. Invariant: confirmed_ <= awaited_ <= last_ping_.
+  std::uint64_t sent_ = 0;
+  std::uint64_t confirmed_ = 0;  // the peer has read this far
+  std::uint64_t awaited_ = 0;    // the next PONG answers a PING at or before this position
+  std::uint64_t last_ping_ = 0;
+};
+
+}  // namespace rubus
