@@ -5,6 +5,14 @@
 
 namespace rubus {
 
+namespace {
+
+// The messages that a crash of all replicas can lose were all committed within this time.
+constexpr Duration unflushed_age_max = seconds(1);
+constexpr Duration unflushed_age_resolution = milliseconds(50);
+
+}  // namespace
+
 void MemoryCommit::set_enabled(bool is_enabled) {
   if (is_enabled != (enabled_at_ != 0)) {
     enabled_at_ = is_enabled ? state_.log.last_index() : 0;
@@ -27,14 +35,33 @@ bool MemoryCommit::has_enough_replicas() const {
          static_cast<std::size_t>(ready) >= members.quorum();
 }
 
+bool MemoryCommit::is_flush_overdue() const {
+  return !unflushed_.empty() && state_.context.now - unflushed_.front().since >= unflushed_age_max;
+}
+
+void MemoryCommit::allow(std::uint64_t index) {
+  if (index > std::max(in_memory_, on_disks_)) {
+    const Instant now = state_.context.now;
+    if (unflushed_.empty() || now - unflushed_.back().since >= unflushed_age_resolution) {
+      unflushed_.push_back({index, now});
+    }
+    unflushed_.back().index = index;
+  }
+  in_memory_ = std::max(in_memory_, index);
+}
+
 std::uint64_t MemoryCommit::update(std::uint64_t on_disks, bool is_transferring) {
   const RaftContext& context = state_.context;
   on_disks_ = std::max(on_disks_, on_disks);
+  std::erase_if(unflushed_, [this](const Unflushed& each) { return each.index <= on_disks_; });
   wants_held_ = enabled_at_ != 0 && on_disks >= enabled_at_ && !is_transferring &&
                 !context.is_stopping && context.now >= suspended_until_ && has_enough_replicas();
   is_lazy_ = false;
   if (!wants_held_) {
     state_.marker.release();
+    return on_disks;
+  }
+  if (is_flush_overdue()) {
     return on_disks;
   }
   std::array<std::uint64_t, members_max> held{};
@@ -50,7 +77,7 @@ std::uint64_t MemoryCommit::update(std::uint64_t on_disks, bool is_transferring)
     return on_disks;
   }
   const std::uint64_t limit = on_disks + context.settings.memory_commit_entries_max;
-  in_memory_ = std::max(in_memory_, std::min(held_widely, limit));
+  allow(std::min(held_widely, limit));
   return std::max(on_disks, std::min(held_widely, limit));
 }
 

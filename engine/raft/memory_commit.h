@@ -2,6 +2,8 @@
 // (engine/decisions/0075-replicated-durability.md).
 #pragma once
 
+#include <vector>
+
 #include "engine/raft/replicator.h"
 
 namespace rubus {
@@ -29,7 +31,15 @@ class MemoryCommit {
   bool is_lazy() const { return is_lazy_; }
 
  private:
+  // Entries up to `index` were committed from memory, none of them before `since`.
+  struct Unflushed {
+    std::uint64_t index = 0;
+    Instant since;
+  };
+
   bool has_enough_replicas() const;
+  bool is_flush_overdue() const;
+  void allow(std::uint64_t index);
 
   RaftState& state_;
   const Replicator& replicator_;
@@ -38,6 +48,7 @@ class MemoryCommit {
   std::uint64_t on_disks_ = 0;   // the highest index that a quorum was known to have durable
   std::uint64_t in_memory_ = 0;  // the highest index that update() has allowed to commit
   std::uint64_t overdue_ = 0;
+  std::vector<Unflushed> unflushed_;  // oldest first; none is on a quorum's disks
   Instant suspended_until_;
   bool wants_held_ = false;
   bool is_lazy_ = false;
