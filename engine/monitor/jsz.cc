@@ -9,6 +9,7 @@
 #include "engine/monitor/jetstream_stats.h"
 #include "engine/monitor/meta_group.h"
 #include "engine/monitor/stream_walk.h"
+#include "engine/observer/observer.h"
 #include "engine/stream/stream_config_json.h"
 
 namespace rubus {
@@ -318,6 +319,10 @@ Document answer_jsz(const MonitorFacts& facts, Query& query) {
   write_sums(json, facts, all, asked.raft);
   write_stream_conflicts(json, facts.jetstream);
   write_unreachable_streams(json, facts.jetstream);
+  if (const Duration hung = facts.context.observer->disk().hung_for(facts.context.now);
+      hung > Duration()) {
+    json.number("disk_hung_seconds", static_cast<std::uint64_t>(hung.nanoseconds / 1'000'000'000));
+  }
   if (asked.remote_streams) {
     write_remote_streams(json, facts.jetstream);
   }

@@ -173,6 +173,9 @@ void add_raft_server_metrics(MetricsText& metrics, const JetStream& jetstream,
   metrics.add("rubus_disk_waiting_seconds", MetricKind::gauge,
               "Age of the oldest unfinished read or write.", labels,
               duration_in_seconds(disk.waiting_for(step.now)));
+  metrics.add("rubus_disk_hung_seconds", MetricKind::gauge,
+              "For how long the disk has hung; 0 while it works.", labels,
+              duration_in_seconds(disk.hung_for(step.now)));
   if (shows_raft_groups(jetstream)) {
     metrics.add("rubus_raft_elections_won_total", MetricKind::counter,
                 "Elections that this server has won.", labels, step.observer->elections());

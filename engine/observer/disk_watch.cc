@@ -6,14 +6,27 @@
 namespace rubus {
 
 void DiskWatch::on_requested(const DiskOp& operation, Instant now) {
-  // Other operations run in the background. Beyond the limits, operations are not timed.
-  constexpr std::size_t reads_max = 32;
+  // Beyond the limits, operations are not timed.
+  constexpr std::size_t others_max = 32;
   constexpr std::size_t writes_max = 256;
   const bool is_write = operation.action == DiskAction::write;
-  if ((is_write || operation.action == DiskAction::read) &&
-      pending_.size() < (is_write ? writes_max : reads_max)) {
-    pending_.push_back({operation.ticket, now, operation.then_sync});
+  std::vector<Pending>& list =
+      is_write || operation.action == DiskAction::read ? pending_ : background_;
+  if (operation.action != DiskAction::compress &&
+      list.size() < (is_write ? writes_max : others_max)) {
+    list.push_back({operation.ticket, now, operation.then_sync});
   }
+}
+
+// Creating or removing a large file can take seconds on a healthy SD card.
+Instant DiskWatch::hung_at() const {
+  return std::min(pending_.empty() ? Instant::never() : pending_[0].since + seconds(3),
+                  background_.empty() ? Instant::never() : background_[0].since + seconds(8));
+}
+
+Duration DiskWatch::hung_for(Instant now) const {
+  const Instant other_since = background_.empty() ? now : background_[0].since;
+  return now < hung_at() ? Duration() : now - std::min(waiting_since(), other_since);
 }
 
 void DiskWatch::on_done(const DiskDone& done, Instant now) {
@@ -24,6 +37,7 @@ void DiskWatch::on_done(const DiskDone& done, Instant now) {
     failed_.extend(now, now, 1);
   }
   if (found == pending_.end()) {
+    std::erase_if(background_, [&done](const Pending& each) { return each.ticket == done.ticket; });
     return;
   }
   const Duration latency = now - found->since;

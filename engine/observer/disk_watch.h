@@ -28,6 +28,10 @@ class DiskWatch {
   // When the oldest unfinished read or write was requested; never() if there is none.
   Instant waiting_since() const { return pending_.empty() ? Instant::never() : pending_[0].since; }
   Duration waiting_for(Instant now) const { return now - std::min(now, waiting_since()); }
+  // When the disk counts as hung unless an operation finishes; never() if none is under way.
+  Instant hung_at() const;
+  // The age of the oldest unfinished operation if the disk hangs, and otherwise 0.
+  Duration hung_for(Instant now) const;
   bool has_open_episode() const { return slow_.is_open() || failed_.is_open(); }
 
  private:
@@ -41,6 +45,7 @@ class DiskWatch {
   FsyncStats fsyncs_;
   Episode slow_{EventKind::slow_io};
   Episode failed_{EventKind::failed_io};
+  std::vector<Pending> background_;  // other operations, which a flush may wait for; oldest first
 };
 
 }  // namespace rubus

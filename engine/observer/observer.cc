@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/base/text_number.h"
 #include "engine/history/event_codec.h"
 #include "engine/jetstream/jetstream.h"
 #include "engine/observer/raft_report.h"
@@ -51,6 +52,7 @@ void Observer::after_step(const InputBatch& batch, Output& output) {
   }
   has_written_ = has_written_ || writes;
   watch_store(events);
+  log_hung_disk(output);
   report_raft_events(jetstream_, output);
   if (batch.now >= poll_at_) {
     poll(events);
@@ -127,6 +129,24 @@ void Observer::watch_store(Events& events) {
   }
   if (std::exchange(is_disk_full_, is_full) != is_full) {
     events.push_back(clock_.event(is_full ? EventKind::disk_full : EventKind::disk_available));
+  }
+}
+
+// The hang ends only when the disk has caught up, so a disk near the threshold logs once.
+void Observer::log_hung_disk(Output& output) {
+  const bool is_hung = clock_.now >= disk_.hung_at();
+  if (is_hung && !is_disk_hung_) {
+    is_disk_hung_ = true;
+    std::string text = "JetStream disk hangs: an operation has not finished for ";
+    append_number(text, disk_.hung_for(clock_.now).nanoseconds / 1'000'000'000);
+    output.logs.push_back({LogLevel::warning, text + " s; check the storage of store_dir"});
+  } else if (is_disk_hung_ && !is_hung &&
+             disk_.waiting_for(clock_.now) < DiskWatch::slow_threshold) {
+    is_disk_hung_ = false;
+    output.logs.push_back({LogLevel::info, "JetStream disk responds again"});
+  }
+  if (!is_hung) {
+    output.wake_at = std::min(output.wake_at, disk_.hung_at());
   }
 }
 

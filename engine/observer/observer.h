@@ -33,6 +33,7 @@ class Observer {
   void watch_clock(const InputBatch& batch, Events& events);
   void watch_input(const Input& input, Events& events);
   void watch_store(Events& events);
+  void log_hung_disk(Output& output);
   void poll(Events& events);
   void commit(Events& events, bool writes_to_disk);
 
@@ -55,6 +56,7 @@ class Observer {
   bool is_store_ready_ = false;
   bool is_store_failed_ = false;
   bool is_disk_full_ = false;
+  bool is_disk_hung_ = false;
   std::uint64_t elections_ = 0;
 };
 

@@ -58,6 +58,8 @@ class Gathering {
           report.shares_system_account ||
           string_of(remote, "local_account") == string_of(data, "system_account");
     });
+    report.disk_hung_seconds =
+        std::max(report.disk_hung_seconds, number_of(data, "disk_hung_seconds"));
     each_object(data, "unreachable_streams", [&report](const json::object& stream) {
       report.unreachable_streams.push_back(visible_text(string_of(stream, "account")) + " > " +
                                            visible_text(string_of(stream, "name")));
@@ -267,6 +269,11 @@ std::vector<Finding> judge_cluster(const std::vector<ServerReport>& servers, std
                                    judge_versions(servers),      judge_certificates(servers, now)};
   std::set<std::string> unreachable;
   for (const ServerReport& server : servers) {
+    if (server.disk_hung_seconds > 0) {
+      findings.push_back({FindingLevel::wrong, "disk",
+                          server.name + ": a disk operation has not finished for " +
+                              std::to_string(server.disk_hung_seconds) + " s; check its storage"});
+    }
     unreachable.insert(server.unreachable_streams.begin(), server.unreachable_streams.end());
     if (const auto warning = extension_warning(server.has_jetstream, server.domain);
         warning.has_value() && server.shares_system_account) {
@@ -287,8 +294,8 @@ int run_cluster_check(const std::vector<std::string>& arguments) {
   const ClientCommand command{
       "doctor cluster",
       "",
-      "Checks the routes, clocks, names, versions, certificates and streams of all servers in a "
-      "cluster.\nRequires a system account user. Exits with code 1 if a check fails.\n",
+      "Checks the routes, clocks, names, versions, certificates, disks and streams of all servers "
+      "in a\ncluster. Requires a system account user. Exits with code 1 if a check fails.\n",
       {{"", "--servers", "COUNT", "Expected number of servers (default: all known servers)",
         number_into(wanted, 1, servers_max)},
        {"", "--json", "", "As JSON", truth_into(as_json)}},

@@ -34,6 +34,7 @@ struct ServerReport {
   std::string domain;
   bool shares_system_account = false;            // with the hub of one of its leaf remotes
   std::vector<std::string> unreachable_streams;  // "ACCOUNT > NAME"
+  std::uint64_t disk_hung_seconds = 0;
 };
 
 // `wanted`: so many must answer; 0: as many as know each other. Why nobody could be asked in

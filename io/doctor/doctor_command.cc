@@ -1,6 +1,8 @@
 #include "io/doctor/doctor_command.h"
 
+#include <chrono>
 #include <cstdio>
+#include <future>
 #include <optional>
 
 #include "io/client/client_command.h"
@@ -13,6 +15,7 @@
 #include "io/doctor/findings.h"
 #include "io/doctor/machine_check.h"
 #include "io/doctor/store_survey.h"
+#include "io/process/signals_blocked.h"
 
 namespace rubus::io {
 
@@ -31,7 +34,8 @@ constexpr const char* doctor_help =
     "         as a store_dir.\n"
     "config   Checks a configuration file, and lists the streams in its store_dir that no client\n"
     "         could use with it.\n"
-    "cluster  Checks routes, clocks, names, versions, certificates and streams. See its --help.\n\n"
+    "cluster  Checks routes, clocks, names, versions, certificates, disks and streams.\n"
+    "         See its --help.\n\n"
     "Exit codes: 0 all checks passed, 1 a check failed or could not run, 2 invalid arguments.\n";
 constexpr const char* inspect_help =
     "Usage: rubus inspect DIR [--json]\n\n"
@@ -71,9 +75,22 @@ int report(const std::vector<Finding>& findings, bool as_json) {
   return is_healthy(findings) ? printed : 1;
 }
 
+// A system call on a hung disk cannot be interrupted, so another thread makes the calls.
+std::optional<DiskProbe> probe_with_warning(const std::string& directory, std::string& trouble) {
+  constexpr std::chrono::seconds usual_time_max(9);
+  const SignalsBlocked blocked;  // as in probe_disk(), which must remove its files
+  std::future<std::optional<DiskProbe>> probe =
+      std::async(std::launch::async, [&] { return probe_disk(directory, patience, trouble); });
+  if (probe.wait_for(usual_time_max) == std::future_status::timeout) {
+    std::fprintf(stderr, "rubus doctor: the disk of %s hangs or is very slow; still waiting\n",
+                 go_quote(directory).c_str());
+  }
+  return probe.get();
+}
+
 int examine_disk(const std::string& directory, bool as_json) {
   std::string trouble;
-  const std::optional<DiskProbe> probe = probe_disk(directory, patience, trouble);
+  const std::optional<DiskProbe> probe = probe_with_warning(directory, trouble);
   if (!probe) {
     std::fprintf(stderr, "rubus doctor: cannot write to %s: %s\n", go_quote(directory).c_str(),
                  trouble.c_str());

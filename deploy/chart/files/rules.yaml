@@ -1,6 +1,15 @@
 # The job and the number of servers are put in by templates/monitoring.yaml. The tests of these rules say when each
 # one must speak and when it must not: tests/deploy/rules_test.yaml.
 groups:
+- name: rubus-disk
+  interval: 2s
+  rules:
+  - alert: NatsDiskHung
+    expr: rubus_disk_hung_seconds{job="$JOB"} > 0
+    labels:
+      severity: critical
+    annotations:
+      summary: "The disk of {{ $labels.server_id }} has hung for {{ $value | humanizeDuration }}: check its storage."
 - name: rubus
   rules:
   - alert: NatsServerMissing

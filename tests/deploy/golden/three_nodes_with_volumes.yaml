@@ -748,6 +748,16 @@ metadata:
   name: nats
 spec:
   groups:
+  - interval: 2s
+    name: rubus-disk
+    rules:
+    - alert: NatsDiskHung
+      annotations:
+        summary: 'The disk of {{ $labels.server_id }} has hung for {{ $value | humanizeDuration
+          }}: check its storage.'
+      expr: rubus_disk_hung_seconds{job="messaging/nats"} > 0
+      labels:
+        severity: critical
   - name: rubus
     rules:
     - alert: NatsServerMissing

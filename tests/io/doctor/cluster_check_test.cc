@@ -74,6 +74,14 @@ TEST(ClusterCheck, a_certificate_is_named_before_it_ends) {
   EXPECT_FALSE(is_healthy(judge_cluster(servers, 3, now)));
 }
 
+TEST(ClusterCheck, a_hung_disk_is_named) {
+  std::vector<ServerReport> servers = mesh();
+  servers[1].disk_hung_seconds = 7;
+  EXPECT_EQ(fault_of(servers, 3),
+            "disk: two: a disk operation has not finished for 7 s; check its storage");
+  EXPECT_FALSE(is_healthy(judge_cluster(servers, 3, now)));
+}
+
 TEST(ClusterCheck, two_of_one_name_and_two_versions_are_named) {
   std::vector<ServerReport> servers = mesh();
   servers[1].version = "2.15.1";
