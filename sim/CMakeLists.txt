@@ -37,6 +37,7 @@ add_library(rubus_sim_world STATIC
   check/json_form.cc
   check/lifetime_check.cc
   check/overheard.cc
+  check/request_history.cc
   check/stream_check.cc
   check/stream_set_check.cc
   client/connect_urls.cc
@@ -86,6 +87,7 @@ add_library(rubus_sim_world STATIC
   world/mqtt_workload.cc
   world/node.cc
   world/node_options.cc
+  world/outage_check.cc
   world/script/read_back.cc
   world/replicas.cc
   world/script/script_faults.cc
@@ -121,6 +123,7 @@ add_library(rubus_sim_tasks STATIC
   tasks/network_plan.cc
   tasks/network_tasks.cc
   tasks/operator_tasks.cc
+  tasks/outage_tasks.cc
   tasks/oversized_tasks.cc
   tasks/read_tasks.cc
   tasks/restore_tasks.cc

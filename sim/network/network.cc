@@ -8,7 +8,6 @@ namespace rubus::sim {
 
 namespace {
 
-constexpr std::uint64_t retransmission_us_max = 200'000;
 constexpr std::int64_t mailbox_jitter_us = 30;
 
 LinkShape shape_of(const Scenario& scenario, ConnectionKind kind, std::uint32_t client) {
@@ -47,8 +46,7 @@ Network::Network(const Scenario& scenario, Agenda& agenda, const Instant& now)
       places_(scenario.nodes.size()),
       blocked_(places_ * places_, 0),
       extra_us_(places_ * places_, 0),
-      rates_(places_ * places_, 0),
-      retransmissions_(scenario.seed, "retransmissions") {}
+      rates_(places_ * places_, 0) {}
 
 Wire& Network::make(ConnectionKind kind, const WireEnd& dialer, const WireEnd& acceptor) {
   const WireNumber number = static_cast<WireNumber>(wires_.size() + 1);
@@ -61,7 +59,7 @@ Wire& Network::make(ConnectionKind kind, const WireEnd& dialer, const WireEnd& a
   wire.ends = {dialer, acceptor};
   for (std::size_t end = 0; end < 2; ++end) {
     if (is_path_blocked(wire, end)) {
-      wire.from(end).hold();
+      wire.from(end).hold(now_);
     }
   }
   set_slowness(wire);
@@ -130,7 +128,12 @@ void Network::arrive(WireNumber number, std::uint32_t end) {
 
 void Network::close_socket(Wire& wire, std::size_t end) {
   wire.ends[end].has_socket = false;
-  wire.from(end).send_end(now_);
+  if (wire.from(end).is_stuck(now_)) {  // as in TcpSocket::discard_if_stuck()
+    wire.from(end).discard_flight();
+    send_reset(wire, 1 - end);
+  } else {
+    wire.from(end).send_end(now_);
+  }
   if (wire.to(end).has_arrived()) {
     send_reset(wire, 1 - end);  // unread bytes: the kernel resets
   }
@@ -169,6 +172,7 @@ void Network::host_is_up(std::uint32_t node) {
 void Network::send_reset(Wire& wire, std::size_t to) {
   wire.is_reset_due[to] = true;
   if (is_path_blocked(wire, 1 - to)) {
+    wire.to(to).note_segment(now_);
     return;  // follows when the path opens
   }
   Duration way = microseconds(scenario_.knobs.peer_latency_us);
@@ -197,7 +201,7 @@ void Network::block(std::uint32_t from, std::uint32_t to) {
   }
   for (const std::unique_ptr<Wire>& wire : wires_) {
     if (joins(*wire, from, to)) {
-      wire->from(wire->ends[0].who == from ? 0 : 1).hold();
+      wire->from(wire->ends[0].who == from ? 0 : 1).hold(now_);
     }
   }
 }
@@ -211,11 +215,13 @@ void Network::unblock(std::uint32_t from, std::uint32_t to) {
       continue;
     }
     const std::size_t end = wire->ends[0].who == from ? 0 : 1;
-    const std::int64_t later =
-        static_cast<std::int64_t>(retransmissions_.below(retransmission_us_max + 1));
-    wire->from(end).release(now_ + microseconds(later));
+    wire->from(end).release(now_);
+    const Instant resumes_at = std::max(now_, wire->from(end).resumes_at());
+    if (resumes_at > now_ && on_backoff) {
+      on_backoff(*wire, end);
+    }
     if (wire->is_reset_due[1 - end]) {
-      agenda_.add(now_ + microseconds(later), [this, number = wire->number, to_end = 1 - end] {
+      agenda_.add(resumes_at, [this, number = wire->number, to_end = 1 - end] {
         deliver_reset(number, to_end);
       });
     }

@@ -2,7 +2,7 @@
 //
 // Places are nodes; clients are never cut off by node faults. A path a→b may be blocked (by any
 // number of faults at once) or slow. A blocked path holds what is on it; when it opens again the
-// bytes follow after a retransmission time. Wires between two places may become half-open (both
+// bytes follow after each pipe's own backoff. Wires between two places may become half-open (both
 // directions swallow everything) or be cut (both ends are reset). A socket that is gone answers
 // bytes with a reset unless its host is down.
 #pragma once
@@ -51,6 +51,8 @@ class Network {
   std::function<void(Wire&, std::size_t end)> on_arrival;  // bytes or an end can be read there
   std::function<void(Wire&, std::size_t end)> on_space;    // its peer has taken bytes
   std::function<void(Wire&, std::size_t end)> on_reset;
+  // The path has opened, but what `end` sends still waits for its backoff.
+  std::function<void(Wire&, std::size_t end)> on_backoff;
   // A wire between two nodes came or went.
   std::function<void(std::uint32_t, std::uint32_t)> on_change;
 
@@ -70,7 +72,6 @@ class Network {
   std::vector<std::int64_t> extra_us_;
   std::vector<std::int64_t> rates_;
   std::vector<std::unique_ptr<Wire>> wires_;
-  RandomStream retransmissions_;
 };
 
 }  // namespace rubus::sim

@@ -12,13 +12,55 @@ constexpr std::size_t random_cut_max = 48;        // small enough to fall into e
 constexpr std::size_t segment_bytes = 16384;      // a whole write still arrives in such pieces
 constexpr std::size_t packet_bytes = 1460;        // or in these, on a link with a limited rate
 constexpr std::size_t byte_mode_bytes_max = 512;  // beyond, byte by byte would only cost time
+// Linux's limits for the retransmission timeout.
+constexpr Duration timeout_min = milliseconds(200);
+constexpr Duration timeout_max = seconds(120);
 
 }  // namespace
 
 Pipe::Pipe(const LinkShape& shape, std::uint64_t seed, std::string_view name)
     : shape_(shape),
       latency_(seed, std::string("latency ").append(name)),
-      cuts_(seed, std::string("cuts ").append(name)) {}
+      cuts_(seed, std::string("cuts ").append(name)),
+      first_timeout_(timeout_min + microseconds(2 * shape.latency_us) +
+                     microseconds(static_cast<std::int64_t>(
+                         RandomStream(seed, std::string("timeout ").append(name)).below(40'000)))) {
+}
+
+void Pipe::hold(Instant now) {
+  is_held_ = true;
+  if (resumes_at_ <= now) {  // otherwise the last backoff goes on
+    lost_at_ = flight_.empty() ? Instant::never() : now;
+  }
+}
+
+void Pipe::note_segment(Instant now) {
+  if (is_held_) {
+    lost_at_ = std::min(lost_at_, now);
+  }
+}
+
+void Pipe::release(Instant now) {
+  is_held_ = false;
+  if (lost_at_ == Instant::never()) {
+    return;
+  }
+  resumes_at_ = lost_at_ + first_timeout_;
+  for (Duration timeout = first_timeout_; resumes_at_ < now; resumes_at_ = resumes_at_ + timeout) {
+    timeout = std::min(timeout * 2, timeout_max);
+  }
+  stall_until(resumes_at_);
+}
+
+bool Pipe::is_stuck(Instant now) const {
+  return (is_held_ || resumes_at_ > now) && lost_at_ != Instant::never() &&
+         now - lost_at_ >= first_timeout_ * 3;
+}
+
+void Pipe::discard_flight() {
+  flight_.clear();
+  flight_bytes_ = 0;
+}
 
 std::size_t Pipe::space() const {
   const std::size_t used = flight_bytes_ + arrived_bytes_;
@@ -27,6 +69,7 @@ std::size_t Pipe::space() const {
 }
 
 Instant Pipe::arrival_of_next(Instant now, std::size_t bytes) {
+  note_segment(now);
   if (bytes_per_second_ > 0) {
     now = busy_until_ =
         std::max(now, busy_until_) + seconds(static_cast<std::int64_t>(bytes)) / bytes_per_second_;

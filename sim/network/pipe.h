@@ -4,7 +4,9 @@
 // says. At most `socket_bytes` are on their way or waiting to be read; the sender then has to wait,
 // which is how back-pressure and slow consumers come about. A stalled pipe holds everything back
 // for a while; a vanished one (half-open) swallows bytes until it is full and never says so.
-// A held pipe carries nothing until it is released (a partition); what was on its way then follows.
+// A held pipe carries nothing until it is released (a partition). It keeps its bytes, and as in TCP
+// the sender repeats the first lost one after a timeout that doubles each time. Nothing arrives
+// before the first repetition after the release, so each pipe resumes at its own time.
 // Latency and cuts come from streams named after the link, so they do not depend on other links.
 #pragma once
 
@@ -45,11 +47,16 @@ class Pipe {
 
   void stall_until(Instant until) { stalled_until_ = std::max(stalled_until_, until); }
   void vanish() { has_vanished_ = true; }
-  void hold() { is_held_ = true; }
-  void release(Instant first_arrival) {
-    is_held_ = false;
-    stall_until(first_arrival);
-  }
+  void hold(Instant now);
+  void release(Instant now);
+  // Something was sent, with or without bytes. If the pipe is held, the backoff begins.
+  void note_segment(Instant now);
+  // When a released pipe carries bytes again.
+  Instant resumes_at() const { return resumes_at_; }
+  // Whether the sender has retransmitted twice in vain.
+  bool is_stuck(Instant now) const;
+  // The sender aborts the connection: what has not arrived never will.
+  void discard_flight();
   // From now on everything takes that much longer.
   void set_extra_latency(Duration extra) { extra_latency_ = extra; }
   // 0: unlimited.
@@ -78,6 +85,9 @@ class Pipe {
   bool end_arrived_ = false;
   bool has_vanished_ = false;
   bool is_held_ = false;
+  Duration first_timeout_;              // of a retransmission
+  Instant lost_at_ = Instant::never();  // the start of the last backoff
+  Instant resumes_at_;
   Duration extra_latency_;
   std::int64_t bytes_per_second_ = 0;
   Instant busy_until_;  // with earlier bytes, at that rate

@@ -57,6 +57,11 @@ Scenario copy_scenario(std::uint64_t seed) {
       add(kinds[kind], {0, 1, 2});
     }
   }
+  if (seed % 4 == 2) {  // a long outage, with the default ping interval
+    scenario.knobs.peer_ping_ms = 30'000;
+    add(FaultKind::partition, {below(2) == 0 ? 3 : static_cast<std::uint32_t>(below(3))});
+    scenario.steps.back().fault.us += 6'000'000;
+  }
   return scenario;
 }
 

@@ -17,7 +17,9 @@ Duration settle_time(const Scenario& scenario) {
 
 Duration convergence_bound(const Scenario& scenario) {
   const Knobs& knobs = scenario.knobs;
-  const std::int64_t noticed_ms = knobs.peer_ping_ms * (knobs.peer_ping_max + 2);
+  // With long ping intervals, a connection's silence is noticed first.
+  const std::int64_t noticed_ms =
+      std::min<std::int64_t>(knobs.peer_ping_ms * (knobs.peer_ping_max + 2), 7'500);
   const std::int64_t dialed_ms = knobs.dial_timeout_ms + 1'200;
   return milliseconds(2 * noticed_ms + knobs.peer_write_deadline_ms + 3 * dialed_ms + 3'000 +
                       (knobs.connect_backoff != 0 ? 60'000 : 0)) +

@@ -210,10 +210,11 @@ enum class FaultKind : std::uint8_t {
   outage,        // every disk operation fails
   dead_mount,    // the same, and the directory is gone; `us` later the node is restarted
   lost_segment,  // like power_off, and one segment file is missing afterwards
+  hang,          // no disk operation finishes; with the `name` "crash", a crash ends it
   // Like power_off; it boots with an earlier time, and its clock jumps forward some seconds later.
   stale_boot,
 };
-inline constexpr std::size_t fault_kinds = 28;
+inline constexpr std::size_t fault_kinds = 29;
 inline constexpr std::array<std::string_view, 6> damage_places = {
     "superblocks", "oldest", "newest", "heads", "ends", "anywhere"};  // segments, but for two
 

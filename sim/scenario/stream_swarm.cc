@@ -78,6 +78,8 @@ class Drawer : private SwarmDrawer {
   void add_coup(RandomStream& random);
   void add_misfortune();
   void add_outage(std::uint64_t round);
+  void add_hang(std::uint64_t round);
+  void add_cut_off(std::uint64_t round);
   void add_move(RandomStream& random, std::uint32_t client, const Stream& stream);
   std::uint32_t replicas() const { return std::min<std::uint32_t>(3, size_.nodes); }
   void fill_store(RandomStream& random, const Stream& stream, ScenarioStep& step);
@@ -108,6 +110,7 @@ void Drawer::draw_world() {
   knobs.turn_us = knob("turn", 0, 300);
   knobs.batch_inputs = knob("batch inputs", 1, 64);
   if (size_.nodes > 1) {
+    knobs.peer_ping_ms = chance("default pings", 70) ? 30'000 : knobs.peer_ping_ms;
     scenario_.nodes.resize(size_.nodes);
     for (std::uint32_t one = 0; one < size_.nodes; ++one) {
       for (std::uint32_t other = 0; other < one; ++other) {
@@ -406,6 +409,56 @@ void Drawer::add_outage(std::uint64_t round) {
   add(std::move(step));
 }
 
+// The round's other faults may hit the same nodes meanwhile.
+void Drawer::add_hang(std::uint64_t round) {
+  RandomStream random(seed_, "hang " + number_text(round));
+  if (!chance("has hangs", 25) || random.below(2) == 0) {
+    return;
+  }
+  ScenarioStep step;
+  step.kind = StepKind::fault;
+  step.fault.kind = FaultKind::hang;
+  step.fault.name = random.below(2) == 0 ? "crash" : "";
+  const std::uint64_t first = random.below(size_.nodes);
+  for (std::uint64_t left = random.below(2) == 0 ? 1 : size_.nodes; left > 0; --left) {
+    step.fault.nodes.push_back(static_cast<std::uint32_t>((first + left) % size_.nodes));
+  }
+  step.fault.us = static_cast<std::int64_t>(1'000 + random.below(14'000'000));
+  add(std::move(step));
+}
+
+// A client's server is cut off, and the client goes on asking it to publish, purge and delete. The
+// stream is a separate one, so that the others keep all their messages for StreamSetCheck.
+void Drawer::add_cut_off(std::uint64_t round) {
+  RandomStream random(seed_, "cut-off " + number_text(round));
+  if (size_.nodes < 3 || random.below(4) > 0) {
+    return;
+  }
+  const Stream stream{.name = "V", .prefix = "v.", .config = {}, .consumers = {}};
+  const auto client = static_cast<std::uint32_t>(random.below(scenario_.links.size()));
+  add_request(client, "STREAM.CREATE.V", R"({"name":"V","subjects":["v.>"],"num_replicas":3})");
+  at_us_ += 1'000'000;
+  ScenarioStep away;
+  away.kind = StepKind::fault;
+  away.fault.kind = FaultKind::partition;
+  away.fault.nodes = {scenario_.links[client].home};
+  away.fault.us = static_cast<std::int64_t>(
+      1'500'000 + random.below(random.below(2) == 0 ? 3'000'000 : 14'000'000));
+  const std::int64_t end_us = at_us_ + away.fault.us;
+  add(std::move(away));
+  while ((at_us_ += static_cast<std::int64_t>(random.below(600'000))) < end_us) {
+    ++drawn_;
+    if (const std::uint64_t deed = random.below(8); deed < 4) {
+      add_request(client, deed == 0 ? "STREAM.DELETE.V" : "STREAM.PURGE.V", "");
+    } else {
+      ScenarioStep store;
+      store.client = client;
+      fill_store(random, deed < 6 ? stream : one_of(random, streams_), store);
+      add(std::move(store));
+    }
+  }
+}
+
 void Drawer::add_fault(RandomStream& random) {
   if (size_.nodes > 1) {
     return add_cluster_fault(random);
@@ -474,7 +527,9 @@ Scenario Drawer::draw() {
       size_.nodes > 2 && chance("is unlucky", 50) ? number("unlucky round", 1, rounds) : 0;
   for (std::uint64_t round = 0; round < rounds; ++round) {
     add_outage(round);
+    add_hang(round);
     draw_round(round);
+    add_cut_off(round);
     if (round + 1 == unlucky) {
       add_misfortune();
     }

@@ -150,18 +150,72 @@ void three_power_cuts_of_five(TaskWorld& world) {
   require(count_declared_losses(world) == 0, "a loss was declared");
 }
 
-void random_faults(TaskWorld& world) {
-  create_replicated_stream(world);
-  std::uint64_t last = 0;
-  for (const Instant end = world.now() + seconds(20); world.now() < end;) {
-    const std::uint64_t sequence = try_publish(world);
-    require(sequence == 0 || sequence > last, "a sequence was used twice");
-    last = std::max(last, sequence);
+struct Acknowledged {
+  std::uint64_t sequence = 0;
+  Instant sent;
+  Instant answered;
+};
+
+std::string payload_at(Instant sent) {
+  return number_text(static_cast<std::uint64_t>(sent.nanoseconds));
+}
+
+std::vector<Acknowledged> publish_steadily(TaskWorld& world, Duration time) {
+  std::vector<Acknowledged> all;
+  for (const Instant end = world.now() + time; world.now() < end;) {
+    const Instant sent = world.now();
+    const std::uint64_t sequence = try_publish(world, payload_at(sent));
+    if (sequence != 0) {
+      require(all.empty() || sequence > all.back().sequence, "a sequence was used twice");
+      all.push_back({sequence, sent, world.now()});
+    }
     world.wait(milliseconds(sequence == 0 ? 200 : draw(world, 100)));
   }
+  return all;
+}
+
+// The messages of each loss were acknowledged within one second. Returns how many are lost.
+std::size_t require_bounded_losses(TaskWorld& world, const std::vector<Acknowledged>& all) {
   world.end_faults();
-  require(publish_eventually(world) > last, "a sequence was used twice");
+  require(publish_eventually(world) > (all.empty() ? 0 : all.back().sequence),
+          "a sequence was used twice");
   wait_for_replicas(world, "S");
+  std::size_t lost = 0;
+  const Acknowledged* first_lost = nullptr;
+  for (const Acknowledged& each : all) {
+    const Frame answer =
+        world.request("$JS.API.DIRECT.GET.S", R"({"seq":)" + number_text(each.sequence) + "}");
+    if (answer.payload() == payload_at(each.sent)) {
+      first_lost = nullptr;
+      continue;
+    }
+    require(mentions(answer.raw, "NATS/1.0 404"), "a get returns " + answer.raw);
+    ++lost;
+    if (first_lost == nullptr || each.sequence - first_lost->sequence > skipped_sequences / 2) {
+      first_lost = &each;
+    }
+    require(each.sent - first_lost->answered <= seconds(1),
+            "the lost messages from " + number_text(first_lost->sequence) +
+                " on were acknowledged for more than 1 s");
+  }
+  return lost;
+}
+
+void hung_storage(TaskWorld& world) {
+  create_replicated_stream(world);
+  hold_messages(world);
+  world.inject({FaultKind::hang, {0, 1, 2}, "crash", 11'000'000, 0});
+  const std::vector<Acknowledged> all = publish_steadily(world, seconds(6));
+  for (Node& node : world.nodes()) {
+    require(number_in(world.monitor(node, "/jsz"), "disk_hung_seconds") >= 3,
+            "/jsz does not show the hung disk");
+  }
+  require(require_bounded_losses(world, all) > 0, "nothing was lost, so the test is too weak");
+}
+
+void random_faults(TaskWorld& world) {
+  create_replicated_stream(world);
+  require_bounded_losses(world, publish_steadily(world, seconds(20)));
 }
 
 }  // namespace
@@ -176,6 +230,7 @@ std::vector<Task> durability_tasks() {
       {.name = "durability/power_cut", .play = power_cut},
       {.name = "durability/lost_volume", .play = power_cut_and_lost_volume},
       {.name = "durability/five_replicas", .play = three_power_cuts_of_five},
+      {.name = "durability/hung_storage", .play = hung_storage},
       {.name = "durability/random_faults", .play = random_faults},
   };
   for (Task& task : tasks) {

@@ -19,6 +19,7 @@ Scenario task_scenario(const Task& task, std::uint64_t seed) {
     }
   };
   scenario.knobs.streams = 1;
+  scenario.knobs.peer_ping_ms = 30'000;  // the default; frequent pings would hide TCP's backoff
   scenario.knobs.index_cache = seed % 3 == 0 ? 0 : 1;
   scenario.knobs.memory_mb = task.memory_mib;
   scenario.knobs.store_mb = task.store_mib;
@@ -46,9 +47,9 @@ Scenario task_scenario(const Task& task, std::uint64_t seed) {
 std::vector<Task> all_tasks() {
   std::vector<Task> all;
   for (const auto list :
-       {feature_tasks, mqtt_tasks, network_tasks, operator_tasks, space_tasks, memory_tasks,
-        oversized_tasks, access_tasks, flush_tasks, leader_tasks, copy_tasks, durability_tasks,
-        consumer_setting_tasks, read_tasks, restore_tasks}) {
+       {outage_tasks, feature_tasks, mqtt_tasks, network_tasks, operator_tasks, space_tasks,
+        memory_tasks, oversized_tasks, access_tasks, flush_tasks, leader_tasks, copy_tasks,
+        durability_tasks, consumer_setting_tasks, read_tasks, restore_tasks}) {
     const std::vector<Task> tasks = list();
     all.insert(all.end(), tasks.begin(), tasks.end());
   }

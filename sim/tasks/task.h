@@ -38,6 +38,7 @@ std::vector<Task> memory_tasks();
 std::vector<Task> mqtt_tasks();
 std::vector<Task> network_tasks();
 std::vector<Task> operator_tasks();
+std::vector<Task> outage_tasks();
 std::vector<Task> oversized_tasks();
 std::vector<Task> read_tasks();
 std::vector<Task> restore_tasks();

@@ -37,6 +37,7 @@ void Faults::play(const Fault& fault) {
     case FaultKind::outage:
     case FaultKind::dead_mount:
     case FaultKind::lost_segment:
+    case FaultKind::hang:
     case FaultKind::stale_boot:
       play_on_nodes(fault);
       break;
@@ -71,7 +72,7 @@ void Faults::play_on_nodes(Fault fault) {
   for (const std::uint32_t node : fault.nodes) {
     if (nodes_[node].is_up() && !nodes_[node].is_leaving()) {
       count(fault.kind);
-      if (fault.kind >= FaultKind::outage && fault.kind <= FaultKind::lost_segment) {
+      if (fault.kind >= FaultKind::outage && fault.kind <= FaultKind::hang) {
         storage_.play(fault, nodes_[node]);
       } else {
         storage_.excuse(nodes_[node], stage_.now + microseconds(fault.us));
@@ -143,6 +144,7 @@ void Faults::play_on_node(const Fault& fault, Node& node) {
     case FaultKind::outage:
     case FaultKind::dead_mount:
     case FaultKind::lost_segment:
+    case FaultKind::hang:
       break;
   }
 }

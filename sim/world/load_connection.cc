@@ -37,6 +37,7 @@ LoadConnection::LoadConnection(Stage& stage, Node& node, std::string name, std::
 
 void LoadConnection::publish(std::string_view subject, std::string_view reply,
                              std::string_view payload) {
+  stage_.requests.on_sent(wire_, subject, reply, payload);
   unsent_.append("PUB ").append(subject).append(" ").append(reply).append(reply.empty() ? "" : " ");
   append_number(unsent_, std::uint64_t{payload.size()});
   unsent_.append("\r\n").append(payload).append("\r\n");
@@ -51,6 +52,7 @@ void LoadConnection::publish_with_id(std::string_view subject, std::string_view 
 void LoadConnection::publish_with_headers(std::string_view subject, std::string_view reply,
                                           std::string_view lines, std::string_view payload) {
   const std::string header = "NATS/1.0\r\n" + std::string(lines) + "\r\n";
+  stage_.requests.on_sent(wire_, subject, reply, payload);
   unsent_.append("HPUB ").append(subject).append(" ").append(reply).append(" ");
   unsent_.append(number_text(header.size()) + " " + number_text(header.size() + payload.size()));
   unsent_.append("\r\n").append(header).append(payload).append("\r\n");
@@ -72,6 +74,7 @@ void LoadConnection::read(const std::function<void(const Frame&)>& on_message) {
     while (frames_.next(frame)) {
       if (frame.kind == FrameKind::message) {
         ++stage_.result.messages_read;
+        stage_.requests.on_read(wire_, frame, stage_.now);
         on_message(frame);
       } else if (frame.kind == FrameKind::ping) {
         unsent_.append("PONG\r\n");

@@ -62,6 +62,7 @@ class Node {
   bool is_up(std::uint32_t epoch) const { return is_up() && epoch_ == epoch; }
   bool is_listening() const { return is_up() && is_listening_; }
   bool is_leaving() const { return is_leaving_; }
+  Instant frozen_until() const { return frozen_until_; }
   bool is_frozen() const { return frozen_until_ > stage_.now; }
   std::uint32_t shards() const { return static_cast<std::uint32_t>(runs_.size()); }
   ShardShell& shell(std::uint32_t shard) { return *runs_[shard].shell; }

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "sim/check/check.h"
+#include "sim/check/request_history.h"
 #include "sim/model/calm.h"
 #include "sim/network/agenda.h"
 #include "sim/network/network.h"
@@ -39,6 +40,7 @@ struct Stage {
   Canary canary;
   Trace trace;
   std::vector<Check*> checks;
+  RequestHistory requests;  // of all NATS clients
 };
 
 }  // namespace rubus::sim

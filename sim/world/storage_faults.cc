@@ -42,6 +42,8 @@ void StorageFaults::play(const Fault& fault, Node& node) {
     interrupt(node, end);
   } else if (fault.kind == FaultKind::dead_mount) {
     lose_mount(node, end);
+  } else if (fault.kind == FaultKind::hang) {
+    hang(node, end, fault.name == "crash");
   } else {
     node.end(true);
     lose_segment(node);
@@ -111,6 +113,20 @@ void StorageFaults::lose_mount(Node& node, Instant end) {
     }
     node.disk(0).set_mount_lost(false);
   });
+}
+
+// The process dies just before the disk returns, as when a hung pod is replaced.
+void StorageFaults::hang(Node& node, Instant end, bool ends_with_crash) {
+  excuse(node, end);
+  node.slow_disks(end - stage_.now, end);
+  if (ends_with_crash) {
+    stage_.agenda.add(end, [&node] {
+      if (node.is_up()) {
+        node.end(false);
+        node.start_later(100'000);
+      }
+    });
+  }
 }
 
 // Only a segment that a superblock lists: the loss of a newer one looks like a crash.

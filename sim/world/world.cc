@@ -30,6 +30,13 @@ RunOptions with_affordable_digests(const Scenario& scenario, RunOptions options)
   return options;
 }
 
+bool can_copy_messages(const Options& options) {
+  return std::ranges::any_of(options.accounts, [](const AccountOptions& account) {
+    return !account.stream_imports.empty() || !account.service_imports.empty() ||
+           !account.mappings.empty();
+  });
+}
+
 ScenarioStep plain_step(std::uint32_t client, StepKind kind) {
   ScenarioStep step;
   step.client = client;
@@ -84,8 +91,9 @@ void World::attach_checks() {
   if (stage_.options.keeps_history) {
     stage_.checks.push_back(&capture_.emplace(stage_));
   }
+  stage_.checks.push_back(&outages_);
   if (stage_.scenario.task != nullptr) {
-    return;  // it makes its own checks
+    return;  // it makes its other checks itself
   }
   if (stage_.scenario.script != nullptr) {
     stage_.checks.push_back(&script_.emplace(stage_, nodes_, faults_));
@@ -123,6 +131,9 @@ void World::start_nodes() {
     node.on_gone = [this, number] { clients_.on_node_gone(number); };
   }
   for (Node& node : nodes_) {
+    if (can_copy_messages(node.options(0))) {
+      stage_.requests.allow_copies();
+    }
     const std::int64_t later_us = stage_.scenario.nodes[node.number()].start_us;
     stage_.calm.disturb_node(node.number(), stage_.now, stage_.now + microseconds(later_us));
     node.start_later(later_us);

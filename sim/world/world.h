@@ -26,6 +26,7 @@
 #include "sim/world/faults.h"
 #include "sim/world/history_capture.h"
 #include "sim/world/node.h"
+#include "sim/world/outage_check.h"
 #include "sim/world/script/script_runner.h"
 #include "sim/world/stage.h"
 #include "sim/world/stream_users.h"
@@ -69,6 +70,7 @@ class World {
   Clients clients_;
   StreamUsers stream_users_;
   Faults faults_;
+  OutageCheck outages_{stage_, nodes_};
   std::optional<ExactCheck> exact_;
   std::optional<ClusterCheck> cluster_;
   std::optional<LifetimeCheck> lifetimes_;

@@ -7,6 +7,7 @@ add_executable(sim_test
   canary_test.cc cluster_model_test.cc cluster_parts_test.cc cluster_world_test.cc
   describe_difference_test.cc disk_world_test.cc naive_subject_test.cc pipe_test.cc
   pubsub_model_test.cc scenario_test.cc scenarios_test.cc server_frames_test.cc
+  request_history_test.cc
   heap_meter_test.cc load_test.cc mqtt_model_test.cc stream_model_test.cc stream_world_test.cc)
 target_link_libraries(sim_test PRIVATE rubus_sim_tasks rubus_hostile_heap GTest::gtest_main)
 target_compile_definitions(sim_test PRIVATE
@@ -49,6 +50,7 @@ rubus_task_test(flush_tasks flushes/ 1..4)
 rubus_task_test(leader_tasks leaders/ 1..6)
 rubus_task_test(network_tasks networks/ 1..12)
 rubus_task_test(operator_tasks operations/ 1..9)
+rubus_task_test(outage_tasks outages/ 1..9)
 rubus_task_test(read_tasks reads/ 1..8)
 rubus_task_test(restore_tasks restores/ 1..4)
 rubus_task_test(setting_tasks settings/ 1..8)

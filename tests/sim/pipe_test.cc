@@ -56,6 +56,32 @@ TEST(Pipe, nothing_arrives_before_its_latency_or_during_a_stall) {
   EXPECT_TRUE(pipe.arrive({500'000}));
 }
 
+Instant at_ms(std::int64_t count) { return Instant{} + milliseconds(count); }
+
+// Retransmissions come 1, 3, 7, 15, 31, 63 and 127 times the first timeout after the loss.
+TEST(Pipe, keeps_its_bytes_through_a_partition_and_resumes_after_its_backoff) {
+  Pipe pipe({100, 0, SplitMode::whole, 100}, 1, "test");
+  pipe.hold(at_ms(0));
+  pipe.send(at_ms(1000), "x");
+  pipe.release(at_ms(17'000));
+  EXPECT_GE(pipe.next_arrival(), at_ms(1000 + 127 * 200));
+  EXPECT_LE(pipe.next_arrival(), at_ms(1000 + 127 * 241));
+  const Instant resumes = pipe.next_arrival();
+  pipe.hold(at_ms(18'000));
+  pipe.release(at_ms(19'000));
+  EXPECT_EQ(pipe.next_arrival(), resumes);
+  EXPECT_TRUE(pipe.arrive(resumes));
+  EXPECT_EQ(drain(pipe), "x");
+}
+
+TEST(Pipe, that_was_idle_during_a_partition_resumes_at_once) {
+  Pipe pipe({100, 0, SplitMode::whole, 100}, 1, "test");
+  pipe.hold(at_ms(0));
+  pipe.release(at_ms(15'000));
+  pipe.send(at_ms(15'000), "x");
+  EXPECT_TRUE(pipe.arrive(at_ms(15'001)));
+}
+
 TEST(Pipe, a_vanished_end_swallows_bytes_until_it_is_full) {
   Pipe pipe({100, 0, SplitMode::whole, 10}, 1, "test");
   pipe.vanish();

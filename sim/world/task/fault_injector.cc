@@ -9,6 +9,8 @@ namespace rubus::sim {
 namespace {
 
 constexpr std::uint64_t fault_us_max = 3'000'000;
+// Long enough for TCP's backoff to matter, and for a hung disk to be reported.
+constexpr std::uint64_t long_fault_us_max = 16'000'000;
 constexpr std::uint64_t pause_us_max = 12'000'000;
 
 }  // namespace
@@ -37,6 +39,7 @@ FaultInjector::Target FaultInjector::target_of(FaultKind kind) {
     case FaultKind::full:
     case FaultKind::outage:
     case FaultKind::dead_mount:
+    case FaultKind::hang:
     case FaultKind::stale_boot:
       break;
     case FaultKind::partition:
@@ -88,6 +91,17 @@ Fault FaultInjector::draw(FaultKind kind) {
     fault.name = "/jsz?consumers=true";
   } else if (kind == FaultKind::clock) {
     fault.us = below(120'000'000) - 60'000'000;
+  } else if (kind == FaultKind::hang) {
+    fault.name = below(2) == 0 ? "crash" : "";
+    // Shared storage hangs for all nodes at once.
+    for (std::uint64_t more = below(2) == 0 ? count - 1 : 0; more > 0; --more) {
+      fault.nodes.push_back(static_cast<std::uint32_t>((node + more) % count));
+    }
+  }
+  const bool may_last =
+      kind == FaultKind::partition || kind == FaultKind::clog || kind == FaultKind::hang;
+  if (may_last && below(3) == 0) {
+    fault.us = 1 + below(long_fault_us_max);
   }
   return fault;
 }
@@ -103,10 +117,11 @@ void FaultInjector::play(const Fault& fault) {
   faults_.play(fault);
 }
 
-// Half of the faults are of the kinds that most often change a leader.
+// Half of the faults are of the kinds that most often change or stop a leader.
 void FaultInjector::strike() {
   constexpr std::array frequent = {FaultKind::crash,  FaultKind::power_off, FaultKind::stop,
-                                   FaultKind::freeze, FaultKind::partition, FaultKind::one_way};
+                                   FaultKind::freeze, FaultKind::partition, FaultKind::one_way,
+                                   FaultKind::hang};
   if (below(8) == 0) {
     power_off_all();
     return;

@@ -1,0 +1,164 @@
+// How long clients wait when a leader changes or the network fails, in virtual time (ADR 121).
+#include <algorithm>
+#include <deque>
+#include <string>
+
+#include "engine/base/text_number.h"
+#include "sim/tasks/task.h"
+#include "sim/world/load_connection.h"
+
+namespace rubus::sim {
+namespace {
+
+// A publisher on each node but one, which sends at a fixed pace and waits for nothing.
+class PacedPublishers {
+ public:
+  PacedPublishers(TaskWorld& world, std::uint32_t absent) : world_(world) {
+    for (Node& node : world.nodes()) {
+      if (node.number() != absent) {
+        const std::string name = "paced" + number_text(node.number());
+        publishers_.push_back({{world.stage(), node, name, name + ".*"}, name, {}});
+      }
+    }
+    run(milliseconds(200), milliseconds(10));
+  }
+
+  void run(Duration time, Duration interval) {
+    for (const Instant end = world_.now() + time; world_.now() < end; world_.wait(interval)) {
+      for (Publisher& each : publishers_) {
+        each.connection.read([&](const Frame& frame) {
+          if (number_in(frame.payload(), "seq") != 0) {
+            longest_pause_ = std::max(longest_pause_, world_.now() - each.acknowledged_at);
+            each.acknowledged_at = world_.now();
+          }
+        });
+        const std::string number = number_text(++sent_);
+        each.connection.publish("S.a", each.name + "." + number, number);
+        each.connection.flush();
+      }
+    }
+  }
+
+  // From now on, and for `time`, no publisher waits longer than `limit` for its next ack.
+  void require_pauses_within(Duration limit, Duration time, const std::string& after) {
+    longest_pause_ = {};
+    for (Publisher& each : publishers_) {
+      each.acknowledged_at = world_.now();
+    }
+    run(time, std::min(limit / 20, milliseconds(25)));
+    for (Publisher& each : publishers_) {
+      longest_pause_ = std::max(longest_pause_, world_.now() - each.acknowledged_at);
+      each.connection.close();
+    }
+    require(longest_pause_ <= limit,
+            "a publisher waits " +
+                number_text(static_cast<std::uint64_t>(longest_pause_.nanoseconds / 1'000'000)) +
+                " ms after " + after);
+  }
+
+ private:
+  struct Publisher {
+    LoadConnection connection;
+    std::string name;
+    Instant acknowledged_at;
+  };
+
+  TaskWorld& world_;
+  std::deque<Publisher> publishers_;
+  std::uint64_t sent_ = 0;
+  Duration longest_pause_;
+};
+
+constexpr std::uint32_t no_absent_node = 99;
+
+void time_a_step_down(TaskWorld& world) {
+  world.create_stream("S");
+  const std::uint32_t leader = world.leader_of("S");
+  PacedPublishers publishers(world, no_absent_node);
+  world.ask("$JS.API.STREAM.LEADER.STEPDOWN.S", {});
+  publishers.require_pauses_within(milliseconds(100), milliseconds(300), "a step-down");
+  require(world.leader_of("S") != leader, "the stream has not changed its leader");
+}
+
+void time_a_failover(TaskWorld& world, FaultKind kind, Duration limit, const std::string& after) {
+  world.create_stream("S");
+  const std::uint32_t leader = world.leader_of("S");
+  PacedPublishers publishers(world, leader);
+  world.inject({kind, {leader}, {}, 3'000'000, 0});
+  publishers.require_pauses_within(limit, limit + milliseconds(500), after);
+  world.end_faults();
+}
+
+void time_a_kill(TaskWorld& world) {
+  time_a_failover(world, FaultKind::crash, milliseconds(400), "a kill");
+}
+
+void time_a_silence(TaskWorld& world) {
+  time_a_failover(world, one_in(world, 2) ? FaultKind::power_off : FaultKind::partition,
+                  milliseconds(1500), "the leader went silent");
+}
+
+// All nodes lose each other. With four nodes, the last one is a leaf node.
+void restart_the_switch(TaskWorld& world) {
+  world.create_stream("S");
+  PacedPublishers publishers(world, no_absent_node);
+  const std::int64_t outage_us = 500'000 + draw(world, one_in(world, 2) ? 6'000'000 : 16'000'000);
+  for (const Node& node : world.nodes()) {
+    world.inject({FaultKind::partition, {node.number()}, {}, outage_us, 0});
+  }
+  publishers.run(microseconds(outage_us), milliseconds(100));
+  const Duration limit = seconds(world.knobs().leaf != 0 ? 5 : 3);
+  publishers.require_pauses_within(
+      limit, limit + seconds(1),
+      "an outage of " + number_text(static_cast<std::uint64_t>(outage_us / 1000)) + " ms");
+}
+
+void make_last_of_four_a_leaf(Scenario& scenario) {
+  if (scenario.nodes.size() == 4) {
+    scenario.knobs.leaf = 1;
+    for (ScenarioNode& node : scenario.nodes) {
+      node.routes.pop_back();
+    }
+    scenario.nodes.back().routes.clear();
+  }
+}
+
+// A process that is only busy loses its replication connections, but no route and no core message.
+void pause_a_server(TaskWorld& world) {
+  const auto last = static_cast<std::uint32_t>(world.nodes().size() - 1);
+  const bool is_sender_paused = one_in(world, 2);
+  LoadConnection sender(world.stage(), world.nodes()[0], "sender", "unused");
+  LoadConnection receiver(world.stage(), world.nodes()[last], "receiver", "core");
+  world.wait(milliseconds(100 + draw(world, 2000)));
+  world.inject({FaultKind::freeze, {is_sender_paused ? 0 : last}, {}, 3'500'000, 0});
+  std::uint64_t sent = 0;
+  for (; sent < 100; ++sent) {
+    sender.publish("core", {}, "reading");
+    sender.flush();
+    world.wait(milliseconds(50));
+  }
+  std::uint64_t received = 0;
+  receiver.read([&received](const Frame& /*frame*/) { ++received; });
+  require(received == sent, "a pause lost " + number_text(sent - received) + " core messages");
+  sender.close();
+  receiver.close();
+}
+
+}  // namespace
+
+std::vector<Task> outage_tasks() {
+  std::vector<Task> tasks = {
+      {.name = "outages/step_down", .play = time_a_step_down, .nodes = {3}},
+      {.name = "outages/kill", .play = time_a_kill, .nodes = {3}},
+      {.name = "outages/silence", .play = time_a_silence, .nodes = {3}},
+      {.name = "outages/switch", .play = restart_the_switch, .nodes = {3, 3, 4}},
+      {.name = "outages/busy", .play = pause_a_server, .nodes = {3, 3, 4}},
+  };
+  for (Task& task : tasks) {
+    task.has_random_faults = false;
+    task.configure = make_last_of_four_a_leaf;
+  }
+  return tasks;
+}
+
+}  // namespace rubus::sim
