@@ -119,6 +119,7 @@ void Engine::begin_step(const InputBatch& batch, Output& output, StoreWishes& wi
   context_.counters.inputs += batch.inputs.size();
   // A recording has the pool's size before each step, but not within one.
   context_.counters.memory_buffers = context_.memory.buffers();
+  const Duration clock_jump = batch.wall - (context_.wall + (batch.now - context_.now));
   context_.now = batch.now;
   context_.wall = batch.wall;
   context_.output = &output;
@@ -127,6 +128,8 @@ void Engine::begin_step(const InputBatch& batch, Output& output, StoreWishes& wi
   jetstream_.begin_step();
   if (!has_begun_) {
     begin();
+  } else if (jetstream_.state() == JetStream::State::serving) {
+    jetstream_.streams().follow_clock(clock_jump);
   }
 }
 

@@ -55,6 +55,7 @@ inline constexpr FeatureLevel safe_dead_letters = 5;
 inline constexpr FeatureLevel ordered_mqtt = 4;
 // TimedRequest, WantsClock and DateWill, and the log changes WillDated and GatewayHeard.
 inline constexpr FeatureLevel dated_mqtt = 5;
+inline constexpr FeatureLevel shifted_message_ids = 5;  // EntryKind::message_ids_shifted
 }  // namespace feature
 
 }  // namespace rubus

@@ -146,13 +146,14 @@ bool DuplicateWindow::would_free(WallTime time, std::size_t bytes) const {
   return freed >= bytes;
 }
 
-void DuplicateWindow::limit_times_to(WallTime time) {
-  last_time_ = std::min(last_time_, time);
+void DuplicateWindow::shift_times(Duration shift, WallTime limit) {
+  const auto shifted = [=](WallTime time) { return std::min(time, limit - shift) + shift; };
+  last_time_ = shifted(last_time_);
   for (Chunk& chunk : chunks_) {
     chunk.is_changed = true;
   }
-  for_each([time](Record record) {
-    put(record.bytes, std::min(record.time(), time).nanoseconds);
+  for_each([&shifted](Record record) {
+    put(record.bytes, shifted(record.time()).nanoseconds);
     return true;
   });
 }

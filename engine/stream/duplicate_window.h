@@ -32,7 +32,10 @@ class DuplicateWindow {
   // Whether forget_before(time) would lower bytes() by at least `bytes`.
   bool would_free(WallTime time, std::size_t bytes) const;
   // Ids with a later time count from `time` on.
-  void limit_times_to(WallTime time);
+  void limit_times_to(WallTime time) { shift_times({}, time); }
+  // The same, after making every id younger by `shift`.
+  void shift_times(Duration shift, WallTime limit);
+  bool has_id_after(WallTime time) const { return size_ > 0 && last_time_ > time; }
   void clear();
   std::size_t size() const { return size_; }
   std::size_t bytes() const { return bytes_; }                    // the sum of cost_of()

@@ -30,6 +30,8 @@ enum class EntryKind : std::uint8_t {
   mqtt = 40,  // changes of MQTT sessions
   // From feature level 4 on.
   loss_declared = 50,  // acknowledged messages may be lost; so many sequences are skipped
+  // From feature level 5 on.
+  message_ids_shifted = 61,  // the duplicate window follows a change of the leader's clock
 };
 
 }  // namespace rubus

@@ -62,7 +62,7 @@ void LifetimeCheck::read_log(NodeState& node, const std::string& line, Instant n
     disturbed_ = led_since_ = now;
   } else if (says("moves to feature level")) {
     is_level_raised_ = true;
-    disturbed_ = now;
+    disturbed_ = led_since_ = now;
     if (has_old_node()) {
       violations.emplace_back("the feature level rose while a member ran the old release");
     }
@@ -151,6 +151,11 @@ void LifetimeCheck::check_publish(const Request& request, const Frame& frame, In
   StreamState& stream = streams_[request.stream];
   const std::string answer = answer_of(frame);
   if (answer.starts_with("stored")) {
+    const Instant earlier = std::exchange(stream.ids_sent[request.id], request.at);
+    if (!request.id.empty() && !has_old_node() && (is_level_raised_ || nodes_.size() == 1) &&
+        earlier > led_since_ && now < earlier + stream.window) {
+      violations.push_back("stream " + request.stream + " forgets an id within the window");
+    }
     stream.stored = stream.ids[request.id] = now;
     stream.sent.push_back(request.at);
   } else if (has_old_node()) {

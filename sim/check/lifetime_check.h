@@ -49,6 +49,8 @@ class LifetimeCheck : public Check {
     std::vector<Instant> sent;           // the publishes that were acknowledged as new
     std::optional<std::int64_t> messages;
     std::uint64_t counted_at = 0;  // `changes_` when `messages` was asked for
+
+    std::map<std::string, Instant> ids_sent;  // when the publishes of `ids` were sent
   };
   struct Request {
     std::string stream;
@@ -73,7 +75,7 @@ class LifetimeCheck : public Check {
   std::uint64_t changes_ = 0;                // operations that may have changed a stream
   std::uint64_t trickle_ = 0;                // consecutive publishes at a sensor's pace
   Instant disturbed_;                        // the last start, election or clock jump
-  Instant led_since_;                        // the last start or election
+  Instant led_since_;                        // the last start, election or new feature level
   bool is_level_raised_ = false;
 };
 

@@ -115,13 +115,15 @@ void LifetimeDrawer::add_consumer(const std::string& stream, const std::string& 
               R"(","ack_policy":"explicit","ack_wait":1000000000)" + members + "}}");
 }
 
-// A sensor reports from the boot until after the clocks have been set.
+// A sensor reports from the boot until after the clocks have been set, and repeats each report.
 void LifetimeDrawer::stale_boot_episode() {
   fault(FaultKind::stale_boot, all_, 100'000);
   wait(3000);
   for (int left = 24; left > 0; --left) {
-    store("AGED.a");
-    wait(340);
+    const std::string id = "boot" + number_text(std::uint64_t{scenario_.steps.size()});
+    store("AGED.a", id);
+    wait(320);
+    store("AGED.a", id);
     request("STREAM.INFO.AGED");
   }
 }

@@ -362,6 +362,24 @@ void StreamTable::release_idle_ids() {
   }
 }
 
+void StreamTable::follow_clock(Duration jump) {
+  const WallTime wall = context_.step.wall;
+  if (jump <= clock_step_min) {
+    return;
+  }
+  for (const auto& [number, host] : all_) {
+    if (!host->leads() || host->is_ended() || !host->log().may_append()) {
+      continue;
+    }
+    // An id from the future of the old clock was stamped by a better one.
+    if (const DuplicateWindow& ids = host->stream().message_ids();
+        ids.size() > 0 && !ids.has_id_after(wall - jump + clock_step_min)) {
+      host->writer().shift_message_ids(jump);
+    }
+    host->replica().go_on();  // schedules and the ends of pauses may be due now
+  }
+}
+
 void StreamTable::write_touched() {
   for (const std::uint32_t number : std::exchange(context_.touched, {})) {
     if (StreamHost* const home = find(number)) {

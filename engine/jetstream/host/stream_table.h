@@ -146,6 +146,8 @@ class StreamTable {
   void write_touched();
   void write_progress();
   void release_idle_ids();
+  // Before the inputs. The wall clock has gained `jump` on monotonic time since the last step.
+  void follow_clock(Duration jump);
 
  private:
   void report_if_unreachable(const StreamHost& host) const;

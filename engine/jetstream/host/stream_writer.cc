@@ -45,7 +45,16 @@ WallTime StreamWriter::stamp() {
                           "Check time synchronization on all servers");
     submit(ClockSetBackEntry{wall});
   }
+  if (!state_.is_busy() && stream.message_ids().has_id_after(wall + clock_step_min)) {
+    shift_message_ids({});  // an earlier shift followed a clock that was wrong
+  }
   return stream.stamp(wall);
+}
+
+void StreamWriter::shift_message_ids(Duration jump) {
+  if (feature_level(context_) >= feature::shifted_message_ids && context_.step.wall >= WallTime()) {
+    submit(IdsShiftedEntry{jump, context_.step.wall}, Urgency::lazy);
+  }
 }
 
 std::uint64_t StreamWriter::store(const MessageView& message, const PublishHeaders& headers,

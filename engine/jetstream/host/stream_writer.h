@@ -20,6 +20,9 @@ namespace rubus {
 // A lazy entry does not cause a flush; it reaches the disk with the next one.
 enum class Urgency : std::uint8_t { urgent, lazy };
 
+// A smaller change of the wall clock is ordinary skew or drift.
+inline constexpr Duration clock_step_min = seconds(1);
+
 class StreamWriter {
  public:
   StreamWriter(JetStreamContext& context, const Account& account, StreamLog& log,
@@ -48,6 +51,8 @@ class StreamWriter {
 
   // The timestamp of a new message. Logs a clock correction first if one is due.
   WallTime stamp();
+  // The wall clock has just jumped forward by `jump`, which has not aged any message id.
+  void shift_message_ids(Duration jump);
   // Returns the sequence. `source` is the buffer that holds the body, or null to copy it.
   std::uint64_t store(const MessageView& message, const PublishHeaders& headers,
                       const Slice* source);

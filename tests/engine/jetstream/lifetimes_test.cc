@@ -102,6 +102,62 @@ TEST_F(Lifetimes, messages_of_a_stale_boot_outlive_the_jump_of_the_clock) {
   EXPECT_EQ(state("messages"), 0);
 }
 
+TEST_F(Lifetimes, the_duplicate_window_outlives_the_jump_of_the_clock_and_a_restart) {
+  stage->shard.set_clock_error(year * -1);
+  stage->add_stream("S", R"(,"duplicate_window":20000000000)");
+  put("S.a", "Nats-Msg-Id: a");
+  stage->shard.advance(seconds(10));
+  stage->shard.set_clock_error({});
+  put("S.b", "Nats-Msg-Id: b");
+  EXPECT_TRUE(has(put("S.a", "Nats-Msg-Id: a"), "duplicate"));
+  restart();
+  EXPECT_TRUE(has(put("S.a", "Nats-Msg-Id: a"), "duplicate"));
+  stage->shard.advance(seconds(21));
+  EXPECT_TRUE(has(put("S.a", "Nats-Msg-Id: a"), R"("seq":3})"));
+}
+
+TEST_F(Lifetimes, an_id_that_followed_a_wrong_jump_is_forgotten_after_the_correction) {
+  stage->add_stream("S", R"(,"duplicate_window":2000000000)");
+  put("S.a", "Nats-Msg-Id: a");
+  stage->shard.set_clock_error(year);
+  EXPECT_TRUE(has(put("S.a", "Nats-Msg-Id: a"), "duplicate"));
+  stage->shard.set_clock_error({});
+  EXPECT_TRUE(has(put("S.a", "Nats-Msg-Id: a"), "duplicate"));
+  stage->shard.advance(seconds(3));
+  EXPECT_TRUE(has(put("S.a", "Nats-Msg-Id: a"), R"("seq":2})"));
+}
+
+TEST_F(Lifetimes, schedules_wait_during_a_stale_boot_and_run_once_when_the_clock_is_set) {
+  stage->add_stream("S", R"(,"allow_msg_schedules":true)");
+  put("S.every", "Nats-Schedule: @every 20s\r\nNats-Schedule-Target: S.tick");
+  put("S.later", "Nats-Schedule: @at 2030-01-01T00:00:00Z\r\nNats-Schedule-Target: S.tick");
+  restart();
+  stage->shard.set_clock_error(year * -1);
+  stage->shard.advance(seconds(130));
+  EXPECT_EQ(state("last_seq"), 2);
+  stage->shard.set_clock_error({});
+  state("last_seq");
+  stage->shard.advance(seconds(1));
+  EXPECT_EQ(state("last_seq"), 3);
+  stage->shard.advance(seconds(20));
+  EXPECT_EQ(state("last_seq"), 4);
+}
+
+TEST_F(Lifetimes, a_start_time_before_a_stale_boot_includes_the_messages_of_that_boot) {
+  stage->add_stream("S");
+  stage->ask("S.a", "before");
+  restart();
+  stage->shard.set_clock_error(year * -1);
+  stage->ask("S.a", "stale");
+  stage->shard.set_clock_error({});
+  stage->ask("S.a", "after");
+  EXPECT_TRUE(has(stage->answer("$JS.API.CONSUMER.CREATE.S.C",
+                                R"({"stream_name":"S","config":{"durable_name":"C",)"
+                                R"("deliver_policy":"by_start_time","ack_policy":"none",)"
+                                R"("opt_start_time":"2023-06-01T00:00:00Z"}})"),
+                  R"("num_pending":3)"));
+}
+
 TEST_F(Lifetimes, ttls_and_the_duplicate_window_hold_across_a_clock_correction) {
   stage->add_stream("S", R"(,"allow_msg_ttl":true,"duplicate_window":2000000000)");
   stage->shard.set_clock_error(year);

@@ -127,6 +127,9 @@ bool LogReplay::dispatch(const StoredEntry& entry) {
     case EntryKind::clock_set_back:
       return supported_feature_level(context_) >= feature::clock_corrections &&
              decode_and_apply<ClockSetBackEntry>(reader);
+    case EntryKind::message_ids_shifted:
+      return supported_feature_level(context_) >= feature::shifted_message_ids &&
+             decode_and_apply<IdsShiftedEntry>(reader);
     case EntryKind::memory_consumers_lost:
       end_unlogged_consumers();
       return decode_and_apply<MemoryConsumersLostEntry>(reader);

@@ -96,6 +96,11 @@ bool ReplicaState::execute(const ClockSetBackEntry& entry) {
   return true;
 }
 
+bool ReplicaState::execute(const IdsShiftedEntry& entry) {
+  stream_.message_ids().shift_times(entry.shift, entry.limit);
+  return true;
+}
+
 bool ReplicaState::execute(const StreamUpdateEntry& entry) {
   if (entry.identity.config.name != stream_.config().name) {
     return false;

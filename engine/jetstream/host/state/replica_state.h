@@ -130,6 +130,7 @@ class ReplicaState {
   bool execute(const SkipToEntry& entry);
   bool execute(const SourcePosition& entry);
   bool execute(const ClockSetBackEntry& entry);
+  bool execute(const IdsShiftedEntry& entry);
   bool execute(const StreamUpdateEntry& entry);
   bool execute(const PurgedEntry& entry);
   bool execute(const DeletedEntry& entry);

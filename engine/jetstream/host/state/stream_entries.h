@@ -85,6 +85,23 @@ struct TimeEntry {
 };
 using ClockSetBackEntry = TimeEntry<EntryKind::clock_set_back>;
 
+// Message ids become younger by `shift`, but none younger than `limit`.
+struct IdsShiftedEntry {
+  static constexpr EntryKind kind = EntryKind::message_ids_shifted;
+  Duration shift;
+  WallTime limit;
+
+  void write(PackWriter& writer) const {
+    writer.signed_number(shift.nanoseconds);
+    writer.signed_number(limit.nanoseconds);
+  }
+  bool read(PackReader& reader) {
+    shift = {reader.signed_number()};
+    limit = {reader.signed_number()};
+    return shift >= Duration() && limit >= WallTime();
+  }
+};
+
 // A message of an interest stream that no consumer wanted.
 struct SkippedEntry {
   static constexpr EntryKind kind = EntryKind::skipped;
