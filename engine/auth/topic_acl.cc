@@ -2,8 +2,7 @@
 
 #include <algorithm>
 
-#include "engine/mqtt/protocol.h"
-#include "engine/mqtt/topic.h"
+#include "engine/routing/mqtt_topic.h"
 #include "engine/routing/subject.h"
 
 namespace rubus {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "engine/mqtt/topic.h"
+#include "engine/routing/mqtt_topic.h"
 
 namespace rubus::mqtt {
 

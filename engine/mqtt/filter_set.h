@@ -14,8 +14,8 @@
 
 #include "engine/base/sorted.h"
 #include "engine/mqtt/packet_decoder.h"
-#include "engine/mqtt/topic.h"
 #include "engine/mqtt_state/session_link.h"
+#include "engine/routing/mqtt_topic.h"
 #include "engine/routing/subscription.h"
 #include "engine/step_context.h"
 

@@ -6,7 +6,7 @@
 
 #include "engine/base/text_number.h"
 #include "engine/mqtt/packet_encoder.h"
-#include "engine/mqtt/topic.h"
+#include "engine/routing/mqtt_topic.h"
 
 namespace rubus::mqtt {
 

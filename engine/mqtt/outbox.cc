@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "engine/mqtt/message_headers.h"
-#include "engine/mqtt/topic.h"
+#include "engine/routing/mqtt_topic.h"
 
 namespace rubus::mqtt {
 

@@ -1,6 +1,6 @@
 #include "engine/mqtt/packet_decoder.h"
 
-#include "engine/mqtt/topic.h"
+#include "engine/routing/mqtt_topic.h"
 
 namespace rubus::mqtt {
 

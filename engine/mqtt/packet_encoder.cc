@@ -4,7 +4,7 @@
 #include <iterator>
 
 #include "engine/base/ensure.h"
-#include "engine/mqtt/topic.h"
+#include "engine/routing/mqtt_topic.h"
 
 namespace rubus::mqtt {
 

@@ -1,7 +1,6 @@
 // Constants of MQTT 3.1, 3.1.1 and 5. Section numbers in this module refer to the MQTT 5 standard.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string_view>
@@ -81,7 +80,6 @@ enum class PropertyId : std::uint8_t {
   maximum_packet_size = 0x27,
 };
 
-inline constexpr std::size_t string_bytes_max = 0xFFFF;
 inline constexpr std::uint32_t packet_bytes_max = 268'435'455 + 5;
 
 // Why the server refuses a packet. The text goes to the log and to MQTT 5 clients.

@@ -11,7 +11,7 @@
 
 #include "engine/base/checksum.h"
 #include "engine/mqtt/message_headers.h"
-#include "engine/mqtt/topic.h"
+#include "engine/routing/mqtt_topic.h"
 #include "engine/routing/subject.h"
 #include "fuzz/byte_source.h"
 #include "fuzz/target.h"

@@ -7,7 +7,7 @@
 
 #include "engine/base/json_reader.h"
 #include "engine/base/text_number.h"
-#include "engine/mqtt/topic.h"
+#include "engine/routing/mqtt_topic.h"
 #include "engine/text/base64_text.h"
 #include "engine/text/go_text.h"
 #include "engine/wire/header_read.h"

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "engine/mqtt/topic.h"
+#include "engine/routing/mqtt_topic.h"
 #include "engine/routing/subject.h"
 #include "engine/text/go_text.h"
 

@@ -6,9 +6,9 @@
 #include <optional>
 
 #include "engine/base/text_number.h"
-#include "engine/mqtt/topic.h"
 #include "engine/mqtt_state/filter_table.h"
 #include "engine/mqtt_state/protocol.h"
+#include "engine/routing/mqtt_topic.h"
 #include "engine/text/base64_text.h"
 #include "engine/text/go_text.h"
 #include "io/client/client_command.h"

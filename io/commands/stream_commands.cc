@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "engine/base/text_number.h"
-#include "engine/mqtt/topic.h"
+#include "engine/routing/mqtt_topic.h"
 #include "engine/routing/subject.h"
 #include "engine/text/go_text.h"
 #include "engine/text/json_writer.h"

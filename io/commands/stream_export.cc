@@ -8,7 +8,7 @@
 #include <optional>
 
 #include "engine/base/text_number.h"
-#include "engine/mqtt/topic.h"
+#include "engine/routing/mqtt_topic.h"
 #include "engine/routing/subject.h"
 #include "engine/text/go_text.h"
 #include "io/client/client_command.h"

@@ -6,7 +6,7 @@
 #include <optional>
 #include <utility>
 
-#include "engine/mqtt/topic.h"
+#include "engine/routing/mqtt_topic.h"
 #include "engine/text/quoted.h"
 #include "io/config/mosquitto/password_hash.h"
 #include "io/config/mosquitto/text_lines.h"

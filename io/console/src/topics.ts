@@ -1,4 +1,4 @@
-// Writes subjects as MQTT topics and reads them back, as engine/mqtt/topic.cc maps them.
+// Writes subjects as MQTT topics and reads them back, as engine/routing/mqtt_topic.cc maps them.
 import {api} from "./bus";
 import {byId, go, pause, remember, remembered} from "./dom";
 

@@ -5,7 +5,7 @@
 
 #include "engine/mqtt/message_headers.h"
 #include "engine/mqtt/packet_encoder.h"
-#include "engine/mqtt/topic.h"
+#include "engine/routing/mqtt_topic.h"
 #include "engine/routing/subject.h"
 #include "tests/engine/mqtt/packets.h"
 

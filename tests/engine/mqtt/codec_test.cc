@@ -3,7 +3,7 @@
 #include <map>
 
 #include "engine/mqtt/message_headers.h"
-#include "engine/mqtt/topic.h"
+#include "engine/routing/mqtt_topic.h"
 #include "tests/engine/mqtt/packets.h"
 
 namespace rubus::test::mqtt5 {

@@ -1,17 +1,20 @@
-// Topics, filters and their NATS subjects.
+// MQTT topics, filters and their NATS subjects.
 //
 // A level becomes a token. As in nats-server, an empty level becomes "/" and a dot "//". What a
 // subject cannot hold becomes "/%XX": spaces, control characters, and a level that is "*" or ">".
 // No level contains a slash, so every topic maps back unchanged.
 #pragma once
 
+#include <cstddef>
 #include <optional>
 #include <string>
 #include <string_view>
 
 namespace rubus::mqtt {
 
-// Well-formed UTF-8 without U+0000, of at most 65,535 bytes (section 1.5.4).
+inline constexpr std::size_t string_bytes_max = 0xFFFF;
+
+// Well-formed UTF-8 without U+0000, of at most 65,535 bytes (MQTT 5, section 1.5.4).
 bool is_valid_string(std::string_view text);
 bool is_valid_topic(std::string_view topic);
 

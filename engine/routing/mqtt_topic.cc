@@ -1,9 +1,8 @@
-#include "engine/mqtt/topic.h"
+#include "engine/routing/mqtt_topic.h"
 
 #include <algorithm>
 #include <array>
 
-#include "engine/mqtt/protocol.h"
 #include "engine/routing/subject.h"
 #include "engine/text/go_text.h"
 
