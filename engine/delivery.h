@@ -106,6 +106,7 @@ class Delivery {
     state_.check_at = check_interval;
   }
 
+  void pause_if_closed(const MessageSource& source, std::uint64_t gate);
   // The subscription had its last message: it is dropped when the present fan-out is over.
   void expire(Subscription& subscription) { state_.expired.push_back(&subscription); }
   // Calls an MQTT session's finish_delivery() once all subscriptions have been offered the message.
@@ -137,7 +138,6 @@ class Delivery {
                          const PublishCommand& publish, const PublishCommand& shown,
                          const MatchResult& wanted);
   void check_load(const MessageSource& source);
-  void pause_if_closed(const MessageSource& source, std::uint64_t gate);
   bool fan_out_as(Account& account, const MessageSource& source, const PublishCommand& publish,
                   const PublishCommand& shown, const MatchResult& wanted);
   static bool is_scoped(const Service& service, std::string_view subject);

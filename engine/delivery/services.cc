@@ -103,14 +103,13 @@ bool Delivery::serve(const Service& service, const MessageSource& source,
           service.account->imports()->provides_jetstream_api()) {
         return false;
       }
-      // Read first: the request may delete the service.
-      const GateId gate = is_stream ? service.number : api_gate;
+      const GateId gate = service.number;  // of a stream
       const bool is_wrapped =
           is_stream && (has_request_info(source, publish) || has_consumer_reply(publish));
       const bool is_taken = is_wrapped
                                 ? store_unwrapped(*this, step_.pool, service, source, publish)
                                 : ask_jetstream(service, source, publish);
-      if (!step_.flow->is_idle()) {
+      if (is_stream && !step_.flow->is_idle()) {
         pause_if_closed(source, gate);
       }
       return is_taken;

@@ -11,6 +11,7 @@
 #include "engine/jetstream/api/stray_imports.h"
 #include "engine/jetstream/api/stream_lifecycle.h"
 #include "engine/jetstream/context/ack_scope.h"
+#include "engine/jetstream/context/kept_message.h"
 #include "engine/jetstream/host/advisories.h"
 #include "engine/jetstream/host/sourcing/stream_sources.h"
 #include "engine/jetstream/quarantine.h"
@@ -25,6 +26,7 @@ namespace {
 
 constexpr std::string_view api_prefix = "$JS.API.";
 constexpr std::string_view direct_prefix = "DIRECT.GET.";
+constexpr std::string_view no_responders = "NATS/1.0 503\r\n\r\n";
 
 // Bodies are small but for configurations with long metadata.
 std::string_view payload_of(const PublishCommand& publish) {
@@ -35,7 +37,8 @@ std::string_view payload_of(const PublishCommand& publish) {
 
 // While the store is closed, the server knows only its memory streams. A new configuration could
 // take the name or the subjects of a file stream.
-bool needs_store(const ApiCall& call, std::string_view subject) {
+bool needs_store(const ApiCall& call) {
+  const std::string_view subject = call.endpoint->subject;
   return call.streams.find(call.name(0)) == nullptr || subject.starts_with("STREAM.CREATE.") ||
          subject.starts_with("STREAM.UPDATE.") || subject.starts_with("STREAM.SNAPSHOT.");
 }
@@ -62,6 +65,7 @@ JetStream::~JetStream() = default;
 void JetStream::stop() {
   with_logs([](auto& logs) { logs.stop(); });
   transfers_.clear();
+  requests_.clear();
   stop_listening();
   streams_.clear();
   held_.clear();
@@ -75,7 +79,6 @@ void JetStream::stop_listening() {
   subscriptions_.clear();
   services_.clear();
   own_.clear();
-  own_bytes_ = 0;
 }
 
 // In the next step, for what one step did not get done.
@@ -170,8 +173,12 @@ void JetStream::end_round() {
     return;
   }
   context_.unheard.check_due(context_.step, [](ConsumerHost& host) { host.look_for_listeners(); });
+  constexpr std::size_t own_messages_max = 1000;
+  for (std::size_t left = std::min(own_.size(), own_messages_max); left > 0; --left) {
+    own_.pop().step();
+  }
   if (!own_.empty()) {
-    hear_own();
+    go_on();
   }
   if (state_ == State::store_closed) {
     with_logs([](auto& logs) { logs.end_round(); });
@@ -181,7 +188,7 @@ void JetStream::end_round() {
     scrub_->go_on();
   }
   transfers_.end_round();
-  context_.has_queued_requests = !own_.empty() || !put_off_.empty();
+  context_.has_queued_requests = !own_.empty() || !requests_.empty();
   streams_.release_idle_ids();
   if (std::exchange(wants_checkpoints_, false)) {
     with_logs([](auto& logs) { logs.request_checkpoints(); });
@@ -200,7 +207,7 @@ void JetStream::begin_step() {
 
 void JetStream::end_step() {
   context_.drops.flush_if_due();
-  queue_memory_.set(put_off_bytes_ + context_.kept_bytes);
+  queue_memory_.set(context_.kept_bytes);
   if (state_ == State::serving) {
     with_logs([](auto& logs) { logs.end_step(); });
   }
@@ -240,7 +247,12 @@ bool JetStream::on_message(const Service& service, const MessageSource& source,
     keep_own(service, publish, std::move(sender), source.scope);
     return true;
   }
+  const bool is_request = service.kind == ServiceKind::jetstream;  // it may delete the service
+  context_.closed_gate.reset();
   if (serve(service, source, publish, sender)) {
+    if (is_request && context_.closed_gate.has_value()) {
+      context_.delivery.pause_if_closed(source, *context_.closed_gate);
+    }
     return true;
   }
   // The sender's server saw a subscription with wildcards, so it did not report "no responders".
@@ -260,31 +272,19 @@ bool JetStream::on_message(const Service& service, const MessageSource& source,
 // another stream stores. Who says it is in the middle of something, so it is heard later.
 void JetStream::keep_own(const Service& service, const PublishCommand& publish, std::string sender,
                          LeaderScope scope) {
-  const std::size_t bytes_max = context_.step.memory.share(8, std::size_t{64} << 20U);
-  OwnMessage message{service, KeptMessage::copy_of(context_.step.pool, publish), std::move(sender),
-                     scope};
-  if (own_bytes_ + message.size() > bytes_max) {
+  if (!own_.admits()) {
     context_.drops.add(service.account->name(), {},
                        "too many messages from JetStream to its own subjects");
     return;
   }
-  own_bytes_ += message.size();
-  own_.push_back(std::move(message));
-}
-
-void JetStream::hear_own() {
-  constexpr std::size_t at_once_max = 1000;
-  for (std::size_t left = std::min(own_.size(), at_once_max); left > 0; --left) {
-    const OwnMessage own = std::move(own_.front());
-    own_.pop_front();
-    own_bytes_ -= own.size();
-    MessageSource source = MessageSource::of_engine();
-    source.scope = own.scope;
-    serve(own.service, source, own.message.command(), own.sender);
-  }
-  if (!own_.empty()) {
-    go_on();
-  }
+  KeptMessage kept = KeptMessage::copy_of(context_.step.pool, publish);
+  const std::uint64_t bytes = kept.size();
+  own_.push({[this, service, message = std::move(kept), from = std::move(sender), scope] {
+               MessageSource source = MessageSource::of_engine();
+               source.scope = scope;
+               return serve(service, source, message.command(), from);
+             },
+             bytes});
 }
 
 bool JetStream::serve(const Service& service, const MessageSource& source,
@@ -346,19 +346,46 @@ bool JetStream::on_api(AccountStreams& streams, std::string_view subject,
   if (is_next) {
     return on_next(streams, subject.substr(next.size()), publish);
   }
-  if (is_direct && context_.has_capacity_for_requests()) {
-    return begin_direct_get(context_, streams, subject.substr(direct_prefix.size()), call.body,
-                            publish.reply);
+  if (is_direct) {
+    return on_direct_get(streams, subject.substr(direct_prefix.size()), publish);
   }
   // The advisories of a backup or restore name the client too.
   if (context_.post.is_heard(streams.account, api_audit_subject) ||
       subject.starts_with("STREAM.SNAPSHOT.") || subject.starts_with("STREAM.RESTORE.")) {
     fill_asker(streams, source, call.asker);
   }
-  if (!context_.has_capacity_for_requests() || !put_off_.empty() || state_ == State::starting) {
-    put_off(call, subject);
+  if (!find_endpoint(call, subject)) {
+    call.refuse_unknown(subject);
+  } else if (context_.has_capacity_for_requests() && requests_.empty() &&
+             state_ != State::starting) {
+    on_request(call);
   } else {
-    on_request(call, subject);
+    const auto later = [this, kept = call.keep()] {
+      on_request(*kept);
+      return true;
+    };
+    // Without an address, another server may execute it.
+    if (!put_off(streams, {later, call.size()}) && (call.is_addressed || replication_ == nullptr)) {
+      call.refuse(api_errors::too_many_requests);
+    }
+  }
+  return true;
+}
+
+bool JetStream::on_direct_get(AccountStreams& streams, std::string_view names,
+                              const PublishCommand& publish) {
+  if (context_.has_capacity_for_requests()) {
+    return begin_direct_get(context_, streams, names, payload_of(publish), publish.reply);
+  }
+  const auto later = [this, &streams, kept = std::string(names),
+                      body = std::string(payload_of(publish)), reply = std::string(publish.reply)] {
+    if (!begin_direct_get(context_, streams, kept, body, reply)) {
+      context_.post.send(streams.account, reply, {}, no_responders, {});
+    }
+    return true;
+  };
+  if (!put_off(streams, {later, names.size() + publish.body.size() + publish.reply.size()})) {
+    context_.post.send(streams.account, publish.reply, {}, no_responders, {});
   }
   return true;
 }
@@ -381,23 +408,15 @@ void JetStream::fill_asker(const AccountStreams& streams, const MessageSource& s
 
 // Others are to be heard between requests that look at much; and who asks while the logs are still
 // being read waits a moment instead of hearing that nobody is there.
-void JetStream::put_off(ApiCall& call, std::string_view subject) {
-  const std::size_t bytes_max = context_.step.memory.share(16, std::size_t{16} << 20U);
-  PutOff request{call.streams.account.name(), std::string(subject),    std::string(call.headers),
-                 std::string(call.body),      std::string(call.reply), std::string(call.sender),
-                 std::move(call.asker),       call.is_from_client,     call.is_addressed};
-  if (put_off_bytes_ + request.size() > bytes_max) {
-    context_.drops.add(request.account, {}, "the API request queue is full");
-    ++dropped_requests_;
-    return;  // as nats-server does when its queue is full
-  }
-  put_off_bytes_ += request.size();
-  put_off_.push_back(std::move(request));
-  if (put_off_bytes_ > bytes_max / 8 && state_ == State::serving) {
-    context_.step.flow->close(api_gate, context_.step.now + milliseconds(100),
-                              FlowControl::Scope::leaves_too);
-  }
+bool JetStream::put_off(const AccountStreams& streams, WaitingStep request) {
   go_on();
+  if (!requests_.admits()) {
+    context_.drops.add(streams.account.name(), {}, "the API request queue is full");
+    ++dropped_requests_;
+    return false;
+  }
+  requests_.push(std::move(request));
+  return true;
 }
 
 void JetStream::take_up() {
@@ -407,30 +426,10 @@ void JetStream::take_up() {
   if (dropped_requests_ > 0) {
     advise_api_queue_full(context_, std::exchange(dropped_requests_, 0));
   }
-  while (!put_off_.empty() && context_.has_capacity_for_requests()) {
-    const PutOff request = std::move(put_off_.front());
-    put_off_.pop_front();
-    put_off_bytes_ -= request.size();
-    ApiCall call(context_, streams_, *streams_.find_account(request.account));
-    call.headers = request.headers;
-    call.body = request.body;
-    call.reply = request.reply;
-    call.sender = request.sender;
-    call.asker = request.asker;
-    call.is_from_client = request.is_from_client;
-    call.is_addressed = request.is_addressed;
-    if (request.subject.substr(0, direct_prefix.size()) == direct_prefix) {
-      const std::string_view names = std::string_view(request.subject).substr(direct_prefix.size());
-      if (!begin_direct_get(context_, call.streams, names, call.body, call.reply)) {
-        context_.post.send(call.streams.account, call.reply, {}, "NATS/1.0 503\r\n\r\n", {});
-      }
-    } else {
-      on_request(call, request.subject);
-    }
+  while (!requests_.empty() && context_.has_capacity_for_requests()) {
+    requests_.pop().step();
   }
-  if (put_off_.empty()) {
-    context_.step.flow->open(api_gate);
-  } else if (context_.may_read()) {
+  if (!requests_.empty() && context_.may_read()) {
     go_on();
   }
 }
@@ -452,16 +451,21 @@ bool JetStream::on_next(AccountStreams& streams, std::string_view names,
   return true;
 }
 
-bool JetStream::wait_with(StreamHost& home, AccountStreams& streams, const PublishCommand& publish,
+void JetStream::wait_with(StreamHost& home, AccountStreams& streams, const PublishCommand& publish,
                           bool (JetStream::*handle)(AccountStreams&, const PublishCommand&)) {
   const KeptMessage message = KeptMessage::copy_of(context_.step.pool, publish);
-  home.wait_for_index(
-      [this, &streams, message, handle] {
-        (this->*handle)(streams, message.command());
-        return true;
-      },
-      message.size());
-  return true;
+  const auto later = [this, &streams, message, handle] {
+    (this->*handle)(streams, message.command());
+    return true;
+  };
+  if (home.admits_requests()) {
+    home.wait_for_index(later, message.size());
+    return;
+  }
+  // Clients take any other answer to an ack for a confirmation.
+  context_.post.send(streams.account, publish.reply, {}, no_responders, {});
+  context_.drops.add(streams.account.name(), home.stream().config().name,
+                     "too many requests wait for the stream's index");
 }
 
 bool JetStream::on_acknowledgement(AccountStreams& streams, const PublishCommand& publish) {
@@ -481,7 +485,8 @@ bool JetStream::on_acknowledgement(AccountStreams& streams, const PublishCommand
   // A message that the stream never had is not worth an answer.
   if (subject->sequence.has_value() && *subject->sequence <= home->stream().last_sequence()) {
     if (!host->load_for_ack(*subject)) {
-      return wait_with(*home, streams, publish, &JetStream::on_acknowledgement);
+      wait_with(*home, streams, publish, &JetStream::on_acknowledgement);
+      return true;
     }
     host->on_ack(*subject, read_ack(payload_of(publish)), publish.reply);
   }
@@ -503,32 +508,34 @@ bool JetStream::on_flow_answer(AccountStreams& streams, const PublishCommand& pu
     return false;
   }
   if (home->is_busy()) {
-    return wait_with(*home, streams, publish, &JetStream::on_flow_answer);
+    wait_with(*home, streams, publish, &JetStream::on_flow_answer);
+    return true;
   }
   host->on_flow_answer(publish.subject, publish.body.substr(0, publish.header_size));
   return true;
 }
 
-void JetStream::on_request(ApiCall& call, std::string_view subject) {
+bool JetStream::find_endpoint(ApiCall& call, std::string_view subject) {
   call.replication = replication_.get();
   call.transfers = &transfers_;
   for (const std::span<const ApiEndpoint> part :
        {lifecycle_endpoints(), with_logs([](const auto& logs) { return logs.summary_endpoints(); }),
         cluster_endpoints(), placement_endpoints(), stream_endpoints(), redrive_endpoints(),
         consumer_endpoints(), transfer_endpoints(), mqtt_endpoints()}) {
-    for (const ApiEndpoint& endpoint : part) {
-      if (call.is_for(endpoint, subject)) {
-        context_.work += 100;
-        if (state_ == State::store_closed && needs_store(call, subject)) {
-          call.refuse(api_errors::cluster_not_available);
-        } else {
-          call.serve();
-        }
-        return;
-      }
+    if (std::ranges::any_of(part, [&](const auto& each) { return call.is_for(each, subject); })) {
+      return true;
     }
   }
-  call.refuse_unknown(subject);
+  return false;
+}
+
+void JetStream::on_request(ApiCall& call) {
+  context_.work += 100;
+  if (state_ == State::store_closed && needs_store(call)) {
+    call.refuse(api_errors::cluster_not_available);
+  } else {
+    call.serve();
+  }
 }
 
 }  // namespace rubus

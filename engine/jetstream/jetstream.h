@@ -8,7 +8,6 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <memory>
 #include <optional>
 #include <string>
@@ -19,7 +18,7 @@
 #include "engine/jetstream/backup/transfers.h"
 #include "engine/jetstream/context/account_streams.h"
 #include "engine/jetstream/context/jetstream_context.h"
-#include "engine/jetstream/context/kept_message.h"
+#include "engine/jetstream/context/wait_queue.h"
 #include "engine/jetstream/host/stream_table.h"
 #include "engine/jetstream/index_driver.h"
 #include "engine/jetstream/memory_census.h"
@@ -55,7 +54,7 @@ class JetStream {
   StreamTable& streams() { return streams_; }
   JetStreamContext& context() { return context_; }
   // That came when the step had done enough.
-  std::size_t waiting_requests() const { return put_off_.size(); }
+  std::size_t waiting_requests() const { return requests_.size(); }
   // For the pages that report on the cluster. Null without one.
   const Replication* replication() const { return replication_.get(); }
 
@@ -118,19 +117,21 @@ class JetStream {
   void begin_serving(const StoreReady& ready);
   void run_index();
   void on_stream_changed(LogId log);
-  bool wait_with(StreamHost& home, AccountStreams& streams, const PublishCommand& publish,
+  void wait_with(StreamHost& home, AccountStreams& streams, const PublishCommand& publish,
                  bool (JetStream::*handle)(AccountStreams&, const PublishCommand&));
 
   bool serve(const Service& service, const MessageSource& source, const PublishCommand& publish,
              std::string_view sender);
   void keep_own(const Service& service, const PublishCommand& publish, std::string sender,
                 LeaderScope scope);
-  void hear_own();
   bool on_api(AccountStreams& streams, std::string_view subject, const MessageSource& source,
               const PublishCommand& publish, std::string_view sender);
   void fill_asker(const AccountStreams& streams, const MessageSource& source, RequestInfo& asker);
-  void on_request(ApiCall& call, std::string_view subject);
-  void put_off(ApiCall& call, std::string_view subject);
+  bool find_endpoint(ApiCall& call, std::string_view subject);
+  void on_request(ApiCall& call);
+  bool on_direct_get(AccountStreams& streams, std::string_view names,
+                     const PublishCommand& publish);
+  bool put_off(const AccountStreams& streams, WaitingStep request);
   void take_up();
   bool on_next(AccountStreams& streams, std::string_view names, const PublishCommand& publish);
   bool on_acknowledgement(AccountStreams& streams, const PublishCommand& publish);
@@ -152,37 +153,11 @@ class JetStream {
   StreamTable streams_;
   const std::unique_ptr<Standalone> standalone_ = std::make_unique<Standalone>(context_, streams_);
   bool is_answering_ = true;  // false while other servers answer because the store is closed
-  // Requests that came when the step had done enough, in order.
-  struct PutOff {
-    std::string account;
-    std::string subject;
-    std::string headers;
-    std::string body;
-    std::string reply;
-    std::string sender;
-    RequestInfo asker;
-    bool is_from_client = false;
-    bool is_addressed = false;
-
-    std::size_t size() const {
-      return subject.size() + headers.size() + body.size() + reply.size() + sender.size() +
-             sizeof(PutOff);
-    }
-  };
-  std::deque<PutOff> put_off_;
-  std::size_t put_off_bytes_ = 0;
+  // Requests that came when the step had done enough.
+  WaitQueue<WaitingStep> requests_{context_, api_gate};
   std::uint64_t dropped_requests_ = 0;  // since the last advisory
   // What JetStream said to itself, until nobody is in the middle of anything.
-  struct OwnMessage {
-    Service service;
-    KeptMessage message;
-    std::string sender;
-    LeaderScope scope = LeaderScope::any;
-
-    std::size_t size() const { return message.size() + sender.size(); }
-  };
-  std::deque<OwnMessage> own_;
-  std::size_t own_bytes_ = 0;
+  WaitQueue<WaitingStep> own_{context_, std::nullopt};
   MemoryCharge queue_memory_{context_.step.memory, MemoryUse::queues};
   Transfers transfers_{context_, streams_};
   MemoryCensus census_{context_, streams_};

@@ -137,7 +137,7 @@ void JetStream::on(MessagesRead& read) {
   const JetStreamContext::Reading reading = std::move(found->second);
   context_.reads.erase(found);
   context_.reading_bytes -= reading.expected_bytes;
-  if (!put_off_.empty()) {
+  if (!requests_.empty()) {
     go_on();
   }
   if (const StreamHost* const home = streams_.find(read.log)) {
@@ -216,8 +216,7 @@ void JetStream::unload_store() {
   if (replication_ != nullptr) {
     is_answering_ = false;
     stop_listening();
-    put_off_.clear();
-    put_off_bytes_ = 0;
+    requests_.clear();
     members_.introduce({});
     replication_->groups().keep_held(held_);
     replication_.reset();

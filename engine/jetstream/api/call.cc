@@ -196,7 +196,7 @@ StreamHost* ApiCall::find_stream() {
       return nullptr;
     }
     // An answer about consumers has their number of pending messages.
-    if (home->must_requests_wait() ||
+    if (home->must_requests_wait() || !home->admits_requests() ||
         (home->state().consumers().is_counting() && endpoint->subject.starts_with("CONSUMER."))) {
       retry_later(*home);
       return nullptr;
@@ -237,64 +237,39 @@ void ApiCall::refuse_oversized() {
       "purge it without 'filter', 'seq' and 'keep'"));
 }
 
-ApiCall::Retry ApiCall::make_retry() const {
-  return [&shared = context, &all = table, &of_account = streams, handler = endpoint,
-          subject = subject_, kept_headers = std::string(headers), kept_body = std::string(body),
-          kept_reply = std::string(reply), kept_sender = std::string(sender),
-          from_client = is_from_client, addressed = is_addressed, kept_asker = asker,
-          cluster = replication, backups = transfers](std::optional<std::string> consumers) {
-    ApiCall call(shared, all, of_account);
-    call.headers = kept_headers;
-    call.body = kept_body;
-    call.reply = kept_reply;
-    call.sender = kept_sender;
-    call.is_from_client = from_client;
-    call.is_addressed = addressed;
-    call.asker = kept_asker;
-    call.replication = cluster;
-    call.transfers = backups;
-    call.consumers_exceeding = std::move(consumers);
-    if (call.is_for(*handler, std::string_view(subject).substr(sizeof("$JS.API.") - 1))) {
-      call.serve();
-    }
-  };
-}
-
-std::function<void(std::string_view)> ApiCall::retry_with_consumers() const {
-  return [retry = make_retry()](std::string_view found) { retry(std::string(found)); };
+std::shared_ptr<ApiCall> ApiCall::keep() const {
+  auto kept = std::make_shared<ApiCall>(*this);
+  const std::array views = {&kept->names[0], &kept->names[1], &kept->rest,  &kept->headers,
+                            &kept->body,     &kept->reply,    &kept->sender};
+  kept->texts_.clear();
+  kept->texts_.reserve(views.size());
+  for (std::string_view* const view : views) {
+    *view = kept->texts_.emplace_back(*view);
+  }
+  kept->home_ = nullptr;
+  return kept;
 }
 
 void ApiCall::retry_later(StreamHost& home) {
-  const auto step = [retry = make_retry()] {
-    retry(std::nullopt);
-    return true;
-  };
-  if (!home.wait_for_index(step,
-                           sizeof(ApiCall) + subject_.size() + headers.size() + body.size())) {
+  if (!home.admits_requests()) {
     home_ = nullptr;
     refuse(api_errors::too_many_requests);
+    return;
   }
+  const auto retry = [call = keep()] {
+    call->serve();
+    return true;
+  };
+  home.wait_for_index(retry, size());
 }
 
 void ApiCall::continue_with(StreamHost& home, Step step) {
-  if (!home.is_busy() && step(*this, home)) {
-    return;
-  }
-  const auto later = [&shared = context, &all = table, &of_account = streams, &home,
-                      handler = *endpoint, from = origin(), kept_reply = std::string(reply),
-                      kept_sender = std::string(sender), kept_headers = std::string(headers),
-                      next = std::move(step)] {
-    ApiCall call(shared, all, of_account);
-    call.resume(handler, kept_reply, from);
-    call.names[0] = home.stream().config().name;
-    call.headers = kept_headers;
-    call.sender = kept_sender;
-    call.be_about(home);
-    return next(call, home);
-  };
-  if (!home.wait_for_index(later, sizeof(later) + headers.size() + body.size())) {
-    home_ = nullptr;
-    refuse(api_errors::too_many_requests);
+  if (home.is_busy() || !step(*this, home)) {
+    const auto later = [call = keep(), &home, next = std::move(step)] {
+      call->be_about(home);
+      return next(*call, home);
+    };
+    home.wait_for_index(later, size());
   }
 }
 

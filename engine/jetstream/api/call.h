@@ -9,10 +9,12 @@
 #include <array>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "engine/accounts/request_info.h"
 #include "engine/jetstream/api/requests.h"
@@ -59,6 +61,11 @@ class ApiCall {
   // To answer later, possibly on another server: keep `reply` and origin(), then resume().
   RequestOrigin origin() const;
   void resume(const ApiEndpoint& original, std::string_view inbox, const RequestOrigin& from);
+  // To continue later on this server: a copy that owns its texts. The endpoint must be static.
+  std::shared_ptr<ApiCall> keep() const;
+  std::uint64_t size() const {
+    return sizeof *this + subject_.size() + headers.size() + body.size();
+  }
   // The request can do with the level of the API that there is (Nats-Required-Api-Level).
   bool is_level_served() const;
 
@@ -72,10 +79,8 @@ class ApiCall {
   ConsumerHost* find_consumer(StreamHost& home);
   // Serves the request again from its start once the stream's index has made progress.
   void retry_later(StreamHost& home);
-  // Serves it again with `consumers_exceeding` set to the argument.
-  std::function<void(std::string_view)> retry_with_consumers() const;
   // Calls `step` now, or once the stream is not busy, and then after each index page until it
-  // returns true. It gets a call that can answer, but has no body.
+  // returns true.
   using Step = std::function<bool(ApiCall&, StreamHost&)>;
   void continue_with(StreamHost& home, Step step);
   // True: refused.
@@ -141,14 +146,12 @@ class ApiCall {
   // Every server hears a request. This one gives the answers that any of them could give.
   bool answers_for_cluster() const;
   void tell_audit(std::string_view answer);
-  // Serves a copy of the request from its start.
-  using Retry = std::function<void(std::optional<std::string> consumers)>;
-  Retry make_retry() const;
   bool refuses_pending_transfer();
 
-  std::string resumed_client_;  // in place of `asker`
-  std::string subject_;         // as asked, for the audit
-  StreamHost* home_ = nullptr;  // whose state a refusal rests on; null: nobody's
+  std::string resumed_client_;      // in place of `asker`
+  std::string subject_;             // as asked, for the audit
+  std::vector<std::string> texts_;  // of a copy made by keep()
+  StreamHost* home_ = nullptr;      // whose state a refusal rests on; null: nobody's
 };
 
 std::span<const ApiEndpoint> stream_endpoints();

@@ -38,9 +38,10 @@ class DirectGet : public std::enable_shared_from_this<DirectGet> {
   void begin(StreamHost& home) {
     context_.work += search_.work(home.stream().messages());
     const auto step = [self = weak_from_this().lock(), &home] { return self->try_select(home); };
-    if ((home.is_busy() || home.replica().has_overdue_messages() || !step()) &&
-        !home.wait_for_index(step, memory_bytes())) {
+    if (!home.admits_requests()) {
       say("503");
+    } else if (home.is_busy() || home.replica().has_overdue_messages() || !step()) {
+      home.wait_for_index(step, memory_bytes());
     }
   }
 
@@ -170,7 +171,7 @@ class DirectGet : public std::enable_shared_from_this<DirectGet> {
       }
       return true;
     };
-    if (!step() && !replica.replies().add_get(step, memory_bytes())) {
+    if (!step() && !replica.replies().add_get({step, memory_bytes()})) {
       say("503");
     }
   }
@@ -191,7 +192,7 @@ class DirectGet : public std::enable_shared_from_this<DirectGet> {
 
   void read_when_ready(StreamHost& home) {
     const auto step = [self = weak_from_this().lock(), &home] { return self->try_read(home); };
-    if (!step() && !home.replica().replies().add_get(step, memory_bytes())) {
+    if (!step() && !home.replica().replies().add_get({step, memory_bytes()})) {
       end_early();
     }
   }

@@ -261,18 +261,13 @@ class MessageGet : public std::enable_shared_from_this<MessageGet> {
     pin_.hold(sequence);
     call.context.read(
         home.log_id(), sequence, sequence, 1,
-        [self = weak_from_this().lock(), &context = call.context, &table = call.table,
-         &streams = call.streams, endpoint = *call.endpoint, reply = std::string(call.reply),
+        [self = weak_from_this().lock(), later = call.keep(),
          number = home.number()](MessagesRead& result) {
-          StreamHost* const host = table.find(number);
-          if (host == nullptr || !host->leads()) {
-            return;  // it is no more, or somebody else knows better
+          StreamHost* const host = later->table.find(number);
+          if (host != nullptr && host->leads()) {
+            later->be_about(*host);
+            self->on_read(*later, *host, result);
           }
-          ApiCall later(context, table, streams);
-          later.endpoint = &endpoint;
-          later.reply = reply;
-          later.be_about(*host);
-          self->on_read(later, *host, result);
         },
         size);
   }

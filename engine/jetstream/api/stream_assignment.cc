@@ -9,11 +9,14 @@ namespace rubus {
 
 namespace {
 
-std::string_view response_type(StreamAnswer answer) {
+const ApiEndpoint& endpoint_of(StreamAnswer answer) {
+  static constexpr ApiEndpoint cancel{"", "stream_cancel_move", ""};
+  static constexpr ApiEndpoint update{"", "stream_update", ""};
+  static constexpr ApiEndpoint create{"", "stream_create", ""};
   if (answer == StreamAnswer::move_cancelled) {
-    return "stream_cancel_move";
+    return cancel;
   }
-  return answer == StreamAnswer::updated ? "stream_update" : "stream_create";
+  return answer == StreamAnswer::updated ? update : create;
 }
 
 void reply_to_assignment(JetStreamContext& context, StreamTable& table, StreamHost& host,
@@ -24,10 +27,9 @@ void reply_to_assignment(JetStreamContext& context, StreamTable& table, StreamHo
   if (account == nullptr) {
     return;
   }
-  const ApiEndpoint endpoint{"", response_type(reply.answer), ""};
   const RequestOrigin unaudited;
   ApiCall call(context, table, *account);
-  call.resume(endpoint, reply.inbox, announces ? reply.origin : unaudited);
+  call.resume(endpoint_of(reply.answer), reply.inbox, announces ? reply.origin : unaudited);
   call.continue_with(host, [is_own_account, answer = reply.answer](ApiCall& now, StreamHost& home) {
     now.answer(is_own_account ? &home : nullptr, [&](JsonWriter& json) {
       write_stream_info(json, now.context, home, {});

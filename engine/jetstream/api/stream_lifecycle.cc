@@ -223,9 +223,12 @@ bool consumers_fit(ApiCall& call, const StreamWanted& current, const StreamConfi
   }
   const StreamHost* const host = call.streams.find(call.name(0));
   const auto& ask = call.context.metadata->ask_consumers_exceeding;
+  const auto retry = [kept = call.keep()](std::string_view found) {
+    kept->consumers_exceeding = found;
+    kept->serve();
+  };
   if (!call.consumers_exceeding.has_value() && ask != nullptr &&
-      (host == nullptr || !host->leads()) &&
-      ask(current.group, limits, count_max, call.retry_with_consumers())) {
+      (host == nullptr || !host->leads()) && ask(current.group, limits, count_max, retry)) {
     return false;
   }
   const std::string names = call.consumers_exceeding.value_or(

@@ -109,7 +109,7 @@ struct JetStreamContext {
   std::uint64_t handed_out = 0;        // messages, in this step
   std::uint64_t work = 0;              // of requests in this step: messages and texts looked at
   std::uint64_t kept_bytes = 0;        // of atomic batches that wait for their last message
-  std::uint64_t queued_bytes = 0;      // of all publish queues
+  std::uint64_t queued_bytes = 0;      // of all WaitQueues
   StoredBytes stored;                  // by all accounts
   std::uint64_t waiting_bytes = 0;     // of all logs, that are not durable yet
   std::uint64_t flushes = 0;           // what one step wrote of one stream, once it was on the disk
@@ -117,6 +117,7 @@ struct JetStreamContext {
   std::vector<std::uint32_t> touched;  // streams with something to write at the end of the step
   UnboundConsumers unheard;            // that push, and nobody listens
   std::uint64_t batches = 0;           // that wait to be committed, in all streams
+  std::optional<std::uint64_t> closed_gate;  // of the long WaitQueue that was entered last
   bool is_disk_full = false;
   bool has_queued_requests = false;  // that have not reached their stream yet
   Instant serving_since;             // the logs were read

@@ -14,11 +14,11 @@ struct KeptMessage {
   std::string reply;
   Slice body;  // with its end of line
   std::uint32_t header_size = 0;
-  OriginKind origin = OriginKind::reply;
+  MessageOrigin origin;
 
   static KeptMessage copy_of(BlockPool& pool, const PublishCommand& publish) {
     return {std::string(publish.subject), std::string(publish.reply),
-            Slice::copy_of(pool, publish.body), publish.header_size, publish.origin.kind};
+            Slice::copy_of(pool, publish.body), publish.header_size, publish.origin};
   }
   std::size_t size_outside_pool() const {
     return subject.size() + reply.size() + 2 * sizeof(KeptMessage);
@@ -29,7 +29,7 @@ struct KeptMessage {
     PublishCommand publish;
     publish.subject = subject;
     publish.reply = reply;
-    publish.origin.kind = origin;
+    publish.origin = origin;
     publish.body = body.view();
     publish.source = &body;
     publish.header_size = header_size;

@@ -28,6 +28,15 @@ std::uint64_t PendingReplies::request_read_index() {
   return last_ticket_;
 }
 
+// A reader that takes nothing keeps its gets here, so they must leave the common share to others.
+bool PendingReplies::add_get(WaitingStep get) {
+  if (!gets_.admits() || gets_.bytes() > context_.step.memory.share(32, std::uint64_t{32} << 20U)) {
+    return false;
+  }
+  gets_.push(std::move(get));
+  return true;
+}
+
 void PendingReplies::continue_gets() {
   if (!gets_.empty()) {
     gets_.run([] { return true; });

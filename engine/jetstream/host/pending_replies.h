@@ -4,10 +4,9 @@
 
 #include <cstdint>
 #include <string_view>
-#include <utility>
 
+#include "engine/jetstream/context/wait_queue.h"
 #include "engine/jetstream/host/held_answers.h"
-#include "engine/jetstream/host/index_waiters.h"
 #include "engine/jetstream/host/stream_log.h"
 #include "engine/jetstream/host/stream_scheduler.h"
 
@@ -29,11 +28,9 @@ class PendingReplies {
   }
 
   void add(std::string_view reply, std::string_view text);
-  // Calls `step` after each commit, ReadIndex result and timer of the stream, until it returns
-  // true. `step_bytes` is what it holds. Returns false if too much waits already.
-  [[nodiscard]] bool add_get(IndexWaiters::Step step, std::uint64_t step_bytes) {
-    return gets_.add(std::move(step), step_bytes);
-  }
+  // Gives `get` a turn after each commit, ReadIndex result and timer of the stream. Returns false
+  // if too much waits already.
+  [[nodiscard]] bool add_get(WaitingStep get);
   void continue_gets();
 
   // Leadership is confirmed as of now once granted_read_index() has reached the result.
@@ -53,7 +50,7 @@ class PendingReplies {
   StreamScheduler& scheduler_;
   HeldAnswers by_index_;
   HeldAnswers by_ticket_;
-  IndexWaiters gets_{context_.step.memory};
+  WaitQueue<WaitingStep> gets_{context_, std::nullopt};
   std::uint64_t last_ticket_ = 0;
   std::uint64_t granted_ticket_ = 0;
   bool has_ticket_ = false;  // the replies of one round share a ReadIndex request

@@ -69,7 +69,7 @@ PublishAdmission::PublishAdmission(JetStreamContext& context, StreamReplica& hos
       host_(host),
       stream_(host.stream()),
       id_quota_(id_quota),
-      queue_(context.step, context.queued_bytes, host.number()),
+      queue_(context, host.number()),
       atomic_batches_(context, stream_.config(), host.advisories()),
       fast_batches_(context, stream_.config()) {}
 
@@ -122,12 +122,15 @@ bool PublishAdmission::is_congested() const {
 }
 
 void PublishAdmission::enqueue(const PublishCommand& publish) {
-  if (!queue_.push(publish)) {
+  if (!queue_.admits()) {
     refuse(publish.reply, api_errors::too_many_requests);
     if (host_.log().trails_quorum() && !context_.step.memory.is_exceeded()) {
       host_.log().request_transfer();  // this server's disk is what holds the stream up
     }
-  } else if (!host_.serves()) {
+    return;
+  }
+  queue_.push(KeptMessage::copy_of(context_.step.pool, publish));
+  if (!host_.serves()) {
     host_.wake_at(context_.step.now + queue_retry);
   } else if (!is_congested() && !host_.state().wants_index_pages()) {
     host_.go_on();

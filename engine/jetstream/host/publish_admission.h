@@ -9,10 +9,11 @@
 #include <string_view>
 #include <vector>
 
+#include "engine/jetstream/context/kept_message.h"
+#include "engine/jetstream/context/wait_queue.h"
 #include "engine/jetstream/host/atomic_batches.h"
 #include "engine/jetstream/host/commit_window.h"
 #include "engine/jetstream/host/fast_batches.h"
-#include "engine/jetstream/host/publish_queue.h"
 #include "engine/jetstream/host/subject_rewriter.h"
 
 namespace rubus {
@@ -95,7 +96,7 @@ class PublishAdmission {
   StreamReplica& host_;
   const Stream& stream_;
   MessageIdQuota& id_quota_;
-  PublishQueue queue_;
+  WaitQueue<KeptMessage> queue_;
   SlimDeque<std::uint64_t> marks_;
   std::vector<Hold::weak_type> holds_;  // each a position in the queue
   CommitWindow window_;

@@ -234,18 +234,13 @@ void StreamHost::end_round() {
   }
 }
 
-bool StreamHost::wait_for_index(IndexWaiters::Step step, std::uint64_t bytes) {
+void StreamHost::wait_for_index(std::function<bool()> step, std::uint64_t bytes) {
   if (!replica_.is_running_waiters_) {
     step = [this, mark = admission_->mark_queue(), next = std::move(step)] {
       return admission_->has_reached(mark) && next();
     };
   }
-  if (!replica_.waiters_.add(std::move(step), bytes)) {
-    context_.drops.add(account().name(), stream().config().name,
-                       "too many requests wait for the stream's index");
-    return false;
-  }
-  return true;
+  replica_.waiters_.push({std::move(step), bytes});
 }
 
 bool StreamHost::must_requests_wait() const {

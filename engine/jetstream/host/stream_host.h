@@ -109,9 +109,13 @@ class StreamHost {
   // ---- index ------------------------------------------------------------------------------------
   // While it is busy or earlier publishes wait for a page, so that no request overtakes them.
   bool must_requests_wait() const;
+  // If false, a request that may have to wait is refused before it has any effect.
+  bool admits_requests() const {
+    return replica_.is_running_waiters_ || replica_.waiters_.admits();
+  }
   // On the leader: calls `step` whenever pages have arrived and the state is not busy, until it
-  // returns true or leadership ends. Returns false if too many requests wait.
-  bool wait_for_index(IndexWaiters::Step step, std::uint64_t bytes);
+  // returns true or leadership ends.
+  void wait_for_index(std::function<bool()> step, std::uint64_t bytes);
   // For IndexDriver. Both return false for invalid bytes.
   void request_index_work();
   bool on_index_rows(std::span<const CheckpointPart> parts);

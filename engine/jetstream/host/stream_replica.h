@@ -8,10 +8,10 @@
 #include <memory>
 #include <string_view>
 
+#include "engine/jetstream/context/wait_queue.h"
 #include "engine/jetstream/host/advisories.h"
 #include "engine/jetstream/host/commit_tracker.h"
 #include "engine/jetstream/host/damaged_messages.h"
-#include "engine/jetstream/host/index_waiters.h"
 #include "engine/jetstream/host/pending_replies.h"
 #include "engine/jetstream/host/stream_writer.h"
 
@@ -107,7 +107,7 @@ class StreamReplica {
   CommitTracker commits_{context_, log_, state_};
   PendingReplies replies_{context_, account(), log_, scheduler_};
   DamagedMessages damaged_{context_.step, account(), stream(), log_};
-  IndexWaiters waiters_{context_.step.memory};
+  WaitQueue<WaitingStep> waiters_{context_, context_.step.flow->make_gate()};
 };
 
 }  // namespace rubus

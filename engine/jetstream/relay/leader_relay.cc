@@ -39,8 +39,7 @@ bool is_answered_in_json(std::string_view subject) {
 // A HeldMessage as Delivery takes it.
 class Released {
  public:
-  explicit Released(const HeldMessage& held) : publish(held.message.command()) {
-    publish.origin = held.origin;
+  explicit Released(const HeldMessage& held) : publish(held.command()) {
     write_line_tail(line_tail_, publish);
     source.scope = LeaderScope::only;
     source.sender = held.sender;
@@ -88,7 +87,7 @@ LeaderRelay::Target* LeaderRelay::find(GroupId group) const {
 LeaderRelay::Target& LeaderRelay::find_or_add(GroupId group) {
   std::unique_ptr<Target>& target = targets_[group];
   if (target == nullptr) {
-    target = std::make_unique<Target>(group, context_.step, held_bytes_);
+    target = std::make_unique<Target>(group, context_);
     target->stand_in =
         target->request_stand_in = {{ServiceKind::stand_in, nullptr, 0}, target.get()};
     target->memory.set(sizeof(Target));
@@ -170,7 +169,7 @@ bool LeaderRelay::continues_batch(const Target& target, const PublishCommand& pu
 
 LeaderChoice LeaderRelay::hold(Target& target, Account& account, const MessageSource& source,
                                const PublishCommand& publish) {
-  if (target.held.has_capacity()) {
+  if (target.held.admits()) {
     RewrittenPublish message(publish);
     if (source.trace != nullptr) {
       disable_trace(context_.step.pool, message);
@@ -179,11 +178,13 @@ LeaderChoice LeaderRelay::hold(Target& target, Account& account, const MessageSo
       target.held_batches.insert(std::move(part->id));
     }
     target.held.push(
-        {&account, KeptMessage::copy_of(context_.step.pool, message.command()), publish.origin,
-         is_logged_request(publish.subject) ? context_.delivery.describe_sender(source) : ""},
-        target.give_up_at);
+        {KeptMessage::copy_of(context_.step.pool, message.command()), &account,
+         is_logged_request(publish.subject) ? context_.delivery.describe_sender(source) : ""});
   } else if (expects_answer(publish)) {
-    refusals_.push_back({&account, reply_address_of(publish), "429 Too Many Requests"});
+    // Clients take any other answer to an ack for a confirmation.
+    refusals_.push_back(
+        {&account, reply_address_of(publish),
+         publish.subject.starts_with("$JS.ACK.") ? "503" : "429 Too Many Requests"});
   } else {
     context_.drops.add(account.name(), target.name, "too many messages wait for a leader");
   }
@@ -401,11 +402,12 @@ void LeaderRelay::release(Target& target) {
   subscribe(target);
   for (const WaitingPull& pull : pulls_.take_unsent(target.group)) {
     const ReplyAddress reply = read_reply_address(pull.reply);
-    send(target, {target.stand_in.account,
-                  {"$JS.API.CONSUMER.MSG.NEXT." + target.name + "." + pull.consumer,
+    send(target, {{"$JS.API.CONSUMER.MSG.NEXT." + target.name + "." + pull.consumer,
                    std::string(reply.subject),
-                   Slice::copy_of(context_.step.pool, pull_request_text(pull.request) + "\r\n"), 0},
-                  {OriginKind::request, pull.reply.starts_with(restricted_reply_mark)},
+                   Slice::copy_of(context_.step.pool, pull_request_text(pull.request) + "\r\n"),
+                   0,
+                   {OriginKind::request, pull.reply.starts_with(restricted_reply_mark)}},
+                  target.stand_in.account,
                   {}});
   }
   while (!target.held.empty()) {
@@ -423,6 +425,12 @@ void LeaderRelay::give_up(Target& target) {
   while (!target.held.empty()) {
     fail(target, target.held.pop());
   }
+}
+
+bool LeaderRelay::is_holding() const {
+  return std::ranges::any_of(active_, [this](GroupId group) {
+    return !pulls_.empty() || (find(group) != nullptr && !find(group)->held.empty());
+  });
 }
 
 void LeaderRelay::clear() {

@@ -19,8 +19,9 @@
 #include <vector>
 
 #include "engine/base/sorted.h"
+#include "engine/jetstream/context/kept_message.h"
+#include "engine/jetstream/context/wait_queue.h"
 #include "engine/jetstream/host/stream_subscriptions.h"
-#include "engine/jetstream/relay/held_messages.h"
 #include "engine/jetstream/relay/leader_notice.h"
 #include "engine/jetstream/relay/tracked_pulls.h"
 #include "engine/routing/leader_router.h"
@@ -29,6 +30,11 @@ namespace rubus {
 
 class CatalogueKeeper;
 class StreamTable;
+
+struct HeldMessage : KeptMessage {
+  Account* account = nullptr;
+  std::string sender;  // only if is_logged_request()
+};
 
 class LeaderRelay {
  public:
@@ -59,7 +65,7 @@ class LeaderRelay {
   // Returns true if it has published something.
   bool end_round();
   Instant wake_at() const;
-  bool is_holding() const { return held_bytes_ > 0 || (!pulls_.empty() && !active_.empty()); }
+  bool is_holding() const;
   // Drops all subscriptions and held messages.
   void clear();
 
@@ -72,8 +78,10 @@ class LeaderRelay {
     Target* target = nullptr;
   };
   struct Target {
-    Target(GroupId id, StepContext& step, std::uint64_t& held_bytes)
-        : group(id), held(step, held_bytes), memory(step.memory, MemoryUse::clients) {}
+    Target(GroupId id, JetStreamContext& context)
+        : group(id),
+          held(context, context.step.flow->make_gate()),
+          memory(context.step.memory, MemoryUse::clients) {}
 
     const GroupId group;
     State state = State::unavailable;
@@ -83,7 +91,7 @@ class LeaderRelay {
     Tenure replaced;           // the latest tenure whose pull requests this server repeated itself
     bool is_paused = false;    // the latest leader returns its pull requests
     Instant give_up_at;
-    HeldMessages held;
+    WaitQueue<HeldMessage> held;
     SortedSet<std::string> held_batches;    // whose first message is held
     std::vector<LeaderNotice> early_pulls;  // returned before the metadata had the stream
     // Of a stream that the metadata has, unless it is being restored.
@@ -124,7 +132,6 @@ class LeaderRelay {
   JetStreamContext& context_;
   const StreamTable& streams_;
   const CatalogueKeeper& catalogue_;
-  std::uint64_t held_bytes_ = 0;
   TrackedPulls pulls_{context_};
   SortedMap<GroupId, std::unique_ptr<Target>> targets_;
   SortedSet<GroupId> active_;           // waiting or releasing

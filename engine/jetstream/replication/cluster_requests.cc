@@ -54,13 +54,8 @@ void info(ApiCall& call) {
     return;
   }
   call.body = call.body.substr(0, audited_bytes_max);
-  call.replication->reports().refresh([&context = call.context, &table = call.table,
-                                       &streams = call.streams, endpoint = call.endpoint,
-                                       reply = std::string(call.reply), origin = call.origin()] {
-    ApiCall later(context, table, streams);
-    later.resume(*endpoint, reply, origin);
-    answer_account_info(later);
-  });
+  call.headers = {};
+  call.replication->reports().refresh([later = call.keep()] { answer_account_info(*later); });
 }
 
 // Nobody: none that can be reached has them all.

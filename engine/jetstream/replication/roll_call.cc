@@ -37,13 +37,9 @@ void RollCall::send(MemberId to, NodeFrame kind, const StreamNote& note) {
 }
 
 void RollCall::begin(ApiCall& call, RollPage page, const Catalogue& catalogue) {
-  List list{call.streams.account.name(),
-            std::string(call.reply),
-            call.endpoint,
-            std::move(page),
-            0,
-            context_.step.now + patience,
-            call.origin()};
+  call.body = call.body.substr(0, 1024);  // only the audit reads it
+  call.headers = {};
+  List list{call.keep(), std::move(page), 0, context_.step.now + patience};
   const std::uint64_t ticket = ++tickets_;
   for (RollEntry& entry : list.page.entries) {
     const CatalogueStream* const stream = catalogue.find(entry.group);
@@ -60,7 +56,7 @@ void RollCall::begin(ApiCall& call, RollPage page, const Catalogue& catalogue) {
     list.missing += is_asked ? 1 : 0;
   }
   if (list.missing == 0) {
-    finish(list);
+    answer_list(*list.call, list.page);
   } else {
     lists_.emplace(ticket, std::move(list));
   }
@@ -95,7 +91,7 @@ bool RollCall::on_answer(std::string_view text) {
   if (list.missing == 0) {
     const List whole = std::move(list);
     lists_.erase(found);
-    finish(whole);
+    answer_list(*whole.call, whole.page);
   }
   return true;
 }
@@ -104,18 +100,8 @@ void RollCall::look() {
   while (!lists_.empty() && lists_.begin()->second.until <= context_.step.now) {
     const List late = std::move(lists_.begin()->second);
     lists_.erase(lists_.begin());
-    finish(late);
+    answer_list(*late.call, late.page);
   }
-}
-
-void RollCall::finish(const List& list) {
-  AccountStreams* const account = streams_.find_account(list.account);
-  if (account == nullptr) {
-    return;
-  }
-  ApiCall call(context_, streams_, *account);
-  call.resume(*list.endpoint, list.reply, list.origin);
-  answer_list(call, list.page);
 }
 
 void answer_list(ApiCall& call, const RollPage& page) {

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -22,7 +23,6 @@ namespace rubus {
 class ApiCall;
 class StreamHost;
 class StreamTable;
-struct ApiEndpoint;
 
 struct RollEntry {
   GroupId group;
@@ -57,17 +57,13 @@ class RollCall {
 
  private:
   struct List {
-    std::string account;
-    std::string reply;
-    const ApiEndpoint* endpoint = nullptr;
+    std::shared_ptr<ApiCall> call;
     RollPage page;
     std::size_t missing = 0;
     Instant until;
-    RequestOrigin origin;
   };
 
   void send(MemberId to, NodeFrame kind, const StreamNote& note);
-  void finish(const List& list);
 
   JetStreamContext& context_;
   StreamTable& streams_;

@@ -19,9 +19,6 @@ namespace {
 
 constexpr std::size_t letters_per_batch = 64;
 constexpr std::uint64_t letter_bytes_per_batch = std::uint64_t{256} << 10U;
-// Longer than a request waits for the target's next leader.
-constexpr Duration letter_answer_timeout = seconds(5);
-constexpr Duration letter_retry_delay = seconds(1);
 
 }  // namespace
 
@@ -29,14 +26,7 @@ DeadLetterMover::DeadLetterMover(JetStreamContext& context, StreamReplica& home,
     : context_(context),
       home_(home),
       consumer_(consumer),
-      inbox_(
-          home.account(),
-          [this](const PublishCommand& publish) {
-            on_reply(publish);
-            return true;
-          },
-          OriginKind::reply),
-      subscriptions_(home.account()),
+      client_(context, home.account()),
       reply_prefix_(std::string(dead_letter_reply_prefix) + context.tokens.token(12) + "."),
       reported_losses_(consumer.leaving().lost()) {}
 
@@ -49,11 +39,12 @@ void DeadLetterMover::record_confirmed() {
   for (auto at = batch_.begin(); at != batch_.end() && home_.serves();) {
     if (at->second.state == State::confirmed && is_current(at->first, at->second)) {
       home_.writer().record_ack(consumer_, at->first);
+      client_.on_progress();
     }
     at = is_current(at->first, at->second) ? std::next(at) : batch_.erase(at);
     if (batch_.empty()) {
       error_.clear();
-      due_ = {};
+      client_.postpone({});
     }
   }
 }
@@ -68,12 +59,12 @@ void DeadLetterMover::run() {
                                [state](const auto& each) { return each.second.state == state; });
   };
   if (!batch_.empty() && !has(State::unsent) && !has(State::confirmed) &&
-      (!has(State::sent) || context_.step.now >= due_)) {
+      (!has(State::sent) || client_.is_due())) {
     end_batch();
   }
   if (consumer_.leaving().empty()) {
     error_.clear();
-  } else if (batch_.empty() && context_.step.now >= due_) {
+  } else if (batch_.empty() && client_.is_due()) {
     begin_batch();
   }
   if (has(State::unsent) && home_.is_committed(commit_mark_)) {
@@ -93,8 +84,8 @@ void DeadLetterMover::begin_batch() {
     batch_[at->first] = {at->second.number};
     next_sequence_ = at->first + 1;
   }
-  if (subscriptions_.empty()) {
-    subscriptions_.add(inbox_, reply_prefix_ + ">");
+  if (!client_.is_listening()) {
+    client_.listen(reply_prefix_ + ">", [this](const PublishCommand& reply) { on_reply(reply); });
   }
   commit_mark_ = home_.commit_mark();
   home_.writer().flush_after_round();
@@ -108,9 +99,8 @@ void DeadLetterMover::end_batch() {
     }
   }
   batch_.clear();
-  due_ = context_.step.now + letter_retry_delay;
-  if (context_.step.now >= next_warning_) {
-    next_warning_ = context_.step.now + seconds(60);
+  client_.back_off();
+  if (client_.may_warn()) {
     warn("cannot store its dead letters and keeps trying: " + error_);
   }
 }
@@ -195,7 +185,7 @@ void DeadLetterMover::send(std::uint64_t sequence, Letter& letter, const Message
                 consumer_.find_pending(sequence).value_or(PendingMessage()).deliveries,
                 entry.is_terminated, entry.detail});
   letter.state = State::sent;
-  due_ = context_.step.now + letter_answer_timeout;
+  client_.await_answer();
   if (!context_.post.send(home_.account(), subject, reply_prefix_ + identity, headers,
                           message.payload())) {
     fail(letter, "stream " + in_quotes(letter.target) + " has no leader");

@@ -12,9 +12,7 @@
 
 #include "engine/base/sorted.h"
 #include "engine/consumer/consumer.h"
-#include "engine/jetstream/context/jetstream_context.h"
-#include "engine/jetstream/host/stream_subscriptions.h"
-#include "engine/routing/inbox_service.h"
+#include "engine/jetstream/context/stream_client.h"
 
 namespace rubus {
 
@@ -32,9 +30,9 @@ class DeadLetterMover {
   // Both need a stream that serves.
   void record_confirmed();
   void run();
-  Instant next_due() const { return due_ > context_.step.now ? due_ : Instant::never(); }
+  Instant next_due() const { return client_.is_due() ? Instant::never() : client_.due(); }
   void on_consumer_deleted();
-  void count_interest() const { subscriptions_.count_interest(); }
+  void count_interest() const { client_.count_interest(); }
 
   // Why messages are waiting; empty if the last batch succeeded.
   const std::string& error() const { return error_; }
@@ -63,8 +61,7 @@ class DeadLetterMover {
   JetStreamContext& context_;
   StreamReplica& home_;
   Consumer& consumer_;
-  InboxService inbox_;
-  StreamSubscriptions subscriptions_;
+  StreamClient client_;
   const std::string reply_prefix_;
 
   SortedMap<std::uint64_t, Letter> batch_;  // by sequence
@@ -72,10 +69,8 @@ class DeadLetterMover {
   std::uint64_t next_sequence_ = 0;  // where the next batch begins
   ReadTicket read_ticket_;
   bool is_reading_ = false;
-  Instant due_;  // of the batch's answers, or of the next batch
 
   std::string error_;
-  Instant next_warning_;
   Instant next_loss_warning_;
   std::uint64_t reported_losses_;
 };

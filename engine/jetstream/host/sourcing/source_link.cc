@@ -44,29 +44,12 @@ SourceLink::SourceLink(JetStreamContext& context, StreamReplica& replica,
       consumer_name_(std::move(consumer_name)),
       writer_(context.step, context.tokens, replica, admission, source_),
       queue_(context.step),
-      response_inbox_(
-          replica.account(),
-          [this](const PublishCommand& publish) {
-            on_message(publish);
-            return true;
-          },
-          OriginKind::reply),
-      inbox_(replica.account(), response_inbox_.handler),
-      probe_inbox_(
-          replica.account(),
-          [this](const PublishCommand& /*publish*/) {
-            is_broken_ = is_broken_ || !probe_reply_.empty();
-            replica_.go_on();
-            return true;
-          },
-          OriginKind::reply),
-      subscriptions_(replica.account()),
-      probe_subscription_(replica.account()),
-      next_warning_(now() + seconds(10)) {}
+      client_(context, replica.account()),
+      probe_(context, replica.account()) {}
 
 void SourceLink::count_interest() const {
-  subscriptions_.count_interest();
-  probe_subscription_.count_interest();
+  client_.count_interest();
+  probe_.count_interest();
 }
 
 ApiError SourceLink::setup_error(std::string_view text) const {
@@ -83,7 +66,7 @@ void SourceLink::on_message(const PublishCommand& publish) {
     }
   } else if (!is_broken_) {
     heard_at_ = now();
-    deadline_ = now() + quiet_max_;
+    client_.postpone(quiet_max_);
     probe_reply_.clear();
     is_broken_ = publish.reply.starts_with("$JS.ACK.")
                      ? !accept_delivery(publish)
@@ -100,7 +83,8 @@ bool SourceLink::accept_delivery(const PublishCommand& publish) {
   ++deliveries_;
   delivered_sequence_ = std::max(delivered_sequence_, delivery->sequence);
   pending_ = delivery->pending;
-  failures_ = stalls_ = 0;
+  client_.on_progress();
+  stalls_ = 0;
   queue_.push(*delivery, publish);
   return true;
 }
@@ -114,7 +98,7 @@ bool SourceLink::accept_status(std::string_view headers, std::string_view reply)
     if (parse_unsigned(header_value(headers, "Nats-Last-Consumer")) != deliveries_) {
       return false;
     }
-    failures_ = 0;
+    client_.on_progress();
     reply = header_value(headers, "Nats-Consumer-Stalled");
     pending_ = reply.empty() && !source_.has_consumer ? 0 : pending_;
     stalls_ = reply.empty() || flow_reply_.has_value() ? 0 : stalls_ + 1;
@@ -135,9 +119,9 @@ void SourceLink::run() {
   reply_to_flow_control();
   if (is_broken_) {
     disconnect();
-  } else if (state_ == State::streaming && now() >= deadline_) {
+  } else if (state_ == State::streaming && client_.is_due()) {
     probe_origin();
-  } else if (state_ == State::requesting && now() >= deadline_) {
+  } else if (state_ == State::requesting && client_.is_due()) {
     fail(setup_error("the origin did not answer the consumer request"));
   } else if (stalls_ >= 3) {
     report(ApiErrorKind{500, 10228, "stream source consumer stalled on flow control"});
@@ -145,10 +129,10 @@ void SourceLink::run() {
   if (state_ == State::idle && !queue_.empty()) {
     return;  // the next consumer starts after these
   }
-  if (state_ == State::idle && now() >= deadline_) {
+  if (state_ == State::idle && client_.is_due()) {
     request();
   }
-  replica_.wake_at(deadline_);
+  replica_.wake_at(client_.due());
 }
 
 void SourceLink::request() {
@@ -168,10 +152,10 @@ void SourceLink::request() {
   source.start_sequence = writer_.start_sequence();
   const OriginRequest message = consumer_request(source, consumer, writer_.position());
   const std::string reply = "$JSC.R." + token;
-  subscriptions_.add(response_inbox_, reply);
+  client_.listen(reply, [this](const PublishCommand& publish) { on_message(publish); });
   request_subject_ = message.subject;
   state_ = State::requesting;
-  deadline_ = now() + seconds(std::min<std::int64_t>(2 + failures_, 8));
+  client_.await_answer();
   if (!has_safe_api_prefix(source_)) {
     fail(setup_error("the external api prefix is a reserved subject"));
   } else if (!context_.post.request(replica_.account(), message.subject, reply, message.headers,
@@ -187,7 +171,6 @@ void SourceLink::on_response(const OriginResponse& response) {
     disconnect();
   } else if (!is_legacy_ && (code == api_errors::api_level_required.error_code ||
                              code == api_errors::invalid_json.error_code)) {
-    subscriptions_.clear();
     is_legacy_ = true;
     request();
   } else if (response.error.has_value()) {
@@ -204,9 +187,11 @@ void SourceLink::on_response(const OriginResponse& response) {
     heard_at_ = now();
     state_ = State::streaming;
     quiet_max_ = response.heartbeat * 3 + seconds(1);
-    deadline_ = now() + quiet_max_;
-    subscriptions_.clear();
-    subscriptions_.add(inbox_, deliver_subject_);
+    client_.postpone(quiet_max_);
+    // Across a leaf node with permissions the response is a restricted reply; no delivery is.
+    client_.listen(
+        deliver_subject_, [this](const PublishCommand& publish) { on_message(publish); },
+        OriginKind::output);
   }
 }
 
@@ -214,10 +199,12 @@ void SourceLink::on_response(const OriginResponse& response) {
 void SourceLink::probe_origin() {
   if (probe_reply_.empty()) {
     probe_reply_ = "$JSC.R." + context_.tokens.token(inbox_token_size);
-    probe_subscription_.clear();
-    probe_subscription_.add(probe_inbox_, probe_reply_);
+    probe_.listen(probe_reply_, [this](const PublishCommand& /*publish*/) {
+      is_broken_ = is_broken_ || !probe_reply_.empty();
+      replica_.go_on();
+    });
   }
-  deadline_ = now() + probe_interval;
+  client_.postpone(probe_interval);
   const OriginRequest probe = probe_request(request_subject_);
   if (now() - heard_at_.value_or(now()) > quiet_max_ + probing_max ||
       !context_.post.request(replica_.account(), probe.subject, probe_reply_, probe.headers,
@@ -266,7 +253,7 @@ void SourceLink::stop_at_reused_sequence() {
       "the mirror is ahead of its origin, which has another message at sequence " +
       number_text(sequence) + "; recreate the mirror";
   fail(setup_error(text));
-  deadline_ = now() + reused_sequence_retry;
+  client_.postpone(reused_sequence_retry);
 }
 
 // What waits behind a refused message can be fetched again, so it gives up its memory. The refused
@@ -288,7 +275,7 @@ void SourceLink::release_refused() {
     disconnect();
   }
   if (queue_.empty()) {
-    deadline_ = now() + dropped_copy_retry;
+    client_.postpone(dropped_copy_retry);
   }
 }
 
@@ -312,18 +299,16 @@ void SourceLink::reply_to_flow_control() {
 }
 
 void SourceLink::disconnect() {
-  if (state_ == State::streaming && deliveries_ == 0 && failures_ > 1) {
+  if (state_ == State::streaming && deliveries_ == 0 && client_.failures() > 1) {
     report(setup_error(
         "the origin's deliveries do not arrive; check the imports and permissions for " +
         deliver_subject_));
   }
-  subscriptions_.clear();
-  probe_subscription_.clear();
+  client_.stop_listening();
+  probe_.stop_listening();
   probe_reply_.clear();
   state_ = State::idle;
-  // At once the first time, then after 0.1 s and up to 3.1 s.
-  deadline_ = now() + milliseconds(100 * ((std::int64_t{1} << std::min(failures_, 5U)) - 1));
-  ++failures_;
+  client_.back_off();
   deliveries_ = delivered_sequence_ = 0;
   stalls_ = 0;
   is_broken_ = is_legacy_ = false;
@@ -336,8 +321,7 @@ void SourceLink::fail(ApiError error) {
 }
 
 void SourceLink::report(ApiError error) {
-  if (now() >= next_warning_) {
-    next_warning_ = now() + seconds(60);
+  if (now() >= quiet_until_ && client_.may_warn()) {
     context_.step.log(LogLevel::warning, "JetStream stream '" + replica_.account().name() + " > " +
                                              replica_.stream().config().name +
                                              "' cannot copy from '" + source_.name +

@@ -15,10 +15,8 @@
 #include <optional>
 #include <string>
 
-#include "engine/jetstream/context/jetstream_context.h"
+#include "engine/jetstream/context/stream_client.h"
 #include "engine/jetstream/host/sourcing/copy_writer.h"
-#include "engine/jetstream/host/stream_subscriptions.h"
-#include "engine/routing/inbox_service.h"
 
 namespace rubus {
 
@@ -74,16 +72,11 @@ class SourceLink {
   const std::string consumer_name_;
   CopyWriter writer_;
   CopyQueue queue_;
-  // Across a leaf node with permissions the response is a restricted reply; no delivery is.
-  InboxService response_inbox_;
-  InboxService inbox_;
-  InboxService probe_inbox_;
-  StreamSubscriptions subscriptions_;
-  StreamSubscriptions probe_subscription_;
+  StreamClient client_;  // its due time is the deadline of the state
+  StreamClient probe_;
+  const Instant quiet_until_ = now() + seconds(10);  // earlier errors are not logged
 
   State state_ = State::idle;
-  Instant deadline_;            // of the state
-  std::uint32_t failures_ = 0;  // connections since the last progress
   bool is_legacy_ = false;
   bool may_be_durable_ = true;
   std::string request_subject_;
@@ -102,7 +95,6 @@ class SourceLink {
   std::uint64_t pending_ = 0;
   std::optional<Instant> heard_at_;
   std::optional<ApiError> error_;
-  Instant next_warning_;
 };
 
 }  // namespace rubus

@@ -1,11 +1,10 @@
-// What the catalogue wants, and what becomes of it: groups begin, change and end.
-#include <algorithm>
+#include "engine/jetstream/replication/reconciler.h"
 
-#include "engine/base/ensure.h"
+#include <algorithm>
+#include <utility>
+
 #include "engine/jetstream/catalogue/node_frames.h"
-#include "engine/jetstream/host/publish_admission.h"
 #include "engine/jetstream/host/stream_table.h"
-#include "engine/jetstream/replication/replication.h"
 #include "engine/raft/raft_frame.h"
 
 namespace rubus {
@@ -15,7 +14,7 @@ namespace {
 constexpr Duration owed_max = seconds(10);  // clients do not wait longer
 constexpr std::size_t askers_max = 256;     // for one stream
 
-bool has(const std::vector<MemberId>& members, MemberId member) {
+bool is_among(const std::vector<MemberId>& members, MemberId member) {
   return std::find(members.begin(), members.end(), member) != members.end();
 }
 
@@ -27,53 +26,60 @@ std::uint64_t reply_bytes(const AssignmentReply& reply) {
 
 }  // namespace
 
-GroupRecord& Replication::record(GroupId group) {
-  ensure(groups_.find(group) != nullptr, "only a local group has state");
-  return records_[group];
+Reconciler::Reconciler(JetStreamContext& context, StreamTable& streams, MemberLinks& links,
+                       CatalogueKeeper& catalogue, LocalReplicas& replicas, RelayService& relay,
+                       LeaderTransfers& transfers)
+    : context_(context),
+      streams_(streams),
+      groups_(replicas.groups()),
+      links_(links),
+      catalogue_(catalogue),
+      replicas_(replicas),
+      relay_(relay),
+      transfers_(transfers) {}
+
+void Reconciler::update() {
+  settle_streams();
+  if (has_current_metadata()) {
+    replicas_.adoption.offer();
+    replicas_.memory.update();
+    ask_for_dismissals();
+  }
+  reconcile_led_streams();
 }
 
-GroupRecord& Replication::wait(GroupId group) {
-  waiting_.insert(group);
-  return record(group);
-}
-
-void Replication::pause(GroupId group) {
-  groups_.use(group)->pause_applying();
-  wait(group).is_paused = true;
-}
-
-// Only after all news has been handled.
-void Replication::check_records() {
-  for (const auto& [id, known] : records_) {
-    const RaftGroup* const group = groups_.find(id);
-    if (group == nullptr) {
-      ensure(!known.needs_group(), "leaving a group erases its record");
-      continue;
-    }
-    const StreamHost* const host = streams_.find(group->log_id());
-    ensure(!known.is_leading || group->role() == RaftRole::leader, "only a Raft leader leads");
-    ensure(host == nullptr || !host->leads() || known.is_leading, "a leading stream is recorded");
-    ensure(host == nullptr || known.reload == ReadTicket(), "a stream is loaded only once");
-    ensure(!known.is_waiting() || waiting_.contains(id), "a waiting group is visited");
+void Reconciler::on(const MembershipCommitted& news) {
+  const RaftGroup& group = *groups_.find(news.group);
+  if (group.is_leading()) {
+    tasks_[news.group].is_unsettled = true;
+  }
+  if (group.is_former()) {
+    reassigned_.insert(news.group);
   }
 }
 
+void Reconciler::on_leading(GroupId group) {
+  tasks_[group].barrier = replicas_.home_of(group) == nullptr ? 0 : barrier_.next();
+  tasks_[group].is_unsettled = true;
+  bring_in_line(group);
+}
+
 // Until then the assignments may be older than what the streams have already applied.
-bool Replication::has_current_metadata() const {
+bool Reconciler::has_current_metadata() const {
   return catalogue_.is_current() && catalogue_.group().lag() == 0;
 }
 
-void Replication::carry_out(const std::vector<CatalogueKeeper::Change>& changes) {
+void Reconciler::carry_out(const std::vector<CatalogueKeeper::Change>& changes) {
   for (const CatalogueKeeper::Change& change : changes) {
     if (barrier_.on_committed(change.command)) {
-      for (const auto& [id, known] : records_) {
+      for (const auto& [id, known] : tasks_) {
         if (known.is_unsettled) {
           reassigned_.insert(id);
         }
       }
     }
     if (const auto* const reseeded = std::get_if<MemoryStreamReseeded>(&change.command)) {
-      memory_.on_decision(*reseeded);
+      replicas_.memory.on_decision(*reseeded);
     }
     if (change.group == GroupId()) {
       continue;
@@ -85,22 +91,22 @@ void Replication::carry_out(const std::vector<CatalogueKeeper::Change>& changes)
       announce_deletion(context_, streams_, *unwanted, change.deleted_name, nullptr);
     }
     if (std::holds_alternative<RestoreEnded>(change.command)) {
-      records_[change.group].replies.clear();  // or a later leader would answer as for a creation
+      tasks_[change.group].replies.clear();  // or a later leader would answer as for a creation
     }
     const auto* const wanted = std::get_if<StreamWanted>(&change.command);
     if (wanted != nullptr && wanted->answer != StreamAnswer::none &&
-        records_[change.group].replies.size() < askers_max) {
+        tasks_[change.group].replies.size() < askers_max) {
       const RaftGroup* const group = groups_.find(change.group);
       const bool may_repeat = !has_settled_ || group == nullptr || !group->is_leading();
-      records_[change.group].replies.push_back({wanted->reply, wanted->answer, wanted->origin,
+      tasks_[change.group].replies.push_back({wanted->reply, wanted->answer, wanted->origin,
                                                 may_repeat, context_.step.now + owed_max});
-      reply_memory_.add(reply_bytes(records_[change.group].replies.back()));
+      reply_memory_.add(reply_bytes(tasks_[change.group].replies.back()));
     }
   }
   settle_streams();
 }
 
-void Replication::settle_streams() {
+void Reconciler::settle_streams() {
   if (!has_current_metadata()) {
     return;
   }
@@ -117,15 +123,15 @@ void Replication::settle_streams() {
       }
     }
   }
-  for (const GroupId group : adoption_.attach_adopted()) {
-    make_again(group);
+  for (const GroupId group : replicas_.adoption.attach_adopted()) {
+    replicas_.make_again(group);
     reassigned_.insert(group);
   }
   reassigned_.erase(catalogue_group);
   for (const GroupId group : std::exchange(reassigned_, {})) {
     settle_stream(group);
     if (groups_.find(group) != nullptr) {
-      record(group).is_unsettled = true;
+      tasks_[group].is_unsettled = true;
       bring_in_line(group);
     }
   }
@@ -133,22 +139,22 @@ void Replication::settle_streams() {
 
 // A log that the catalogue no longer knows was given up by everybody, if it is old enough for the
 // catalogue to have known it; one that it does not know yet is left alone.
-void Replication::settle_stream(GroupId id) {
+void Reconciler::settle_stream(GroupId id) {
   const Catalogue& catalogue = catalogue_.certain();
   const CatalogueStream* const stream = catalogue.find(id);
   const RaftGroup* const group = groups_.find(id);
   const MemberId self = groups_.self();
   if (stream != nullptr && stream->config.storage == StorageKind::memory) {
-    memory_.track(id);
+    replicas_.memory.track(id);
   }
-  if (stream != nullptr && has(stream->members, self)) {
+  if (stream != nullptr && is_among(stream->members, self)) {
     const std::uint64_t returns = stream->departures_of(self);
     const bool is_adopted_here =
-        stream->adopted_log != LogId() && returns == 0 && has(stream->founders, self);
+        stream->adopted_log != LogId() && returns == 0 && is_among(stream->founders, self);
     if (group == nullptr && !is_adopted_here && returns <= returns_max &&
         !streams_.lost().contains(log_of(id, returns)) &&
         !streams_.lost().contains(memory_log_for(log_of(id, returns))) &&
-        !memory_.is_migrating(id)) {
+        !replicas_.memory.is_migrating(id)) {
       found(id, *stream);
     }
     return;
@@ -168,21 +174,21 @@ void Replication::settle_stream(GroupId id) {
   if (stream == nullptr ? id.value <= catalogue.applied() : group->is_former() || is_abandoned) {
     give_up(id);
   } else if (stream != nullptr) {
-    record(id).is_unassigned = true;
+    tasks_[id].is_unassigned = true;
   }
 }
 
 // A replica that missed its removal is dismissed when its pre-vote reaches the leader. All members
 // that it knows may have left as well, so it also asks the assigned ones. Term 0 is never granted.
-void Replication::ask_for_dismissals() {
+void Reconciler::ask_for_dismissals() {
   if (context_.step.now < ask_for_dismissals_at_) {
     return;
   }
   ask_for_dismissals_at_ = context_.step.now + seconds(1);
-  for (auto& [id, known] : records_) {
+  for (auto& [id, known] : tasks_) {
     const CatalogueStream* const stream =
         known.is_unassigned ? catalogue_.certain().find(id) : nullptr;
-    known.is_unassigned = stream != nullptr && !has(stream->members, groups_.self());
+    known.is_unassigned = stream != nullptr && !is_among(stream->members, groups_.self());
     if (!known.is_unassigned || groups_.find(id)->leader() != MemberId()) {
       continue;
     }
@@ -195,9 +201,8 @@ void Replication::ask_for_dismissals() {
   }
 }
 
-// Whoever was removed while it did not listen goes on asking for votes; nobody else would ever tell
-// it.
-void Replication::tell_former_members() {
+// A server that missed its removal goes on asking for votes.
+void Reconciler::tell_former_members() {
   for (const auto& [member, group] : groups_.take_strangers()) {
     std::string text = begin_node_frame(NodeFrame::dismissal);
     PackWriter(text).number(group.value);
@@ -206,7 +211,7 @@ void Replication::tell_former_members() {
 }
 
 // The word of a peer is not enough: the catalogue has to say so, too.
-bool Replication::on_dismissal(std::string_view text) {
+bool Reconciler::on_dismissal(std::string_view text) {
   PackReader reader = open_node_frame(text);
   const GroupId group{reader.number()};
   const CatalogueStream* const stream = catalogue_.certain().find(group);
@@ -219,15 +224,15 @@ bool Replication::on_dismissal(std::string_view text) {
   return reader.is_done();
 }
 
-void Replication::found(GroupId id, const CatalogueStream& stream) {
+void Reconciler::found(GroupId id, const CatalogueStream& stream) {
   const std::uint64_t returns = stream.departures_of(groups_.self());
-  const LogId log = memory_.choose_log(stream, log_of(id, returns));
+  const LogId log = replicas_.memory.choose_log(stream, log_of(id, returns));
   context_.step.store->list.emplace_back(OpenLog{log, false});
   RaftGroup& group = groups_.add(id, log);
   group.begin();
-  // All of them write the same first entry. Whoever comes later, or again, is told by the others
-  // who they are: the stream may have gone on without it.
-  if (returns == 0 && has(stream.founders, groups_.self())) {
+  // The founders write the same first entry. A server that comes later, or again, learns the
+  // members from the others: the stream may have gone on without it.
+  if (returns == 0 && is_among(stream.founders, groups_.self())) {
     std::vector<MemberId> members = stream.founders;
     std::sort(members.begin(), members.end());
     group.found({std::move(members), {}});
@@ -239,110 +244,54 @@ void Replication::found(GroupId id, const CatalogueStream& stream) {
   }
 }
 
-void Replication::on_stream_changed(LogId log) {
-  if (streams_.find(log) != nullptr) {
-    return;
-  }
-  const RaftGroup* const group = groups_.find_by_log(log);
-  if (group == nullptr) {
-    streams_.drop(log);  // an oversized standalone stream cannot be adopted
-  } else if (streams_.find_oversized(log) != nullptr) {
-    groups_.use(group->id())->apply_from(group->applied());  // its backlog may have paused it
-  } else {
-    leave(group->id());
-  }
-}
-
-void Replication::leave(GroupId group) {
-  snapshots_.forget(group);
-  receiver_.forget(group);
-  transfers_.forget(group);
-  relay_.on_leader_changed(group, false);
-  streams_.drop(groups_.log_of(group));
-  groups_.remove(group);
-  records_.erase(group);
-  waiting_.erase(group);
-}
-
-void Replication::give_up(GroupId group) {
+void Reconciler::give_up(GroupId group) {
   const LogId log = groups_.log_of(group);
-  if (StreamHost* const home = home_of(group)) {
+  if (StreamHost* const home = replicas_.home_of(group)) {
     if (home->leads() && catalogue_.certain().find(group) == nullptr) {
       home->announce_consumer_deletions();
     }
     home->close();
   }
-  leave(group);
+  replicas_.leave(group);
   streams_.forget_index_generation(log);
   streams_.forget_lost(log);
   context_.step.store->list.emplace_back(DropLog{log});
 }
 
-void Replication::begin_leading(GroupId id) {
-  const RaftGroup* const group = groups_.find(id);
-  StreamHost* const home = home_of(id);
-  if (group == nullptr || group->role() != RaftRole::leader) {
-    return;
-  }
-  if (!group->is_leading() || (home != nullptr && home->is_busy()) ||
-      streams_.find_oversized(group->log_id()) != nullptr) {
-    wait(id).is_elected = true;
-    return;
-  }
-  if (const CatalogueStream* const stream = catalogue_.certain().find(id)) {
-    context_.step.log(LogLevel::info, "JetStream cluster new stream leader for '" +
-                                          stream->account + " > " + stream->config.name + "'");
-  }
-  if (home != nullptr) {
-    if (group->has_declared_loss()) {
-      durability_.announce_loss(*home);
-    }
-    home->lead();
-    home->advisories().leader_elected(home->log());
-    for (const auto& [name, consumer] : home->consumers()) {
-      home->advisories().leader_elected(home->log(), &consumer->state());
-    }
-  }
-  GroupRecord& known = record(id);
-  known.barrier = home == nullptr ? 0 : barrier_.next();
-  known.is_leading = known.is_unsettled = true;
-  bring_in_line(id);
-}
-
 // Of a stream that this node leads.
-void Replication::bring_in_line(GroupId id) {
+void Reconciler::bring_in_line(GroupId id) {
   if (!has_current_metadata()) {
     return;
   }
   const CatalogueStream* const wanted = catalogue_.certain().find(id);
   const RaftGroup* const known = groups_.find(id);
   if (wanted == nullptr || known->role() != RaftRole::leader) {
-    record(id).is_unsettled = false;
+    tasks_[id].is_unsettled = false;
     return;
   }
-  if (!known->is_leading() || !record(id).is_leading) {
+  if (!known->is_leading() || !replicas_.is_leading(id)) {
     return;  // not ready yet, or in a leadership transfer that may still fail
   }
-  if (const StreamHost* const host = home_of(id);
+  if (const StreamHost* const host = replicas_.home_of(id);
       host != nullptr && !(host->stream().config() == wanted->config) &&
-      (host->is_busy() || !barrier_.has_passed(record(id).barrier))) {
+      (host->is_busy() || !barrier_.has_passed(tasks_[id].barrier))) {
     return;
   }
-  const std::vector<AssignmentReply> replies = std::exchange(record(id).replies, {});
+  const std::vector<AssignmentReply> replies = std::exchange(tasks_[id].replies, {});
   if (!apply_assignment(context_, streams_, known->log_id(), *wanted, replies)) {
-    record(id).is_unsettled = false;  // this server's configuration lacks the account
-    hand_over(id, {});
+    tasks_[id].is_unsettled = false;  // this server's configuration lacks the account
+    transfers_.start(id, {});
     return;
   }
-  durability_.on_assignment_applied(id, home_of(id));
+  replicas_.durability.on_assignment_applied(id, replicas_.home_of(id));
   settle_members(*groups_.use(id), *wanted);
 }
 
-void Replication::reconcile_led_streams() {
+void Reconciler::reconcile_led_streams() {
   std::vector<GroupId> unsettled;
   reply_memory_.set(0);
-  erase_if(records_, [&](auto& each) {
-    GroupRecord& known = each.second;
+  erase_if(tasks_, [&](auto& each) {
+    Task& known = each.second;
     std::erase_if(known.replies, [this](const AssignmentReply& reply) {
       return reply.expires <= context_.step.now;
     });
@@ -352,7 +301,8 @@ void Replication::reconcile_led_streams() {
     if (known.is_unsettled) {
       unsettled.push_back(each.first);
     }
-    return known.replies.empty() && !known.needs_group();
+    return known.replies.empty() && !known.is_unsettled && !known.is_unassigned &&
+ !replicas_.is_leading(each.first);
   });
   for (const GroupId group : unsettled) {
     bring_in_line(group);
@@ -360,8 +310,8 @@ void Replication::reconcile_led_streams() {
 }
 
 // One member at a time, and first those who come: a stream never has fewer copies than it had. Of
-// those who go, first whoever is away: what remains has to agree without it.
-void Replication::settle_members(RaftGroup& group, const CatalogueStream& wanted) {
+// those who go, first one that is offline: the others have to agree without it.
+void Reconciler::settle_members(RaftGroup& group, const CatalogueStream& wanted) {
   const Membership now = group.membership();
   // An offline server stays a learner until it returns, so it comes last.
   for (const bool is_online : {true, false}) {
@@ -376,12 +326,12 @@ void Replication::settle_members(RaftGroup& group, const CatalogueStream& wanted
   std::vector<MemberId> needless;
   for (const std::vector<MemberId>& members : {now.learners, now.voters}) {
     std::copy_if(members.begin(), members.end(), std::back_inserter(needless),
-                 [&wanted](MemberId member) { return !has(wanted.members, member); });
+                 [&wanted](MemberId member) { return !is_among(wanted.members, member); });
   }
   if (needless.empty()) {
     const StreamMove* const move = catalogue_.certain().find_move(group.id());
     if (move == nullptr) {
-      record(group.id()).is_unsettled = false;
+      tasks_[group.id()].is_unsettled = false;
     } else if (!group.is_changing_members()) {
       catalogue_.submit(MoveFinished{group.id(), move->assigned_at});
     }
@@ -395,66 +345,9 @@ void Replication::settle_members(RaftGroup& group, const CatalogueStream& wanted
                         : needless.front() == groups_.self() ? needless.back()
                                                              : needless.front();
   if (next != groups_.self() || !relay_.is_active() ||
-      !(group.is_changing_members() || hand_over(group.id(), {}))) {
+      !(group.is_changing_members() || transfers_.start(group.id(), {}))) {
     group.change(MembershipStep::remove, next);
   }
-}
-
-// A transfer would end a slow batch, and balancing can wait for it.
-bool Replication::balance(GroupId group, MemberId to) {
-  StreamHost* const host = home_of(group);
-  return (host == nullptr || !host->admission().has_open_batches()) && hand_over(group, to);
-}
-
-void Replication::exchange_reports() {
-  reports_.update(adoption_.is_offering());
-  note_offers();
-}
-
-void Replication::note_offers() {
-  catalogue_.set_expects_streams(adoption_.is_offering() ||
-                                 reports_.any_peer(&NodeReport::offers_streams));
-}
-
-// The peers say when: a removed server no longer receives the metadata log.
-void Replication::stop_if_removed() {
-  if (reports_.any_peer(&NodeReport::is_receiver_removed)) {
-    stop_at_ = std::min(stop_at_, context_.step.now + seconds(2));
-  }
-  if (stop_at_ != Instant::never() && (!hand_over_all() || context_.step.now >= stop_at_)) {
-    advise_server_removed(context_);
-    catalogue_.halt(
-        "this server was removed from the cluster; to add it again, start it with an empty store "
-        "directory");
-  }
-}
-
-void Replication::look() {
-  catalogue_.look();
-  if (catalogue_.is_out()) {
-    hand_over_all();  // it serves no clients, and nobody else could
-  }
-  settle_streams();
-  if (has_current_metadata()) {
-    adoption_.offer();
-    memory_.update();
-    ask_for_dismissals();
-  }
-  exchange_reports();
-  memory_reporter_.update();
-  balancer_.update();
-  quorum_watch_.update();
-  stop_if_removed();
-  roll_call_.look();
-  limit_questions_.expire();
-  repair_.look();
-  snapshots_.sweep();
-  receiver_.sweep();
-  metadata_snapshots_.sweep();
-  for (const auto& [group, follower] : oversized_.transfers()) {
-    hand_over(group, follower);
-  }
-  reconcile_led_streams();
 }
 
 }  // namespace rubus

@@ -1,0 +1,393 @@
+#include "engine/jetstream/replication/local_replicas.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "engine/base/ensure.h"
+#include "engine/jetstream/catalogue/stored_group.h"
+#include "engine/jetstream/host/stream_table.h"
+
+namespace rubus {
+
+namespace {
+
+// The bytes of an entry, in one piece.
+Slice whole(BlockPool& pool, const RaftEntry& entry) {
+  if (entry.text.empty()) {
+    return entry.body;
+  }
+  if (entry.body.empty()) {
+    return entry.text;
+  }
+  return Slice::copy_of(pool, std::string(entry.text.view()).append(entry.body.view()));
+}
+
+std::string take_raft_state(std::vector<CheckpointPart>& parts) {
+  const auto found = std::find_if(parts.begin(), parts.end(), [](const CheckpointPart& part) {
+    return part.key == raft_state_key;
+  });
+  if (found == parts.end()) {
+    return {};
+  }
+  std::string state = std::move(found->bytes);
+  parts.erase(found);
+  return state;
+}
+
+bool is_index_checkpoint_due(const StreamHost& host) {
+  return host.checkpoints().is_getting_large() && !host.log().is_in_memory();
+}
+
+}  // namespace
+
+StreamHost* LocalReplicas::home_of(GroupId group) const {
+  return streams_.find(groups_.log_of(group));
+}
+
+bool LocalReplicas::is_leading(GroupId group) const {
+  const auto found = records_.find(group);
+  return found != records_.end() && found->second.is_leading;
+}
+
+LocalReplicas::Record& LocalReplicas::record(GroupId group) {
+  ensure(groups_.find(group) != nullptr, "only a local group has state");
+  return records_[group];
+}
+
+LocalReplicas::Record& LocalReplicas::wait(GroupId group) {
+  waiting_.insert(group);
+  return record(group);
+}
+
+void LocalReplicas::pause(GroupId group) {
+  groups_.use(group)->pause_applying();
+  wait(group).is_paused = true;
+}
+
+// Only after all news has been handled.
+void LocalReplicas::check_records() {
+  if (context_.step.now < check_at_) {
+    return;
+  }
+  check_at_ = context_.step.now + seconds(1);
+  for (const auto& [id, known] : records_) {
+    const RaftGroup* const group = groups_.find(id);
+    ensure(group != nullptr, "leaving a group erases its record");
+    const StreamHost* const host = streams_.find(group->log_id());
+    ensure(!known.is_leading || group->role() == RaftRole::leader, "only a Raft leader leads");
+    ensure(host == nullptr || !host->leads() || known.is_leading, "a leading stream is recorded");
+    ensure(host == nullptr || known.reload == ReadTicket(), "a stream is loaded only once");
+    ensure(!known.is_waiting() || waiting_.contains(id), "a waiting group is visited");
+  }
+}
+
+void LocalReplicas::on(LogFound& found) {
+  if (found.log == cluster_identity_log) {
+    catalogue_.restore_cluster_id(found.vote.vote);
+    return;
+  }
+  const GroupId id = stored_group(found);
+  if (id == GroupId()) {
+    adoption.on(found);
+    return;
+  }
+  memory.on_log_found(found.log);
+  const std::string state = take_raft_state(found.parts);
+  RaftGroup& group = groups_.add(id, found.log);
+  bool is_right = group.restore(found, state);
+  if (is_right && !found.parts.empty()) {
+    if (group.id() == catalogue_group) {
+      catalogue_.restore(found.parts);  // halts if it cannot be read
+    } else {
+      is_right = streams_.restore(found.log, found.checkpoint, found.parts, found.deferred);
+    }
+  }
+  if (!is_right) {
+    // Without its group this node promises nothing about the stream any more.
+    streams_.lose(found.log, "its checkpoint cannot be read");
+    groups_.remove(id);
+  }
+}
+
+void LocalReplicas::on(EntriesFound& found) {
+  const RaftGroup* const known = groups_.find_by_log(found.log);
+  if (known == nullptr) {
+    adoption.on(found);
+    return;
+  }
+  RaftGroup* const group = groups_.use(known->id());
+  if (!std::all_of(found.entries.begin(), found.entries.end(),
+                   [group](const StoredEntry& entry) { return group->restore(entry); })) {
+    streams_.lose(found.log, "its Raft log has a gap");
+    groups_.remove(group->id());
+  }
+}
+
+MemoryReplicas::Callbacks LocalReplicas::memory_callbacks() {
+  return {[this](GroupId group) { wait(group).wants_checkpoint = true; },
+          [this](GroupId group) { leave(group); },
+          [this](LogFound& log, EntriesFound& entries) {
+            on(log);
+            on(entries);
+            if (RaftGroup* const group = groups_.use(group_of(log.log))) {
+              group->begin();
+              callbacks_.on_loaded(group->id());
+            }
+          }};
+}
+
+void LocalReplicas::on_stream_changed(LogId log) {
+  if (streams_.find(log) != nullptr) {
+    return;
+  }
+  const RaftGroup* const group = groups_.find_by_log(log);
+  if (group == nullptr) {
+    streams_.drop(log);  // an oversized standalone stream cannot be adopted
+  } else if (streams_.find_oversized(log) != nullptr) {
+    groups_.use(group->id())->apply_from(group->applied());  // its backlog may have paused it
+  } else {
+    leave(group->id());
+  }
+}
+
+void LocalReplicas::leave(GroupId group) {
+  snapshots.forget(group);
+  receiver.forget(group);
+  callbacks_.on_leaving(group);
+  streams_.drop(groups_.log_of(group));
+  groups_.remove(group);
+  records_.erase(group);
+  waiting_.erase(group);
+}
+
+void LocalReplicas::begin_leading(GroupId id) {
+  const RaftGroup* const group = groups_.find(id);
+  StreamHost* const home = home_of(id);
+  if (group == nullptr || group->role() != RaftRole::leader) {
+    return;
+  }
+  if (!group->is_leading() || (home != nullptr && home->is_busy()) ||
+      streams_.find_oversized(group->log_id()) != nullptr) {
+    wait(id).is_elected = true;
+    return;
+  }
+  if (const CatalogueStream* const stream = catalogue_.certain().find(id)) {
+    context_.step.log(LogLevel::info, "JetStream cluster new stream leader for '" +
+                                          stream->account + " > " + stream->config.name + "'");
+  }
+  if (home != nullptr) {
+    if (group->has_declared_loss()) {
+      durability.announce_loss(*home);
+    }
+    home->lead();
+    home->advisories().leader_elected(home->log());
+    for (const auto& [name, consumer] : home->consumers()) {
+      home->advisories().leader_elected(home->log(), &consumer->state());
+    }
+  }
+  record(id).is_leading = true;
+  callbacks_.on_leading(id);
+}
+
+bool LocalReplicas::resume_waiting() {
+  bool has_resumed = false;
+  for (const GroupId id : std::exchange(waiting_, {})) {
+    const StreamHost* const host = home_of(id);  // a snapshot may have unloaded it
+    const bool is_ready = host == nullptr || !host->is_busy();
+    if (is_ready && std::exchange(record(id).is_paused, false) && host != nullptr) {
+      groups_.use(id)->apply_from(groups_.find(id)->applied());
+      has_resumed = true;
+    }
+    if (is_ready && std::exchange(record(id).is_elected, false)) {
+      begin_leading(id);
+      has_resumed = true;
+    }
+    if (record(id).is_waiting()) {
+      waiting_.insert(id);
+    }
+  }
+  for (const GroupId id : receiver.take_unloaded()) {
+    if (groups_.find(id) != nullptr) {
+      make_again(id);
+    }
+  }
+  return has_resumed;
+}
+
+void LocalReplicas::request_checkpoints() {
+  for (const GroupId group : oversized.on_journal_grown()) {
+    leave(group);
+  }
+  std::as_const(groups_).for_each(
+      [this](const RaftGroup& group) { wait(group.id()).wants_checkpoint = true; });
+}
+
+bool LocalReplicas::save_checkpoints() {
+  for (const GroupId id : std::vector<GroupId>(waiting_.begin(), waiting_.end())) {
+    if (record(id).wants_checkpoint && try_paced_checkpoint(id)) {
+      record(id).wants_checkpoint = false;
+    }
+  }
+  return !waiting_.empty();
+}
+
+// False: the checkpoint of the log has to stay as it is for now.
+bool LocalReplicas::may_save(LogId log) const {
+  if (is_replicated_memory_log(log)) {
+    return memory.may_checkpoint(*groups_.find_by_log(log));
+  }
+  return context_.is_disk_full || !snapshots.needs_checkpoint(groups_.find_by_log(log)->id());
+}
+
+// A large index does not wait, because its checkpoint would only grow.
+bool LocalReplicas::try_paced_checkpoint(GroupId id) {
+  const StreamHost* const host = home_of(id);
+  return host != nullptr && is_index_checkpoint_due(*host)
+             ? try_checkpoint(id)
+             : pacer_.run([&] { return try_checkpoint(id); });
+}
+
+// False: a snapshot transfer still needs the current checkpoint. Runs when the state machines
+// have seen all that their groups count as applied.
+bool LocalReplicas::try_checkpoint(GroupId id) {
+  const RaftGroup* const group = groups_.find(id);
+  // Without this, each election would pin a segment for as long as the group stays idle.
+  const std::uint64_t settled = std::min(group->applied(), group->commit());
+  if (id == catalogue_group) {
+    catalogue_.skip_to(settled);
+    catalogue_.save_checkpoint();
+  } else if (StreamHost* const home = home_of(id); home != nullptr && !home->is_ended()) {
+    if (!may_save(home->log_id())) {
+      return false;
+    }
+    if (home->is_busy() && !record(id).is_leading) {
+      pause(id);  // or a follower under load might never be idle
+      return false;
+    }
+    if (!home->is_busy() && !home->is_ready_for_checkpoint()) {
+      return false;
+    }
+    home->skip_to(settled);
+    if (home->has_news_for_checkpoint()) {
+      home->save_checkpoint();
+    }
+  }
+  return true;
+}
+
+void LocalReplicas::on(LeaderChanged& news) {
+  StreamHost* const home = home_of(news.group);
+  if (!news.is_ours) {
+    snapshots.forget(news.group);
+    receiver.forget(news.group);
+    Record& known = record(news.group);
+    known.is_elected = known.is_leading = false;
+    if (home != nullptr && home->is_astray()) {
+      make_again(news.group);
+    } else if (home != nullptr) {
+      home->follow();
+    }
+    return;
+  }
+  begin_leading(news.group);
+}
+
+void LocalReplicas::on(EntriesCommitted& news) {
+  if (record(news.group).reload != ReadTicket()) {
+    return;  // the group repeats them after the checkpoint
+  }
+  for (const RaftEntry& entry : news.entries) {
+    apply(news.group, entry);
+  }
+  if (const StreamHost* const home = home_of(news.group);
+      home != nullptr &&
+      home->state().backlog().bytes() > context_.step.memory.share(128, std::uint64_t{4} << 20U)) {
+    pause(news.group);
+  } else if (home != nullptr && is_index_checkpoint_due(*home)) {
+    wait(news.group).wants_checkpoint = true;  // the commit does not advance during a catch-up
+  }
+}
+
+void LocalReplicas::apply(GroupId group, const RaftEntry& entry) {
+  if (groups_.find(group) == nullptr || receiver.is_staging(group)) {
+    return;  // an entry before this one could not be read, or the state has made way for a snapshot
+  }
+  const StoredEntry stored{entry.at.index, entry.at.term, entry.sequence,
+                           whole(context_.step.pool, entry)};
+  if (!streams_.apply(groups_.log_of(group), stored)) {
+    leave(group);  // a replica that cannot follow promises nothing
+  }
+}
+
+void LocalReplicas::on(CommitAdvanced& news) {
+  if (StreamHost* const home = home_of(news.group)) {
+    home->on_durable(news.index);
+    if (home->log().is_in_memory()) {
+      memory.on_commit(*home);
+    } else if (is_index_checkpoint_due(*home)) {
+      wait(news.group).wants_checkpoint = true;
+    }
+  }
+}
+
+// What this node acted on as the leader, others never had: the stream is made again from its
+// checkpoint and what is certain behind that.
+void LocalReplicas::make_again(GroupId group) {
+  const LogId log = groups_.log_of(group);
+  streams_.drop(log);
+  groups_.use(group)->pause_applying();
+  Record& known = record(group);
+  known.is_paused = known.is_elected = false;
+  known.reload = {++context_.reads_made};
+  context_.step.store->list.emplace_back(
+      ReadCheckpoint{known.reload, log, ReadCheckpoint::Defer::large_index});
+}
+
+void LocalReplicas::on(CheckpointRead& read) {
+  if (snapshots.on(read) || memory.consume(read)) {
+    return;
+  }
+  // Meanwhile this server may have left the group, read again or installed a snapshot.
+  const RaftGroup* const group = groups_.find_by_log(read.log);
+  if (group == nullptr || record(group->id()).reload != read.ticket) {
+    return;
+  }
+  const GroupId id = group->id();
+  record(id).reload = {};
+  if (receiver.is_staging(id)) {
+    return;
+  }
+  take_raft_state(read.parts);
+  if (read.is_damaged) {
+    read.parts.clear();
+  }
+  if (read.index != 0 && !streams_.restore(read.log, read.index, read.parts, read.deferred)) {
+    leave(id);
+    return;
+  }
+  groups_.use(id)->apply_from(read.index);
+}
+
+void LocalReplicas::on(ReadAnswered& news) {
+  if (StreamHost* const home = home_of(news.group)) {
+    home->replica().replies().on_read_index(news.ticket, news.is_granted);
+  }
+}
+
+void LocalReplicas::on(CheckpointNeeded& news) {
+  StreamHost* const home = home_of(news.group);
+  if (news.group == catalogue_group) {
+    catalogue_.save_checkpoint();
+  } else if (home != nullptr && home->has_news_for_checkpoint() && may_save(home->log_id())) {
+    home->save_checkpoint();
+  }
+}
+
+void LocalReplicas::on(SnapshotArrived& news) {
+  receiver.on(news);
+  if (home_of(news.group) != nullptr) {
+    record(news.group).reload = {};  // the snapshot is newer than the checkpoint being read
+  }
+}
+
+}  // namespace rubus

@@ -1,0 +1,113 @@
+// LocalReplicas: joins each of this server's Raft groups to its state machine. It loads them,
+// applies what they commit, lets an elected stream lead, saves checkpoints and installs snapshots.
+#pragma once
+
+#include <functional>
+
+#include "engine/jetstream/catalogue/catalogue_keeper.h"
+#include "engine/jetstream/context/checkpoint_pacer.h"
+#include "engine/jetstream/replication/memory/memory_replicas.h"
+#include "engine/jetstream/replication/oversized_replicas.h"
+#include "engine/jetstream/replication/replicated_durability.h"
+#include "engine/jetstream/replication/snapshot_desk.h"
+#include "engine/jetstream/replication/snapshot_receiver.h"
+#include "engine/jetstream/replication/stream_adoption.h"
+
+namespace rubus {
+
+class LocalReplicas {
+ public:
+  struct Callbacks {
+    std::function<void(GroupId)> on_loaded;
+    std::function<void(GroupId)> on_leading;
+    std::function<void(GroupId)> on_leaving;
+  };
+
+  LocalReplicas(JetStreamContext& context, StreamTable& streams, GroupTable& groups,
+                MemberLinks& links, CatalogueKeeper& catalogue, Callbacks callbacks)
+      : context_(context),
+        streams_(streams),
+        groups_(groups),
+        links_(links),
+        catalogue_(catalogue),
+        callbacks_(std::move(callbacks)) {}
+
+  GroupTable& groups() { return groups_; }
+  StreamHost* home_of(GroupId group) const;
+  // The stream has taken up this server's leadership.
+  bool is_leading(GroupId group) const;
+
+  void on(LogFound& found);
+  void on(EntriesFound& found);
+  void on(CheckpointRead& read);
+  // News of a stream's group.
+  void on(LeaderChanged& news);
+  void on(EntriesCommitted& news);
+  void on(CommitAdvanced& news);
+  void on(EntriesUndone& news) { make_again(news.group); }
+  void on(ReadAnswered& news);
+  void on(SnapshotWanted& news) { snapshots.on(news); }
+  void on(CheckpointNeeded& news);
+  void on(SnapshotArrived& news);
+  void on(VoterAwaited& news) { durability.on(news, catalogue_.certain()); }
+  // The stream is lost, oversized or served again. This server leaves the group of a lost one.
+  void on_stream_changed(LogId log);
+
+  void make_again(GroupId group);
+  void leave(GroupId group);
+  // Every group that has changed saves a checkpoint as soon as it can.
+  void request_checkpoints();
+  // Both return true if groups may have news.
+  bool save_checkpoints();
+  bool resume_waiting();
+  void check_records();
+  Instant wake_at() const { return pacer_.wake_at(); }
+
+ private:
+  // Made on first use, and erased when this server leaves the group.
+  struct Record {
+    // The read of the checkpoint from which the stream is rebuilt, or 0. Until it completes there
+    // is no StreamHost, and no entry is applied.
+    ReadTicket reload;
+    bool is_leading = false;  // implies that this server is the Raft leader
+    // While one of these is set, the group is visited in every round.
+    bool is_elected = false;  // but its stream cannot lead yet
+    bool is_paused = false;   // until its stream has applied its backlog; see ADR 62
+    bool wants_checkpoint = false;
+
+    bool is_waiting() const { return is_elected || is_paused || wants_checkpoint; }
+  };
+
+  // Both require a local group. The reference is valid until a record is added or erased.
+  Record& record(GroupId group);
+  Record& wait(GroupId group);  // also visits the group at the end of each round
+  void pause(GroupId group);
+  void apply(GroupId group, const RaftEntry& entry);
+  void begin_leading(GroupId id);
+  bool may_save(LogId log) const;
+  bool try_paced_checkpoint(GroupId id);
+  bool try_checkpoint(GroupId id);
+  MemoryReplicas::Callbacks memory_callbacks();
+
+  JetStreamContext& context_;
+  StreamTable& streams_;
+  GroupTable& groups_;
+  MemberLinks& links_;
+  CatalogueKeeper& catalogue_;
+  const Callbacks callbacks_;
+  CheckpointPacer pacer_{context_.step};
+  SortedMap<GroupId, Record> records_;
+  SortedSet<GroupId> waiting_;  // includes every group whose record is_waiting()
+  Instant check_at_;
+
+ public:
+  // The other ways in which a replica arrives or is kept. Each has its own state.
+  StreamAdoption adoption{context_, streams_};
+  SnapshotDesk snapshots{context_, streams_, groups_};
+  SnapshotReceiver receiver{context_, streams_, groups_, links_};
+  MemoryReplicas memory{context_, streams_, links_, memory_callbacks()};
+  OversizedReplicas oversized{context_, streams_, groups_};
+  ReplicatedDurability durability{context_, groups_};
+};
+
+}  // namespace rubus
