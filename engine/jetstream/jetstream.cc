@@ -365,7 +365,8 @@ bool JetStream::on_api(AccountStreams& streams, std::string_view subject,
       return true;
     };
     // Without an address, another server may execute it.
-    if (!put_off(streams, {later, call.size()}) && (call.is_addressed || replication_ == nullptr)) {
+    if (!put_off(streams, {later, call.size()}) &&
+        (call.is_addressed || !context_.metadata->allows_peers())) {
       call.refuse(api_errors::too_many_requests);
     }
   }

@@ -36,7 +36,9 @@ inline constexpr FeatureLevel timed_stream_updates = 2;  // StreamUpdateEntry::t
 // Memory streams off the disk: MemoryStreamReseeded, NodeFrame::replica_status.
 inline constexpr FeatureLevel memory_logs = 2;
 inline constexpr FeatureLevel limit_questions = 5;  // NodeFrame::limits_question, limits_answer
-inline constexpr FeatureLevel mqtt_sessions = 3;    // EntryKind::mqtt and its checkpoint part
+// The meta leader passes a request on to the leader of its stream.
+inline constexpr FeatureLevel second_hop = 5;
+inline constexpr FeatureLevel mqtt_sessions = 3;  // EntryKind::mqtt and its checkpoint part
 // NodeFrame::memory_report.
 inline constexpr FeatureLevel memory_reports = 4;
 // Checkpoints with listed subjects, merged index pages, summary blocks and unfinished counts.

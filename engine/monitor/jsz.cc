@@ -323,6 +323,7 @@ Document answer_jsz(const MonitorFacts& facts, Query& query) {
       hung > Duration()) {
     json.number("disk_hung_seconds", static_cast<std::uint64_t>(hung.nanoseconds / 1'000'000'000));
   }
+  write_waiting_streams(json, facts.jetstream);
   if (asked.remote_streams) {
     write_remote_streams(json, facts.jetstream);
   }

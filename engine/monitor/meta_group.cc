@@ -1,5 +1,6 @@
 #include "engine/monitor/meta_group.h"
 
+#include "engine/jetstream/api/offline_stream.h"
 #include "engine/jetstream/catalogue/replicas.h"
 #include "engine/jetstream/replication/replication.h"
 #include "engine/meta/lost_quorum.h"
@@ -141,6 +142,30 @@ void write_unreachable_streams(JsonWriter& json, const JetStream& jetstream) {
       json.text("name", name);
       json.end_object();
     }
+  }
+  if (count > 0) {
+    json.end_array();
+  }
+}
+
+void write_waiting_streams(JsonWriter& json, const JetStream& jetstream) {
+  const JetStreamContext& context = jetstream.context();
+  if (jetstream.replication() == nullptr) {
+    return;
+  }
+  std::size_t count = 0;
+  for (const auto& [group, stream] : context.catalogue->certain().streams()) {
+    if (count == NodeReport::streams_max || !context.is_unavailable(group)) {
+      continue;
+    }
+    if (count++ == 0) {
+      json.begin_array("waiting_streams");
+    }
+    json.begin_object({});
+    json.text("account", stream.account);
+    json.text("name", stream.config.name);
+    json.text("waits_for", awaited_by(context, stream));
+    json.end_object();
   }
   if (count > 0) {
     json.end_array();

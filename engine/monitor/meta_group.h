@@ -32,6 +32,8 @@ void write_meta_group(JsonWriter& json, std::string_view key, const JetStream& j
 void write_stream_conflicts(JsonWriter& json, const JetStream& jetstream);
 // "unreachable_streams": up to 1,000 local streams of accounts without JetStream, if there are any.
 void write_unreachable_streams(JsonWriter& json, const JetStream& jetstream);
+// "waiting_streams": up to 1,000 whose leader this server no longer waits for, if there are any.
+void write_waiting_streams(JsonWriter& json, const JetStream& jetstream);
 // "remote_streams": up to 1,000 without a replica here. Their state is that of the previous call.
 void write_remote_streams(JsonWriter& json, const JetStream& jetstream);
 

@@ -64,6 +64,11 @@ class Gathering {
       report.unreachable_streams.push_back(visible_text(string_of(stream, "account")) + " > " +
                                            visible_text(string_of(stream, "name")));
     });
+    each_object(data, "waiting_streams", [&report](const json::object& stream) {
+      report.waiting_streams.emplace(visible_text(string_of(stream, "account")) + " > " +
+                                         visible_text(string_of(stream, "name")),
+                                     visible_text(string_of(stream, "waits_for")));
+    });
     return true;
   }
 
@@ -268,6 +273,7 @@ std::vector<Finding> judge_cluster(const std::vector<ServerReport>& servers, std
                                    judge_mesh(servers),          judge_clocks(servers),
                                    judge_versions(servers),      judge_certificates(servers, now)};
   std::set<std::string> unreachable;
+  std::map<std::string, std::string> waiting;
   for (const ServerReport& server : servers) {
     if (server.disk_hung_seconds > 0) {
       findings.push_back({FindingLevel::wrong, "disk",
@@ -275,6 +281,7 @@ std::vector<Finding> judge_cluster(const std::vector<ServerReport>& servers, std
                               std::to_string(server.disk_hung_seconds) + " s; check its storage"});
     }
     unreachable.insert(server.unreachable_streams.begin(), server.unreachable_streams.end());
+    waiting.insert(server.waiting_streams.begin(), server.waiting_streams.end());
     if (const auto warning = extension_warning(server.has_jetstream, server.domain);
         warning.has_value() && server.shares_system_account) {
       findings.push_back({extension_level(server.has_jetstream, server.domain), "leaf nodes",
@@ -283,6 +290,9 @@ std::vector<Finding> judge_cluster(const std::vector<ServerReport>& servers, std
   }
   if (!unreachable.empty()) {
     findings.push_back(judge_unreachable_streams({unreachable.begin(), unreachable.end()}));
+  }
+  for (const auto& [stream, awaited] : waiting) {
+    findings.push_back({FindingLevel::wrong, "stream " + stream, "waits for " + awaited});
   }
   return findings;
 }

@@ -7,6 +7,7 @@
 
 #include <boost/json.hpp>
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -35,6 +36,7 @@ struct ServerReport {
   bool shares_system_account = false;            // with the hub of one of its leaf remotes
   std::vector<std::string> unreachable_streams;  // "ACCOUNT > NAME"
   std::uint64_t disk_hung_seconds = 0;
+  std::map<std::string, std::string> waiting_streams = {};  // the same, and what it waits for
 };
 
 // `wanted`: so many must answer; 0: as many as know each other. Why nobody could be asked in

@@ -244,6 +244,82 @@ void return_to_a_deposed_leader(TaskWorld& world) {
           "a leader stores publishes of its earlier term");
 }
 
+// Sends the request once, and returns the payload of its only answer.
+std::string ask_once(TaskWorld& world, LoadConnection& client, const std::string& operation,
+                     const std::string& body = {}) {
+  client.publish("$JS.API." + operation, "_INBOX.once", body);
+  client.flush();
+  std::vector<std::string> answers;
+  for (const Instant end = world.now() + seconds(5); answers.empty();) {
+    require(world.now() < end, "no answer to " + operation);
+    world.wait(microseconds(200));
+    client.read([&answers](const Frame& frame) { answers.emplace_back(frame.payload()); });
+  }
+  require(answers.size() == 1, "several answers to " + operation);
+  return answers.front();
+}
+
+// The stream loses its majority, or all its servers, and the metadata keeps its own.
+void ask_a_stream_without_a_leader(TaskWorld& world) {
+  const bool is_single = one_in(world, 2);
+  const std::string config =
+      R"({"name":"S","subjects":["S.>"],"num_replicas":)" + std::string(is_single ? "1" : "3");
+  world.api("STREAM.CREATE.S", config + "}");
+  store_messages(world, "S.a", 3);
+  const std::uint32_t leader = world.leader_of("S");
+  const std::string info = world.api("STREAM.INFO.S");
+  std::uint32_t other = leader;
+  for (std::uint32_t node = 0; node < 5; ++node) {
+    other = node != leader && mentions(info, R"("name":"node)" + number_text(node)) ? node : other;
+  }
+  const FaultKind kind = one_in(world, 2) ? FaultKind::crash : FaultKind::power_off;
+  for (const std::uint32_t node : std::set{leader, other}) {
+    world.inject({kind, {node}, {}, 40'000'000, 0});
+  }
+  world.wait(seconds(5));
+  for (Node& node : world.nodes()) {
+    if (node.number() == leader || node.number() == other) {
+      continue;
+    }
+    LoadConnection client(world.stage(), node, "asker", "_INBOX.once");
+    for (const auto& [operation, body] : {std::pair<std::string, std::string>("STREAM.INFO.S", ""),
+                                          {"STREAM.PURGE.S", ""},
+                                          {"CONSUMER.INFO.S.C", ""},
+                                          {"STREAM.CREATE.S", config + "}"},
+                                          {"STREAM.UPDATE.S", config + R"(,"max_msgs":1})"}}) {
+      const std::string answer = ask_once(world, client, operation, body);
+      require(mentions(answer, is_single ? "10118" : "10008") &&
+                  mentions(answer, "server 'node" + number_text(leader) + "'"),
+              answer + " does not name the missing server");
+    }
+    client.close();
+  }
+  world.wait(seconds(40));
+  require(number_in(world.api("STREAM.INFO.S"), "messages") == 3, "a refused request took effect");
+}
+
+// The answer to a creation can reach a server before the metadata does.
+void use_a_stream_at_once(TaskWorld& world) {
+  world.create_stream("S");
+  for (int round = 0; round < 12; ++round) {
+    slow_a_route(world, milliseconds(200));
+    LoadConnection client(world.stage(), world.nodes()[static_cast<std::size_t>(draw(world, 3))],
+                          "asker", "_INBOX.once");
+    const std::string name = "N" + number_text(static_cast<std::uint64_t>(round));
+    const std::string config = R"({"num_replicas":1,"name":")" + name + "\"}";
+    for (const auto& [operation, expected] : {std::pair("STREAM.INFO.", "10059"),
+                                              {"STREAM.CREATE.", "did_create"},
+                                              {"STREAM.PURGE.", "success"},
+                                              {"STREAM.DELETE.", "success"},
+                                              {"STREAM.PURGE.", "10059"}}) {
+      const std::string answer =
+          ask_once(world, client, operation + name, mentions(operation, "CREATE") ? config : "");
+      require(mentions(answer, expected), answer + " is the wrong answer to " + operation);
+    }
+    client.close();
+  }
+}
+
 }  // namespace
 
 std::vector<Task> leader_tasks() {
@@ -261,6 +337,15 @@ std::vector<Task> leader_tasks() {
            .play = read_from_a_deposed_leader,
            .nodes = {3},
            .has_random_faults = false},
+          {.name = "leaders/missing",
+           .play = ask_a_stream_without_a_leader,
+           .nodes = {5},
+           .has_random_faults = false},
+          {.name = "leaders/new",
+           .play = use_a_stream_at_once,
+           .nodes = {3, 4},
+           .has_random_faults = false,
+           .configure = vary_shards},
           {.name = "leaders/returned",
            .play = return_to_a_deposed_leader,
            .nodes = {3},

@@ -1,5 +1,7 @@
 #include "engine/jetstream/api/call.h"
 
+#include <algorithm>
+
 #include "engine/base/text_number.h"
 #include "engine/jetstream/api/offline_stream.h"
 #include "engine/jetstream/catalogue/feature_gate.h"
@@ -84,9 +86,15 @@ void ApiCall::tell_audit(std::string_view answer) {
   });
 }
 
+bool ApiCall::is_query() const {
+  return std::ranges::any_of(std::array{"INFO", "NAMES", "LIST", "GET"}, [this](const char* word) {
+    return endpoint->subject.find(word) != std::string_view::npos;
+  });
+}
+
 bool ApiCall::answers_for_cluster() const {
   return is_addressed || context.metadata->leads() ||
-         (context.metadata->leader() == MemberId() && is_from_client);
+         (context.metadata->leader() == MemberId() && is_from_client && is_query());
 }
 
 MetaGroup* ApiCall::find_metadata() {
@@ -129,10 +137,10 @@ bool ApiCall::refuses_pending_transfer() {
 
 void ApiCall::refuse_unknown(std::string_view subject) {
   static constexpr ApiEndpoint unknown{">", "system", ""};
+  endpoint = &unknown;
   if (!answers_for_cluster()) {
     return;
   }
-  endpoint = &unknown;
   subject_.assign("$JS.API.").append(subject);
   ApiError error = api_errors::bad_request;
   error.description = "request " + subject_ + " is not supported";
@@ -210,16 +218,17 @@ StreamHost* ApiCall::find_stream() {
   // Whoever leads the catalogue knows which streams there are.
   const MetaGroup& metadata = *context.metadata;
   const GroupId group = metadata.latest().find(streams.account.name(), name(0));
-  if (metadata.leads() && endpoint->subject.starts_with("STREAM.INFO.") &&
-      refuses(check_online(metadata, group))) {
-    return nullptr;
-  }
-  if ((metadata.leads() || (is_addressed && metadata.leader() != MemberId())) &&
-      group == GroupId()) {
+  const CatalogueStream* const committed = metadata.certain().find(group);
+  const bool is_missing =
+      group == GroupId() ||
+      (is_addressed && (committed == nullptr || committed->config.is_restoring));
+  const bool seems_leaderless = (metadata.leads() && is_offline(context, group)) ||
+                                (is_from_client && home != nullptr && !home->log().has_leader());
+  if (is_missing && (metadata.leads() || (is_addressed && metadata.leader() != MemberId()))) {
     refuse(metadata.expects_streams() ? api_errors::cluster_not_available
                                       : api_errors::stream_not_found);
-  } else if (is_addressed || (is_from_client && home != nullptr && !home->log().has_leader())) {
-    refuse(api_errors::cluster_not_available);
+  } else if (is_addressed || (seems_leaderless && is_query())) {
+    refuse(no_leader_error(context, group));
   }
   return nullptr;
 }

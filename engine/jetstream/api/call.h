@@ -143,8 +143,11 @@ class ApiCall {
 
  private:
   std::string type_text() const;
-  // Every server hears a request. This one gives the answers that any of them could give.
+  // Every server hears a request without an address. This one gives the answers that any of them
+  // could give.
   bool answers_for_cluster() const;
+  // It changes nothing, so one server may refuse it while another answers.
+  bool is_query() const;
   void tell_audit(std::string_view answer);
   bool refuses_pending_transfer();
 

@@ -1,23 +1,21 @@
-// Whether no server can answer for a stream, so that the meta leader has to.
+// The errors for a stream without a leader. They name the servers that it waits for.
 #pragma once
 
-#include <algorithm>
 #include <optional>
-#include <vector>
+#include <string>
 
-#include "engine/jetstream/catalogue/meta_group.h"
+#include "engine/jetstream/context/jetstream_context.h"
+#include "engine/meta/catalogue.h"
+#include "engine/stream/api_error.h"
 
 namespace rubus {
 
-// An error if none of the stream's servers is connected. During a move others may still lead it.
-inline std::optional<ApiError> check_online(const MetaGroup& metadata, GroupId group) {
-  const CatalogueStream* const stream = metadata.latest().find(group);
-  const std::vector<MemberId> present = metadata.present();
-  if (stream == nullptr || metadata.latest().find_move(group) != nullptr ||
-      std::ranges::find_first_of(stream->members, present) != stream->members.end()) {
-    return std::nullopt;
-  }
-  return ApiErrorKind{500, 10118, "stream is offline"};
-}
+// True if none of the stream's servers is connected. During a move others may still lead it.
+bool is_offline(const JetStreamContext& context, GroupId group);
+// Its servers that are not connected, or else "a leader".
+std::string awaited_by(const JetStreamContext& context, const CatalogueStream& stream);
+ApiError no_leader_error(const JetStreamContext& context, GroupId group);
+// For a command that the stream's leader would have to answer.
+std::optional<ApiError> check_available(const JetStreamContext& context, GroupId group);
 
 }  // namespace rubus

@@ -193,10 +193,10 @@ void create_stream(ApiCall& call) {
     return;
   }
   request.config.durability = existing->config.durability;  // a policy may have changed since
-  if (existing->config == request.config) {
-    propose_assignment(call, current_assignment(group, *existing), StreamAnswer::found);
-  } else {
+  if (!(existing->config == request.config)) {
     call.refuse(api_errors::stream_name_in_use);
+  } else if (!call.refuses(check_available(call.context, group))) {
+    propose_assignment(call, current_assignment(group, *existing), StreamAnswer::found);
   }
 }
 
@@ -258,7 +258,7 @@ void update_stream(ApiCall& call) {
       find_assignment(call, call.streams.account.name(), call.name(0));
   if (!wanted.has_value() || call.refuses(check_mqtt_state(&wanted->config, request.config)) ||
       call.refuses(check_update(wanted->config, request.config)) ||
-      call.refuses(check_online(*metadata, wanted->group)) ||
+      call.refuses(check_available(call.context, wanted->group)) ||
       !consumers_fit(call, *wanted, request.config) ||
       call.refuses(
           resolve_settings(call.context, wanted->account, &wanted->config, request.config))) {

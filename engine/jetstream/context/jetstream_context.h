@@ -23,6 +23,7 @@
 #include "engine/jetstream/context/unbound_consumers.h"
 #include "engine/meta/request_origin.h"
 #include "engine/raft/raft_types.h"
+#include "engine/routing/leader_router.h"
 #include "engine/seam/store.h"
 #include "engine/step_context.h"
 #include "engine/stream/asset_metadata.h"
@@ -137,6 +138,12 @@ struct JetStreamContext {
   // For code that runs only in a cluster. All other code asks `metadata` or its StreamLog.
   const CatalogueKeeper* catalogue = nullptr;
   GroupTable* groups = nullptr;
+  // Where the relay sends a stream's messages now. Null unless the relay is active.
+  std::function<LeaderChoice(GroupId)> find_leader;
+  // True if the relay no longer waits for the stream's leader.
+  bool is_unavailable(GroupId group) const {
+    return find_leader != nullptr && find_leader(group).kind == LeaderChoice::Kind::none;
+  }
   mqtt_state::StateService* mqtt_service = nullptr;  // set once MQTT is in use
 };
 

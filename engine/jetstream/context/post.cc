@@ -1,5 +1,7 @@
 #include "engine/jetstream/context/post.h"
 
+#include <algorithm>
+
 #include "engine/wire/header_edit.h"
 #include "engine/wire/message_line.h"
 #include "engine/wire/wire.h"
@@ -16,7 +18,8 @@ void Post::fill(PublishCommand& command, std::string_view reply, std::size_t hea
 }
 
 bool Post::publish(Account& account, OriginKind origin, std::string_view subject,
-                   std::string_view reply, std::string_view headers, std::string_view payload) {
+                   std::string_view reply, std::string_view headers, std::string_view payload,
+                   const MatchResult* only) {
   if (!is_heard(account, subject)) {
     return false;
   }
@@ -33,7 +36,19 @@ bool Post::publish(Account& account, OriginKind origin, std::string_view subject
   }
   fill(command, reply, headers.size());
   return delivery_.fan_out(account, MessageSource::of_engine(), command,
-                           route_.find(account, subject));
+                           only == nullptr ? route_.find(account, subject) : *only);
+}
+
+void Post::request_at(const PeerLink* route, Account& account, std::string_view subject,
+                      std::string_view payload) {
+  const MatchResult& all = route_.find(account, subject);
+  MatchResult wanted;
+  if (route == nullptr) {
+    wanted.services = all.services;
+  }
+  std::ranges::copy_if(all.peers, std::back_inserter(wanted.peers),
+                       [route](const Subscription* each) { return each->peer == route; });
+  publish(account, OriginKind::request, subject, {}, {}, payload, &wanted);
 }
 
 bool Post::hand_out(Account& account, const MatchResult& wanted, const Stored& stored) {

@@ -51,6 +51,9 @@ class Post {
                std::string_view headers, std::string_view payload) {
     return publish(account, OriginKind::request, subject, reply, headers, payload);
   }
+  // A request for the subscriptions of one server: that of `route`, or this one if it is null.
+  void request_at(const PeerLink* route, Account& account, std::string_view subject,
+                  std::string_view payload);
   bool is_heard(const Account& account, std::string_view subject) {
     return !subject.empty() && !route_.find(account, subject).empty();
   }
@@ -66,7 +69,8 @@ class Post {
 
  private:
   bool publish(Account& account, OriginKind origin, std::string_view subject,
-               std::string_view reply, std::string_view headers, std::string_view payload);
+               std::string_view reply, std::string_view headers, std::string_view payload,
+               const MatchResult* only = nullptr);
   void fill(PublishCommand& command, std::string_view reply, std::size_t header_size);
 
   StepContext& step_;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "engine/base/text_number.h"
+#include "engine/jetstream/catalogue/meta_group.h"
 #include "engine/links/peer_links.h"
 #include "engine/mqtt_state/live_copy.h"
 
@@ -75,6 +76,19 @@ std::size_t Bus::count_routes(std::string_view address) {
 
 bool Bus::send(std::string_view address, const Envelope& envelope) {
   return context_.post.request(account_, address, {}, {}, encode(envelope));
+}
+
+bool Bus::send_to_leader(std::string_view stream, const Envelope& envelope) {
+  const GroupId group = context_.metadata->certain().find(envelope.account, stream);
+  const LeaderChoice leader = context_.find_leader == nullptr || group == GroupId()
+                                  ? LeaderChoice()
+                                  : context_.find_leader(group);
+  if (leader.kind == LeaderChoice::Kind::none) {
+    send(streams_address(), envelope);
+  } else if (leader.kind != LeaderChoice::Kind::held) {
+    context_.post.request_at(leader.link, account_, streams_address(), encode(envelope));
+  }
+  return leader.kind != LeaderChoice::Kind::held;
 }
 
 bool Bus::keep(const PublishCommand& publish) {

@@ -32,6 +32,9 @@ class Bus {
   std::size_t count_routes(std::string_view address);
   // False if no server listens.
   bool send(std::string_view address, const Envelope& envelope);
+  // To the leader of a stream alone, or to all servers if the stream is unknown or unavailable.
+  // False if nothing was sent, because the stream is changing its leader.
+  bool send_to_leader(std::string_view stream, const Envelope& envelope);
   bool has_received() const { return !received_.empty(); }
   Slice take();
 

@@ -61,9 +61,11 @@ void LeaderAnnouncer::announce_elected() {
       return true;
     }
     const StreamHost* const host = host_of(id);
+    // The leader of an oversized stream answers a purge, and refuses the rest.
     const bool serves = id == catalogue_group ? catalogue_.leads()
-                                              : host != nullptr && host->leads() &&
-                                                    !host->stream().config().is_restoring;
+                        : host == nullptr ? streams_.find_oversized(group->log_id()) != nullptr &&
+                                                group->is_leading()
+                                          : host->leads() && !host->stream().config().is_restoring;
     if (serves) {
       led_[id] = {{group->term(), 0}};
       broadcast({LeaderNotice::Kind::serving, id, {group->term(), 0}});

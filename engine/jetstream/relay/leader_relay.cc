@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <utility>
 
-#include "engine/accounts/account_imports.h"
 #include "engine/base/ensure.h"
 #include "engine/jetstream/catalogue/catalogue_keeper.h"
 #include "engine/jetstream/host/stream_table.h"
 #include "engine/jetstream/readers/status_block.h"
+#include "engine/jetstream/relay/leader_choice.h"
 #include "engine/jetstream/relay/request_kinds.h"
 #include "engine/peer/peer_link.h"
 #include "engine/routing/origin_rules.h"
@@ -20,21 +20,6 @@ namespace rubus {
 namespace {
 
 constexpr Duration sweep_interval = seconds(1);
-
-// False if route permissions forbid the subject, or the leader has stopped listening to it.
-bool is_wanted_by(const PeerLink& link, const MessageSource& source, std::string_view subject,
-                  const MatchResult& wanted) {
-  return std::ranges::any_of(wanted.peers, [&](const Subscription* each) {
-    return each->peer == &link && link.may_take(source, *each, subject);
-  });
-}
-
-// Other requests report a missing leader with a status.
-bool is_answered_in_json(std::string_view subject) {
-  const std::string_view operation = api_operation_of(subject);
-  return !operation.empty() && !operation.starts_with("DIRECT.GET.") &&
-         !operation.starts_with("CONSUMER.MSG.NEXT.");
-}
 
 // A HeldMessage as Delivery takes it.
 class Released {
@@ -110,37 +95,47 @@ LeaderRelay::Target* LeaderRelay::target_of(const Account& account, const Publis
     }
     is_api = is_api || each->service->kind == ServiceKind::jetstream;
   }
-  const std::string_view operation = is_api ? api_operation_of(publish.subject) : "";
-  if (operation.empty()) {
-    return nullptr;
-  }
-  const std::string_view name = stream_of_operation(operation);
+  return is_api && !api_operation_of(publish.subject).empty()
+             ? target_of_request(account, publish.subject)
+             : nullptr;
+}
+
+LeaderRelay::Target* LeaderRelay::target_of_request(const Account& account,
+                                                    std::string_view subject) const {
+  const std::string_view name = stream_of_operation(api_operation_of(subject));
+  Target* const meta = find(catalogue_group);
   if (name.empty()) {
-    return find(catalogue_group);
+    return meta;
   }
   Target* const stream = find(catalogue_.certain().find(account.name(), name));
-  if (stream != nullptr && stream->stand_in.account != nullptr) {
-    return stream;
+  const bool is_known = stream != nullptr && stream->stand_in.account != nullptr;
+  if (!is_answered_in_json(subject) || (is_known && stream->state != State::unavailable)) {
+    return is_known ? stream : nullptr;
   }
-  // This server may not know of the stream yet, so every server hears the request. Only the meta
-  // leader can say that there is none.
-  Target* const meta = find(catalogue_group);
-  return meta != nullptr && meta->state != State::open && is_answered_in_json(publish.subject)
-             ? meta
-             : nullptr;
+  // This server's metadata may be behind. An earlier release passes no request on, so there every
+  // server hears it, and the meta leader answers only if there is no such stream.
+  const bool is_broadcast = !is_known && meta->state == State::open &&
+                            catalogue_.certain().feature_level() < feature::second_hop;
+  return is_broadcast ? nullptr : meta;
 }
 
 LeaderChoice LeaderRelay::choose(Account& account, const MessageSource& source,
                                  const PublishCommand& publish, const MatchResult& wanted) {
+  if (!enters_cluster_here(source)) {
+    const bool is_for_meta_leader = source.scope == LeaderScope::here && catalogue_.leads() &&
+                                    is_relayed(account, source, publish) &&
+                                    is_api_request(publish, wanted);
+    return is_for_meta_leader ? pass_on(account, source, publish) : LeaderChoice();
+  }
   const bool is_request = is_jetstream_request(publish.subject);
-  if (!enters_cluster_here(source) || !may_be_stored(publish.origin.kind) ||
-      (source.trace != nullptr && source.trace->is_trace_only()) ||
-      (is_request && account.imports() != nullptr && account.imports()->provides_jetstream_api())) {
+  Target* const target = is_relayed(account, source, publish)
+                             ? target_of(account, publish, wanted, is_request)
+                             : nullptr;
+  if (target == nullptr) {
     return {};
   }
-  Target* const target = target_of(account, publish, wanted, is_request);
-  if (target == nullptr || target->state == State::unavailable) {
-    return {};
+  if (target->state == State::unavailable) {
+    return choose_by_interest(source, publish, wanted, target->subjects);
   }
   if (target->state != State::open && (is_request || !continues_batch(*target, publish))) {
     return hold(*target, account, source, publish);
@@ -150,12 +145,39 @@ LeaderChoice LeaderRelay::choose(Account& account, const MessageSource& source,
     return {LeaderChoice::Kind::local, scope};
   }
   if (!is_wanted_by(*target->link, source, publish.subject, wanted)) {
-    return {};
+    return choose_by_interest(source, publish, wanted, target->subjects);
   }
   if (is_request && !track_if_pull(*target, account, publish)) {
     return {LeaderChoice::Kind::held, scope, nullptr, target->held.gate()};
   }
   return {LeaderChoice::Kind::remote, scope, target->link};
+}
+
+// The sender's server knew no leader of the stream. The request leaves with the scope `only`, so
+// the next server does not pass it on.
+LeaderChoice LeaderRelay::pass_on(Account& account, const MessageSource& source,
+                                  const PublishCommand& publish) {
+  Target* const target = target_of_request(account, publish.subject);
+  if (target == nullptr || target->group == catalogue_group ||
+      (target->has_leader && target->link == nullptr)) {
+    return {};
+  }
+  if (target->state == State::open) {
+    on_serving(*target, target->link, target->tenure);
+  }
+  return hold(*target, account, source, publish);
+}
+
+LeaderChoice LeaderRelay::leader_of(GroupId group) const {
+  const Target* const target = find(group);
+  if (target == nullptr || target->state == State::waiting) {
+    return {LeaderChoice::Kind::held};
+  }
+  if (target->state == State::unavailable) {
+    return {};
+  }
+  return {target->link == nullptr ? LeaderChoice::Kind::local : LeaderChoice::Kind::remote,
+          LeaderScope::any, target->link};
 }
 
 // A pausing leader waits for the end of the batches that it has open.
@@ -169,6 +191,7 @@ bool LeaderRelay::continues_batch(const Target& target, const PublishCommand& pu
 
 LeaderChoice LeaderRelay::hold(Target& target, Account& account, const MessageSource& source,
                                const PublishCommand& publish) {
+  ensure(active_.contains(target.group), "a held message has a deadline");
   if (target.held.admits()) {
     RewrittenPublish message(publish);
     if (source.trace != nullptr) {
@@ -216,6 +239,7 @@ bool LeaderRelay::track_if_pull(const Target& target, Account& account,
 void LeaderRelay::send(const Target& target, const HeldMessage& held) {
   const Released message(held);
   Account& account = *held.account;
+  ensure(target.has_leader, "a held message is sent to an announced leader");
   if (target.link == nullptr) {
     if (!context_.delivery.call_leader(message.source, message.publish, message.wanted)) {
       send_no_responders(context_.post, account, message.publish);
@@ -334,6 +358,15 @@ void LeaderRelay::on_leader_unreachable(const PeerLink& route) {
   }
 }
 
+void LeaderRelay::on_peer_added() {
+  for (const auto& [group, target] : targets_) {
+    if (target->state == State::unavailable && has_quorum(*target)) {
+      target->state = State::waiting;
+      begin_waiting(*target);
+    }
+  }
+}
+
 void LeaderRelay::begin_waiting(Target& target) {
   if (target.state == State::unavailable) {
     return;
@@ -372,9 +405,12 @@ bool LeaderRelay::end_round() {
   for (const GroupId group : std::exchange(changed_, {})) {
     follow_assignment(group);
   }
-  for (const GroupId group : std::exchange(active_, {})) {
-    if (Target* const target = find(group)) {
-      has_published = advance(*target) || has_published;
+  for (const GroupId group : std::vector<GroupId>(active_.begin(), active_.end())) {
+    Target* const target = find(group);
+    has_published = (target != nullptr && advance(*target)) || has_published;
+    if (target == nullptr || target->state == State::open || target->state == State::unavailable) {
+      ensure(target == nullptr || target->held.empty(), "only an active group holds messages");
+      active_.erase(group);
     }
   }
   for (const Refusal& each : std::exchange(refusals_, {})) {
@@ -391,7 +427,6 @@ bool LeaderRelay::advance(Target& target) {
     give_up(target);
   } else {
     subscribe(target);
-    active_.insert(target.group);
     return false;
   }
   return true;
@@ -420,7 +455,7 @@ void LeaderRelay::release(Target& target) {
 
 void LeaderRelay::give_up(Target& target) {
   target.state = State::unavailable;
-  target.subscriptions.reset();
+  subscribe(target);
   target.held_batches.clear();
   while (!target.held.empty()) {
     fail(target, target.held.pop());
@@ -452,6 +487,7 @@ Instant LeaderRelay::wake_at() const {
 // ---- metadata -----------------------------------------------------------------------------------
 
 void LeaderRelay::on_all_assignments() {
+  find_or_add(catalogue_group);
   for (const auto& [group, stream] : catalogue_.certain().streams()) {
     changed_.insert(group);
   }
@@ -493,9 +529,7 @@ void LeaderRelay::follow_assignment(GroupId group) {
   }
   // The old subscriptions go last, so that no interest lapses.
   const std::unique_ptr<StreamSubscriptions> before = std::move(target.subscriptions);
-  if (target.state != State::unavailable) {
-    subscribe(target);
-  }
+  subscribe(target);
   for (const LeaderNotice& notice : std::exchange(target.early_pulls, {})) {
     on_returned_pull(target, notice);
   }
@@ -503,14 +537,17 @@ void LeaderRelay::follow_assignment(GroupId group) {
 
 void LeaderRelay::subscribe(Target& target) {
   Account* const account = target.stand_in.account;
-  if (account == nullptr || target.subscriptions != nullptr) {
+  if (account == nullptr) {
     return;
   }
-  target.subscriptions = std::make_unique<StreamSubscriptions>(*account);
-  target.subscriptions->stand_in(target.stand_in, target.request_stand_in, target.name,
-                                 target.subjects,
-                                 streams_.find_account(account->name())->ack_scope);
-  target.memory.set(sizeof(Target) + target.subscriptions->memory_bytes());
+  if (target.subscriptions == nullptr) {
+    target.subscriptions = std::make_unique<StreamSubscriptions>(*account);
+    target.subscriptions->stand_in(target.stand_in, target.request_stand_in, target.name,
+                                   target.subjects,
+                                   streams_.find_account(account->name())->ack_scope);
+    target.memory.set(sizeof(Target) + target.subscriptions->memory_bytes());
+  }
+  target.subscriptions->set_advertised(target.state != State::unavailable);
 }
 
 }  // namespace rubus

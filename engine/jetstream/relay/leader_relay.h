@@ -7,7 +7,8 @@
 //        │ no quorum, or too long  │ serving notice             │ or the leader's link closes
 //        └───────────────────── waiting ◀───────────────────────┘
 //
-// An unavailable group's messages follow subscriptions, as they do below feature::leader_relay.
+// An unavailable stream's API requests go to the meta leader, and its messages to one server that
+// still has the subscription. Without a meta leader this server refuses the requests. See ADR 116.
 // Invariant: a message is sent to a leader at most once, and never before an earlier held one,
 // unless it continues a batch that the pausing leader has open.
 #pragma once
@@ -50,6 +51,8 @@ class LeaderRelay {
   // See LeaderRouter.
   LeaderChoice choose(Account& account, const MessageSource& source, const PublishCommand& publish,
                       const MatchResult& wanted);
+  // Kind::held while the group waits, and Kind::none if it is unavailable.
+  LeaderChoice leader_of(GroupId group) const;
   void on_routed_answer(const Account& account, const PublishCommand& publish) {
     if (!pulls_.empty()) {
       pulls_.on_answer(account, publish);
@@ -59,6 +62,8 @@ class LeaderRelay {
   // `from` is null for a notice of this server.
   void on_notice(PeerLink* from, const LeaderNotice& notice);
   void on_leader_unreachable(const PeerLink& route);
+  // Unavailable groups that have a quorum again wait for its election.
+  void on_peer_added();
   // The committed metadata of one stream, or of any, has changed.
   void on_assignment(GroupId group) { changed_.insert(group); }
   void on_all_assignments();
@@ -99,7 +104,7 @@ class LeaderRelay {
     StandIn request_stand_in;
     std::string name;
     std::vector<std::string> subjects;
-    std::unique_ptr<StreamSubscriptions> subscriptions;  // null while unavailable
+    std::unique_ptr<StreamSubscriptions> subscriptions;  // concealed while unavailable
     MemoryCharge memory;
   };
   struct Refusal {
@@ -110,6 +115,9 @@ class LeaderRelay {
 
   Target* find(GroupId group) const;
   Target& find_or_add(GroupId group);
+  Target* target_of_request(const Account& account, std::string_view subject) const;
+  LeaderChoice pass_on(Account& account, const MessageSource& source,
+                       const PublishCommand& publish);
   Target* target_of(const Account& account, const PublishCommand& publish,
                     const MatchResult& wanted, bool is_request) const;
   LeaderChoice hold(Target& target, Account& account, const MessageSource& source,

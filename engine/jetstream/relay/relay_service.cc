@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "engine/jetstream/catalogue/catalogue_keeper.h"
+#include "engine/jetstream/relay/leader_choice.h"
 #include "engine/links/peer_links.h"
 #include "engine/peer/peer_link.h"
 
@@ -16,9 +17,11 @@ RelayService::RelayService(JetStreamContext& context, const StreamTable& streams
       members_(members),
       relay_(context, streams, catalogue),
       announcer_(context, streams, groups, catalogue, relay_) {
-  router_.choose = [this](Account& account, const MessageSource& source,
-                          const PublishCommand& publish, const MatchResult& wanted) {
-    return is_active_ ? relay_.choose(account, source, publish, wanted) : LeaderChoice();
+  router_.choose = [this, &streams](Account& account, const MessageSource& source,
+                                    const PublishCommand& publish, const MatchResult& wanted) {
+    return is_active_
+               ? relay_.choose(account, source, publish, wanted)
+               : choose_without_notices(catalogue_, streams, account, source, publish, wanted);
   };
   router_.on_routed_answer = [this](const Account& account, const PublishCommand& publish) {
     relay_.on_routed_answer(account, publish);
@@ -30,11 +33,12 @@ RelayService::RelayService(JetStreamContext& context, const StreamTable& streams
   context_.delivery.leaders = &router_;
 }
 
-RelayService::~RelayService() { context_.delivery.leaders = nullptr; }
+RelayService::~RelayService() { stop(); }
 
 void RelayService::stop() {
   relay_.clear();
   is_active_ = false;
+  context_.find_leader = nullptr;
   context_.delivery.leaders = nullptr;
 }
 
@@ -65,7 +69,9 @@ void RelayService::on_all_assignments() {
 bool RelayService::end_round() {
   if (!is_active_ && catalogue_.certain().feature_level() >= feature::leader_relay) {
     is_active_ = true;
+    context_.find_leader = [this](GroupId group) { return relay_.leader_of(group); };
     relay_.on_all_assignments();
+    relay_.on_peer_added();
   }
   update_peers();
   if (!is_active_) {
@@ -100,6 +106,7 @@ void RelayService::update_peers() {
     if (route != links.end()) {
       routes_.emplace(member, *route);
       announcer_.add_peer(**route);
+      relay_.on_peer_added();
     }
   }
 }

@@ -51,14 +51,21 @@ void replace_peer(ApiCall& call) {
   const MemberId peer = metadata->latest().find_node(request.peer);
   if (!holds_replica(wanted->members, peer)) {
     call.refuse(api_errors::peer_not_member);
-  } else if (const std::optional<ApiError> error = place_replicas(call.context, *wanted, peer)) {
+    return;
+  }
+  // A stream that waits for this server goes on without it, and gets a replica when one can be had.
+  const bool is_awaited = call.context.is_unavailable(wanted->group) &&
+                          wanted->members.size() > 2 && !holds_replica(metadata->present(), peer);
+  if (const std::optional<ApiError> error = place_replicas(call.context, *wanted, peer);
+      error.has_value() && !is_awaited) {
     ApiError refusal = api_errors::peer_remap_failed;
     refusal.description.append(": ").append(error->description);
     call.refuse(refusal);
-  } else {
-    metadata->propose(*wanted);
-    answer_success(call);
+    return;
   }
+  std::erase(wanted->members, peer);
+  metadata->propose(*wanted);
+  answer_success(call);
 }
 
 void refuse_consumer_move(ApiCall& call) {

@@ -99,7 +99,7 @@ void Reconciler::carry_out(const std::vector<CatalogueKeeper::Change>& changes) 
       const RaftGroup* const group = groups_.find(change.group);
       const bool may_repeat = !has_settled_ || group == nullptr || !group->is_leading();
       tasks_[change.group].replies.push_back({wanted->reply, wanted->answer, wanted->origin,
-                                                may_repeat, context_.step.now + owed_max});
+                                              may_repeat, context_.step.now + owed_max});
       reply_memory_.add(reply_bytes(tasks_[change.group].replies.back()));
     }
   }
@@ -302,7 +302,7 @@ void Reconciler::reconcile_led_streams() {
       unsettled.push_back(each.first);
     }
     return known.replies.empty() && !known.is_unsettled && !known.is_unassigned &&
- !replicas_.is_leading(each.first);
+           !replicas_.is_leading(each.first);
   });
   for (const GroupId group : unsettled) {
     bring_in_line(group);

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "engine/base/text_number.h"
+#include "engine/jetstream/catalogue/catalogue_keeper.h"
 #include "engine/jetstream/host/state/stream_entries.h"
 #include "engine/jetstream/host/stream_host.h"
 
@@ -55,13 +56,16 @@ void ReplicatedDurability::on(const VoterAwaited& news, const Catalogue& catalog
         std::ranges::count(stream->members, news.voter) > 0) {
       groups_.use(news.group)->excuse_voter(news.voter);
     }
+  } else if (std::ranges::count(stream->members, news.voter) == 0 &&
+             context_.catalogue->is_current() && !context_.catalogue->is_connected(news.voter)) {
+    groups_.use(news.group)->excuse_voter(news.voter);  // it was removed from this stream
   } else if (context_.step.now >= next_warning_at_) {
     next_warning_at_ = context_.step.now + seconds(10);
     context_.step.log(LogLevel::warning,
                       "JetStream stream '" + stream->account + " > " + stream->config.name +
                           "' waits for server '" + node->server_name +
                           "', which may hold newer messages; start that server or remove it from "
-                          "the cluster");
+                          "the stream or the cluster");
   }
 }
 

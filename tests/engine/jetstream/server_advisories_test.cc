@@ -38,16 +38,36 @@ TEST_F(ServerAdvisories, a_full_disk_is_announced) {
   EXPECT_TRUE(has(events(), "$JS.EVENT.ADVISORY.SERVER.OUT_OF_STORAGE"));
 }
 
-TEST_F(ServerAdvisories, a_dropped_api_request_is_announced) {
-  std::string requests;
-  for (int count = 0; count < 2010; ++count) {  // more than one step serves
-    requests += "PUB $JS.API.STREAM.NAMES nowhere 0\r\n\r\n";
+std::string repeated(std::string_view text, int count) {
+  std::string result;
+  for (int done = 0; done < count; ++done) {
+    result += text;
   }
-  stage.send(requests + "PUB $JS.API.STREAM.NAMES nowhere 900000\r\n" + std::string(900'000, ' ') +
-             "\r\n");
-  const std::string text = events();
-  EXPECT_TRUE(has(text, "$JS.EVENT.ADVISORY.API.LIMIT_REACHED"));
-  EXPECT_TRUE(has(text, R"("server":"s1","dropped":1)"));
+  return result;
+}
+
+TEST_F(ServerAdvisories, a_flood_of_api_requests_pauses_its_sender_and_none_is_dropped) {
+  const std::string request = "PUB $JS.API.STREAM.NAMES nowhere 0\r\n\r\n";
+  std::string answers =
+      stage.send(repeated(request, 10'000) + "PUB $JS.API.STREAM.NAMES inbox.a 0\r\n\r\n");
+  EXPECT_FALSE(has(events(), "LIMIT_REACHED"));
+  EXPECT_TRUE(has(answers.append(stage.shard.take(stage.client)), R"("total":0)"));
+}
+
+TEST_F(ServerAdvisories, a_refused_api_request_is_announced) {
+  std::vector<Input> inputs;
+  const auto send = [&](const std::string& text) {
+    const int client = stage.shard.connect(R"({"verbose":false,"user":"A","pass":"p"})");
+    inputs.emplace_back(BytesReceived{ShardHarness::id_of(client),
+                                      Slice::copy_of(stage.shard.shard().blocks(), text)});
+  };
+  send(repeated("PUB $JS.API.STREAM.NAMES nowhere 0\r\n\r\n", 2010));  // more than a step serves
+  for (int count = 0; count < 120; ++count) {  // each client is paused only after its request
+    send("PUB $JS.API.STREAM.NAMES inbox.a 30000\r\n" + std::string(30'000, ' ') + "\r\n");
+  }
+  stage.shard.step(std::move(inputs));
+  EXPECT_TRUE(has(events(), "$JS.EVENT.ADVISORY.API.LIMIT_REACHED"));
+  EXPECT_TRUE(has(stage.shard.take(stage.client), "too many requests"));
 }
 
 }  // namespace

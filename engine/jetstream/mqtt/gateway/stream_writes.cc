@@ -96,9 +96,11 @@ void StreamWrites::send(std::string_view stream, Queue& queue) {
   }
   queue.batch_size = count;
   queue.send_at = step_.now + retry_interval;
-  bus_.send(bus_.streams_address(),
-            {account_.name(),
-             StoreRequest{gateway_, stream, queue.batch, queue.metadata_index, messages}});
+  const StoreRequest request{gateway_, stream, queue.batch, queue.metadata_index, messages};
+  if (!bus_.send_to_leader(stream, {account_.name(), request})) {
+    --queue.attempts;  // the relay ends that wait
+    queue.send_at = step_.now + retry_interval / 10;
+  }
 }
 
 Instant StreamWrites::wake_at() const {

@@ -1,0 +1,85 @@
+#include "engine/jetstream/relay/leader_choice.h"
+
+#include <algorithm>
+
+#include "engine/accounts/account_imports.h"
+#include "engine/jetstream/catalogue/catalogue_keeper.h"
+#include "engine/jetstream/host/stream_table.h"
+#include "engine/jetstream/relay/request_kinds.h"
+#include "engine/peer/peer_link.h"
+#include "engine/routing/crossing_rules.h"
+#include "engine/routing/origin_rules.h"
+#include "engine/trace/message_trace.h"
+
+namespace rubus {
+
+bool is_wanted_by(const PeerLink& link, const MessageSource& source, std::string_view subject,
+                  const MatchResult& wanted) {
+  return std::ranges::any_of(wanted.peers, [&](const Subscription* each) {
+    return each->peer == &link && link.may_take(source, *each, subject);
+  });
+}
+
+bool is_answered_in_json(std::string_view subject) {
+  const std::string_view operation = api_operation_of(subject);
+  return !operation.empty() && !operation.starts_with("DIRECT.GET.") &&
+         !operation.starts_with("CONSUMER.MSG.NEXT.");
+}
+
+bool is_relayed(const Account& account, const MessageSource& source,
+                const PublishCommand& publish) {
+  return may_be_stored(publish.origin.kind) &&
+         (source.trace == nullptr || !source.trace->is_trace_only()) &&
+         !(account.imports() != nullptr && account.imports()->provides_jetstream_api() &&
+           is_jetstream_request(publish.subject));
+}
+
+bool is_api_request(const PublishCommand& publish, const MatchResult& wanted) {
+  return is_answered_in_json(publish.subject) &&
+         std::ranges::any_of(wanted.services, [](const Subscription* each) {
+           return each->service->kind == ServiceKind::jetstream;
+         });
+}
+
+LeaderChoice choose_by_interest(const MessageSource& source, const PublishCommand& publish,
+                                const MatchResult& wanted, std::span<const std::string> subjects) {
+  if (is_api_request(publish, wanted)) {
+    return {LeaderChoice::Kind::local, LeaderScope::here};
+  }
+  LeaderChoice choice{LeaderChoice::Kind::local};
+  if (std::ranges::any_of(wanted.services, [](const Subscription* each) {
+        return each->service->kind == ServiceKind::stream;
+      })) {
+    return choice;
+  }
+  for (const Subscription* const each : wanted.peers) {
+    if (each->peer->kind() == ConnectionKind::route &&
+        (choice.link == nullptr || std::ranges::count(subjects, each->subject()) > 0) &&
+        each->peer->may_take(source, *each, publish.subject)) {
+      choice = {LeaderChoice::Kind::remote, LeaderScope::any, each->peer};
+    }
+  }
+  return choice;
+}
+
+LeaderChoice choose_without_notices(const CatalogueKeeper& catalogue, const StreamTable& streams,
+                                    const Account& account, const MessageSource& source,
+                                    const PublishCommand& publish, const MatchResult& wanted) {
+  if (!enters_cluster_here(source) || !is_relayed(account, source, publish) ||
+      !is_api_request(publish, wanted)) {
+    return {};
+  }
+  const StreamHost* const host = streams.find_account(account.name())
+                                     ->find(stream_of_operation(api_operation_of(publish.subject)));
+  const bool has_leader =
+      host == nullptr ? catalogue.leader() != MemberId() : host->log().has_leader();
+  const bool is_recovering = catalogue.self() == MemberId();  // so it knows of no leader
+  const bool has_route = std::ranges::any_of(wanted.peers, [](const Subscription* each) {
+    return each->peer->kind() == ConnectionKind::route;
+  });
+  return has_route && (has_leader || is_recovering)
+             ? LeaderChoice()
+             : LeaderChoice{LeaderChoice::Kind::local, LeaderScope::here};
+}
+
+}  // namespace rubus

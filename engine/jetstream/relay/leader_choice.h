@@ -1,0 +1,33 @@
+// Which messages the relay takes, and which server gets one when no announced leader does.
+#pragma once
+
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "engine/routing/leader_router.h"
+
+namespace rubus {
+
+class CatalogueKeeper;
+class StreamTable;
+
+bool is_relayed(const Account& account, const MessageSource& source, const PublishCommand& publish);
+// Other requests report a missing leader with a status.
+bool is_answered_in_json(std::string_view subject);
+// The same, and this server listens to it.
+bool is_api_request(const PublishCommand& publish, const MatchResult& wanted);
+// False if route permissions forbid the subject, or the leader has stopped listening to it.
+bool is_wanted_by(const PeerLink& link, const MessageSource& source, std::string_view subject,
+                  const MatchResult& wanted);
+
+// This server refuses an API request. Another message goes to one route that wants it, preferably
+// on one of `subjects`, because a leader subscribes before it is announced.
+LeaderChoice choose_by_interest(const MessageSource& source, const PublishCommand& publish,
+                                const MatchResult& wanted, std::span<const std::string> subjects);
+// Below feature::leader_relay every server hears a request, unless this one is going to refuse it.
+LeaderChoice choose_without_notices(const CatalogueKeeper& catalogue, const StreamTable& streams,
+                                    const Account& account, const MessageSource& source,
+                                    const PublishCommand& publish, const MatchResult& wanted);
+
+}  // namespace rubus
