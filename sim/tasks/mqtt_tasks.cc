@@ -231,11 +231,16 @@ void lose_the_routes(TaskWorld& world) {
   MqttDevice home(world, {.id = "home", .filter = "home/plug"});
   plug.server = &apart;
   home.server = &world.nodes()[(apart.number() + 1) % world.nodes().size()];
+  const auto shift_a_clock = [&] {
+    const std::int64_t us = one_in(world, 2) ? 90'000'000 : -90'000'000;
+    world.inject(
+        {FaultKind::clock, {(one_in(world, 2) ? &apart : home.server)->number()}, {}, us, 0});
+  };
+  shift_a_clock();  // a gateway sets its own clock when its first client connects
   home.subscribe();
   plug.subscribe();
   plug.report("home/plug", online, 1);
-  world.inject(
-      {FaultKind::clock, {apart.number()}, {}, one_in(world, 2) ? 90'000'000 : -90'000'000, 0});
+  shift_a_clock();
   world.inject({FaultKind::partition, {apart.number()}, {}, 8'000'000, 0});
   keep_connected(world, {&plug, &home}, milliseconds(4500));
   plug.report("home/a", 1, 0);
