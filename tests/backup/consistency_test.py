@@ -159,6 +159,9 @@ class Consistency(GenerationsCase):
         self.assertEqual(seen[2], ["X", "Y"], "the old JOBS would drain the restored RETRY")
         self.ask(client, "STREAM.INFO.RETRY", until=lambda a: a["state"]["messages"] == 0)
         self.assertEqual(self.payloads(client, "JOBS", "Y", "X"), expected)
+        self.assertEqual([self.must(client, f"CONSUMER.INFO.{name}.worker")["rubus_settings"]
+                          for name in ("JOBS", "X", "Y")],
+                         [{"dead_letter": f"{name}.dead"} for name in ("RETRY", "Y", "back")])
 
     def test_a_redrive_that_meets_a_backup_loses_nothing(self):
         node, = self.servers(rubus())

@@ -143,7 +143,9 @@ std::string_view obstacle_to_setting(JetStreamContext& context, const StreamHost
   if (feature_level(context) < feature::consumer_settings) {
     return lacks_level_4;
   }
-  return key == dead_letter_key && leads_back(context, home, value)
+  // A restore keeps a cycle that updates have led to. The hop count still ends it.
+  return key == dead_letter_key && !home.stream().config().is_restoring &&
+                 leads_back(context, home, value)
              ? "forms a cycle: the dead letters would return to this stream"
              : "";
 }
