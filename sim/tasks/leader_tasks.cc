@@ -90,12 +90,12 @@ std::string preferring(std::uint32_t node) {
 }
 
 // Routes of different speed let a leader's notice overtake what its predecessor sent.
-void slow_a_route(TaskWorld& world, Duration time) {
+void slow_a_route(TaskWorld& world, Duration time, std::uint64_t extra_us_max = 30'000) {
   const auto size = static_cast<std::uint32_t>(cluster_size(world.stage().scenario));
   const auto first = static_cast<std::uint32_t>(draw(world, size));
   const auto second = (first + 1 + static_cast<std::uint32_t>(draw(world, size - 1))) % size;
   world.inject(
-      {FaultKind::slow, {first, second}, {}, time.nanoseconds / 1000, draw(world, 30'000)});
+      {FaultKind::slow, {first, second}, {}, time.nanoseconds / 1000, draw(world, extra_us_max)});
 }
 
 void step_down(TaskWorld& world, Traffic& traffic, const std::string& stream_request,
@@ -282,6 +282,7 @@ void ask_a_stream_without_a_leader(TaskWorld& world) {
       continue;
     }
     LoadConnection client(world.stage(), node, "asker", "_INBOX.once");
+    world.wait(milliseconds(100));  // until every server knows its inbox
     for (const auto& [operation, body] : {std::pair<std::string, std::string>("STREAM.INFO.S", ""),
                                           {"STREAM.PURGE.S", ""},
                                           {"CONSUMER.INFO.S.C", ""},
@@ -301,11 +302,14 @@ void ask_a_stream_without_a_leader(TaskWorld& world) {
 // The answer to a creation can reach a server before the metadata does.
 void use_a_stream_at_once(TaskWorld& world) {
   world.create_stream("S");
+  LoadConnection client(world.stage(), world.nodes()[static_cast<std::size_t>(draw(world, 3))],
+                        "asker", "_INBOX.once");
+  world.wait(milliseconds(100));  // until every server knows its inbox
   for (int round = 0; round < 12; ++round) {
-    slow_a_route(world, milliseconds(200));
-    LoadConnection client(world.stage(), world.nodes()[static_cast<std::size_t>(draw(world, 3))],
-                          "asker", "_INBOX.once");
     const std::string name = "N" + number_text(static_cast<std::uint64_t>(round));
+    // It stays, so that the next stream is placed on another server.
+    world.api("STREAM.CREATE.K" + name, R"({"num_replicas":1,"name":"K)" + name + "\"}");
+    slow_a_route(world, milliseconds(600), 150'000);
     const std::string config = R"({"num_replicas":1,"name":")" + name + "\"}";
     for (const auto& [operation, expected] : {std::pair("STREAM.INFO.", "10059"),
                                               {"STREAM.CREATE.", "did_create"},
@@ -316,8 +320,9 @@ void use_a_stream_at_once(TaskWorld& world) {
           ask_once(world, client, operation + name, mentions(operation, "CREATE") ? config : "");
       require(mentions(answer, expected), answer + " is the wrong answer to " + operation);
     }
-    client.close();
+    world.wait(milliseconds(600));  // delays that add up would cause an election
   }
+  client.close();
 }
 
 }  // namespace

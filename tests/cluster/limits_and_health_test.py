@@ -83,17 +83,17 @@ class Limits(StreamCase):
         nodes = self.stream_mesh()
         meta = self.meta_leader()
         client = meta.connect()
-        for name in "ABC":  # one for each pair of servers
-            info = self.create(client, name, 2)
-            if meta.name not in str(info["cluster"]["replicas"]) + info["cluster"]["leader"]:
-                break
-        self.add_consumer(client, name, 20)
-        leader = self.leader(client, name)
-        leader.kill()
-        self.assertIsNone(self.request(client, f"$JS.API.STREAM.UPDATE.{name}", json.dumps(
-            info["config"] | {"consumer_limits": {"max_ack_pending": 5}})))
-        leader.start()
-        self.ask(client, f"CONSUMER.INFO.{name}.C",
+        config = self.create(client)["config"]
+        self.add_consumer(client, "S", 20)
+        other = next(node for node in nodes if node is not meta)
+        self.ask(client, "STREAM.LEADER.STEPDOWN.S",
+                 json.dumps({"placement": {"preferred": other.name}}))
+        sp.wait_until(lambda: self.leader(client) is other, "the step-down")
+        self.wait_whole(client)
+        other.server.signal(signal.SIGSTOP)  # so the check's question stays unanswered
+        client.pub("$JS.API.STREAM.UPDATE.S",
+                   json.dumps(config | {"consumer_limits": {"max_ack_pending": 5}}))
+        self.ask(client, "CONSUMER.INFO.S.C",
                  until=lambda answer: answer.get("config", {}).get("max_ack_pending") == 5)
         self.wait_log(nodes, "Consumer lowered")
 
