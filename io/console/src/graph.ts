@@ -138,7 +138,9 @@ export class Graph {
     return {
       width: this.place.clientWidth || 300, height, legend: {show: false},
       padding: [10, datePadding, 0, datePadding],
-      scales: {x: {range: () => this.span}, [stateScale]: {range: [-0.15, 1.15]}},
+      // Beside numbers, states keep to the bottom, or frequent changes would cover the numbers.
+      scales: {x: {range: () => this.span},
+               [stateScale]: {range: [-0.15, scales.length > 1 ? 7 : 1.15]}},
       axes: [{...axis, space: 90, incrs: timeSteps, values: timeLabels}, ...scales.map(valueAxis)],
       series: [{}, ...all.map((each, at): uPlot.Series => ({
         scale: scaleOf(each), stroke: colour(`--series-${at}`), width: 1.5,

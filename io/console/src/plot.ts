@@ -281,7 +281,8 @@ export class Plot {
       source.sampler.error]);
     notes.push(this.place.hidden
       ? this.source.latest !== undefined && "Its payload has no number, and no state such as ON."
-      : isRead && drawn.count === 0 ? "No readings in this range."
+      : isRead && drawn.count === 0
+        ? series.every(each => !each.error) && "No readings in this range."
       : `Times in ${timeZone}. Drag to zoom.`);
     say(this.note, [...new Set(notes)].filter(Boolean).join(" "));
   }

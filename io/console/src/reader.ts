@@ -11,6 +11,7 @@ export interface Selection {
   subject: string;
   first: number;
   last: number;
+  omitsHeaders?: boolean;  // saves time; every MQTT message has some
 }
 
 interface Batch {
@@ -110,7 +111,7 @@ class Reader {
   // A mirror answers for an origin that is down, and may lack messages. A status does not name its
   // sender, so single gets confirm that nothing is left.
   private async readDirect(seq: number): Promise<Batch> {
-    const {stream, subject, last} = this.selection;
+    const {stream, subject, last, omitsHeaders} = this.selection;
     const size = Math.min(this.batchSize, this.limit, last - seq + 1);
     const batch: Batch = {messages: [], next: seq};
     let previous = "0";
@@ -128,7 +129,8 @@ class Reader {
         batch.next = Number(previous) + 1;
         if (batch.next > last + 1) return true;
         batch.messages.push({subject: found[2], seq: Number(previous), time: found[4],
-          data: response.data, headers: readHeaders(text.slice(0, found.index))});
+          data: response.data,
+          headers: omitsHeaders ? [] : readHeaders(text.slice(0, found.index))});
         return false;
       });
     this.batchSize = Math.min(batchMessagesMax, this.batchSize * 4);
@@ -137,18 +139,18 @@ class Reader {
 
   // A lane is a range of sequences that is read one message after another.
   private async readLanes(seq: number): Promise<Batch> {
-    const {stream, subject, last} = this.selection;
+    const {stream, subject, last, omitsHeaders} = this.selection;
     const share = Math.max(lanesMin, Math.floor(lanesMax / (exchanges + 1)));
     const count = Math.min(this.lanes, share, Math.ceil((last - seq + 1) / this.laneLength));
     const lanes = Array.from({length: count}, (_, at) => ({
       next: seq + at * this.laneLength, last: Math.min(last, seq + (at + 1) * this.laneLength - 1),
       messages: [] as Message[]}));
-    const filter = asciiJson(subject);
+    const rest = asciiJson({next_by_subj: subject, no_hdr: omitsHeaders}).slice(1);
     const due = [...lanes.keys()];
     let [unanswered, total] = [0, 0];
     const ask = (send: Send): void => {
       unanswered += due.length;
-      send(due.splice(0).map(at => [at, `{"seq":${lanes[at].next},"next_by_subj":${filter}}`]));
+      send(due.splice(0).map(at => [at, `{"seq":${lanes[at].next},${rest}`]));
     };
     await exchange(`$JS.API.STREAM.MSG.GET.${stream}`, ask, (response, send) => {
       if (response.data.length === 0) throw new Error(`The stream ${stream} is not available.`);

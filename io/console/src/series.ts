@@ -192,7 +192,8 @@ export class Series {
       const [first, end] = await Promise.all([
         this.next || sequenceAt(stream, Math.max(range.from(), this.storedUntil + 0.001) * 1000),
         range.to * 1000 < serverNow() ? sequenceAt(stream, range.to * 1000 + 1) : Infinity]);
-      const selection = {stream, subject, first, last: Math.min(newest.seq, end - 1)};
+      const selection = {stream, subject, first, last: Math.min(newest.seq, end - 1),
+                         omitsHeaders: true};
       for await (const [messages, share] of read(selection, this.signal)) {
         for (const each of messages) this.add(secondsOf(each), source.valuesOf(each));
         this.next = Math.max(this.next, (messages.at(-1)?.seq ?? -1) + 1);

@@ -88,7 +88,9 @@ class SubjectTable {
         this.draw();
       }});
     say(toggle, isFolded ? "▸" : "▾");
-    say(anchor, name);
+    if (anchor.textContent !== name) {
+      fill(anchor, ...name.split(/(?<=[./])/).flatMap(level => [level, make("wbr")]));
+    }
     anchor.title = nameOf(subject);
     anchor.href = route(["live"], value === undefined ? {filter: `${subject}.>`}
                                                       : {filter: this.filter, subject});
