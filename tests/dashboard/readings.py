@@ -42,7 +42,8 @@ def sensors(days, rooms):
         "home.fridge": lambda minute: f'{{"temperature_C":"{3.8 + wave(minute, 61):.1f}"}}',
         "home.pump": lambda minute: "ON" if minute % 360 < 45 else "OFF",
         "home.greenhouse": lambda minute: (  # silent for the last tenth
-            None if minute > end * 0.9 else f'{{"celsius":{14 + 5 * wave(minute, 1440):.1f}}}'),
+            None if minute >= end * 9 // 10
+            else f'{{"celsius":{14 + 5 * wave(minute, 1440):.1f}}}'),
         "home.garden": lambda minute: (  # offline for a sixth
             None if end // 3 <= minute < end // 2 else
             f'{{"celsius":{8 + 4 * wave(minute, 1440):.1f},"rain":'
