@@ -108,7 +108,8 @@ command_upheaval() {
     --servers "$root/build/release/rubus"
 }
 
-earlier_releases=(7ccc37e6ff98b30dbbed0b7db6f05e2e24276b13 268c6f26949e57b11670c82ae4a1a478024fb080)
+earlier_releases=(7ccc37e6ff98b30dbbed0b7db6f05e2e24276b13 268c6f26949e57b11670c82ae4a1a478024fb080
+                  fa5b0ec4fdceca2132f21bce84447dc0f6b91c31)
 
 build_release() {  # commit, path of the binary to make
   local tree=$root/build/previous-release
