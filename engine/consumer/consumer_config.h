@@ -76,6 +76,9 @@ struct ConsumerConfig {
   bool is_push() const { return !deliver_subject.empty(); }
   // Exempt from consumer limits and from the rules of work queues.
   bool feeds_stream() const { return is_direct || is_sourcing; }
+  bool has_filter_of(const ConsumerConfig& other) const {
+    return filter_subject == other.filter_subject && filter_subjects == other.filter_subjects;
+  }
   bool has_cumulative_acks() const {
     return ack_policy == AckPolicy::all || ack_policy == AckPolicy::flow_control;
   }

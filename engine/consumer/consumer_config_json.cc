@@ -40,8 +40,8 @@ void write_backoff(JsonWriter& json, std::span<const Duration> backoff) {
   json.end_array();
 }
 
-std::string read_config_request(std::string_view json, bool is_strict, bool is_stored,
-                                ConsumerRequest& request) {
+std::optional<ApiError> read_settled_request(std::string_view json, bool is_strict, bool is_stored,
+                                             ConsumerRequest& request) {
   ConsumerConfig& config = request.config;
   std::int64_t replicas = config.replicas;
   const GoField config_fields[] = {
@@ -92,19 +92,12 @@ std::string read_config_request(std::string_view json, bool is_strict, bool is_s
       {"_order_by", &config.settings.order_by},
   };
   const std::span<const GoField> known(fields, std::size(fields) - (is_stored ? 0 : 2));
-  std::string complaint = read_go_json(json, is_strict, {"CreateConsumerRequest", known});
+  const std::string complaint = read_go_json(json, is_strict, {"CreateConsumerRequest", known});
   constexpr std::int64_t replicas_max = std::numeric_limits<std::int32_t>::max();
   config.replicas = static_cast<std::int32_t>(std::clamp(replicas, -replicas_max, replicas_max));
-  return complaint;
-}
-
-std::optional<ApiError> read_settled_request(std::string_view json, bool is_strict, bool is_stored,
-                                             ConsumerRequest& request) {
-  const std::string complaint = read_config_request(json, is_strict, is_stored, request);
   if (!complaint.empty()) {
     return api_errors::invalid_json.with(complaint);
   }
-  ConsumerConfig& config = request.config;
   if (static_cast<std::size_t>(config.deliver_policy) == deliver_policies.size() - 1) {
     config.deliver_policy = DeliverPolicy::all;
   }

@@ -5,7 +5,9 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
+#include "engine/consumer/deferred_messages.h"
 #include "engine/stream/message_view.h"
 
 namespace rubus {
@@ -57,5 +59,14 @@ std::optional<RedrivenMessage> read_compact_redrive(std::string_view tokens, std
 
 // The bytes of a copy that gets another sequence. A header names the one that it had.
 std::string renumbered_bytes(const RedrivenMessage& message);
+
+// The redriven copies of a stream's consumers as a backup keeps them, in the archive's attachment.
+// Each is a consumer's name, and the headers and payload of a dead letter. See ADR 109.
+void append_saved_copies(std::string& attachment, std::string_view consumer,
+                         const DeferredMessages& deferred);
+
+// Those of one consumer, in the order of their redrives. Nullopt if the attachment is malformed.
+std::optional<std::vector<RedrivenMessage>> read_saved_copies(std::string_view attachment,
+                                                              std::string_view consumer);
 
 }  // namespace rubus

@@ -85,7 +85,6 @@ class KeyOrder {
   std::uint64_t blocked_keys() const { return blocked_.size(); }
   // Those with the most waiting messages. Visits every blocked key.
   std::vector<BlockedKey> most_blocked(std::size_t count) const;
-  std::uint64_t size() const { return keys_.size(); }
   std::uint64_t memory_bytes() const {
     return messages_.size() * message_bytes_each + keys_.size() * 128 + keys_peak_ * 64 +
            inherited_.size() * 32 + postponed_.size() * 16 + name_bytes_;

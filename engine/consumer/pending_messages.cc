@@ -70,15 +70,9 @@ bool PendingMessages::is_last_delivery(std::uint32_t deliveries) const {
   return config_.max_deliver > 0 && deliveries >= config_.max_deliver;
 }
 
-void PendingMessages::enqueue(const Entries::value_type& each) {
-  queued_.insert(each.first);
-  queue_order_.emplace(each.second.since, each.first);
-}
-
 void PendingMessages::unlist(const Entries::value_type& each) {
   if (each.second.is_stopped) {
-    queued_.erase(each.first);
-    queue_order_.erase({each.second.since, each.first});
+    queue_.erase({each.second.since, each.first});
     exhausted_.erase(each.first);
   }
 }
@@ -101,7 +95,7 @@ void PendingMessages::put(const PendingMessage& message, const EventTime& time) 
   entry.started = time.now - age;
   entry.is_stopped = entry.is_nak && length == Duration();
   if (entry.is_stopped) {
-    enqueue(*at);
+    queue_.emplace(entry.since, message.sequence);
   } else {
     next_due_ = std::min(next_due_, entry.started + length);
   }
@@ -116,8 +110,7 @@ void PendingMessages::erase(std::uint64_t sequence) {
 
 void PendingMessages::clear() {
   entries_.clear();
-  queued_.clear();
-  queue_order_.clear();
+  queue_.clear();
   exhausted_.clear();
   next_due_ = Instant::never();
 }
@@ -130,8 +123,10 @@ Instant PendingMessages::last_deadline() const {
   return last;
 }
 
-std::vector<PendingMessage> PendingMessages::collect_due(Instant now) {
-  std::vector<PendingMessage> at_limit;
+void PendingMessages::collect_due(Instant now) {
+  if (now < next_due_) {
+    return;
+  }
   next_due_ = Instant::never();
   for (auto& each : entries_) {
     Entry& entry = each.second;
@@ -141,13 +136,24 @@ std::vector<PendingMessage> PendingMessages::collect_due(Instant now) {
     if (const Instant due = deadline(entry); due > now) {
       next_due_ = std::min(next_due_, due);
     } else if (is_last_delivery(entry.deliveries)) {
-      at_limit.push_back(describe(each));
+      exhaust(describe(each));
     } else {
       entry.is_stopped = true;
-      enqueue(each);
+      queue_.emplace(entry.since, each.first);
     }
   }
-  return at_limit;
+}
+
+std::optional<NextMessage> PendingMessages::next_redelivery(Instant now) {
+  collect_due(now);
+  while (!queue_.empty()) {
+    const PendingMessage message = describe(*entries_.find(queue_.begin()->second));
+    if (!is_last_delivery(message.deliveries)) {
+      return NextMessage{message.sequence, message.deliveries + 1};
+    }
+    exhaust(message);  // a NAK after its last delivery
+  }
+  return std::nullopt;
 }
 
 void PendingMessages::stop_timer(std::uint64_t sequence) {
@@ -160,13 +166,14 @@ void PendingMessages::stop_timer(std::uint64_t sequence) {
 void PendingMessages::requeue(std::uint64_t sequence) {
   const auto found = entries_.find(sequence);
   if (found != entries_.end() && found->second.is_stopped && !exhausted_.contains(sequence)) {
-    enqueue(*found);
+    queue_.emplace(found->second.since, sequence);
   }
 }
 
-void PendingMessages::exhaust(std::uint64_t sequence) {
-  stop_timer(sequence);
-  exhausted_.insert(sequence);
+void PendingMessages::exhaust(const PendingMessage& message) {
+  stop_timer(message.sequence);
+  exhausted_.insert(message.sequence);
+  given_up_.push_back({GivenUp::Reason::deliveries, message});
 }
 
 void PendingMessages::write(PackWriter& writer) const {
@@ -199,7 +206,8 @@ bool PendingMessages::read(PackReader& reader, Instant now, WallTime wall) {
     }
     put(message, EventTime::recorded(message.since, now, wall));
     if (listed.truth()) {
-      exhaust(message.sequence);
+      stop_timer(message.sequence);
+      exhausted_.insert(message.sequence);
     }
   }
   return has_timers;

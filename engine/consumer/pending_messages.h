@@ -5,7 +5,9 @@
 // kept for checkpoints. See engine/decisions/0035-consumer-events.md.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
+#include <limits>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -38,6 +40,19 @@ struct PendingMessage {
   std::optional<Duration> nak_delay = std::nullopt;
 };
 
+struct NextMessage {
+  std::uint64_t sequence = 0;
+  std::uint32_t deliveries = 1;  // with this one
+};
+
+// A message that nobody will acknowledge any more.
+struct GivenUp {
+  enum class Reason : std::uint8_t { deliveries, removed, purged };
+
+  Reason reason = Reason::deliveries;  // as many as may be; or it is gone from the stream
+  PendingMessage message;
+};
+
 // Without `since` and `nak_delay`.
 void write_pending(PackWriter& writer, const PendingMessage& message);
 PendingMessage read_pending(PackReader& reader);
@@ -67,6 +82,22 @@ class PendingMessages {
     }
   }
   std::uint64_t memory_bytes() const { return size() * bytes_each; }
+  // Exhausted messages count only if they are about to leave for a dead-letter stream.
+  std::size_t unacknowledged() const {
+    return size() - (config_.settings.dead_letter.empty() ? exhausted_.size() : 0);
+  }
+  // How many more may be out without an acknowledgement.
+  std::uint64_t room() const {
+    if (config_.ack_policy == AckPolicy::none) {
+      return std::numeric_limits<std::uint64_t>::max();
+    }
+    // What is out takes memory, so that "no bound" has one, too.
+    constexpr std::int64_t pending_max = 1'000'000;
+    const std::int64_t wanted = config_.max_ack_pending;
+    const std::uint64_t most =
+        static_cast<std::uint64_t>(wanted <= 0 ? pending_max : std::min(wanted, pending_max));
+    return most - std::min<std::uint64_t>(most, unacknowledged());
+  }
 
   // Adds or replaces the message and starts its timer at `time`.
   void put(const PendingMessage& message, const EventTime& time);
@@ -80,18 +111,21 @@ class PendingMessages {
 
   Instant next_due() const { return next_due_; }
   Instant last_deadline() const;
-  // Queues what is due for redelivery. Returns the messages that have reached max_deliver instead.
-  std::vector<PendingMessage> collect_due(Instant now);
-  const SortedSet<std::uint64_t>& queued() const { return queued_; }
+  // Queues what is due for redelivery. Gives up the messages that have reached max_deliver instead.
+  void collect_due(Instant now);
+  std::size_t queued() const { return queue_.size(); }
+  bool is_queued(const PendingMessage& each) const {
+    return queue_.contains({each.since, each.sequence});
+  }
   // The one with the oldest `since`, so a message that always fails starves no other.
-  std::uint64_t next_queued() const { return queue_order_.begin()->second; }
+  std::optional<NextMessage> next_redelivery(Instant now);
   bool is_last_delivery(std::uint32_t deliveries) const;
   void stop_timer(std::uint64_t sequence);
   // Undoes stop_timer() for a message that was queued. Does nothing if it has changed since.
   void requeue(std::uint64_t sequence);
-  // Stops the timer for good. The message stays here until the log makes it a dead letter.
-  void exhaust(std::uint64_t sequence);
+  // Their timers are stopped for good. They stay here until the log makes them dead letters.
   const SortedSet<std::uint64_t>& exhausted() const { return exhausted_; }
+  std::vector<GivenUp>& given_up() { return given_up_; }
 
   void write(PackWriter& writer) const;
   // Returns false for the short form of releases before feature level 2, which nothing follows.
@@ -105,23 +139,23 @@ class PendingMessages {
     Duration nak_delay;
     std::uint32_t deliveries = 0;
     bool is_nak = false;
-    bool is_stopped = false;  // in queued_ or exhausted_
+    bool is_stopped = false;  // in queue_ or exhausted_
   };
   using Entries = SortedMap<std::uint64_t, Entry>;
 
   static PendingMessage describe(const Entries::value_type& each);
   Duration timeout(const Entry& entry) const;
   Instant deadline(const Entry& entry) const;
-  void enqueue(const Entries::value_type& each);
   void unlist(const Entries::value_type& each);
+  void exhaust(const PendingMessage& message);
 
   const ConsumerConfig& config_;
   Entries entries_;
-  SortedSet<std::uint64_t> queued_;
-  SortedSet<std::pair<WallTime, std::uint64_t>> queue_order_;
+  SortedSet<std::pair<WallTime, std::uint64_t>> queue_;
   SortedSet<std::uint64_t> exhausted_;
   Instant next_due_ = Instant::never();  // no deadline is earlier
   Instant postponed_until_;
+  std::vector<GivenUp> given_up_;
 };
 
 }  // namespace rubus

@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "engine/base/time.h"
+#include "engine/consumer/consumer_config.h"
 
 namespace rubus {
 
@@ -46,5 +46,8 @@ std::string pull_request_text(const PullRequest& request);
 std::string read_pull_request(std::string_view body, PullRequest& request);
 // False for an empty body or a bare batch size.
 bool has_pull_options(std::string_view body);
+// The status with which a consumer's limits, or its priority policy, refuse a request; or empty.
+std::string pull_refusal(const ConsumerConfig& config, const PullRequest& request);
+std::string_view priority_refusal(const ConsumerConfig& config, const PullRequest& request);
 
 }  // namespace rubus

@@ -480,7 +480,7 @@ bool JetStream::on_acknowledgement(AccountStreams& streams, const PublishCommand
     return false;
   }
   if (payload_of(publish) == pause_notice) {
-    host->state().postpone_timeouts(context_.step.now + pause_notice_lifetime);
+    host->state().pending().postpone_timeouts(context_.step.now + pause_notice_lifetime);
     return true;
   }
   // A message that the stream never had is not worth an answer.

@@ -131,9 +131,9 @@ void add_consumer(Samples& samples, ConsumerHost& host, bool is_leader, WallTime
   samples.gauge("consumer_delivered_stream_seq", "Latest sequence number of a stream",
                 consumer.delivered().stream);
   samples.gauge("consumer_num_ack_pending", "Number of pending acks from a consumer",
-                std::uint64_t{consumer.unacknowledged()});
+                std::uint64_t{consumer.pending().unacknowledged()});
   samples.gauge("consumer_num_redelivered", "Number of redelivered messages from a consumer",
-                std::uint64_t{consumer.redelivered()});
+                std::uint64_t{count_redelivered(consumer)});
   samples.gauge("consumer_num_waiting", "Number of inflight fetch requests from a pull consumer",
                 std::uint64_t{host.waiting()});
   samples.gauge("consumer_num_pending", "Number of pending messages from a consumer",
@@ -142,7 +142,7 @@ void add_consumer(Samples& samples, ConsumerHost& host, bool is_leader, WallTime
                 consumer.ack_floor().stream);
   samples.gauge("consumer_ack_floor_consumer_seq",
                 "Number of ack floor consumer seq from a consumer",
-                consumer.reported_ack_floor().consumer);
+                reported_ack_floor(consumer).consumer);
   if (const std::optional<WallTime>& at = consumer.delivered().last_active; at.has_value()) {
     samples.gauge("consumer_last_delivery_seconds",
                   "Seconds since last message delivery to consumer", seconds_text(now - *at));

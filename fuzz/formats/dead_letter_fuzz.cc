@@ -9,7 +9,6 @@
 
 #include "engine/consumer/dead_letter_headers.h"
 #include "engine/consumer/key_order.h"
-#include "engine/consumer/saved_copies.h"
 #include "engine/routing/subject.h"
 #include "engine/stream/publish_headers.h"
 #include "engine/wire/header_read.h"

@@ -101,7 +101,7 @@ void StreamSalvage::restore_consumers(const StreamIdentity& identity) {
     PackReader reader(progress);
     ConsumerHost* const copy = stream_->host().find_consumer(state.number());
     ensure(copy != nullptr && copy->state().read(reader, {}), "a consumer reads what it wrote");
-    copy->state().reconcile(stream_->stream());
+    copy->state().reconcile();
   }
 }
 

@@ -294,9 +294,9 @@ void write_consumer_info(JsonWriter& json, const JetStreamContext& context, cons
                           form == InfoForm::list ? nullptr : &server);
   }
   write_sequences(json, "delivered", state.delivered());
-  write_sequences(json, "ack_floor", state.reported_ack_floor());
-  json.number("num_ack_pending", std::uint64_t{state.unacknowledged()});
-  json.number("num_redelivered", std::uint64_t{state.redelivered()});
+  write_sequences(json, "ack_floor", reported_ack_floor(state));
+  json.number("num_ack_pending", std::uint64_t{state.pending().unacknowledged()});
+  json.number("num_redelivered", std::uint64_t{count_redelivered(state)});
   json.number("num_waiting", std::uint64_t{host.waiting()});
   // Exporters publish every server's value, and dashboards add them up.
   json.number("num_pending", home.leads() ? state.left() : std::uint64_t{0});

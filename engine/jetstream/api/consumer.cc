@@ -134,7 +134,7 @@ void answer_when_counted(ApiCall& call, StreamHost& home, const ConsumerHost& co
     ConsumerHost* const host = stream.find_consumer(number);
     if (host == nullptr) {
       now.refuse(api_errors::consumer_not_found);
-    } else if (host->state().is_counting()) {
+    } else if (host->state().unread().is_counting()) {
       return false;
     } else {
       now.answer(&stream, [&](JsonWriter& json) {
@@ -199,7 +199,7 @@ void change(ApiCall& call, StreamHost& home, ConsumerHost& host, ConsumerRequest
   }
   home.log().charge_consumer(added);
   if (now.is_sourcing) {
-    host.reset(host.state().first_unacknowledged());
+    host.reset(first_unacknowledged(host.state()));
   }
   // The reset may remove messages, and has to finish that under the old filter.
   call.continue_with(home, [number = host.state().number(), config = std::move(wanted)](
@@ -277,7 +277,7 @@ void make(ApiCall& call, const ConsumerAddress& address) {
     return;
   }
   ConsumerHost& host = home->consumers().add(std::move(name), std::move(request.config));
-  home->log().charge_consumer(host.memory_bytes());
+  home->log().charge_consumer(host.count_memory());
   host.skip_to_start_sequence();
   answer_when_counted(call, *home, host, InfoForm::change);
   home->advisories().consumer_action(host.state(), "create");
@@ -343,7 +343,8 @@ void info(ApiCall& call) {
   StreamHost* const home = call.find_stream();
   ConsumerHost* const host = home == nullptr ? nullptr : call.find_consumer(*home);
   if (host != nullptr) {
-    call.context.work += host->state().unacknowledged() + host->state().deferred().held().size();
+    call.context.work +=
+        host->state().pending().unacknowledged() + host->state().deferred().held().size();
     call.answer(home, [&](JsonWriter& json) {
       write_consumer_info(json, call.context, *home, *host, InfoForm::info);
     });
@@ -408,7 +409,7 @@ void reset(ApiCall& call) {
        call.refuses(check_level_pending(call.context, feature::selecting_resets)))) {
     return;
   }
-  sequence = sequence == 0 ? host->state().first_unacknowledged() : sequence;
+  sequence = sequence == 0 ? first_unacknowledged(host->state()) : sequence;
   host->reset(sequence);
   call.context.work += host->state().left();
   answer_when_counted(call, *home, *host, InfoForm::info, sequence);

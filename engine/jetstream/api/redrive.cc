@@ -88,7 +88,7 @@ std::optional<ApiError> check_sequence(const Stream& stream, const Consumer& con
     return still_leaving(consumer, sequence);
   }
   if (consumer.find_pending(sequence).has_value() || consumer.deferred().contains(sequence) ||
-      (stream.messages().has(sequence) && (sequence >= consumer.first_unread() ||
+      (stream.messages().has(sequence) && (sequence >= consumer.unread().first() ||
                                            stream.config().retention == Retention::workqueue))) {
     return cannot_redrive.with("the consumer has not finished sequence " + number_text(sequence));
   }

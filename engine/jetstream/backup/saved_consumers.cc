@@ -7,7 +7,7 @@
 
 #include "engine/archive/message_block.h"
 #include "engine/consumer/consumer_config_json.h"
-#include "engine/consumer/saved_copies.h"
+#include "engine/consumer/dead_letter_headers.h"
 #include "engine/jetstream/api/consumer.h"
 #include "engine/jetstream/catalogue/feature_gate.h"
 #include "engine/text/json_writer.h"
@@ -66,9 +66,9 @@ ConsumerPosition position_of(const archive::ConsumerState& state) {
 // The archive's format knows no deferred messages. Ending before the first held one skips none.
 // The delivery of a redriven copy can have taken the position beyond unread messages.
 ConsumerPosition portable_position(const Consumer& consumer) {
-  ConsumerPosition position = consumer.position();
+  ConsumerPosition position = saved_position(consumer);
   const DeferredMessages& deferred = consumer.deferred();
-  position.delivered.stream = std::min(position.delivered.stream, consumer.first_unread() - 1);
+  position.delivered.stream = std::min(position.delivered.stream, consumer.unread().first() - 1);
   if (!deferred.held().empty()) {
     position.delivered.stream = std::min(position.delivered.stream, *deferred.held().begin() - 1);
   }
@@ -105,7 +105,7 @@ void add_copies(const Stream& stream, ConsumerHost& consumer,
   const Consumer& state = consumer.state();
   for (const auto& [sequence, bytes] : copies) {
     if (!state.find_pending(sequence).has_value() &&
-        (sequence < state.first_unread() || !stream.messages().has(sequence))) {
+        (sequence < state.unread().first() || !stream.messages().has(sequence))) {
       consumer.redrive(sequence, bytes);
     }
   }
@@ -181,7 +181,7 @@ std::optional<ApiError> add_saved_consumer(ApiCall& call, StreamHost& host,
       {{number, saved.asset.name, created, std::move(config)}, position_of(saved.state)});
   host.consumers().sync();
   add_copies(host.stream(), *host.find_consumer(number), *copies);
-  host.log().charge_consumer(host.find_consumer(number)->memory_bytes());
+  host.log().charge_consumer(host.find_consumer(number)->count_memory());
   return std::nullopt;
 }
 

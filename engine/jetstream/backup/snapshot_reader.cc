@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "engine/base/text_number.h"
-#include "engine/consumer/saved_copies.h"
+#include "engine/consumer/dead_letter_headers.h"
 #include "engine/jetstream/backup/mqtt_sessions.h"
 #include "engine/jetstream/backup/saved_consumers.h"
 #include "engine/jetstream/backup/saved_positions.h"

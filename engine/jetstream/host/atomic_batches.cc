@@ -81,7 +81,6 @@ std::optional<ApiError> AtomicBatches::add(const MessageView& message,
     end_with_last(batch);
   } else {
     batch.members.emplace_back(message, std::string(message.body), message.header_size);
-    bytes_ += cost_of(batch.members.back());
     context_.kept_bytes += cost_of(batch.members.back());
   }
   return std::nullopt;
@@ -94,9 +93,7 @@ void AtomicBatches::end_with_last(Batch& batch) {
   const std::string block = set_header(last.view.headers(), "Nats-Batch-Commit", "1");
   std::string body = block;
   body.append(last.view.body.substr(last.view.header_size));
-  const std::size_t added = body.size() - last.body.size();
-  bytes_ += added;
-  context_.kept_bytes += added;
+  context_.kept_bytes += body.size() - last.body.size();
   batch.members.pop_back();
   batch.members.emplace_back(MessageView{{}, subject, {}, 0}, std::move(body),
                              static_cast<std::uint32_t>(block.size()));
@@ -120,17 +117,15 @@ AtomicBatches::Batches::iterator AtomicBatches::drop(Batches::iterator batch,
 // What it held is free again.
 void AtomicBatches::let_go(const Batch& batch) {
   for (const BatchMember& member : batch.members) {
-    bytes_ -= cost_of(member);
     context_.kept_bytes -= cost_of(member);
   }
   --context_.batches;
 }
 
 void AtomicBatches::clear() {
-  context_.batches -= batches_.size();
-  batches_.clear();
-  context_.kept_bytes -= bytes_;
-  bytes_ = 0;
+  for (const auto& [id, batch] : std::exchange(batches_, {})) {
+    let_go(*batch);
+  }
 }
 
 Instant AtomicBatches::look() {

@@ -59,7 +59,6 @@ class AtomicBatches {
   const StreamConfig& config_;
   const StreamAdvisories advisories_;
   Batches batches_;  // by id
-  std::size_t bytes_ = 0;
 };
 
 }  // namespace rubus

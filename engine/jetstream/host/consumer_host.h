@@ -1,6 +1,6 @@
 // ConsumerHost: delivers a consumer's messages to its pull requests or to its deliver subject.
 //
-// Consumer decides which message is next, PullQueue or PushTarget who gets it, and Pacer when. Only
+// MessageFeed supplies the next message, and PullQueue or PushTarget decides who gets it. Only
 // committed messages are delivered, and only by the leader. Invariant: while a message is available
 // and a client is ready, a read is in flight or a timer is armed.
 #pragma once
@@ -11,28 +11,21 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/consumer/ack.h"
-#include "engine/consumer/consumer.h"
 #include "engine/consumer/inactivity_timer.h"
-#include "engine/consumer/pacer.h"
-#include "engine/jetstream/context/jetstream_context.h"
+#include "engine/jetstream/catalogue/feature_gate.h"
 #include "engine/jetstream/host/consuming/ack_handler.h"
+#include "engine/jetstream/host/consuming/dead_letter_mover.h"
+#include "engine/jetstream/host/consuming/message_feed.h"
 #include "engine/jetstream/readers/consumer_agenda.h"
-#include "engine/jetstream/readers/pull_queue.h"
 #include "engine/jetstream/readers/push_target.h"
-#include "engine/jetstream/readers/read_ahead.h"
 
 namespace rubus {
-
-class DeadLetterMover;
-class OrderedDelivery;
-class StreamReplica;
 
 class ConsumerHost {
  public:
   ConsumerHost(JetStreamContext& context, StreamReplica& home, ConsumerAgenda& agenda,
                std::shared_ptr<Consumer> consumer);
-  ~ConsumerHost();
+  ~ConsumerHost() { set_unheard(false); }
   ConsumerHost(const ConsumerHost&) = delete;
   ConsumerHost& operator=(const ConsumerHost&) = delete;
 
@@ -61,7 +54,8 @@ class ConsumerHost {
   void pump();
   // True if pump() has nothing to do until the consumer's state changes or a client asks.
   bool is_idle() const;
-  void on_timer();
+  // Returns false once it has been unused for its inactive_threshold.
+  bool on_timer();
   Instant next_due() const;
   // This server has become the leader, or is no longer.
   void begin_serving();
@@ -75,63 +69,32 @@ class ConsumerHost {
   void on_step_down() { pulls_.end_all("409 Leadership Change", false); }
   // For a consumer in JetStreamContext::unheard: resumes delivery if a client has subscribed.
   void look_for_listeners();
-  void count_interest() const;
 
   // ---- status -----------------------------------------------------------------------------------
-  std::uint64_t memory_bytes() const;
-  // The same for a census, after which further deliveries are charged as they happen.
   std::uint64_t count_memory();
   // What a new consumer would take.
   static std::uint64_t estimate_memory(const ConsumerConfig& config, const Stream& stream);
-  std::size_t waiting();  // pull requests whose inbox has a subscriber
+  std::size_t waiting() { return pulls_.count_present(); }
   bool is_bound() { return push_.is_bound(); }
   // Null unless it has the setting and this server leads.
-  const OrderedDelivery* order() const { return order_.get(); }
+  const OrderedDelivery* order() const { return feed_.order(); }
   const DeadLetterMover* mover() const { return mover_.get(); }
   const PullQueue::Pin& pin() const { return pulls_.pin(); }
-  // The last on_timer() found it unused for its inactive_threshold.
-  bool is_abandoned() const { return is_abandoned_; }
-  // For how long a client has been ready for an available message without getting it, counted from
-  // the first call that found it so.
+  // See MessageFeed::overdue().
   Duration overdue();
 
  private:
-  // The next message, read and named in ack_subject_.
-  struct Ready {
-    NextMessage next;
-    Slice bytes;
-    MessageView message;
-    std::int64_t size = 0;  // as max_bytes counts it
-  };
-
   Instant now() const { return context_.step.now; }
   const ConsumerConfig& config() const { return consumer_->config(); }
-  bool logs_events() const;
+  bool logs_events() const { return feature_level(context_) >= feature::consumer_events; }
   bool is_paused() const;
   bool has_client() { return config().is_push() ? is_bound() : pulls_.has_present(); }
   void on_configured();
-  void record(const ConsumerEvent& event);
+  void record_and_await_commit(const ConsumerEvent& event);
   void note_activity();
   void set_unheard(bool is_unheard);
-  void apply_settings();
-
   void pump_pulls();
   void pump_push();
-  void retry_after(Duration delay);
-  // So that pulls that arrive together compete by their priority.
-  void pump_in_next_step() {
-    agenda_.activate(consumer_->number());
-    retry_after({});
-  }
-  void wait_for_slow_client();
-  bool has_memory_for_delivery() const;
-  std::optional<NextMessage> choose_next();
-  bool find_next(Ready& ready);
-  void record_delivery(const NextMessage& next);
-  bool prepare(Ready& ready);
-  void fetch(std::uint64_t sequence);
-  void add_pin_header(Ready& ready) const;
-  void deliver(const Ready& ready, const MatchResult& subscribers, std::string_view target);
 
   JetStreamContext& context_;
   StreamReplica& home_;
@@ -140,23 +103,13 @@ class ConsumerHost {
   std::uint64_t begins_at_;  // log index of its creation, or its last reset or redrive
 
   AckHandler acks_{context_, home_, *consumer_};
-  std::unique_ptr<OrderedDelivery> order_;
   std::unique_ptr<DeadLetterMover> mover_;
   PullQueue pulls_;
   PushTarget push_;
-  ReadAhead read_ahead_;
-  ReadTicket read_ticket_;  // of the last read
-  Pacer pacer_;
+  MessageFeed feed_{context_, home_, *consumer_, [this] { pump(); }};
   InactivityTimer inactivity_;
-
-  std::string ack_subject_;          // reused
-  std::size_t charged_pending_ = 0;  // the most pending messages since the last census
-  Instant overdue_since_ = Instant::never();
-  Instant congested_since_ = Instant::never();
-  bool is_delayed_ = false;  // the last pump() stopped although messages are available
   bool is_unheard_ = false;  // listed in context_.unheard
   bool was_paused_ = false;
-  bool is_abandoned_ = false;
   bool is_shut_down_ = false;
 };
 

@@ -3,7 +3,40 @@
 #include <utility>
 #include <vector>
 
+#include "engine/consumer/consumer_config_rules.h"
+#include "engine/consumer/consumer_feature_rules.h"
+
 namespace rubus {
+
+namespace {
+
+// Without a subscriber, the copy may have been deleted a moment ago. Its next request clears this.
+constexpr Duration unbound_feed_lifetime = seconds(3600);
+
+// It starts where the temporary consumer started, because that one knows only what it has sent.
+std::optional<ConsumerConfig> durable_feed_config(ConsumerHost& temporary, const Stream& stream,
+                                                  const StreamConfig& updated) {
+  ConsumerConfig config = temporary.state().config();
+  config.name.resize(config.name.rfind('-'));  // see adapt_sourcing_request()
+  adapt_sourcing_request(config, updated.retention, {});
+  // Nothing listens there. The present connection would acknowledge what it has not committed.
+  config.deliver_subject.append("_durable");
+  config.replicas = 0;
+  if (!Consumer::load_start(config, stream)) {
+    config.deliver_policy = DeliverPolicy::by_start_sequence;
+    config.start_sequence = temporary.state().unread().next_sequence();
+    config.start_time.reset();
+  }
+  if (complete(config, updated, {.is_clustered = true}).has_value()) {
+    return std::nullopt;
+  }
+  if (config.inactive_threshold == Duration() && !temporary.is_bound()) {
+    config.inactive_threshold = unbound_feed_lifetime;
+  }
+  return config;
+}
+
+}  // namespace
 
 void ConsumerHosts::sync() {
   if (consumers_.changes().empty()) {
@@ -35,22 +68,9 @@ void ConsumerHosts::remove(ConsumerHost& consumer) {
   sync();
 }
 
-void ConsumerHosts::begin_serving() {
+void ConsumerHosts::for_each(void (ConsumerHost::*call)()) {
   for (const auto& [name, consumer] : by_name_) {
-    consumer->begin_serving();
-    consumers_.mark_active(consumer->state().number());
-  }
-}
-
-void ConsumerHosts::end_serving() {
-  for (const auto& [name, consumer] : by_name_) {
-    consumer->end_serving();
-  }
-}
-
-void ConsumerHosts::on_pause() {
-  for (const auto& [name, consumer] : by_name_) {
-    consumer->on_pause();
+    (*consumer.*call)();
   }
 }
 
@@ -62,16 +82,8 @@ std::vector<WaitingPull> ConsumerHosts::take_pulls() {
   return taken;
 }
 
-void ConsumerHosts::notify_deleted() {
-  for (const auto& [name, consumer] : by_name_) {
-    consumer->end();
-  }
-}
-
 void ConsumerHosts::shut_down() {
-  for (const auto& [name, consumer] : by_name_) {
-    consumer->shut_down();
-  }
+  for_each(&ConsumerHost::shut_down);
   replica_.flush_lazy_entries();
 }
 
@@ -88,8 +100,7 @@ void ConsumerHosts::on_timer() {
   consumers_.agenda().activate_due(context_.step.now);
   consumers_.agenda().visit_active([&](std::uint32_t number) {
     ConsumerHost* const consumer = find(number);
-    consumer->on_timer();
-    if (consumer->is_abandoned()) {
+    if (!consumer->on_timer()) {
       inactive.push_back(consumer);
     }
     return consumer->is_idle();
@@ -101,6 +112,31 @@ void ConsumerHosts::on_timer() {
       replica_.advisories().consumer_action(consumer->state(), "delete");
       remove(*consumer);
     }
+  }
+}
+
+void ConsumerHosts::make_feeds_durable(const StreamConfig& updated) {
+  // A copy that has reconnected has two for a while. The one with a subscriber goes first.
+  std::vector<ConsumerHost*> temporaries;
+  std::vector<ConsumerHost*> unbound;
+  for (const auto& [name, consumer] : by_name_) {
+    const ConsumerConfig& config = consumer->state().config();
+    if (config.is_direct && config.is_sourcing && config.name.find('-', 1) != std::string::npos) {
+      (consumer->is_bound() ? temporaries : unbound).push_back(consumer.get());
+    }
+  }
+  temporaries.insert(temporaries.end(), unbound.begin(), unbound.end());
+  for (ConsumerHost* const temporary : temporaries) {
+    std::optional<ConsumerConfig> config =
+        durable_feed_config(*temporary, replica_.stream(), updated);
+    if (!config.has_value()) {
+      continue;
+    }
+    if (std::string name = config->name; find(name) == nullptr) {
+      ConsumerHost& durable = add(std::move(name), *std::move(config));
+      replica_.advisories().consumer_action(durable.state(), "create");
+    }
+    remove(*temporary);
   }
 }
 

@@ -42,12 +42,16 @@ class ConsumerHosts {
   // The rest is for the leader.
   ConsumerHost& add(std::string name, ConsumerConfig config);
   void remove(ConsumerHost& consumer);
-  void begin_serving();
-  void end_serving();
-  void on_pause();
+  // An origin that changes to interest retention must keep messages for its mirrors and sources
+  // from that moment on, whether or not they are reachable. Before the update is logged, this gives
+  // them the durable consumers that they would get on reconnecting. See ADR 89.
+  void make_feeds_durable(const StreamConfig& updated);
+  void begin_serving() { for_each(&ConsumerHost::begin_serving); }
+  void end_serving() { for_each(&ConsumerHost::end_serving); }
+  void on_pause() { for_each(&ConsumerHost::on_pause); }
   // Removes the waiting pull requests without answering them.
   std::vector<WaitingPull> take_pulls();
-  void notify_deleted();
+  void notify_deleted() { for_each(&ConsumerHost::end); }
   // The server stops: waiting clients are told, and nothing more is delivered.
   void shut_down();
   // Visits only consumers that have changed or were not idle at their last visit.
@@ -57,6 +61,8 @@ class ConsumerHosts {
   Instant next_due() const { return consumers_.agenda().next_due(); }
 
  private:
+  void for_each(void (ConsumerHost::*call)());
+
   JetStreamContext& context_;
   StreamReplica& replica_;
   ConsumerSet& consumers_;

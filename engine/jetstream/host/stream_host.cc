@@ -5,7 +5,6 @@
 
 #include "engine/base/ensure.h"
 #include "engine/jetstream/catalogue/feature_gate.h"
-#include "engine/jetstream/host/consumer_host_feeds.h"
 #include "engine/jetstream/host/publish_admission.h"
 #include "engine/jetstream/host/sourcing/consumer_names.h"
 #include "engine/jetstream/host/sourcing/stream_sources.h"
@@ -164,7 +163,9 @@ void StreamHost::count_interest(const Account& of) const {
   if (&of == &account()) {
     subscriptions_.count_interest();
     for (const auto& [name, consumer] : consumers()) {
-      consumer->count_interest();
+      if (const DeadLetterMover* const mover = consumer->mover()) {
+        mover->count_interest();
+      }
     }
     if (sources_ != nullptr) {
       sources_->count_interest();
@@ -345,7 +346,7 @@ void StreamHost::configure(StreamConfig config) {
   const bool has_new_retention = config.retention != stream().config().retention;
   const bool logged_memory_consumers = state().logs_memory_consumers();
   if (has_new_retention && config.retention == Retention::interest) {
-    make_feeds_durable(replica_, consumers_, config);
+    consumers_.make_feeds_durable(config);
   }
   const SourcePositions& positions = state().source_positions();
   for (const SourcePosition& note : notes_before_update(stream().config(), config, positions)) {

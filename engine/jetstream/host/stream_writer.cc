@@ -250,9 +250,9 @@ void StreamWriter::record_ack(Consumer& consumer, std::uint64_t sequence) {
   };
   record(sequence);
   // A step clears only the dead letter that it names, and the meaning of a step never changes.
-  while (consumer.config().has_cumulative_acks() &&
-         consumer.first_dead_letter().value_or(sequence) < sequence) {
-    record(*consumer.first_dead_letter());
+  const DeadLetters& dead = consumer.dead_letters();
+  while (consumer.config().has_cumulative_acks() && !dead.empty() && dead.first() < sequence) {
+    record(dead.first());
   }
 }
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "engine/consumer/pull_limits.h"
+#include "engine/consumer/consumer_feature_rules.h"
 #include "engine/jetstream/readers/status_block.h"
 #include "engine/routing/audience.h"
 
@@ -56,11 +56,7 @@ std::uint64_t PullQueue::demand() {
   constexpr std::int64_t counted_max = std::int64_t{1} << 32U;  // the sum must not overflow
   std::uint64_t count = 0;
   for (const auto& pull : pulls_) {
-    if (!is_eligible(pull->request)) {
-      continue;
-    }
-    const MatchResult* const match = requester(*pull);
-    if (match != nullptr && !context_.delivery.is_filling(*match)) {
+    if (readiness_of(*pull) == Readiness::ready) {
       count += static_cast<std::uint64_t>(std::min(pull->messages_left, counted_max));
     }
   }
@@ -74,13 +70,14 @@ std::uint64_t PullQueue::memory_bytes() const {
 // ---- admission ----------------------------------------------------------------------------------
 
 std::string_view PullQueue::no_wait_refusal(const PullRequest& request) {
-  const std::uint64_t available = consumer_.left() + consumer_.pending().queued().size();
+  const std::uint64_t available = consumer_.left() + consumer_.pending().queued();
   const bool has_timeout = request.expires != Duration();
   if (available == 0) {
     return has_timeout ? "" : "404 No Messages";
   }
   // Unless delivery is blocked, earlier requests wait only for a disk read.
-  const bool is_hopeless = (!has_timeout || consumer_.room() == 0) && available < demand();
+  const bool is_hopeless =
+      (!has_timeout || consumer_.pending().room() == 0) && available < demand();
   return is_hopeless ? "408 Requests Pending" : "";
 }
 
@@ -188,27 +185,25 @@ bool PullQueue::is_eligible(const PullRequest& request) const {
   const auto reaches = [](std::uint64_t count, std::int64_t threshold) {
     return threshold > 0 && count >= static_cast<std::uint64_t>(threshold);
   };
-  const bool is_redelivery = !consumer_.pending().queued().empty();
+  const bool is_redelivery = consumer_.pending().queued() > 0;
   return reaches(consumer_.left() + (is_redelivery ? 1 : 0), request.min_pending) ||
-         reaches(consumer_.unacknowledged(), request.min_ack_pending);
+         reaches(consumer_.pending().unacknowledged(), request.min_ack_pending);
+}
+
+PullQueue::Readiness PullQueue::readiness_of(Pull& pull) {
+  const MatchResult* const match = is_eligible(pull.request) ? requester(pull) : nullptr;
+  if (match == nullptr) {
+    return Readiness::none;
+  }
+  return context_.delivery.is_filling(*match) ? Readiness::congested : Readiness::ready;
 }
 
 PullQueue::Readiness PullQueue::readiness() {
-  Readiness result = Readiness::none;
-  for (const auto& pull : pulls_) {
-    if (!is_eligible(pull->request)) {
-      continue;
-    }
-    const MatchResult* const match = requester(*pull);
-    if (match == nullptr) {
-      continue;
-    }
-    if (!context_.delivery.is_filling(*match)) {
-      return Readiness::ready;
-    }
-    result = Readiness::congested;
+  Readiness best = Readiness::none;
+  for (auto at = pulls_.begin(); at != pulls_.end() && best != Readiness::ready; ++at) {
+    best = std::max(best, readiness_of(**at));
   }
-  return result;
+  return best;
 }
 
 std::unique_ptr<PullQueue::Pull> PullQueue::take(std::size_t place) {
@@ -264,8 +259,7 @@ void PullQueue::on_delivered(std::int64_t bytes) {
 }
 
 bool PullQueue::pin_if_needed(Pull& pull) {
-  if (consumer_.config().priority_policy != PriorityPolicy::pinned_client || !pin_.id.empty() ||
-      pull.request.group.empty()) {
+  if (!pin_.id.empty() || pull.request.group.empty()) {
     return false;
   }
   pull.request.pin = context_.tokens.token(pin_id_size);
@@ -292,8 +286,8 @@ void PullQueue::on_timer() {
     }
     if (pull->next_heartbeat <= now) {
       // Until now it has waited for acknowledgements to make room for more messages.
-      if (ends_without_messages(*pull) && consumer_.room() == 0 &&
-          consumer_.pending().queued().empty()) {
+      if (ends_without_messages(*pull) && consumer_.pending().room() == 0 &&
+          consumer_.pending().queued() == 0) {
         send_status(pull->reply, "404 No Messages");
         return true;
       }

@@ -65,7 +65,7 @@ class PullQueue {
   void on_delivered(std::int64_t bytes);
 
   const Pin& pin() const { return pin_; }
-  // Pins the client of `pull` if the policy needs a pin and has none. True if it did.
+  // Pins the client of `pull` if none is pinned. True if it did.
   bool pin_if_needed(Pull& pull);
   void unpin() { pin_ = {}; }
   Instant pin_expires() const;
@@ -90,6 +90,7 @@ class PullQueue {
   std::string_view no_wait_refusal(const PullRequest& request);
   bool is_full();
   bool is_eligible(const PullRequest& request) const;
+  Readiness readiness_of(Pull& pull);
   void enqueue(std::unique_ptr<Pull> pull);
   std::unique_ptr<Pull> take(std::size_t place);
   void send_status(std::string_view reply, std::string_view status, std::string_view more = {});

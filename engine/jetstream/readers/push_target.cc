@@ -73,7 +73,8 @@ bool PushTarget::is_bound() {
 void PushTarget::on_delivered(std::uint64_t bytes) {
   if (consumer_.config().flow_control) {
     flow_.sent += bytes;
-    if (flow_.sent > flow_.window / 2 || (acks_by_flow_control() && consumer_.room() == 0)) {
+    if (flow_.sent > flow_.window / 2 ||
+        (acks_by_flow_control() && consumer_.pending().room() == 0)) {
       request_flow_reply();
     }
   }
@@ -119,7 +120,7 @@ void PushTarget::on_timer() {
     return;
   }
   send_status({}, heartbeat_block(consumer_, flow_.reply));
-  if (acks_by_flow_control() && consumer_.unacknowledged() > 0) {
+  if (acks_by_flow_control() && consumer_.pending().unacknowledged() > 0) {
     request_flow_reply();
   }
 }

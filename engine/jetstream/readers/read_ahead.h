@@ -5,44 +5,40 @@
 #include <cstdint>
 #include <vector>
 
-#include "engine/consumer/consumer.h"
-#include "engine/seam/store.h"
+#include "engine/jetstream/context/jetstream_context.h"
+#include "engine/stream/stream.h"
 
 namespace rubus {
 
 class ReadAhead {
  public:
-  // The size of a read for `demand` messages: no more than can be delivered, since it holds memory.
-  static std::uint32_t read_size(const Stream& stream, const Consumer& consumer,
-                                 std::uint64_t demand, bool is_memory_short) {
+  ReadAhead(JetStreamContext& context, std::function<void()> on_read)
+      : context_(context), on_read_(std::move(on_read)) {}
+  ~ReadAhead() { context_.cancel_read(ticket_); }
+
+  bool is_reading() const { return ticket_ != ReadTicket(); }
+  // Reads no more than `demand` messages can take, since it holds memory. `keeps_last` is for
+  // find().
+  void read(LogId log, const Stream& stream, std::uint64_t first, std::uint64_t last,
+            std::uint64_t demand, bool keeps_last) {
     constexpr std::uint64_t bytes_min = std::uint64_t{4} << 10U;
     constexpr std::uint64_t bytes_max = std::uint64_t{256} << 10U;
-    // A filter may match few of the messages that follow.
-    const std::uint64_t count_max = consumer.filter().matches_all() ? 4096 : 64;
     const std::uint64_t average =
         stream.bytes() / std::max<std::uint64_t>(1, stream.messages().messages()) + 64;
-    return static_cast<std::uint32_t>(
-        std::clamp(average * std::min({demand, count_max, consumer.room()}), bytes_min,
-                   is_memory_short ? 4 * bytes_min : bytes_max));
-  }
-
-  bool is_reading() const { return is_reading_; }
-  // `keeps_last` is for find().
-  void begin_read(bool keeps_last) {
-    std::vector<StoredMessage> last =
-        keeps_last ? std::move(messages_) : std::vector<StoredMessage>();
-    clear();
-    previous_ = std::move(last);
-    is_reading_ = true;
-  }
-  // A corrupt message is kept without bytes.
-  void end_read(MessagesRead& read) {
-    is_reading_ = false;
-    messages_ = std::move(read.messages);
-    next_ = 0;
-    if (read.damaged != 0) {
-      messages_.push_back({read.damaged, {}});
-    }
+    const auto bytes = static_cast<std::uint32_t>(std::clamp(
+        average * demand, bytes_min, context_.step.memory.is_loaded() ? 4 * bytes_min : bytes_max));
+    std::vector<StoredMessage> kept = std::exchange(messages_, {});
+    previous_ = keeps_last ? std::move(kept) : std::vector<StoredMessage>();
+    const auto then = [this](MessagesRead& result) {
+      ticket_ = {};
+      messages_ = std::move(result.messages);
+      next_ = 0;
+      if (result.damaged != 0) {
+        messages_.push_back({result.damaged, {}});  // a corrupt message is kept without bytes
+      }
+      on_read_();
+    };
+    ticket_ = context_.read(log, first, last, bytes, then, stream.messages().size_bound(first));
   }
 
   // Releases the messages below `sequence`. Null if it has to be read.
@@ -73,10 +69,12 @@ class ReadAhead {
   }
 
  private:
+  JetStreamContext& context_;
+  const std::function<void()> on_read_;
+  ReadTicket ticket_;                    // of the read in progress
   std::vector<StoredMessage> messages_;  // ascending
   std::vector<StoredMessage> previous_;
   std::size_t next_ = 0;
-  bool is_reading_ = false;
 };
 
 }  // namespace rubus

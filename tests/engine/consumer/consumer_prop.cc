@@ -57,10 +57,10 @@ class Play {
     RC_ASSERT(again.read(reader, now_));
     RC_ASSERT(reader.is_done());
     RC_ASSERT(again.left() == consumer_.left());
-    RC_ASSERT(again.unacknowledged() == consumer_.unacknowledged());
+    RC_ASSERT(again.pending().unacknowledged() == consumer_.pending().unacknowledged());
     const Instant later = now_ + seconds(100);
-    const auto next = consumer_.next(stream_, stream_.last_sequence(), later);
-    const auto same = again.next(stream_, stream_.last_sequence(), later);
+    const auto next = consumer_.next(stream_.last_sequence(), later).message;
+    const auto same = again.next(stream_.last_sequence(), later).message;
     RC_ASSERT(next.has_value() == same.has_value());
     if (next.has_value()) {
       RC_ASSERT(next->sequence == same->sequence);
@@ -89,7 +89,7 @@ class Play {
     const MessageView message{time_, subject, "x\r\n", 0};
     const std::uint64_t sequence = stream_.store(message, {});
     const MessageTable& messages = stream_.messages();
-    consumer_.on_stored(sequence, messages.subjects().at(messages.at(sequence).subject));
+    consumer_.unread().on_stored(sequence, messages.subjects().at(messages.at(sequence).subject));
     if (wants(subject)) {
       unread_.insert(sequence);
     }
@@ -104,7 +104,7 @@ class Play {
     stream_.removed().clear();
   }
   void hand_out() {
-    const auto next = consumer_.next(stream_, stream_.last_sequence(), now_);
+    const auto next = consumer_.next(stream_.last_sequence(), now_).message;
     if (!next.has_value()) {
       // Nothing is held back that could be handed out.
       RC_ASSERT(unread_.empty() || out_.size() >= 5U);
@@ -134,7 +134,7 @@ class Play {
   }
   void check() const {
     RC_ASSERT(consumer_.left() == unread_.size());
-    RC_ASSERT(consumer_.unacknowledged() == out_.size());
+    RC_ASSERT(consumer_.pending().unacknowledged() == out_.size());
     RC_ASSERT(consumer_.ack_floor().stream <= consumer_.delivered().stream);
     if (!out_.empty()) {
       RC_ASSERT(consumer_.ack_floor().stream < *out_.begin());
@@ -168,11 +168,11 @@ TEST(Consumer, shares_nothing_of_what_it_looked_past) {
   ConsumerConfig config;
   config.filter_subject = "s.wanted";
   Consumer consumer(1, "C", config, WallTime{1}, stream);
-  ASSERT_EQ(consumer.next(stream, 10, {})->sequence, 10U);
+  ASSERT_EQ(consumer.next(10, {}).message->sequence, 10U);
   config.filter_subject = "s.*";
-  consumer.configure(config, stream);
+  consumer.configure(config);
   EXPECT_EQ(consumer.left(), 10U);
-  EXPECT_EQ(consumer.next(stream, 10, {})->sequence, 1U);
+  EXPECT_EQ(consumer.next(10, {}).message->sequence, 1U);
 }
 
 }  // namespace

@@ -4,7 +4,6 @@
 
 #include <gtest/gtest.h>
 
-#include "engine/consumer/pull_limits.h"
 #include "engine/consumer/pull_request.h"
 
 namespace rubus {

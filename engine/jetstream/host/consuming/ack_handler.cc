@@ -104,7 +104,7 @@ bool AckHandler::on_ack(const AckSubject& subject, const Ack& ack) {
       }
       break;
     case AckKind::in_progress:
-      if (is_active() && !pending.queued().contains(sequence)) {
+      if (is_active() && !pending.is_queued(*pending.find(sequence))) {
         record({ConsumerEvent::Kind::in_progress, sequence});
       }
       break;
@@ -172,7 +172,7 @@ bool AckHandler::may_set_aside() const {
 
 // Without a destination they wait for one, but hold up no other message.
 void AckHandler::set_leaving_messages_aside() {
-  if (!consumer_.has_pending_leaving() || !may_set_aside()) {
+  if (!consumer_.dead_letters().has_pending_leaving() || !may_set_aside()) {
     return;
   }
   for (const auto& [sequence, entry] : consumer_.leaving().all()) {
@@ -185,9 +185,9 @@ void AckHandler::set_leaving_messages_aside() {
 // They reached max_deliver while there was no destination. A few at a time bound the memory.
 void AckHandler::move_earlier_dead_letters() {
   constexpr std::size_t leaving_max = 64;
-  while (consumer_.dead_letters() > 0 && consumer_.leaving().all().size() < leaving_max &&
+  while (!consumer_.dead_letters().empty() && consumer_.leaving().all().size() < leaving_max &&
          may_set_aside()) {
-    const std::optional<std::uint64_t> sequence = consumer_.first_staying_dead_letter();
+    const std::optional<std::uint64_t> sequence = consumer_.dead_letters().first_staying();
     if (!sequence.has_value()) {
       return;
     }
@@ -205,7 +205,7 @@ void AckHandler::announce_given_up() {
     record({leaves ? ConsumerEvent::Kind::leaving : ConsumerEvent::Kind::dead_letter, sequence});
   }
   has_destination ? move_earlier_dead_letters() : set_leaving_messages_aside();
-  for (const GivenUp& each : std::exchange(consumer_.given_up(), {})) {
+  for (const GivenUp& each : std::exchange(consumer_.pending().given_up(), {})) {
     if (each.reason == GivenUp::Reason::deliveries) {
       home_.advisories().max_deliver(consumer_, each.message);
       continue;

@@ -24,11 +24,11 @@ class AckHandler {
   bool on_ack(const AckSubject& subject, const Ack& ack);
   // Logs and announces the messages that have reached max_deliver or have left the stream.
   void announce_given_up();
+  void record(const ConsumerEvent& event);
 
  private:
   const ConsumerConfig& config() const { return consumer_.config(); }
   bool logs_events() const;
-  void record(const ConsumerEvent& event);
   void acknowledge(const AckSubject& subject);
   void sample(const PendingMessage& message);
   void leave_after_last_delivery(std::uint64_t sequence);

@@ -27,7 +27,14 @@ OrderedDelivery::OrderedDelivery(JetStreamContext& context, StreamReplica& home,
 OrderedDelivery::~OrderedDelivery() {
   consumer_.set_key_order(nullptr);
   for (const std::uint64_t sequence : keys_.postponed()) {
-    consumer_.resume_redelivery(sequence);
+    resume_redelivery(sequence);
+  }
+}
+
+// Puts a due message that was taken out of the redelivery queue back.
+void OrderedDelivery::resume_redelivery(std::uint64_t sequence) {
+  if (!consumer_.leaving().contains(sequence)) {
+    consumer_.pending().requeue(sequence);
   }
 }
 
@@ -38,7 +45,7 @@ void OrderedDelivery::follow_commits() {
     keys_.release_oldest();
   }
   for (const std::uint64_t sequence : keys_.take_resumed()) {
-    consumer_.resume_redelivery(sequence);
+    resume_redelivery(sequence);
   }
 }
 
@@ -125,8 +132,8 @@ bool OrderedDelivery::may_hold_back() const {
           (context_.growth.is_ample() || home_.log().admits(Growth::consumers)));
 }
 
-OrderedDelivery::Choice OrderedDelivery::choose() {
-  Choice choice{.is_delayed = true};
+NextChoice OrderedDelivery::choose() {
+  NextChoice choice{.is_delayed = true};
   if (!home_.log().hears_quorum()) {  // another leader may have moved on
     home_.wake_at(context_.step.now + milliseconds(50));
   } else if (complete_keys() && !keys_.is_all_blocked()) {
@@ -137,12 +144,12 @@ OrderedDelivery::Choice OrderedDelivery::choose() {
 }
 
 // Deliveries from before the setting can have left a key with several pending messages.
-OrderedDelivery::Choice OrderedDelivery::choose_due_or_next() {
-  while (const std::optional<NextMessage> again = consumer_.next_redelivery(context_.step.now)) {
+NextChoice OrderedDelivery::choose_due_or_next() {
+  while (const auto again = consumer_.pending().next_redelivery(context_.step.now)) {
     if (!keys_.postpone_redelivery(again->sequence)) {
       return {again};
     }
-    consumer_.postpone_redelivery(again->sequence);
+    consumer_.pending().stop_timer(again->sequence);
     if (!has_work_left()) {
       return {.is_delayed = true};
     }
@@ -150,21 +157,21 @@ OrderedDelivery::Choice OrderedDelivery::choose_due_or_next() {
   return choose_by_key();
 }
 
-OrderedDelivery::Choice OrderedDelivery::choose_by_key() {
+NextChoice OrderedDelivery::choose_by_key() {
   constexpr std::size_t charged_at_once = 32;
   constexpr std::uint64_t ample_work = 256;
   const MessageTable& messages = home_.stream().messages();
   is_full_ = false;
-  add_copies_before(consumer_.first_unread());
-  while (consumer_.room() > 0) {
+  add_copies_before(consumer_.unread().first());
+  while (consumer_.pending().room() > 0) {
     if (const std::optional<std::uint64_t> ready = keys_.next_ready()) {
       return {NextMessage{*ready, 1}};
     }
-    const std::optional<NextMessage> next =
-        consumer_.next_unread(home_.stream(), home_.committed());
-    if (consumer_.is_looking()) {
-      return {};
+    const NextChoice unread = consumer_.unread().find_next(home_.committed());
+    if (unread.is_looking) {
+      return unread;
     }
+    const std::optional<NextMessage>& next = unread.message;
     if (add_copies_before(next.has_value() ? next->sequence : home_.committed() + 1)) {
       continue;
     }
@@ -180,8 +187,8 @@ OrderedDelivery::Choice OrderedDelivery::choose_by_key() {
       return {next};
     }
     // Looking further would only fill the look-ahead: the next commit supplies enough work.
-    if (keys_.contended_keys() >= consumer_.room() &&
-        keys_.contended_keys() + consumer_.unacknowledged() >= ample_work) {
+    if (keys_.contended_keys() >= consumer_.pending().room() &&
+        keys_.contended_keys() + consumer_.pending().unacknowledged() >= ample_work) {
       break;
     }
     is_full_ = !may_hold_back();

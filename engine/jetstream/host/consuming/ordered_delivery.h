@@ -18,11 +18,6 @@ class OrderedDelivery {
  public:
   static constexpr std::size_t held_max = 100'000;
 
-  struct Choice {
-    std::optional<NextMessage> message = std::nullopt;
-    bool is_delayed = false;  // a commit, an index page or a timer will bring another call
-  };
-
   OrderedDelivery(JetStreamContext& context, StreamReplica& home, Consumer& consumer);
   ~OrderedDelivery();
   OrderedDelivery(const OrderedDelivery&) = delete;
@@ -33,7 +28,7 @@ class OrderedDelivery {
   // Has the log flushed if messages wait only for that.
   void request_commit();
   bool awaits_commit() const { return keys_.awaits_commit(); }
-  Choice choose();
+  NextChoice choose();
   // The first delivery of the last choice.
   void on_delivered(std::uint64_t sequence) { keys_.add_pending(sequence, chosen_key_); }
 
@@ -44,11 +39,12 @@ class OrderedDelivery {
   std::uint64_t memory_bytes() const { return sizeof *this + keys_.memory_bytes(); }
 
  private:
+  void resume_redelivery(std::uint64_t sequence);
   bool has_work_left();
   bool complete_keys();
   bool add_copies_before(std::uint64_t sequence);
-  Choice choose_due_or_next();
-  Choice choose_by_key();
+  NextChoice choose_due_or_next();
+  NextChoice choose_by_key();
   bool may_hold_back() const;
 
   JetStreamContext& context_;

@@ -39,7 +39,10 @@ bool ConsumerSet::needs(std::uint64_t sequence, const StreamSubject& subject) co
 
 bool ConsumerSet::has_acknowledged(std::uint64_t sequence, const StreamSubject& subject) const {
   return std::ranges::any_of(by_filter_.find(subject.name()), [&](std::uint32_t number) {
-    return find(number)->has_acknowledged(sequence, subject.number);
+    const Consumer& consumer = *find(number);  // a filter or a reset may have skipped the message
+    return sequence >= consumer.unread().gapless_from() &&
+           consumer.filter().matches(subject.number) &&
+           consumer.is_done_with(sequence, subject.number);
   });
 }
 
@@ -53,8 +56,8 @@ ConsumerSet::Sequences ConsumerSet::take_unneeded_range(const MessageTable& mess
     // A consumer needs every match from its next sequence on.
     std::uint64_t end = subject.last + 1;
     for (const std::uint32_t number : by_filter_.find(subject.name())) {
-      if (const Consumer& consumer = *find(number); consumer.wants(subject.number)) {
-        end = std::min(end, consumer.next_sequence());
+      if (const Consumer& consumer = *find(number); consumer.filter().matches(subject.number)) {
+        end = std::min(end, consumer.unread().next_sequence());
       }
       if (end <= subject.not_before) {
         return true;
@@ -79,7 +82,7 @@ void ConsumerSet::index(const Consumer& consumer) {
 }
 
 void ConsumerSet::watch_count(const Consumer& consumer) {
-  if (consumer.is_counting()) {
+  if (consumer.unread().is_counting()) {
     counting_.insert(consumer.number());
   }
 }
@@ -87,7 +90,7 @@ void ConsumerSet::watch_count(const Consumer& consumer) {
 void ConsumerSet::continue_counting() {
   erase_if(counting_, [this](std::uint32_t number) {
     mark_active(number);
-    return find(number)->continue_counting();
+    return find(number)->unread().continue_counting();
   });
 }
 
@@ -109,13 +112,10 @@ void ConsumerSet::add(std::unique_ptr<Consumer> state) {
   changes_.push_back({number, by_number_[number] = std::move(state)});
 }
 
-void ConsumerSet::configure(Consumer& consumer, const ConsumerConfig& config,
-                            const Stream& stream) {
-  const ConsumerConfig& current = consumer.config();
-  suspects_all_ = suspects_all_ || config.filter_subject != current.filter_subject ||
-                  config.filter_subjects != current.filter_subjects;
+void ConsumerSet::configure(Consumer& consumer, const ConsumerConfig& config) {
+  suspects_all_ = suspects_all_ || !config.has_filter_of(consumer.config());
   unindex(consumer);
-  consumer.configure(config, stream);
+  consumer.configure(config);
   index(consumer);
 }
 
@@ -136,7 +136,7 @@ void ConsumerSet::remove(const Consumer& consumer) {
 void ConsumerSet::on_stored(std::uint64_t sequence, const StreamSubject& subject) {
   bool is_needed = false;
   for (const std::uint32_t number : by_filter_.find(subject.name())) {
-    is_needed = find(number)->on_stored(sequence, subject) || is_needed;
+    is_needed = find(number)->unread().on_stored(sequence, subject) || is_needed;
     mark_active(number);
   }
   suspects_all_ = suspects_all_ || !is_needed;
@@ -148,7 +148,7 @@ void ConsumerSet::on_removed(const Stream::Removed& removed, std::string_view su
     mark_active(number);
     consumer->on_removed(removed);
     if (is_replaying_) {
-      consumer->given_up().clear();
+      consumer->pending().given_up().clear();
     }
   }
 }
@@ -158,7 +158,7 @@ void ConsumerSet::on_emptied(std::uint64_t next_sequence) {
     consumer->on_emptied(next_sequence);
     mark_active(consumer->number());
     if (is_replaying_) {
-      consumer->given_up().clear();
+      consumer->pending().given_up().clear();
     }
   }
 }

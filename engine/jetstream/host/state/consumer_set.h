@@ -53,7 +53,7 @@ class ConsumerSet {
   void suspect_all_messages() { suspects_all_ = true; }
 
   void add(std::unique_ptr<Consumer> state);
-  void configure(Consumer& consumer, const ConsumerConfig& config, const Stream& stream);
+  void configure(Consumer& consumer, const ConsumerConfig& config);
   void remove(const Consumer& consumer);
   void on_stored(std::uint64_t sequence, const StreamSubject& subject);
   void on_removed(const Stream::Removed& removed, std::string_view subject);

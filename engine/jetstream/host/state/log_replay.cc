@@ -214,15 +214,15 @@ bool LogReplay::replay_delivery(Consumer& consumer, std::uint64_t sequence, Wall
     // In a log without its memory consumers (see evict_unneeded_for), replay may lack the message
     // or still hold earlier ones that were gone at the time.
     const MessageTable& messages = state_.stream().messages();
-    if (consumer.is_counting() || !messages.load(sequence, Prefetch::later)) {
+    if (consumer.unread().is_counting() || !messages.load(sequence, Prefetch::later)) {
       return wait();
     }
-    if (!messages.has(sequence) || (consumer.wants(messages.at(sequence).subject) &&
+    if (!messages.has(sequence) || (consumer.filter().matches(messages.at(sequence).subject) &&
                                     !state_.is_outstanding(consumer, sequence))) {
       return sequence < messages.end();
     }
     const std::uint64_t left = consumer.left();
-    const bool has_passed = consumer.pass_over(state_.stream(), sequence);
+    const bool has_passed = consumer.unread().pass_over(sequence);
     if (consumer.left() != left) {
       state_.consumers().suspect_all_messages();
     }
@@ -231,8 +231,10 @@ bool LogReplay::replay_delivery(Consumer& consumer, std::uint64_t sequence, Wall
     }
   }
   const NextMessage message{sequence, before.has_value() ? before->deliveries + 1 : 1};
-  return consumer.may_have_delivered(sequence) &&
-         state_.apply(DeliveryStep{consumer, message, wall});
+  const bool can_have_happened = consumer.unread().size() > 0 || consumer.unread().is_counting() ||
+                                 consumer.pending().contains(sequence) ||
+                                 consumer.deferred().contains(sequence);
+  return can_have_happened && state_.apply(DeliveryStep{consumer, message, wall});
 }
 
 // Releases before feature level 1 did not log the memory consumers of a standalone interest stream,

@@ -140,7 +140,7 @@ bool ReplicaState::execute(const StreamDeletedEntry& /*entry*/) {
 
 bool ReplicaState::execute(const ConsumerEntry& entry) {
   if (Consumer* const consumer = consumers_.find(entry.number)) {
-    consumers_.configure(*consumer, entry.config, stream_);
+    consumers_.configure(*consumer, entry.config);
     return true;
   }
   if (consumers_.find(entry.name) != nullptr) {
@@ -158,7 +158,7 @@ bool ReplicaState::execute(const RestoredConsumerEntry& entry) {
   }
   auto consumer =
       std::make_unique<Consumer>(number, name, config, created, stream_, Consumer::Start::saved);
-  consumer->restore(entry.position, stream_, step_.now, step_.wall);
+  consumer->restore(entry.position, step_.now, step_.wall);
   consumers_.add(std::move(consumer));
   return true;
 }

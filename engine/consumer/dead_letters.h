@@ -1,0 +1,149 @@
+// DeadLetters: the messages that a consumer never delivers again, although they are not
+// acknowledged. They stay in a work queue or interest stream, unless they leave.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "engine/consumer/pending_messages.h"
+
+namespace rubus {
+
+// LeavingMessages: the messages that wait until a dead-letter stream has stored them. Each is
+// pending, or set aside among the consumer's dead letters (ADR 108).
+// Invariant: each one that begins to leave is still here, or counts as moved, lost or returned.
+class LeavingMessages {
+ public:
+  static constexpr std::size_t detail_size_max = 200;
+
+  struct Entry {
+    std::uint64_t number = 0;    // unique, because a message can fail again after a redrive
+    bool is_terminated = false;  // otherwise it has reached max_deliver
+    std::string detail;          // the reason that the client gave
+  };
+  // `returned`: the consumer will deliver it again, or no longer has a destination.
+  enum class End : std::uint8_t { moved, lost, returned };
+
+  const SortedMap<std::uint64_t, Entry>& all() const { return entries_; }
+  bool empty() const { return entries_.empty(); }
+  bool contains(std::uint64_t sequence) const { return !empty() && entries_.contains(sequence); }
+  bool was_used() const { return begun_ > 0; }
+  std::uint64_t moved() const { return moved_; }
+  std::uint64_t lost() const { return lost_; }
+
+  void begin(std::uint64_t sequence, bool is_terminated, std::string_view detail) {
+    entries_.try_emplace(
+        sequence, Entry{++begun_, is_terminated, std::string(detail.substr(0, detail_size_max))});
+  }
+  // False if the message is not leaving.
+  bool end(std::uint64_t sequence, End how) {
+    if (empty() || entries_.erase(sequence) == 0) {
+      return false;
+    }
+    moved_ += how == End::moved ? 1 : 0;
+    lost_ += how == End::lost ? 1 : 0;
+    return true;
+  }
+
+  std::uint64_t checkpoint_bytes() const { return entries_.size() * (24 + detail_size_max); }
+  std::uint64_t memory_bytes() const { return entries_.size() * 96 + 3 * checkpoint_bytes(); }
+
+  void write(PackWriter& writer) const {
+    for (const std::uint64_t count : {begun_, moved_, lost_, std::uint64_t{entries_.size()}}) {
+      writer.number(count);
+    }
+    for (const auto& [sequence, entry] : entries_) {
+      writer.number(sequence);
+      writer.number(entry.number);
+      writer.truth(entry.is_terminated);
+      writer.text(entry.detail);
+    }
+  }
+  void read(PackReader& reader) {
+    for (std::uint64_t* const count : {&begun_, &moved_, &lost_}) {
+      *count = reader.number();
+    }
+    for (std::uint64_t left = reader.count(); left > 0 && !reader.failed(); --left) {
+      const std::uint64_t sequence = reader.number();
+      entries_[sequence] = {reader.number(), reader.truth(), std::string(reader.text())};
+    }
+  }
+
+ private:
+  SortedMap<std::uint64_t, Entry> entries_;
+  std::uint64_t begun_ = 0;
+  std::uint64_t moved_ = 0;
+  std::uint64_t lost_ = 0;
+};
+
+class DeadLetters {
+ public:
+  static constexpr std::uint64_t checkpoint_bytes_each = 12;
+  static constexpr std::uint64_t bytes_each = 40 + 2 * checkpoint_bytes_each;
+
+  bool empty() const { return entries_.empty(); }
+  std::size_t size() const { return entries_.size(); }
+  bool contains(std::uint64_t sequence) const { return !empty() && entries_.contains(sequence); }
+  std::uint64_t first() const { return entries_.begin()->first; }
+  std::optional<PendingMessage> find(std::uint64_t sequence) const {
+    const auto found = entries_.find(sequence);
+    return found == entries_.end() ? std::nullopt : std::optional(describe(*found));
+  }
+  template <class Visit>
+  void for_each(const Visit& visit) const {
+    for (const auto& each : entries_) {
+      visit(describe(each));
+    }
+  }
+  const LeavingMessages& leaving() const { return leaving_; }
+  LeavingMessages& leaving() { return leaving_; }
+  bool has_pending_leaving() const { return leaving_.all().size() > set_aside_; }
+  // The first that is not leaving. Visits the leaving ones.
+  std::optional<std::uint64_t> first_staying() const {
+    for (auto at = entries_.begin(); size() > set_aside_ && at != entries_.end(); ++at) {
+      if (!leaving_.contains(at->first)) {
+        return at->first;
+      }
+    }
+    return std::nullopt;
+  }
+
+  void add(const PendingMessage& message) {
+    entries_[message.sequence] = {message.consumer_sequence, message.deliveries};
+  }
+  // For one that was added and is not set aside yet.
+  void set_aside(std::uint64_t sequence, bool is_terminated) {
+    if (!leaving_.contains(sequence)) {
+      leaving_.begin(sequence, is_terminated, {});
+    }
+    ++set_aside_;
+  }
+  // True if it was leaving.
+  bool erase(std::uint64_t sequence, LeavingMessages::End how) {
+    const bool was_leaving = entries_.erase(sequence) > 0 && leaving_.end(sequence, how);
+    set_aside_ -= was_leaving ? 1U : 0U;
+    return was_leaving;
+  }
+  void clear() {
+    entries_.clear();
+    set_aside_ = 0;
+  }
+
+ private:
+  struct Entry {
+    std::uint64_t consumer_sequence = 0;
+    std::uint32_t deliveries = 0;
+  };
+
+  static PendingMessage describe(const std::pair<const std::uint64_t, Entry>& each) {
+    return {each.first, each.second.consumer_sequence, each.second.deliveries};
+  }
+
+  SortedMap<std::uint64_t, Entry> entries_;
+  std::size_t set_aside_ = 0;  // how many of them are leaving
+  LeavingMessages leaving_;
+};
+
+}  // namespace rubus

@@ -1,0 +1,83 @@
+// UnreadMessages: a consumer's read position, and the stored messages that it has not reached.
+// Invariant: unless is_counting(), size() is exactly the number of those messages.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+
+#include "engine/consumer/initial_sequences.h"
+#include "engine/consumer/pending_messages.h"
+#include "engine/stream/match_count.h"
+#include "engine/stream/stream.h"
+
+namespace rubus {
+
+struct NextChoice {
+  std::optional<NextMessage> message = std::nullopt;
+  bool is_looking = false;  // it has looked at a bounded number of messages: ask again
+  bool is_delayed = false;  // a commit, an index page or a timer will bring another call
+};
+
+class UnreadMessages {
+ public:
+  UnreadMessages(const ConsumerConfig& config, const MessageTable& messages);
+
+  const MessageFilter& filter() const { return filter_; }
+  std::uint64_t size() const { return left_; }
+  // While it waits for index pages, size() is an estimate and the leader delivers nothing.
+  bool is_counting() const { return !count_.is_done(); }
+  bool continue_counting() { return count_.advance(filter_, left_); }
+  // No message below it is unread, unless it is the last of its subject.
+  std::uint64_t next_sequence() const { return next_; }
+  // The consumer has delivered, held back or skipped every message below it.
+  std::uint64_t first() const { return first_round_.empty() ? next_ : first_round_.front(); }
+  // Every match from here to next_sequence() was delivered.
+  std::uint64_t gapless_from() const { return gapless_from_; }
+  const InitialSequences& first_round() const { return first_round_; }
+  std::uint64_t memory_bytes() const {
+    return first_round_.memory_bytes() + cursor_.memory_bytes() + count_.memory_bytes();
+  }
+
+  void start_by_policy(const ConsumerConfig& config);
+  void start_at(std::uint64_t next, std::span<const std::uint64_t> first_round = {});
+  // Skips all but the last stored message of each subject.
+  void select_last_per_subject();
+  void set_filter(const ConsumerConfig& config);
+  // Counts again, because the stream may have lost messages.
+  void reconcile();
+
+  // News of the stream. The first two return true if the message is or was unread.
+  bool on_stored(std::uint64_t sequence, const StreamSubject& subject);
+  bool on_removed(const Stream::Removed& removed);
+  void on_emptied(std::uint64_t next);
+
+  // The first one up to and with `last`.
+  NextChoice find_next(std::uint64_t last);
+  bool may_advance_past(std::uint64_t sequence) const {
+    return (left_ > 0 || count_.lacks(sequence)) && sequence >= first();
+  }
+  void advance_past(std::uint64_t sequence);
+  // During replay: messages below `sequence` no longer count as unread. Returns false after
+  // requesting an index page; the next call continues.
+  bool pass_over(std::uint64_t sequence);
+
+  // A checkpoint has the consumer's pending messages between the two parts.
+  void write_position(PackWriter& writer) const;
+  void write_count(PackWriter& writer, bool is_followed) const;
+  void read_position(PackReader& reader);
+  void read_count(PackReader& reader);
+
+ private:
+  const MessageTable& messages() const { return filter_.messages(); }
+
+  MessageFilter filter_;
+  std::uint64_t next_ = 1;  // what is below it was handed out or was not wanted then
+  MatchCursor cursor_;      // not replicated
+  std::uint64_t left_ = 0;
+  MatchCount count_;  // of left_
+  std::uint64_t gapless_from_ = 1;
+  InitialSequences first_round_;  // of deliver policy last_per_subject
+};
+
+}  // namespace rubus

@@ -1,0 +1,213 @@
+#include "engine/jetstream/host/consuming/message_feed.h"
+
+#include <algorithm>
+
+#include "engine/base/text_number.h"
+#include "engine/jetstream/host/stream_replica.h"
+
+namespace rubus {
+
+void MessageFeed::begin_round() {
+  is_delayed_ = false;
+  if (!consumer_.config().settings.order_by.empty() && order_ == nullptr) {
+    order_ = std::make_unique<OrderedDelivery>(context_, home_, consumer_);
+    read_ahead_.clear();
+  }
+  if (order_ != nullptr) {
+    order_->follow_commits();
+  }
+}
+
+void MessageFeed::end_round() {
+  if (order_ != nullptr) {
+    order_->request_commit();
+    is_delayed_ = is_delayed_ || order_->awaits_commit();
+  }
+  if (consumer_.left() == 0) {
+    pacer_.end_replay();
+  }
+  if (context_.step.memory.is_loaded()) {
+    read_ahead_.clear();
+  }
+}
+
+void MessageFeed::forget_order() {
+  order_.reset();
+  read_ahead_.clear();
+}
+
+void MessageFeed::retry_after(Duration delay) {
+  is_delayed_ = true;
+  delay > Duration() ? home_.wake_at(now() + delay) : home_.go_on();
+}
+
+// Nothing reports that a client has read, so poll: less often the longer it takes.
+void MessageFeed::wait_for_slow_client() {
+  congested_since_ = std::min(congested_since_, now());
+  retry_after(std::clamp((now() - congested_since_) / 8, milliseconds(1), milliseconds(100)));
+}
+
+Duration MessageFeed::overdue(bool is_client_ready) {
+  const bool is_due = is_client_ready && now() >= pacer_.holds_until() &&
+                      has_memory_for_delivery() && (order_ == nullptr || !order_->is_waiting());
+  overdue_since_ = is_due ? std::min(overdue_since_, now()) : Instant::never();
+  return is_due ? now() - overdue_since_ : Duration();
+}
+
+std::uint64_t MessageFeed::count_memory() {
+  charged_pending_ = consumer_.pending().size();
+  return read_ahead_.memory_bytes() + (order_ == nullptr ? 0 : order_->memory_bytes());
+}
+
+// However short memory is, a consumer gets its next message once it has acknowledged all others.
+// Dead letters stay, so that does not hold for a consumer that keeps making them.
+bool MessageFeed::has_memory_for_delivery() const {
+  // Up to this many unacknowledged messages count as Growth::deliveries.
+  constexpr std::size_t short_pending_list = 64;
+  if (consumer_.config().ack_policy == AckPolicy::none || context_.growth.is_ample()) {
+    return true;
+  }
+  const std::size_t unacknowledged = consumer_.pending().unacknowledged();
+  return (unacknowledged == 0 && consumer_.dead_letters().size() < short_pending_list) ||
+         home_.log().admits(unacknowledged < short_pending_list ? Growth::deliveries
+                                                                : Growth::consumers);
+}
+
+std::optional<NextMessage> MessageFeed::choose() {
+  if (consumer_.unread().is_counting() || home_.is_busy()) {
+    is_delayed_ = true;
+    return std::nullopt;
+  }
+  const NextChoice choice =
+      order_ == nullptr ? consumer_.next(home_.committed(), now()) : order_->choose();
+  is_delayed_ = is_delayed_ || choice.is_delayed || choice.is_looking;
+  if (choice.message.has_value() || (choice.is_looking && home_.state().wants_index_pages())) {
+    return choice.message;
+  }
+  if (choice.is_looking) {
+    retry_after({});
+  }
+  // With persist_mode async, a message that is not committed yet was acknowledged already.
+  is_delayed_ = is_delayed_ || (home_.stream().config().is_async && consumer_.left() > 0);
+  if (order_ == nullptr || consumer_.left() == 0) {
+    read_ahead_.clear();
+  }
+  return std::nullopt;
+}
+
+void MessageFeed::record_delivery(const NextMessage& next) {
+  if (order_ != nullptr && next.deliveries == 1) {
+    order_->on_delivered(next.sequence);
+  }
+  home_.writer().record_delivery(consumer_, next);
+}
+
+bool MessageFeed::find_next(Ready& ready, PullQueue* pulls) {
+  if (context_.handed_out >= JetStreamContext::handed_out_max) {
+    retry_after({});
+    return false;
+  }
+  while (const std::optional<NextMessage> next = choose()) {
+    if (next->deliveries == 1 && !has_memory_for_delivery()) {
+      retry_after(milliseconds(100));
+      return false;
+    }
+    // A redriven copy can have a sequence that is not committed yet.
+    if (now() < pacer_.holds_until() || next->sequence > home_.committed()) {
+      is_delayed_ = true;
+      return false;
+    }
+    StoredMessage redriven;
+    const StoredMessage* stored = &redriven;
+    if (const DeferredMessages::Copy* const copy = consumer_.deferred().find_copy(next->sequence)) {
+      redriven.bytes = Slice::copy_of(context_.step.pool, copy->bytes);
+    } else {
+      stored = order_ == nullptr ? read_ahead_.advance_to(next->sequence)
+                                 : read_ahead_.find(next->sequence);
+    }
+    if (stored == nullptr) {
+      fetch(next->sequence, pulls);
+      return false;
+    }
+    if (const std::optional<MessageView> message = read_message(stored->bytes.view())) {
+      ready = {*next, stored->bytes, *message};
+      return prepare(ready);
+    }
+    if (!home_.give_up(next->sequence)) {  // another replica may still repair it
+      is_delayed_ = true;
+      read_ahead_.clear();
+      return false;
+    }
+    // A message that is corrupt on every replica is skipped.
+    record_delivery(*next);
+    home_.writer().record_ack(consumer_, next->sequence);
+  }
+  return false;
+}
+
+// Writes the ack subject and the size. False if the pacer holds the message back.
+bool MessageFeed::prepare(Ready& ready) {
+  const MessageView& message = ready.message;
+  ack_subject_.assign("$JS.ACK.")
+      .append(home_.streams().ack_scope)
+      .append(home_.stream().config().name)
+      .append(".");
+  ack_subject_.append(consumer_.name());
+  for (const std::uint64_t value :
+       {std::uint64_t{ready.next.deliveries}, ready.next.sequence,
+        consumer_.delivered().consumer + 1, static_cast<std::uint64_t>(message.time.nanoseconds),
+        consumer_.left() - (ready.next.deliveries == 1 ? 1U : 0U)}) {
+    ack_subject_.push_back('.');
+    append_number(ack_subject_, value);
+  }
+  std::size_t size = message.subject.size() + ack_subject_.size();
+  if (consumer_.config().headers_only) {
+    size += std::max(message.headers().size(), std::string_view("NATS/1.0\r\n\r\n").size()) +
+            std::string_view("Nats-Msg-Size: \r\n").size() +
+            number_text(message.payload().size()).size();
+  } else {
+    size += message.body.size() - 2;
+  }
+  ready.size = static_cast<std::int64_t>(size);
+  is_delayed_ = pacer_.is_active() && !pacer_.admits(message.time, size, now(), context_.step.wall);
+  return !is_delayed_;
+}
+
+void MessageFeed::fetch(std::uint64_t sequence, PullQueue* pulls) {
+  is_delayed_ = true;
+  if (read_ahead_.is_reading()) {
+    return;
+  }
+  // Half of what may_read() allows: the rest is for API requests.
+  if (context_.reading_bytes >= context_.step.memory.share(16, std::uint64_t{128} << 20U)) {
+    retry_after(milliseconds(2));
+    return;
+  }
+  const bool is_ordered = order_ != nullptr;
+  const std::uint64_t demand = pulls == nullptr || is_ordered ? ~std::uint64_t{0} : pulls->demand();
+  // A filter may match few of the messages that follow.
+  const std::uint64_t count_max = consumer_.filter().matches_all() ? 4096 : 64;
+  read_ahead_.read(home_.log().id(), home_.stream(), sequence, home_.committed(),
+                   std::min({demand, count_max, consumer_.pending().room()}), is_ordered);
+}
+
+void MessageFeed::deliver(const Ready& ready, const MatchResult& subscribers,
+                          std::string_view target) {
+  ensure(ready.next.sequence <= home_.committed(), "only durable messages are handed out");
+  ++context_.handed_out;
+  overdue_since_ = congested_since_ = Instant::never();
+  pacer_.on_sent();
+  context_.post.hand_out(
+      home_.account(), subscribers,
+      {target, ack_subject_, ready.message, ready.bytes, consumer_.config().headers_only});
+  record_delivery(ready.next);
+  // In batches, to keep the accounting off the path of a message. Within one batch of a
+  // threshold, each census lets only one more message through.
+  if (consumer_.pending().size() > charged_pending_) {
+    const std::size_t batch = 1 + std::min<std::size_t>(charged_pending_ / 16, 32);
+    charged_pending_ += batch;
+    home_.log().charge_consumer(batch * PendingMessages::bytes_each);
+  }
+}
+
+}  // namespace rubus

@@ -1,0 +1,78 @@
+// MessageFeed: chooses, reads, paces and sends a consumer's next message, on the leader. Invariant:
+// while is_delayed(), a read, a commit or a timer will make its owner call find_next() again.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "engine/consumer/pacer.h"
+#include "engine/jetstream/host/consuming/ordered_delivery.h"
+#include "engine/jetstream/readers/pull_queue.h"
+#include "engine/jetstream/readers/read_ahead.h"
+
+namespace rubus {
+
+class MessageFeed {
+ public:
+  // The next message, read and named in ack_subject_.
+  struct Ready {
+    NextMessage next;
+    Slice bytes;
+    MessageView message;
+    std::int64_t size = 0;  // as max_bytes counts it
+  };
+
+  MessageFeed(JetStreamContext& context, StreamReplica& home, Consumer& consumer,
+              std::function<void()> on_read)
+      : context_(context),
+        home_(home),
+        consumer_(consumer),
+        read_ahead_(context, std::move(on_read)) {}
+
+  // Around each series of deliveries.
+  void begin_round();
+  void end_round();
+  // False if there is no message, or if it is delayed. `pulls` bound the size of a read.
+  bool find_next(Ready& ready, PullQueue* pulls);
+  void deliver(const Ready& ready, const MatchResult& subscribers, std::string_view target);
+  void retry_after(Duration delay);
+  void wait_for_slow_client();
+  // Drops what it has derived from the filter and `rubus.order_by`.
+  void forget_order();
+
+  Pacer& pacer() { return pacer_; }
+  // Null unless the consumer has the setting.
+  const OrderedDelivery* order() const { return order_.get(); }
+  Instant next_due() const {
+    return pacer_.holds_until() > now() ? pacer_.holds_until() : Instant::never();
+  }
+  bool is_delayed() const { return is_delayed_; }
+  // For how long a client has been ready for an available message without getting it, counted from
+  // the first call that found it so.
+  Duration overdue(bool is_client_ready);
+  // For a census, after which further deliveries are charged as they happen.
+  std::uint64_t count_memory();
+
+ private:
+  Instant now() const { return context_.step.now; }
+  bool has_memory_for_delivery() const;
+  std::optional<NextMessage> choose();
+  void record_delivery(const NextMessage& next);
+  bool prepare(Ready& ready);
+  void fetch(std::uint64_t sequence, PullQueue* pulls);
+
+  JetStreamContext& context_;
+  StreamReplica& home_;
+  Consumer& consumer_;
+  std::unique_ptr<OrderedDelivery> order_;
+  ReadAhead read_ahead_;
+  Pacer pacer_;
+  std::string ack_subject_;          // reused
+  std::size_t charged_pending_ = 0;  // the most pending messages since the last census
+  Instant overdue_since_ = Instant::never();
+  Instant congested_since_ = Instant::never();
+  bool is_delayed_ = false;  // the last round stopped although messages are available
+};
+
+}  // namespace rubus
