@@ -161,12 +161,16 @@ void Consumer::deliver(const NextMessage& message, const EventTime& time) {
   if (deferred_.empty() || !deferred_.take(message.sequence)) {
     unread_.advance_past(message.sequence);
   }
-  delivered_.stream = std::max(delivered_.stream, message.sequence);
+  note_first_delivery(message.sequence, time);
+}
+
+void Consumer::note_first_delivery(std::uint64_t sequence, const EventTime& time) {
+  delivered_.stream = std::max(delivered_.stream, sequence);
   if (config_.ack_policy == AckPolicy::none) {
     ack_floor_.consumer = delivered_.consumer;
     ack_floor_.stream = delivered_.stream;
   } else {
-    pending_.put({message.sequence, delivered_.consumer, 1}, time);
+    pending_.put({sequence, delivered_.consumer, 1}, time);
   }
 }
 
@@ -229,6 +233,26 @@ void Consumer::acknowledge(std::uint64_t sequence, WallTime wall,
   }
 }
 
+void Consumer::reset(const ConsumerEvent& event) {
+  forget_delivered(event.sequence);
+  unread_.start_at(std::max<std::uint64_t>(event.sequence, 1));
+  start_positions();
+  if (event.value == ConsumerEvent::selects_last_per_subject) {
+    unread_.select_last_per_subject();
+  }
+}
+
+void Consumer::set_aside(const ConsumerEvent& event) {
+  const std::optional<PendingMessage> message = pending_.find(event.sequence);
+  if (message.has_value()) {  // it keeps its redriven copy
+    dead_.add(*message);
+    erase_pending(event.sequence);
+  }
+  if (message || (dead_.contains(event.sequence) && !leaving().contains(event.sequence))) {
+    dead_.set_aside(event.sequence, event.value != 0);
+  }
+}
+
 void Consumer::apply(const ConsumerEvent& event, const EventTime& time) {
   std::optional<PendingMessage> message = pending_.find(event.sequence);
   switch (event.kind) {
@@ -268,13 +292,7 @@ void Consumer::apply(const ConsumerEvent& event, const EventTime& time) {
       }
       break;
     case ConsumerEvent::Kind::set_aside:
-      if (message.has_value()) {  // it keeps its redriven copy
-        dead_.add(*message);
-        erase_pending(event.sequence);
-      }
-      if (message || (dead_.contains(event.sequence) && !leaving().contains(event.sequence))) {
-        dead_.set_aside(event.sequence, event.value != 0);
-      }
+      set_aside(event);
       break;
     case ConsumerEvent::Kind::redriven:
       if (!message.has_value()) {
@@ -282,17 +300,23 @@ void Consumer::apply(const ConsumerEvent& event, const EventTime& time) {
       }
       break;
     case ConsumerEvent::Kind::reset:
-      forget_delivered(event.sequence);
-      unread_.start_at(std::max<std::uint64_t>(event.sequence, 1));
-      start_positions();
-      if (event.value == ConsumerEvent::selects_last_per_subject) {
-        unread_.select_last_per_subject();
-      }
+      reset(event);
       break;
     case ConsumerEvent::Kind::ack_floor:
       ack_floor_.consumer = std::min(static_cast<std::uint64_t>(event.value), delivered_.consumer);
       break;
     case ConsumerEvent::Kind::filter_changed:
+      break;
+    case ConsumerEvent::Kind::handed_over:
+      std::string(event.text).swap(handover_);
+      break;
+    case ConsumerEvent::Kind::keep_first_values:
+      unread_.keep_first_values(event.value != 0);
+      break;
+    case ConsumerEvent::Kind::replaced_value_sent:
+      unread_.forget_replaced(event.sequence);
+      count_delivery(time.wall);
+      note_first_delivery(event.sequence, time);
       break;
   }
 }

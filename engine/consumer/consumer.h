@@ -66,12 +66,16 @@ class Consumer {
   const DeadLetters& dead_letters() const { return dead_; }
   const LeavingMessages& leaving() const { return dead_.leaving(); }
   // To be handed out for the first time.
-  std::uint64_t left() const { return unread_.size() + deferred_.undelivered(); }
+  std::uint64_t left() const {
+    return unread_.size() + unread_.replaced().count() + deferred_.undelivered();
+  }
   bool has_next() const { return left() > 0 || pending_.queued() > 0; }
   // False if it is done with every message of the stream.
   bool needs_messages() const {
     return left() > 0 || unread_.is_counting() || !pending_.empty() || !dead_.empty();
   }
+  // What a leader has left for its successor, until a leader serves again. Not in checkpoints.
+  const std::string& handover() const { return handover_; }
   std::uint64_t memory_bytes() const;  // an estimate
   // False only if it tracks no message that only an earlier filter matched.
   bool tracks_unmatched() const;
@@ -140,6 +144,9 @@ class Consumer {
  private:
   void start_positions();
   void forget_delivered(std::uint64_t repeated_from);
+  void note_first_delivery(std::uint64_t sequence, const EventTime& time);
+  void reset(const ConsumerEvent& event);
+  void set_aside(const ConsumerEvent& event);
   void erase_pending(std::uint64_t sequence);
   void drop(std::uint64_t sequence, LeavingMessages::End how);
   bool erase_dead_letter(std::uint64_t sequence, LeavingMessages::End how);
@@ -160,6 +167,7 @@ class Consumer {
   DeferredMessages deferred_;
   DeadLetters dead_;
   KeyOrder* key_order_ = nullptr;
+  std::string handover_;
 };
 
 // The ack floor for clients. After deliveries out of order it visits every pending message.

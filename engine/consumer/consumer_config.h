@@ -76,6 +76,11 @@ struct ConsumerConfig {
   bool is_push() const { return !deliver_subject.empty(); }
   // Exempt from consumer limits and from the rules of work queues.
   bool feeds_stream() const { return is_direct || is_sourcing; }
+  // As client libraries create them to watch or list the keys of a bucket.
+  bool is_watcher() const {
+    return deliver_policy == DeliverPolicy::last_per_subject && ack_policy == AckPolicy::none &&
+           durable_name.empty() && (is_push() || in_memory);
+  }
   bool has_filter_of(const ConsumerConfig& other) const {
     return filter_subject == other.filter_subject && filter_subjects == other.filter_subjects;
   }

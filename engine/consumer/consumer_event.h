@@ -20,8 +20,12 @@ struct ConsumerEvent {
     released = 8,        // a held message no longer matches, or a leaving one cannot be read
     redriven = 9,        // `text` is a copy of the message, and `value` the stream's last sequence
     set_aside = 10,      // leaving, but no longer pending; `value` as for `leaving`
+    handed_over =
+        11,  // `text` is the leader's pin and pace for its successor; empty: no longer valid
+    keep_first_values = 12,  // `value` is 1 to begin and 0 to stop; see UnreadMessages::replaced()
+    replaced_value_sent = 13,  // a delivery of one of those
   };
-  static constexpr Kind last_kind = Kind::set_aside;
+  static constexpr Kind last_kind = Kind::replaced_value_sent;
   // The `value` of a reset that skips all but the last stored message of each subject.
   static constexpr std::int64_t selects_last_per_subject = 1;
 
@@ -30,7 +34,9 @@ struct ConsumerEvent {
   std::int64_t value = 0;
   std::string_view text = {};  // of `leaving`: the client's reason
 
-  bool has_text() const { return kind == Kind::leaving || kind == Kind::redriven; }
+  bool has_text() const {
+    return kind == Kind::leaving || kind == Kind::redriven || kind == Kind::handed_over;
+  }
   bool needs_consumer_settings() const { return kind >= Kind::held_back; }
   bool may_release_messages() const { return kind == Kind::reset || kind == Kind::filter_changed; }
 };

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <optional>
 
+#include "engine/base/packed.h"
 #include "engine/base/time.h"
 #include "engine/consumer/consumer_config.h"
 
@@ -44,6 +45,26 @@ class Pacer {
   }
   void on_sent() { send_at_.reset(); }
   Instant holds_until() const { return send_at_.value_or(Instant()); }
+
+  // For the next leader. Its clock differs, so deadlines are relative.
+  void write(PackWriter& writer, Instant now) const {
+    writer.truth(is_replaying_);
+    writer.signed_number(last_published_.nanoseconds);
+    for (const std::optional<Instant>& deadline : {paid_until_, send_at_}) {
+      writer.truth(deadline.has_value());
+      writer.signed_number((deadline.value_or(now) - now).nanoseconds);
+    }
+  }
+  void read(PackReader& reader, Instant now) {
+    constexpr std::int64_t distance_max = std::int64_t{1} << 61U;  // sums must not overflow
+    is_replaying_ = reader.truth() && is_replaying_;
+    last_published_ = {std::max<std::int64_t>(reader.signed_number(), 0)};
+    for (std::optional<Instant>* const deadline : {&paid_until_, &send_at_}) {
+      const bool is_set = reader.truth();
+      const Duration distance{std::clamp(reader.signed_number(), -distance_max, distance_max)};
+      *deadline = is_set ? std::optional(now + distance) : std::nullopt;
+    }
+  }
 
  private:
   Duration cost(std::uint64_t bytes) const {

@@ -68,6 +68,7 @@ std::string pull_request_text(const PullRequest& request) {
   json.number_if_set("idle_heartbeat", request.idle_heartbeat.nanoseconds);
   json.truth_if_set("no_wait", request.no_wait);
   json.text_if_set("group", request.group);
+  json.text_if_set("id", request.pin);
   json.number_if_set("min_pending", request.min_pending);
   json.number_if_set("min_ack_pending", request.min_ack_pending);
   json.number_if_set("priority", request.priority);

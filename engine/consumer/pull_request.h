@@ -39,7 +39,7 @@ struct WaitingPull {
 // The request for what `request` still has to get. `time_left` is 0 if it does not expire.
 PullRequest rest_of(PullRequest request, std::int64_t messages_left, std::int64_t bytes_left,
                     Duration time_left);
-// One line without a pin, which only its leader knows.
+// On one line.
 std::string pull_request_text(const PullRequest& request);
 
 // Empty: it can be served. Otherwise the status line to answer with, "400 Bad Request - …".

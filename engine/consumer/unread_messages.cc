@@ -19,6 +19,19 @@ MessageFilter filter_for(const ConsumerConfig& config, const MessageTable& messa
 UnreadMessages::UnreadMessages(const ConsumerConfig& config, const MessageTable& messages)
     : filter_(filter_for(config, messages)) {}
 
+void UnreadMessages::keep_first_values(bool keeps) {
+  is_keeping_ = keeps;
+  replaced_.clear();
+}
+
+bool UnreadMessages::keep_if_first_value(std::uint64_t sequence) {
+  const bool is_kept = is_keeping_ && first_round_.contains(sequence);
+  if (is_kept) {
+    replaced_.add(sequence, sequence);
+  }
+  return is_kept;
+}
+
 void UnreadMessages::start_by_policy(const ConsumerConfig& config) {
   std::uint64_t last = 0;
   switch (config.deliver_policy) {
@@ -42,6 +55,7 @@ void UnreadMessages::start_by_policy(const ConsumerConfig& config) {
 }
 
 void UnreadMessages::start_at(std::uint64_t next, std::span<const std::uint64_t> first_round) {
+  keep_first_values(false);
   first_round_ = InitialSequences(first_round);
   cursor_ = {};
   next_ = gapless_from_ = next;
@@ -54,6 +68,7 @@ void UnreadMessages::select_last_per_subject() {
 }
 
 void UnreadMessages::set_filter(const ConsumerConfig& config) {
+  keep_first_values(false);
   filter_ = filter_for(config, messages());
   gapless_from_ = next_;
   cursor_ = {};
@@ -96,6 +111,7 @@ bool UnreadMessages::on_removed(const Stream::Removed& removed) {
 }
 
 void UnreadMessages::on_emptied(std::uint64_t next) {
+  keep_first_values(false);
   first_round_ = {};
   cursor_ = {};
   left_ = 0;
@@ -104,11 +120,14 @@ void UnreadMessages::on_emptied(std::uint64_t next) {
 }
 
 NextChoice UnreadMessages::find_next(std::uint64_t last) {
+  while (left_ > 0 && !first_round_.empty() && !messages().has(first_round_.front())) {
+    first_round_.pop_front();
+  }
+  if (!replaced_.empty() && (left_ == 0 || replaced_.next_present(0) < first())) {
+    return {NextMessage{replaced_.next_present(0), 1}};
+  }
   if (left_ == 0) {
     return {};
-  }
-  while (!first_round_.empty() && !messages().has(first_round_.front())) {
-    first_round_.pop_front();
   }
   const std::optional<std::uint64_t> found =
       first_round_.empty() ? cursor_.next(filter_, next_) : first_round_.front();
@@ -121,6 +140,7 @@ void UnreadMessages::advance_past(std::uint64_t sequence) {
     --left_;
   }
   count_.pass(sequence);
+  forget_replaced(sequence);  // a leader that has restarted does not know them
   while (!first_round_.empty() && first_round_.front() < sequence) {
     first_round_.pop_front();  // gone meanwhile
   }

@@ -6,6 +6,7 @@
 #include <optional>
 #include <span>
 
+#include "engine/base/sequence_set.h"
 #include "engine/consumer/initial_sequences.h"
 #include "engine/consumer/pending_messages.h"
 #include "engine/stream/match_count.h"
@@ -36,8 +37,20 @@ class UnreadMessages {
   std::uint64_t gapless_from() const { return gapless_from_; }
   const InitialSequences& first_round() const { return first_round_; }
   std::uint64_t memory_bytes() const {
-    return first_round_.memory_bytes() + cursor_.memory_bytes() + count_.memory_bytes();
+    return first_round_.memory_bytes() + cursor_.memory_bytes() + count_.memory_bytes() +
+           2 * replaced_.memory_bytes();  // a ReadPin lists them too
   }
+
+  // The messages of a watcher's first round that have left the stream, but are still to be
+  // delivered. They are neither in size() nor in checkpoints. See ADR 120.
+  const SequenceSet& replaced() const { return replaced_; }
+  bool keeps_first_values() const {
+    return is_keeping_ && !(first_round_.empty() && replaced_.empty());
+  }
+  void keep_first_values(bool keeps);
+  // Call before on_removed(). Returns true if the message has become one of replaced().
+  bool keep_if_first_value(std::uint64_t sequence);
+  void forget_replaced(std::uint64_t up_to) { replaced_.remove(0, up_to); }
 
   void start_by_policy(const ConsumerConfig& config);
   void start_at(std::uint64_t next, std::span<const std::uint64_t> first_round = {});
@@ -78,6 +91,8 @@ class UnreadMessages {
   MatchCount count_;  // of left_
   std::uint64_t gapless_from_ = 1;
   InitialSequences first_round_;  // of deliver policy last_per_subject
+  SequenceSet replaced_;
+  bool is_keeping_ = false;
 };
 
 }  // namespace rubus

@@ -53,6 +53,10 @@ inline constexpr FeatureLevel replicated_durability = 4;  // StreamConfig::durab
 inline constexpr FeatureLevel consumer_settings = 4;
 // ConsumerEvent::Kind::set_aside, and confirmations of dead letters that no client can send.
 inline constexpr FeatureLevel safe_dead_letters = 5;
+// ConsumerEvent::Kind::handed_over, and pins in the pull requests of a pausing leader.
+inline constexpr FeatureLevel consumer_handover = 5;
+// ConsumerEvent::Kind::keep_first_values and replaced_value_sent.
+inline constexpr FeatureLevel kept_first_values = 5;
 // OrderedPublish, Live and SyncRound, and the log changes that go with them.
 inline constexpr FeatureLevel ordered_mqtt = 4;
 // TimedRequest, WantsClock and DateWill, and the log changes WillDated and GatewayHeard.

@@ -6,6 +6,8 @@
 #include <string>
 
 #include "engine/base/text_number.h"
+#include "sim/client/stream_words.h"
+#include "sim/network/node_address.h"
 #include "sim/tasks/strict_client.h"
 #include "sim/tasks/task.h"
 #include "sim/world/requester.h"
@@ -17,14 +19,25 @@ constexpr Duration planned_wait_max = seconds(1);
 constexpr Duration crash_wait_max = milliseconds(2500);
 constexpr Duration dense = milliseconds(4);
 constexpr Duration sparse = milliseconds(150);
-constexpr const char* stream_settings = R"(,"allow_atomic":true)";
+constexpr std::uint32_t hub_node = 3;
+
+std::string stream_settings(bool republishes) {
+  return R"(,"allow_atomic":true,"max_msg_size":)" + number_text(StrictClient::message_size_max) +
+         (republishes ? R"(,"republish":{"src":"S.>","dest":"A.>"})" : "");
+}
+
+// Otherwise the cluster is the hub, if there is a leaf connection.
+bool is_leaf_cluster(const Scenario& scenario) {
+  return scenario.knobs.leaf != 0 && scenario.seed % 2 == 0;
+}
 
 class Traffic {
  public:
-  // A client on every node but `absent`.
+  // A client on every node but `absent`. A hub holds no requests, so it has no client.
   Traffic(TaskWorld& world, std::uint32_t absent, bool expects_crash) : world_(world) {
     for (Node& node : world.nodes()) {
-      if (node.number() != absent) {
+      if (node.number() != absent &&
+          !(node.number() == hub_node && is_leaf_cluster(world.stage().scenario))) {
         clients_.emplace_back(world, node, "S", expects_crash ? crash_wait_max : planned_wait_max,
                               expects_crash);
       }
@@ -65,18 +78,32 @@ class Traffic {
         missing = missing.empty() ? client.missing() : missing;
       }
     }
-    const std::vector<Frame> stored = read_stream();
+    const std::vector<Frame> stored = read_stream("S");
     for (StrictClient& client : clients_) {
       client.check_stored(stored);
       client.close();
     }
   }
 
+  // Stream A allows no batches, so it refuses the copies of their messages.
+  void check_stored_copies() {
+    std::uint64_t last = 0;
+    for (const Frame& frame : read_stream("A")) {
+      const std::uint64_t sequence =
+          parse_unsigned(header_value(frame.raw, "Nats-Sequence")).value_or(0);
+      require(sequence > last, "a stream stores republished messages out of order");
+      last = sequence;
+    }
+    require(last == number_in(world_.api("STREAM.INFO.S"), "last_seq"),
+            "a stream lacks the last republished message");
+  }
+
  private:
-  std::vector<Frame> read_stream() {
-    world_.subscribe("all");
-    world_.api("CONSUMER.CREATE.S",
-               R"({"stream_name":"S","config":{"ack_policy":"none","deliver_subject":"all"}})");
+  std::vector<Frame> read_stream(const std::string& name) {
+    world_.subscribe("all" + name);
+    world_.api("CONSUMER.CREATE." + name,
+               R"({"stream_name":")" + name +
+                   R"(","config":{"ack_policy":"none","deliver_subject":"all)" + name + "\"}}");
     world_.wait(seconds(2));
     return world_.take_received();
   }
@@ -105,6 +132,9 @@ void step_down(TaskWorld& world, Traffic& traffic, const std::string& stream_req
   traffic.run(milliseconds(40), dense);
   world.ask("$JS.API.STREAM.LEADER.STEPDOWN.S", stream_request);
   if (one_in(world, 2)) {
+    world.ask("$JS.API.STREAM.LEADER.STEPDOWN.A", {});  // it stores what S republishes
+  }
+  if (one_in(world, 2)) {
     world.ask("$JS.API.META.LEADER.STEPDOWN", meta_request, TaskWorld::operator_client);
   }
   traffic.run(time, dense);
@@ -113,7 +143,7 @@ void step_down(TaskWorld& world, Traffic& traffic, const std::string& stream_req
 void scale_to(TaskWorld& world, Traffic& traffic, std::uint64_t replicas) {
   world.ask("$JS.API.STREAM.UPDATE.S",
             R"({"name":"S","subjects":["S.>"],"allow_direct":true,"num_replicas":)" +
-                number_text(replicas) + stream_settings + "}");
+                number_text(replicas) + stream_settings(true) + "}");
   traffic.run(milliseconds(600), dense * 2);
 }
 
@@ -129,7 +159,7 @@ void change_leaders_as_planned(TaskWorld& world) {
   for (const std::string name : {"A", "B", "C"}) {  // so that there is something to balance
     world.create_stream(name);
   }
-  world.create_stream("S", stream_settings);
+  world.create_stream("S", stream_settings(true));
   Traffic traffic(world, restarted, false);
   for (int round = 0; round < 3; ++round) {
     step_down(world, traffic, {}, {});
@@ -145,10 +175,11 @@ void change_leaders_as_planned(TaskWorld& world) {
   move_off_leader(world, traffic);
   scale_to(world, traffic, 3);
   traffic.finish();
+  traffic.check_stored_copies();
 }
 
 void crash_the_leader(TaskWorld& world) {
-  world.create_stream("S", stream_settings);
+  world.create_stream("S", stream_settings(false));
   const std::uint32_t first = world.leader_of("S");
   if (first == 0) {  // the node of the task's own clients
     world.api("STREAM.LEADER.STEPDOWN.S");
@@ -175,6 +206,19 @@ void vary_shards(Scenario& scenario) {
   scenario.knobs.peer_jitter_us = 300;
 }
 
+void make_last_node_the_hub(std::uint32_t node, Options& options) {
+  LeafOptions& leaf = options.leaf;
+  leaf.enabled = node == hub_node;
+  leaf.host = options.identity.host;
+  leaf.port = leaf_port;
+  leaf.remotes.clear();
+  if (node != hub_node) {
+    RemoteUrl& url = leaf.remotes.emplace_back().urls.emplace_back();
+    url.host = "node" + number_text(hub_node);
+    url.port = leaf_port;
+  }
+}
+
 void vary_shards_and_leaf(Scenario& scenario) {
   vary_shards(scenario);
   if (scenario.seed % 3 == 0) {  // it has four nodes
@@ -183,6 +227,9 @@ void vary_shards_and_leaf(Scenario& scenario) {
       node.routes.pop_back();
     }
     scenario.nodes.back().routes.clear();
+  }
+  if (is_leaf_cluster(scenario)) {
+    scenario.configure_node = make_last_node_the_hub;
   }
 }
 

@@ -64,7 +64,7 @@ std::string request_of(const BucketRead& read) {
 // One writer and one reader, each on a node of its own choice, between two restarts.
 class Race {
  public:
-  // An erasure may end a batch, and a watcher is not told of removals.
+  // An erasure may end a batch. It also takes a first value from a watcher, as does a whole purge.
   enum class Mode : std::uint8_t { watchers, removals, erasures };
 
   Race(TaskWorld& world, BucketHistory& history, std::uint64_t keys, std::size_t value_bytes)
@@ -114,6 +114,7 @@ class Race {
     bool is_json = false;
     std::string watcher = {};
     BucketAnswer answer = {};
+    std::optional<std::uint64_t> first_values = {};  // num_pending of a watcher's creation
   };
 
   // Returns a message that the read needs, for the writer to replace or remove.
@@ -137,10 +138,9 @@ class Race {
     const std::string name = number_text(history_.state()) + "_" + number_text(++reads_);
     open.is_json = read.kind < Kind::batch && one_in(world_, 2);
     if (mode == Mode::watchers && read.kind == Kind::last_of_each &&
-        read.up_to == BucketRead().up_to &&
-        !history_.answer(read, history_.state()).sequences.empty()) {
+        read.up_to == BucketRead().up_to) {
       open.watcher = name;
-      reader_.publish("$JS.API.CONSUMER.CREATE.S." + name, "read.api",
+      reader_.publish("$JS.API.CONSUMER.CREATE.S." + name, "read." + name,
                       R"({"stream_name":"S","config":{"ack_policy":"none","deliver_policy":)"
                       R"("last_per_subject","deliver_subject":"watch","filter_subject":")" +
                           subject_of(read.divisor, read.remainder) + "\"}}");
@@ -154,7 +154,7 @@ class Race {
 
   // A removal travels apart from publishes, so it is sent alone.
   void write(Mode mode, std::optional<std::uint64_t> target) {
-    if (mode == Mode::watchers || answered_ < history_.state() || !target || one_in(world_, 3)) {
+    if (answered_ < history_.state() || !target || one_in(world_, 3)) {
       put(target ? history_.key_of(*target) : below(world_, keys_));
       return;
     }
@@ -166,7 +166,7 @@ class Race {
       history_.remove(*target);
       return;
     }
-    const std::uint64_t divisor = one_in(world_, 12) ? 1 : one_key;
+    const std::uint64_t divisor = mode != Mode::watchers && one_in(world_, 12) ? 1 : one_key;
     const std::uint64_t remainder = history_.key_of(*target) % divisor;
     writer_.publish(
         "$JS.API.STREAM.PURGE.S", "written",
@@ -198,22 +198,44 @@ class Race {
     }
     OpenRead& open = found->second;
     std::vector<std::uint64_t>& sequences = open.answer.sequences;
+    if (!open.watcher.empty()) {
+      if (on_watcher_message(open, frame, delivery)) {
+        open_.erase(found);
+      }
+      return;
+    }
     const auto status = open.is_json ? json_number(frame.payload(), "code") : status_of(frame);
     require(status == 0 || status == 204 || (status == 404 && sequences.empty()),
             request_of(open.read) + " fails: " + frame.raw);
-    if (delivery) {
-      const std::uint64_t key = history_.key_of(delivery->sequence);
-      std::erase_if(sequences, [&](std::uint64_t each) { return history_.key_of(each) == key; });
-      sequences.push_back(delivery->sequence);
-    } else if (status == 0) {
+    if (status == 0) {
       sequences.push_back(open.is_json ? number_in(frame.payload(), "seq")
                                        : header_number(frame, "Nats-Sequence"));
     }
-    if (delivery ? delivery->left == 0 : status != 0 || open.read.kind < Kind::batch) {
+    if (status != 0 || open.read.kind < Kind::batch) {
       open.answer.pending = status == 204 ? header_number(frame, "Nats-Num-Pending") : 0;
       check(open);
       open_.erase(found);
     }
+  }
+
+  // Like nats.go, it takes as many messages for the first values as the creation has announced.
+  // Returns true once it has them.
+  bool on_watcher_message(OpenRead& open, const Frame& frame,
+                          const std::optional<Delivery>& delivery) {
+    std::vector<std::uint64_t>& sequences = open.answer.sequences;
+    if (delivery) {
+      sequences.push_back(delivery->sequence);
+      require(delivery->number == sequences.size(), "a watcher's deliveries have a gap");
+    } else {
+      require(mentions(frame.payload(), "num_pending"), "a watcher is refused: " + frame.raw);
+      open.first_values = number_in(frame.payload(), "num_pending");
+    }
+    if (!open.first_values.has_value() || sequences.size() < *open.first_values) {
+      return false;
+    }
+    sequences.resize(*open.first_values);
+    check(open);
+    return true;
   }
 
   void check(const OpenRead& open) {
@@ -274,6 +296,41 @@ void one_moment(TaskWorld& world) {
     race.finish();
   }
   wait_for_followers(world);
+}
+
+// Every replica keeps the replaced values, so the next leader continues with them.
+void watcher_outlives_leader(TaskWorld& world) {
+  constexpr std::uint64_t keys = 40;
+  world.create_stream("S", R"(,"max_msgs_per_subject":1)");
+  const auto put = [&](std::uint64_t key) {
+    require(world.publish({{subject_of(one_key, key), 100}}).stored == 1, "a put fails");
+  };
+  for (std::uint64_t key = 0; key < keys; ++key) {
+    put(key);
+  }
+  world.subscribe("watch");
+  world.api("CONSUMER.CREATE.S.W",
+            R"({"stream_name":"S","config":{"ack_policy":"none","mem_storage":true,)"
+            R"("deliver_policy":"last_per_subject","filter_subject":"S.>",)"
+            R"("inactive_threshold":60000000000}})");
+  for (std::uint64_t received = 0; received < keys;) {
+    for (std::uint64_t left = below(world, 20); left > 0; --left) {
+      put(below(world, keys));
+    }
+    move_leader(world, "S", static_cast<std::uint32_t>(below(world, 3)));
+    const std::uint64_t batch = std::min(1 + below(world, 20), keys - received);
+    world.send({"$JS.API.CONSUMER.MSG.NEXT.S.W", "watch", {}, number_text(batch)});
+    world.wait(milliseconds(200));
+    const std::vector<Frame> frames = world.take_received();
+    require(frames.size() == batch, "a watcher's pull is not served");
+    for (const Frame& frame : frames) {
+      const Delivery delivery = read_delivery(frame.reply).value_or(Delivery());
+      ++received;
+      require(delivery.sequence == received && delivery.number == received,
+              "a watcher misses its first value " + number_text(received));
+    }
+  }
+  wait_for_replicas(world, "S");
 }
 
 // Requests wait for the store or for a leader, so they are served before any timer has run.
@@ -374,6 +431,7 @@ void slow_reader(TaskWorld& world) {
 std::vector<Task> read_tasks() {
   std::vector<Task> tasks = {
       {.name = "reads/one_moment", .play = one_moment, .nodes = {1, 3}},
+      {.name = "reads/watcher_outlives_leader", .play = watcher_outlives_leader, .nodes = {3}},
       {.name = "reads/expired_at_start", .play = expired_at_start, .nodes = {1, 3}},
       {.name = "reads/lost_removal", .play = lost_removal, .nodes = {3}},
       {.name = "reads/slow_reader", .play = slow_reader, .nodes = {1, 3}},

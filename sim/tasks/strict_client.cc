@@ -11,6 +11,8 @@ namespace rubus::sim {
 namespace {
 
 constexpr std::uint64_t batch_size = 3;
+constexpr std::uint64_t pinned_pull_size = 4;
+constexpr std::uint64_t paced_bytes_per_second = 100;  // less than the client publishes
 
 std::uint64_t number_of(const Frame& frame) { return parse_unsigned(frame.payload()).value_or(0); }
 
@@ -27,12 +29,20 @@ StrictClient::StrictClient(TaskWorld& world, Node& node, std::string stream, Dur
       wait_max_(wait_max),
       expects_crash_(expects_crash),
       connection_(world.stage(), node, name_, name_ + ".>,push." + name_),
-      subscriber_(world.stage(), node, name_ + "'s subscriber", stream_ + ".>") {
+      subscriber_(world.stage(), node, name_ + "'s subscriber", stream_ + ".>,A.>"),
+      created_(world.now()) {
   create_consumer("pull", R"("ack_policy":"explicit","ack_wait":)" +
                               number_text(expects_crash ? 1'000'000'000U : 60'000'000'000U));
   create_consumer("late", R"("ack_policy":"none")");
   if (!expects_crash) {
     create_consumer("push", R"("ack_policy":"none","deliver_subject":"push.)" + name_ + "\"");
+    create_consumer("paced", R"("ack_policy":"none","deliver_subject":"push.)" + name_ +
+                                 R"(","rate_limit_bps":)" +
+                                 number_text(8 * paced_bytes_per_second));
+    create_consumer("pinned", R"("ack_policy":"none","priority_policy":"pinned_client",)"
+                              R"("priority_groups":["A"])");
+    pull_with_pin();
+    pull_with_pin();  // of a worker that stands by
   }
   connection_.publish(api_ + "CONSUMER.MSG.NEXT." + stream_ + ".late" + name_, name_ + ".late", {});
   pull();
@@ -98,6 +108,12 @@ void StrictClient::pull() {
   }
 }
 
+void StrictClient::pull_with_pin() {
+  connection_.publish(
+      api_ + "CONSUMER.MSG.NEXT." + stream_ + ".pinned" + name_, name_ + ".pinned",
+      R"({"group":"A","id":")" + pin_ + R"(","batch":)" + number_text(pinned_pull_size) + "}");
+}
+
 void StrictClient::send_something() {
   if (one_in(world_, 8)) {
     pull();
@@ -150,6 +166,10 @@ void StrictClient::read() {
   subscriber_.read([this](const Frame& frame) {
     check(number_of(frame) == ++overheard_[frame.subject],
           "a subscriber got a message twice or out of order");
+    if (frame.subject.starts_with("A.")) {
+      check(parse_unsigned(header_value(frame.raw, "Nats-Sequence")) == ++republished_,
+            "a republished message is missing or out of order");
+    }
   });
   for (auto at = waiting_.begin(); at != waiting_.end();) {
     const bool is_late = world_.now() - at->second.sent > wait_max_;
@@ -181,9 +201,31 @@ void StrictClient::on_answer(const Frame& frame) {
   }
 }
 
+void StrictClient::on_paced(const Frame& frame) {
+  paced_bytes_ += frame.subject.size() + frame.reply.size() + frame.payload().size();
+  const auto elapsed_ms =
+      static_cast<std::uint64_t>((world_.now() - created_).nanoseconds / 1'000'000);
+  check(paced_bytes_ <= message_size_max + (elapsed_ms + 1) * paced_bytes_per_second / 1000,
+        "a consumer exceeds its rate limit");
+}
+
+void StrictClient::on_pinned(const Frame& frame) {
+  const std::string_view pin = header_value(frame.raw, "Nats-Pin-Id");
+  check(pin_.empty() || pin == pin_, "another worker got the pin");
+  check(number_of(frame) == ++pinned_, "the pinned consumer skipped or repeated a message");
+  pin_ = pin;
+  if (pinned_ % pinned_pull_size == 0) {
+    pull_with_pin();
+  }
+}
+
 void StrictClient::on_delivery(const Frame& frame) {
   if (mentions(frame.reply, ".push" + name_)) {
     check(number_of(frame) == ++pushed_, "the push consumer skipped or repeated a message");
+  } else if (mentions(frame.reply, ".paced" + name_)) {
+    on_paced(frame);
+  } else if (mentions(frame.reply, ".pinned" + name_)) {
+    on_pinned(frame);
   } else if (mentions(frame.reply, ".late" + name_)) {
     has_late_message_ = true;
   } else {
@@ -203,7 +245,8 @@ std::string StrictClient::missing() const {
   if (!waiting_.empty()) {
     return name_ + " has no answer to " + waiting_.begin()->second.subject;
   }
-  if (highest_pulled_ < published_ || !has_late_message_) {
+  if (highest_pulled_ < published_ || !has_late_message_ ||
+      (!expects_crash_ && pinned_ < published_)) {
     return name_ + " has a pull that is not served";
   }
   return expects_crash_ || pushed_ == published_ ? "" : name_ + "'s push consumer has stopped";

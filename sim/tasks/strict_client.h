@@ -1,8 +1,9 @@
 // StrictClient: a client that stays on one node, repeats nothing, and checks every answer.
 //
 // It publishes numbered messages with and without a reply subject, sends atomic batches, reads its
-// last message, calls the API, and consumes its own messages by pull and by push. A failed check
-// throws TaskFailure.
+// last message, calls the API, and consumes its own messages by pull and by push. Without a crash
+// it also keeps a pin, stays within a rate limit, and gets republished messages in order. A failed
+// check throws TaskFailure.
 #pragma once
 
 #include <cstdint>
@@ -18,6 +19,9 @@ namespace rubus::sim {
 
 class StrictClient {
  public:
+  // The stream must have this max_msg_size, and may republish to `A.>`.
+  static constexpr std::uint64_t message_size_max = 256;
+
   // Creates its consumers. No request may wait longer than `wait_max`. With `expects_crash`,
   // consumers may deliver a message again.
   StrictClient(TaskWorld& world, Node& node, std::string stream, Duration wait_max,
@@ -52,6 +56,9 @@ class StrictClient {
   void publish(bool has_reply);
   void continue_batch();
   void pull();
+  void pull_with_pin();
+  void on_paced(const Frame& frame);
+  void on_pinned(const Frame& frame);
   void on_answer(const Frame& frame);
   void on_delivery(const Frame& frame);
   void check(bool is_true, const std::string& otherwise) const;
@@ -63,7 +70,7 @@ class StrictClient {
   const Duration wait_max_;
   const bool expects_crash_;
   LoadConnection connection_;
-  LoadConnection subscriber_;  // an ordinary one, to all subjects of the stream
+  LoadConnection subscriber_;  // an ordinary one, to the subjects of the stream and of its copies
 
   std::map<std::string, Request> waiting_;  // by reply subject
   std::set<std::string> excused_;           // reply subjects that need no answer
@@ -79,6 +86,11 @@ class StrictClient {
   std::uint64_t pulled_ = 0;  // deliveries
   std::uint64_t highest_pulled_ = 0;
   std::uint64_t asked_for_ = 0;
+  const Instant created_;
+  std::uint64_t paced_bytes_ = 0;
+  std::string pin_;
+  std::uint64_t pinned_ = 0;  // deliveries
+  std::uint64_t republished_ = 0;
   bool has_late_message_ = false;
   bool is_finishing_ = false;
   std::set<std::string> leaders_seen_;

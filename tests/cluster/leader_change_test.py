@@ -2,7 +2,9 @@
 
 import itertools
 import json
+import re
 import signal
+import time
 
 from bus_client import wait_interest
 from cluster_case import main, sp
@@ -39,8 +41,8 @@ class LeaderChange(StreamCase):
         self.numbers = itertools.count()
         return leader, *others
 
-    def add_consumer(self, name, stream="S"):
-        config = {"durable_name": name, "ack_policy": "explicit"}
+    def add_consumer(self, name, stream="S", **settings):
+        config = {"durable_name": name, "ack_policy": "explicit", **settings}
         self.assertNotIn("error", self.ask(self.admin, f"CONSUMER.CREATE.{stream}.{name}",
                                            json.dumps({"stream_name": stream, "config": config})))
 
@@ -63,6 +65,11 @@ class LeaderChange(StreamCase):
         for answer in answers.values():
             self.assertNotRegex(answer.headers + answer.payload, rb'NATS/1.0 \d|"error"')
         return [answers[reply].payload for reply in replies]
+
+    def step_down(self):
+        before = self.leader(self.admin)
+        self.admin.pub(STEP_DOWN)
+        sp.wait_until(lambda: self.leader(self.admin) is not before, "another leader")
 
     def crash(self, leader, home):
         """Returns once `home` has noticed, and sends the dead leader nothing more."""
@@ -135,6 +142,65 @@ class LeaderChange(StreamCase):
         self.admin.pub(STEP_DOWN)
         self.assertEqual(reader.message().payload, b"one")
         self.assertRegex(reader.message().headers, rb"408 [^$]*Nats-Pending-Messages: 4\r")
+
+    def test_a_pinned_worker_keeps_its_pin_and_its_pull(self):
+        _, home, other = self.start()
+        self.add_consumer("P", priority_policy="pinned_client", priority_groups=["A"])
+        worker = self.waiting_pull(home.connect(), "S.P", batch=3, group="A")
+        self.publish(self.admin, "s.x", "m")
+        pin = re.search(rb"Nats-Pin-Id: \S+", worker.message().headers)[0]
+        standby = other.connect().sub("standby")
+        standby.pub("$JS.API.CONSUMER.MSG.NEXT.S.P", '{"group":"A"}', reply="standby")
+        for _ in range(2):
+            self.wait_for_pulls(2, "S.P")
+            self.step_down()
+            self.publish(self.admin, "s.x", "m")
+            self.assertIn(pin, worker.message().headers)
+        self.wait_for_pulls(1, "S.P")
+
+    def test_a_rate_limit_gets_no_second_burst(self):
+        _, home, _ = self.start(max_msg_size=1000)
+        for _ in range(3):
+            self.publish(self.admin, "s.x", "m" * 900)
+        reader = home.connect().sub("paced").sync()
+        self.add_consumer("P", deliver_subject="paced", rate_limit_bps=8, ack_wait=3600 * 10**9)
+        reader.message()
+        self.step_down()
+        self.publish(self.admin, "s.x", "m")
+        info = self.ask(self.admin, "CONSUMER.INFO.S.P", until=lambda a: a.get("push_bound"))
+        self.assertEqual((info["delivered"]["consumer_seq"], info["num_pending"]), (1, 3))
+
+    def test_republished_messages_keep_their_order(self):
+        _, home, other = self.start(republish={"src": "s.>", "dest": "copy.>"})
+        reader, writer = other.connect().sub("copy.>"), home.connect()
+        wait_interest(reader, writer)
+        before = self.leader(self.admin)
+        for number in range(300):
+            writer.pub("s.x", str(number))
+            if number == 150:
+                writer.pub(STEP_DOWN)
+        self.assertEqual([int(reader.message().payload) for _ in range(300)], list(range(300)))
+        sp.wait_until(lambda: self.leader(self.admin) is not before, "another leader")
+
+    def test_a_step_down_in_a_leaf_cluster_waits_for_an_open_batch(self):
+        port = sp.free_port()
+        hub = self.node("hub").configure(cluster=None, top=f"leafnodes {{ port: {port} }}").start()
+        self.nodes.remove(hub)
+        nodes = self.stream_mesh(top=f'leafnodes {{ remotes: [{{url: "nats://127.0.0.1:{port}"}}] }}')
+        sp.wait_until(lambda: json.loads(sp.http_get(hub.monitor_port, "/leafz")[2])["leafnodes"] == 3,
+                      "the leaf connections")
+        self.create(nodes[0].connect(), allow_atomic=True)
+        self.wait_whole(nodes[0].connect())
+        leader = self.leader(nodes[0].connect())
+        client = next(node for node in nodes if node is not leader).connect()
+        self.publish(client, "s.x", "plain")
+        batch = b"NATS/1.0\r\nNats-Batch-Id: b\r\nNats-Batch-Sequence: %b\r\n\r\n"
+        self.request(client, "s.x", "first", batch % b"1")
+        self.request(client, STEP_DOWN)
+        time.sleep(0.1)  # longer than the leader waits for its hub
+        answer = self.request(client, "s.x", "last", batch % b"2\r\nNats-Batch-Commit: 1", wait_s=10)
+        self.assertEqual(json.loads(answer.payload).get("count"), 2)
+        sp.wait_until(lambda: self.leader(client) is not leader, "another leader")
 
     def test_a_step_down_that_fails_is_only_a_delay(self):
         leader, home, frozen = self.start()

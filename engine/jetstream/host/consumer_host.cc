@@ -166,7 +166,29 @@ void ConsumerHost::on_configured() {
 
 void ConsumerHost::begin_serving() {
   on_configured();
+  if (PackReader reader(consumer_->handover()); !reader.is_done()) {
+    pulls_.read_pin(reader);
+    feed_.pacer().read(reader, now());
+  }
+  feed_.first_values().restart_timer();
   agenda_.activate(consumer_->number());
+}
+
+void ConsumerHost::take_pulls(std::vector<WaitingPull>& taken) {
+  pulls_.take_all(taken,
+                  home_.is_paused() && feature_level(context_) >= feature::consumer_handover);
+}
+
+void ConsumerHost::hand_over() {
+  const bool is_paced = config().rate_limit > 0 || config().replay_policy == ReplayPolicy::original;
+  if ((is_paced || !pin().id.empty()) && home_.leads() &&
+      feature_level(context_) >= feature::consumer_handover) {
+    std::string state;
+    PackWriter writer(state);
+    pulls_.write_pin(writer);
+    feed_.pacer().write(writer, now());
+    acks_.record({ConsumerEvent::Kind::handed_over, 0, 0, state});
+  }
 }
 
 void ConsumerHost::end() {
@@ -287,6 +309,9 @@ void ConsumerHost::pump() {
     return;
   }
   skip_to_start_sequence();  // in case the previous leader logged only the creation
+  if (!consumer_->handover().empty()) {
+    acks_.record({ConsumerEvent::Kind::handed_over});  // outdated for any later leader
+  }
   if (!config().settings.dead_letter.empty() && mover_ == nullptr) {
     mover_ = std::make_unique<DeadLetterMover>(context_, home_, *consumer_);
   }

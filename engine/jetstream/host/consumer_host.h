@@ -43,6 +43,7 @@ class ConsumerHost {
   void update(ConsumerConfig changed);
   // Needs feature::consumer_events. Nothing is delivered before the reset is committed.
   void reset(std::uint64_t sequence);
+  void on_created() { feed_.first_values().begin(); }
   // Creation stops at the end of the stream; this moves on to a later opt_start_seq.
   void skip_to_start_sequence();
   // `bytes` is a message to deliver under `sequence`. Like a reset, it waits for its commit.
@@ -64,7 +65,9 @@ class ConsumerHost {
   void shut_down();
   // Around a leader change that clients are not to notice.
   void on_pause() { push_.send_heartbeat_early(); }
-  void take_pulls(std::vector<WaitingPull>& taken) { pulls_.take_all(taken); }
+  void take_pulls(std::vector<WaitingPull>& taken);
+  // Logs the pin and the pace for the next leader. Call it last before the transfer.
+  void hand_over();
   // A client has asked for this consumer's leader to step down.
   void on_step_down() { pulls_.end_all("409 Leadership Change", false); }
   // For a consumer in JetStreamContext::unheard: resumes delivery if a client has subscribed.

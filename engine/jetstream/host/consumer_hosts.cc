@@ -59,7 +59,9 @@ ConsumerHost& ConsumerHosts::add(std::string name, ConsumerConfig config) {
   const std::uint32_t number = consumers_.last_number() + 1;
   replica_.writer().put_consumer({number, std::move(name), context_.step.wall, std::move(config)});
   sync();
-  return *find(number);
+  ConsumerHost& added = *find(number);
+  added.on_created();
+  return added;
 }
 
 void ConsumerHosts::remove(ConsumerHost& consumer) {

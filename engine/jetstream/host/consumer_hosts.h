@@ -49,6 +49,7 @@ class ConsumerHosts {
   void begin_serving() { for_each(&ConsumerHost::begin_serving); }
   void end_serving() { for_each(&ConsumerHost::end_serving); }
   void on_pause() { for_each(&ConsumerHost::on_pause); }
+  void hand_over() { for_each(&ConsumerHost::hand_over); }
   // Removes the waiting pull requests without answering them.
   std::vector<WaitingPull> take_pulls();
   void notify_deleted() { for_each(&ConsumerHost::end); }

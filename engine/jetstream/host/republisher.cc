@@ -69,6 +69,7 @@ void Republisher::on_commit(JetStreamContext& context, Account& account, std::ui
   held_.release(sequence, [&](std::string_view subject, std::string_view packed) {
     PackReader reader(packed);
     const std::string_view headers = reader.text();
+    ++sent_;
     context.post.send(account, subject, {}, headers, reader.rest());
   });
 }

@@ -18,10 +18,13 @@ class Republisher {
            const MessageView& message, std::uint64_t sequence);
   void on_commit(JetStreamContext& context, Account& account, std::uint64_t sequence);
   std::uint64_t bytes() const { return held_.bytes(); }
+  bool empty() const { return held_.empty(); }
+  std::uint64_t sent() const { return sent_; }
 
  private:
   SubjectRewriter rewriter_;
   HeldAnswers held_;  // by sequence: packed headers, then the payload
+  std::uint64_t sent_ = 0;
   bool has_warned_ = false;
 };
 

@@ -11,19 +11,14 @@ StreamReplica::StreamReplica(JetStreamContext& context, AccountStreams& streams,
       streams_(streams),
       number_(number),
       log_(context, log, config.storage),
-      state_(context, streams, std::move(config), created, log_) {}
+      state_(context, streams, std::move(config), created, log_) {
+  state_.set_on_unpinned([this] { scheduler_.request_end_round(); });
+}
 
 void StreamReplica::flush_lazy_entries() {
   if (leads()) {
     writer_.flush();
   }
-}
-
-std::weak_ptr<ReadPins> StreamReplica::read_pins() {
-  if (state_.read_pins() == nullptr) {
-    state_.open_read_pins([this] { scheduler_.request_end_round(); });
-  }
-  return state_.read_pins();
 }
 
 void StreamReplica::answer(std::string_view reply, std::string_view text) {

@@ -77,7 +77,7 @@ class StreamReplica {
   void go_on() { scheduler_.wake_next_step(); }
   void flush_lazy_entries();
   // For a ReadPin.
-  std::weak_ptr<ReadPins> read_pins();
+  std::weak_ptr<ReadPins> read_pins() { return state_.open_read_pins(); }
   // Sends the reply once everything that has happened so far is committed.
   void answer(std::string_view reply, std::string_view text);
   // A reader needs a corrupt message. Returns false while another replica may still supply it.

@@ -271,6 +271,21 @@ Instant PullQueue::pin_expires() const {
   return pin_.id.empty() ? Instant::never() : pin_.renewed + consumer_.config().priority_timeout;
 }
 
+void PullQueue::write_pin(PackWriter& writer) const {
+  writer.text(pin_.id);
+  writer.text(pin_.group);
+  writer.signed_number(pin_.since.nanoseconds);
+  writer.signed_number((context_.step.now - pin_.renewed).nanoseconds);
+}
+
+void PullQueue::read_pin(PackReader& reader) {
+  pin_.id = reader.text();
+  pin_.group = reader.text();
+  pin_.since = {reader.signed_number()};
+  pin_.renewed = context_.step.now - std::max(Duration{reader.signed_number()}, Duration());
+  on_configured();
+}
+
 // ---- ends ---------------------------------------------------------------------------------------
 
 void PullQueue::on_timer() {
@@ -313,19 +328,24 @@ void PullQueue::end_no_wait_requests() {
   });
 }
 
-void PullQueue::take_all(std::vector<WaitingPull>& taken) {
+void PullQueue::take_all(std::vector<WaitingPull>& taken, bool keeps_pin) {
   const Instant now = context_.step.now;
   for (const auto& pull : std::exchange(pulls_, Pulls())) {
     if (pull->expires <= now) {
       finish(*pull, "408 Request Timeout");
       continue;
     }
+    if (!keeps_pin) {
+      pull->request.pin.clear();
+    }
     const Duration time_left = pull->expires == Instant::never() ? Duration() : pull->expires - now;
     taken.push_back({consumer_.name(), pull->reply,
                      rest_of(pull->request, pull->messages_left, pull->bytes_left, time_left)});
   }
   next_due_ = Instant::never();
-  unpin();
+  if (!keeps_pin) {
+    unpin();
+  }
 }
 
 void PullQueue::end_all(std::string_view status, bool with_remainder) {

@@ -69,6 +69,9 @@ class PullQueue {
   bool pin_if_needed(Pull& pull);
   void unpin() { pin_ = {}; }
   Instant pin_expires() const;
+  // For the next leader.
+  void write_pin(PackWriter& writer) const;
+  void read_pin(PackReader& reader);
 
   Instant next_due() const { return std::min(next_due_, pin_expires()); }
   // Sends timeouts and heartbeats.
@@ -76,7 +79,7 @@ class PullQueue {
   // The consumer has no more messages.
   void end_no_wait_requests();
   // Moves what is left of each request to `taken`, for the next leader.
-  void take_all(std::vector<WaitingPull>& taken);
+  void take_all(std::vector<WaitingPull>& taken, bool keeps_pin);
   void end_all(std::string_view status, bool with_remainder);
 
  private:

@@ -17,6 +17,8 @@ class ReadAhead {
   ~ReadAhead() { context_.cancel_read(ticket_); }
 
   bool is_reading() const { return ticket_ != ReadTicket(); }
+  // True if the last read began at this sequence, and the store no longer had the message.
+  bool has_missed(std::uint64_t sequence) const { return sequence == missed_; }
   // Reads no more than `demand` messages can take, since it holds memory. `keeps_last` is for
   // find().
   void read(LogId log, const Stream& stream, std::uint64_t first, std::uint64_t last,
@@ -29,13 +31,14 @@ class ReadAhead {
         average * demand, bytes_min, context_.step.memory.is_loaded() ? 4 * bytes_min : bytes_max));
     std::vector<StoredMessage> kept = std::exchange(messages_, {});
     previous_ = keeps_last ? std::move(kept) : std::vector<StoredMessage>();
-    const auto then = [this](MessagesRead& result) {
+    const auto then = [this, first](MessagesRead& result) {
       ticket_ = {};
       messages_ = std::move(result.messages);
       next_ = 0;
       if (result.damaged != 0) {
         messages_.push_back({result.damaged, {}});  // a corrupt message is kept without bytes
       }
+      missed_ = find(first) == nullptr ? first : 0;
       on_read_();
     };
     ticket_ = context_.read(log, first, last, bytes, then, stream.messages().size_bound(first));
@@ -75,6 +78,7 @@ class ReadAhead {
   std::vector<StoredMessage> messages_;  // ascending
   std::vector<StoredMessage> previous_;
   std::size_t next_ = 0;
+  std::uint64_t missed_ = 0;
 };
 
 }  // namespace rubus

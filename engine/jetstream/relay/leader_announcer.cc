@@ -115,6 +115,26 @@ void LeaderAnnouncer::on_paused(const PeerLink& route, const LeaderNotice& notic
   }
 }
 
+void LeaderAnnouncer::repeat_pause(GroupId group) {
+  if (const auto found = led_.find(group); found != led_.end()) {
+    found->second.unconfirmed.assign(peers_.begin(), peers_.end());
+    broadcast({LeaderNotice::Kind::pausing, group, found->second.tenure});
+  }
+}
+
+bool LeaderAnnouncer::awaits_batches(GroupId group) const {
+  const auto found = led_.find(group);
+  StreamHost* const host = host_of(group);
+  if (found == led_.end() || host == nullptr ||
+      context_.step.now >= found->second.paused_at + batch_wait_max) {
+    return false;
+  }
+  const StreamConfig& config = host->stream().config();
+  return host->admission().has_open_batches() ||
+         ((config.allow_atomic || config.allow_batched) &&
+          (!found->second.unconfirmed.empty() || host->admission().has_queued()));
+}
+
 bool LeaderAnnouncer::is_drained(GroupId group) const {
   const auto found = led_.find(group);
   if (found == led_.end()) {
@@ -128,9 +148,7 @@ bool LeaderAnnouncer::is_drained(GroupId group) const {
     const RaftGroup& raft = *groups_.find(group);
     return raft.commit() == raft.log().last().index;
   }
-  const bool waits_for_batch = host->admission().has_open_batches() &&
-                               context_.step.now < found->second.paused_at + batch_wait_max;
-  return host->has_answered_all() && !waits_for_batch &&
+  return host->has_answered_all() && !awaits_batches(group) &&
          std::ranges::none_of(context_.reads, [host](const auto& read) {
            return read.second.log == host->log_id();
          });

@@ -40,6 +40,10 @@ class LeaderAnnouncer {
   // Has every relay hold the group's messages, and stops its consumers. No effect if it is paused.
   void pause(GroupId group);
   void on_paused(const PeerLink& route, const LeaderNotice& notice);
+  // Has the relays confirm again, and so confirm all that this server has sent since the pause.
+  void repeat_pause(GroupId group);
+  // True while a paused stream has an open batch, or the start of one may be on its way.
+  bool awaits_batches(GroupId group) const;
   // True once all that was sent to a paused group has arrived and has been answered.
   bool is_drained(GroupId group) const;
   void resume(GroupId group);

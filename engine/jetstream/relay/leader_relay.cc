@@ -200,6 +200,8 @@ LeaderChoice LeaderRelay::hold(Target& target, Account& account, const MessageSo
     if (std::optional<BatchPart> part = read_batch_part(publish); part && part->is_first) {
       target.held_batches.insert(std::move(part->id));
     }
+    target.holds_output =
+        publish.origin.kind == OriginKind::output || (target.holds_output && !target.held.empty());
     target.held.push(
         {KeptMessage::copy_of(context_.step.pool, message.command()), &account,
          is_logged_request(publish.subject) ? context_.delivery.describe_sender(source) : ""});
@@ -465,6 +467,13 @@ void LeaderRelay::give_up(Target& target) {
 bool LeaderRelay::is_holding() const {
   return std::ranges::any_of(active_, [this](GroupId group) {
     return !pulls_.empty() || (find(group) != nullptr && !find(group)->held.empty());
+  });
+}
+
+bool LeaderRelay::holds_output(GroupId except) const {
+  return std::ranges::any_of(active_, [&](GroupId group) {
+    const Target* const target = find(group);
+    return group != except && target != nullptr && target->holds_output && !target->held.empty();
   });
 }
 

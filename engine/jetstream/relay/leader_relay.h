@@ -71,6 +71,8 @@ class LeaderRelay {
   bool end_round();
   Instant wake_at() const;
   bool is_holding() const;
+  // True if messages that this server has republished may wait for a stream other than `except`.
+  bool holds_output(GroupId except) const;
   // Drops all subscriptions and held messages.
   void clear();
 
@@ -90,11 +92,12 @@ class LeaderRelay {
 
     const GroupId group;
     State state = State::unavailable;
-    bool has_leader = false;   // which may be pausing
-    PeerLink* link = nullptr;  // to that leader; null if it is this server
-    Tenure tenure;             // of the latest leader
-    Tenure replaced;           // the latest tenure whose pull requests this server repeated itself
-    bool is_paused = false;    // the latest leader returns its pull requests
+    bool has_leader = false;    // which may be pausing
+    PeerLink* link = nullptr;   // to that leader; null if it is this server
+    Tenure tenure;              // of the latest leader
+    Tenure replaced;            // the latest tenure whose pull requests this server repeated itself
+    bool is_paused = false;     // the latest leader returns its pull requests
+    bool holds_output = false;  // meaningful while `held` is not empty
     Instant give_up_at;
     WaitQueue<HeldMessage> held;
     SortedSet<std::string> held_batches;    // whose first message is held

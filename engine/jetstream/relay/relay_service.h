@@ -30,6 +30,7 @@ class RelayService {
   bool end_round();
   Instant wake_at() const { return is_active_ ? relay_.wake_at() : Instant::never(); }
   bool is_holding() const { return relay_.is_holding(); }
+  bool holds_output(GroupId except) const { return relay_.holds_output(except); }
   // JetStream has stopped on this server, for good.
   void stop();
 

@@ -28,7 +28,7 @@ std::int64_t count_in(std::string_view headers, std::string_view name) {
 
 std::uint64_t TrackedPulls::Pull::memory_bytes() const {
   return sizeof(Pull) + 192 + account->name().size() + 2 * waiting.reply.size() +
-         waiting.consumer.size() + waiting.request.group.size();
+         waiting.consumer.size() + waiting.request.group.size() + waiting.request.pin.size();
 }
 
 bool TrackedPulls::has_capacity() const {
@@ -43,7 +43,9 @@ const TrackedPulls::InboxKey& TrackedPulls::key_of(const Account& account, std::
 }
 
 void TrackedPulls::add(GroupId group, Account& account, WaitingPull pull, bool is_sent) {
-  std::string().swap(pull.request.pin);  // a pin does not outlive its leader
+  if (is_sent) {
+    std::string().swap(pull.request.pin);  // a pin does not survive a crash of its leader
+  }
   auto made = std::make_unique<Pull>();
   made->group = group;
   made->account = &account;

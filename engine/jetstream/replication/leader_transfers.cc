@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/jetstream/host/publish_admission.h"
 #include "engine/jetstream/host/stream_table.h"
 #include "engine/jetstream/relay/relay_service.h"
 
@@ -34,6 +35,20 @@ bool LeaderTransfers::start(GroupId group, MemberId to) {
     transfer.phase = Phase::requested;
     transfer.to = to;
   }
+  place->second.can_wait = false;
+  return true;
+}
+
+bool LeaderTransfers::has_open_batches(GroupId id) const {
+  StreamHost* const host = host_of(id);
+  return host != nullptr && host->admission().has_open_batches();
+}
+
+bool LeaderTransfers::offer(GroupId group, MemberId to) {
+  if (transfers_.contains(group) || has_open_batches(group) || !start(group, to)) {
+    return false;
+  }
+  transfers_[group].can_wait = true;
   return true;
 }
 
@@ -51,48 +66,90 @@ bool LeaderTransfers::advance(GroupId id, Transfer& transfer) {
   }
   const Instant now = context_.step.now;
   if (transfer.phase == Phase::requested && now >= transfer.not_before) {
-    begin_draining(id, transfer);
+    pause(id, transfer);
+  }
+  if (transfer.phase == Phase::ending_batches || transfer.phase == Phase::draining) {
+    relay_.announcer().pause(id);  // returns the pull requests that have arrived since
+  }
+  if (transfer.phase == Phase::ending_batches && !relay_.announcer().awaits_batches(id)) {
+    transfer.phase = Phase::draining;
+    withdraw(id, transfer);
   }
   if (transfer.phase == Phase::draining) {
     drain(id, transfer);
   }
   if (transfer.phase == Phase::transferring && !group->is_handing_over()) {
-    if (StreamHost* const host = host_of(id)) {
-      host->reveal();
-    }
-    relay_.announcer().resume(id);
-    transfer.phase = Phase::failed;
-    transfer.not_before = now + retry_interval;
+    resume(id, transfer);
   }
   return transfer.phase != Phase::failed || now < transfer.not_before;
 }
 
-void LeaderTransfers::begin_draining(GroupId id, Transfer& transfer) {
-  const Instant now = context_.step.now;
-  transfer.phase = Phase::draining;
-  transfer.drain_until = now + drain_time_max;
+void LeaderTransfers::pause(GroupId id, Transfer& transfer) {
+  transfer.phase = Phase::ending_batches;
+  transfer.drain_until = context_.step.now + drain_time_max;
   relay_.announcer().pause(id);  // first, or relays would find the subscriptions gone
-  if (!relay_.is_active() || relay_.announcer().has_other_senders()) {
-    transfer.not_before = now + withdrawal_time;
+  transfer.republished.reset();
+}
+
+// Servers without a relay confirm nothing, so they get some time instead.
+void LeaderTransfers::withdraw(GroupId id, Transfer& transfer) {
+  if (transfer.can_wait && has_open_batches(id)) {
+    resume(id, transfer);
+  } else if (!relay_.is_active() || relay_.announcer().has_other_senders()) {
+    transfer.not_before = context_.step.now + withdrawal_time;
     if (StreamHost* const host = host_of(id)) {
       host->conceal();
     }
   }
 }
 
+// The next leader republishes on other routes, where it could overtake this server's last messages.
+bool LeaderTransfers::is_drained(GroupId id, Transfer& transfer) {
+  StreamHost* const host = host_of(id);
+  if (!relay_.announcer().is_drained(id)) {
+    return false;
+  }
+  if (host == nullptr || !host->stream().config().republish.has_value()) {
+    return true;
+  }
+  const Republisher& republisher = host->writer().republisher();
+  if (!republisher.empty() || relay_.holds_output(id)) {
+    transfer.republished.reset();
+    return false;
+  }
+  if (transfer.republished == republisher.sent()) {
+    return true;
+  }
+  transfer.republished = republisher.sent();
+  relay_.announcer().repeat_pause(id);
+  withdraw(id, transfer);
+  return false;
+}
+
 void LeaderTransfers::drain(GroupId id, Transfer& transfer) {
   const Instant now = context_.step.now;
-  relay_.announcer().pause(id);  // returns the pull requests that have arrived since
-  if (now < transfer.not_before ||
-      (now < transfer.drain_until && !relay_.announcer().is_drained(id))) {
+  if (now < transfer.not_before || (now < transfer.drain_until && !is_drained(id, transfer))) {
     return;
   }
+  StreamHost* const host = host_of(id);
+  if (host != nullptr) {
+    host->consumers().hand_over();
+  }
   streams_.write_progress();
-  if (StreamHost* const host = host_of(id)) {
+  if (host != nullptr) {
     host->replica().flush_lazy_entries();  // the transferee must have the whole log on its disk
   }
   groups_.use(id)->hand_over(transfer.to);
   transfer.phase = Phase::transferring;
+}
+
+void LeaderTransfers::resume(GroupId id, Transfer& transfer) {
+  if (StreamHost* const host = host_of(id)) {
+    host->reveal();
+  }
+  relay_.announcer().resume(id);
+  transfer.phase = Phase::failed;
+  transfer.not_before = context_.step.now + retry_interval;
 }
 
 bool LeaderTransfers::start_all() {
@@ -109,9 +166,9 @@ Instant LeaderTransfers::wake_at() const {
   const Instant now = context_.step.now;
   Instant at = Instant::never();
   for (const auto& [group, transfer] : transfers_) {
-    if (transfer.phase == Phase::requested || transfer.phase == Phase::draining) {
+    if (transfer.phase < Phase::transferring) {
       const Duration delay =
-          transfer.phase == Phase::draining ? drain_poll_interval : nanoseconds(1);
+          transfer.phase == Phase::requested ? nanoseconds(1) : drain_poll_interval;
       at = std::min(at, std::max(transfer.not_before, now + delay));
     }
   }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
 #include "engine/base/sorted.h"
 #include "engine/jetstream/context/jetstream_context.h"
@@ -22,6 +23,8 @@ class LeaderTransfers {
 
   // Without `to`, the most current follower takes over. Returns false if no follower can.
   bool start(GroupId group, MemberId to);
+  // The same for a transfer that can wait: it never ends an open batch.
+  bool offer(GroupId group, MemberId to);
   // Returns false if no transfer is left to wait for.
   bool start_all();
   // Moves each transfer on. A group whose transferee did not take over in time serves again.
@@ -32,6 +35,7 @@ class LeaderTransfers {
  private:
   enum class Phase : std::uint8_t {
     requested,
+    ending_batches,  // paused, but relays still reach its subscriptions
     draining,
     transferring,
     failed,  // no further attempt before `not_before`, so that the group serves in between
@@ -41,12 +45,18 @@ class LeaderTransfers {
     MemberId to;
     Instant not_before;
     Instant drain_until;
+    std::optional<std::uint64_t> republished;  // Republisher::sent() at the last repeated pause
+    bool can_wait = false;
   };
 
   StreamHost* host_of(GroupId group) const;
   bool advance(GroupId id, Transfer& transfer);
-  void begin_draining(GroupId id, Transfer& transfer);
+  bool has_open_batches(GroupId id) const;
+  void pause(GroupId id, Transfer& transfer);
+  void withdraw(GroupId id, Transfer& transfer);
+  bool is_drained(GroupId id, Transfer& transfer);
   void drain(GroupId id, Transfer& transfer);
+  void resume(GroupId id, Transfer& transfer);
 
   JetStreamContext& context_;
   StreamTable& streams_;

@@ -7,7 +7,6 @@
 #include "engine/base/ensure.h"
 #include "engine/base/random.h"
 #include "engine/jetstream/catalogue/node_frames.h"
-#include "engine/jetstream/host/publish_admission.h"
 #include "engine/jetstream/host/stream_table.h"
 #include "engine/wire/flow_control.h"
 
@@ -287,12 +286,6 @@ void Replication::on_metadata(SnapshotArrived& news) {
     reconciler_.on_metadata_replaced();
     relay_.on_all_assignments();
   }
-}
-
-// A transfer would end a slow batch, and balancing can wait for it.
-bool Replication::balance(GroupId group, MemberId to) {
-  StreamHost* const host = replicas_.home_of(group);
-  return (host == nullptr || !host->admission().has_open_batches()) && hand_over(group, to);
 }
 
 void Replication::exchange_reports() {

@@ -116,7 +116,6 @@ class Replication {
   void on_metadata(News& news) {
     replicas_.on(news);
   }
-  bool balance(GroupId group, MemberId to);
   void watch_space();
   void look();
   void exchange_reports();
@@ -137,8 +136,9 @@ class Replication {
   ClusterSpace space_;
   ReportExchange reports_{context_, streams_, links_};
   MemoryReporter memory_reporter_{context_, links_};
-  LeaderBalancer balancer_{context_, reports_,
-                           [this](GroupId group, MemberId to) { return balance(group, to); }};
+  LeaderBalancer balancer_{context_, reports_, [this](GroupId group, MemberId to) {
+                             return transfers_.offer(group, to);
+                           }};
   QuorumWatch quorum_watch_{context_, streams_};
   Instant stop_at_ = Instant::never();  // set once this server knows that it was removed
   RelayService relay_{context_, streams_, groups_, catalogue_, links_};

@@ -2,6 +2,7 @@
 // Method: one shard with a simulated disk and virtual time.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <string>
 
 #include "tests/engine/has.h"
@@ -121,6 +122,81 @@ TEST_P(Restarts, keep_the_last_of_each_subject_that_a_reset_selected) {
   for (const char* each : {"$JS.ACK.S.C.1.3.1.", "$JS.ACK.S.C.1.5.2.", "$JS.ACK.S.C.1.6.3."}) {
     EXPECT_TRUE(has(delivered, each)) << each;
   }
+}
+
+// A bucket with the keys 1 to 4, and a watcher that has not pulled yet.
+class Watchers : public Deliveries {
+ protected:
+  void watch(std::string_view settings = {}, std::size_t value_bytes = 1) {
+    stage->add_stream("S", R"(,"max_msgs_per_subject":1)" + std::string(settings));
+    for (const char* const key : {"S.1", "S.2", "S.3", "S.4"}) {
+      stage->ask(key, std::string(value_bytes, 'x'));
+    }
+    ASSERT_TRUE(has(create("C", R"("deliver_policy":"last_per_subject","filter_subject":"S.>",)"
+                                R"("mem_storage":true,"inactive_threshold":3600000000000)"),
+                    R"("num_pending":4,)"));
+  }
+  // The stream sequences that one pull gets.
+  std::string pulled() {
+    constexpr std::string_view mark = "$JS.ACK.S.C.1.";
+    const std::string text = pull() + stage.wait(seconds(1));
+    std::string sequences;
+    for (auto at = text.find(mark); at != std::string::npos; at = text.find(mark, at + 1)) {
+      sequences.push_back(text[at + mark.size()]);
+    }
+    return sequences;
+  }
+  bool has_warned(std::string_view reason) {
+    return std::ranges::any_of(stage->shard.logs(),
+                               [reason](const LogLine& line) { return has(line.text, reason); });
+  }
+};
+
+TEST_F(Watchers, get_the_first_values_that_were_replaced_or_removed_but_not_erased_ones) {
+  watch();
+  stage->ask("S.1", "new");
+  stage->ask("S.4", "new");
+  stage->ask("$JS.API.STREAM.MSG.DELETE.S", R"({"seq":2,"no_erase":true})");
+  stage->ask("$JS.API.STREAM.MSG.DELETE.S", R"({"seq":3})");
+  EXPECT_TRUE(has(info(), R"("num_pending":5,)"));
+  EXPECT_EQ(pulled(), "12456");
+  EXPECT_TRUE(has(info(), R"("delivered":{"consumer_seq":5,"stream_seq":6)"));
+  EXPECT_TRUE(has(info(), R"("num_pending":0,)"));
+}
+
+TEST_F(Watchers, skip_replaced_values_after_a_stall) {
+  watch();
+  stage->ask("S.2", "new");
+  stage.wait(seconds(29));
+  EXPECT_TRUE(has(info(), R"("num_pending":5,)"));
+  stage.wait(seconds(2));
+  EXPECT_TRUE(has_warned("because it does not read"));
+  EXPECT_EQ(pulled(), "1345");
+}
+
+TEST_F(Watchers, skip_replaced_values_that_take_too_much_memory) {
+  stage.options.memory_budget = std::uint64_t{48} << 20U;
+  stage.restart();
+  watch(R"(,"storage":"memory")", 1'000'000);
+  stage->ask("S.1", "new");
+  EXPECT_TRUE(has(info(), R"("num_pending":5,)"));
+  stage->ask("S.2", "new");
+  EXPECT_TRUE(has_warned("because they take too much space"));
+  EXPECT_EQ(pulled(), "3456");
+}
+
+TEST_F(Watchers, go_on_if_a_restart_has_dropped_a_replaced_value) {
+  stage->add_stream("S", R"(,"max_msgs_per_subject":1)");
+  stage->ask("S.1", "old");
+  stage->ask("S.2", "old");
+  create("C", R"("deliver_policy":"last_per_subject","filter_subject":"S.>",)"
+              R"("deliver_subject":"watch","inactive_threshold":3600000000000)");
+  stage->ask("S.1", "new");
+  stage.checkpoint();
+  stage.restart();
+  const std::string delivered = stage->send("SUB watch 2\r\n") + stage.wait(seconds(1));
+  EXPECT_EQ(messages_in(delivered), 2U);
+  EXPECT_TRUE(has(delivered, "$JS.ACK.S.C.1.3.2."));
 }
 
 TEST_F(Deliveries, a_shutdown_ends_waiting_pulls) {

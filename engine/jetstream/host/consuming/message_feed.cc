@@ -9,6 +9,7 @@ namespace rubus {
 
 void MessageFeed::begin_round() {
   is_delayed_ = false;
+  first_values_.check_limits();
   if (!consumer_.config().settings.order_by.empty() && order_ == nullptr) {
     order_ = std::make_unique<OrderedDelivery>(context_, home_, consumer_);
     read_ahead_.clear();
@@ -99,7 +100,13 @@ void MessageFeed::record_delivery(const NextMessage& next) {
   if (order_ != nullptr && next.deliveries == 1) {
     order_->on_delivered(next.sequence);
   }
-  home_.writer().record_delivery(consumer_, next);
+  first_values_.restart_timer();
+  if (consumer_.unread().replaced().has(next.sequence)) [[unlikely]] {
+    home_.writer().record_event(consumer_,
+                                {ConsumerEvent::Kind::replaced_value_sent, next.sequence});
+  } else {
+    home_.writer().record_delivery(consumer_, next);
+  }
 }
 
 bool MessageFeed::find_next(Ready& ready, PullQueue* pulls) {
@@ -124,6 +131,13 @@ bool MessageFeed::find_next(Ready& ready, PullQueue* pulls) {
     } else {
       stored = order_ == nullptr ? read_ahead_.advance_to(next->sequence)
                                  : read_ahead_.find(next->sequence);
+    }
+    // After a restart, the log can list a replaced value whose payload the store has dropped.
+    if (consumer_.unread().replaced().has(next->sequence) &&
+        (stored == nullptr ? read_ahead_.has_missed(next->sequence)
+                           : !read_message(stored->bytes.view()))) {
+      first_values_.stop("they cannot be read");
+      continue;
     }
     if (stored == nullptr) {
       fetch(next->sequence, pulls);

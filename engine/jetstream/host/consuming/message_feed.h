@@ -7,6 +7,7 @@
 #include <string>
 
 #include "engine/consumer/pacer.h"
+#include "engine/jetstream/host/consuming/first_values.h"
 #include "engine/jetstream/host/consuming/ordered_delivery.h"
 #include "engine/jetstream/readers/pull_queue.h"
 #include "engine/jetstream/readers/read_ahead.h"
@@ -42,10 +43,12 @@ class MessageFeed {
   void forget_order();
 
   Pacer& pacer() { return pacer_; }
+  FirstValues& first_values() { return first_values_; }
   // Null unless the consumer has the setting.
   const OrderedDelivery* order() const { return order_.get(); }
   Instant next_due() const {
-    return pacer_.holds_until() > now() ? pacer_.holds_until() : Instant::never();
+    return std::min(first_values_.next_due(),
+                    pacer_.holds_until() > now() ? pacer_.holds_until() : Instant::never());
   }
   bool is_delayed() const { return is_delayed_; }
   // For how long a client has been ready for an available message without getting it, counted from
@@ -68,6 +71,7 @@ class MessageFeed {
   std::unique_ptr<OrderedDelivery> order_;
   ReadAhead read_ahead_;
   Pacer pacer_;
+  FirstValues first_values_{context_, home_, consumer_};
   std::string ack_subject_;          // reused
   std::size_t charged_pending_ = 0;  // the most pending messages since the last census
   Instant overdue_since_ = Instant::never();

@@ -116,6 +116,7 @@ void ConsumerSet::configure(Consumer& consumer, const ConsumerConfig& config) {
   suspects_all_ = suspects_all_ || !config.has_filter_of(consumer.config());
   unindex(consumer);
   consumer.configure(config);
+  update_pin(consumer);
   index(consumer);
 }
 
@@ -129,6 +130,7 @@ void ConsumerSet::remove(const Consumer& consumer) {
   unindex(consumer);
   const std::uint32_t number = consumer.number();
   changes_.push_back({number, nullptr});
+  pins_.erase(number);
   by_name_.erase(consumer.name());
   by_number_.erase(number);
 }
@@ -142,10 +144,18 @@ void ConsumerSet::on_stored(std::uint64_t sequence, const StreamSubject& subject
   suspects_all_ = suspects_all_ || !is_needed;
 }
 
-void ConsumerSet::on_removed(const Stream::Removed& removed, std::string_view subject) {
+void ConsumerSet::on_removed(const Stream::Removed& removed, std::string_view subject,
+                             bool is_erased, const std::shared_ptr<ReadPins>& pins) {
   for (const std::uint32_t number : by_filter_.find(subject)) {
     Consumer* const consumer = find(number);
     mark_active(number);
+    if (!is_erased && consumer->unread().keep_if_first_value(removed.sequence)) [[unlikely]] {
+      std::unique_ptr<ReadPin>& pin = pins_[number];
+      if (pin == nullptr) {
+        pin = std::make_unique<ReadPin>(pins);
+      }
+      pin->add(removed.sequence);
+    }
     consumer->on_removed(removed);
     if (is_replaying_) {
       consumer->pending().given_up().clear();
@@ -154,6 +164,7 @@ void ConsumerSet::on_removed(const Stream::Removed& removed, std::string_view su
 }
 
 void ConsumerSet::on_emptied(std::uint64_t next_sequence) {
+  pins_.clear();
   for (const auto& [name, consumer] : by_name_) {
     consumer->on_emptied(next_sequence);
     mark_active(consumer->number());

@@ -9,6 +9,7 @@
 
 #include "engine/base/sorted.h"
 #include "engine/consumer/consumer.h"
+#include "engine/jetstream/host/state/read_pins.h"
 #include "engine/jetstream/readers/consumer_agenda.h"
 #include "engine/stream/filter_index.h"
 
@@ -56,8 +57,16 @@ class ConsumerSet {
   void configure(Consumer& consumer, const ConsumerConfig& config);
   void remove(const Consumer& consumer);
   void on_stored(std::uint64_t sequence, const StreamSubject& subject);
-  void on_removed(const Stream::Removed& removed, std::string_view subject);
+  // Unless the message is erased, pins it for the watchers that have yet to deliver it.
+  void on_removed(const Stream::Removed& removed, std::string_view subject, bool is_erased,
+                  const std::shared_ptr<ReadPins>& pins);
   void on_emptied(std::uint64_t next_sequence);
+  // Call when a watcher may have finished with its replaced first values.
+  void update_pin(const Consumer& consumer) {
+    if (!pins_.empty() && consumer.unread().replaced().empty()) {
+      pins_.erase(consumer.number());
+    }
+  }
   // Call when a consumer may have begun to count its messages.
   void watch_count(const Consumer& consumer);
   bool is_counting() const { return !counting_.empty(); }
@@ -80,6 +89,7 @@ class ConsumerSet {
   std::vector<Change> changes_;
   FilterIndex by_filter_;
   SortedSet<std::uint32_t> counting_;
+  SortedMap<std::uint32_t, std::unique_ptr<ReadPin>> pins_;  // of UnreadMessages::replaced()
   ConsumerAgenda agenda_;
   std::uint32_t last_number_ = 0;
   Counts counts_;

@@ -12,8 +12,9 @@ namespace rubus {
 namespace {
 
 FeatureLevel level_of(const ConsumerEvent& event) {
-  if (event.kind == ConsumerEvent::Kind::set_aside) {
-    return feature::safe_dead_letters;
+  if (event.kind >= ConsumerEvent::Kind::set_aside) {
+    return std::max(
+        {feature::safe_dead_letters, feature::consumer_handover, feature::kept_first_values});
   }
   return event.needs_consumer_settings() ? feature::consumer_settings : feature::consumer_events;
 }

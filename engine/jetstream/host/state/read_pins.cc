@@ -63,6 +63,21 @@ void ReadPin::hold(std::uint64_t sequence) {
   hold(std::move(one));
 }
 
+void ReadPin::add(std::uint64_t sequence) {
+  if (sequences_.empty()) {
+    return hold(sequence);
+  }
+  ensure(!sequences_.has(sequence), "a message is pinned once");
+  if (sequences_.count() == 1) {
+    const std::shared_ptr<ReadPins> pins = pins_.lock();
+    if (--pins->singles_[sequences_.last()] == 0) {
+      pins->singles_.erase(sequences_.last());
+    }
+    pins->sets_.push_back(&sequences_);
+  }
+  sequences_.add(sequence, sequence);
+}
+
 void ReadPin::reset() {
   if (const std::shared_ptr<ReadPins> pins = pins_.lock()) {
     if (observer_ != nullptr) {

@@ -48,7 +48,7 @@ class ReadPins {
   SequenceSet withheld_;
 };
 
-// What one request has registered in ReadPins. It may outlive the stream.
+// What one request or watcher has registered in ReadPins. It may outlive the stream.
 class ReadPin {
  public:
   explicit ReadPin(std::weak_ptr<ReadPins> pins) : pins_(std::move(pins)) {}
@@ -62,6 +62,8 @@ class ReadPin {
   void hold(SequenceSet sequences);
   void hold(std::uint64_t sequence);
   void reset();
+  // Holds one more.
+  void add(std::uint64_t sequence);
 
  private:
   const std::weak_ptr<ReadPins> pins_;

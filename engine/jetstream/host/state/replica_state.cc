@@ -194,6 +194,7 @@ bool ReplicaState::execute(const MqttEntry& entry) {
 bool ReplicaState::execute(const DeliveryStep& step) {
   finished_.clear();
   step.consumer.deliver(step.message, EventTime::recorded(step.wall, step_.now, step_.wall));
+  consumers_.update_pin(step.consumer);
   if (step.consumer.config().ack_policy == AckPolicy::none) {
     finished_.push_back(step.message.sequence);
     apply_retention(step.message.sequence);
@@ -214,6 +215,10 @@ bool ReplicaState::execute(const EventStep& step) {
   step.consumer.apply(step.event, EventTime::recorded(step.wall, step_.now, step_.wall));
   consumers_.mark_active(step.consumer.number());
   consumers_.watch_count(step.consumer);
+  consumers_.update_pin(step.consumer);
+  if (step.event.kind == ConsumerEvent::Kind::keep_first_values) {
+    open_read_pins();
+  }
   if (step.event.may_release_messages()) {
     consumers_.suspect_all_messages();
     remove_without_interest();
@@ -298,7 +303,8 @@ void ReplicaState::propagate_removals(bool needs_commit) {
   }
   for (const Stream::Removed& removed : stream_.removed()) {
     const StreamSubject& subject = stream_.messages().subjects().at(removed.subject);
-    consumers_.on_removed(removed, subject.name());
+    const bool is_erased = !released_.erased.empty() && released_.erased.back() == removed.sequence;
+    consumers_.on_removed(removed, subject.name(), is_erased, read_pins_);
     if (read_pins_ != nullptr) {
       read_pins_->on_removed(removed.sequence, subject.name());
     }
@@ -324,12 +330,14 @@ void ReplicaState::unpin_below(std::uint64_t sequence) {
                [this](std::uint64_t from, std::uint64_t to) { drop_unless_read(from, to); });
 }
 
-void ReplicaState::open_read_pins(std::function<void()> on_released) {
-  read_pins_ = std::make_shared<ReadPins>(
-      [this, notify = std::move(on_released)](std::uint64_t first, std::uint64_t last) {
-        drop(first, last);
-        notify();
-      });
+const std::shared_ptr<ReadPins>& ReplicaState::open_read_pins() {
+  if (read_pins_ == nullptr) {
+    read_pins_ = std::make_shared<ReadPins>([this](std::uint64_t first, std::uint64_t last) {
+      drop(first, last);
+      on_unpinned_();
+    });
+  }
+  return read_pins_;
 }
 
 void ReplicaState::drop_unless_read(std::uint64_t first, std::uint64_t last) {

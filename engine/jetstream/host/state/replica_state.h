@@ -95,9 +95,11 @@ class ReplicaState {
   const PayloadPin& pin() const { return pin_; }
   void pin_messages() { pin_.begin(stream_.messages().first(), stream_.messages().end()); }
   void unpin_below(std::uint64_t sequence);
-  // Null until the stream's first get request; see StreamReplica::read_pins().
+  // Null until the stream's first get request or watcher.
   const std::shared_ptr<ReadPins>& read_pins() const { return read_pins_; }
-  void open_read_pins(std::function<void()> on_released);
+  const std::shared_ptr<ReadPins>& open_read_pins();
+  // `notify` is called when the end of a ReadPin has added to released().
+  void set_on_unpinned(std::function<void()> notify) { on_unpinned_ = std::move(notify); }
   // Once the log is committed up to these indexes, no crash brings back a removed message, or a
   // removed message that was the last of its subject. They may lie one past the log's end.
   std::uint64_t removal_index() const { return removal_index_; }
@@ -168,7 +170,8 @@ class ReplicaState {
   ReleasedPayloads released_;
   SourcePositions source_positions_;
   PayloadPin pin_;
-  std::shared_ptr<ReadPins> read_pins_;
+  std::function<void()> on_unpinned_ = [] {};
+  std::shared_ptr<ReadPins> read_pins_;  // destroyed before the pins of consumers_
   std::uint64_t removal_index_ = 0;
   std::uint64_t last_message_removal_index_ = 0;
   std::unique_ptr<mqtt_state::SessionTable> mqtt_sessions_;
