@@ -53,6 +53,16 @@ void draw_shared_export(RandomStream& random, std::vector<Rule>& rules) {
   }
 }
 
+// The hub and `site` import one topic in opposite directions, in place of their other rules.
+void draw_cycle(RandomStream& random, std::size_t site, std::vector<Rule>& rules) {
+  const std::size_t first = random.below(NetworkPlan::accounts);
+  const std::size_t second = (first + 1) % NetworkPlan::accounts;
+  std::erase_if(rules,
+                [site](const Rule& rule) { return rule.from.site == 0 || rule.from.site == site; });
+  rules.push_back({Rule::Kind::stream_import, {0, first, 0}, {0, second, 0}});
+  rules.push_back({Rule::Kind::stream_import, {site, second, 0}, {site, first, 0}});
+}
+
 // Follows one message. A strict walk takes only the ways that it must take.
 class NetworkWalk {
  public:
@@ -146,6 +156,9 @@ NetworkPlan::NetworkPlan(std::uint64_t seed) {
         draw_rules(random, at, rules);
       }
     }
+  }
+  if (random.below(2) == 0) {
+    draw_cycle(random, sites_.size() - 1, rules_.back());
   }
 }
 
