@@ -71,6 +71,19 @@ class Stores(StartCase):
             self.create(self.connect(self.start("-js", env=environment)), "S")
         self.assertEqual(sorted(os.listdir(self.workspace.path)), ["rubus", "rubus-2"])
 
+    def test_a_stream_takes_no_messages_while_its_account_has_no_jetstream(self):
+        server, file = self.start_with(self.store() + ACCOUNTS)
+        home = self.connect(server, {"user": "home", "pass": "x"})
+        self.create(home, "S")
+        for setting, code, sequence in ("disabled", 10039, 0), ("enabled", None, 2):
+            self.rewrite(file, self.store() + ACCOUNTS.replace("enabled", setting))
+            position = server.mark()
+            server.signal(signal.SIGHUP)
+            server.wait_for("Reloaded server configuration", after=position)
+            answer = self.ask(home, "S", "more")
+            self.assertEqual((answer.get("error", {}).get("err_code"), answer["seq"]),
+                             (code, sequence))
+
     def test_streams_that_new_accounts_hide_are_named_and_can_be_moved(self):
         server, file = self.start_with(self.store())
         self.create(self.connect(server), "OLD")
@@ -98,6 +111,13 @@ class Stores(StartCase):
 
 
 class LeafNodes(StartCase):
+    def test_a_default_domain_that_cannot_apply_is_named_and_hides_no_stream(self):
+        domains = 'default_js_domain { HOME: hub, SYS: hub, NOBODY: hub, "$G": "" }'
+        server, _ = self.start_with(self.store() + ACCOUNTS + domains)
+        for account in ("HOME", "SYS", "NOBODY", "$G"):
+            self.assertIn(f'is ignored for "{account}"', server.log())
+        self.create(self.connect(server, {"user": "home", "pass": "x"}), "S")
+
     def test_a_leaf_that_would_extend_its_hub_is_told_that_it_does_not(self):
         hub = sp.free_port()
         self.start_with(ACCOUNTS + f'leafnodes {{ listen: "127.0.0.1:{hub}" }}', name="hub.conf")

@@ -26,7 +26,7 @@ inline std::uint64_t growth_of(const StreamConfig& config, std::uint64_t stored,
 inline std::optional<ApiError> judge_room(const JetStreamContext& context,
                                           const AccountStreams& streams, const StreamConfig& config,
                                           std::uint64_t bytes) {
-  if (!streams.is_enabled && context.step.options->authorization.operators.is_enabled()) {
+  if (!streams.is_enabled) {
     return api_errors::not_enabled_for_account;
   }
   const bool is_file = config.storage == StorageKind::file;
