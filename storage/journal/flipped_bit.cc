@@ -100,7 +100,9 @@ class Repair {
 
 std::vector<ByteRepair> find_flipped_bits(std::string_view bytes, Place place,
                                           std::uint64_t identity, std::size_t body_bytes_max) {
-  ensure(bytes.size() >= head_bytes, "it has a head");
+  if (bytes.size() < head_bytes) {
+    return {};  // the file was truncated
+  }
   Repair repair(bytes, place, identity, body_bytes_max);
   while (!repair.is_done()) {
     if (repair.repairs().size() == flips_max || !repair.put_one_right()) {

@@ -7,6 +7,7 @@
 
 #include "engine/base/checksum.h"
 #include "engine/base/random.h"
+#include "storage/journal/flipped_bit.h"
 
 namespace rubus {
 
@@ -36,6 +37,10 @@ TEST(TurnedBit, is_found_wherever_it_is_in_a_text_of_any_length) {
       turn_bit(text.data(), bit);
     }
   }
+}
+
+TEST(TurnedBit, is_not_sought_in_a_head_that_a_truncated_file_cuts_short) {
+  EXPECT_TRUE(find_flipped_bits(std::string(head_bytes - 1, 'x'), {1, 0}, 1).empty());
 }
 
 TEST(TurnedBit, is_not_found_where_two_are_turned) {
