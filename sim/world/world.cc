@@ -92,6 +92,10 @@ void World::attach_checks() {
     stage_.checks.push_back(&capture_.emplace(stage_));
   }
   stage_.checks.push_back(&outages_);
+  if (stage_.scenario.knobs.streams != 0) {
+    stage_.checks.push_back(&stage_.requests);
+    stage_.requests.enable();
+  }
   if (stage_.scenario.task != nullptr) {
     return;  // it makes its other checks itself
   }
