@@ -2,10 +2,11 @@
 //
 // Jobs go from the work queue J to the dead-letter stream D and are redriven, while the consumer
 // gains and loses both settings. M mirrors the work queue Q, and T sources the interest stream I
-// and the limits stream L. Each message that was acknowledged before a backup began, or after its
-// restore, must reach a worker or the copy. It may do so twice.
+// and the limits stream L. Each message that was acknowledged before its stream was saved, or after
+// the restore, must reach a worker or the copy. It may do so twice.
 #include <algorithm>
 #include <deque>
+#include <iterator>
 #include <map>
 #include <set>
 #include <string>
@@ -176,13 +177,14 @@ class BusyAccount {
   // are held, as in a cycle.
   void back_up() {
     std::vector<std::string> order{"J", "Q", "I", "D", "M", "T"};
-    covered_ = acknowledged_;
+    covered_.clear();
     std::deque<LoadConnection> markers;
     const auto mark = [&](const std::string& subject) {
       markers.emplace_back(world_.stage(), world_.nodes()[0], "a backup", subject).flush();
     };
     mark("_INBOX.rubus-backup");
-    if (one_in(world_, 3)) {
+    const bool holds = one_in(world_, 2);
+    if (holds) {
       std::ranges::reverse(order);
       for (const char* const stream : {"D", "M", "T"}) {
         mark(std::string("$JS.SNAPSHOT.HOLD.") + stream);
@@ -191,8 +193,11 @@ class BusyAccount {
     order.insert(order.begin() + draw(world_, order.size() + 1), "L");
     world_.wait(milliseconds(100));
     for (const std::string& stream : order) {
+      std::ranges::copy_if(acknowledged_, std::back_inserter(covered_),
+                           [&](const std::string& subject) { return subject.starts_with(stream); });
       backups_[stream] = take_backup(world_, "$JS.API.", stream, archive_chunk_bytes);
       run_traffic(draw(world_, 8));
+      world_.wait(milliseconds(holds ? 1500 : 0));  // a copy acknowledges at the next heartbeat
       for (LoadConnection& marker : markers) {
         marker.read([](const Frame& /*frame*/) {});
         marker.flush();

@@ -63,8 +63,8 @@ class References(unittest.TestCase):
                 self.assert_within(words(first_column(text)), sum(known, []), "no such directive")
 
     def test_the_metrics_are_those_in_the_code(self):
-        # These are keys of INFO, CONNECT, a backup or /jsz.
-        keys = "origins|credit|headers|paths|core_only|observer|sources|settings"
+        # These are keys of INFO, CONNECT, the JetStream API, a backup or /jsz.
+        keys = "origins|credit|headers|paths|core_only|observer|sources|settings|held"
         metric = rf'"(rubus_(?!(?:{keys})\b)\w+)"'
         self.assert_same(re.findall(metric, sources("engine/**/*.cc")),
                          first_column(section("docs/metrics.md", "Rubus metrics")), "metrics.md")
