@@ -4,7 +4,6 @@ import itertools
 import json
 import re
 import signal
-import time
 
 from bus_client import wait_interest
 from cluster_case import main, sp
@@ -186,9 +185,10 @@ class LeaderChange(StreamCase):
         port = sp.free_port()
         hub = self.node("hub").configure(cluster=None, top=f"leafnodes {{ port: {port} }}").start()
         self.nodes.remove(hub)
-        nodes = self.stream_mesh(top=f'leafnodes {{ remotes: [{{url: "nats://127.0.0.1:{port}"}}] }}')
-        sp.wait_until(lambda: json.loads(sp.http_get(hub.monitor_port, "/leafz")[2])["leafnodes"] == 3,
-                      "the leaf connections")
+        remote = f'{{url: "nats://127.0.0.1:{port}"}}'
+        nodes = self.stream_mesh(top=f"leafnodes {{ remotes: [{remote}] }}")
+        sp.wait_until(lambda: len(json.loads(sp.http_get(hub.monitor_port, "/leafz")[2])["leafs"]
+                                  or []) == 3, "the leaf connections")
         self.create(nodes[0].connect(), allow_atomic=True)
         self.wait_whole(nodes[0].connect())
         leader = self.leader(nodes[0].connect())
@@ -197,8 +197,8 @@ class LeaderChange(StreamCase):
         batch = b"NATS/1.0\r\nNats-Batch-Id: b\r\nNats-Batch-Sequence: %b\r\n\r\n"
         self.request(client, "s.x", "first", batch % b"1")
         self.request(client, STEP_DOWN)
-        time.sleep(0.1)  # longer than the leader waits for its hub
-        answer = self.request(client, "s.x", "last", batch % b"2\r\nNats-Batch-Commit: 1", wait_s=10)
+        sp.wait_until(lambda: self.request(client, "s.x", "plain", wait_s=0.1) is None, "the pause")
+        answer = self.request(client, "s.x", "last", batch % b"2\r\nNats-Batch-Commit: 1", 10)
         self.assertEqual(json.loads(answer.payload).get("count"), 2)
         sp.wait_until(lambda: self.leader(client) is not leader, "another leader")
 
