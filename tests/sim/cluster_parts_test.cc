@@ -98,6 +98,8 @@ TEST_F(Path, a_blocked_path_holds_bytes_until_every_fault_has_ended) {
   EXPECT_EQ(arrived_, "");
   network_.unblock(0, 1);
   wait(seconds(1));
+  EXPECT_EQ(arrived_, "") << "the fifth retransmission is due after 6.2 to 7.5 s";
+  wait(milliseconds(1500));
   EXPECT_EQ(arrived_, "abc");
 }
 
