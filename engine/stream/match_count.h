@@ -22,7 +22,6 @@ class MatchCount {
   std::uint64_t begin(const MessageFilter& filter, std::uint64_t sequence,
                       Side side = Side::shorter);
   bool is_done() const { return first_ >= end_; }
-  bool is_subtracting() const { return is_surplus_; }
   // Corrects `count` for the loaded pages and requests the next. Returns is_done().
   bool advance(const MessageFilter& filter, std::uint64_t& count);
 

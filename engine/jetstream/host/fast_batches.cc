@@ -5,6 +5,7 @@
 
 #include "engine/base/text_number.h"
 #include "engine/jetstream/context/jetstream_context.h"
+#include "engine/text/json_writer.h"
 
 namespace rubus {
 
@@ -88,6 +89,25 @@ FastBatches::Batch* FastBatches::find(const Request& request, ApiError& error) {
   }
   found->second.until = context_.step.now + patience;
   return &found->second;
+}
+
+std::string FastBatches::gap(std::uint64_t expected, std::uint64_t sequence) {
+  std::string text = R"({"type":"gap","last_seq":)";
+  append_number(text, expected);
+  text.append(",\"seq\":");
+  append_number(text, sequence);
+  return text.append("}");
+}
+
+std::string FastBatches::refusal(std::uint64_t sequence, const ApiError& error) {
+  std::string text;
+  JsonWriter json(text, JsonStyle::compact);
+  json.begin_object({});
+  json.text("type", "err");
+  json.number("seq", sequence);
+  write(json, error);
+  json.end_object();
+  return text;
 }
 
 std::string FastBatches::word(const Batch& batch) {

@@ -51,6 +51,8 @@ class FastBatches {
   }
   static Request read(std::string_view reply);
   static std::string word(const Batch& batch);
+  static std::string gap(std::uint64_t expected, std::uint64_t sequence);
+  static std::string refusal(std::uint64_t sequence, const ApiError& error);
 
   bool empty() const { return batches_.empty(); }
   // Null: `error` says why. A new one expects its first message.

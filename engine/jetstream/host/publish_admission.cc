@@ -30,25 +30,6 @@ constexpr std::uint64_t uncommitted_window_max = std::uint64_t{6} << 20U;
 constexpr std::uint64_t uncommitted_window_min = std::uint64_t{16} << 10U;
 constexpr Duration queue_retry = milliseconds(10);
 
-std::string gap_text(std::uint64_t expected, std::uint64_t sequence) {
-  std::string text = R"({"type":"gap","last_seq":)";
-  append_number(text, expected);
-  text.append(",\"seq\":");
-  append_number(text, sequence);
-  return text.append("}");
-}
-
-std::string refusal_text(std::uint64_t sequence, const ApiError& error) {
-  std::string text;
-  JsonWriter json(text, JsonStyle::compact);
-  json.begin_object({});
-  json.text("type", "err");
-  json.number("seq", sequence);
-  write(json, error);
-  json.end_object();
-  return text;
-}
-
 // A confirmation lets the sender drop its message.
 std::optional<ApiError> check_dead_letter(StreamReplica& target, std::string_view subject) {
   const StreamConfig& config = target.stream().config();
@@ -469,7 +450,7 @@ void PublishAdmission::publish_fast(const FastBatches::Request& request, const M
   if (request.operation == Operation::ping) {
     // A ping carries the sequence of the last message sent, so it reveals lost messages.
     if (request.sequence >= batch->expected) {
-      if (ends_by(gap_text(batch->expected, request.sequence + 1), batch->expected - 1)) {
+      if (ends_by(FastBatches::gap(batch->expected, request.sequence + 1), batch->expected - 1)) {
         return;
       }
       batch->expected = request.sequence + 1;
@@ -479,12 +460,12 @@ void PublishAdmission::publish_fast(const FastBatches::Request& request, const M
     return;
   }
   if (request.sequence < batch->expected) {  // ends the batch in either gap mode
-    answer(reply, gap_text(batch->expected, request.sequence));
+    answer(reply, FastBatches::gap(batch->expected, request.sequence));
     end(batch->expected - 1);
     return;
   }
   if (request.sequence > batch->expected &&
-      ends_by(gap_text(batch->expected, request.sequence), batch->expected - 1)) {
+      ends_by(FastBatches::gap(batch->expected, request.sequence), batch->expected - 1)) {
     return;
   }
   batch->expected = request.sequence + 1;
@@ -508,7 +489,7 @@ void PublishAdmission::answer_fast(const FastBatches::Request& request, FastBatc
       fast_batches_.end(request.batch);
       return;
     }
-    answer(reply, refusal_text(request.sequence, result.error));
+    answer(reply, FastBatches::refusal(request.sequence, result.error));
     if (!request.goes_on || request.operation == Operation::commit) {
       end(request.sequence - 1);
     }
