@@ -182,9 +182,7 @@ void LeafSession::join() {
   keepalive_at_ =
       context_.step.now + std::min(context_.step.options->leaf.ping_interval, first_ping_max);
   // Only the end that dialed can open a replacement, and the other end might not notice a close.
-  if (is_dialed()) {
-    silence_.start();
-  }
+  silence_.start(is_dialed());
   arm_ping_timer();
   table_.on_joined(*this);
   if (is_dialed()) {

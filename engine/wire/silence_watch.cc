@@ -16,7 +16,10 @@ constexpr Duration slow_link_byte_time = microseconds(80);  // 100 kbit/s
 
 }  // namespace
 
-void SilenceWatch::start() { ping_at_ = step_.now + watch_ping_interval; }
+void SilenceWatch::start(bool judges) {
+  judges_ = judges;
+  ping_at_ = step_.now + watch_ping_interval;
+}
 
 void SilenceWatch::ping() {
   last_ping_ = sent_ + wire_.outbound().size();
@@ -38,6 +41,8 @@ void SilenceWatch::on_heard() {
 
 void SilenceWatch::on_pong() {
   if (unanswered_ > 0 && --unanswered_ == 0) {
+    const bool is_prompt = judges_ && step_.now < ping_at_ - watch_ping_interval + watch_pause_max;
+    carried_ = is_prompt ? last_ping_ - confirmed_ : 0;
     confirmed_ = last_ping_;
   }
   awaited_ = last_ping_;
@@ -51,10 +56,12 @@ void SilenceWatch::hurry() {
 }
 
 Instant SilenceWatch::silent_at() const {
-  if (ping_at_ == Instant::never() || unanswered_ == 0) {
+  if (!judges_ || unanswered_ == 0) {
     return Instant::never();
   }
-  const auto backlog = static_cast<std::int64_t>(is_suspect_ ? 0 : awaited_ - confirmed_);
+  // The limit is twice the interval, so it covers half as much again as the link has just carried.
+  const std::uint64_t ahead = is_suspect_ ? 0 : awaited_ - confirmed_;
+  const auto backlog = static_cast<std::int64_t>(ahead - std::min(ahead, carried_ + carried_ / 2));
   return std::min(hurried_until_,
                   waiting_since_ + watch_silence_max + slow_link_byte_time * backlog);
 }
@@ -71,7 +78,7 @@ bool SilenceWatch::on_timer(Instant deadline) {
   if (step_.now >= ping_at_) {
     ping_at_ = step_.now + watch_ping_interval;
     // A server that does not read answers no PING, so it shows by its own that it is alive.
-    if (unanswered_ == 0 || is_paused) {
+    if ((judges_ && unanswered_ == 0) || is_paused) {
       ping();
     }
   }

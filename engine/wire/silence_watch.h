@@ -22,7 +22,8 @@ class SilenceWatch {
       : step_(step), wire_(wire), intake_(intake) {}
 
   // Until then the watch sends nothing and never reports silence.
-  void start();
+  // Without `judges` it only shows a peer that watches that this server is alive.
+  void start(bool judges = true);
   void ping();
   void on_heard();
   void on_pong();
@@ -50,6 +51,8 @@ class SilenceWatch {
   Instant hurried_until_ = Instant::never();
   std::uint32_t unanswered_ = 0;
   bool is_suspect_ = false;
+  bool judges_ = false;
+  std::uint64_t carried_ = 0;  // bytes of the last interval, if its PING was answered promptly
   // Positions in the outbound byte stream. Invariant: confirmed_ <= awaited_ <= last_ping_.
   std::uint64_t sent_ = 0;
   std::uint64_t confirmed_ = 0;  // the peer has read this far

@@ -59,6 +59,27 @@ class WaitingStream(StreamCase):
         home.start()
         self.assertEqual(len(self.read_all(others[0].connect())), 2)
 
+    def test_consumers_and_mirrors_see_that_a_stream_is_offline(self):
+        client = self.nodes[0].connect()
+        self.create(client, "T", replicas=1, allow_direct=True)
+        self.publish(client, "t.x", "original")
+        self.create(client, "M", subjects=[], mirror={"name": "T"}, mirror_direct=True,
+                    allow_direct=True)
+        self.ask(client, "STREAM.INFO.M", until=lambda answer: answer["state"]["messages"] == 1)
+        self.create(client)
+        config = {"durable_name": "C", "ack_policy": "none", "deliver_subject": "t.copy"}
+        self.ask(client, "CONSUMER.CREATE.S.C", json.dumps({"stream_name": "S", "config": config}))
+        home = self.leader(client, "T")
+        others = [node for node in self.nodes if node is not home]
+        home.kill()
+        self.wait_until_waiting(others, "T")
+        client = others[0].connect()
+        self.publish(client, "s.x", "reading", "once")
+        get = sp.wait_until(lambda: self.request(client, "$JS.API.DIRECT.GET.T", '{"seq":1}'),
+                            "the mirror to answer", 30)
+        self.assertEqual(get.payload, b"original")
+        self.assertEqual(self.ask(client, "CONSUMER.INFO.S.C")["num_pending"], 1)
+
     def test_peer_remove_frees_one_stream_that_waits_for_a_server(self):
         client = self.nodes[0].connect()
         configs = [self.create(client, name, metadata=REPLICATED)["config"] for name in "ST"]

@@ -265,6 +265,7 @@ class MessageGet : public std::enable_shared_from_this<MessageGet> {
          number = home.number()](MessagesRead& result) {
           StreamHost* const host = later->table.find(number);
           if (host != nullptr && host->leads()) {
+            later->asker = {};  // an audit advisory would show the message to other clients
             later->be_about(*host);
             self->on_read(*later, *host, result);
           }

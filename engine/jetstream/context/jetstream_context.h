@@ -110,7 +110,7 @@ struct JetStreamContext {
   std::uint64_t handed_out = 0;        // messages, in this step
   std::uint64_t work = 0;              // of requests in this step: messages and texts looked at
   std::uint64_t kept_bytes = 0;        // of atomic batches that wait for their last message
-  std::uint64_t queued_bytes = 0;      // of all WaitQueues
+  std::uint64_t queued_bytes = 0;      // of all WaitQueues with a gate
   StoredBytes stored;                  // by all accounts
   std::uint64_t waiting_bytes = 0;     // of all logs, that are not durable yet
   std::uint64_t flushes = 0;           // what one step wrote of one stream, once it was on the disk

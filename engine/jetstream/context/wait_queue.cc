@@ -1,15 +1,23 @@
 #include "engine/jetstream/context/wait_queue.h"
 
+#include <algorithm>
+
 #include "engine/base/ensure.h"
 
 namespace rubus {
 
 namespace {
 
-// Below this no sender is paused: a trickle keeps its connection usable while a disk stalls.
-constexpr std::uint64_t pause_bytes = std::uint64_t{64} << 10U;
 // Longer than an SD card or a network volume stalls in normal operation.
 constexpr Duration stuck_after = seconds(10);
+
+// Below this no sender is paused. A stream's publishers are paused early, because they can outrun
+// its disk for good. Other waits are brief, and a pause would stop a whole shard's clients.
+std::uint64_t pause_bytes(const MemoryBudget& memory, std::optional<GateId> gate) {
+  constexpr std::uint64_t of_stream = std::uint64_t{64} << 10U;
+  const bool is_stream = gate.has_value() && *gate != api_gate && *gate < startup_gate;
+  return is_stream ? of_stream : std::max(of_stream, memory.share(64, 16 * of_stream));
+}
 
 }  // namespace
 
@@ -24,7 +32,8 @@ bool QueueLimits::admits() const {
   }
   const bool is_exhausted =
       context_.queued_bytes > common_share() && context_.step.memory.is_exceeded();
-  return bytes_ < pause_bytes || (bytes_ <= 2 * common_share() && !is_exhausted);
+  return bytes_ < pause_bytes(context_.step.memory, gate_) ||
+         (bytes_ <= 2 * common_share() && !is_exhausted);
 }
 
 void QueueLimits::on_push(std::uint64_t bytes, std::uint64_t charged) {
@@ -33,9 +42,12 @@ void QueueLimits::on_push(std::uint64_t bytes, std::uint64_t charged) {
   }
   const bool is_overfull = context_.queued_bytes > common_share();
   bytes_ += bytes;
-  context_.queued_bytes += bytes;
   context_.step.memory.charge(MemoryUse::queues, charged);
-  if (bytes_ >= pause_bytes && gate_.has_value()) {
+  if (!gate_.has_value()) {
+    return;  // nor does it make other queues pause a route
+  }
+  context_.queued_bytes += bytes;
+  if (bytes_ >= pause_bytes(context_.step.memory, gate_)) {
     context_.closed_gate = gate_;
     context_.step.flow->close(
         *gate_, progress_at_ + stuck_after,
@@ -44,13 +56,15 @@ void QueueLimits::on_push(std::uint64_t bytes, std::uint64_t charged) {
 }
 
 void QueueLimits::on_pop(std::uint64_t bytes, std::uint64_t charged) {
-  ensure(bytes <= bytes_ && bytes_ <= context_.queued_bytes, "a request leaves its queue once");
+  ensure(bytes <= bytes_, "a request leaves its queue once");
   progress_at_ = context_.step.now;
-  if (bytes_ >= pause_bytes && bytes_ - bytes < pause_bytes && gate_.has_value()) {
-    context_.step.flow->open(*gate_);
-  }
   bytes_ -= bytes;
-  context_.queued_bytes -= bytes;
+  if (gate_.has_value()) {
+    context_.queued_bytes -= bytes;
+    if (bytes_ < pause_bytes(context_.step.memory, gate_)) {
+      context_.step.flow->open(*gate_);
+    }
+  }
   context_.step.memory.release(MemoryUse::queues, charged);
 }
 

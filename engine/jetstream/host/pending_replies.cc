@@ -28,9 +28,11 @@ std::uint64_t PendingReplies::request_read_index() {
   return last_ticket_;
 }
 
-// A reader that takes nothing keeps its gets here, so they must leave the common share to others.
+// A reader that takes nothing keeps its gets here, and no pause would help.
 bool PendingReplies::add_get(WaitingStep get) {
-  if (!gets_.admits() || gets_.bytes() > context_.step.memory.share(32, std::uint64_t{32} << 20U)) {
+  const MemoryBudget& memory = context_.step.memory;
+  if (!gets_.empty() &&
+      (gets_.bytes() > memory.share(32, std::uint64_t{32} << 20U) || memory.is_exceeded())) {
     return false;
   }
   gets_.push(std::move(get));

@@ -5,12 +5,16 @@
 #include <string>
 #include <string_view>
 
+#include "engine/base/time.h"
 #include "engine/routing/leader_router.h"
 
 namespace rubus {
 
 class CatalogueKeeper;
 class StreamTable;
+
+// How long a server that has read its store may take to reach the others.
+inline constexpr Duration connecting_max = seconds(1);
 
 bool is_relayed(const Account& account, const MessageSource& source, const PublishCommand& publish);
 // Other requests report a missing leader with a status.
@@ -22,7 +26,7 @@ bool is_wanted_by(const PeerLink& link, const MessageSource& source, std::string
                   const MatchResult& wanted);
 
 // This server refuses an API request. Another message goes to one route that wants it, preferably
-// on one of `subjects`, because a leader subscribes before it is announced.
+// on one of `subjects`, because its stream's subjects or leader may have just changed.
 LeaderChoice choose_by_interest(const MessageSource& source, const PublishCommand& publish,
                                 const MatchResult& wanted, std::span<const std::string> subjects);
 // Below feature::leader_relay every server hears a request, unless this one is going to refuse it.

@@ -382,6 +382,9 @@ void LeaderRelay::begin_waiting(Target& target) {
 
 // As far as this server can see. Without a quorum no election can end, and waiting is pointless.
 bool LeaderRelay::has_quorum(const Target& target) const {
+  if (context_.step.now < context_.serving_since + connecting_max) {
+    return true;
+  }
   const CatalogueStream* const stream = catalogue_.certain().find(target.group);
   if (stream == nullptr) {
     return catalogue_.has_quorum();
@@ -457,7 +460,7 @@ void LeaderRelay::release(Target& target) {
 
 void LeaderRelay::give_up(Target& target) {
   target.state = State::unavailable;
-  subscribe(target);
+  target.subscriptions.reset();
   target.held_batches.clear();
   while (!target.held.empty()) {
     fail(target, target.held.pop());
@@ -538,7 +541,9 @@ void LeaderRelay::follow_assignment(GroupId group) {
   }
   // The old subscriptions go last, so that no interest lapses.
   const std::unique_ptr<StreamSubscriptions> before = std::move(target.subscriptions);
-  subscribe(target);
+  if (target.state != State::unavailable) {
+    subscribe(target);
+  }
   for (const LeaderNotice& notice : std::exchange(target.early_pulls, {})) {
     on_returned_pull(target, notice);
   }
@@ -546,17 +551,14 @@ void LeaderRelay::follow_assignment(GroupId group) {
 
 void LeaderRelay::subscribe(Target& target) {
   Account* const account = target.stand_in.account;
-  if (account == nullptr) {
+  if (account == nullptr || target.subscriptions != nullptr) {
     return;
   }
-  if (target.subscriptions == nullptr) {
-    target.subscriptions = std::make_unique<StreamSubscriptions>(*account);
-    target.subscriptions->stand_in(target.stand_in, target.request_stand_in, target.name,
-                                   target.subjects,
-                                   streams_.find_account(account->name())->ack_scope);
-    target.memory.set(sizeof(Target) + target.subscriptions->memory_bytes());
-  }
-  target.subscriptions->set_advertised(target.state != State::unavailable);
+  target.subscriptions = std::make_unique<StreamSubscriptions>(*account);
+  target.subscriptions->stand_in(target.stand_in, target.request_stand_in, target.name,
+                                 target.subjects,
+                                 streams_.find_account(account->name())->ack_scope);
+  target.memory.set(sizeof(Target) + target.subscriptions->memory_bytes());
 }
 
 }  // namespace rubus

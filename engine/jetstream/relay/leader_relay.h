@@ -7,8 +7,8 @@
 //        │ no quorum, or too long  │ serving notice             │ or the leader's link closes
 //        └───────────────────── waiting ◀───────────────────────┘
 //
-// An unavailable stream's API requests go to the meta leader, and its messages to one server that
-// still has the subscription. Without a meta leader this server refuses the requests. See ADR 116.
+// An unavailable stream's API requests go to the meta leader, and its other messages follow
+// subscriptions. Without a meta leader this server refuses the requests. See ADR 116.
 // Invariant: a message is sent to a leader at most once, and never before an earlier held one,
 // unless it continues a batch that the pausing leader has open.
 #pragma once
@@ -107,7 +107,7 @@ class LeaderRelay {
     StandIn request_stand_in;
     std::string name;
     std::vector<std::string> subjects;
-    std::unique_ptr<StreamSubscriptions> subscriptions;  // concealed while unavailable
+    std::unique_ptr<StreamSubscriptions> subscriptions;  // null while unavailable
     MemoryCharge memory;
   };
   struct Refusal {

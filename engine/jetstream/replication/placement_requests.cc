@@ -55,6 +55,7 @@ void replace_peer(ApiCall& call) {
   }
   // A stream that waits for this server goes on without it, and gets a replica when one can be had.
   const bool is_awaited = call.context.is_unavailable(wanted->group) &&
+                          wanted->config.storage == StorageKind::file &&
                           wanted->members.size() > 2 && !holds_replica(metadata->present(), peer);
   if (const std::optional<ApiError> error = place_replicas(call.context, *wanted, peer);
       error.has_value() && !is_awaited) {

@@ -54,6 +54,15 @@ TEST_F(ServerAdvisories, a_flood_of_api_requests_pauses_its_sender_and_none_is_d
   EXPECT_TRUE(has(answers.append(stage.shard.take(stage.client)), R"("total":0)"));
 }
 
+TEST_F(ServerAdvisories, the_audit_shows_no_stored_message) {
+  stage.add_stream("S");
+  stage.ask("S.a", "secret");
+  stage.send("SUB $JS.EVENT.ADVISORY.API 2\r\n");
+  const std::string text = stage.ask("$JS.API.STREAM.MSG.GET.S", R"({"seq":1})");
+  EXPECT_TRUE(has(text, "c2VjcmV0"));
+  EXPECT_FALSE(has(text, "api_audit"));
+}
+
 TEST_F(ServerAdvisories, a_refused_api_request_is_announced) {
   std::vector<Input> inputs;
   const auto send = [&](const std::string& text) {
