@@ -85,10 +85,13 @@ class Traffic {
     }
   }
 
-  // Stream A allows no batches, so it refuses the copies of their messages.
+  // Stream A allows no atomic batches, so it refuses the copies of their messages.
   void check_stored_copies() {
     std::uint64_t last = 0;
     for (const Frame& frame : read_stream("A")) {
+      if (frame.subject == "batch") {
+        continue;
+      }
       const std::uint64_t sequence =
           parse_unsigned(header_value(frame.raw, "Nats-Sequence")).value_or(0);
       require(sequence > last, "a stream stores republished messages out of order");
@@ -132,12 +135,22 @@ void step_down(TaskWorld& world, Traffic& traffic, const std::string& stream_req
   traffic.run(milliseconds(40), dense);
   world.ask("$JS.API.STREAM.LEADER.STEPDOWN.S", stream_request);
   if (one_in(world, 2)) {
-    world.ask("$JS.API.STREAM.LEADER.STEPDOWN.A", {});  // it stores what S republishes
-  }
-  if (one_in(world, 2)) {
     world.ask("$JS.API.META.LEADER.STEPDOWN", meta_request, TaskWorld::operator_client);
   }
   traffic.run(time, dense);
+}
+
+// Stream A stores what S republishes. An open batch makes its leader change outlast that of S.
+void step_down_with_the_copy(TaskWorld& world, Traffic& traffic) {
+  slow_a_route(world, milliseconds(300));
+  world.send({"batch", "fast.b.10.fail.1.0.$FI", {}, "first"});
+  traffic.run(milliseconds(40), dense);
+  world.ask("$JS.API.STREAM.LEADER.STEPDOWN.A", {});
+  traffic.run(milliseconds(40), dense);
+  world.ask("$JS.API.STREAM.LEADER.STEPDOWN.S", {});
+  traffic.run(milliseconds(150), dense);
+  world.send({"batch", "fast.b.10.fail.2.2.$FI", {}, "last"});
+  traffic.run(milliseconds(200), dense);
 }
 
 void scale_to(TaskWorld& world, Traffic& traffic, std::uint64_t replicas) {
@@ -156,14 +169,17 @@ void move_off_leader(TaskWorld& world, Traffic& traffic) {
 
 void change_leaders_as_planned(TaskWorld& world) {
   const auto restarted = static_cast<std::uint32_t>(1 + draw(world, 2));
-  for (const std::string name : {"A", "B", "C"}) {  // so that there is something to balance
+  for (const std::string name : {"B", "C"}) {  // so that there is something to balance
     world.create_stream(name);
   }
+  world.api("STREAM.CREATE.A",
+            R"({"name":"A","subjects":["A.>","batch"],"num_replicas":3,"allow_batched":true})");
   world.create_stream("S", stream_settings(true));
   Traffic traffic(world, restarted, false);
-  for (int round = 0; round < 3; ++round) {
+  for (int round = 0; round < 2; ++round) {
     step_down(world, traffic, {}, {});
   }
+  step_down_with_the_copy(world, traffic);
   if (world.knobs().leaf == 0) {  // or it could be the hub of a client's leaf node
     step_down(world, traffic, preferring(restarted), preferring(restarted));
     world.inject(
