@@ -25,10 +25,16 @@ MessageGrowth growth_by(const MessageView& message, const Stream& stream, bool i
   }
   const bool has_own_ttl =
       message.header_size > 0 && !header_value(message.headers(), "Nats-TTL").empty();
-  if (is_in_memory ? is_at_max_bytes : replaces_oldest || (subject != nullptr && !has_own_ttl)) {
+  // A new subject takes the place of the oldest message's only if that has no other message. The
+  // removal loads a missing page, so few messages pass unseen.
+  const bool adds_subject = subject == nullptr && !messages.empty() &&
+                            messages.is_loaded(messages.first()) &&
+                            messages.subject_of(messages.first()).messages > 1;
+  if (!adds_subject &&
+      (is_in_memory ? is_at_max_bytes : replaces_oldest || (subject != nullptr && !has_own_ttl))) {
     return {Growth::appends};
   }
-  if (replaces_oldest || replaces_own) {
+  if (!adds_subject && (replaces_oldest || replaces_own)) {
     return {Growth::modest};
   }
   // A small stream is not the cause of a shortage, and keeps working on the remaining margin.

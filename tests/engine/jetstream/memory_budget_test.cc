@@ -164,6 +164,21 @@ TEST_F(Budget, a_bucket_with_too_many_keys_refuses_new_keys_and_updates_old_ones
   EXPECT_TRUE(has_logged("the largest is '$G > K'"));
 }
 
+TEST_F(Budget, a_full_ring_whose_subjects_multiply_is_refused_before_a_small_stream) {
+  stage.add_stream("R", R"(,"max_msgs":6000)");
+  stage.add_stream("S");
+  send_paced(stage.client, publishes("R.reading", 6000, 1));
+  const std::string prefix = "R." + std::string(3000, 'k');
+  std::string answer;
+  for (int key = 0; key < 5000 && !has(answer, "error"); ++key) {
+    answer = stage.answer(prefix + std::to_string(key), "x");
+    shard.advance(milliseconds(1));
+  }
+  EXPECT_TRUE(has(answer, "insufficient resources")) << answer;
+  EXPECT_TRUE(has(stage.answer("S.new", "x"), R"("seq":1})"));
+  EXPECT_FALSE(has(stage.answer("R.reading", "x"), "error"));
+}
+
 TEST_F(Budget, a_slow_disk_pauses_only_the_publisher_and_every_message_is_stored) {
   stage.add_stream("S");
   const int publisher = shard.connect();
