@@ -298,6 +298,16 @@ void Replication::note_offers() {
                                  reports_.any_peer(&NodeReport::offers_streams));
 }
 
+// Servers that all stop would pass their groups back and forth until their deadline.
+bool Replication::hand_over_all() {
+  reports_.set_stopping();
+  const auto is_stopping = [](const auto& peer) { return peer.second.report.is_stopping; };
+  if (!reports_.peers().empty() && std::ranges::all_of(reports_.peers(), is_stopping)) {
+    return false;
+  }
+  return transfers_.start_all() || relay_.is_holding();
+}
+
 // The peers say when: a removed server no longer receives the metadata log.
 void Replication::stop_if_removed() {
   if (reports_.any_peer(&NodeReport::is_receiver_removed)) {

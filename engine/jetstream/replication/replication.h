@@ -90,10 +90,7 @@ class Replication {
   bool hand_over(GroupId group, MemberId to) { return transfers_.start(group, to); }
   void shut_down() { groups_.shut_down(); }
   // Before this server goes. False: it leads nothing any more.
-  bool hand_over_all() {
-    reports_.set_stopping();
-    return transfers_.start_all() || relay_.is_holding();
-  }
+  bool hand_over_all();
 
   template <class V>
   void visit(V& v) const {
