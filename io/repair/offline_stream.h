@@ -9,6 +9,7 @@
 
 #include "engine/jetstream/host/stream_host.h"
 #include "engine/links/peer_links.h"
+#include "engine/wire/flow_control.h"
 
 namespace rubus::io {
 
@@ -51,6 +52,7 @@ class OfflineStream {
   PeerLinks links_;
   Delivery delivery_{step_};
   Accounts accounts_{step_, links_, delivery_};
+  FlowControl flow_{step_};
   JetStreamContext context_{step_, accounts_, delivery_};
   AccountStreams account_;
   StreamHost host_;

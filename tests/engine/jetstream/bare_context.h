@@ -8,6 +8,7 @@
 
 #include "engine/jetstream/host/stream_table.h"
 #include "engine/links/peer_links.h"
+#include "engine/wire/flow_control.h"
 
 namespace rubus::test {
 
@@ -51,6 +52,7 @@ struct BareContext {
   PeerLinks links;
   Delivery delivery{step};
   Accounts accounts{step, links, delivery};
+  FlowControl flow{step};
   JetStreamContext context{step, accounts, delivery};
   StreamTable streams{context};
 };
