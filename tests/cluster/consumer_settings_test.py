@@ -31,6 +31,7 @@ class SettingsCase(StreamCase):
         for node in self.nodes:
             node.start()
         self.client = self.nodes[-1].connect()
+        self.ask(self.client, "INFO", until=lambda answer: "error" not in answer)
         self.info()
 
     def consumer(self, name="C", stream="S", config=None, **settings):

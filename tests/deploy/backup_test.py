@@ -84,7 +84,7 @@ class Backup(unittest.TestCase):
         objects = chart.render(changed(ENABLED, "backup.alertAfterHours", 1))
         with tempfile.TemporaryDirectory() as folder:
             pathlib.Path(folder, "rules.yaml").write_text(yaml.safe_dump(
-                {"groups": objects["PrometheusRule", "nats"]["spec"]["groups"][1:]}))
+                {"groups": objects["PrometheusRule", "nats"]["spec"]["groups"][-1:]}))
             pathlib.Path(folder, "cases.yaml").write_text(yaml.safe_dump({
                 "rule_files": ["rules.yaml"], "tests": [
                     case("0+60x50 0+60x30"), case("0+60x80", "NatsBackupOld"),

@@ -129,7 +129,9 @@ class Growth(UpgradeCase):
             node.kill()
         for node, flags, expected in ((nodes[1], [], {1: "purged", 2: "later"}),
                                       (nodes[2], ["--apply-deletions"], {2: "later"})):
-            report = self.rubus("recover", node.store, "--force", *flags).stdout
+            done = self.rubus("recover", node.store, "--force", *flags)
+            self.assertEqual(done.returncode, 0, done.stderr)
+            report = done.stdout
             self.assertEqual("deletion of 1 message is UNDONE" in report, not flags, report)
             self.assertNotIn("CHECK", report)
             self.assertEqual(self.read_all(node.start().connect(), "S"), expected)
