@@ -29,6 +29,8 @@
 
 namespace rubus {
 
+struct ApiEndpoint;
+
 class Replication {
  public:
   // `generation` counts the earlier instances in this process; each draws its own random numbers.
