@@ -40,11 +40,12 @@ void SilenceWatch::on_heard() {
 }
 
 void SilenceWatch::on_pong() {
-  if (unanswered_ > 0 && --unanswered_ == 0) {
+  if (unanswered_ == 1) {
     const bool is_prompt = judges_ && step_.now < ping_at_ - watch_ping_interval + watch_pause_max;
     carried_ = is_prompt ? last_ping_ - confirmed_ : 0;
     confirmed_ = last_ping_;
   }
+  unanswered_ -= std::min(unanswered_, 1U);
   awaited_ = last_ping_;
 }
 

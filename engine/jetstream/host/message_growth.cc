@@ -25,11 +25,11 @@ MessageGrowth growth_by(const MessageView& message, const Stream& stream, bool i
   }
   const bool has_own_ttl =
       message.header_size > 0 && !header_value(message.headers(), "Nats-TTL").empty();
-  // A new subject takes the place of the oldest message's only if that has no other message. The
-  // removal loads a missing page, so few messages pass unseen.
-  const bool adds_subject = subject == nullptr && !messages.empty() &&
-                            messages.is_loaded(messages.first()) &&
-                            messages.subject_of(messages.first()).messages > 1;
+  // A new subject takes the place of the oldest message's only if that has no other message.
+  // Without its page, that is certain only if no subject has two.
+  const bool adds_subject =
+      subject == nullptr && messages.subjects().size() < messages.messages() &&
+      (!messages.is_loaded(messages.first()) || messages.subject_of(messages.first()).messages > 1);
   if (!adds_subject &&
       (is_in_memory ? is_at_max_bytes : replaces_oldest || (subject != nullptr && !has_own_ttl))) {
     return {Growth::appends};

@@ -139,7 +139,8 @@ class Watchers : public Deliveries {
   // The stream sequences that one pull gets.
   std::string pulled() {
     constexpr std::string_view mark = "$JS.ACK.S.C.1.";
-    const std::string text = pull() + stage.wait(seconds(1));
+    std::string text = pull();
+    text += stage.wait(seconds(1));
     std::string sequences;
     for (auto at = text.find(mark); at != std::string::npos; at = text.find(mark, at + 1)) {
       sequences.push_back(text[at + mark.size()]);
@@ -194,7 +195,8 @@ TEST_F(Watchers, go_on_if_a_restart_has_dropped_a_replaced_value) {
   stage->ask("S.1", "new");
   stage.checkpoint();
   stage.restart();
-  const std::string delivered = stage->send("SUB watch 2\r\n") + stage.wait(seconds(1));
+  std::string delivered = stage->send("SUB watch 2\r\n");
+  delivered += stage.wait(seconds(1));
   EXPECT_EQ(messages_in(delivered), 2U);
   EXPECT_TRUE(has(delivered, "$JS.ACK.S.C.1.3.2."));
 }
