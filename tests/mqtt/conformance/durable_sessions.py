@@ -8,6 +8,10 @@ from case import case, case5, let_pass
 def absent_client_receives_its_queue(t):
     t.persistent(propagate=False).subscribe(t / "#", 2, identifiers=5).disconnect()
     for qos in (1, 2):
+        # A node reports a CONNECT after the DISCONNECT that it read before. Until the cluster knows
+        # of that, it sends to the closed connection and later sets DUP.
+        for node in t.broker.nodes:
+            t.connect(node=node, propagate=False)
         t.connect().publish_all(((t / "a", payload) for payload in "123"), qos)
         client = t.resume()
         for payload in "123":
