@@ -1,7 +1,7 @@
 // $JS.API requests that collect answers from all servers or transfer leadership.
 //
-// Every node hears these requests. The leader of the catalogue answers, the leader of a stream
-// where it is about that stream; where nobody leads, the node of the client says so.
+// The meta leader answers, or the leader of the stream that a request names. Without one, the
+// server that the relay chose refuses.
 #include <algorithm>
 
 #include "engine/jetstream/api/call.h"
