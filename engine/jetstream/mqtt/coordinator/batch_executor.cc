@@ -162,12 +162,15 @@ Verdict BatchExecutor::on(Session& session, const OrderedPublish& request) {
   }
   // A QoS 0 message that cannot be stored still reaches the subscribers, unless its backfill will
   // lose: they would be left with a value that is never retained.
-  const auto is_outdated = [&] {
-    return message.retain && verdict != Verdict::duplicate &&
-           router_.times().is_outdated(message.subject, channel_.translate(request.time), 0);
-  };
-  if (verdict == Verdict::done || is_routed(verdict) ||
-      (message.qos == 0 && verdict != Verdict::invalid && !is_outdated())) {
+  bool is_live = verdict == Verdict::done || is_routed(verdict);
+  if (!is_live && message.qos == 0 && verdict != Verdict::invalid) {
+    const PublishTime time = channel_.translate(request.time);
+    if (message.retain) {
+      router_.times().note_refused(message.subject, time);
+    }
+    is_live = !message.retain || !router_.times().is_outdated(message.subject, time, 0);
+  }
+  if (is_live) {
     LiveMessage live;
     live.publisher = {channel_.gateway(), session.connection};
     live.serial = request.serial;

@@ -50,39 +50,69 @@ void Feed::on_acknowledged(const Acknowledge& ack) {
   if (ack.position >= next_) {
     return;
   }
-  if (ack.is_final) {
-    ensure(in_flight_ > 0, "an item that was sent is in flight");
-    --in_flight_;
-  } else {
+  if (!ack.is_final) {
+    after_pubrel_ = ack.position == session_.first_position ? next_ : after_pubrel_;
     channel_.emit(session_.connection, SendPubrel{ack.position});
+    return;
   }
+  ensure(in_flight_ > 0, "an item that was sent is in flight");
+  --in_flight_;
+  // The gateway acknowledges an item of QoS 0, whether or not the client reads.
+  if (const QueueItem* const item = find_finished(ack.position); item != nullptr && item->qos > 0) {
+    acknowledged_ = std::max(acknowledged_, ack.position);
+  }
+}
+
+const QueueItem* Feed::find_finished(std::uint64_t position) const {
+  return position >= session_.first_position && position < session_.end_position() &&
+                 session_.find_item(position) == nullptr
+             ? &session_.queue[static_cast<std::size_t>(position - session_.first_position)]
+             : nullptr;
 }
 
 std::uint64_t Feed::finished_items() const {
   return next_ - std::min(next_, session_.first_position + in_flight_);
 }
 
-// At QoS 2 the client would take the next message with that packet id for a repetition.
-bool Feed::has_skipped_oldest() const {
-  return 2 * finished_items() > std::min<std::uint64_t>(session_.queue.size(), packet_ids) &&
-         session_.queue.front().qos == 1 && !log_.context.step.options->mqtt.discards_new;
+bool Feed::is_half_finished() const {
+  const std::int64_t positions =
+      std::min<std::int64_t>(log_.context.step.options->mqtt.max_queued_messages, packet_ids);
+  return std::cmp_greater_equal(2 * finished_items(), positions);
 }
 
-void Feed::discard_skipped() {
-  const Acknowledge ack{session_.first_position, true};
+bool Feed::lacks_pubrec() const {
+  return session_.queue.front().qos == 2 && session_.queue.front().stage != Stage::received;
+}
+
+bool Feed::has_skipped_oldest() const {
+  if (2 * finished_items() <= std::min<std::uint64_t>(session_.queue.size(), packet_ids)) {
+    return false;
+  }
+  const bool was_read = acknowledged_ > session_.first_position && acknowledged_ >= after_pubrel_;
+  return was_read ||
+         (session_.queue.front().qos == 1 && !log_.context.step.options->mqtt.discards_new);
+}
+
+// Without a PUBREL, the client could take the next message with that packet id for a repetition.
+void Feed::give_up_oldest() {
+  const Acknowledge ack{session_.first_position, !lacks_pubrec()};
   // Urgent: a new leader must not send it again once another message has its packet id.
   log_.change(session_, ack);
   on_acknowledged(ack);
-  log_.count_drop("MQTT client " + in_quotes(session_.client_id) +
-                  " acknowledges only later messages, so one that it was sent is discarded");
+  if (ack.is_final) {
+    log_.count_drop("MQTT client " + in_quotes(session_.client_id) +
+                    " acknowledges only later messages, so one that it was sent is discarded");
+  }
 }
 
 Feed::Pumped Feed::pump(const RecordLoader* loader) {
   if (!send_items(loader)) {
     return Pumped::needs_load;
   }
-  if (next_ == session_.first_position + packet_ids && has_skipped_oldest()) {
-    discard_skipped();
+  // A PUBREL goes early, because later messages have to show that the client has read it.
+  if (has_skipped_oldest() &&
+      (next_ == session_.first_position + packet_ids || (lacks_pubrec() && is_half_finished()))) {
+    give_up_oldest();
     return Pumped::has_more;
   }
   if (!may_send_retained()) {
@@ -163,6 +193,11 @@ bool Feed::send_items(const RecordLoader* loader) {
   for (; may_send_item(); ++next_) {
     const QueueItem* const item = session_.find_item(next_);
     if (item == nullptr) {
+      // Acknowledged before this feed began, unless it may have expired.
+      const QueueItem* const finished = find_finished(next_);
+      if (finished != nullptr && finished->qos > 0 && finished->expires_at == 0) {
+        acknowledged_ = next_;
+      }
       continue;
     }
     if (item->stage == Stage::received) {

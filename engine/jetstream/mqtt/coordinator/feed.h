@@ -23,10 +23,14 @@ class Feed {
   void hold() { is_held_ = true; }
   // The item was unfinished before.
   void on_acknowledged(const Acknowledge& ack);
-  // Whether the client has left out the PUBACK of the oldest item, and acknowledged most of the
-  // queue behind it. Those finished items keep their positions until the oldest is gone (ADR 153).
+  // Whether the client has left out an acknowledgement of the oldest item, although most of the
+  // queue behind it is finished. Those items keep their positions until the oldest is gone (ADR
+  // 153).
   bool has_skipped_oldest() const;
-  void discard_skipped();
+  // Discards that item, or sends its PUBREL if its PUBREC is missing.
+  void give_up_oldest();
+  // Whether everything has been sent, and finished items take half of the positions there are.
+  bool is_clogged() const { return next_ >= session_.end_position() && is_half_finished(); }
 
   // `loader` is null, or has finished.
   Pumped pump(const RecordLoader* loader);
@@ -54,6 +58,10 @@ class Feed {
   Lookup look_up(std::uint64_t sequence, const RecordLoader* loader, StateMessage& message) const;
   // The finished items between the oldest and next_.
   std::uint64_t finished_items() const;
+  bool is_half_finished() const;
+  bool lacks_pubrec() const;
+  // Null unless it is in the queue and finished.
+  const QueueItem* find_finished(std::uint64_t position) const;
   bool may_send_item() const;
   void mark_sent();
   // Both return false if they need a load.
@@ -69,6 +77,9 @@ class Feed {
   Session& session_;
   std::uint64_t next_;           // position
   std::uint32_t in_flight_ = 0;  // unfinished items below next_
+  // The highest position that the client itself has acknowledged. It has read all that came before.
+  std::uint64_t acknowledged_ = 0;
+  std::uint64_t after_pubrel_ = 0;  // the first position sent after the oldest item's PUBREL
   std::uint16_t window_ = 0;
   bool is_held_ = false;
   std::uint64_t credit_ = 0;  // bytes until Paused

@@ -44,6 +44,19 @@ bool QueueLimits::is_falling_behind(const Session& session) const {
          !has_skipped_oldest(session);
 }
 
+// Finished items of QoS 0 must not fill the queue, because they prove no acknowledgement skipped.
+bool QueueLimits::takes_qos_0(const Session& session) const {
+  const Feed* const feed = feeds_.find(session);
+  return !is_full(session) && (feed == nullptr || !feed->is_clogged());
+}
+
+void QueueLimits::remove_skipped(Session& session) {
+  while (is_full(session) && has_skipped_oldest(session)) {
+    feeds_.find(session)->give_up_oldest();
+    feeds_.wake(session);
+  }
+}
+
 // A message that was sent is sent again even if it has expired, unless the queue is full.
 void QueueLimits::remove_expired(Session& session) {
   do {
@@ -69,12 +82,6 @@ bool QueueLimits::refuses(const Session& session) const {
 void QueueLimits::discard_for(Session& session, std::uint64_t size) {
   if (log_.context.step.options->mqtt.discards_new || !is_full(session)) {
     return;
-  }
-  while (has_skipped_oldest(session)) {
-    feeds_.find(session)->discard_skipped();
-    if (!is_full(session)) {
-      return;
-    }
   }
   const std::uint64_t bytes_before = session.queued_bytes;
   const auto must_free_more = [&] {

@@ -15,7 +15,12 @@ class QueueLimits {
   // Whether the client is acknowledging, but so slowly that its publishers should wait.
   bool is_falling_behind(const Session& session) const;
 
+  // Whether a QoS 0 message may take a place in the queue, to keep its order.
+  bool takes_qos_0(const Session& session) const;
+
   void remove_expired(Session& session);
+  // If the queue is full: gives up the items whose acknowledgement the client has skipped.
+  void remove_skipped(Session& session);
   // True if the queue is full and `discard: new` is set. Logs the client.
   bool refuses(const Session& session) const;
   // Before a message of `size` bytes is queued: discards the oldest ones if the queue is full.

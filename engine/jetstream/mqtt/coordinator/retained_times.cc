@@ -32,12 +32,25 @@ void RetainedTimes::note(std::string_view subject, const PublishTime& time, bool
   if (!is_will && time.at + prompt_within >= log_.context.step.now &&
       find_stored(subject) != nullptr) {
     recent_.erase(key);
+    memory_.set((recent_.size() + older_.size()) * time_entry_bytes);
   } else {
-    if (recent_.size() == recent_times_max) {
-      older_ = std::exchange(recent_, {});
-    }
-    recent_[key] = {time, is_will};
+    add_note(key, {time, is_will});
   }
+}
+
+// A message without a note was published up to `prompt_within` before it was stored.
+void RetainedTimes::note_refused(std::string_view subject, const PublishTime& time) {
+  if (find_note(subject) == nullptr && is_outdated(subject, time, 0) &&
+      !is_outdated(subject, {time.at + prompt_within, 0, 0}, 0)) {
+    add_note(hash_of(subject, log_.context.step.table_seed), {time, false});
+  }
+}
+
+void RetainedTimes::add_note(std::uint64_t key, const Note& added) {
+  if (recent_.size() == recent_times_max) {
+    older_ = std::exchange(recent_, {});
+  }
+  recent_[key] = added;
   memory_.set((recent_.size() + older_.size()) * time_entry_bytes);
 }
 

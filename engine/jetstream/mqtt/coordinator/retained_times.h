@@ -26,6 +26,9 @@ class RetainedTimes {
 
   // After the topic's retained message was replaced or deleted.
   void note(std::string_view subject, const PublishTime& time, bool is_will);
+  // A message that could not be stored will come again as a backfill. It is to win then against
+  // what it would have replaced now, unless that was certainly published later.
+  void note_refused(std::string_view subject, const PublishTime& time);
   // Whether the topic has a later message than one published at `time`. Stream messages below
   // `seen_sequence` are earlier, and so are those whose age this server does not know.
   bool is_outdated(std::string_view subject, const PublishTime& time,
@@ -41,6 +44,7 @@ class RetainedTimes {
     bool is_will = false;
   };
 
+  void add_note(std::uint64_t key, const Note& added);
   const Note* find_note(std::string_view subject) const;
   const StreamSubject* find_stored(std::string_view subject) const;
 

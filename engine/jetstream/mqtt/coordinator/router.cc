@@ -31,7 +31,7 @@ Verdict Router::route(const StateMessage& message, const Source& source) {
   if (verdict == Verdict::done &&
       std::any_of(targets_.begin(), targets_.end(),
                   [](const Target& each) { return each.is_queued(); })) {
-    verdict = log_.check_capacity(message, demand_of_targets());
+    verdict = log_.check_capacity(message, claim_of_targets());
   }
   if (verdict != Verdict::done) {
     return verdict;
@@ -46,7 +46,7 @@ Verdict Router::route(const StateMessage& message, const Source& source) {
                 ? Verdict::done
                 : Verdict::routed;
   QueueItem item;
-  std::uint64_t offline_growth = 0;
+  std::uint64_t lasting_growth = 0;
   for (Target& target : targets_) {
     Session& session = *target.session;
     if (!target.is_queued()) {
@@ -57,7 +57,8 @@ Verdict Router::route(const StateMessage& message, const Source& source) {
     const std::size_t length = session.queue.size();
     limits_.discard_for(session, item.size);
     enqueue(target, item);
-    offline_growth += !session.is_connected() && session.queue.size() > length ? 1U : 0U;
+    const bool may_stay = !session.is_connected() || length >= few_exchanges;
+    lasting_growth += may_stay && session.queue.size() > length ? 1U : 0U;
     if (target.is_behind_queue) {
       queued_for_.push_back({session.gateway, session.connection});
     } else if (limits_.is_falling_behind(session)) {
@@ -65,7 +66,7 @@ Verdict Router::route(const StateMessage& message, const Source& source) {
     }
   }
   // One message can add more than the next census could correct.
-  log_.host.log().charge(offline_growth * queued_item_bytes);
+  log_.host.log().charge(lasting_growth * queued_item_bytes);
   return verdict;
 }
 
@@ -83,7 +84,7 @@ void Router::broadcast(const StateMessage& message, Verdict verdict, LiveMessage
 // A live copy would overtake what the queue holds.
 bool Router::must_queue_qos_0(const Session& session) const {
   return log_.is_ordered() && session.is_connected() && !session.queue.empty() &&
-         !limits_.is_full(session);
+         limits_.takes_qos_0(session);
 }
 
 void Router::find_targets(const StateMessage& message, const Session* publisher) {
@@ -155,15 +156,18 @@ bool Router::remove_refusing_targets() {
              return false;
            }
            limits_.remove_expired(*target.session);
+           limits_.remove_skipped(*target.session);
            return limits_.refuses(*target.session);
          }) > 0;
 }
 
-// Long queues can take all memory for growth before their clients count as absent. Messages for
-// short queues must go on then, and so must those that only replace the oldest of a full queue.
-Demand Router::demand_of_targets() const {
-  if (log_.host.log().admits({Demand::growth})) {
-    return Demand::growth;
+// Queues grow unchecked until their clients count as absent, so together they follow the rule as
+// its smallest members do. Messages for short queues go on then, and so do those that only replace
+// the oldest of a full queue.
+MemoryClaim Router::claim_of_targets() const {
+  const MemoryClaim growth{Demand::growth, held_as_member(0, 0, memory_of_queues(log_.table))};
+  if (log_.host.log().admits(growth)) {
+    return growth;
   }
   std::size_t waiting = 0;
   for (const Target& target : targets_) {
@@ -171,7 +175,7 @@ Demand Router::demand_of_targets() const {
       waiting += target.session->queue.size();
     }
   }
-  return waiting < few_exchanges ? Demand::upkeep : Demand::growth;
+  return waiting < few_exchanges ? MemoryClaim{Demand::upkeep} : growth;
 }
 
 Verdict Router::check_retained(const StateMessage& message) const {
@@ -182,7 +186,7 @@ Verdict Router::check_retained(const StateMessage& message) const {
     // A topic can always be updated within the same multiple of 256 bytes.
     const std::uint64_t freed = stream.messages().at(old->last).size;
     if (size <= (freed | 255U)) {
-      return log_.check_capacity(message, Demand::upkeep, true);
+      return log_.check_capacity(message, {Demand::upkeep}, true);
     }
     return log_.exceeds_disk_share(2, size - freed) ? Verdict::no_storage
                                                     : log_.check_capacity(message);

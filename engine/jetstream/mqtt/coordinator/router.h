@@ -17,7 +17,7 @@ class Router {
   Router(StateLog& log, Feeds& feeds, const Channels& channels, Broadcast& broadcast)
       : log_(log), feeds_(feeds), channels_(channels), broadcast_(broadcast) {}
 
-  // Queues and retains the message. A refusal removes only expired messages.
+  // Queues and retains the message. A refusal removes only expired and skipped messages.
   // A will has no publisher that could try again, so it skips a queue that would refuse it.
   enum class Kind : std::uint8_t { publish, will };
   struct Source {
@@ -28,7 +28,7 @@ class Router {
   Verdict route(const StateMessage& message, const Source& source);
   // After route(): gives the message to the live subscribers of all gateways.
   void broadcast(const StateMessage& message, Verdict verdict, LiveMessage live, Kind kind);
-  const RetainedTimes& times() const { return times_; }
+  RetainedTimes& times() { return times_; }
   // Empty if no user stream takes the subject.
   std::string_view find_stream(std::string_view subject);
   std::uint64_t metadata_index() const { return indexed_at_; }
@@ -51,7 +51,7 @@ class Router {
   bool must_queue_qos_0(const Session& session) const;
   void add_target(const StateMessage& message, std::span<const Match> matches);
   Match choose_member(std::span<const Match> members);
-  Demand demand_of_targets() const;
+  MemoryClaim claim_of_targets() const;
   Verdict check_retained(const StateMessage& message) const;
   // Returns true if there were any.
   bool remove_refusing_targets();

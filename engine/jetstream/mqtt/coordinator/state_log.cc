@@ -162,10 +162,9 @@ std::uint64_t StateLog::held_by_connected(std::uint64_t own) const {
   return std::min(own * connected, memory_of_sessions(table));
 }
 
-// The message itself is a small user. QueueLimits holds the queues to the rule.
-Verdict StateLog::check_capacity(const StateMessage& message, Demand demand,
+Verdict StateLog::check_capacity(const StateMessage& message, const MemoryClaim& claim,
                                  bool is_replacement) const {
-  if (!admits({demand})) {
+  if (!admits(claim)) {
     return Verdict::no_memory;
   }
   const std::uint64_t size = size_of(message) + 64;  // with its frame

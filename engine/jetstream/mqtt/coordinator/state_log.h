@@ -53,7 +53,7 @@ class StateLog {
   // What the connected sessions would hold with `own` bytes each. Abandoned ones do not count.
   std::uint64_t held_by_connected(std::uint64_t own) const;
   // `is_replacement`: it takes the place of a message of about its size.
-  Verdict check_capacity(const StateMessage& message, Demand demand = Demand::growth,
+  Verdict check_capacity(const StateMessage& message, const MemoryClaim& claim = {},
                          bool is_replacement = false) const;
   // Whether the coordinator sends live copies (ADR 86). Once true, it stays so.
   bool is_ordered() const;

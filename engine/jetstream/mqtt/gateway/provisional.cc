@@ -45,22 +45,21 @@ void keep_retained(GatewayContext& context, std::string_view subject,
 void settle_retained(GatewayContext& context, const StateMessage& message,
                      const OrderedPublish* ordered, Verdict verdict) {
   const auto [result, reason] = describe(verdict);
+  const UnstoredRetained::Entry* const kept = context.unstored.find(message.subject);
+  // Within one millisecond, only a message that was answered in an outage can be the later one.
+  if (kept != nullptr && ordered != nullptr &&
+      (kept->backfill.time > ordered->time ||
+       (kept->backfill.time == ordered->time && kept->publisher != 0))) {
+    return;
+  }
   if (message.qos == 0 && result == mqtt::StateResult::quota_exceeded) {
     if (ordered != nullptr && verdict != Verdict::too_many_retained) {
       keep_retained(context, message.subject, {{encode(message), ordered->time, 0}, 0});
     } else {
       context.jetstream.drops.add(context.account.name(), state_stream_name, reason);
     }
-    return;
-  }
-  const UnstoredRetained::Entry* const kept = context.unstored.find(message.subject);
-  if (kept == nullptr || ordered == nullptr || result != mqtt::StateResult::success ||
-      verdict == Verdict::duplicate) {
-    return;
-  }
-  // Within one millisecond, only a message that was answered in an outage can be the later one.
-  if (kept->backfill.time < ordered->time ||
-      (kept->backfill.time == ordered->time && kept->publisher == 0)) {
+  } else if (ordered != nullptr && result == mqtt::StateResult::success &&
+             verdict != Verdict::duplicate) {
     context.unstored.erase(message.subject);
   }
 }

@@ -18,7 +18,7 @@ void publish_will_provisionally(GatewayContext& context, const StateMessage& wil
 void keep_retained(GatewayContext& context, std::string_view subject,
                    UnstoredRetained::Entry entry);
 // After the coordinator's verdict on a retained message: keeps a refused one of QoS 0, or forgets
-// the older one that a stored one replaces. `ordered` is null below feature level 4.
+// the one that a stored one replaces. A later one stays. `ordered` is null below feature level 4.
 void settle_retained(GatewayContext& context, const StateMessage& message,
                      const OrderedPublish* ordered, Verdict verdict);
 // `client` is reset if the connection closes meanwhile.
