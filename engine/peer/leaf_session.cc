@@ -353,6 +353,10 @@ void LeafSession::on_slow() {
 }
 
 void LeafSession::on_gone(CloseCause cause) {
+  link_.is_gone = true;
+  while (!is_closing() && std::exchange(link_.must_yield, false)) {
+    run();
+  }
   if (!is_closing()) {
     reason_ = close_reason_of(cause);
   }

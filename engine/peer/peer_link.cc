@@ -185,6 +185,9 @@ bool PeerLink::is_origin_known(const PeerInterest& said) const {
 }
 
 bool PeerLink::on_interest(const PeerInterest& said) {
+  if (is_gone) {
+    return true;
+  }
   Account* const wanted = account_named(said.account);
   if (!is_joined_ || wanted == nullptr) {
     if (is_joined_ && !parked_.add(said)) {

@@ -142,6 +142,8 @@ class PeerLink {
   // Memory is tight, or the step is long: the rest of the input is parsed when the stall timer
   // fires.
   bool must_yield = false;
+  // The connection has ended. The messages in the rest of its input still count, but no interest.
+  bool is_gone = false;
   static constexpr std::size_t interest_changes_per_step = 128;
   std::size_t unanswered_syncs = 0;  // see PeerLinks::sync_shards()
   bool carries_logs = false;         // and no messages (MemberSession)

@@ -332,6 +332,10 @@ void RouteSession::on_slow() {
 }
 
 void RouteSession::on_gone(CloseCause cause) {
+  link_.is_gone = true;
+  while (!is_closing() && std::exchange(link_.must_yield, false)) {
+    run();
+  }
   if (cause == CloseCause::tls_failed) {
     heard_at_ = context_.step.now;  // one of both did not like what the other showed
   }

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <iterator>
 #include <set>
 #include <sstream>
 
@@ -62,6 +63,18 @@ int join(ShardHarness& shard, std::string_view more = {}) {
   shard.take(leaf);
   shard.send(leaf, connect_line(more));
   return leaf;
+}
+
+TEST(LeafHub, a_message_behind_a_burst_of_interest_outlives_the_connection) {
+  ShardHarness shard(hub());
+  const int leaf = join(shard);
+  const int client = shard.connect();
+  shard.send(client, "SUB foo 1\r\n");
+  std::ostringstream burst;
+  std::fill_n(std::ostream_iterator<const char*>(burst), 300, "LS+ a\r\n");
+  shard.send(leaf, burst.str() + "LMSG foo 1\r\nx\r\n");
+  shard.hang_up(leaf);
+  EXPECT_EQ(shard.take(client), "MSG foo 1 1\r\nx\r\n");
 }
 
 TEST(LeafHub, greets_answers_connect_and_tells_its_interest_and_its_loop_token) {

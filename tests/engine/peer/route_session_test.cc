@@ -72,6 +72,21 @@ TEST(RouteSession, plain_interest_is_told_at_the_first_and_withdrawn_at_the_last
   EXPECT_EQ(harness.take(peer), "RS- $G foo\r\n");
 }
 
+TEST(RouteSession, a_message_behind_a_burst_of_interest_outlives_the_connection) {
+  ShardHarness harness(clustered());
+  const int peer = join(harness, "NB", "b");
+  const int client = harness.connect();
+  harness.send(client, "SUB foo 1\r\n");
+  std::string burst;
+  for (int count = 0; count < 300; ++count) {
+    burst += "RS+ $G a\r\n";
+  }
+  harness.send(peer, burst + "RMSG $G foo 1\r\nx\r\n");
+  EXPECT_EQ(harness.take(client), "");
+  harness.hang_up(peer);
+  EXPECT_EQ(harness.take(client), "MSG foo 1 1\r\nx\r\n");
+}
+
 TEST(RouteSession, the_weight_of_a_queue_is_told_at_each_change) {
   ShardHarness harness(clustered());
   const int peer = join(harness, "NB", "b");
