@@ -72,26 +72,36 @@ def availability_table(output: str) -> str:
     return "\n".join(lines) + "\n"
 
 
-def testing(page: str, options: argparse.Namespace) -> tuple[str, str]:
-    """Runs the commands that the table "Check" lists. A quick run leaves out those of ./dev."""
-    listed = next(found[0] for found in TABLE.finditer(page) if found[1] == "Check")
-    results, availability = "| Check | Result |\n|---|---|\n", ""
-    for command in re.findall(r"^\| `(.+?)` \|", listed, re.M):
-        program, *words = shlex.split(command)
-        if program == "./dev":
-            if not options.quick:
-                started = time.monotonic()
-                output_of(program, *words)
-                minutes = (time.monotonic() - started) / 60
-                results += f"| `{command}` | Passed in {minutes:.0f} min |\n"
-            continue
+def run_check(command: str, options: argparse.Namespace) -> tuple[str, str]:
+    """The result and the output. Both are empty for a command of ./dev in a quick run."""
+    program, *words = shlex.split(command)
+    if program == "./dev":
         if options.quick:
-            words = [re.sub(r"^(\d+)\.\.\d+$", r"\1..\1", word) for word in words]
-            words += ["--seconds", "20", "--rate", "2"] * (words[0] == "jepsen")
-        output = output_of(options.build / program, *words)
-        totals = re.findall(r"^\d+ scenarios: .*", output, re.M)[-1]
-        results += f"| `{command}` | No failure in {totals} |\n"
-        if words[0] == "jepsen":
+            return "", ""
+        started = time.monotonic()
+        output = output_of(program, *words)
+        return f"Passed in {(time.monotonic() - started) / 60:.0f} min", output
+    if options.quick:
+        words = [re.sub(r"^(\d+)\.\.\d+$", r"\1..\1", word) for word in words]
+        words += ["--seconds", "20", "--rate", "2"] * (words[0] == "jepsen")
+    output = output_of(options.build / program, *words)
+    return "No failure in " + re.findall(r"^\d+ scenarios: .*", output, re.M)[-1], output
+
+
+def listed_checks(page: str) -> list[str]:
+    """Every command in the first column of the table "Check"."""
+    table = next(found[0] for found in TABLE.finditer(page) if found[1] == "Check")
+    return re.findall(r"`(.+?)`", " ".join(re.findall(r"^\| (.+?) \|", table, re.M)))
+
+
+def testing(page: str, options: argparse.Namespace) -> tuple[str, str]:
+    """Runs the listed commands, and gives each a row."""
+    results, availability = "| Check | Result |\n|---|---|\n", ""
+    for command in listed_checks(page):
+        result, output = run_check(command, options)
+        if result:
+            results += f"| `{command}` | {result} |\n"
+        if command.split()[1] == "jepsen":
             availability = availability_table(output)
     return f"{results}\n{availability}", ""
 

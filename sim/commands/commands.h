@@ -30,7 +30,7 @@ class Flags {
   std::string why_;
 };
 
-std::string_view help_text();
+std::string help_text();
 int wrong_usage(const std::string& why);
 
 enum class Expected : std::uint8_t { scenario, recording, anything };  // anything: an incident too

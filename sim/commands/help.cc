@@ -1,8 +1,35 @@
+#include <set>
+#include <string>
+
 #include "sim/commands/commands.h"
+#include "sim/tasks/task.h"
 
 namespace rubus::sim {
 
-std::string_view help_text() {
+namespace {
+
+std::string task_prefix_lines() {
+  constexpr std::size_t indent = 20;
+  constexpr std::size_t prefixes_per_line = 7;
+  std::set<std::string_view> prefixes;
+  for (const Task& task : all_tasks()) {
+    prefixes.insert(task.name.substr(0, task.name.find('/') + 1));
+  }
+  std::string lines;
+  std::size_t count = 0;
+  for (const std::string_view prefix : prefixes) {
+    if (count % prefixes_per_line == 0) {
+      lines.append("\n").append(indent, ' ');
+    }
+    lines.append(" ").append(prefix);
+    ++count;
+  }
+  return lines;
+}
+
+}  // namespace
+
+std::string help_text() {
   return R"(Usage: rubus-sim COMMAND [options]
 
 timeline FILE...     Write an HTML timeline of incident files, recordings or one scenario, and
@@ -27,7 +54,8 @@ run                  Run random scenarios, each twice to check determinism. Shri
   --mqtt             MQTT sessions, retained messages and wills on one node or three
   --lifetimes        Expiry, wrong clocks, message ids, memory consumers and upgrades
   --tasks WORD       With each seed (default 1..4), every task whose name contains WORD, or all.
-                     A WORD that no name contains, such as '?', lists the names
+                     A WORD that no name contains, such as '?', lists the names. Prefixes:)" +
+         task_prefix_lines() + R"(
   --metered          Charge each step its real work, and fail if one is long. Needs a build of the
                      preset "metered", which ./dev metered makes
   --readings N       Messages in the stream of the aged tasks (default 4000; 200000 with --metered)

@@ -2,7 +2,9 @@
 
 import re
 import runpy
+import sys
 import unittest
+from unittest import mock
 
 import decisions
 from manual import FOLDERS, ROOT, code_spans, first_column, pages, prose, read, section, sources
@@ -146,6 +148,12 @@ class Pages(unittest.TestCase):
 
     def test_the_index_of_decisions_is_current(self):
         self.assertTrue(read(decisions.INDEX) == decisions.index(), "run tests/docs/decisions.py")
+
+    def test_the_report_reruns_every_command_of_a_row(self) -> None:
+        with mock.patch("sys.path", [str(ROOT / "bench"), *sys.path]):
+            listed_checks = runpy.run_path(str(ROOT / "bench/report.py"))["listed_checks"]
+        table = "| Check | Result |\n|---|---|\n| `a 1`, `a 2` | `b` |\n| `c` | Passed |\n"
+        self.assertEqual(listed_checks(table), ["a 1", "a 2", "c"])
 
     def test_charts_match_their_tables(self):
         charts = runpy.run_path(str(ROOT / "docs/charts/draw.py"))["charts"]()

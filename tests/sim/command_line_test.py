@@ -1,6 +1,7 @@
 """The command line of rubus-sim. Usage: command_line_test.py PATH_TO_RUBUS_SIM"""
 
 import pathlib
+import re
 import subprocess
 import sys
 import tempfile
@@ -36,6 +37,11 @@ class CommandLine(unittest.TestCase):
             self.assertEqual(result.returncode, 0)
             for command in ("run", "cluster", "jepsen", "digest", "replay", "diverge", "speed"):
                 self.assertIn(f"\n{command} ", result.stdout)
+
+    def test_help_lists_every_task_prefix(self) -> None:
+        prefixes = set(re.findall(r"^  (\w+/)", simulate("run", "--tasks", "?").stderr, re.M))
+        self.assertIn("trims/", prefixes)
+        self.assertLessEqual(prefixes, set(simulate("--help").stdout.split()))
 
     def test_invalid_arguments_are_refused(self):
         for arguments in ([], ["cluster", "--nodes", "8"], ["run", "--load", "--streams"]):
