@@ -462,12 +462,15 @@ void JetStream::wait_with(StreamHost& home, AccountStreams& streams, const Publi
     (this->*handle)(streams, message.command());
     return true;
   };
+  // Clients take any other answer to an ack for a confirmation.
+  const auto refuse = [this, &streams, message] {
+    context_.post.send(streams.account, message.command().reply, {}, no_responders, {});
+  };
   if (home.admits_requests()) {
-    home.wait_for_index(later, message.size());
+    home.wait_for_index({later, message.size(), refuse});
     return;
   }
-  // Clients take any other answer to an ack for a confirmation.
-  context_.post.send(streams.account, publish.reply, {}, no_responders, {});
+  refuse();
   context_.drops.add(streams.account.name(), home.stream().config().name,
                      "too many requests wait for the stream's index");
 }

@@ -184,7 +184,7 @@ PageStage waiting_streams_stage() {
       json.begin_object({});
       json.text("account", stream->account);
       json.text("name", stream->config.name);
-      json.text("waits_for", awaited_by(context, *stream));
+      json.text("waits_for", awaited_by(context, group, *stream));
       json.end_object();
     }
     return false;

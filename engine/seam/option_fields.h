@@ -449,7 +449,8 @@ template <class V, Of<JetstreamOptions> S>
 void fields(V& visit, S& value) {
   auto& [enabled, strict, domain, max_memory_bytes, max_file_bytes, store_dir, sync_interval,
          sync_always, limits, append_only, max_feature_level, unique_tag, has_scoped_acks,
-         writes_tar_backups, time_zones, has_index_cache, balances_leaders, policies] = value;
+         writes_tar_backups, time_zones, has_index_cache, balances_leaders, policies,
+         span_sequences] = value;
   visit("enabled", enabled);
   visit("strict", strict);
   visit("domain", domain);
@@ -468,6 +469,7 @@ void fields(V& visit, S& value) {
   field_since(6, visit, "has_index_cache", has_index_cache);
   field_since(6, visit, "balances_leaders", balances_leaders);
   field_since(6, visit, "policies", policies);
+  field_since(7, visit, "span_sequences", span_sequences);
 }
 
 template <class V, Of<MqttOptions> S>

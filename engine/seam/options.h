@@ -373,6 +373,8 @@ struct JetstreamOptions {
   bool has_index_cache = true;      // tests turn it off, so that small streams page too
   bool balances_leaders = true;
   std::vector<StreamPolicy> policies{};  // the first that matches applies
+  // See SpanCounts. The simulator lowers it, equally for all servers and their restarts.
+  std::uint32_t span_sequences = 65'535;
 };
 
 // What clients and monitoring are told about this server; decides nothing.

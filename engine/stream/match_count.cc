@@ -165,7 +165,7 @@ bool MatchCount::scan_rows(const MessageFilter& filter, std::uint64_t& count) {
   }
   const auto& [base, page] = *position;
   // The scan stops at the end of a span, because the next one may have counts.
-  constexpr std::uint64_t span = SpanCounts::span_sequences;
+  const std::uint64_t span = messages.spans().span_sequences();
   const std::uint64_t span_begin = (is_surplus_ ? first_ : end_ - 1) / span * span;
   const std::uint64_t first = std::max(first_, span_begin);
   std::uint32_t from = page.row_from(first - std::min(first, base));

@@ -59,7 +59,7 @@ const StreamSubject& MessageTable::push(std::string_view name, std::uint32_t siz
     subject.last = end_;  // no search will cross this gap, so it is not recorded
   }
   count(subject, end_);
-  if (SpanCounts::is_worthwhile(messages_, subjects_.number_end())) {
+  if (spans_.is_worthwhile(messages_, subjects_.number_end())) {
     spans_.add(end_, subject.number);
   }
   searches_.on_added(subject, replaced_last);

@@ -40,11 +40,32 @@ void fill_a_bucket(TaskWorld& world) {
 }
 
 // One node has a full bucket of its own, and follows a second one that then fills.
+// Returns the answer to an atomic batch of so many messages of 20 kB for stream M.
+std::string commit_batch(TaskWorld& world, std::uint64_t count) {
+  for (std::uint64_t number = 1; number <= count; ++number) {
+    const bool is_last = number == count;
+    std::string header = "NATS/1.0\r\nNats-Batch-Id: b\r\nNats-Batch-Sequence: ";
+    header.append(number_text(number)).append(is_last ? "\r\nNats-Batch-Commit: 1" : "");
+    world.send({"M.x", is_last ? "batch" : "", header + "\r\n\r\n", std::string(20'000, 'x')});
+    world.wait(milliseconds(5));
+  }
+  world.wait(seconds(2));
+  const std::vector<Frame> answers = world.take_received();
+  require(answers.size() == 1, "a batch does not get one answer");
+  return std::string(answers.front().payload());
+}
+
 void fill_a_follower(TaskWorld& world) {
   world.api("STREAM.CREATE.B", R"({"name":"B","subjects":["B.>"],"max_msgs_per_subject":1})");
   world.create_stream("A", one_per_subject);
   move_leader(world, "A", (world.leader_of("B") + 1) % 3);
+  world.create_stream("M", R"(,"storage":"memory","allow_atomic":true)");
+  move_leader(world, "M", (world.leader_of("B") + 1) % 3);
   fill_until_refused(world, long_subjects("B"));
+  world.subscribe("batch");
+  const std::string large = commit_batch(world, 115);
+  require(mentions(large, "insufficient resources"), "a batch overfills a follower: " + large);
+  require(number_in(commit_batch(world, 5), "count") == 5, "a small batch is refused");
   fill_until_refused(world, long_subjects("A"));
   require_within_budget(world);
   world.restart_all();

@@ -97,6 +97,16 @@ void restore_with_crashes(TaskWorld& world) {
 
 // ---- membership ---------------------------------------------------------------------------------
 
+void remove_from_cluster(TaskWorld& world, const Node& node) {
+  world.eventually(seconds(60), "the server cannot be removed", [&] {
+    const Frame reply = world.request("$JS.API.SERVER.REMOVE",
+                                      R"({"peer":"node)" + number_text(node.number()) + "\"}",
+                                      TaskWorld::operator_client);
+    return mentions(reply.payload(), R"("success":true)") ||
+           mentions(reply.payload(), "not a member");
+  });
+}
+
 void remove_a_server(TaskWorld& world) {
   world.create_stream("A");
   store_messages(world, "A.x", 5 + world.random().below(200));
@@ -106,12 +116,7 @@ void remove_a_server(TaskWorld& world) {
   if (is_down) {
     removed.end(false);
   }
-  world.eventually(seconds(60), "the server cannot be removed", [&] {
-    const Frame reply = world.request("$JS.API.SERVER.REMOVE", "{\"peer\":" + name + "}",
-                                      TaskWorld::operator_client);
-    return mentions(reply.payload(), R"("success":true)") ||
-           mentions(reply.payload(), "not a member");
-  });
+  remove_from_cluster(world, removed);
   world.wait(milliseconds(draw(world, 400)));
   crash_any(world);
   store_messages(world, "A.x", 20);
@@ -119,6 +124,52 @@ void remove_a_server(TaskWorld& world) {
   world.wait(seconds(3));
   world.restart_all();
   wait_for_replicas(world, "A", name);
+  world.verify("A");
+}
+
+constexpr const char* single_replica = R"({"name":"A","subjects":["A.>"],"allow_direct":true})";
+
+void remove_the_only_replica(TaskWorld& world) {
+  world.api("STREAM.CREATE.A", single_replica);
+  Node& removed = world.nodes()[world.leader_of("A")];
+  removed.end(false);
+  // Until the others notice, the removal tries to move the replica.
+  const bool is_noticed = world.stage().scenario.seed % 2 == 0;
+  world.wait(seconds(is_noticed ? 6 : 0));
+  remove_from_cluster(world, removed);
+  world.wait(seconds(5));
+  const std::string answer(world.request("$JS.API.STREAM.INFO.A", {}).payload());
+  require(mentions(answer, "cannot return, because their servers were removed") ||
+              (!is_noticed && mentions(answer, "a removed server that has not handed over")),
+          "the error does not say that the stream is lost: " + answer);
+  world.api("STREAM.DELETE.A");
+  world.api("STREAM.CREATE.A", single_replica);
+  store_messages(world, "A.x", 1);
+}
+
+// The last node stands for release 0.2.0, which cannot read the checkpoints of the first.
+void configure_growth(Scenario& scenario) {
+  scenario.knobs.grows = 1;
+  for (LinkShape& link : scenario.links) {
+    link.home = 0;
+  }
+  scenario.configure_node = [](std::uint32_t node, Options& options) {
+    options.jetstream.max_feature_level = node == 2 ? 4 : -1;
+  };
+}
+
+void adopt_beside_an_older_server(TaskWorld& world) {
+  world.api("STREAM.CREATE.A", single_replica);
+  store_messages(world, "A.x", 5);
+  world.nodes()[0].end(false);
+  world.nodes()[0].start_later(0);
+  world.wait(seconds(20));
+  require(mentions(world.monitor(world.nodes()[0], "/jsz"), R"("feature_level": 4)"),
+          "the cluster has not formed");
+  require(mentions(world.request("$JS.API.STREAM.INFO.A", {}).payload(), "stream not found"),
+          "the cluster has adopted a stream that one of its servers cannot read");
+  world.nodes()[2].end(false);
+  remove_from_cluster(world, world.nodes()[2]);
   world.verify("A");
 }
 
@@ -222,6 +273,11 @@ std::vector<Task> operator_tasks() {
       {.name = "operations/restore", .play = restore_with_crashes, .nodes = {3}},
       {.name = "operations/remove_server", .play = remove_a_server, .nodes = {4}},
       {.name = "operations/remove_in_minority", .play = remove_without_a_quorum, .nodes = {3}},
+      {.name = "operations/remove_only_replica", .play = remove_the_only_replica, .nodes = {3}},
+      {.name = "operations/adopt_beside_older",
+       .play = adopt_beside_an_older_server,
+       .nodes = {3},
+       .configure = configure_growth},
       {.name = "operations/early_requests", .play = ask_a_starting_server, .nodes = {3}},
       {.name = "operations/replace_disk", .play = replace_a_disk, .nodes = {3}},
   };

@@ -1,4 +1,5 @@
 // Large removals that a new leader or a restart has to finish, while publishes go on. See ADR 132.
+#include <functional>
 #include <string>
 
 #include "engine/base/text_number.h"
@@ -11,6 +12,7 @@ namespace {
 
 constexpr std::uint64_t kept_messages = 100;
 constexpr std::uint64_t sensor_subjects = 4;
+constexpr std::uint64_t slow_purge_messages = 20'000;
 
 std::uint64_t messages_in(TaskWorld& world) {
   return number_in(world.api("STREAM.INFO.A"), "messages");
@@ -59,14 +61,61 @@ void interrupt_a_removal(TaskWorld& world) {
   }
 }
 
+// The disks are slow, so that the purge outlasts the wait of a leader transfer.
+std::string answer_of_purge(TaskWorld& world, const std::function<void()>& meanwhile) {
+  world.create_stream("A");
+  publish_many(
+      world, [](std::uint64_t at) { return "A.sensor." + number_text(at % sensor_subjects); },
+      slow_purge_messages);
+  for (Node& node : world.nodes()) {
+    node.slow_disks(milliseconds(120), world.now() + seconds(8));
+  }
+  world.subscribe("purged");
+  world.send({"$JS.API.STREAM.PURGE.A",
+              "purged",
+              {},
+              R"({"filter":"A.sensor.*","keep":)" + number_text(kept_messages) + "}"});
+  world.wait(milliseconds(500));
+  meanwhile();
+  world.wait(seconds(10));
+  const std::vector<Frame> answers = world.take_received();
+  require(answers.size() == 1, "the purge gets " + number_text(answers.size()) + " answers");
+  return std::string(answers.front().payload());
+}
+
+void step_down_in_a_purge(TaskWorld& world) {
+  const std::string answer = answer_of_purge(world, [&world] {
+    const std::uint32_t leader = world.leader_of("A");
+    world.ask("$JS.API.STREAM.LEADER.STEPDOWN.A", {});
+    world.eventually(seconds(5), "the leader stays",
+                     [&] { return world.leader_of("A") != leader; });
+    require(world.take_received().empty(), "the purge has ended before the leader change");
+  });
+  require(number_in(answer, "purged") == slow_purge_messages - kept_messages,
+          "the purge is answered: " + answer);
+}
+
+void delete_in_a_purge(TaskWorld& world) {
+  const std::string answer = answer_of_purge(world, [&world] { world.api("STREAM.DELETE.A"); });
+  require(mentions(answer, "stream not found"), "the purge is answered: " + answer);
+}
+
 }  // namespace
 
 std::vector<Task> trim_tasks() {
-  return {{.name = "trims/interrupted",
-           .play = interrupt_a_removal,
-           .nodes = {3, 3, 1},
-           .store_mib = 16,
-           .has_random_faults = false}};
+  std::vector<Task> tasks = {
+      {.name = "trims/interrupted", .play = interrupt_a_removal, .nodes = {3, 3, 1}},
+      {.name = "trims/step_down", .play = step_down_in_a_purge, .nodes = {3}},
+      {.name = "trims/deleted", .play = delete_in_a_purge, .nodes = {3}},
+  };
+  for (Task& task : tasks) {
+    task.store_mib = 16;
+    task.has_random_faults = false;
+    if (task.play != interrupt_a_removal) {
+      task.configure = [](Scenario& scenario) { scenario.knobs.work_per_step = 50; };
+    }
+  }
+  return tasks;
 }
 
 }  // namespace rubus::sim

@@ -99,6 +99,21 @@ std::uint32_t work_per_step(const Scenario& scenario, const NodeStart& start, st
   return static_cast<std::uint32_t>(values.at(random.below(values.size())));
 }
 
+// Few scenarios would fill a span of the usual length. Short ones take more memory and time, so
+// those that measure either keep it.
+void set_span_sequences(const Scenario& scenario, JetstreamOptions& options) {
+  const std::string_view task = scenario.task_name;
+  if (scenario.knobs.work_per_step != Knobs::varied_work || scenario.seed % 2 == 0) {
+    return;
+  }
+  RandomStream random(scenario.seed, "spans");
+  if (task.starts_with("aged/")) {
+    options.span_sequences = static_cast<std::uint32_t>(100 + random.below(400));
+  } else if (task.empty() || task.starts_with("reads/")) {
+    options.span_sequences = static_cast<std::uint32_t>(2 + random.below(4));
+  }
+}
+
 void set_limits(const Scenario& scenario, const ScenarioNode& node, Options& options) {
   const Knobs& knobs = scenario.knobs;
   options.limits.max_payload = node.max_payload > 0 ? node.max_payload : knobs.max_payload;
@@ -192,6 +207,7 @@ Options node_options(const Scenario& scenario, const NodeStart& start) {
   }
   set_limits(scenario, node, options);
   options.work_per_step = work_per_step(scenario, start, options.work_per_step);
+  set_span_sequences(scenario, options.jetstream);
   if (scenario.knobs.memory_mb > 0) {
     options.memory_budget =
         budget_within(start.memory_mb > 0 ? start.memory_mb : scenario.knobs.memory_mb);

@@ -28,4 +28,17 @@ inline std::vector<StoreEvent> start_store(
   return events;
 }
 
+// Returns once the disk has done all that the requests lead to.
+inline void perform_fully(Store& store, SimDisk& disk, BlockPool& pool, const StoreWishes& wishes) {
+  std::vector<StoreEvent> events;
+  store.perform(wishes, events);
+  std::vector<DiskOp> ops;
+  for (store.finish_step({}, ops); !ops.empty(); store.finish_step({}, ops)) {
+    for (const DiskOp& op : std::exchange(ops, {})) {
+      disk.ask(op);
+      store.on(disk.carry_out(pool), events);
+    }
+  }
+}
+
 }  // namespace rubus::test

@@ -30,6 +30,16 @@ bool waits_for_count(const ApiCall& call, const ConsumerSet& consumers) {
          (named != nullptr && named->unread().is_counting());
 }
 
+// For a request that waits in the stream. An operator's answer goes to another account.
+std::function<void()> refusal_at_deletion(std::shared_ptr<ApiCall> kept, StreamHost& home) {
+  return [call = std::move(kept), &home] {
+    if (&call->streams == &home.streams()) {
+      call->be_about(home);
+    }
+    call->refuse(api_errors::stream_not_found);
+  };
+}
+
 }  // namespace
 
 bool ApiCall::is_for(const ApiEndpoint& candidate, std::string_view subject) {
@@ -288,21 +298,41 @@ void ApiCall::retry_later(StreamHost& home) {
   const PublishAdmission::Hold hold = is_removal && home.replica().has_overdue_messages()
                                           ? home.admission().hold_later_publishes()
                                           : nullptr;
-  const auto retry = [call = keep(), hold] {
+  const std::shared_ptr<ApiCall> call = keep();
+  const auto retry = [call, hold] {
     call->serve();
     return true;
   };
-  home.wait_for_index(retry, size());
+  home.wait_for_index({retry, size(), refusal_at_deletion(call, home)});
 }
 
 void ApiCall::continue_with(StreamHost& home, Step step) {
   if (home.is_busy() || !step(*this, home)) {
-    const auto later = [call = keep(), &home, next = std::move(step)] {
+    const std::shared_ptr<ApiCall> call = keep();
+    const auto later = [call, &home, next = std::move(step)] {
       call->be_about(home);
       return next(*call, home);
     };
-    home.wait_for_index(later, size());
+    home.wait_for_index({later, size(), refusal_at_deletion(call, home)});
   }
+}
+
+void ApiCall::after_trim(StreamHost& home, const Trim& trim,
+                         std::function<void(ApiCall&, StreamHost&, std::uint64_t)> then) {
+  const std::shared_ptr<ApiCall> call = keep();
+  const auto done = [call, &home, next = std::move(then)](std::uint64_t removed) {
+    next(*call, home, removed);
+  };
+  home.replica().after_trim(trim, done, size(), refusal_at_deletion(call, home));
+}
+
+void ApiCall::retry_after_trim(StreamHost& home, const Trim& trim) {
+  if (!home.replica().admits_trim_waiters()) {
+    refuse(api_errors::too_many_requests);
+    return;
+  }
+  after_trim(home, trim,
+             [](ApiCall& call, StreamHost& /*home*/, std::uint64_t /*removed*/) { call.serve(); });
 }
 
 ConsumerHost* ApiCall::find_consumer(StreamHost& home) {

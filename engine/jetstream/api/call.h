@@ -34,6 +34,7 @@ class StreamTable;
 class Transfers;
 class ApiCall;
 struct OversizedStream;
+struct Trim;
 
 struct ApiEndpoint {
   std::string_view subject;   // behind "$JS.API."; '*' stands for a name
@@ -83,6 +84,12 @@ class ApiCall {
   // returns true.
   using Step = std::function<bool(ApiCall&, StreamHost&)>;
   void continue_with(StreamHost& home, Step step);
+  // Calls `then` with the number of removed messages once the trim has ended. This server may no
+  // longer lead the stream by then.
+  void after_trim(StreamHost& home, const Trim& trim,
+                  std::function<void(ApiCall&, StreamHost&, std::uint64_t)> then);
+  // Serves the request again from its start then.
+  void retry_after_trim(StreamHost& home, const Trim& trim);
   // True: refused.
   template <class Request>
   bool refuses(const Request& error) {

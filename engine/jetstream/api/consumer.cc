@@ -186,6 +186,26 @@ void change(ApiCall& call, StreamHost& home, ConsumerHost& host, ConsumerRequest
   });
 }
 
+// True if the request will be served again. First values show no half of a purge or rollup.
+bool waits_for_start(ApiCall& call, StreamHost& home, const ConsumerConfig& config) {
+  const Stream& stream = home.stream();
+  const std::span<const std::string> filters = config.filter_subject.empty()
+                                                   ? std::span(config.filter_subjects)
+                                                   : std::span(&config.filter_subject, 1);
+  const Trim* const trim =
+      config.deliver_policy == DeliverPolicy::last_per_subject
+          ? stream.trims().find_purge_of_last(stream.messages().subjects(), filters, false)
+          : nullptr;
+  if (trim != nullptr) {
+    call.retry_after_trim(home, *trim);
+  } else if (!Consumer::load_start(config, stream)) {
+    call.retry_later(home);
+  } else {
+    return false;
+  }
+  return true;
+}
+
 // The durable consumer that a mirror or source had before the stream changed to limits retention.
 void remove_former_feed(StreamHost& home, std::string_view name) {
   ConsumerHost* const former = home.find_consumer(name);
@@ -234,11 +254,8 @@ void make(ApiCall& call, const ConsumerAddress& address) {
     call.refuse(api_errors::consumer_does_not_exist);
     return;
   }
-  if (!Consumer::load_start(config, home->stream())) {
-    call.retry_later(*home);
-    return;
-  }
-  if (call.refuses(resolve_settings(call.context, *home, name, nullptr, config)) ||
+  if (waits_for_start(call, *home, config) ||
+      call.refuses(resolve_settings(call.context, *home, name, nullptr, config)) ||
       call.refuses(judge_room(call, *home, config)) ||
       call.refuses(check_beside(config, home->stream().config(), others_of(*home, name)))) {
     return;
@@ -363,11 +380,7 @@ void reset(ApiCall& call) {
   ConsumerHost* const host = home == nullptr ? nullptr : call.find_consumer(*home);
   std::uint64_t sequence = 0;
   const GoField fields[] = {{"seq", &sequence}};
-  if (host != nullptr && !Consumer::load_start(host->state().config(), home->stream())) {
-    call.retry_later(*home);
-    return;
-  }
-  if (host == nullptr ||
+  if (host == nullptr || waits_for_start(call, *home, host->state().config()) ||
       (!call.body.empty() &&
        call.refuses_malformed(read_body(call.body, {"JSApiConsumerResetRequest", fields}))) ||
       call.refuses(check_reset(host->state().config(), home->stream(), sequence)) ||

@@ -41,7 +41,7 @@ class DirectGet : public std::enable_shared_from_this<DirectGet> {
     if (!home.admits_requests()) {
       say("503");
     } else if (home.is_busy() || home.replica().has_overdue_messages() || !step()) {
-      home.wait_for_index(step, memory_bytes());
+      home.wait_for_index({step, memory_bytes(), refusal()});
     }
   }
 
@@ -53,6 +53,10 @@ class DirectGet : public std::enable_shared_from_this<DirectGet> {
   void say(std::string_view status) {
     context_.post.send(streams_.account, reply_, {},
                        std::string("NATS/1.0 ").append(status).append("\r\n\r\n"), {});
+  }
+
+  std::function<void()> refusal() {
+    return [self = weak_from_this().lock()] { self->say("503"); };
   }
 
   std::uint64_t memory_bytes() const {
@@ -67,7 +71,31 @@ class DirectGet : public std::enable_shared_from_this<DirectGet> {
   // ---- select: each returns false to be called again
   // ----------------------------------------------
 
+  // Or a list could have a rollup beside some of the values that it replaces.
+  bool waits_for_purge(StreamHost& home) {
+    const Stream& stream = home.stream();
+    const Trim* const trim = stream.trims().find_purge_of_last(
+        stream.messages().subjects(), request_.multi_last,
+        request_.up_to_sequence > 0 || request_.up_to_time.has_value());
+    if (trim == nullptr) {
+      return false;
+    }
+    list_.reset();
+    const auto retry = [self = weak_from_this().lock(), &home](std::uint64_t /*removed*/) {
+      home.leads() ? self->begin(home) : self->say("503");
+    };
+    if (home.replica().admits_trim_waiters()) {
+      home.replica().after_trim(*trim, retry, memory_bytes(), refusal());
+    } else {
+      say("503");
+    }
+    return true;
+  }
+
   bool try_select(StreamHost& home) {
+    if (is_list() && waits_for_purge(home)) {
+      return true;
+    }
     const MessageTable& messages = home.stream().messages();
     if (!(is_list()    ? select_list(messages)
           : is_batch() ? select_batch(messages)

@@ -1,10 +1,13 @@
 #include "engine/jetstream/api/offline_stream.h"
 
 #include <algorithm>
+#include <iterator>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "engine/jetstream/catalogue/meta_group.h"
+#include "engine/meta/lost_quorum.h"
 
 namespace rubus {
 
@@ -16,11 +19,35 @@ bool is_offline(const JetStreamContext& context, GroupId group) {
          std::ranges::find_first_of(stream->members, present) == stream->members.end();
 }
 
-std::string awaited_by(const JetStreamContext& context, const CatalogueStream& stream) {
+std::string awaited_by(const JetStreamContext& context, GroupId group,
+                       const CatalogueStream& stream) {
+  const Catalogue& catalogue = context.metadata->latest();
+  const auto is_known = [&catalogue](MemberId member) { return catalogue.find(member) != nullptr; };
+  // A memory stream starts again from any replica that is left.
+  if (stream.config.storage == StorageKind::file ? has_lost_quorum(catalogue, group, stream)
+                                                 : std::ranges::none_of(stream.members, is_known)) {
+    return "replicas that cannot return, because their servers were removed or lost their stores; "
+           "delete the stream, then restore a backup or use 'rubus stream copy NAME --from-store "
+           "DIR'";
+  }
   const std::vector<MemberId> present = context.metadata->present();
+  std::vector<MemberId> members = stream.members;
+  if (const StreamMove* const move = catalogue.find_move(group)) {
+    std::ranges::copy_if(move->members, std::back_inserter(members), [&stream](MemberId member) {
+      return std::ranges::count(stream.members, member) == 0;
+    });
+    const auto is_left = [&](MemberId member) {
+      return is_known(member) || std::ranges::count(present, member) > 0;
+    };
+    if (std::cmp_less_equal(2 * std::ranges::count_if(move->members, is_left),
+                            move->members.size())) {
+      return "a removed server that has not handed over its replica; start that server, or delete "
+             "the stream";
+    }
+  }
   std::string awaited;
-  for (const MemberId member : stream.members) {
-    const CatalogueNode* const node = context.metadata->latest().find(member);
+  for (const MemberId member : members) {
+    const CatalogueNode* const node = catalogue.find(member);
     if (node != nullptr && std::ranges::count(present, member) == 0) {
       awaited.append(awaited.empty() ? "server '" : " and server '");
       awaited.append(node->server_name).append("'");
@@ -36,7 +63,7 @@ ApiError no_leader_error(const JetStreamContext& context, GroupId group) {
                        : api_errors::cluster_not_available;
   if (const CatalogueStream* const stream = context.metadata->latest().find(group)) {
     error.description +=
-        ": stream '" + stream->config.name + "' waits for " + awaited_by(context, *stream);
+        ": stream '" + stream->config.name + "' waits for " + awaited_by(context, group, *stream);
   }
   return error;
 }

@@ -12,8 +12,9 @@ namespace rubus {
 
 // True if none of the stream's servers is connected. During a move others may still lead it.
 bool is_offline(const JetStreamContext& context, GroupId group);
-// Its servers that are not connected, or else "a leader".
-std::string awaited_by(const JetStreamContext& context, const CatalogueStream& stream);
+// What follows "waits for": its lost replicas, its servers that are not connected, or "a leader".
+std::string awaited_by(const JetStreamContext& context, GroupId group,
+                       const CatalogueStream& stream);
 ApiError no_leader_error(const JetStreamContext& context, GroupId group);
 // For a command that the stream's leader would have to answer.
 std::optional<ApiError> check_available(const JetStreamContext& context, GroupId group);

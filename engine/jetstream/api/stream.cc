@@ -132,11 +132,7 @@ class Purge {
       return false;
     }
     home.writer().submit(PurgedEntry{command_});
-    const auto done = [later = call.keep(), &home](std::uint64_t count) {
-      later->be_about(home);
-      answer(*later, home, count);
-    };
-    home.replica().after_trim(stream.trims().back(), done, call.size());
+    call.after_trim(home, stream.trims().back(), answer);
     return true;
   }
 

@@ -43,10 +43,13 @@ void reply_to_assignment(JetStreamContext& context, StreamTable& table, StreamHo
       (trims.find(Trim::Kind::subject_limit) != nullptr ||
        trims.find(Trim::Kind::excess) != nullptr || trims.find(Trim::Kind::unneeded) != nullptr ||
        (host.stream().config().is_sealed && !trims.empty()))) {
-    const auto done = [later = call.keep(), &host, step](std::uint64_t /*removed*/) {
-      step(*later, host);
-    };
-    host.replica().after_trim(trims.back(), done, call.size());
+    // A new leader repeats the answer, and only it knows the state of the replicas.
+    call.after_trim(host, trims.back(),
+                    [step](ApiCall& later, StreamHost& home, std::uint64_t /*removed*/) {
+                      if (home.leads()) {
+                        step(later, home);
+                      }
+                    });
   } else {
     call.continue_with(host, step);
   }

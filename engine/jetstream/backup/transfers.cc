@@ -34,16 +34,6 @@ bool refuses_level(ApiCall& call, const ApiErrorKind& kind) {
 
 void request_backup(ApiCall& call) { call.transfers->begin_backup(call); }
 
-// An archive cannot hold a trim, so a restored stream would keep part of what it removes.
-void retry_after_trims(ApiCall& call, StreamHost& host) {
-  if (!host.replica().admits_trim_waiters()) {
-    call.refuse(api_errors::too_many_requests);
-    return;
-  }
-  const auto retry = [later = call.keep()](std::uint64_t /*removed*/) { later->serve(); };
-  host.replica().after_trim(host.stream().trims().back(), retry, call.size());
-}
-
 // An edited backup must not make the MQTT state stream drop messages: no update could undo that.
 std::optional<ApiError> check_restored_mqtt_state(const StreamConfig& config) {
   if (config.name == mqtt_state::state_stream_name &&
@@ -177,7 +167,8 @@ void Transfers::begin_backup(ApiCall& call) {
   } else if (!has_capacity()) {
     call.refuse(api_errors::backup_failed.with(too_many_transfers));
   } else if (!host->stream().trims().empty()) {
-    retry_after_trims(call, *host);
+    // An archive cannot hold a trim, so a restored stream would keep part of what it removes.
+    call.retry_after_trim(*host, host->stream().trims().back());
   } else {
     host->replica().flush_lazy_entries();
     call.answer(host, [host](JsonWriter& json) {

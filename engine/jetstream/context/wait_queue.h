@@ -92,6 +92,8 @@ class WaitQueue : public QueueLimits {
 struct WaitingStep {
   std::function<bool()> step;  // returns false to be called again
   std::uint64_t bytes = 0;     // that it holds
+  // Of a request that waits in a stream: answers it if the stream is deleted.
+  std::function<void()> on_deleted = nullptr;
 
   std::uint64_t size() const { return bytes + 256; }
   std::uint64_t size_outside_pool() const { return size(); }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/jetstream/host/state/usage_charge.h"
 #include "engine/text/json_members.h"
 #include "engine/wire/header_edit.h"
 
@@ -72,6 +73,35 @@ std::uint64_t held_by(const Stream& stream, const StreamLog& log) {
   return std::max(log.held().messages, payloads + stream.messages().subjects().memory_bytes());
 }
 
+std::uint64_t payload_growth(const MessageView& message, const MemoryClaim& claim,
+                             const Stream& stream, const StreamLog& log) {
+  return claim.demand == Demand::growth && log.is_in_memory()
+             ? stream.size_of(message) + UsageCharge::memory_message_overhead
+             : 0;
+}
+
+// This server charges `payloads` as it stores them. `unstored` of them come before the last
+// message.
+bool reserve(JetStreamContext& context, const Stream& stream, const StreamLog& log,
+             const MemoryClaim& claim, std::uint64_t payloads, std::uint64_t unstored) {
+  if (!log.admits({claim.demand, claim.held, claim.bytes + unstored})) {
+    ++context.step.counters.memory_refusals;
+    return false;
+  }
+  log.charge(claim.bytes);
+  if (payloads > 0) {
+    // A busy work queue admits much without growing, and that must not cause refusals.
+    const MessageTable& messages = stream.messages();
+    const std::uint64_t held = stream.bytes() + unstored + messages.subjects().memory_bytes() +
+                               messages.messages() * UsageCharge::memory_message_overhead;
+    const std::uint64_t negligible = context.step.memory.limit() / MemoryCount::negligible_divisor;
+    if (held > std::max(log.held().messages, negligible)) {
+      log.charge_followers(payloads);
+    }
+  }
+  return true;
+}
+
 }  // namespace
 
 MemoryClaim claim_of(const MessageView& message, const Stream& stream, const StreamLog& log) {
@@ -83,6 +113,26 @@ MemoryClaim claim_of(const MessageView& message, const Stream& stream, const Str
   // A restore counts as a small user: its stream may have taken all that the same budget allowed.
   return {Demand::growth, stream.config().is_restoring ? 0 : held_by(stream, log),
           subject == nullptr ? subject_overhead + message.subject.size() : 0};
+}
+
+bool reserve_for_message(JetStreamContext& context, const Stream& stream, const StreamLog& log,
+                         const MessageView& message) {
+  const MemoryClaim claim = claim_of(message, stream, log);
+  return reserve(context, stream, log, claim, payload_growth(message, claim, stream, log), 0);
+}
+
+bool reserve_for_batch(JetStreamContext& context, const Stream& stream, const StreamLog& log,
+                       const std::deque<BatchMember>& members) {
+  MemoryClaim total{Demand::upkeep};
+  std::uint64_t payloads = 0;
+  for (auto member = members.begin() + 1; member != members.end(); ++member) {
+    if (const MemoryClaim claim = claim_of(member->view, stream, log);
+        claim.demand == Demand::growth) {
+      total = {Demand::growth, claim.held, total.bytes + claim.bytes};
+      payloads += payload_growth(member->view, claim, stream, log);
+    }
+  }
+  return reserve(context, stream, log, total, payloads, payloads);
 }
 
 }  // namespace rubus

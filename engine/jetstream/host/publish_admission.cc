@@ -25,6 +25,7 @@ constexpr std::uint64_t uncommitted_entries_max = 4096;
 constexpr std::uint64_t uncommitted_window_max = std::uint64_t{6} << 20U;
 // A stream gets this much however busy the other streams are.
 constexpr std::uint64_t uncommitted_window_min = std::uint64_t{16} << 10U;
+constexpr std::uint64_t large_batch_bytes = std::uint64_t{256} << 10U;
 constexpr Duration queue_retry = milliseconds(10);
 
 }  // namespace
@@ -164,6 +165,12 @@ void PublishAdmission::drop_queue() {
   context_.drops.add(host_.account().name(), stream_.config().name,
                      "this server no longer leads the stream", queue_.size());
   queue_.clear();
+}
+
+void PublishAdmission::refuse_queue(const ApiError& error) {
+  while (!queue_.empty()) {
+    replies_.refuse(queue_.pop().command().reply, error);
+  }
 }
 
 void PublishAdmission::on_timer() {
@@ -379,24 +386,7 @@ bool PublishAdmission::has_storage_for(std::uint64_t bytes) const {
 }
 
 bool PublishAdmission::reserve_memory(const MessageView& message) {
-  const MemoryClaim claim = claim_of(message, stream_, host_.log());
-  if (!host_.log().admits(claim)) {
-    ++context_.step.counters.memory_refusals;
-    return false;
-  }
-  host_.log().charge(claim.bytes);
-  if (claim.demand == Demand::growth && host_.log().is_in_memory()) {
-    // A busy work queue admits much without growing, and that must not cause refusals.
-    constexpr std::uint64_t overhead = UsageCharge::memory_message_overhead;
-    const MessageTable& messages = stream_.messages();
-    const std::uint64_t held =
-        stream_.bytes() + messages.messages() * overhead + messages.subjects().memory_bytes();
-    const std::uint64_t negligible = context_.step.memory.limit() / MemoryCount::negligible_divisor;
-    if (held > std::max(host_.log().held().messages, negligible)) {
-      host_.log().charge_followers(stream_.size_of(message) + overhead);
-    }
-  }
-  return true;
+  return reserve_for_message(context_, stream_, host_.log(), message);
 }
 
 void PublishAdmission::publish_atomic(const MessageView& message, const PublishHeaders& headers,
@@ -436,9 +426,9 @@ void PublishAdmission::publish_atomic(const MessageView& message, const PublishH
   if (!error.has_value()) {
     error = check_resources(members.front().view, size, id_bytes);
   }
-  if (!error.has_value() && !context_.growth.is_ample() &&
-      !std::all_of(members.begin() + 1, members.end(),
-                   [this](const BatchMember& each) { return reserve_memory(each.view); })) {
+  // A large batch can exceed the budget of a follower that is ample now.
+  if (!error.has_value() && (!context_.growth.is_ample() || size > large_batch_bytes) &&
+      !reserve_for_batch(context_, stream_, host_.log(), members)) {
     error = api_errors::insufficient_resources;
   }
   if (error.has_value()) {

@@ -67,6 +67,7 @@ class PublishAdmission {
   void drain_queue();
   void on_timer();
   void on_leadership_lost();
+  void refuse_queue(const ApiError& error);
 
  private:
   bool is_congested() const;

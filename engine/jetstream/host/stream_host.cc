@@ -31,6 +31,8 @@ StreamHost::StreamHost(JetStreamContext& context, AccountStreams& streams, std::
         return context.index.job == nullptr ? 0 : context.step.options->work_per_step;
       },
       [this] { request_index_work(); });
+  replica_.state_.mutable_stream().saved_messages().spans().set_span_sequences(
+      context.step.options->jetstream.span_sequences);
   // The MQTT coordinator decides many things in one step, and cannot wait for a page.
   const StreamConfig& created_with = stream().config();
   if (context.index.is_paged && created_with.storage == StorageKind::file &&
@@ -94,19 +96,24 @@ void StreamHost::continue_removals(bool has_waited) {
   if (trimmer_ != nullptr) {
     trimmer_->run_slice();
   }
-  replica_.trim_waiters_.run([this] { return leads() && !is_busy(); });
+  run_trim_waiters();
+}
+
+// A former leader sees the end of a trim in the entries of its successor.
+void StreamHost::run_trim_waiters() {
+  replica_.trim_waiters_.run([this] { return (leads() || is_follower()) && !is_busy(); });
 }
 
 void StreamHost::schedule_trim() {
   if (stream().trims().empty()) [[likely]] {
     trimmer_.reset();
-    if (!replica_.trim_waiters_.empty() && leads() && !is_busy()) {
+    if (!replica_.trim_waiters_.empty() && (leads() || is_follower()) && !is_busy()) {
       request_index_work();
     }
     return;
   }
   if (trimmer_ == nullptr && leads()) {
-    trimmer_ = std::make_unique<StreamTrimmer>(context_.step, replica_);
+    trimmer_ = std::make_unique<StreamTrimmer>(context_.step, replica_, *admission_);
   }
   if (trimmer_ != nullptr && trimmer_->can_continue() && !state().wants_index_pages()) {
     request_index_work();
@@ -124,10 +131,12 @@ void StreamHost::follow() {
   admission_->on_leadership_lost();
   replica_.replies().on_leadership_lost();
   replica_.waiters_.clear();
-  replica_.trim_waiters_.clear();
   trimmer_.reset();
   writer().cancel_sweep();
   consumers_.end_serving();
+  if (!replica_.trim_waiters_.empty()) {
+    request_index_work();
+  }
 }
 
 void StreamHost::announce_consumer_deletions() {
@@ -141,17 +150,33 @@ void StreamHost::announce_consumer_deletions() {
 
 void StreamHost::end() {
   announce_consumer_deletions();
-  close();
+  stop_serving();
   writer().submit(StreamDeletedEntry{});
+  dismiss_waiters(true);  // their answers wait for that entry
 }
 
-void StreamHost::close() {
+void StreamHost::close(bool is_deleted) {
+  stop_serving();
+  dismiss_waiters(is_deleted);
+}
+
+void StreamHost::stop_serving() {
   consumers_.notify_deleted();
   stop_listening();
-  admission_->on_leadership_lost();
-  replica_.waiters_.clear();
-  replica_.trim_waiters_.clear();
   replica_.role_ = StreamRole::closed;
+}
+
+void StreamHost::dismiss_waiters(bool is_deleted) {
+  for (WaitQueue<WaitingStep>* const queue : {&replica_.trim_waiters_, &replica_.waiters_}) {
+    while (is_deleted && !queue->empty()) {
+      queue->pop().on_deleted();
+    }
+    queue->clear();
+  }
+  if (is_deleted) {
+    admission_->refuse_queue(api_errors::stream_not_found);
+  }
+  admission_->on_leadership_lost();
 }
 
 void StreamHost::listen() {
@@ -195,9 +220,10 @@ void StreamHost::set_paused(bool is_paused) {
 }
 
 bool StreamHost::has_answered_all() const {
-  // The caller decides how long to wait for a trim that still runs.
+  // The next leader finishes a trim that still runs.
   return !admission_->has_queued() && replica_.waiters_.empty() && replica_.replies_.empty() &&
-         (replica_.trim_waiters_.empty() || !stream().trims().empty());
+         (replica_.trim_waiters_.empty() || !stream().trims().empty()) &&
+         (trimmer_ == nullptr || !trimmer_->has_uncommitted_entries());
 }
 
 void StreamHost::count_interest(const Account& of) const {
@@ -279,13 +305,14 @@ void StreamHost::end_round() {
   }
 }
 
-void StreamHost::wait_for_index(std::function<bool()> step, std::uint64_t bytes) {
+void StreamHost::wait_for_index(WaitingStep request) {
+  ensure(request.on_deleted != nullptr, "a deletion answers every request that waits");
   if (!replica_.is_running_waiters_) {
-    step = [this, mark = admission_->mark_queue(), next = std::move(step)] {
+    request.step = [this, mark = admission_->mark_queue(), next = std::move(request.step)] {
       return admission_->has_reached(mark) && next();
     };
   }
-  replica_.waiters_.push({std::move(step), bytes});
+  replica_.waiters_.push(std::move(request));
 }
 
 bool StreamHost::must_requests_wait() const {
@@ -308,6 +335,7 @@ bool StreamHost::continue_index_work(bool is_serving) {
   if (!checkpoints_.load_tables()) {
     return false;
   }
+  checkpoints_.drop_purged_parts();  // those that a start has found
   const bool is_live = is_serving && replica_.has_leader_role();
   const bool has_waited = state().is_busy();
   replica_.state_.consumers().set_replaying(!is_live);
@@ -324,6 +352,8 @@ bool StreamHost::continue_index_work(bool is_serving) {
   }
   if (is_valid && is_live) {
     continue_removals(has_waited);
+  } else if (is_valid && is_follower()) {
+    run_trim_waiters();
   }
   if (is_valid && is_live && !is_busy() && replica_.has_leader_role()) {
     serve_after_wait();
@@ -459,7 +489,7 @@ bool StreamHost::apply(const StoredEntry& entry) {
   replica_.state_.consumers().set_replaying(false);
   replica_.commits_.catch_up();
   schedule_drops();
-  if (is_busy()) {
+  if (is_busy() || !replica_.trim_waiters_.empty()) {
     request_index_work();
   }
   if (state().is_deleted()) {

@@ -82,7 +82,8 @@ class StreamHost {
   // Writes the last entry of a deleted stream whose log is local, and closes it.
   void end();
   void announce_consumer_deletions();
-  void close();
+  // In a cluster. After a deletion, every request that waits is answered.
+  void close(bool is_deleted);
 
   void stop_listening();
   // See StreamReplica::is_paused().
@@ -116,7 +117,7 @@ class StreamHost {
   }
   // On the leader: calls `step` whenever pages have arrived and the state is not busy, until it
   // returns true or leadership ends.
-  void wait_for_index(std::function<bool()> step, std::uint64_t bytes);
+  void wait_for_index(WaitingStep request);
   // For IndexDriver. Both return false for invalid bytes.
   void request_index_work();
   bool on_index_rows(std::span<const CheckpointPart> parts);
@@ -169,6 +170,9 @@ class StreamHost {
 
  private:
   void listen();
+  void stop_serving();
+  void dismiss_waiters(bool is_deleted);
+  void run_trim_waiters();
   void end_replay();
   void note_overdue_messages();
   void expire_overdue_messages();

@@ -59,7 +59,13 @@ void StreamReplica::answer(std::string_view reply, std::string_view text) {
                        "too many replies wait for a commit");
     return;
   }
-  writer_.flush();
+  if (role_ == StreamRole::closed && log_.may_fail_over()) {
+    context_.post.send(account(), reply, text);  // the metadata has committed the deletion
+    return;
+  }
+  if (role_ != StreamRole::follower) {
+    writer_.flush();
+  }
   replies_.add(reply, text);
 }
 
@@ -72,14 +78,21 @@ bool StreamReplica::give_up(std::uint64_t sequence) {
 }
 
 void StreamReplica::after_trim(const Trim& trim, std::function<void(std::uint64_t)> then,
-                               std::uint64_t bytes) {
+                               std::uint64_t bytes, std::function<void()> on_deleted) {
+  if (on_deleted == nullptr) {
+    on_deleted = [this, index = log_.last(), outcome = trim.outcome, then] {
+      if (!log_.may_fail_over() || log_.durable() >= index) {
+        then(outcome->removed);
+      }
+    };
+  }
   const auto step = [outcome = trim.outcome, finish = std::move(then)] {
     if (outcome->is_done) {
       finish(outcome->removed);
     }
     return outcome->is_done;
   };
-  trim_waiters_.push({step, bytes});
+  trim_waiters_.push({step, bytes, std::move(on_deleted)});
 }
 
 void StreamReplica::run_waiters() {

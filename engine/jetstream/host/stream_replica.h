@@ -93,9 +93,11 @@ class StreamReplica {
   bool give_up(std::uint64_t sequence);
   // Continues the requests that wait for the index.
   void run_waiters();
-  // Calls `then` with the number of removed messages when the trim has ended, unless leadership
-  // ends first. `then` holds `bytes`.
-  void after_trim(const Trim& trim, std::function<void(std::uint64_t)> then, std::uint64_t bytes);
+  // Calls `then` with the number of removed messages when the trim has ended, even if this replica
+  // follows by then. `then` holds `bytes`. The stream's deletion calls `on_deleted`; without one,
+  // it counts as the trim's end.
+  void after_trim(const Trim& trim, std::function<void(std::uint64_t)> then, std::uint64_t bytes,
+                  std::function<void()> on_deleted = nullptr);
   bool admits_trim_waiters() const { return trim_waiters_.admits(); }
   bool is_running_waiters() const { return is_running_waiters_; }
 

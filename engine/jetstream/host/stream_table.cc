@@ -168,7 +168,8 @@ StreamHost& StreamTable::install(std::unique_ptr<StreamHost> home) {
     second_generation_.insert(log);
   }
   report_if_unreachable(made);
-  if (made.is_busy() || made.state().consumers().is_counting()) {
+  if (made.is_busy() || made.state().consumers().is_counting() ||
+      made.state().index().has_purged_parts()) {
     made.request_index_work();
   }
   if (!recovering_.contains(log)) {

@@ -4,6 +4,8 @@
 #include <functional>
 #include <utility>
 
+#include "engine/jetstream/host/publish_admission.h"
+
 namespace rubus {
 
 namespace {
@@ -13,8 +15,10 @@ constexpr std::size_t uncommitted_trim_entries_max = 16;
 
 }  // namespace
 
+// A transfer needs a log that has stopped growing, and an answer to the publishes that wait here.
 bool StreamTrimmer::can_continue() const {
   return !replica_.stream().trims().empty() && replica_.is_writable() &&
+         (!replica_.is_paused() || admission_.has_queued()) &&
          (recent_entries_.size() < uncommitted_trim_entries_max ||
           recent_entries_.front() <= replica_.log().durable());
 }

@@ -14,7 +14,6 @@ namespace {
 
 // Every other publisher of the stream waits meanwhile.
 constexpr Duration batch_wait_max = seconds(1);
-constexpr Duration trim_wait_max = milliseconds(100);
 
 }  // namespace
 
@@ -149,9 +148,7 @@ bool LeaderAnnouncer::is_drained(GroupId group) const {
     const RaftGroup& raft = *groups_.find(group);
     return raft.commit() == raft.log().last().index;
   }
-  const bool awaits_trim = !host->stream().trims().empty() &&
-                           context_.step.now < found->second.paused_at + trim_wait_max;
-  return host->has_answered_all() && !awaits_batches(group) && !awaits_trim &&
+  return host->has_answered_all() && !awaits_batches(group) &&
          std::ranges::none_of(context_.reads, [host](const auto& read) {
            return read.second.log == host->log_id();
          });

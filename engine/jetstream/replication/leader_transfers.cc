@@ -19,7 +19,8 @@ constexpr Duration drain_time_max = seconds(3);
 static_assert(drain_time_max < LeaderRelay::hold_time_max);
 constexpr Duration drain_poll_interval = milliseconds(1);
 constexpr Duration retry_interval = milliseconds(200);
-// The request that began a trim is answered only by this leader. The stream serves meanwhile.
+// The request that began a trim is answered only by this server, which may be leaving. The stream
+// serves meanwhile.
 constexpr Duration trim_time_max = seconds(2);
 constexpr Duration trim_poll_interval = milliseconds(10);
 constexpr std::uint64_t work_per_phase = 800;

@@ -279,10 +279,11 @@ void Reconciler::found(GroupId id, const CatalogueStream& stream) {
 void Reconciler::give_up(GroupId group) {
   const LogId log = groups_.log_of(group);
   if (StreamHost* const home = replicas_.home_of(group)) {
-    if (home->leads() && catalogue_.certain().find(group) == nullptr) {
+    const bool is_deleted = catalogue_.certain().find(group) == nullptr;
+    if (home->leads() && is_deleted) {
       home->announce_consumer_deletions();
     }
-    home->close();
+    home->close(is_deleted);
   }
   replicas_.leave(group);
   streams_.forget_index_generation(log);

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "engine/base/ensure.h"
+#include "engine/base/text_number.h"
 #include "engine/jetstream/catalogue/catalogue_keeper.h"
 #include "engine/jetstream/catalogue/feature_gate.h"
 #include "engine/jetstream/host/stream_label.h"
@@ -62,11 +63,30 @@ bool StreamAdoption::unload(LogId log, Pending& pending) {
   return !is_deleted;
 }
 
+// A standalone server writes at its own feature level, and a snapshot passes its checkpoint on.
+bool StreamAdoption::has_required_level() {
+  const FeatureLevel level = std::max(feature::stream_adoption, supported_feature_level(context_));
+  if (feature_level(context_) >= level) {
+    return true;
+  }
+  if (!is_offering() && !std::exchange(has_reported_level_, true)) {
+    for (const auto& [log, pending] : pending_) {
+      const StreamAdopted& stream = pending.command;
+      context_.step.log(LogLevel::warning,
+                        "JetStream standalone " +
+                            stream_label(log, stream.account, stream.config.name) +
+                            " is kept but not served: the cluster adopts it at feature level " +
+                            number_text(level) + "; start and upgrade all servers");
+    }
+  }
+  return false;
+}
+
 // The newest log first: of two with one name, the standalone server served that one.
 void StreamAdoption::offer() {
   constexpr std::size_t offers_at_once = 64;
   wait_until_ = std::min(wait_until_, context_.step.now + seconds(10));
-  if (pending_.empty() || feature_level(context_) < feature::stream_adoption ||
+  if (pending_.empty() || !has_required_level() ||
       context_.metadata->certain().find(context_.groups->self()) == nullptr) {
     return;
   }

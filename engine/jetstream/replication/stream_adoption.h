@@ -52,6 +52,7 @@ class StreamAdoption {
 
   // False: the log has no stream to offer.
   bool unload(LogId log, Pending& pending);
+  bool has_required_level();
   bool report_conflict(const StreamAdopted& stream);
   void attach(GroupId id, LogId log, const Pending& pending);
 
@@ -61,6 +62,7 @@ class StreamAdoption {
   SortedMap<LogId, Pending> conflicting_;
   std::vector<Conflict> conflicts_;
   Instant wait_until_ = Instant::never();
+  bool has_reported_level_ = false;
 };
 
 }  // namespace rubus

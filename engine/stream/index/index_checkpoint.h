@@ -60,8 +60,9 @@ class IndexCheckpoint {
   // it leaves those before the first message to drop_purged_parts(). See ADR 148.
   void save(std::vector<CheckpointPart>& parts, bool is_extended, std::uint64_t merged_bytes_max,
             std::uint64_t erased_pages_max = UINT64_MAX);
-  // Call after the checkpoint's request.
+  // Call after the checkpoint's request, and after a restore() that has found such parts.
   void drop_purged_parts(LogId log, StoreWishes& store);
+  bool has_purged_parts() const { return has_purged_parts_; }
 
   // Call after each save() from feature level 5 on, and at any level if counts were restored.
   void save_span_counts(std::vector<CheckpointPart>& parts) {

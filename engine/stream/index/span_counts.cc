@@ -14,13 +14,19 @@ namespace rubus {
 
 static_assert(std::endian::native == std::endian::little, "counts are saved as they are in memory");
 
+void SpanCounts::set_span_sequences(std::uint64_t length) {
+  ensure(spans_.empty(), "all spans have one length");
+  length_ = static_cast<std::uint16_t>(std::clamp<std::uint64_t>(length, 1, span_sequences_max));
+}
+
 void SpanCounts::add(std::uint64_t sequence, SubjectNumber subject) {
   ensure(subject < subjects_max, "only low subject numbers are counted");
   if (spans_.empty() || sequence >= spans_.back().end()) {
     if (!spans_.empty()) {
       erase_if_thin(spans_.end() - 1);
     }
-    spans_.emplace_back().number = sequence / span_sequences;
+    spans_.emplace_back().number = sequence / length_;
+    spans_.back().length = length_;
   }
   Span& span = spans_.back();
   if (subject >= span.counts.size()) {
@@ -32,7 +38,7 @@ void SpanCounts::add(std::uint64_t sequence, SubjectNumber subject) {
 }
 
 void SpanCounts::remove(std::uint64_t sequence, SubjectNumber subject) {
-  const std::uint64_t number = sequence / span_sequences;
+  const std::uint64_t number = sequence / length_;
   const auto span = std::ranges::lower_bound(spans_, number, {}, &Span::number);
   if (span == spans_.end() || span->number != number || subject >= span->counts.size() ||
       span->counts[subject] == 0) {
@@ -46,9 +52,10 @@ void SpanCounts::remove(std::uint64_t sequence, SubjectNumber subject) {
   }
 }
 
-// So the counts take at most a byte per message.
+// So the counts of full-length spans take at most a byte per message.
 void SpanCounts::erase_if_thin(std::vector<Span>::iterator span) {
-  if (span->total < span->counts.size() * sizeof(std::uint16_t) + sizeof(Span)) {
+  if (span->total * (span_sequences_max / length_) <
+      span->counts.size() * sizeof(std::uint16_t) + sizeof(Span)) {
     changed_parts_.insert(span->number / spans_per_part);
     spans_.erase(span);
   }
@@ -61,7 +68,7 @@ void SpanCounts::clear() {
 }
 
 const SpanCounts::Span* SpanCounts::find(std::uint64_t sequence) const {
-  const std::uint64_t number = sequence / span_sequences;
+  const std::uint64_t number = sequence / length_;
   const auto span = std::ranges::lower_bound(spans_, number, {}, &Span::number);
   return span == spans_.end() || span->number != number ? nullptr : &*span;
 }
@@ -102,7 +109,7 @@ bool SpanCounts::restore(std::span<const CheckpointPart> parts, std::uint64_t fi
 }
 
 bool SpanCounts::restore_part(std::uint64_t part, std::string_view bytes) {
-  if (part >= UINT64_MAX / span_sequences / spans_per_part) {
+  if (part >= UINT64_MAX / length_ / spans_per_part) {
     return false;
   }
   for (PackReader reader(bytes); !reader.is_done();) {
@@ -110,6 +117,7 @@ bool SpanCounts::restore_part(std::uint64_t part, std::string_view bytes) {
     const std::string_view counts = reader.text();
     Span span;
     span.number = part * spans_per_part + offset;
+    span.length = length_;
     if (reader.failed() || offset >= spans_per_part || counts.empty() ||
         counts.size() % sizeof(std::uint16_t) != 0 ||
         counts.size() > subjects_max * sizeof(std::uint16_t) ||

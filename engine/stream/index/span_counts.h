@@ -18,22 +18,27 @@ namespace rubus {
 
 class SpanCounts {
  public:
-  static constexpr std::uint64_t span_sequences = 65'535;  // so that a count fits 16 bits
+  static constexpr std::uint64_t span_sequences_max = 65'535;  // so that a count fits 16 bits
   static constexpr SubjectNumber subjects_max = 4096;
 
   struct Span {
     std::uint64_t number = 0;
     std::uint32_t total = 0;
+    std::uint16_t length = 0;
     bool is_changed = false;
     std::vector<std::uint16_t> counts;  // by subject number
 
-    std::uint64_t begin() const { return number * span_sequences; }
-    std::uint64_t end() const { return begin() + span_sequences; }
+    std::uint64_t begin() const { return number * length; }
+    std::uint64_t end() const { return begin() + length; }
   };
 
+  // Before the first message or restore(). Saved counts are valid only for the same length.
+  void set_span_sequences(std::uint64_t length);
+  std::uint64_t span_sequences() const { return length_; }
+
   // A short history is quick to scan, and the counts of many subjects would take too much memory.
-  static bool is_worthwhile(std::uint64_t messages, SubjectNumber subject_end) {
-    return messages >= span_sequences && subject_end <= subjects_max;
+  bool is_worthwhile(std::uint64_t messages, SubjectNumber subject_end) const {
+    return messages >= length_ && subject_end <= subjects_max;
   }
   // `sequence` is the stream's newest.
   void add(std::uint64_t sequence, SubjectNumber subject);
@@ -59,6 +64,7 @@ class SpanCounts {
 
   std::vector<Span> spans_;  // ascending
   SortedSet<std::uint64_t> changed_parts_;
+  std::uint16_t length_ = span_sequences_max;
   bool was_restored_ = false;  // from at least one part
 };
 

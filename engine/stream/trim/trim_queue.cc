@@ -39,6 +39,29 @@ bool TrimQueue::empties(const StreamSubject& subject) const {
   });
 }
 
+const Trim* TrimQueue::find_purge_of_last(const SubjectTable& subjects,
+                                          std::span<const std::string> patterns,
+                                          bool is_bounded) const {
+  const auto may_change = [&](const PurgeCommand& command) {
+    if (!command.has_filter()) {
+      return true;
+    }
+    if (!is_bounded && !has_wildcard(command.filter)) {
+      const StreamSubject* const subject = subjects.find(command.filter);
+      if (subject == nullptr || command.keep > 0 || subject->last >= command.below) {
+        return false;
+      }
+    }
+    return patterns.empty() || std::ranges::any_of(patterns, [&](const std::string& pattern) {
+             return subjects_overlap(pattern, command.filter);
+           });
+  };
+  const auto found = std::find_if(trims_.rbegin(), trims_.rend(), [&](const Trim& trim) {
+    return trim.kind == Trim::Kind::purge && may_change(trim.command);
+  });
+  return found == trims_.rend() ? nullptr : &*found;
+}
+
 void TrimQueue::pop() {
   trims_.front().outcome->is_done = true;
   trims_.erase(trims_.begin());

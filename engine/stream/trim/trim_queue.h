@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -65,6 +66,11 @@ class TrimQueue {
   const Trim* find(Trim::Kind kind) const;
   // True if a purge is certain to remove every message of the subject.
   bool empties(const StreamSubject& subject) const;
+  // The last purge or rollup that may change which message is the last of a subject that matches
+  // `patterns`; null if there is none. With `is_bounded` that may be an earlier one than its
+  // newest.
+  const Trim* find_purge_of_last(const SubjectTable& subjects,
+                                 std::span<const std::string> patterns, bool is_bounded) const;
 
   // While set, the next purge, update, rollup or deletion of a work queue's feed becomes a trim.
   bool defers_next() const { return defers_next_; }

@@ -30,22 +30,14 @@ void append_metadata(SimDisk& disk, const std::string& entry) {
   AppendEntry append;
   append.log = log_of(catalogue_group);
   append.text_size = static_cast<std::uint32_t>(entry.size());
-  std::vector<StoreEvent> events = start_store(store, disk, pool);
-  for (const StoreEvent& event : events) {
+  for (const StoreEvent& event : start_store(store, disk, pool)) {
     const auto* const found = std::get_if<EntriesFound>(&event);
     if (found != nullptr && found->log == append.log) {
       append.index = found->entries.back().index + 1;
       append.term = found->entries.back().term;
     }
   }
-  store.perform({entry, {append}}, events);
-  std::vector<DiskOp> operations;
-  for (store.finish_step({}, operations); !operations.empty(); store.finish_step({}, operations)) {
-    for (const DiskOp& operation : std::exchange(operations, {})) {
-      disk.ask(operation);
-      store.on(disk.carry_out(pool), events);
-    }
-  }
+  perform_fully(store, disk, pool, {entry, {append}});
 }
 
 // The server stops with this reason at every start, and answers no stream request.

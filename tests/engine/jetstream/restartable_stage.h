@@ -1,6 +1,7 @@
 // RestartableStage: a StreamsStage that restarts on the same disk while the wall clock goes on.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -35,12 +36,16 @@ class RestartableStage {
     return stage_->shard.take(stage_->client);
   }
   // Returns what the client received during the shutdown.
-  std::string restart() {
+  std::string restart(const std::function<void(SimDisk&)>& meanwhile = nullptr) {
     stage_->shard.step({ShutdownRequested{}});
     std::string last_words = wait(seconds(1));
     const std::shared_ptr<SimDisk> disk = stage_->shard.disk();
     stage_.reset();
     disk->kill_process();
+    if (meanwhile != nullptr) {
+      meanwhile(*disk);
+      disk->kill_process();
+    }
     stage_.emplace(options, disk, elapsed_, with_headers);
     return last_words;
   }

@@ -8,9 +8,11 @@
 #include <vector>
 
 #include "engine/base/random.h"
+#include "engine/stream/index/index_checkpoint.h"
 #include "engine/stream/trim/trim_search.h"
 #include "tests/engine/has.h"
 #include "tests/engine/jetstream/restartable_stage.h"
+#include "tests/storage/start_store.h"
 
 namespace rubus::test {
 namespace {
@@ -202,6 +204,13 @@ class Trimming : public testing::Test {
     const std::string first = stage->send(bytes);
     return first + stage.wait(milliseconds(10));
   }
+  // The disk stalls, so that a removal is unfinished until the last of the requests has arrived.
+  std::string run_in_removal(const std::string& bytes) {
+    stage->shard.stall_disk(true);
+    const std::string first = run(bytes);
+    stage->shard.stall_disk(false);
+    return first + stage.wait(milliseconds(100));
+  }
   std::string api(const std::string& subject, const std::string& body = {}) {
     return run(publish("$JS.API." + subject, "inbox.api", body));
   }
@@ -308,6 +317,101 @@ TEST_F(Trimming, ASealAndABackupWaitForAPurge) {
     EXPECT_TRUE(has(text, R"("messages":5,)")) << text;
     api("STREAM.DELETE.S");
   }
+}
+
+TEST_F(Trimming, LastValuesShowNoHalfOfARollup) {
+  fill(R"(,"allow_direct":true)");
+  const std::string text =
+      run_in_removal(publish("s.2", "nobody", "x", "Nats-Rollup: all") +
+                     publish("$JS.API.DIRECT.GET.S", "inbox.get", R"({"multi_last":["s.*"]})") +
+                     publish("$JS.API.CONSUMER.CREATE.S", "inbox.api",
+                             R"({"stream_name":"S","config":{"deliver_policy":"last_per_subject",)"
+                             R"("filter_subject":"s.*","ack_policy":"none"}})"));
+  EXPECT_EQ(count_of(text, "Nats-Subject:"), 1U) << text;
+  EXPECT_TRUE(has(text, "Nats-Sequence: 12001") && has(text, R"("num_pending":1,)")) << text;
+}
+
+TEST_F(Trimming, LastValuesWaitOnlyForARemovalThatChangesThem) {
+  const auto get = [](const std::string& request) {
+    return publish("$JS.API.DIRECT.GET.S", "inbox.get", request);
+  };
+  const auto is_answered_first = [this](const std::string& removal, const std::string& read) {
+    fill(R"(,"allow_direct":true)");
+    const std::string text = run_in_removal(removal + read);
+    EXPECT_TRUE(has(text, "inbox.get") && has(text, "inbox.api")) << text;
+    api("STREAM.DELETE.S");
+    return text.find("inbox.get") < text.find("inbox.api");
+  };
+  const std::string purge = publish("$JS.API.STREAM.PURGE.S", "inbox.api", R"({"filter":"s.1"})");
+  const std::string rollup = publish("s.1", "inbox.api", "x", "Nats-Rollup: sub");
+  EXPECT_TRUE(is_answered_first(purge, get(R"({"multi_last":["s.2"]})")));
+  EXPECT_TRUE(is_answered_first(rollup, get(R"({"multi_last":["s.*"]})")));
+  fill(R"(,"allow_direct":true)");
+  EXPECT_TRUE(
+      has(run_in_removal(rollup + get(R"({"multi_last":["s.1"],"up_to_seq":12000})")), "404 No"));
+}
+
+TEST_F(Trimming, ADeletionAnswersAllThatWaitsForARemoval) {
+  const std::string settings = R"(,"allow_direct":true)";
+  fill(settings);
+  const std::string text = run_in_removal(
+      publish("s.2", "inbox.rollup", "x", "Nats-Rollup: sub") +
+      publish("$JS.API.STREAM.PURGE.S", "inbox.purge", R"({"filter":"s.*","keep":5})") +
+      publish("$JS.API.STREAM.UPDATE.S", "inbox.update",
+              config(settings + R"(,"max_msgs_per_subject":10)")) +
+      publish("$JS.API.STREAM.SNAPSHOT.S", "inbox.backup", R"({"deliver_subject":"chunks"})") +
+      publish("$JS.API.DIRECT.GET.S", "inbox.get", R"({"multi_last":["s.*"]})") +
+      publish("$JS.API.STREAM.DELETE.S", "inbox.api", ""));
+  const auto answer_to = [&text](const std::string& inbox) {
+    EXPECT_EQ(count_of(text, inbox), 1U) << inbox << text;
+    const std::size_t at = std::min(text.find(inbox), text.size());
+    return text.substr(at, text.find("MSG ", at) - at);
+  };
+  for (const std::string inbox : {"inbox.purge", "inbox.update", "inbox.backup"}) {
+    EXPECT_TRUE(has(answer_to(inbox), "stream not found")) << inbox << text;
+  }
+  EXPECT_TRUE(has(answer_to("inbox.rollup"), R"("seq":12001)"));
+  EXPECT_TRUE(has(answer_to("inbox.get"), "NATS/1.0 503"));
+}
+
+TEST_F(Trimming, ADeletionAnswersAPublishThatWaitsForSpace) {
+  fill(R"(,"max_msgs_per_subject":3000,"discard":"new","discard_new_per_subject":true)");
+  const std::string text = run_in_removal(
+      publish("$JS.API.STREAM.PURGE.S", "nobody", R"({"filter":"s.*","keep":5})") +
+      publish("s.1", "inbox.sensor", "x") + publish("$JS.API.STREAM.DELETE.S", "nobody", ""));
+  EXPECT_TRUE(has(text, "inbox.sensor") && has(text, "stream not found")) << text;
+}
+
+TEST_F(Trimming, AnIdleStreamDropsThePurgedPartsThatAStopHasLeft) {
+  fill();
+  stage.checkpoint();
+  api("STREAM.PURGE.S");
+  stage.checkpoint();
+  constexpr std::uint64_t key = index_keys::rows(1);
+  // Calls `use` with the stream's log in the store of the stopped server.
+  const auto restart_with = [this](const auto& use) {
+    stage.restart([&use](SimDisk& disk) {
+      BlockPool pool;
+      Store store(pool, StoreSettings());
+      const std::vector<StoreEvent> events = start_store(store, disk, pool);
+      const auto found = std::ranges::find_if(events, [](const StoreEvent& event) {
+        return std::holds_alternative<LogFound>(event) && std::get<LogFound>(event).log == LogId{1};
+      });
+      ASSERT_NE(found, events.end());
+      perform_fully(store, disk, pool, use(std::get<LogFound>(*found)));
+    });
+  };
+  restart_with([](const LogFound& log) {
+    return StoreWishes{{}, {SaveCheckpoint{log.log, log.checkpoint, {{key, "rows"}}}}};
+  });
+  stage.wait(seconds(1));
+  restart_with([](const LogFound& log) {
+    EXPECT_EQ(std::ranges::count(log.parts, +key, &CheckpointPart::key) +
+                  std::ranges::count(log.deferred, +key, &DeferredPart::key),
+              0);
+    return StoreWishes();
+  });
+  expect_messages(0);
 }
 
 TEST_F(Trimming, APublishPassesAnOverdueExpiry) {

@@ -16,7 +16,7 @@ namespace {
 
 class CountedSpans : public testing::Test {
  protected:
-  static constexpr std::uint64_t span = SpanCounts::span_sequences;
+  static constexpr std::uint64_t span = SpanCounts::span_sequences_max;
   static constexpr int absent = -1;
   // Of the two spans before counting began, the one at the far end, and read-ahead.
   static constexpr std::uint64_t pages_max = 3 * 64 + 8;

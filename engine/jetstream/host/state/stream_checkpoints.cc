@@ -203,6 +203,10 @@ void StreamCheckpoints::save() {
   index_ = log_.last();
   context_.step.work.charge(bytes_ / 4 + checkpoint.parts.size() * work_per_saved_part);
   log_.save(std::move(checkpoint));
+  drop_purged_parts();
+}
+
+void StreamCheckpoints::drop_purged_parts() {
   if (!log_.is_in_memory()) {
     state_.index().drop_purged_parts(log_.id(), *context_.step.store);
   }
