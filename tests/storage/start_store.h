@@ -33,7 +33,9 @@ inline void perform_fully(Store& store, SimDisk& disk, BlockPool& pool, const St
   std::vector<StoreEvent> events;
   store.perform(wishes, events);
   std::vector<DiskOp> ops;
-  for (store.finish_step({}, ops); !ops.empty(); store.finish_step({}, ops)) {
+  store.finish_step({}, ops);
+  const Instant later = Instant() + seconds(60);  // a checkpoint is not flushed at once
+  for (store.finish_step(later, ops); !ops.empty(); store.finish_step(later, ops)) {
     for (const DiskOp& op : std::exchange(ops, {})) {
       disk.ask(op);
       store.on(disk.carry_out(pool), events);

@@ -44,7 +44,6 @@ class RestartableStage {
     disk->kill_process();
     if (meanwhile != nullptr) {
       meanwhile(*disk);
-      disk->kill_process();
     }
     stage_.emplace(options, disk, elapsed_, with_headers);
     return last_words;

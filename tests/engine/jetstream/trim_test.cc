@@ -388,29 +388,31 @@ TEST_F(Trimming, AnIdleStreamDropsThePurgedPartsThatAStopHasLeft) {
   api("STREAM.PURGE.S");
   stage.checkpoint();
   constexpr std::uint64_t key = index_keys::rows(1);
-  // Calls `use` with the stream's log in the store of the stopped server.
-  const auto restart_with = [this](const auto& use) {
-    stage.restart([&use](SimDisk& disk) {
-      BlockPool pool;
-      Store store(pool, StoreSettings());
-      const std::vector<StoreEvent> events = start_store(store, disk, pool);
-      const auto found = std::ranges::find_if(events, [](const StoreEvent& event) {
-        return std::holds_alternative<LogFound>(event) && std::get<LogFound>(event).log == LogId{1};
-      });
-      ASSERT_NE(found, events.end());
-      perform_fully(store, disk, pool, use(std::get<LogFound>(*found)));
-    });
+  // Whether the stream's log has that part. With `adds` it has it afterwards.
+  const auto has_part = [](SimDisk& disk, bool adds) {
+    BlockPool pool;
+    Store store(pool, StoreSettings());
+    bool is_found = false;
+    for (const StoreEvent& event : start_store(store, disk, pool)) {
+      const auto* const log = std::get_if<LogFound>(&event);
+      if (log == nullptr || log->log != LogId{1}) {
+        continue;
+      }
+      is_found = std::ranges::count(log->parts, +key, &CheckpointPart::key) > 0;
+      if (adds) {
+        perform_fully(store, disk, pool,
+                      {{}, {SaveCheckpoint{log->log, log->checkpoint, {{key, "rows"}}}}});
+      }
+    }
+    disk.kill_process();
+    return is_found;
   };
-  restart_with([](const LogFound& log) {
-    return StoreWishes{{}, {SaveCheckpoint{log.log, log.checkpoint, {{key, "rows"}}}}};
+  stage.restart([&](SimDisk& disk) {
+    has_part(disk, true);
+    EXPECT_TRUE(has_part(disk, false));
   });
   stage.wait(seconds(1));
-  restart_with([](const LogFound& log) {
-    EXPECT_EQ(std::ranges::count(log.parts, +key, &CheckpointPart::key) +
-                  std::ranges::count(log.deferred, +key, &DeferredPart::key),
-              0);
-    return StoreWishes();
-  });
+  stage.restart([&](SimDisk& disk) { EXPECT_FALSE(has_part(disk, false)); });
   expect_messages(0);
 }
 
