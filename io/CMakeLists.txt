@@ -73,6 +73,7 @@ add_library(rubus_io STATIC
   shard/callout_jobs.cc
   shard/flight_recorder.cc
   shard/job_pool.cc
+  shard/poller.cc
   shard/verified_passwords.cc
   shard/recording_files.cc
   shard/shard_group.cc

@@ -36,7 +36,6 @@ ServerProcess::ServerProcess(ServerConfig config, std::string program, Reread re
       reread_(std::move(reread)),
       program_(std::move(program)),
       context_(BOOST_ASIO_CONCURRENCY_HINT_UNSAFE),
-      work_(context_.get_executor()),
       signals_(context_),
       watch_(context_,
              [this](const std::string& path) {

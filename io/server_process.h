@@ -7,7 +7,6 @@
 // about clients is made here.
 #pragma once
 
-#include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/signal_set.hpp>
 #include <functional>
@@ -100,7 +99,6 @@ class ServerProcess {
   LogSink log_;
   EntropySource entropy_;
   boost::asio::io_context context_;
-  boost::asio::executor_work_guard<boost::asio::io_context::executor_type> work_;
   boost::asio::signal_set signals_;
   ConfigWatch watch_;
   Listener client_port_;
@@ -108,7 +106,6 @@ class ServerProcess {
   Listener leaf_port_;
   TransportPorts transport_ports_;
   TlsContexts tls_;
-  // Before shards_: they run the io_context once more as they end, and their handlers with it.
   std::unique_ptr<MonitorHttp> monitor_;
   DataDirectory data_;  // outlives the shards, which write to it
   std::unique_ptr<CredentialJobs> credential_jobs_;

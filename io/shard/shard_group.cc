@@ -157,11 +157,11 @@ std::optional<std::string> ShardGroup::make_shard(const Options& options, std::u
     shard.bell = std::make_unique<LoopBell>(context);
   }
   // At the start, not with the first use: then descriptors may have run out.
-  shard.mailbox = std::make_unique<ShardMailbox<Order>>(context, [&shard](Order&& order) {
-    if (shard.loop != nullptr) {  // else it is about to end
-      order(shard);
-    }
-  });
+  shard.mailbox = std::make_unique<ShardMailbox<Order>>(
+      context, [&shard, &poller = Poller::of(context)](Order&& order) {
+        order(shard);
+        poller.expect_handlers();
+      });
   shard.resolver = std::make_unique<HostResolver>([&shard](const HostResolved& resolved) {
     shard.mailbox->post([resolved](Shard& self) { self.loop->push(resolved); });
   });
@@ -193,11 +193,8 @@ void ShardGroup::open_history(const Options& options) {
 
 void ShardGroup::open_disk(Shard& shard, const std::string& folder) {
   shard.disk_answers = std::make_unique<ShardMailbox<DiskDone>>(
-      shard.index > 0 ? *shard.own_context : context_, [&shard](DiskDone&& done) {
-        if (shard.loop != nullptr) {
-          shard.loop->push(std::move(done));
-        }
-      });
+      shard.index > 0 ? *shard.own_context : context_,
+      [&shard](DiskDone&& done) { shard.loop->push(std::move(done)); });
   shard.disk = std::make_unique<DiskThreads>(
       folder, [&shard](DiskDone&& done) { shard.disk_answers->post(std::move(done)); });
 }
@@ -297,7 +294,7 @@ void ShardGroup::count_finished(std::uint32_t index) {
   }
 }
 
-// Null once the group ends.
+// Null until make() has succeeded.
 ShardLoop* ShardGroup::first_loop() const {
   return shards_.empty() ? nullptr : shards_.front()->loop.get();
 }
@@ -371,7 +368,7 @@ void ShardGroup::set_options(const Options& options) {
     const OptionsChanged changed{std::move(own)};
     if (shard->index > 0) {
       shard->mailbox->post([changed](Shard& self) { self.loop->push(changed); });
-    } else if (shard->loop != nullptr) {
+    } else {
       shard->loop->push(changed);
     }
   }

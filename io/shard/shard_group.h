@@ -11,9 +11,6 @@
 //
 // What shards say to each other travels in pipes (bytes) and mailboxes (the rest); nothing else is
 // shared, and no shard ever waits for another. All methods belong to the main thread.
-//
-// As the group ends it runs the io_context once more, and others' handlers with it: what they ask
-// of a shard that is gone is dropped, and descriptors handed to it are closed.
 #pragma once
 
 #include <boost/asio/io_context.hpp>

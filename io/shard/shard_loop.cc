@@ -3,7 +3,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <chrono>
 
 #include "io/process/clock_source.h"
 #include "io/process/start_pages.h"
@@ -17,9 +16,6 @@ namespace rubus::io {
 namespace {
 
 constexpr std::size_t batch_inputs_max = 256;
-// Handlers that bring no input (writable, queued readiness) do not fill a batch; this ends the
-// collecting all the same.
-constexpr std::size_t handlers_per_turn_max = 1024;
 constexpr std::size_t read_bytes_default = std::size_t{64} << 10U;
 constexpr std::size_t read_bytes_max = std::size_t{1} << 20U;
 // A connection that fills its reads is read in larger ones: fewer turns, and larger writes to each
@@ -43,11 +39,11 @@ void adapt_read_bytes(TcpSocket::LoopState& state, std::size_t got, std::size_t 
 
 ShardLoop::ShardLoop(boost::asio::io_context& context, const Options& options, std::uint64_t seed,
                      WallTime started, Wishes wishes)
-    : context_(context),
+    : poller_(Poller::of(context)),
       wishes_(std::move(wishes)),
       shard_(options, seed, started),
-      step_watch_(thread_cpu_time),
-      timer_(context) {
+      dialed_handshakes_(context),
+      step_watch_(thread_cpu_time) {
   take_options(options);
   dialer_ = std::make_unique<Dialer>(
       context, Dialer::Outcome{
@@ -61,17 +57,12 @@ ShardLoop::ShardLoop(boost::asio::io_context& context, const Options& options, s
 ShardLoop::~ShardLoop() {
   dialer_.reset();
   dialed_handshakes_.clear();
-  timer_.cancel();
   for (Slot& slot : slots_) {
     if (slot.socket != nullptr) {
       close(*slot.socket, CloseCause::peer_closed);
     }
   }
-  bury_closed();
-  // Pending waits live in the sockets' memory: let Asio answer them before it goes.
-  context_.restart();
-  while (dying_ > 0 && context_.poll() > 0) {
-  }
+  closed_.clear();
   inputs_.clear();
   output_.clear();
   if (read_block_ != nullptr) {
@@ -100,9 +91,7 @@ void ShardLoop::run() {
 void ShardLoop::wait_for_work() {
   if (!siblings_.empty()) {
     bell_->doze();
-    if (!has_sibling_work()) {
-      wait_until(wake_at_);
-    }
+    collect_until(has_sibling_work() ? Instant() : wake_at_);
     bell_->wake();
     return;
   }
@@ -111,37 +100,17 @@ void ShardLoop::wait_for_work() {
   constexpr Duration quiet_time = milliseconds(200);
   constexpr Duration long_sleep = seconds(1);
   if (open_ == 0 && released_turn_ != turn_ && wake_at_ > now_monotonic() + long_sleep) {
-    if (wait_until(now_monotonic() + quiet_time)) {
+    if (collect_until(now_monotonic() + quiet_time)) {
       return;
     }
     forget_start_pages();
     released_turn_ = turn_;
   }
-  wait_until(wake_at_);
+  collect_until(wake_at_);
 }
 
-// Returns true after running a handler. The timeout of epoll_wait() costs no system call and leaves
-// no stale timer behind. But it counts whole milliseconds, and Asio limits it to a second.
-bool ShardLoop::wait_until(Instant deadline) {
-  const Instant now = now_monotonic();
-  if (deadline <= now) {
-    return false;
-  }
-  const std::chrono::steady_clock::time_point end{std::chrono::nanoseconds(deadline.nanoseconds)};
-  if (deadline >= now + milliseconds(5) && deadline <= now + seconds(1)) {
-    return context_.run_one_until(end) > 0;
-  }
-  // A timer that fires early costs one wake-up; moving it at every step costs a system call each.
-  if (deadline < timer_at_) {
-    timer_at_ = deadline;
-    timer_.expires_at(end);
-    timer_.async_wait([this](const boost::system::error_code& cancelled) {
-      if (!cancelled) {
-        timer_at_ = Instant::never();
-      }
-    });
-  }
-  return context_.run_one() > 0;
+bool ShardLoop::collect_until(Instant deadline) {
+  return poller_.wait(deadline, [this] { return !is_batch_full(); });
 }
 
 void ShardLoop::run_once() {
@@ -151,10 +120,8 @@ void ShardLoop::run_once() {
   }
   if (!has_work() && ready_.empty() && flushes_.empty()) {
     wait_for_work();
-  }
-  // Not poll(): descriptors that become ready as fast as they are served would keep it forever.
-  for (std::size_t i = 0; i < handlers_per_turn_max && !is_batch_full() && context_.poll_one() > 0;
-       ++i) {
+  } else {
+    collect_until(Instant());
   }
   read_ready();
   serve_siblings();
@@ -163,7 +130,7 @@ void ShardLoop::run_once() {
   if (has_work() || is_batch_full() || !flushes_.empty() || now >= wake_at_) {
     turn();
   }
-  bury_closed();
+  closed_.clear();
 }
 
 // ---- connections
@@ -184,7 +151,7 @@ void ShardLoop::adopt(int descriptor, const Address& remote, ConnectionKind kind
   const std::uint32_t index = take_slot();
   Slot& slot = slots_[index];
   const ConnectionId connection{index, ++slot.generation};
-  slot.socket = std::make_unique<TcpSocket>(*this, context_, descriptor, connection);
+  slot.socket = std::make_unique<TcpSocket>(*this, poller_, descriptor, connection);
   if (slot.socket->is_closed()) {
     slot.socket.reset();
     free_slots_.push_back(index);
@@ -305,30 +272,6 @@ void ShardLoop::note_gone(ConnectionKind kind) {
   }
 }
 
-// Callers of close() may still hold a reference: what was closed goes between turns only.
-void ShardLoop::bury_closed() {
-  for (std::unique_ptr<TcpSocket>& socket : closed_) {
-    if (!socket->may_be_destroyed()) {
-      ++dying_;
-      TcpSocket* const place = socket.get();
-      place->own(std::move(socket));
-    }
-  }
-  closed_.clear();
-}
-
-bool ShardLoop::destroy_if_answered(TcpSocket& socket) {
-  if (!socket.is_closed()) {
-    return false;
-  }
-  if (socket.may_be_destroyed()) {
-    if (const std::unique_ptr<TcpSocket> last = socket.disown()) {
-      --dying_;
-    }
-  }
-  return true;
-}
-
 // ---- collect
 // -------------------------------------------------------------------------------------
 
@@ -337,7 +280,7 @@ bool ShardLoop::is_batch_full() const {
 }
 
 void ShardLoop::on_readable(TcpSocket& socket) {
-  if (destroy_if_answered(socket) || socket.state.closing) {
+  if (socket.state.closing) {
     return;
   }
   // Who became readable now does not overtake those left over from an earlier turn.

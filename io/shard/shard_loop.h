@@ -7,7 +7,7 @@
 // except that writes to very many connections take several turns (FlushQueue).
 //
 // Sockets that still had bytes after a full read are read again in the next turn without asking the
-// kernel; only a drained socket is armed. Bytes written are told to the engine in the next batch;
+// kernel; only a drained socket waits. Bytes written are told to the engine in the next batch;
 // a few of them cause no turn if one is due soon. See ADR 146.
 //
 // A sibling (another shard of the process) is a connection whose bytes go through a pair of pipes
@@ -19,7 +19,6 @@
 #include <array>
 #include <atomic>
 #include <boost/asio/io_context.hpp>
-#include <boost/asio/steady_timer.hpp>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -32,6 +31,7 @@
 #include "io/process/process_facts.h"
 #include "io/shard/batch_limit.h"
 #include "io/shard/flush_queue.h"
+#include "io/shard/poller.h"
 #include "io/shard/refused_sockets.h"
 #include "io/shard/step_watch.h"
 #include "io/shard/tcp_socket.h"
@@ -133,7 +133,7 @@ class ShardLoop {
   void take_options(const Options& options);
   std::uint32_t take_slot();
   void wait_for_work();
-  bool wait_until(Instant deadline);
+  bool collect_until(Instant deadline);
   bool is_batch_full() const;
   bool has_work() const {
     return !inputs_.empty() || (!sent_.empty() && wake_at_ > report_sent_by_);
@@ -200,13 +200,11 @@ class ShardLoop {
   void flush_again();
   void close(TcpSocket& socket, CloseCause cause);
   void note_gone(ConnectionKind kind);
-  void bury_closed();
-  bool destroy_if_answered(TcpSocket& socket);
   void close_overdue(Instant now);
   void forget_idle_memory(Instant now);
   void set_wake_time(Instant wake_at);
 
-  boost::asio::io_context& context_;
+  Poller& poller_;
   Wishes wishes_;
   EntropySource entropy_;
   DurableShard shard_;
@@ -215,7 +213,7 @@ class ShardLoop {
   TlsContexts tls_;
   std::shared_ptr<const TlsContext> tls_unset_;
   std::unique_ptr<Dialer> dialer_;
-  HandshakePool dialed_handshakes_{context_};
+  HandshakePool dialed_handshakes_;
   websocket::Deflater deflater_;
   ProcessFactsReader facts_;
   StepWatch step_watch_;
@@ -226,8 +224,8 @@ class ShardLoop {
   std::vector<std::uint32_t> free_slots_;
   std::size_t open_ = 0;
   std::atomic<std::uint64_t> clients_closed_ = 0;
-  std::vector<std::unique_ptr<TcpSocket>> closed_;  // of this turn
-  std::size_t dying_ = 0;  // closed, with waits not yet answered; they own themselves
+  // Callers of close() and the Poller may still refer to these, so they go between turns.
+  std::vector<std::unique_ptr<TcpSocket>> closed_;
   std::vector<ConnectionId> siblings_;
   LoopBell* bell_ = nullptr;  // set where there are siblings
 
@@ -246,9 +244,7 @@ class ShardLoop {
   std::uint64_t turn_ = 1;
   RefusedSockets refused_;
 
-  boost::asio::steady_timer timer_;
-  Instant timer_at_ = Instant::never();  // when timer_ fires
-  Instant wake_at_ = Instant::never();   // when the shard wants to be stepped
+  Instant wake_at_ = Instant::never();  // when the shard wants to be stepped
   bool has_begun_ = false;
   bool stopped_ = false;
   Instant report_sent_by_;           // sent_ may wait for a turn that is due by then

@@ -94,6 +94,10 @@ void ShardLoop::perform_requests() {
   if (output_.reload_wanted) {
     wishes_.reload();
   }
+  if (!output_.replies.empty() || !output_.dials.empty() || output_.reload_wanted ||
+      output_.stop_listening) {
+    poller_.expect_handlers();
+  }
 }
 
 void ShardLoop::perform_appetite(const ReadAppetite& wish) {
@@ -166,10 +170,8 @@ void ShardLoop::close_overdue(Instant now) {
 }
 
 void ShardLoop::on_writable(TcpSocket& socket) {
-  if (!destroy_if_answered(socket)) {
-    report_sent_by_ = Instant();  // the connection has a backlog
-    flush(socket);
-  }
+  report_sent_by_ = Instant();  // the connection has a backlog
+  flush(socket);
 }
 
 void ShardLoop::flush_again() {

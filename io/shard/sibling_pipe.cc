@@ -1,34 +1,13 @@
 #include "io/shard/sibling_pipe.h"
 
-#include <sys/eventfd.h>
-#include <unistd.h>
-
 #include <algorithm>
 #include <cstring>
 
 namespace rubus::io {
 
-LoopBell::LoopBell(boost::asio::io_context& context)
-    : descriptor_(context, ::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC)) {
-  wait();
-}
-
-void LoopBell::wait() {
-  descriptor_.async_wait(boost::asio::posix::stream_descriptor::wait_read,
-                         [this](const boost::system::error_code& cancelled) {
-                           if (!cancelled) {
-                             std::uint64_t rings = 0;
-                             [[maybe_unused]] const ssize_t got =
-                                 ::read(descriptor_.native_handle(), &rings, sizeof rings);
-                             wait();
-                           }
-                         });
-}
-
 void LoopBell::ring() {
   if (is_dozing_.load() && is_dozing_.exchange(false)) {
-    const std::uint64_t one = 1;
-    [[maybe_unused]] const ssize_t written = ::write(descriptor_.native_handle(), &one, sizeof one);
+    wakeup_.signal();
   }
 }
 

@@ -3,7 +3,7 @@
 // bytes count as sent once they are in it, and bytes_max of them can wait, which is the
 // back-pressure between shards.
 //
-// LoopBell: wakes a loop that sleeps in its io_context. ring() costs a system call only if the loop
+// LoopBell: wakes a loop that sleeps in its Poller. ring() costs a system call only if the loop
 // dozes; who is about to doze says so first and then looks once more for work, so no ring is lost:
 //
 //   writer: publish bytes, then look whether the reader dozes
@@ -14,7 +14,6 @@
 
 #include <atomic>
 #include <boost/asio/io_context.hpp>
-#include <boost/asio/posix/stream_descriptor.hpp>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -22,12 +21,14 @@
 
 #include <sys/uio.h>
 
+#include "io/shard/poller.h"
+
 namespace rubus::io {
 
 class LoopBell {
  public:
   // Throws boost::system::system_error if the process is out of descriptors.
-  explicit LoopBell(boost::asio::io_context& context);
+  explicit LoopBell(boost::asio::io_context& context) : wakeup_(context, [] {}) {}
   LoopBell(const LoopBell&) = delete;
   LoopBell& operator=(const LoopBell&) = delete;
 
@@ -38,9 +39,7 @@ class LoopBell {
   void ring();
 
  private:
-  void wait();
-
-  boost::asio::posix::stream_descriptor descriptor_;
+  Wakeup wakeup_;
   std::atomic<bool> is_dozing_ = false;
 };
 

@@ -2,10 +2,12 @@
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <sys/epoll.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include <cerrno>
+#include <utility>
 
 #include "io/shard/shard_loop.h"
 #include "io/shard/websocket_link.h"
@@ -28,46 +30,38 @@ std::span<const iovec> first_bytes_of(std::span<const iovec> pieces, std::size_t
   return pieces;
 }
 
-struct TcpSocket::ReadWait {
-  TcpSocket* socket;
-
-  using allocator_type = HandlerAllocator<void>;
-  allocator_type get_allocator() const { return allocator_type(socket->read_memory_); }
-  void operator()(const boost::system::error_code&) const {
-    socket->waiting_read_ = false;
-    socket->loop_.on_readable(*socket);
-  }
-};
-
-struct TcpSocket::WriteWait {
-  TcpSocket* socket;
-
-  using allocator_type = HandlerAllocator<void>;
-  allocator_type get_allocator() const { return allocator_type(socket->write_memory_); }
-  void operator()(const boost::system::error_code&) const {
-    socket->waiting_write_ = false;
-    socket->loop_.on_writable(*socket);
-  }
-};
-
-TcpSocket::TcpSocket(ShardLoop& loop, boost::asio::io_context& context, int descriptor,
-                     ConnectionId connection)
-    : loop_(loop), socket_(context), connection_(connection) {
-  // The protocol is a formality: nothing below asks for addresses.
-  boost::system::error_code problem;
-  socket_.assign(boost::asio::ip::tcp::v6(), descriptor, problem);
-  if (problem) {  // the kernel is out of watches; this connection is refused, nothing else
-    ::close(descriptor);
-    closed_ = true;
+TcpSocket::TcpSocket(ShardLoop& loop, Poller& poller, int descriptor, ConnectionId connection)
+    : loop_(loop), poller_(poller), descriptor_(descriptor), connection_(connection) {
+  if (!poller_.add(descriptor_, wanted_events(), *this)) {
+    ::close(std::exchange(descriptor_, -1));  // this connection is refused, nothing else
   }
 }
 
-TcpSocket::~TcpSocket() = default;
+TcpSocket::~TcpSocket() { close(); }
+
+std::uint32_t TcpSocket::wanted_events() const {
+  return EPOLLIN | EPOLLRDHUP | EPOLLPRI | (waiting_write_ ? std::uint32_t{EPOLLOUT} : 0U);
+}
+
+void TcpSocket::on_events(std::uint32_t events) {
+  constexpr std::uint32_t broken = EPOLLERR | EPOLLHUP;
+  constexpr std::uint32_t conditions = broken | EPOLLRDHUP | EPOLLPRI;
+  has_condition_ = has_condition_ || (events & conditions) != 0;
+  if ((events & (EPOLLOUT | broken)) != 0 && std::exchange(waiting_write_, false)) {
+    loop_.on_writable(*this);
+  }
+  if ((events & (EPOLLIN | conditions)) != 0) {
+    is_drained_ = false;
+    if (std::exchange(waiting_read_, false)) {
+      loop_.on_readable(*this);
+    }
+  }
+}
 
 std::string TcpSocket::peer_text() const {
-  boost::system::error_code problem;
-  const auto peer = socket_.remote_endpoint(problem);
-  if (problem) {
+  boost::asio::ip::tcp::endpoint peer;
+  auto size = static_cast<socklen_t>(peer.capacity());
+  if (::getpeername(descriptor_, peer.data(), &size) != 0) {
     return {};
   }
   boost::asio::ip::address address = peer.address();
@@ -78,12 +72,13 @@ std::string TcpSocket::peer_text() const {
 }
 
 void TcpSocket::bound_buffers(SocketAllowance& allowance) {
-  buffers_.emplace(allowance, socket_.native_handle(), kind == ConnectionKind::route);
+  buffers_.emplace(allowance, descriptor_, kind == ConnectionKind::route);
 }
 
 Transfer TcpSocket::receive(char* place, std::size_t bytes_max) {
   for (;;) {
-    const ssize_t got = ::recv(socket_.native_handle(), place, bytes_max, 0);
+    const ssize_t got = ::recv(descriptor_, place, bytes_max, 0);
+    is_drained_ = got < 0 || (!has_condition_ && std::cmp_less(got, bytes_max));
     if (got > 0 && buffers_) {
       buffers_->on_received(static_cast<std::size_t>(got));
       return {TransferStatus::done, static_cast<std::size_t>(got)};
@@ -115,7 +110,7 @@ Transfer TcpSocket::send(std::span<const iovec> pieces) {
   message.msg_iov = const_cast<iovec*>(pieces.data());  // sendmsg only reads them
   message.msg_iovlen = pieces.size();
   for (;;) {
-    const ssize_t sent = ::sendmsg(socket_.native_handle(), &message, MSG_NOSIGNAL);
+    const ssize_t sent = ::sendmsg(descriptor_, &message, MSG_NOSIGNAL);
     if (sent >= 0) {
       buffers_->on_sent(static_cast<std::size_t>(sent));
       return {TransferStatus::done, static_cast<std::size_t>(sent)};
@@ -130,41 +125,39 @@ Transfer TcpSocket::send(std::span<const iovec> pieces) {
 }
 
 void TcpSocket::wait_readable() {
-  if (!waiting_read_ && !closed_) {
-    waiting_read_ = true;
-    socket_.async_wait(StreamSocket::wait_read, ReadWait{this});
+  if (!is_closed() && !std::exchange(waiting_read_, true) && !is_drained_) {
+    poller_.rearm(descriptor_, wanted_events(), *this);
   }
 }
 
+// The socket may be writable already: the limit that ended a write need not be the kernel's.
 void TcpSocket::wait_writable() {
-  if (!waiting_write_ && !closed_) {
-    waiting_write_ = true;
-    socket_.async_wait(StreamSocket::wait_write, WriteWait{this});
+  if (!is_closed() && !std::exchange(waiting_write_, true)) {
+    poller_.rearm(descriptor_, wanted_events(), *this);
   }
 }
 
 int TcpSocket::release() {
   buffers_.reset();
-  closed_ = true;
-  boost::system::error_code ignored;
-  return socket_.release(ignored);
+  waiting_read_ = waiting_write_ = false;
+  poller_.remove(descriptor_);
+  return std::exchange(descriptor_, -1);
 }
 
 void TcpSocket::discard_if_stuck() {
   tcp_info info{};
   socklen_t size = sizeof info;
-  if (::getsockopt(socket_.native_handle(), IPPROTO_TCP, TCP_INFO, &info, &size) == 0 &&
+  if (::getsockopt(descriptor_, IPPROTO_TCP, TCP_INFO, &info, &size) == 0 &&
       info.tcpi_retransmits >= 2) {
     const linger reset{1, 0};
-    ::setsockopt(socket_.native_handle(), SOL_SOCKET, SO_LINGER, &reset, sizeof reset);
+    ::setsockopt(descriptor_, SOL_SOCKET, SO_LINGER, &reset, sizeof reset);
   }
 }
 
 void TcpSocket::close() {
-  buffers_.reset();
-  closed_ = true;
-  boost::system::error_code ignored;
-  socket_.close(ignored);
+  if (!is_closed()) {
+    ::close(release());
+  }
 }
 
 }  // namespace rubus::io

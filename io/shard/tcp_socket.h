@@ -1,17 +1,14 @@
 // TcpSocket: one TCP connection, accepted or dialed, as the shard loop drives it.
 //
-// It knows system calls and pending waits, nothing of the protocol and nothing of batches. Reading
-// and writing are single non-blocking system calls on the native handle; Asio is asked only to wait
-// for readiness, and the memory of those waits lies inside this object (HandlerMemory), so the
-// object must live until its last wait has been answered: see may_be_destroyed().
+// It knows system calls and readiness, nothing of the protocol and nothing of batches. Reading and
+// writing are single non-blocking system calls. A read that leaves room in its buffer has drained
+// the socket, so waiting for the next bytes needs no system call.
 //
 // An idle connection holds no buffer.
 #pragma once
 
 #include <sys/uio.h>
 
-#include <boost/asio/io_context.hpp>
-#include <boost/asio/ip/tcp.hpp>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -25,16 +22,12 @@
 #include "engine/base/time.h"
 #include "engine/seam/input.h"
 #include "engine/seam/output.h"
-#include "io/shard/handler_memory.h"
+#include "io/shard/poller.h"
 #include "io/socket/socket_buffers.h"
 
 namespace rubus::io {
 
 class ShardLoop;
-
-using StreamSocket =
-    boost::asio::basic_stream_socket<boost::asio::ip::tcp, boost::asio::io_context::executor_type>;
-
 class TlsContext;
 class TlsStream;
 class WebSocketLink;
@@ -60,11 +53,10 @@ struct Transfer {
 std::span<const iovec> first_bytes_of(std::span<const iovec> pieces, std::size_t bytes,
                                       std::vector<iovec>& storage);
 
-class TcpSocket {
+class TcpSocket final : Poller::Watcher {
  public:
   // Takes over `descriptor`, which is non-blocking.
-  TcpSocket(ShardLoop& loop, boost::asio::io_context& context, int descriptor,
-            ConnectionId connection);
+  TcpSocket(ShardLoop& loop, Poller& poller, int descriptor, ConnectionId connection);
   ~TcpSocket();
   TcpSocket(const TcpSocket&) = delete;
   TcpSocket& operator=(const TcpSocket&) = delete;
@@ -88,11 +80,7 @@ class TcpSocket {
   void close();
   // Like close(), but the caller takes over the descriptor.
   int release();
-  bool is_closed() const { return closed_; }
-  bool may_be_destroyed() const { return !waiting_read_ && !waiting_write_; }
-  // A closed socket with answers outstanding owns itself until they came.
-  void own(std::unique_ptr<TcpSocket> self) { self_ = std::move(self); }
-  std::unique_ptr<TcpSocket> disown() { return std::move(self_); }
+  bool is_closed() const { return descriptor_ < 0; }
 
   // What the loop remembers about this connection; no invariant of this class.
   struct LoopState {
@@ -120,19 +108,19 @@ class TcpSocket {
   std::string peer_text() const;
 
  private:
-  struct ReadWait;
-  struct WriteWait;
+  void on_events(std::uint32_t events) override;
+  std::uint32_t wanted_events() const;
 
   ShardLoop& loop_;
-  StreamSocket socket_;
+  Poller& poller_;
+  int descriptor_;                        // -1 once closed
   std::optional<SocketBuffers> buffers_;  // while the socket is open
   ConnectionId connection_;
   bool waiting_read_ = false;
   bool waiting_write_ = false;
-  bool closed_ = false;
-  HandlerMemory read_memory_;
-  HandlerMemory write_memory_;
-  std::unique_ptr<TcpSocket> self_;
+  bool is_drained_ = true;  // the Poller will report whatever there is to read
+  // The kernel has reported the end, an error or urgent data. Each can remain after a short read.
+  bool has_condition_ = false;
 };
 
 }  // namespace rubus::io

@@ -26,6 +26,7 @@ add_executable(io_test
   disk/shard_folder_test.cc
   repair/offline_stream_test.cc
   shard/job_pool_test.cc
+  shard/poller_test.cc
   shard/shard_group_test.cc
   shard/shard_loop_test.cc
   shard/sibling_pipe_test.cc

@@ -123,7 +123,7 @@ TEST(JobPool, every_result_reaches_the_thread_of_the_loop) {
     pool.submit(std::move(job), [&mailbox](JobDone verdict) { mailbox.post(verdict); });
   }
   while (verdicts.size() < 40) {
-    context.run_one();
+    Poller::of(context).wait(Instant::never());
   }
   for (const auto& [ticket, accepted] : verdicts) {
     EXPECT_EQ(accepted, ticket % 2 == 0) << ticket;

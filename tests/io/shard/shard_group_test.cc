@@ -264,7 +264,12 @@ TEST_F(GroupTest, changed_options_reach_every_shard) {
   Options options = plain_options();
   start(options, 3);
   options.limits.max_payload = 4321;
-  tell([this, options] { group_->set_options(options); });
+  std::promise<void> is_set;
+  tell([&] {
+    group_->set_options(options);
+    is_set.set_value();
+  });
+  is_set.get_future().wait();
   for (int i = 0; i < 3; ++i) {
     TestClient newcomer(listener_.port());
     EXPECT_TRUE(wait(newcomer, "\"max_payload\":4321")) << newcomer.received;
@@ -289,36 +294,6 @@ TEST_F(GroupTest, the_end_of_the_process_is_the_end_of_every_shard) {
 }
 
 bool is_open(int descriptor) { return ::fcntl(descriptor, F_GETFD) != -1; }
-
-// The group that ends runs what waits in its io_context: here, orders posted after its last turn.
-TEST_F(GroupTest, whoever_asks_a_group_that_ends_is_not_heard_and_descriptors_are_closed) {
-  for (const std::uint32_t shards : {1U, 2U}) {
-    start(plain_options(), shards);
-    const auto kept = client();  // its wait is to be answered, so the context runs once more
-    const auto other = client();
-    tell([this] { group_->stop(); });
-    thread_.join();
-    ShardGroup* const group = group_.get();
-    const int first = ::eventfd(0, EFD_CLOEXEC);
-    const int second = ::eventfd(0, EFD_CLOEXEC);
-    bool has_asked = false;
-    tell([&] {
-      group->adopt_client(first, Address{});
-      group->adopt_peer(second, Address{}, ConnectionKind::route);
-      group->ask({MonitorTicket{1}, std::make_shared<MonitorQuestion>()});
-      group->tell_all(ShutdownRequested{});
-      group->set_options(plain_options());
-      group->set_tls(TlsContexts{});
-      group->stop();
-      has_asked = true;
-    });
-    listener_.close();
-    group_.reset();
-    EXPECT_TRUE(has_asked) << "the test asked nothing";
-    EXPECT_FALSE(is_open(first));
-    EXPECT_FALSE(is_open(second));
-  }
-}
 
 TEST_F(GroupTest, a_client_on_its_way_to_a_shard_that_has_ended_is_closed) {
   start(plain_options(), 2);

@@ -2,6 +2,8 @@
 // loopback sockets; what clients see is what counts.
 #include "tests/io/loop_fixture.h"
 
+#include <netinet/tcp.h>
+
 #include "io/shard/flight_recorder.h"
 #include "io/shard/sibling_pipe.h"
 #include "io/socket/tls_stream.h"
@@ -140,6 +142,25 @@ TEST_F(ShardLoopTest, the_last_words_arrive_before_the_close) {
   until([&] { return one->has_ended(); });
   EXPECT_EQ(one->received, "-ERR 'Unknown Protocol Operation'\r\n");
   until([&] { return loop_->connections() == 0; });
+}
+
+// In these two, one event stands for more than a short read returns.
+TEST_F(ShardLoopTest, an_end_that_arrives_with_the_last_bytes_closes_the_connection) {
+  start(plain_options());
+  const auto one = client();
+  one->send("SUB foo 1\r\n");
+  ASSERT_EQ(::shutdown(one->handle(), SHUT_WR), 0);
+  until([&] { return one->has_ended(); });
+}
+
+TEST_F(ShardLoopTest, bytes_after_tcp_urgent_data_are_read) {
+  start(plain_options());
+  const auto one = client();
+  const int on = 1;
+  ASSERT_EQ(::setsockopt(one->handle(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof on), 0);
+  ASSERT_EQ(::send(one->handle(), "PI!", 3, MSG_OOB), 3);  // the last byte is not in the stream
+  one->send("NG\r\n");
+  until([&] { return one->has("PONG\r\n"); });
 }
 
 TEST_F(ShardLoopTest, a_slot_serves_its_next_user_afresh) {

@@ -10,12 +10,18 @@
 #include <thread>
 #include <vector>
 
+#include "io/process/clock_source.h"
+
 namespace rubus::io {
 namespace {
 
 class Thread {
  public:
-  Thread() : context(BOOST_ASIO_CONCURRENCY_HINT_UNSAFE), bell(context) {}
+  Thread() : context(BOOST_ASIO_CONCURRENCY_HINT_UNSAFE), bell(context) {
+    EXPECT_FALSE(was_rung());
+  }
+
+  bool was_rung(Instant deadline = {}) { return Poller::of(context).wait(deadline); }
 
   // As a shard's loop waits: until `has_work` is true.
   template <typename HasWork>
@@ -24,7 +30,7 @@ class Thread {
       bell.doze();
       if (!has_work()) {
         // A lost wake-up would last for ever.
-        EXPECT_GT(context.run_one_for(std::chrono::seconds(10)), 0U) << "nobody rang for 10 s";
+        EXPECT_TRUE(was_rung(now_monotonic() + seconds(10))) << "nobody rang for 10 s";
         if (::testing::Test::HasFailure()) {
           return;
         }
@@ -51,10 +57,10 @@ TEST(SiblingPipe, takes_no_more_than_its_bound_and_rings_when_there_is_room) {
   writer.bell.doze();
   EXPECT_EQ(pipe.read(bytes.data(), 10), 10U);
   EXPECT_TRUE(pipe.has_room());
-  EXPECT_EQ(writer.context.poll(), 1U) << "the writer is woken";
+  EXPECT_TRUE(writer.was_rung()) << "the writer is woken";
   writer.bell.doze();
   EXPECT_EQ(pipe.read(bytes.data(), 10), 10U);
-  EXPECT_EQ(writer.context.poll(), 0U) << "once is enough";
+  EXPECT_FALSE(writer.was_rung()) << "once is enough";
 }
 
 TEST(SiblingPipe, a_reader_that_is_awake_is_not_rung) {
@@ -64,10 +70,10 @@ TEST(SiblingPipe, a_reader_that_is_awake_is_not_rung) {
   char byte = 'x';
   const iovec piece{&byte, 1};
   pipe.write({&piece, 1});
-  EXPECT_EQ(reader.context.poll(), 0U);
+  EXPECT_FALSE(reader.was_rung());
   reader.bell.doze();
   pipe.write({&piece, 1});
-  EXPECT_EQ(reader.context.poll(), 1U);
+  EXPECT_TRUE(reader.was_rung());
 }
 
 TEST(SiblingPipe, what_was_written_before_the_end_is_read_before_it) {
@@ -79,7 +85,7 @@ TEST(SiblingPipe, what_was_written_before_the_end_is_read_before_it) {
   pipe.write({&piece, 1});
   reader.bell.doze();
   pipe.close();
-  EXPECT_EQ(reader.context.poll(), 1U);
+  EXPECT_TRUE(reader.was_rung());
   EXPECT_TRUE(pipe.is_closed());
   char place[64];
   EXPECT_EQ(pipe.read(place, sizeof place), text.size());
