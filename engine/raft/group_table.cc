@@ -124,6 +124,7 @@ void GroupTable::begin_step(Instant now, StoreWishes& store) {
   context_.now = now;
   context_.store = &store;
   outbox_.clear();
+  flushing_for_ = {};
   context_.events.clear();
   if (!defers_timeouts()) {
     watch_silence();
@@ -198,6 +199,8 @@ bool GroupTable::let_rest(Row& row) {
     for (const FollowerProgress& each : group.followers()) {
       followers_.insert(each.id);
     }
+    // An overdue check would wake the node after each entry.
+    row.group.postpone_quorum_check(silence_at);
   } else {
     leaders_.insert(group.leader());
   }
@@ -206,8 +209,9 @@ bool GroupTable::let_rest(Row& row) {
   return true;
 }
 
+// It looks ahead, so that a step that happens anyway moves the deadline.
 void GroupTable::watch_silence() {
-  if (context_.now < silence_at_) {
+  if (context_.now + context_.settings.pulse_interval * 2 < silence_at_) {
     return;
   }
   Instant heard_at = Instant::never();
@@ -288,6 +292,10 @@ bool GroupTable::on_frame(MemberId from, const Slice& bytes) {
     if (bytes.size() >= bulk_frame_bytes || (ack != nullptr && !ack->is_refused)) {
       context_.answers[from] = context_.now;
     }
+    if (const auto* const append = std::get_if<AppendRequest>(&letter->message.body);
+        append != nullptr && std::ranges::any_of(append->entries, &RaftEntry::is_urgent)) {
+      flushing_for_ = from;
+    }
     const auto found = rows_.find(letter->group);
     if (found != rows_.end()) {
       if (std::holds_alternative<VoteRequest>(letter->message.body)) {
@@ -328,8 +336,18 @@ bool GroupTable::on_frame(MemberId from, const Slice& bytes) {
       group->on_message(from, beat);
     }
   }
-  outbox_[from].emplace_back(reply);
+  reply_to_pulse(from, reply);
   return true;
+}
+
+void GroupTable::reply_to_pulse(MemberId peer, const PulseReply& reply) {
+  if (held_.peer == peer) {
+    held_ = {};  // this reply replaces it
+  } else if (held_.until == Instant::never() && peer == flushing_for_ && !reply.wants_all) {
+    held_ = {peer, reply, context_.now + context_.settings.pulse_interval / 4};
+    return;
+  }
+  outbox_[peer].emplace_back(reply);
 }
 
 void GroupTable::on(const EntriesDurable& event) {
@@ -400,8 +418,9 @@ void GroupTable::finish(Row& row) {
   elections_ += row.is_electing ? 1U : 0U;
   const GroupId id = row.group.id();
   const Instant wakes_at = std::min(next_tick(row.group.wake_at()), row.group.release_at());
-  // One that wakes too early looks again; that is cheaper than to move the deadline each time.
-  if (wakes_at < row.wakes_at) {
+  // A group without a leader, or without a deadline of its own, keeps the one that it was given.
+  const bool may_postpone = row.group.leader().value != 0 && wakes_at != Instant::never();
+  if (wakes_at < row.wakes_at || (wakes_at > row.wakes_at && may_postpone)) {
     deadlines_.erase({row.wakes_at, id});
     row.wakes_at = wakes_at;
     deadlines_.emplace(wakes_at, id);
@@ -435,7 +454,13 @@ void GroupTable::claim(Row& row) {
 
 void GroupTable::end_step() {
   ensure(touched_.empty(), "every round of the step has ended");
-  if (context_.now < pulse_at_) {
+  if (context_.now >= held_.until || outbox_.contains(held_.peer)) {
+    outbox_[held_.peer].emplace_back(held_.reply);
+    held_ = {};
+  }
+  // A step that writes anyway sends the pulses early. That also aligns those of different nodes.
+  const Duration advance = outbox_.empty() ? Duration() : context_.settings.pulse_interval / 2;
+  if (context_.now + advance < pulse_at_) {
     return;
   }
   pulse_at_ = context_.now + context_.settings.pulse_interval;
@@ -453,7 +478,8 @@ Instant GroupTable::wake_at() const {
     return context_.now + nanoseconds(1);
   }
   const Instant deadline = deadlines_.empty() ? Instant::never() : deadlines_.begin()->first;
-  const Instant at = std::max(std::min(deadline, silence_at_), timeouts_deferred_until_);
+  const Instant at =
+      std::min(std::max(std::min(deadline, silence_at_), timeouts_deferred_until_), held_.until);
   return unsaid_.empty() && !pulses_.speaks() ? at : std::min(at, pulse_at_);
 }
 

@@ -124,6 +124,13 @@ class GroupTable {
     bool rests = false;        // has no deadline; what pulses said since is told when it is touched
   };
 
+  // The reply to a pulse that came with entries waits briefly for their acknowledgement. ADR 156.
+  struct HeldReply {
+    MemberId peer;
+    PulseReply reply;
+    Instant until = Instant::never();  // never: nothing is held
+  };
+
   void touch(Row& row);
   Row* row_of(LogId log);
   void tell_disconnected(MemberId peer);
@@ -136,6 +143,7 @@ class GroupTable {
   void finish(Row& row);
   void claim(Row& row);
   void collect_letters();
+  void reply_to_pulse(MemberId peer, const PulseReply& reply);
 
   RaftContext context_;
   PulseDesk pulses_;
@@ -151,7 +159,9 @@ class GroupTable {
   SortedMap<MemberId, std::vector<RaftFrame>> outbox_;
   std::vector<std::pair<MemberId, GroupId>> strangers_;
   SortedSet<MemberId> disconnected_;
-  Instant pulse_at_;
+  MemberId flushing_for_;  // the last peer whose entries ask for a flush in this step
+  HeldReply held_;
+  Instant pulse_at_;                 // at the latest
   Instant timeouts_deferred_until_;  // zero: they are not deferred
   Instant campaigns_since_;
   std::size_t campaigns_ = 0;

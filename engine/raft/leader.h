@@ -38,6 +38,7 @@ class Leader {
   // Both return false if this member must step down.
   bool on_time();
   bool finish_step();
+  void postpone_quorum_check(Instant to) { quorum_check_at_ = std::max(quorum_check_at_, to); }
   Instant due_at() const;
   bool is_idle() const;
   Instant release_at() const { return pacer_.release_at(); }

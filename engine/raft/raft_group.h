@@ -41,6 +41,8 @@ class RaftGroup {
   // ---- events; after those of a step finish_step() ----------------------------------------------
   void on_message(MemberId from, RaftMessage& message);
   void on_time();
+  // For a leader whose followers have answered so recently that no check before `to` could fail.
+  void postpone_quorum_check(Instant to) { leader_->postpone_quorum_check(to); }
   // The connection to that member has closed.
   void on_disconnected(MemberId peer);
   void on(const EntriesDurable& durable) { state_.log.on(durable); }

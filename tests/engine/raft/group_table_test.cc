@@ -65,6 +65,33 @@ TEST(GroupTable, nobody_looks_at_idle_groups_while_pulses_come) {
   EXPECT_LE(world.wakes, 3U * 10 * 20);
 }
 
+// Proposes one entry per interval on whichever node leads.
+void propose_steadily(NodeWorld& world, int count, std::int64_t interval_ms) {
+  for (int i = 0; i < count; ++i) {
+    ASSERT_EQ(world.propose(0) + world.propose(1) + world.propose(2), 1U);
+    world.run(interval_ms);
+  }
+}
+
+TEST(GroupTable, pulses_and_their_replies_travel_with_steady_entries) {
+  NodeWorld world(3, 1);
+  world.run(3000);
+  propose_steadily(world, 20, 90);
+  world.writes = world.wakes = 0;
+  propose_steadily(world, 100, 90);
+  EXPECT_EQ(world.writes, 100U * 4) << "an append and its reply for each follower";
+  EXPECT_LE(world.wakes, 9000U / 400) << "only the leader's quorum checks";
+}
+
+TEST(GroupTable, a_reply_to_a_pulse_does_not_wait_for_a_stalled_disk) {
+  NodeWorld world(3, 1);
+  world.run(3000);
+  const std::uint64_t term = world.node(0).table->find({1})->term();
+  world.are_disks_stalled = true;
+  propose_steadily(world, 40, 90);
+  EXPECT_EQ(world.node(0).table->find({1})->term(), term);
+}
+
 TEST(GroupTable, an_idle_group_finds_a_new_leader_when_its_own_lives_on_but_leads_it_no_longer) {
   constexpr std::size_t groups = 60;
   NodeWorld world(3, groups);

@@ -59,6 +59,7 @@ void NodeWorld::finish(Node& node, StoreWishes& wishes) {
   for (const MemberId peer : node.table->peers_to_write()) {
     ByteQueue queue;
     node.table->write(peer, queue);
+    ++writes;
     std::string& inbox = nodes_[peer.value - 1].inbox[node.id.value - 1];
     const bool is_lost = frames_lost > 0 && frames_lost-- > 0;
     std::array<ByteView, 16> views;
@@ -80,7 +81,7 @@ void NodeWorld::step(Node& node) {
   StoreWishes wishes;
   node.table->begin_step(now_, wishes);
   std::vector<StoreEvent> events;
-  node.store->flush(node.store->waiting(), events);
+  node.store->flush(are_disks_stalled ? 0 : node.store->waiting(), events);
   for (const StoreEvent& event : events) {
     if (const auto* const entries = std::get_if<EntriesDurable>(&event)) {
       node.table->on(*entries);

@@ -51,6 +51,8 @@ class NodeWorld {
   Node& node(std::size_t number) { return nodes_[number]; }
 
   std::uint64_t bytes_sent = 0;
+  std::uint64_t writes = 0;
+  bool are_disks_stalled = false;
   std::uint64_t frames_lost = 0;  // of the next that are sent: so many are dropped
   bool is_mid_frame = false;      // frames stay queued behind a large one from the first node
   std::uint64_t wakes = 0;        // steps that a node had asked for
