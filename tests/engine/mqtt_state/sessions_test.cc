@@ -31,6 +31,25 @@ TEST_F(MqttSessions, AMessageIsStoredOnceUntilTheLastAcknowledgement) {
   EXPECT_TRUE(has(info(), R"("last_seq":1,)"));
 }
 
+TEST_F(MqttSessions, FrequentAcknowledgementsShareABatchUnlessTheWindowIsSmall) {
+  for (const std::int64_t window : {1024, 3}) {
+    options.mqtt.max_ack_pending = window;
+    stage.emplace(options);
+    const int reader = subscriber("s");
+    send(connect("p"), publish(qos1, 1, "a") + publish(qos1, 2, "b") + publish(qos1, 3, "c"));
+    stage->shard.send_only(reader, puback(1));
+    stage->shard.advance(milliseconds(1));
+    EXPECT_TRUE(has(info(), R"("messages":2,)")) << "the first does not wait";
+    send(connect("p"), publish(qos1, 4, "d"));
+    stage->shard.send_only(reader, puback(2));
+    stage->shard.advance(milliseconds(1));
+    stage->shard.send_only(reader, puback(3));
+    EXPECT_TRUE(has(info(), window == 3 ? R"("messages":1,)" : R"("messages":2,)")) << window;
+    stage->shard.advance(milliseconds(10));
+    EXPECT_TRUE(has(info(), R"("messages":1,)"));
+  }
+}
+
 TEST_F(MqttSessions, Qos2SurvivesACrashOnBothSides) {
   stage->add_stream("T");
   const int reader = subscriber("s");

@@ -11,6 +11,7 @@ namespace {
 
 constexpr std::size_t batch_bytes_max = std::size_t{256} << 10U;
 constexpr Duration outage_notice_interval = seconds(1);
+constexpr Duration lazy_batch_interval = milliseconds(10);
 
 }  // namespace
 
@@ -156,7 +157,7 @@ void Gateway::run() {
   context_.stream_writes.run();
   complete_local();
   reconcile();
-  if (may_begin_batch()) {
+  if (context_.step.now >= batch_at()) {
     begin_batch();
   }
   if (!is_idle() && !context_.uplink.run(context_.clock())) {
@@ -284,6 +285,9 @@ void Gateway::fire_timers() {
     context_.timers.erase(context_.timers.begin());
     if (Link* const link = find(number)) {
       link->on_timer();
+      if (link->client() == nullptr) {
+        context_.lazy_commands = 0;  // the server may be about to stop
+      }
       if (link->is_finished()) {
         links_.erase(number);
       }
@@ -291,9 +295,13 @@ void Gateway::fire_timers() {
   }
 }
 
-bool Gateway::may_begin_batch() const {
-  return !context_.commands.empty() && context_.uplink.is_open() && !context_.uplink.has_batch() &&
-         context_.route_sync.has_passed(context_.commands.front().sync_round);
+Instant Gateway::batch_at() const {
+  if (context_.commands.empty() || !context_.uplink.is_open() || context_.uplink.has_batch() ||
+      !context_.route_sync.has_passed(context_.commands.front().sync_round)) {
+    return Instant::never();
+  }
+  const Instant now = context_.step.now;
+  return context_.commands.size() == context_.lazy_commands ? std::max(now, lazy_batch_at_) : now;
 }
 
 // Keeps the order of one publisher's messages, which reach subscribers by two paths (ADR 86).
@@ -333,6 +341,9 @@ void Gateway::begin_batch() {
     submit({0, Listen{wants_all}}, true);
     batch.insert(0, context_.commands.front().bytes);
   }
+  if (std::exchange(context_.lazy_commands, 0) > 0) {
+    lazy_batch_at_ = context_.step.now + lazy_batch_interval;
+  }
   context_.uplink.begin_batch(batch);
 }
 
@@ -340,12 +351,12 @@ Instant Gateway::wake_at() const {
   if (is_idle()) {
     return Instant::never();
   }
-  if (may_begin_batch() || has_local_work() ||
-      context_.is_degraded != (may_degrade_ && context_.uplink.is_stalled()) ||
+  if (has_local_work() || context_.is_degraded != (may_degrade_ && context_.uplink.is_stalled()) ||
       (!context_.commands.empty() && context_.commands.front().verdict.has_value())) {
     return context_.step.now;
   }
-  return std::min({context_.uplink.wake_at(), context_.stream_writes.wake_at(), reconcile_at(),
+  return std::min({batch_at(), context_.uplink.wake_at(), context_.stream_writes.wake_at(),
+                   reconcile_at(),
                    context_.timers.empty() ? Instant::never() : context_.timers.begin()->first});
 }
 

@@ -32,7 +32,7 @@ class Gateway {
   void complete_first(Outcome& outcome);
   void complete_local();
   void fire_timers();
-  bool may_begin_batch() const;
+  Instant batch_at() const;
   bool is_ready(PendingCommand& command);
   void begin_batch();
   void submit(const Command& command, bool is_first);
@@ -49,6 +49,7 @@ class Gateway {
   bool may_degrade_ = true;
   std::optional<bool> told_wants_all_;  // the last Listen on this channel
   Instant notice_at_;
+  Instant lazy_batch_at_;  // lazy commands alone wait until then
 };
 
 }  // namespace rubus::mqtt_state

@@ -47,6 +47,7 @@ struct GatewayContext {
   MemoryCharge pending_memory;  // of commands, and of publishes until they are acknowledged
   FindReplica find_replica;
   std::deque<PendingCommand> commands = {};
+  std::size_t lazy_commands = 0;  // those since the last batch that may wait for others (ADR 156)
   SortedSet<std::pair<Instant, ConnectionNumber>> timers = {};
   LiveReceiver live{jetstream, account, id};
   bool is_ordered = false;  // the feature level allows ADR 86

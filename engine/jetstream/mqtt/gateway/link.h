@@ -25,7 +25,7 @@ class Link final : public mqtt::SessionLink {
     subscriptions_.subscribe(subscription, sends_retained, is_local());
   }
   void unsubscribe(std::string_view filter) { subscriptions_.unsubscribe(filter, is_local()); }
-  bool acknowledge(std::uint16_t packet_id) { return queue_.acknowledge(packet_id); }
+  bool acknowledge(std::uint16_t packet_id) { return queue_.acknowledge(packet_id, window_); }
   // A PUBREC from before the reconnect must not get a PUBREL: the message is about to be sent
   // again.
   bool received(std::uint16_t packet_id) { return queue_.received(packet_id) || is_persistent_; }

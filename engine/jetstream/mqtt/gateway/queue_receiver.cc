@@ -2,6 +2,20 @@
 
 namespace rubus::mqtt_state {
 
+namespace {
+
+// The coordinator may count so many deliveries as unacknowledged without slowing the connection or
+// nearing a limit of its queue. Their bytes are bounded by the feed's credit, which a Resume
+// renews.
+std::int64_t harmless_backlog(const MqttOptions& options, std::uint16_t window) {
+  constexpr std::int64_t queue_bytes_min = std::int64_t{4} << 20U;
+  return options.max_queued_bytes < queue_bytes_min
+             ? 0
+             : std::min<std::int64_t>({64, window / 2, options.max_queued_messages / 8});
+}
+
+}  // namespace
+
 // False if this connection has had the item before.
 bool QueueReceiver::begin_delivery(std::uint64_t position) {
   if (position >= next_position_) {
@@ -36,7 +50,7 @@ void QueueReceiver::deliver(const Deliver& delivery) {
         "an MQTT client may not receive the message, or it is too large for it");
   }
   if ((!is_sent || is_qos_0) && client_ != nullptr) {
-    acknowledge(packet_id);
+    finish(packet_id);
   }
 }
 
@@ -58,7 +72,18 @@ std::optional<std::uint64_t> QueueReceiver::find_in_flight(std::uint16_t packet_
   return in_flight_.contains(position) ? std::optional(position) : std::nullopt;
 }
 
-bool QueueReceiver::acknowledge(std::uint16_t packet_id) {
+bool QueueReceiver::acknowledge(std::uint16_t packet_id, std::uint16_t window) {
+  if (!finish(packet_id)) {
+    return false;
+  }
+  const std::size_t unacknowledged = in_flight_.size() + context_.lazy_commands + 1;
+  if (std::cmp_less_equal(unacknowledged, harmless_backlog(context_.step.options->mqtt, window))) {
+    ++context_.lazy_commands;
+  }
+  return true;
+}
+
+bool QueueReceiver::finish(std::uint16_t packet_id) {
   const std::optional<std::uint64_t> position = find_in_flight(packet_id);
   if (position.has_value()) {
     in_flight_.erase(*position);

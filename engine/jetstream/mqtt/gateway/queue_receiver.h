@@ -15,13 +15,15 @@ class QueueReceiver {
   void deliver(const Deliver& delivery);
   void send_pubrel(std::uint64_t position);
   // Both return false if the packet id is not in flight.
-  bool acknowledge(std::uint16_t packet_id);
+  // `window` is how many deliveries the coordinator lets be unacknowledged.
+  bool acknowledge(std::uint16_t packet_id, std::uint16_t window);
   bool received(std::uint16_t packet_id);
 
  private:
   enum class Flight : std::uint8_t { sent, received, released };
 
   bool begin_delivery(std::uint64_t position);
+  bool finish(std::uint16_t packet_id);
   std::optional<std::uint64_t> find_in_flight(std::uint16_t packet_id) const;
 
   GatewayContext& context_;
