@@ -1,6 +1,7 @@
 #include "engine/engine.h"
 
 #include <algorithm>
+#include <functional>
 
 #include "engine/accounts/service_latency.h"
 #include "engine/base/digest.h"
@@ -24,6 +25,7 @@ Engine::Engine(const Options& options, std::uint64_t seed, WallTime started, Blo
   context_.observer = observer_.get();
   sessions_.logins = &logins_;
   sessions_.mqtt_links = &mqtt_state_;
+  sessions_.retiring.on_copied = std::bind_front(&MonitorDesk::on_closed_list, &desk_);
   delivery_.ask_system = [this](const Service& service, const MessageSource& source,
                                 const PublishCommand& publish) {
     return system_.on_request(service, source, publish);
@@ -64,6 +66,7 @@ Engine::~Engine() {
   latency_->stop();
   logins_.callouts.stop();
   connections_.for_each_peer([](auto& session) { session.link().leave(); });
+  sessions_.retiring.finish();
   connections_.for_each_client([](ClientConnection& session) { session.drop_subscriptions(); });
 }
 
@@ -351,7 +354,7 @@ void Engine::tell_connect_urls() {
 void Engine::drop_leaving() {
   // A session that leaves drops subscriptions only; nothing new can begin to leave meanwhile.
   for (ClientConnection* session : sessions_.leaving) {
-    session->drop_subscriptions();
+    session->retire_subscriptions();
   }
   sessions_.leaving.clear();
 }
@@ -423,7 +426,7 @@ void Engine::on(const ConnectionClosed& closed) {
       closed.connection, [&closed](ClientConnection& session) { session.on_gone(closed.cause); },
       [&closed](auto& peer) { peer.on_gone(closed.cause); });
   drop_leaving();
-  connections_.remove(closed.connection);
+  sessions_.retiring.keep(closed.connection, connections_.remove(closed.connection));
 }
 
 void Engine::on(const TlsChanged& changed) {
@@ -460,6 +463,7 @@ std::optional<std::string> Engine::reload_refusal(const Options& fresh) const {
 
 void Engine::on(const OptionsChanged& changed) {
   ensure(changed.options != nullptr, "a reload brings options");
+  sessions_.retiring.finish();  // an account may begin to count its interest
   const std::shared_ptr<const Options> before = context_.options;
   context_.options = changed.options;
   update_accounts();

@@ -136,6 +136,13 @@ void Account::remove(Subscription* subscription) {
   }
 }
 
+void Account::hide(SubjectIndex::Predicate is_hidden) {
+  if (is_hidden != nullptr || index_.hides()) {
+    cache_.on_change({}, true);
+    index_.hide(is_hidden);
+  }
+}
+
 void Account::set_concealed(Subscription& subscription, bool is_concealed) {
   ensure(subscription.is_concealed != is_concealed, "interest is withdrawn or restored once");
   for (const Shadow* shadow = subscription.shadows; shadow != nullptr; shadow = shadow->next) {

@@ -42,6 +42,8 @@ class Account {
   // more; or hears of it again.
   void set_concealed(Subscription& subscription, bool is_concealed);
   void remove(Subscription* subscription);
+  // See SubjectIndex::hide().
+  void hide(SubjectIndex::Predicate is_hidden);
   // Of a peer's queue subscription.
   void reweigh(Subscription* subscription, std::uint32_t weight);
   // Of a peer's plain subscription.

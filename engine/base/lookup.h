@@ -13,6 +13,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "engine/base/checksum.h"
 
@@ -76,6 +77,7 @@ class LookupMap {
   absl::flat_hash_map<Key, Value, Hash, Equal> table_;
 };
 
+// A table that grows hashes all its keys again, in one step. So a large set is many small tables.
 template <class Key, class Hash, class Equal>
 class LookupSet {
  public:
@@ -84,24 +86,60 @@ class LookupSet {
 
   template <class Asked>
   const Key* find(const Asked& key) const {
-    const auto found = table_.find(key);
-    return found == table_.end() ? nullptr : &*found;
+    const Table& table = parts_.empty() ? table_ : parts_[part_of(key)];
+    const auto found = table.find(key);
+    return found == table.end() ? nullptr : &*found;
   }
-  bool insert(Key key) { return table_.insert(std::move(key)).second; }
+  bool insert(Key key) {
+    if (table_.size() == unsplit_max) [[unlikely]] {
+      split();
+    }
+    const bool is_new = table_of(key).insert(std::move(key)).second;
+    size_ += is_new ? 1 : 0;
+    return is_new;
+  }
   template <class Asked>
   bool erase(const Asked& key) {
-    const auto found = table_.find(key);
-    if (found == table_.end()) {
+    Table& table = table_of(key);
+    const auto found = table.find(key);
+    if (found == table.end()) {
       return false;
     }
-    table_.erase(found);
+    table.erase(found);
+    --size_;
     return true;
   }
-  std::size_t size() const { return table_.size(); }
-  bool empty() const { return table_.empty(); }
+  std::size_t size() const { return size_; }
+  bool empty() const { return size_ == 0; }
 
  private:
-  absl::flat_hash_set<Key, Hash, Equal> table_;
+  using Table = absl::flat_hash_set<Key, Hash, Equal>;
+  static constexpr std::size_t unsplit_max = 1750;  // just before the table would grow
+  static constexpr unsigned part_bits = 7;
+
+  // A table uses the low bits.
+  template <class Asked>
+  std::size_t part_of(const Asked& key) const {
+    return table_.hash_function()(key) >> (8 * sizeof(std::size_t) - part_bits);
+  }
+  template <class Asked>
+  Table& table_of(const Asked& key) {
+    return parts_.empty() ? table_ : parts_[part_of(key)];
+  }
+  void split() {
+    const Table empty(0, table_.hash_function());
+    parts_.assign(std::size_t{1} << part_bits, empty);
+    for (Table& part : parts_) {
+      part.reserve(unsplit_max >> part_bits);
+    }
+    for (const Key& key : std::exchange(table_, empty)) {
+      parts_[part_of(key)].insert(key);
+    }
+  }
+
+  Table table_;  // empty once there are parts
+  std::vector<Table> parts_;
+  std::size_t size_ = 0;
 };
 
 }  // namespace rubus

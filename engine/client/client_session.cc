@@ -212,7 +212,6 @@ void ClientSession::on_gone(CloseCause cause) {
   } else if (!is_closing()) {
     close(close_reason_of(cause), false);
   }
-  drop_subscriptions();
   wire_.clear();
 }
 

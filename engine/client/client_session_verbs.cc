@@ -110,10 +110,10 @@ bool ClientSession::run_command(ParseResult result) {
       return true;
     case ParseResult::subscribe:
       on_subscribe(parser_.subscribe());
-      return true;
+      return !pace_subscriptions(parser_.has_input() && !is_last_run_);
     case ParseResult::unsubscribe:
       on_unsubscribe(parser_.unsubscribe());
-      return true;
+      return !pace_subscriptions(parser_.has_input() && !is_last_run_);
     case ParseResult::ping:
       on_ping();
       return !is_throttled_ || is_last_run_;

@@ -18,8 +18,9 @@ void renew_shadows(const std::vector<Account*>& changed, const Connections& conn
       account->imports()->renew_shadows(*at);
     }
   };
-  connections.for_each_client(
-      [&renew](ClientConnection& client) { renew(client.account(), client.first_subscription()); });
+  connections.for_each_client([&renew](ClientConnection& client) {
+    renew(client.account(), client.is_closing() ? nullptr : client.first_subscription());
+  });
   for (PeerLink* const link : links.all()) {
     if (link->kind() == ConnectionKind::leaf) {
       renew(link->account, link->first_subscription());

@@ -1,6 +1,7 @@
 #include "engine/connections/connections.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "engine/base/ensure.h"
 
@@ -23,16 +24,18 @@ void Connections::add(OwnedClient session) {
   ++clients_open_;
 }
 
-void Connections::remove(ConnectionId connection) {
+std::shared_ptr<void> Connections::remove(ConnectionId connection) {
   if (find_client(connection) != nullptr) {
-    clients_[connection.slot].reset();
     --open_;
     --clients_open_;
-  } else if (with_peer(connection, [](const auto& /*peer*/) {})) {
-    Seat& seat = peers_[connection.slot];
-    open_ -= std::holds_alternative<std::unique_ptr<SiblingSession>>(seat) ? 0 : 1;
-    seat = std::monostate{};
+    return std::move(clients_[connection.slot]);
   }
+  if (!with_peer(connection, [](const auto& /*peer*/) {})) {
+    return nullptr;
+  }
+  Seat& seat = peers_[connection.slot];
+  open_ -= std::holds_alternative<std::unique_ptr<SiblingSession>>(seat) ? 0 : 1;
+  return std::make_shared<Seat>(std::exchange(seat, {}));
 }
 
 ClientConnection* Connections::find_client(std::uint64_t number) const {

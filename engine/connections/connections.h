@@ -95,7 +95,8 @@ class Connections {
     open_ += std::is_same_v<Session, SiblingSession> ? 0 : 1;
     peers_[slot] = std::move(session);
   }
-  void remove(ConnectionId connection);
+  // Returns the session, if there was one.
+  std::shared_ptr<void> remove(ConnectionId connection);
 
   // Sockets not yet reported closed, but for siblings; and the clients among them.
   std::size_t open() const { return open_; }

@@ -31,6 +31,8 @@ class SubjectMappings;
 InterestSide side_of(const Subscription& subscription);
 // Of a peer's subscription.
 ConnectionKind peer_kind_of(const Subscription& subscription);
+// Of any kind, shadows included.
+bool is_of_closed_connection(const Subscription& subscription);
 
 class PeerLinks {
  public:

@@ -1,5 +1,8 @@
 #include "engine/monitor/closed_clients.h"
 
+#include <algorithm>
+#include <utility>
+
 #include "engine/routing/subscription_record.h"
 
 namespace rubus {
@@ -29,6 +32,22 @@ void ClosedClients::add(ConnectionRecord record, std::size_t kept_max, std::uint
     records_.pop_front();
     stripped_ -= stripped_ > 0 ? 1 : 0;
   }
+  strip_oldest(bytes_max);
+}
+
+void ClosedClients::set_list(ClientNumber client, std::vector<SubscriptionRecord> list,
+                             std::uint64_t bytes_max) {
+  for (std::size_t end = records_.size(); end > stripped_; --end) {
+    if (ConnectionRecord& record = records_[end - 1]; record.number == client) {
+      bytes_kept_ += bytes_of(list);
+      record.subscription_records = std::move(list);
+      strip_oldest(std::max(bytes_max, record_bytes_));
+      return;
+    }
+  }
+}
+
+void ClosedClients::strip_oldest(std::uint64_t bytes_max) {
   while (bytes_kept_ > closed_subscriptions_bytes_max || bytes() > bytes_max) {
     strip(records_[stripped_]);
     ++stripped_;

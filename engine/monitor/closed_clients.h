@@ -22,11 +22,14 @@ class ClosedClients {
  public:
   void add(ConnectionRecord record, std::size_t kept_max,
            std::uint64_t bytes_max = ~std::uint64_t{0});
+  // Gives a record the list that was copied after its close, unless it has been passed over.
+  void set_list(ClientNumber client, std::vector<SubscriptionRecord> list, std::uint64_t bytes_max);
   std::uint64_t bytes() const { return record_bytes_ + bytes_kept_; }
   const std::deque<ConnectionRecord>& records() const { return records_; }
   std::uint64_t total() const { return total_; }
 
  private:
+  void strip_oldest(std::uint64_t bytes_max);
   void strip(ConnectionRecord& record);
 
   std::deque<ConnectionRecord> records_;

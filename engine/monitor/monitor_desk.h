@@ -21,6 +21,7 @@
 #include "engine/monitor/document.h"
 #include "engine/monitor/document_writer.h"
 #include "engine/monitor/stream_walk.h"
+#include "engine/routing/subscription_record.h"
 
 namespace rubus {
 
@@ -53,7 +54,11 @@ class MonitorDesk {
   // A connection has ended.
   void on_ended(ConnectionRecord connection) {
     closed_.add(std::move(connection), context_.options->limits.max_closed_clients,
-                context_.memory.limit() / 32);
+                context_.memory.limit() / closed_clients_divisor);
+    closed_memory_.set(closed_.bytes());
+  }
+  void on_closed_list(ClientNumber client, std::vector<SubscriptionRecord> list) {
+    closed_.set_list(client, std::move(list), context_.memory.limit() / closed_clients_divisor);
     closed_memory_.set(closed_.bytes());
   }
 

@@ -516,7 +516,6 @@ void Session::on_gone(CloseCause cause) {
     run(true);
   }
   close(close_reason_of(cause), false);
-  drop_subscriptions();
   wire_.clear();
 }
 

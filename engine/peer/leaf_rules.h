@@ -13,11 +13,10 @@
 
 #include "engine/base/time.h"
 #include "engine/peer/leaf_info.h"
+#include "engine/routing/reserved_subjects.h"
 #include "engine/seam/options.h"
 
 namespace rubus {
-
-constexpr std::string_view loop_subject_prefix = "$LDS.";
 
 // May stand in a protocol line as a word of its own (or be left out): no blanks, no control
 // characters, not longer than 255 bytes.

@@ -50,7 +50,7 @@ void LeafSession::run() {
       on_message(link_.parser.message());
     } else if (result != PeerResult::need_more) {
       take(result);
-      if (is_interest(result) && ++changes == PeerLink::interest_changes_per_step) {
+      if (is_interest(result) && ++changes == interest_changes_per_step) {
         link_.must_yield = true;
       }
     } else if (!link_.intake.is_holding()) {
@@ -281,7 +281,7 @@ void LeafSession::on_timer(const Timer& timer) {
       close("Server Shutdown", true);
       return;
     case TimerKind::stall:
-      if (std::exchange(link_.must_yield, false)) {
+      if (link_.end_yield()) {
         run();
       }
       settle_reading();
@@ -405,7 +405,9 @@ std::optional<ConnectionRecord> LeafSession::end_record(std::string_view why) co
     return std::nullopt;
   }
   SubscriptionRoom room;
-  ConnectionRecord closed = record(&room).connection;
+  const bool is_short =
+      link_.record(nullptr).subscriptions <= RetiringSubscriptions::copied_at_once_max;
+  ConnectionRecord closed = record(is_short ? &room : nullptr).connection;
   closed.stop = context_.step.wall;
   const bool is_shutdown = why == close_reason_text(CloseReason::server_shutdown);
   closed.reason = is_shutdown ? CloseReason::server_shutdown : reason_;

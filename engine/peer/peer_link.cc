@@ -9,6 +9,7 @@
 #include "engine/base/text_number.h"
 #include "engine/mqtt_state/live_copy.h"
 #include "engine/routing/subject.h"
+#include "engine/routing/subscription_record.h"
 #include "engine/text/address_text.h"
 #include "engine/text/quoted.h"
 #include "engine/tracer.h"
@@ -54,6 +55,7 @@ PeerLink::PeerLink(SessionContext& context, const ConnectionOpened& opened, Clie
       role{opened.kind, 0, false, false, opened.kind == ConnectionKind::sibling},
       windows(context.step, wire, role, remote_id),
       readers(context.step, wire, role),
+      announcer(context, *this),
       context_(context),
       kind_(opened.kind),
       number_(number),
@@ -87,7 +89,7 @@ void PeerLink::apply_parser_limits() {
   }
 }
 
-PeerLink::~PeerLink() { ensure(!is_joined_, "a link leaves before it ends"); }
+PeerLink::~PeerLink() { ensure(!is_joined_ && owned_.empty(), "a link leaves before it ends"); }
 
 void PeerLink::join() {
   ensure(!is_joined_, "a link joins once");
@@ -96,16 +98,14 @@ void PeerLink::join() {
   if (kind_ == ConnectionKind::route) {
     apply_parser_limits();
   }
-  if (kind_ == ConnectionKind::leaf) {
-    ensure(account != nullptr, "a leaf node is bound to an account");
-    announce_all(*account);
-    if (role.is_spoke) {
-      renew_detours();
-    }
-    return;
+  ensure(kind_ != ConnectionKind::leaf || account != nullptr, "a leaf node is bound to an account");
+  announcer.begin();
+  if (announcer.is_busy()) {
+    must_yield = true;
+    settle_stall();
   }
-  for (const auto& [name, each] : context_.accounts.all()) {
-    announce_all(*each);
+  if (role.is_spoke) {
+    renew_detours();
   }
 }
 
@@ -131,11 +131,25 @@ void PeerLink::leave() {
   if (kind_ == ConnectionKind::route && context_.delivery.leaders != nullptr) {
     context_.delivery.leaders->on_route_closed(*this);
   }
-  while (!owned_.empty()) {
-    remove(owned_.first());
-  }
+  announcer.cancel();
+  windows.forget_all();
   last_route_ = {};
-  context_.links.release_origin(std::exchange(role.origin, 0));
+  // The subscriptions of a leaf connection borrow its origin.
+  const auto release_if_unused = [this, origin = std::exchange(role.origin, 0)] {
+    if (owned_.empty()) {
+      context_.links.release_origin(origin);
+    }
+  };
+  release_if_unused();
+  const auto remove_first = [this, release_if_unused] {
+    remove(owned_.first());
+    release_if_unused();
+  };
+  const std::size_t count = subscriptions_.size();
+  const bool is_listed_later =
+      kind_ == ConnectionKind::leaf && count > RetiringSubscriptions::copied_at_once_max;
+  context_.retiring.add({wire.id(), account, &owned_, count, remove_first,
+                         is_listed_later ? std::optional(number_) : std::nullopt});
 }
 
 void PeerLink::end(bool after_flush) {
@@ -432,19 +446,7 @@ ConnectionRecord PeerLink::record(SubscriptionRoom* room) const {
   if (room == nullptr) {
     return shown;
   }
-  for (const Subscription* at = owned_.first(); at != nullptr && room->bytes_left > 0;
-       at = at->owner_next) {
-    SubscriptionRecord wish;
-    wish.subject = at->subject();
-    wish.queue = at->queue();
-    wish.sid.append(at->sid()).append(" ").append(wish.subject);
-    if (at->is_queue()) {
-      wish.sid.append(" ").append(wish.queue);
-    }
-    wish.delivered = at->delivered;
-    room->take(wish);
-    shown.subscription_records.push_back(std::move(wish));
-  }
+  shown.subscription_records = record_subscriptions(owned_.first(), {}, *room);
   shown.is_cut = !owned_.empty() && room->bytes_left == 0;
   return shown;
 }

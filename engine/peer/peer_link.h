@@ -3,8 +3,8 @@
 //
 // It takes in the peer's interest (as subscriptions of its own) and messages, and writes interest
 // and messages for the peer. The session that owns it runs the handshake, decides when it joins,
-// and closes. Invariants: while not joined it neither sends nor keeps interest; its subscriptions
-// are gone when it leaves; no message goes back to where it came from.
+// and closes. Invariants: while not joined it neither sends nor takes interest; its subscriptions
+// retire when it leaves; no message goes back to where it came from.
 // Source: cluster_protocol.md sections C and D.
 #pragma once
 
@@ -12,10 +12,12 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "engine/accounts/account.h"
 #include "engine/auth/permissions.h"
 #include "engine/base/lookup.h"
+#include "engine/peer/interest_announcer.h"
 #include "engine/peer/parked_interest.h"
 #include "engine/peer/peer_lines.h"
 #include "engine/peer/peer_parser.h"
@@ -57,7 +59,8 @@ class PeerLink {
     return is_sibling() && wire.outbound().size() > full_bytes;
   }
 
-  // From now on both sides tell each other what they want. Sends the whole interest.
+  // From now on both sides tell each other what they want. Until the whole interest is sent, it
+  // parses nothing: so it knows no subscription, and no message overtakes that of its reply.
   void join();
   // Accounts and limits may have changed.
   void on_options();
@@ -68,7 +71,7 @@ class PeerLink {
   void on_new_accounts();
   // Too many subscriptions waited for an account, and some were dropped.
   bool has_ignored() const { return has_ignored_; }
-  // Forgets the peer's interest, at once.
+  // No message reaches the peer's subscriptions any more; RetiringSubscriptions removes them.
   void leave();
 
   // What the peer says. Of an account that is not known here, only interest is kept.
@@ -86,11 +89,11 @@ class PeerLink {
   // for is slow, whatever it was.
   void send(std::string_view line);
   void send_error(std::string_view text);
-  void announce_change(Account& account, const InterestChange& change);
-  // Of a leaf connection: announces or withdraws the groups that its account's mappings affect.
-  void on_mappings(const SubjectMappings& before);
+  void send_interest(const PeerInterest& wish, bool is_wanted);
   // Whether the permissions let the peer hear of this subscription.
   bool is_permitted(std::string_view subject, std::string_view queue) const;
+  // The same, unless a mapping takes the messages away from the group.
+  bool may_tell(std::string_view subject, std::string_view queue) const;
   // Of the messages that follow on a route.
   void set_scope(LeaderScope scope) {
     if (scope != sent_scope_) [[unlikely]] {
@@ -142,9 +145,10 @@ class PeerLink {
   // Memory is tight, or the step is long: the rest of the input is parsed when the stall timer
   // fires.
   bool must_yield = false;
+  // When that timer fires. True: the parser goes on.
+  bool end_yield() { return !announcer.is_busy() && std::exchange(must_yield, false); }
   // The connection has ended. The messages in the rest of its input still count, but no interest.
   bool is_gone = false;
-  static constexpr std::size_t interest_changes_per_step = 128;
   std::size_t unanswered_syncs = 0;  // see PeerLinks::sync_shards()
   bool carries_logs = false;         // and no messages (MemberSession)
   // Used by one fan-out at a time, so that each link gets a message once.
@@ -162,9 +166,10 @@ class PeerLink {
   std::int64_t remote_protocol = 0;
   std::string trace_handoff;  // from another shard, for its next message
   WallTime last_activity;
-  LinkRole role;  // its origin is acquired before join(), and released by leave()
+  LinkRole role;  // its origin is acquired before join(), and released after leave()
   PublishWindows windows;
   ReaderWindows readers;
+  InterestAnnouncer announcer;
 
   // Leaf nodes: whose messages and wishes cross, and the cluster at the other end.
   Account* account = nullptr;
@@ -247,28 +252,12 @@ class PeerLink {
   Key key_said(const PeerInterest& said) const;
   bool is_origin_known(const PeerInterest& said) const;
   void remove(Subscription* subscription);
-  void tell(const PeerInterest& wish, bool is_wanted);
-  void announce_all(Account& of);
-  bool is_told_as_group(std::string_view queue) const {
-    return queue.empty() && !cluster_queue.empty();
-  }
   bool may_forward(std::string_view subject, std::string_view queue) const {
     return filter->may_forward(subject, queue) &&
            (domain_prefix.empty() || !subject.starts_with(domain_prefix));
   }
   MessageSource source_of(const PeerMessage& message);
   void on_reader_control(const Account& home, const PeerMessage& message);
-  // How much of an interest this peer can see, not counting leaf clusters told by LS+. `own`: that
-  // of its own leaf cluster.
-  std::uint64_t visible(const Interest& interest, const LeafInterest& own,
-                        std::string_view queue) const;
-  // True if the peer can be told that all of the `visible_count` subscribers are observers.
-  bool has_only_observers(const Interest& interest, std::uint64_t visible_count) const;
-  LeafInterest own_interest(const InterestByOrigin* origins) const;
-  // Of one leaf cluster, told by LS+.
-  std::uint64_t visible_origin(const LeafInterest& interest) const;
-  bool tells_origins() const;
-  bool may_tell(std::string_view subject, std::string_view queue);
   void renew_detours() const;
   [[gnu::noinline]] void on_marked_message(PeerMessage message);
   [[gnu::noinline]] void send_origin(const PublishCommand& publish, const MessageSource& source);

@@ -1,50 +1,38 @@
-// What a peer is told: wishes and messages.
+// What a peer is sent.
 #include <cstring>
+#include <string>
+#include <utility>
 
 #include "engine/base/ensure.h"
 #include "engine/peer/peer_link.h"
 #include "engine/routing/origin_rules.h"
 #include "engine/routing/subject.h"
+#include "engine/text/quoted.h"
+#include "engine/wire/added_headers.h"
+#include "engine/wire/leaf_sizes.h"
+#include "engine/wire/message_line.h"
+#include "engine/wire/rewritten_publish.h"
 
 namespace rubus {
 
-bool PeerLink::tells_origins() const { return kind_ != ConnectionKind::leaf && form.leaf_origin; }
+namespace {
 
-std::uint64_t PeerLink::visible(const Interest& interest, const LeafInterest& own,
-                                std::string_view queue) const {
-  const bool is_first_shard = context_.step.options->shard.index == 0;
-  const bool knows_no_origins = kind_ != ConnectionKind::leaf && !form.leaf_origin;
-  return visible_interest(interest, own, role, is_first_shard) +
-         (knows_no_origins ? interest.leafs.direct : 0) -
-         (is_told_as_group(queue) ? shared_interest(interest) : 0);
-}
-
-bool PeerLink::has_only_observers(const Interest& interest, std::uint64_t visible_count) const {
-  const Observers& observers = interest.observers;
-  if (observers.empty() || !form.message_origins || kind_ == ConnectionKind::leaf) {
-    return false;
-  }
-  const std::uint64_t routed = context_.step.options->shard.index == 0 ? observers.routes : 0;
-  return visible_count ==
-         observers.local + (kind_ == ConnectionKind::route ? observers.siblings : routed);
-}
-
-// Nothing without a name: those leaf nodes are strangers to each other.
-LeafInterest PeerLink::own_interest(const InterestByOrigin* origins) const {
-  if (role.origin == 0 || origins == nullptr) {
+// The body of an error in place of a response of the JetStream API; empty for any other message.
+std::string refusal_of_response(const PublishCommand& publish) {
+  constexpr std::string_view start = R"({"type":"io.nats.jetstream.api.)";
+  constexpr std::size_t type_size_max = 128;
+  const std::size_t end = publish.body.substr(0, type_size_max).find('"', start.size());
+  if (publish.origin.kind > OriginKind::output || !publish.reply.empty() ||
+      !publish.body.starts_with(start) || end == std::string_view::npos) {
     return {};
   }
-  const auto found = origins->find(role.origin);
-  return found == origins->end() ? LeafInterest() : found->second;
+  return std::string(publish.body.substr(0, end)) +
+         R"(","error":{"code":400,"err_code":10054,)"
+         R"("description":"response exceeds the max_payload of a leaf node connection"}})"
+         "\r\n";
 }
 
-std::uint64_t PeerLink::visible_origin(const LeafInterest& interest) const {
-  if (kind_ == ConnectionKind::route) {
-    return interest.direct;
-  }
-  const bool is_first_shard = context_.step.options->shard.index == 0;
-  return is_first_shard ? interest.direct + interest.hub + interest.routed : 0;
-}
+}  // namespace
 
 bool PeerLink::is_permitted(std::string_view subject, std::string_view queue) const {
   // Each message of a leaf connection is checked, so a wildcard may be wider than the permission.
@@ -55,113 +43,10 @@ bool PeerLink::is_permitted(std::string_view subject, std::string_view queue) co
 
 // A peer that chose this link for a group behind a mapping would pass over the members that it can
 // reach. The cluster's own group stands for the mapping itself.
-bool PeerLink::may_tell(std::string_view subject, std::string_view queue) {
+bool PeerLink::may_tell(std::string_view subject, std::string_view queue) const {
   return is_permitted(subject, queue) &&
          (kind_ != ConnectionKind::leaf || queue.empty() || queue == cluster_queue ||
           !account->mappings.diverts(subject));
-}
-
-void PeerLink::tell(const PeerInterest& wish, bool is_wanted) {
-  char* const place = wire.reserve(interest_size_max(wish));
-  char* const end =
-      is_wanted ? write_interest(place, form, wish) : write_no_interest(place, form, wish);
-  wire.commit(static_cast<std::size_t>(end - place));
-  wire.touch();
-  note_slow();
-}
-
-namespace {
-
-std::uint32_t weight_told(std::uint64_t weight) {
-  constexpr std::uint64_t told_max = 999'999'999;  // nine digits are what a peer reads
-  return static_cast<std::uint32_t>(weight < told_max ? weight : told_max);
-}
-
-}  // namespace
-
-void PeerLink::announce_change(Account& of, const InterestChange& change) {
-  if (kind_ == ConnectionKind::leaf && &of != account) {
-    return;
-  }
-  const bool is_queue = !change.queue.empty();
-  const auto tell_change = [&](std::uint64_t before, std::uint64_t after, OriginNumber from) {
-    const bool were_observers =
-        from == 0 && before != 0 && has_only_observers(change.before, before);
-    const bool are_observers = from == 0 && after != 0 && has_only_observers(change.after, after);
-    const bool is_news = is_queue
-                             ? before != after
-                             : (before == 0) != (after == 0) || were_observers != are_observers;
-    if (!is_news || !may_tell(change.subject, change.queue)) {
-      return;
-    }
-    if (after == 0) {
-      context_.step.reached.mark(Reached::last_member_gone);
-    } else if (before != 0 && is_queue) {
-      context_.step.reached.mark(Reached::queue_weight_changed);
-    }
-    tell({context_.links.origin_name(from), of.name(), change.subject, change.queue,
-          are_observers ? 0 : weight_told(after)},
-         after != 0);
-  };
-  const bool is_own = role.origin != 0 && role.origin == change.origin;
-  const LeafInterest own = is_own ? change.origin_after : own_interest(change.origins);
-  tell_change(visible(change.before, is_own ? change.origin_before : own, change.queue),
-              visible(change.after, own, change.queue), 0);
-  if (const bool is_shared = shared_interest(change.after) != 0;
-      is_told_as_group(change.queue) && is_shared != (shared_interest(change.before) != 0) &&
-      may_tell(change.subject, cluster_queue)) {
-    tell({{}, of.name(), change.subject, cluster_queue, 1}, is_shared);
-  }
-  if (change.origin != 0 && tells_origins()) {
-    tell_change(visible_origin(change.origin_before), visible_origin(change.origin_after),
-                change.origin);
-  }
-}
-
-void PeerLink::announce_all(Account& of) {
-  if (of.interest() == nullptr) {
-    return;
-  }
-  of.interest()->for_each([this, &of](std::string_view subject, std::string_view queue,
-                                      const Interest& interest, const InterestByOrigin& origins) {
-    if (is_told_as_group(queue) && shared_interest(interest) != 0 &&
-        may_tell(subject, cluster_queue)) {
-      tell({{}, of.name(), subject, cluster_queue, 1}, true);
-    }
-    if (!may_tell(subject, queue)) {
-      return;
-    }
-    if (const std::uint64_t weight = visible(interest, own_interest(&origins), queue);
-        weight != 0) {
-      const bool are_observers = has_only_observers(interest, weight);
-      tell({{}, of.name(), subject, queue, are_observers ? 0 : weight_told(weight)}, true);
-    }
-    if (!tells_origins()) {
-      return;
-    }
-    for (const auto& [from, each] : origins) {
-      if (const std::uint64_t weight = visible_origin(each); weight != 0) {
-        tell({context_.links.origin_name(from), of.name(), subject, queue, weight_told(weight)},
-             true);
-      }
-    }
-  });
-}
-
-void PeerLink::on_mappings(const SubjectMappings& before) {
-  account->interest()->for_each([this, &before](std::string_view subject, std::string_view queue,
-                                                const Interest& interest,
-                                                const InterestByOrigin& origins) {
-    if (queue.empty() || queue == cluster_queue) {
-      return;
-    }
-    const bool was_diverted = before.diverts(subject);
-    const std::uint64_t weight = visible(interest, own_interest(&origins), queue);
-    if (weight != 0 && was_diverted != account->mappings.diverts(subject) &&
-        is_permitted(subject, queue)) {
-      tell({{}, account->name(), subject, queue, weight_told(weight)}, was_diverted);
-    }
-  });
 }
 
 void PeerLink::send(std::string_view line) {
@@ -169,6 +54,15 @@ void PeerLink::send(std::string_view line) {
     return;
   }
   wire.send(line);
+  note_slow();
+}
+
+void PeerLink::send_interest(const PeerInterest& wish, bool is_wanted) {
+  char* const place = wire.reserve(interest_size_max(wish));
+  char* const end =
+      is_wanted ? write_interest(place, form, wish) : write_no_interest(place, form, wish);
+  wire.commit(static_cast<std::size_t>(end - place));
+  wire.touch();
   note_slow();
 }
 
@@ -253,6 +147,56 @@ void PeerLink::forward(Account& from, const PublishCommand& publish, const Messa
   }
   wire.touch();
   note_slow();
+}
+
+void PeerLink::note_payload_limit(std::int64_t max_payload, bool accepts_added_headers) {
+  remote_payload_max_ = max_payload > 0 ? max_payload : remote_payload_max_;
+  if (accepts_added_headers) {
+    parser.limits.header_allowance = added_header_bytes_max;  // for both directions
+  }
+}
+
+// For a message that the server itself takes beyond the max_payload of a leaf connection, which the
+// other end would close (ADR 110). Returns false if the message fits, or if nothing that fits can
+// take its place.
+bool PeerLink::forward_trimmed(Account& from, const PublishCommand& publish,
+                               const MessageSource& source) {
+  const std::int64_t limit =
+      remote_payload_max_ > 0 ? remote_payload_max_ : context_.step.options->limits.max_payload;
+  const auto fits = [&](const PublishCommand& each) {
+    return fits_leaf_connection(each, each.origin.kind, limit, parser.limits.header_allowance);
+  };
+  if (fits(publish)) {
+    return false;
+  }
+  if (!publish.has_headers) {
+    const std::string body = refusal_of_response(publish);
+    if (body.empty() || std::ssize(body) > limit) {
+      return false;
+    }
+    const Slice bytes = Slice::copy_of(context_.step.pool, body);
+    PublishCommand refusal = publish;
+    refusal.body = bytes.view();
+    refusal.source = &bytes;
+    refusal.total_size = static_cast<std::uint32_t>(body.size() - 2);
+    std::string tail;
+    write_line_tail(tail, refusal);
+    forward(from, refusal, source);
+    return true;
+  }
+  RewrittenPublish trimmed(publish);
+  trimmed.set_headers(context_.step.pool, without_added_headers(trimmed.headers()));
+  if (!fits(trimmed.command())) {
+    return false;
+  }
+  if (context_.step.now >= next_trim_warning_) {
+    next_trim_warning_ = context_.step.now + seconds(60);
+    log(LogLevel::warning,
+        "Message is sent without the server's headers, which would exceed max_payload: subject=" +
+            in_quotes(publish.subject));
+  }
+  forward(from, trimmed.command(), source);
+  return true;
 }
 
 void PeerLink::note_delivery(const Account& in, std::string_view reply) {

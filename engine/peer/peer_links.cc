@@ -7,6 +7,7 @@
 #include "engine/peer/peer_link.h"
 #include "engine/peer/sibling_session.h"
 #include "engine/routing/service.h"
+#include "engine/session/client_connection.h"
 
 namespace rubus {
 
@@ -58,6 +59,13 @@ InterestSide side_of(const Subscription& subscription) {
 
 ConnectionKind peer_kind_of(const Subscription& subscription) { return subscription.peer->kind(); }
 
+bool is_of_closed_connection(const Subscription& subscription) {
+  const Subscription& own =
+      subscription.kind == SubscriptionKind::shadow ? *subscription.shadow->original : subscription;
+  return own.kind == SubscriptionKind::peer ? !own.peer->is_joined()
+                                            : own.session != nullptr && own.session->is_closing();
+}
+
 void PeerLinks::join(PeerLink& link) {
   ensure(std::find(links_.begin(), links_.end(), &link) == links_.end(), "a link joins once");
   links_.push_back(&link);
@@ -79,14 +87,14 @@ void PeerLinks::on_change(Account& account, const InterestChange& change) const 
     return;
   }
   for (PeerLink* link : links_) {
-    link->announce_change(account, change);
+    link->announcer.on_change(account, change);
   }
 }
 
 void PeerLinks::on_mappings(const Account& account, const SubjectMappings& before) const {
   for (PeerLink* const link : links_) {
     if (link->kind() == ConnectionKind::leaf && link->account == &account) {
-      link->on_mappings(before);
+      link->announcer.on_mappings(before);
     }
   }
 }

@@ -139,6 +139,13 @@ void PublishWindows::forget(const Subscription& remote) {
   }
 }
 
+void PublishWindows::forget_all() {
+  for (const auto& [key, window] : windows_) {
+    release(window);
+  }
+  windows_.clear();
+}
+
 // ---- receiver -----------------------------------------------------------------------------------
 
 bool PublishWindows::leads_to_stream(const MatchResult& listeners) const {

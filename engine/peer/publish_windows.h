@@ -55,6 +55,7 @@ class PublishWindows {
     return probe(remote, units, is_imported);
   }
   void forget(const Subscription& remote);
+  void forget_all();
 
   static bool is_control(std::string_view subject) { return subject.starts_with("$NRG.FLOW."); }
   static std::string_view subject_in(const PublishCommand& control) {

@@ -106,7 +106,7 @@ void RouteSession::run() {
       link_.parser.feed(link_.intake.take());
     } else if (!run_command(result)) {
       break;
-    } else if (is_interest(result) && ++changes == PeerLink::interest_changes_per_step) {
+    } else if (is_interest(result) && ++changes == interest_changes_per_step) {
       link_.must_yield = true;
     }
     if (is_closing() || phase_ == Phase::checking || phase_ == Phase::spare) {
@@ -249,7 +249,7 @@ void RouteSession::on_timer(const Timer& timer) {
       close("Server Shutdown", true);
       return;
     case TimerKind::stall:
-      if (std::exchange(link_.must_yield, false)) {
+      if (link_.end_yield()) {
         run();
       }
       settle_reading();

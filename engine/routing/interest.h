@@ -91,12 +91,15 @@ class InterestTable {
   const InterestChange& add(const Subscription& subscription, InterestSide side, std::int64_t delta,
                             std::int64_t observers_delta);
 
-  // In the order of subject and queue.
+  // In the order of subject and queue, until `visit` returns false. Returns false if it did.
   template <class Visit>
-  void for_each(const Visit& visit) const {
-    for (const auto& [key, entry] : entries_) {
-      visit(key.subject, key.queue, entry.interest, entry.origins);
+  bool for_each_from(std::string_view subject, std::string_view queue, const Visit& visit) const {
+    for (auto at = entries_.lower_bound(View{subject, queue}); at != entries_.end(); ++at) {
+      if (!visit(at->first.subject, at->first.queue, at->second.interest, at->second.origins)) {
+        return false;
+      }
     }
+    return true;
   }
   std::size_t size() const { return entries_.size(); }
 

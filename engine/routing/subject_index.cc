@@ -45,12 +45,6 @@ Subscription* unlink(Subscription* head, Subscription* leaving) {
   return head == leaving ? next : head;
 }
 
-void add_chain(Subscription* head, MatchResult& result) {
-  for (Subscription* at = head; at != nullptr; at = at->subject_next) {
-    result.add(at);
-  }
-}
-
 }  // namespace
 
 void MatchResult::add(Subscription* subscription) {
@@ -225,6 +219,14 @@ void SubjectIndex::remove_wildcard(Subscription* subscription) {
       parent->literal.erase(step);
     }
     node = parent;
+  }
+}
+
+inline void SubjectIndex::add_chain(Subscription* head, MatchResult& result) const {
+  for (Subscription* at = head; at != nullptr; at = at->subject_next) {
+    if (is_hidden_ == nullptr || !is_hidden_(*at)) {
+      result.add(at);
+    }
   }
 }
 

@@ -77,10 +77,20 @@ class SubjectIndex {
   std::size_t match(std::string_view subject, MatchResult& result) const;
   bool has_literal(std::string_view subject) const { return find_literal(subject) != nullptr; }
 
+  using Predicate = bool (*)(const Subscription&);
+  bool hides() const { return is_hidden_ != nullptr; }
+  // From now on match() omits the subscriptions for which `is_hidden` is true; null: none. Call it
+  // again whenever its answer changes for one of them.
+  void hide(Predicate is_hidden) {
+    is_hidden_ = is_hidden;
+    ++changes_;
+    ++wildcard_generation_;
+  }
+
   std::size_t size() const { return size_; }
   std::uint64_t changes() const { return changes_; }
-  // Changes whenever a wildcard subscription comes or goes; literal ones change only results for
-  // their own subject.
+  // Changes whenever a wildcard subscription comes or goes, and with hide(); literal ones change
+  // only results for their own subject.
   std::uint64_t wildcard_generation() const { return wildcard_generation_; }
 
   template <class V>
@@ -115,6 +125,7 @@ class SubjectIndex {
         literals_by_size_[subject.size() % size_classes] == 0 ? nullptr : literals_.find(subject);
     return head == nullptr ? nullptr : *head;
   }
+  void add_chain(Subscription* head, MatchResult& result) const;
   void insert_literal(Subscription* subscription);
   void remove_literal(Subscription* subscription);
   void insert_wildcard(Subscription* subscription);
@@ -124,6 +135,7 @@ class SubjectIndex {
   LookupSet<Subscription*, SubjectHash, SubjectEqual> literals_;  // head of each subject's chain
   std::array<std::uint32_t, size_classes> literals_by_size_{};    // spares most misses their hash
   std::unique_ptr<Node> root_;
+  Predicate is_hidden_ = nullptr;
   // Used within match() alone, kept so that it allocates nothing.
   mutable std::vector<const Node*> current_;
   mutable std::vector<const Node*> following_;

@@ -1,10 +1,21 @@
 #include "engine/routing/subscription_record.h"
 
+#include <string>
+#include <utility>
+
 #include "engine/routing/subject.h"
 
 namespace rubus {
 
 SubscriptionRecord record_of(const Subscription& subscription) {
+  if (subscription.kind == SubscriptionKind::peer) {
+    std::string sid = std::string(subscription.sid()).append(" ").append(subscription.subject());
+    if (subscription.is_queue()) {
+      sid.append(" ").append(subscription.queue());
+    }
+    return {std::string(subscription.subject()), std::string(subscription.queue()), std::move(sid),
+            subscription.delivered, 0};
+  }
   return {std::string(subscription.subject()), std::string(subscription.queue()),
           std::string(subscription.sid()), subscription.delivered, subscription.delivered_max};
 }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <string_view>
 #include <vector>
 
@@ -19,6 +20,9 @@ std::vector<SubscriptionRecord> record_subscriptions(const Subscription* first,
 
 // What is kept of closed connections, in all: some 100,000 subscriptions of the usual length.
 constexpr std::size_t closed_subscriptions_bytes_max = std::size_t{16} << 20U;
+
+// The records of closed connections take at most this fraction of the memory budget.
+constexpr std::uint64_t closed_clients_divisor = 32;
 
 // The same for a connection that ends: none if they are more than may be kept.
 std::vector<SubscriptionRecord> record_last_subscriptions(const Subscription* first);

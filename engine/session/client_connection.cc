@@ -51,9 +51,29 @@ void ClientConnection::on_write_timer() {
   close(CloseReason::slow_consumer_write_deadline, false);
 }
 
+bool ClientConnection::pace_subscriptions(bool may_wait) {
+  subscription_changes_ = may_wait ? subscription_changes_ + 1 : 0;
+  if (subscription_changes_ < interest_changes_per_step || is_closing()) {
+    return false;
+  }
+  subscription_changes_ = 0;
+  if (!stall_requested_ && !wire_.is_armed(TimerKind::stall)) {
+    wire_.arm(TimerKind::stall, nanoseconds(1));
+  }
+  return true;
+}
+
 void ClientConnection::count_interest() const {
   for (const Subscription* at = owned_.first(); at != nullptr; at = at->owner_next) {
     account_->count_interest(*at);
+  }
+}
+
+void ClientConnection::retire_subscriptions() {
+  if (!owned_.empty()) {
+    context_.retiring.add({id(), account_, &owned_, subscriptions(),
+                           [this] { remove_subscription(owned_.first()); },
+                           is_list_copied_ ? std::nullopt : std::optional(number_)});
   }
 }
 
@@ -119,7 +139,10 @@ void ClientConnection::finish_close(CloseReason reason, bool after_flush) {
   ConnectionRecord closed = record();
   closed.stop = context_.step.wall;
   closed.reason = reason;
-  closed.subscription_records = record_last_subscriptions(owned_.first());
+  is_list_copied_ = subscriptions() <= RetiringSubscriptions::copied_at_once_max;
+  if (is_list_copied_) {
+    closed.subscription_records = record_last_subscriptions(owned_.first());
+  }
   log(LogLevel::debug, std::string("Client connection closed: ").append(close_reason_text(reason)));
   wire_.disarm_all();
   intake_.clear();

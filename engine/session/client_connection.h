@@ -59,6 +59,8 @@ class ClientConnection {
   void after_step() { wire_.after_step(); }
   // Adds the existing subscriptions to the account's new interest table.
   void count_interest() const;
+  // Once, after the close and outside any fan-out.
+  void retire_subscriptions();
   void leave_after(Duration delay) { wire_.arm(TimerKind::lame_duck, delay); }
   void close_as_slow(std::string_view reason);
 
@@ -107,6 +109,8 @@ class ClientConnection {
     }
   }
   void on_write_timer();
+  // After a SUB or UNSUB. True: the rest of the input waits for the stall timer, in the next step.
+  bool pace_subscriptions(bool may_wait);
   // Tells the shell whether to read on. `missing`: bytes that a partly received message lacks.
   void settle_intake(bool is_waiting, std::size_t missing);
   ConnectionRecord common_record(const std::shared_ptr<const TlsFacts>& tls) const;
@@ -121,6 +125,7 @@ class ClientConnection {
   bool awaits_sibling_ = false;
   bool rest_requested_ = false;
   bool is_throttled_ = false;
+  bool is_list_copied_ = false;  // the record of its close has its subscriptions
   Wire wire_;
   const ClientNumber number_;
   const Address remote_;
@@ -135,6 +140,8 @@ class ClientConnection {
  private:
   void count_slow();
   void close_as_overfull();
+
+  std::size_t subscription_changes_ = 0;  // in the present input, since it last waited
 };
 
 struct ClientDeleter {

@@ -13,6 +13,7 @@
 #include "engine/links/member_links.h"
 #include "engine/links/peer_links.h"
 #include "engine/seam/shard_snapshot.h"
+#include "engine/session/retiring_subscriptions.h"
 #include "engine/step_context.h"
 
 namespace rubus {
@@ -23,6 +24,9 @@ class Logins;
 namespace mqtt {
 class SessionLinks;
 }
+
+// Of one connection. The rest of its input waits for the next step.
+inline constexpr std::size_t interest_changes_per_step = 128;
 
 // A connection that logged in or ended, or an account whose number of connections changed; in the
 // order in which it happened.
@@ -42,12 +46,13 @@ struct SessionContext {
   MemberLinks& members;
 
   std::vector<SessionNews> news;
-  // Sessions that began to close in this input; their subscriptions are dropped behind it, because
+  // Sessions that began to close in this input; their subscriptions retire behind it, because
   // a fan-out may be walking over them.
   std::vector<ClientConnection*> leaving;
   std::vector<ConnectionId> slow_links;  // over their bound; closed behind the present input
   mqtt::SessionLinks* mqtt_links = nullptr;
   Logins* logins = nullptr;
+  RetiringSubscriptions retiring{step, accounts};
 
   void tell_connected(ConnectionRecord connection) {
     news.push_back({SessionNews::Kind::connected, {}, std::move(connection)});

@@ -19,8 +19,8 @@ endfunction()
 
 rubus_engine_test(engine_test unit
   auth/nkey_test.cc auth/permissions_test.cc
-  base/block_test.cc base/byte_queue_test.cc base/json_reader_test.cc base/slice_queue_test.cc
-  base/sequence_map_test.cc base/text_number_test.cc
+  base/block_test.cc base/byte_queue_test.cc base/json_reader_test.cc base/lookup_test.cc
+  base/sequence_map_test.cc base/slice_queue_test.cc base/text_number_test.cc
   client/client_parser_test.cc client/client_session_test.cc
   routing/interest_test.cc routing/match_cache_test.cc routing/subject_test.cc)
 rubus_engine_test(engine_prop prop

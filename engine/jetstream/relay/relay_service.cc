@@ -103,7 +103,8 @@ void RelayService::update_peers() {
     const auto route = std::ranges::find_if(links, [&server_id](const PeerLink* link) {
       return link->kind() == ConnectionKind::route && link->remote_id == server_id;
     });
-    if (route != links.end()) {
+    // A notice follows the subscriptions of its stream.
+    if (route != links.end() && !(*route)->announcer.is_busy()) {
       routes_.emplace(member, *route);
       announcer_.add_peer(**route);
       relay_.on_peer_added();

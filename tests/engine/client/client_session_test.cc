@@ -363,6 +363,7 @@ TEST(ClientSession, ten_thousand_queue_groups_on_a_reply_do_not_slow_requests_do
     subscriptions += "SUB r q" + std::to_string(group) + " " + std::to_string(group) + "\r\n";
   }
   shard.send(client, subscriptions + "SUB r own\r\n");
+  shard.advance(milliseconds(1));
   std::string requests;
   for (int request = 0; request < 10'000; ++request) {
     requests += "PUB x r 0\r\n\r\n";
@@ -379,6 +380,7 @@ TEST(ClientSession, who_reaches_thousands_with_each_message_keeps_nobody_waiting
     subscriptions += "SUB f q" + std::to_string(group) + " 1" + std::to_string(group) + "\r\n";
   }
   shard.send(busy, subscriptions);
+  shard.advance(milliseconds(1));
   std::string messages;
   for (int message = 0; message < 100; ++message) {
     messages += "PUB f 0\r\n\r\n";
@@ -405,6 +407,7 @@ TEST(ClientSession, what_was_sent_before_the_end_counts_however_many_it_reaches)
     subscriptions += "SUB f q" + std::to_string(group) + " 1" + std::to_string(group) + "\r\n";
   }
   shard.send(other, subscriptions);
+  shard.advance(milliseconds(1));
   std::string messages;
   for (int message = 0; message < 30; ++message) {
     messages += "PUB f 0\r\n\r\n";
@@ -425,7 +428,9 @@ TEST(ClientSession, subjects_chosen_to_fall_into_one_place_cost_no_more_than_oth
     subscriptions += "SUB " + chosen + std::to_string(number) + std::string(16, 'A') + " " +
                      std::to_string(number) + "\r\n";
   }
-  EXPECT_EQ(shard.send(client, subscriptions + "PING\r\n"), "PONG\r\n");
+  shard.send_only(client, subscriptions + "PING\r\n");
+  shard.advance(milliseconds(1));
+  EXPECT_EQ(shard.take(client), "PONG\r\n");
 }
 
 TEST(ClientSession, a_second_connect_drops_the_subscriptions) {

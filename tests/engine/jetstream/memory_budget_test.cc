@@ -128,9 +128,12 @@ TEST_F(Budget, a_client_with_too_many_subscriptions_locks_nobody_out) {
   for (int i = 0; i < 10'000; ++i) {
     subscriptions += "SUB " + std::string(1000, 's') + " " + std::to_string(i) + "\r\n";
   }
-  EXPECT_TRUE(has(shard.send(greedy, subscriptions), "-ERR 'maximum subscriptions exceeded'"));
+  shard.send_only(greedy, subscriptions);
+  shard.advance(milliseconds(1));
+  EXPECT_TRUE(has(shard.take(greedy), "-ERR 'maximum subscriptions exceeded'"));
   EXPECT_EQ(shard.send(shard.connect(), "SUB a 1\r\nPUB a 1\r\nx\r\n"), "MSG a 1 1\r\nx\r\n");
   shard.hang_up(greedy);
+  shard.advance(milliseconds(1));
   EXPECT_LT(varz("clients"), budget / 16);
 }
 

@@ -4,6 +4,7 @@
 
 #include <sstream>
 #include <string>
+#include <utility>
 
 #include "engine/base/json_reader.h"
 #include "tests/engine/has.h"
@@ -127,12 +128,13 @@ TEST(SlicedPages, a_list_goes_on_after_its_next_subscription_has_ended) {
     stage.send("SUB many." + std::to_string(sid) + " " + std::to_string(sid) + "\r\n");
   }
   const std::string text = stage.page("/connz", "subs=1&cid=1", [&stage](std::size_t step) {
+    // In two parts, because a step takes at most 128.
     std::string unsubscribes;
     for (int sid = 1000; step == 15 && sid < 1199; ++sid) {
       unsubscribes += "UNSUB " + std::to_string(sid) + "\r\n";
-    }
-    if (!unsubscribes.empty()) {
-      stage.send(unsubscribes);
+      if (sid == 1100 || sid == 1198) {
+        stage.send(std::exchange(unsubscribes, {}));
+      }
     }
   });
   EXPECT_TRUE(has(text, "many.1000") && !has(text, "many.1198") && has(text, "many.1199")) << text;
