@@ -21,7 +21,11 @@ void Cleaner::finish_step(const SpacePressure& pressure) {
     look_again();
   }
   work_.renew(journal_.settings().compaction_work);
-  wants_step_ = false;
+  wants_step_ = packer_.is_skipping();
+  if (wants_step_) {
+    packer_.go_on();
+    return;
+  }
   while (!is_idle_ && !is_reading_ && !packer_.is_busy() && may_append()) {
     if (work_.is_spent()) {
       wants_step_ = true;
@@ -32,6 +36,7 @@ void Cleaner::finish_step(const SpacePressure& pressure) {
       go_on();
     }
   }
+  wants_step_ = packer_.is_skipping();
 }
 
 // One piece at a time waits in a busy journal; several small files count as one piece.
@@ -113,10 +118,10 @@ bool Cleaner::gather() {
 
 bool Cleaner::gather_live() {
   while (keep_wanted()) {
-    LiveScan::Piece piece = live_scan_.next();
+    LiveScan::Piece piece = live_scan_.next(work_);
     if (piece.bytes.empty()) {
       is_reading_ = live_scan_.is_reading();
-      return !is_reading_;
+      return !is_reading_ && !live_scan_.is_planning();
     }
     left_ = std::move(piece.bytes);
     left_at_ = piece.place;
@@ -227,6 +232,7 @@ void Cleaner::keep_message(const Log& log, const RecordWalk& walk, std::uint64_t
 void Cleaner::keep_part(Log& log, const RecordWalk& walk) {
   const Record& record = walk.record();
   const Log::Parts& parts = record.kind == RecordKind::part ? log.parts : log.dropped_chunks;
+  work_.charge(work_per_part_lookup);
   const auto part = parts.find(record.index);
   if (part == parts.end() || part->second.place != walk.place()) {
     return;
@@ -246,6 +252,7 @@ void Cleaner::keep_part(Log& log, const RecordWalk& walk) {
 
 Place Cleaner::save_again(const Log& log, Record part, std::string_view body) {
   copied_bytes_ += head_bytes + body.size();
+  work_.charge(2 * work_per_saved_part);
   part.sequence = scribe_.begin_save(head_bytes + body.size());
   const Place place = scribe_.append(part, body);
   scribe_.commit(part.log, log.checkpoint, part.sequence);
@@ -264,6 +271,7 @@ void Cleaner::keep_tombstone(const RecordWalk& walk) {
   if (!ledger_.tombstones().contains(walk.place())) {
     return;
   }
+  work_.charge(work_per_part_lookup);
   Log* const log = ledger_.find(record.log);
   if (record.kind == RecordKind::cut || record.kind == RecordKind::freed) {
     if (log != nullptr) {

@@ -29,7 +29,7 @@ bool are_records_whole(std::string_view bytes, Place place, std::uint64_t identi
 }  // namespace
 
 void LiveScan::begin(std::uint32_t segment, std::uint64_t identity) {
-  ensure(!is_reading() && unread_.empty(), "one segment is scanned at a time");
+  ensure(!is_reading() && !is_planning() && unread_.empty(), "one segment is scanned at a time");
   segment_ = segment;
   identity_ = identity;
   needs_contents_ = true;
@@ -37,7 +37,11 @@ void LiveScan::begin(std::uint32_t segment, std::uint64_t identity) {
   unread_.push_back({end - std::min(end, contents_guess_bytes), end});
 }
 
-LiveScan::Piece LiveScan::next() {
+LiveScan::Piece LiveScan::next(WorkBudget& work) {
+  if (plan_.has_value() && find_ranges(*plan_, work)) {
+    adopt(*plan_);
+    plan_.reset();
+  }
   if (piece_.bytes.empty() && !is_reading() && !unread_.empty()) {
     read(unread_.front());
     unread_.pop_front();
@@ -88,17 +92,23 @@ void LiveScan::on_contents(std::string_view bytes) {
   Contents contents;
   contents.segment = segment_;
   if (hash_of(body) == head.check && contents.read_body(body, place.offset - head.size)) {
-    plan(contents);
+    plan_ = {std::move(contents), segment_uses().value_or(0)};
   }
 }
 
-// The ranges have to account for every use of the segment: the copy of a message declares the
-// earlier ones of its run unwanted, so no run may be read in part.
-void LiveScan::plan(const Contents& contents) {
-  std::vector<Range> ranges;
-  SortedSet<std::pair<std::uint64_t, std::uint64_t>> seen;  // log, first sequence
-  std::uint64_t uses = 0;
-  for (const auto& [id, noted] : contents.messages) {
+std::optional<std::uint64_t> LiveScan::segment_uses() const {
+  const auto segment = ledger_.segments().all().find(segment_);
+  return segment == ledger_.segments().all().end()
+             ? std::nullopt
+             : std::optional<std::uint64_t>(segment->second.uses);
+}
+
+bool LiveScan::find_ranges(Plan& plan, WorkBudget& work) {
+  constexpr std::uint64_t work_per_run = 20;
+  const Contents& contents = plan.contents;
+  while (plan.next_messages < contents.messages.size() && !work.is_spent()) {
+    const auto& [id, noted] = contents.messages[plan.next_messages++];
+    work.charge(work_per_run);
     const Log* const log = ledger_.find(id);
     if (log == nullptr) {
       continue;
@@ -106,22 +116,31 @@ void LiveScan::plan(const Contents& contents) {
     for (auto run = log->messages.find(noted.first);
          run != log->messages.runs().end() && run->first <= noted.last; ++run) {
       const Place place = run->second.place;
-      if (place.segment == segment_ && seen.emplace(id, run->first).second) {
-        ranges.push_back({place.offset, place.offset + run->second.bytes});
-        uses += run->second.live;
+      if (place.segment == segment_ && plan.seen.emplace(id, run->first).second) {
+        plan.ranges.push_back({place.offset, place.offset + run->second.bytes});
+        plan.uses += run->second.live;
       }
     }
   }
-  for (const auto& [record, offset] : contents.others) {
+  while (plan.next_other < contents.others.size() && !work.is_spent()) {
+    const auto& [record, offset] = contents.others[plan.next_other++];
+    work.charge(work_per_part_lookup);
     if (is_live(record, {segment_, offset})) {
-      ranges.push_back({offset, offset + head_bytes + record.size});
-      ++uses;
+      plan.ranges.push_back({offset, offset + head_bytes + record.size});
+      ++plan.uses;
     }
   }
-  const auto segment = ledger_.segments().all().find(segment_);
-  if (segment == ledger_.segments().all().end() || segment->second.uses != uses) {
+  return !work.is_spent();
+}
+
+// The ranges have to account for every use of the segment: the copy of a message declares the
+// earlier ones of its run unwanted, so no run may be read in part. A count that has changed between
+// the slices proves nothing.
+void LiveScan::adopt(Plan& plan) {
+  if (segment_uses() != plan.segment_uses || plan.uses != plan.segment_uses) {
     return;
   }
+  std::vector<Range>& ranges = plan.ranges;
   std::ranges::sort(ranges, {}, [](Range range) { return std::pair(range.begin, range.end); });
   const std::uint32_t gap_max = asked_.end / joined_gap_divisor;
   for (const Range range : ranges) {

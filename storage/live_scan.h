@@ -7,9 +7,14 @@
 
 #include <cstdint>
 #include <deque>
+#include <optional>
 #include <string_view>
+#include <utility>
+#include <vector>
 
+#include "engine/base/work_budget.h"
 #include "storage/journal/disk_requests.h"
+#include "storage/ledger/contents.h"
 #include "storage/ledger/ledger.h"
 
 namespace rubus {
@@ -24,8 +29,9 @@ class LiveScan {
   LiveScan(Ledger& ledger, DiskRequests& disk) : ledger_(ledger), disk_(disk) {}
 
   void begin(std::uint32_t segment, std::uint64_t identity);
-  // Without a piece, the scan either waits for the disk or has ended.
-  Piece next();
+  // Without a piece, the scan waits for the disk, has spent `work` on its plan, or has ended.
+  Piece next(WorkBudget& work);
+  bool is_planning() const { return plan_.has_value(); }
   bool is_reading() const { return ticket_.value != 0; }
   // Whether it was an answer to the scan.
   bool on(const DiskDone& done);
@@ -36,9 +42,22 @@ class LiveScan {
     std::uint32_t end = 0;
   };
 
+  struct Plan {
+    Contents contents;
+    std::uint64_t segment_uses = 0;  // when the plan began
+    std::size_t next_messages = 0;   // in `contents`, like next_other
+    std::size_t next_other = 0;
+    std::vector<Range> ranges = {};
+    SortedSet<std::pair<std::uint64_t, std::uint64_t>> seen = {};  // runs by log and first sequence
+    std::uint64_t uses = 0;                                        // that `ranges` account for
+  };
+
+  std::optional<std::uint64_t> segment_uses() const;
   void read(Range range);
   void on_contents(std::string_view bytes);
-  void plan(const Contents& contents);
+  // Returns false if the work ran out first.
+  bool find_ranges(Plan& plan, WorkBudget& work);
+  void adopt(Plan& plan);
   bool is_live(const Record& record, Place place);
 
   Ledger& ledger_;
@@ -48,6 +67,7 @@ class LiveScan {
   bool needs_contents_ = false;
   Range asked_;
   DiskTicket ticket_;  // 0: nothing is being read
+  std::optional<Plan> plan_;
   std::deque<Range> unread_;
   Piece piece_;
 };

@@ -25,37 +25,42 @@ void Packer::close(std::uint32_t segment) {
   ensure(!is_busy(), "one piece leaves after the other");
   gathered_bytes_ = 0;
   segment_ = segment;
-  draft_next(0, 0);
+  previous_log_ = previous_sequence_ = 0;
+  draft_next();
 }
 
 // A record speaks for the numbers before its messages, too, as far as nobody uses them: so they
 // separate no runs. One step makes one pack.
-void Packer::draft_next(std::uint64_t previous_log, std::uint64_t previous_sequence) {
+void Packer::draft_next() {
   constexpr std::size_t messages_max = 640;
+  constexpr std::uint64_t work_per_skip = 16;
+  std::uint64_t skips_left = journal_.settings().compaction_work / work_per_skip + 1;
   auto at = gathered_.begin();
   const Log* log = nullptr;
-  for (std::uint64_t found = 0; at != gathered_.end(); ++at) {
+  for (std::uint64_t found = 0; at != gathered_.end() && skips_left > 0; ++at) {
     const auto [id, sequence] = at->first;
     log = std::exchange(found, id) == id ? log : ledger_.find(id);
     if (log == nullptr || !is_in(*log, segment_, sequence)) {
-      continue;  // dropped since it was gathered
+      --skips_left;  // dropped since it was gathered
+      continue;
     }
-    const std::uint64_t next = id == previous_log ? previous_sequence + 1 : 1;
+    const std::uint64_t next = id == previous_log_ ? previous_sequence_ + 1 : 1;
     const auto run = log->messages.find(sequence);
     const std::uint64_t first = std::max(run->first, next);
     if (!draft_.has_value()) {
       draft_ = Draft{id, PackDraft(first)};
-    } else if (id != previous_log || draft_->messages == messages_max ||
+    } else if (id != previous_log_ || draft_->messages == messages_max ||
                !draft_->pack.has_room_for(at->second) ||
                log->given_up().count(next, first - 1) != first - next) {
       break;
     }
     draft_->pack.add(sequence, at->second);
     ++draft_->messages;
-    previous_log = id;
-    previous_sequence = sequence;
+    previous_log_ = id;
+    previous_sequence_ = sequence;
   }
   gathered_.erase(gathered_.begin(), at);
+  is_skipping_ = !draft_.has_value() && !gathered_.empty();
   if (draft_.has_value()) {
     const std::string& text = draft_->pack.text();
     // Small messages gain from a pack even if they do not compress: each loses its header.
@@ -73,7 +78,7 @@ bool Packer::on(const DiskDone& done) {
   if (!journal_.has_failed()) {
     write(draft, done.bytes.view());
   }
-  draft_next(draft.log, draft.pack.last());
+  draft_next();
   return true;
 }
 

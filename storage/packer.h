@@ -34,7 +34,10 @@ class Packer {
   // What was gathered from this segment leaves. Of each run all that comes before is in it, or left
   // earlier.
   void close(std::uint32_t segment);
-  bool is_busy() const { return draft_.has_value(); }
+  bool is_busy() const { return draft_.has_value() || is_skipping_; }
+  // It has met many dropped messages, and go_on() is due in the next step.
+  bool is_skipping() const { return is_skipping_; }
+  void go_on() { draft_next(); }
   // Whether it was an answer to the packer.
   bool on(const DiskDone& done);
 
@@ -47,7 +50,7 @@ class Packer {
     std::size_t messages = 0;
   };
 
-  void draft_next(std::uint64_t previous_log, std::uint64_t previous_sequence);
+  void draft_next();
   void write(const Draft& draft, std::string_view compressed);
   void move_each(const Draft& draft);
 
@@ -60,6 +63,10 @@ class Packer {
   std::uint32_t segment_ = 0;   // from which the drafts come
   std::optional<Draft> draft_;  // is being compressed
   DiskTicket ticket_;
+  bool is_skipping_ = false;
+  // The last message that was drafted since close().
+  std::uint64_t previous_log_ = 0;
+  std::uint64_t previous_sequence_ = 0;
 };
 
 }  // namespace rubus

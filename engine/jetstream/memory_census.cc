@@ -1,6 +1,7 @@
 #include "engine/jetstream/memory_census.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "engine/jetstream/catalogue/meta_group.h"
@@ -16,9 +17,9 @@ constexpr std::uint64_t work_per_stream = 24;
 constexpr std::uint64_t work_per_consumer = 8;
 
 // What the replica holds besides its configuration, consumers, message IDs and MQTT sessions.
-std::uint64_t message_bytes_of(const StreamHost& host) {
+std::uint64_t message_bytes_of(const StreamHost& host, std::uint64_t page_bytes) {
   const Stream& stream = host.stream();
-  std::uint64_t bytes = stream.memory_bytes() + host.held_reply_bytes();
+  std::uint64_t bytes = stream.memory_without_pages() + page_bytes + host.held_reply_bytes();
   if (host.log().is_in_memory()) {
     bytes += stream.bytes() + stream.messages().messages() * StreamHost::memory_message_overhead;
     bytes += host.log().may_fail_over() ? host.checkpoints().retained_log_bytes() : 0;
@@ -79,6 +80,7 @@ void MemoryCensus::run_slice() {
 
 void MemoryCensus::count() {
   job_.cancel();
+  context_.disposal.finish();
   pass_ = {};
   context_.growth.begin_count();
   WorkBudget unlimited;
@@ -91,21 +93,22 @@ bool MemoryCensus::advance(WorkBudget& work) {
   for (auto at = all.lower_bound(pass_.stream); at != all.end();) {
     const StreamHost& host = *at->second;
     if (std::exchange(pass_.stream, at->first) != at->first) {
-      pass_.consumer.clear();
-      pass_.consumer_bytes = 0;
+      pass_.partial = {};
     }
-    if (!count_consumers(host, work)) {
+    const PageSet& pages = host.stream().messages().pages();
+    if (!count_consumers(host, work) ||
+        !pages.count_memory(pass_.partial.page, pass_.partial.page_bytes, work)) {
+      ++pass_.work;
       return false;
     }
     count_stream(host);
     const StreamConfig& config = host.stream().config();
-    const std::uint64_t units = work_per_stream + host.stream().messages().page_count() / 2 +
-                                (config.subjects.size() + config.metadata.size()) / 8;
+    const std::uint64_t units =
+        work_per_stream + (config.subjects.size() + config.metadata.size()) / 8;
     work.charge(units);
-    pass_.work += units;
+    pass_.work += units + pages.all().size() / 2;
     ++pass_.stream;
-    pass_.consumer.clear();
-    pass_.consumer_bytes = 0;
+    pass_.partial = {};
     if (++at != all.end() && work.is_spent()) {
       return false;
     }
@@ -115,12 +118,14 @@ bool MemoryCensus::advance(WorkBudget& work) {
 
 bool MemoryCensus::count_consumers(const StreamHost& host, WorkBudget& work) {
   const ConsumerHosts& consumers = host.consumers();
-  for (auto at = consumers.upper_bound(pass_.consumer); at != consumers.end(); ++at) {
-    pass_.consumer_bytes += at->second->count_memory();
+  for (auto at = consumers.upper_bound(pass_.partial.consumer); at != consumers.end(); ++at) {
+    pass_.partial.consumer_bytes += at->second->count_memory();
     work.charge(work_per_consumer);
     pass_.work += work_per_consumer;
+    if (work.is_spent() || std::next(at) == consumers.end()) {
+      pass_.partial.consumer = at->first;
+    }
     if (work.is_spent()) {
-      pass_.consumer = at->first;
       return false;
     }
   }
@@ -130,7 +135,8 @@ bool MemoryCensus::count_consumers(const StreamHost& host, WorkBudget& work) {
 void MemoryCensus::count_stream(const StreamHost& host) {
   const std::uint64_t limit = context_.step.memory.limit();
   MemoryCount& count = pass_.count;
-  const StreamMemory held{message_bytes_of(host), pass_.consumer_bytes};
+  const StreamMemory held{message_bytes_of(host, pass_.partial.page_bytes),
+                          pass_.partial.consumer_bytes};
   const std::uint64_t bytes = add_replica(count, host, held);
   count.consumers += held.consumers;
   if (held.messages + held.consumers >= limit / MemoryCount::negligible_divisor) {
@@ -150,7 +156,8 @@ void MemoryCensus::count_stream(const StreamHost& host) {
 void MemoryCensus::finish() {
   MemoryCount& count = pass_.count;
   for (const auto& [log, stream] : streams_.oversized()) {
-    StreamMemory held{message_bytes_of(*stream.host), 0};
+    const PageSet& pages = stream.host->stream().messages().pages();
+    StreamMemory held{message_bytes_of(*stream.host, pages.memory_bytes()), 0};
     for (const auto& [name, consumer] : stream.host->consumers()) {
       held.consumers += consumer->count_memory();
     }
@@ -159,7 +166,7 @@ void MemoryCensus::finish() {
   }
   const std::uint64_t metadata_bytes =
       context_.metadata == nullptr ? 0 : context_.metadata->latest().memory_bytes();
-  count.total += metadata_bytes;
+  count.total += metadata_bytes + context_.disposal.bytes();
   count.rank("configurations", GrowthGate::configuration_bytes(metadata_bytes, count.replicas));
   count.replicas.unlisted_average =
       pass_.unlisted_bytes /
@@ -167,6 +174,9 @@ void MemoryCensus::finish() {
   context_.growth.set_counted(std::move(count));
   page_count_ = pass_.pages;
   is_counting_ = false;
+  if (context_.disposal.bytes() > 0) {
+    final_count_at_ = context_.step.now + milliseconds(10);  // again when that is freed
+  }
   // A unit is 25 ns, so the census takes under 1% of the time.
   next_count_at_ =
       context_.step.now + microseconds(10'000 + 4 * static_cast<std::int64_t>(pass_.work));

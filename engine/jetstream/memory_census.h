@@ -27,6 +27,13 @@ class MemoryCensus {
   std::uint64_t page_count() const { return page_count_; }
 
  private:
+  // The sums so far within one stream.
+  struct Partial {
+    std::string consumer;  // the last one that is counted
+    std::uint64_t consumer_bytes = 0;
+    std::uint64_t page = 0;  // the first one that is not
+    std::uint64_t page_bytes = 0;
+  };
   // A count in progress.
   struct Pass {
     MemoryCount count;
@@ -34,9 +41,7 @@ class MemoryCensus {
     std::uint64_t pages = 0;
     std::uint64_t work = 0;
     std::uint32_t stream = 0;  // streams with lower numbers are counted
-    // Of that stream: the last consumer that is counted, and the sum so far.
-    std::string consumer;
-    std::uint64_t consumer_bytes = 0;
+    Partial partial;           // of that stream
   };
 
   // These two return false if the budget ran out first.

@@ -569,7 +569,7 @@ std::uint64_t Catalogue::read_head(PackReader& reader) {
   return reader.number();
 }
 
-bool Catalogue::read_tail(PackReader& reader) {
+bool Catalogue::read_tags(PackReader& reader) {
   while (!reader.rest().empty()) {
     const MemberId member{reader.number()};
     if (member == MemberId()) {
@@ -584,12 +584,7 @@ bool Catalogue::read_tail(PackReader& reader) {
       node->second.tags.emplace_back(reader.text());
     }
   }
-  while (!reader.rest().empty()) {
-    if (!read_section(reader)) {
-      return false;
-    }
-  }
-  return reader.is_done();
+  return !reader.failed();
 }
 
 }  // namespace rubus

@@ -169,6 +169,7 @@ class Catalogue {
 
   // Null: the stream is not moving. Moves are tracked from feature::stream_moves on.
   const StreamMove* find_move(GroupId group) const;
+  std::size_t move_count() const { return moves_.size(); }
   // A stream that no longer has `member` assigned may still need its replica.
   bool is_moving_off(MemberId member) const;
   // The group that this standalone log became, even if it was deleted since; 0: none.
@@ -199,7 +200,16 @@ class Catalogue {
   }
   std::uint64_t read_head(PackReader& reader);
   bool read_stream(PackReader& reader);
-  bool read_tail(PackReader& reader);
+  bool read_tail(PackReader& reader) {
+    bool is_valid = read_tags(reader);
+    while (is_valid && !reader.rest().empty()) {
+      is_valid = read_section(reader);
+    }
+    return is_valid && reader.is_done();
+  }
+  // The tail in pieces: the tags with the feature level, and then sections up to its end.
+  bool read_tags(PackReader& reader);
+  bool read_section(PackReader& reader);
 
  private:
   GroupId apply_one(std::uint64_t index, const NodeKnown& command);
@@ -219,7 +229,6 @@ class Catalogue {
   }
   void erase_move(GroupId group);
   void write_sections(PackWriter& writer) const;
-  bool read_section(PackReader& reader);
 
   Nodes nodes_;
   SortedMap<MemberId, std::string> dismissed_;  // and which process of each

@@ -48,8 +48,29 @@ bool CatalogueDecoder::add_checkpoint(std::span<const CheckpointPart> parts, Wor
       return false;
     }
   }
+  if (next_part_ == parts.size() && streams_left_ == 0U) {
+    ++next_part_;
+    decode_tail(&Catalogue::read_tags);
+  }
+  // Each unfinished move has a configuration.
+  while (!unread_.empty() && streams_left_ == 0U) {
+    decode_tail(&Catalogue::read_section);
+    work.charge(2 * work_per_stream);
+    if (work.is_spent()) {
+      return false;
+    }
+  }
   is_in_checkpoint_ = false;
   return true;
+}
+
+void CatalogueDecoder::decode_tail(bool (Catalogue::*read)(PackReader&)) {
+  PackReader reader(unread_);
+  PackReader again = reader;
+  const bool is_valid = (result_.catalogue.*read)(reader) && !reader.failed() &&
+                        (!result_.copy.has_value() || (*result_.copy.*read)(again));
+  streams_left_ = is_valid ? 0 : 1;
+  unread_.erase(0, unread_.size() - reader.rest().size());
 }
 
 bool CatalogueDecoder::finish_checkpoint(Catalogue& catalogue, Catalogue& copy) {

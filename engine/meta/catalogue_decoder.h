@@ -41,13 +41,15 @@ class CatalogueDecoder {
  private:
   void decode_pieces();
   bool decode_next(PackReader& reader);
+  // Takes one piece of the tail off unread_.
+  void decode_tail(bool (Catalogue::*read)(PackReader&));
 
   Result result_;
   SlimDeque<std::string> pieces_;
   std::string unread_;                         // precedes pieces_
   std::optional<std::uint64_t> streams_left_;  // known after the head
   std::uint64_t received_bytes_ = 0;
-  std::size_t next_part_ = 0;
+  std::size_t next_part_ = 0;      // beyond their count: the tags are decoded too
   bool is_in_checkpoint_ = false;  // add_checkpoint() has returned false
 };
 

@@ -84,6 +84,9 @@ class RaftGroup {
   void pause_applying() { state_.log.pause_applying(); }
   // EntriesCommitted goes on behind `index`: the answer to EntriesUndone.
   void apply_from(std::uint64_t index) { state_.log.apply_from(index); }
+  // Until the next call, the application gets at most this many committed entries.
+  void allow_applying(std::uint64_t entries) { state_.log.allow_applying(entries); }
+  std::uint64_t applicable() const { return state_.log.applicable(); }
   // A Beat to everybody; otherwise pulses stand for it.
   void beat();
 

@@ -1,5 +1,7 @@
 #include "engine/raft/raft_log.h"
 
+#include <algorithm>
+
 #include "engine/raft/own_entry.h"
 
 namespace rubus {
@@ -100,6 +102,7 @@ void RaftLog::commit_to(std::uint64_t index) {
 
 ReadTicket RaftLog::read(std::uint64_t first, std::uint64_t last, bool is_vital) {
   const ReadTicket ticket{++tickets_};
+  last = std::min(last, first + context_.settings.message_entries_max - 1);
   context_.store->list.emplace_back(
       ReadEntries{ticket, id_, first, last, context_.settings.message_bytes_max, is_vital});
   return ticket;
@@ -124,14 +127,15 @@ void RaftLog::restore_unflushed(std::vector<RaftEntry> entries) {
 
 void RaftLog::apply() {
   EntriesCommitted news{group_, {}};
-  while (applied_ < committed_ && applying_.value == 0 && !is_paused_) {
+  while (applied_ < committed_ && applying_.value == 0 && !is_paused_ && applicable_ > 0) {
     const RaftEntry* const entry = tail_.find(applied_ + 1);
     if (entry == nullptr) {
-      applying_ = read(applied_ + 1, committed_, true);
+      applying_ = read(applied_ + 1, applied_ + std::min(committed_ - applied_, applicable_), true);
       break;
     }
     ++applied_;
     if (!entry->is_own()) {
+      --applicable_;
       news.entries.push_back(*entry);
     }
   }
@@ -148,9 +152,10 @@ bool RaftLog::apply(EntriesRead& read) {
   EntriesCommitted news{group_, {}};
   for (StoredEntry& each : read.entries) {
     RaftEntry entry{{each.term, each.index}, each.sequence, {}, std::move(each.bytes), true};
-    if (entry.at.index == applied_ + 1 && applied_ < committed_) {
+    if (entry.at.index == applied_ + 1 && applied_ < committed_ && applicable_ > 0) {
       ++applied_;
       if (!entry.is_own()) {
+        --applicable_;
         news.entries.push_back(std::move(entry));
       }
     }

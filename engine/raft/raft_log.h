@@ -41,6 +41,8 @@ class RaftLog {
   bool apply(EntriesRead& read);
   void pause_applying();
   void apply_from(std::uint64_t index);
+  void allow_applying(std::uint64_t entries) { applicable_ = entries; }
+  std::uint64_t applicable() const { return applicable_; }
 
   void write_state(std::string& bytes, std::uint64_t index) const;
   void on_checkpoint(std::uint64_t index);
@@ -68,10 +70,11 @@ class RaftLog {
   LogTail tail_;
   MembershipLog memberships_;
   Snapshot checkpoint_;
-  std::uint64_t truncations_ = 0;  // DropSuffix::cuts
-  std::uint64_t committed_ = 0;    // never falls, and never exceeds the last index
-  std::uint64_t applied_ = 0;      // a leader applies entries before they are committed
-  std::uint64_t corrupt_ = 0;      // the last committed entry that the store cannot read
+  std::uint64_t truncations_ = 0;          // DropSuffix::cuts
+  std::uint64_t committed_ = 0;            // never falls, and never exceeds the last index
+  std::uint64_t applied_ = 0;              // a leader applies entries before they are committed
+  std::uint64_t corrupt_ = 0;              // the last committed entry that the store cannot read
+  std::uint64_t applicable_ = UINT64_MAX;  // entries that the application still takes
   std::uint64_t tickets_ = 0;
   ReadTicket applying_;     // 0: no read for the application is under way
   bool is_paused_ = false;  // the application is returning to an older state

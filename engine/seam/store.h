@@ -124,6 +124,9 @@ struct CheckpointPart {
   std::string bytes;  // empty: this part is no more
 };
 
+// What the store does to save one, in units of WorkBudget.
+inline constexpr std::uint64_t work_per_saved_part = 100;
+
 // The store may leave such parts on the disk until ReadParts asks for them. They are the rows of a
 // stream's index, which grow with its messages.
 constexpr bool is_deferrable_part(std::uint64_t key) {

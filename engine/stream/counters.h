@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "engine/base/packed.h"
 #include "engine/base/sorted.h"
@@ -44,6 +45,10 @@ class CounterTable {
   void before_store(const MessageTable& messages, const MessageView& message);
   void before_remove(const MessageTable& messages, std::uint64_t sequence);
 
+  void clear(Disposal* disposal) {
+    Disposal::clear(disposal, counters_, std::exchange(bytes_, 0));
+    Disposal::clear(disposal, unloaded_, memory_bytes());
+  }
   std::uint64_t memory_bytes() const { return bytes_ + unloaded_.size() * 16; }
   // Of the sequences in [first, end).
   void write(PackWriter& writer, std::uint64_t first, std::uint64_t end) const;

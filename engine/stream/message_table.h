@@ -36,9 +36,10 @@ class MessageTable {
   Searches& searches() const { return searches_; }
   std::size_t page_count() const { return pages_.all().size(); }
   // An estimate, without the pages in the cache. Visits every page.
-  std::uint64_t memory_bytes() const {
-    return subjects_.memory_bytes() + pages_.memory_bytes() + gaps_.memory_bytes() +
-           spans_.memory_bytes() + searches_.memory_bytes();
+  std::uint64_t memory_bytes() const { return memory_without_pages() + pages_.memory_bytes(); }
+  std::uint64_t memory_without_pages() const {
+    return subjects_.memory_bytes() + gaps_.memory_bytes() + spans_.memory_bytes() +
+           searches_.memory_bytes();
   }
 
   // About what the rows since the last checkpoint take in the next, with the names that they need.

@@ -59,6 +59,10 @@ class ScheduleTable {
   const StreamSubject* on_stored(const MessageTable& messages, const StreamSubject& subject,
                                  const MessageView& message, const PublishHeaders& headers);
 
+  void clear(Disposal* disposal) {
+    Disposal::clear(disposal, due_, memory_bytes() / 2);
+    Disposal::clear(disposal, queue_, memory_bytes() / 2);
+  }
   std::uint64_t memory_bytes() const { return queue_.size() * 56; }
   // Of the sequences in [first, end).
   void write(PackWriter& writer, std::uint64_t first, std::uint64_t end) const;

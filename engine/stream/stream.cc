@@ -376,12 +376,21 @@ void Stream::empty_at_once() {
   emptied_from_ = messages_.first();
   messages_.clear();
   bytes_ = 0;
-  expiries_.clear();
-  own_expiries_.clear();
-  markers_.clear();
-  counters_ = CounterTable(blocks_);
-  schedules_ = ScheduleTable(blocks_);
+  clear_tables();
   blocks_.note_all_changed();
+}
+
+void Stream::set_disposal(Disposal& disposal) {
+  disposal_ = &disposal;
+  messages_.mutable_subjects().set_disposal(disposal);
+}
+
+void Stream::clear_tables() {
+  Disposal::clear(disposal_, expiries_, expiries_.size() * 28);
+  Disposal::clear(disposal_, own_expiries_, own_expiries_.size() * 28);
+  Disposal::clear(disposal_, markers_, markers_.size() * 16);
+  counters_.clear(disposal_);
+  schedules_.clear(disposal_);
 }
 
 bool Stream::stays_for_ever(std::uint64_t sequence) const {

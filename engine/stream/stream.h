@@ -55,6 +55,11 @@ class Stream {
   };
 
   Stream(StreamConfig config, WallTime created, std::uint64_t table_seed);
+  ~Stream() { clear_tables(); }
+  Stream(const Stream&) = delete;
+  Stream& operator=(const Stream&) = delete;
+  // From now on a purge of everything and the destructor leave large tables to `disposal`.
+  void set_disposal(Disposal& disposal);
 
   const StreamConfig& config() const { return config_; }
   WallTime created() const { return created_; }
@@ -62,7 +67,10 @@ class Stream {
   std::uint64_t bytes() const { return bytes_; }
   // An estimate, without payloads and message ids. It includes the two copies of a checkpoint.
   std::uint64_t memory_bytes() const {
-    return messages_.memory_bytes() + own_expiries_.size() * 56 + markers_.size() * 16 +
+    return memory_without_pages() + messages_.pages().memory_bytes();
+  }
+  std::uint64_t memory_without_pages() const {
+    return messages_.memory_without_pages() + own_expiries_.size() * 56 + markers_.size() * 16 +
            2 * checkpoint_bytes() + counters_.memory_bytes() + schedules_.memory_bytes() +
            blocks_.memory_bytes();
   }
@@ -200,6 +208,7 @@ class Stream {
   bool exceeds_limits() const;
   void keep_limits();
   void empty_at_once();
+  void clear_tables();
   bool stays_for_ever(std::uint64_t sequence) const;
   void advance_runs();
   // Both return the number of TTLs and markers.
@@ -237,6 +246,7 @@ class Stream {
   TrimQueue trims_;
   std::vector<Removed> removed_;
   std::uint64_t emptied_from_ = 0;
+  Disposal* disposal_ = nullptr;
 };
 
 // A Nats-TTL: seconds, or Go's text of a duration of at least one; "never" is the longest there is.

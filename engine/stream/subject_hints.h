@@ -29,8 +29,8 @@ class SubjectHints {
   }
   std::uint64_t memory_bytes() const { return slots_.size() * sizeof(Slot); }
 
-  void add(std::string_view name, std::uint32_t number) { replace(name, none, number); }
-  void remove(std::string_view name, std::uint32_t number) { replace(name, number, none); }
+  void add(std::string_view name, std::uint32_t number) { replace(name, none, number + 1); }
+  void remove(std::string_view name, std::uint32_t number) { replace(name, number + 1, none); }
   // Calls accepts(number) for each proposal until it returns true.
   template <class Accepts>
   bool find(std::string_view name, const Accepts& accepts) const {
@@ -40,7 +40,7 @@ class SubjectHints {
     const std::uint64_t hash = hash_of(name);
     for (std::size_t probe = 0; probe < probes; ++probe) {
       const Slot slot = slots_[index_of(hash, probe)];
-      if (slot.number != none && slot.tag == tag_of(hash) && accepts(slot.number)) {
+      if (key_of(slot) != none && slot >> key_bits == tag_of(hash) && accepts(key_of(slot) - 1)) {
         return true;
       }
     }
@@ -50,12 +50,12 @@ class SubjectHints {
  private:
   static constexpr std::size_t subjects_min = 64;
   static constexpr std::size_t probes = 8;
-  static constexpr std::uint32_t none = (1U << 26U) - 1;
-  struct Slot {
-    std::uint32_t number : 26 = none;
-    std::uint32_t tag : 6 = 0;
-  };
+  // A tag above a key, which is the number plus one. So new slots are filled with zeros.
+  using Slot = std::uint32_t;
+  static constexpr unsigned key_bits = 26;
+  static constexpr std::uint32_t none = 0;
 
+  static std::uint32_t key_of(Slot slot) { return slot & ((1U << key_bits) - 1); }
   static std::uint32_t tag_of(std::uint64_t hash) {
     return static_cast<std::uint32_t>(hash >> 58U);
   }
@@ -63,13 +63,13 @@ class SubjectHints {
     return (hash + probe) & (slots_.size() - 1);
   }
   void replace(std::string_view name, std::uint32_t before, std::uint32_t after) {
-    if (slots_.empty() || after > none) {
+    if (slots_.empty() || key_of(after) != after) {
       return;
     }
     const std::uint64_t hash = hash_of(name);
     for (std::size_t probe = 0; probe < probes; ++probe) {
-      if (Slot& slot = slots_[index_of(hash, probe)]; slot.number == before) {
-        slot = {after & none, tag_of(hash) & 63U};
+      if (Slot& slot = slots_[index_of(hash, probe)]; key_of(slot) == before) {
+        slot = tag_of(hash) << key_bits | after;
         return;
       }
     }

@@ -10,10 +10,8 @@ SubjectTable::~SubjectTable() { clear(); }
 
 void SubjectTable::clear() {
   release_dropped();
-  for (StreamSubject* const subject : sorted_) {
-    destroy_with_text(subject);
-  }
-  sorted_.clear();
+  Disposal::clear(disposal_, sorted_, name_bytes_ + size() * 64,
+                  [](StreamSubject* subject) { destroy_with_text(subject); });
   hints_.reset(0);
   name_bytes_ = 0;
   std::vector<StreamSubject*>().swap(by_number_);  // gives the memory back
@@ -139,7 +137,7 @@ bool SubjectTable::restore(SubjectNumber number, std::string_view name) {
 }
 
 void SubjectTable::end_restore() {
-  for (SubjectNumber number = 0; number < by_number_.size(); ++number) {
+  for (SubjectNumber number = 0; free_.size() + size() < by_number_.size(); ++number) {
     if (by_number_[number] == nullptr) {
       free_.push_back(number);
     }

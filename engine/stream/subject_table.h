@@ -18,6 +18,7 @@
 #include "engine/base/trailing_text.h"
 #include "engine/routing/subject.h"
 #include "engine/stream/subject_hints.h"
+#include "engine/stream/trim/disposal.h"
 
 namespace rubus {
 
@@ -64,6 +65,8 @@ class SubjectTable {
   void drop(StreamSubject& subject);
   void release_dropped();
   void clear();
+  // From now on clear() and the destructor leave many subjects to `disposal`.
+  void set_disposal(Disposal& disposal) { disposal_ = &disposal; }
 
   std::size_t size() const { return sorted_.size(); }
   std::uint64_t name_bytes() const { return name_bytes_; }
@@ -139,6 +142,7 @@ class SubjectTable {
   // Null does not mean that the subject is missing.
   StreamSubject* find_hinted(std::string_view name) const;
 
+  Disposal* disposal_ = nullptr;
   Sorted sorted_;
   mutable SubjectHints hints_;            // filled by lookups, a few subjects each
   mutable SubjectNumber hinted_end_ = 0;  // hints_ has no subject from this number on

@@ -28,4 +28,7 @@ struct PartCodec {
 
 using PartIndex = PackedMap<PartPlace, PartCodec>;
 
+// A lookup out of order decodes half a block.
+inline constexpr std::uint64_t work_per_part_lookup = 60;
+
 }  // namespace rubus

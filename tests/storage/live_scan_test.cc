@@ -19,6 +19,7 @@ class PurgedNeighbour : public ::testing::TestWithParam<bool> {
     large.segment_bytes = 1U << 20U;
     large.frame_bytes = 1U << 18U;
     large.append_only = GetParam();
+    large.compaction_work = 100;  // so a plan takes several slices
     return large;
   }
 

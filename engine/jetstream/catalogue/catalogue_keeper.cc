@@ -435,6 +435,7 @@ void CatalogueKeeper::store_saved() {
   saved_.save(certain_, checkpoint);
   checkpoint.parts.push_back({raft_state_key, {}});
   group().write_state(checkpoint.parts.back().bytes, saved_at_);
+  context_.step.work.charge(checkpoint.parts.size() * work_per_saved_part);
   context_.step.store->list.emplace_back(std::move(checkpoint));
 }
 

@@ -27,6 +27,7 @@
 #include "engine/seam/store.h"
 #include "engine/step_context.h"
 #include "engine/stream/asset_metadata.h"
+#include "engine/stream/trim/disposal.h"
 
 namespace rubus {
 
@@ -62,6 +63,7 @@ struct JetStreamContext {
   DroppedMessages drops{step};
   GrowthGate growth{step.memory};
   TimeZoneCache time_zones{step};
+  Disposal disposal{step.slices, step.work};
   IndexContext index{step.memory, step.work};
   SliceQueue::Job another_round{step.slices, [] {}};  // see RoundShare
 

@@ -25,6 +25,7 @@ StreamHost::StreamHost(JetStreamContext& context, AccountStreams& streams, std::
                                                     replica_.state_.usage().id_quota())),
       expiry_(std::make_unique<StreamExpiry>(context, replica_.state_.mutable_stream(), replica_,
                                              *admission_)) {
+  replica_.state_.mutable_stream().set_disposal(context.disposal);
   stream().messages().searches().enable_slices(
       context.step.work,
       [&context]() -> std::uint64_t {

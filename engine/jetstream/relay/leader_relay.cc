@@ -422,6 +422,12 @@ bool LeaderRelay::end_round() {
   share.drain(revived_, work_per_target, [this](GroupId group) { revive(group); });
   for (const GroupId group : std::vector<GroupId>(active_.begin(), active_.end())) {
     Target* const target = find(group);
+    // Without a quorum all groups lose their stand-ins, and with it all get them back.
+    if (target != nullptr && target->held.empty() &&
+        (target->state == State::waiting || target->subscriptions == nullptr) &&
+        !share.has_time()) {
+      continue;
+    }
     has_published = (target != nullptr && advance(*target)) || has_published;
     if (target == nullptr || target->state == State::open || target->state == State::unavailable) {
       ensure(target == nullptr || target->held.empty(), "only an active group holds messages");
@@ -469,6 +475,7 @@ void LeaderRelay::release(Target& target) {
 }
 
 void LeaderRelay::give_up(Target& target) {
+  context_.step.work.charge(work_per_target);
   target.state = State::unavailable;
   target.subscriptions.reset();
   target.held_batches.clear();
@@ -564,6 +571,7 @@ void LeaderRelay::subscribe(Target& target) {
   if (account == nullptr || target.subscriptions != nullptr) {
     return;
   }
+  context_.step.work.charge(work_per_target / 2);
   target.subscriptions = std::make_unique<StreamSubscriptions>(*account);
   target.subscriptions->stand_in(target.stand_in, target.request_stand_in, target.name,
                                  target.subjects,

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "engine/base/ensure.h"
+#include "engine/jetstream/catalogue/metadata_pace.h"
 #include "engine/jetstream/catalogue/stored_group.h"
 #include "engine/jetstream/context/round_share.h"
 #include "engine/jetstream/host/stream_table.h"
@@ -13,8 +14,14 @@ namespace rubus {
 namespace {
 
 constexpr std::uint64_t work_per_record = 24;
+constexpr std::uint64_t work_per_applied_entry = 16;
+constexpr std::uint64_t work_per_creation = 2500;
 constexpr std::uint64_t work_per_election = 1500;
 constexpr std::uint64_t work_per_elected_consumer = 200;
+
+std::uint64_t entries_per_turn(const Options& options) {
+  return 16 + options.work_per_step / work_per_applied_entry;
+}
 
 // The bytes of an entry, in one piece.
 Slice whole(BlockPool& pool, const RaftEntry& entry) {
@@ -94,6 +101,12 @@ void LocalReplicas::check_records() {
   check_at_ = context_.step.now + seconds(1);
 }
 
+RaftGroup& LocalReplicas::add_group(GroupId id, LogId log) {
+  RaftGroup& group = groups_.add(id, log);
+  group.allow_applying(entries_per_turn(*context_.step.options));
+  return group;
+}
+
 void LocalReplicas::on(LogFound& found) {
   if (found.log == cluster_identity_log) {
     catalogue_.restore_cluster_id(found.vote.vote);
@@ -106,7 +119,7 @@ void LocalReplicas::on(LogFound& found) {
   }
   memory.on_log_found(found.log);
   const std::string state = take_raft_state(found.parts);
-  RaftGroup& group = groups_.add(id, found.log);
+  RaftGroup& group = add_group(id, found.log);
   bool is_right = group.restore(found, state);
   if (is_right && !found.parts.empty()) {
     if (group.id() == catalogue_group) {
@@ -241,6 +254,10 @@ void LocalReplicas::request_checkpoints() {
 }
 
 bool LocalReplicas::save_checkpoints() {
+  if (is_metadata_checkpoint_due(catalogue_.group(), catalogue_.certain(),
+                                 *context_.step.options)) {
+    checkpoints_due_.insert(catalogue_group);
+  }
   RoundShare share(context_);
   const bool has_due = !checkpoints_due_.empty();
   for (auto due = checkpoints_due_.begin(); due != checkpoints_due_.end() && share.has_time();) {
@@ -319,9 +336,69 @@ void LocalReplicas::on(LeaderChanged& news) {
   begin_leading(news.group);
 }
 
+void LocalReplicas::begin_step() {
+  const Options& options = *context_.step.options;
+  for (std::uint64_t work = 0; !postponed_.empty() && work <= options.work_per_step / 2;) {
+    const GroupId id = postponed_.front();
+    postponed_.pop_front();
+    const auto known = records_.find(id);
+    if (known == records_.end() || !std::exchange(known->second.is_postponed, false)) {
+      continue;
+    }
+    RaftGroup& group = *groups_.use(id);
+    group.allow_applying(entries_per_turn(options));
+    const std::uint64_t behind = group.commit() - std::min(group.commit(), group.applied());
+    work +=
+        (home_of(id) == nullptr ? work_per_creation : 0) + (behind + 1) * work_per_applied_entry;
+  }
+}
+
+void LocalReplicas::postpone(GroupId id) {
+  if (!std::exchange(record(id).is_postponed, true)) {
+    postponed_.push_back(id);
+  }
+}
+
+// A follower that catches up may have a hundred thousand committed entries.
+void LocalReplicas::pace(GroupId id) {
+  const std::uint64_t left = groups_.find(id)->applicable();
+  const std::uint64_t allowance = entries_per_turn(*context_.step.options);
+  if (left == 0) {
+    postpone(id);
+  } else if (left < allowance / 2) {
+    groups_.use(id)->allow_applying(allowance);
+  }
+}
+
+// A server with a new volume gets the first entries of hundreds of streams at once.
+bool LocalReplicas::postpone_creation(const EntriesCommitted& news) {
+  if (home_of(news.group) != nullptr ||
+      streams_.find_oversized(groups_.log_of(news.group)) != nullptr) {
+    return false;
+  }
+  // Those that have had their turn go further, but the store may answer many of their reads at
+  // once.
+  const std::uint64_t used_max =
+      context_.step.options->work_per_step +
+      (record(news.group).has_waited_for_creation ? 3 * work_per_creation : 0);
+  if (context_.step.work.used() < used_max) {
+    context_.step.work.charge(work_per_creation);
+    return false;
+  }
+  RaftGroup& group = *groups_.use(news.group);
+  group.apply_from(news.entries.front().at.index - 1);
+  group.allow_applying(0);
+  record(news.group).has_waited_for_creation = true;
+  postpone(news.group);
+  return true;
+}
+
 void LocalReplicas::on(EntriesCommitted& news) {
-  if (record(news.group).reload != ReadTicket()) {
-    return;  // the group repeats them after the checkpoint
+  pace(news.group);
+  if (record(news.group).reload != ReadTicket() ||
+      news.entries.front().at.index > groups_.find(news.group)->applied() ||
+      postpone_creation(news)) {
+    return;  // the group repeats them
   }
   for (const RaftEntry& entry : news.entries) {
     apply(news.group, entry);

@@ -4,6 +4,7 @@
 
 #include <functional>
 
+#include "engine/base/slim_deque.h"
 #include "engine/jetstream/catalogue/catalogue_keeper.h"
 #include "engine/jetstream/context/checkpoint_pacer.h"
 #include "engine/jetstream/replication/memory/memory_replicas.h"
@@ -33,6 +34,7 @@ class LocalReplicas {
         callbacks_(std::move(callbacks)) {}
 
   GroupTable& groups() { return groups_; }
+  RaftGroup& add_group(GroupId id, LogId log);
   StreamHost* home_of(GroupId group) const;
   // The stream has taken up this server's leadership.
   bool is_leading(GroupId group) const;
@@ -53,6 +55,8 @@ class LocalReplicas {
   // The stream is lost, oversized or served again. This server leaves the group of a lost one.
   void on_stream_changed(LogId log);
 
+  // Gives some of the groups that are behind their turn to apply entries.
+  void begin_step();
   void make_again(GroupId group);
   void leave(GroupId group);
   // Every group that has changed saves a checkpoint as soon as it can.
@@ -61,7 +65,9 @@ class LocalReplicas {
   bool save_checkpoints();
   bool resume_waiting();
   void check_records();
-  Instant wake_at() const { return pacer_.wake_at(); }
+  Instant wake_at() const {
+    return postponed_.empty() ? pacer_.wake_at() : context_.step.now + nanoseconds(1);
+  }
 
  private:
   // Made on first use, and erased when this server leaves the group.
@@ -69,7 +75,9 @@ class LocalReplicas {
     // The read of the checkpoint from which the stream is rebuilt, or 0. Until it completes there
     // is no StreamHost, and no entry is applied.
     ReadTicket reload;
-    bool is_leading = false;  // implies that this server is the Raft leader
+    bool is_leading = false;               // implies that this server is the Raft leader
+    bool is_postponed = false;             // it applies nothing before its turn in begin_step()
+    bool has_waited_for_creation = false;  // that happens only once
     // While one of these is set, the group is visited in every round.
     bool is_elected = false;  // but its stream cannot lead yet
     bool is_paused = false;   // until its stream has applied its backlog; see ADR 62
@@ -81,6 +89,9 @@ class LocalReplicas {
   Record& record(GroupId group);
   Record& wait(GroupId group);  // also visits the group at the end of each round
   void pause(GroupId group);
+  void postpone(GroupId id);
+  void pace(GroupId id);
+  bool postpone_creation(const EntriesCommitted& news);
   void apply(GroupId group, const RaftEntry& entry);
   void begin_leading(GroupId id);
   bool may_save(LogId log) const;
@@ -98,6 +109,7 @@ class LocalReplicas {
   SortedMap<GroupId, Record> records_;
   SortedSet<GroupId> waiting_;          // includes every group whose record is_waiting()
   SortedSet<GroupId> checkpoints_due_;  // of local groups
+  SlimDeque<GroupId> postponed_;        // in the order of their turns; some may have left
   Instant check_at_;
   GroupId next_checked_;
 

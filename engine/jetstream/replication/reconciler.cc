@@ -260,7 +260,7 @@ void Reconciler::found(GroupId id, const CatalogueStream& stream) {
   const std::uint64_t returns = stream.departures_of(groups_.self());
   const LogId log = replicas_.memory.choose_log(stream, log_of(id, returns));
   context_.step.store->list.emplace_back(OpenLog{log, false});
-  RaftGroup& group = groups_.add(id, log);
+  RaftGroup& group = replicas_.add_group(id, log);
   group.begin();
   // The founders write the same first entry. A server that comes later, or again, learns the
   // members from the others: the stream may have gone on without it.

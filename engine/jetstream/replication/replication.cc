@@ -6,6 +6,7 @@
 
 #include "engine/base/ensure.h"
 #include "engine/base/random.h"
+#include "engine/jetstream/catalogue/metadata_pace.h"
 #include "engine/jetstream/catalogue/node_frames.h"
 #include "engine/jetstream/host/stream_table.h"
 #include "engine/wire/flow_control.h"
@@ -31,6 +32,7 @@ bool has_stream_subject(const Catalogue& catalogue, std::string_view account,
 // The cache covers what may be uncommitted, so that a follower that keeps up never rereads entries.
 RaftSettings raft_settings(const MemoryBudget& memory) {
   RaftSettings settings;
+  settings.message_entries_max = 1024;  // a follower appends a message in one step
   settings.cached_bytes_max = memory.cap(shares::transfer, std::uint64_t{8} << 20U);
   return settings;
 }
@@ -104,6 +106,7 @@ void Replication::begin(const StoreReady& ready) {
   groups_.begin_step(context_.step.now, *context_.step.store);
   groups_.for_each([](RaftGroup& group) { group.begin(); });
   catalogue_.begin();
+  renew_metadata_allowance(groups_, *context_.step.options);
   replicas_.adoption.begin(ready);
   note_offers();
   links_.introduce(groups_.self());
@@ -115,6 +118,8 @@ void Replication::begin(const StoreReady& ready) {
 void Replication::begin_step() {
   groups_.set_memory_short(context_.step.memory.is_loaded());
   groups_.begin_step(context_.step.now, *context_.step.store);
+  renew_metadata_allowance(groups_, *context_.step.options);
+  replicas_.begin_step();
 }
 
 bool Replication::on_frame(MemberId from, const Slice& frame) {
@@ -216,6 +221,9 @@ void Replication::end_round() {
 }
 
 void Replication::continue_long_work() {
+  if (catalogue_.group().applicable() == 0) {
+    context_.another_round.schedule();  // for a step with a new allowance
+  }
   const bool has_placed = catalogue_.continue_placement();
   const bool has_proposed = metadata_tasks_.run();
   if (reconciler_.catch_up() || has_placed || has_proposed) {
@@ -294,6 +302,11 @@ void Replication::on_metadata(LeaderChanged& news) {
   if (news.is_ours) {
     advise_meta_leader_elected(context_);
   }
+}
+
+void Replication::on_metadata(EntriesCommitted& news) {
+  context_.step.work.charge(news.entries.size() * work_per_metadata_command);
+  reconciler_.carry_out(catalogue_.on(news));
 }
 
 void Replication::on_metadata(SnapshotArrived& news) {

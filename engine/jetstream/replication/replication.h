@@ -109,7 +109,7 @@ class Replication {
   template <class News>
   void on_news(News& news);
   void on_metadata(LeaderChanged& news);
-  void on_metadata(EntriesCommitted& news) { reconciler_.carry_out(catalogue_.on(news)); }
+  void on_metadata(EntriesCommitted& news);
   void on_metadata(CommitAdvanced& news) { reconciler_.carry_out(catalogue_.on(news)); }
   void on_metadata(EntriesUndone& /*news*/) { catalogue_.undo(); }
   void on_metadata(SnapshotWanted& news) { metadata_snapshots_.send(news); }

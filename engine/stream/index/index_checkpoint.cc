@@ -184,6 +184,7 @@ void IndexCheckpoint::save_page(std::uint64_t first, std::vector<CheckpointPart>
 bool IndexCheckpoint::restore(std::span<const CheckpointPart> parts,
                               std::span<const DeferredPart> deferred) {
   table_.set_loading(true);
+  counted_messages_ = 0;
   generation_ =
       find_part(parts, index_keys::generation).empty() ? 0 : index_keys::second_generation;
   if (!table_.gaps().decode(find_part(parts, index_keys::gaps))) {
@@ -257,6 +258,8 @@ bool IndexCheckpoint::restore_subjects(std::uint64_t chunk, std::string_view byt
     subject.last = last;
     subject.not_before = last - span;
     subjects.restore_listed(number);
+    counted_messages_ += messages;
+    listed_lasts_.push_back(last);
   }
   return true;
 }
@@ -311,16 +314,11 @@ bool IndexCheckpoint::load_next(std::span<const CheckpointPart> parts, bool& is_
 
 bool IndexCheckpoint::finish_loading() {
   table_.set_loading(false);
-  SubjectTable& subjects = table_.mutable_subjects();
-  subjects.end_restore();
-  std::uint64_t counted = 0;
-  bool has_lasts = true;
-  for (SubjectNumber number = 0; number < subjects.number_end(); ++number) {
-    counted += subjects.has(number) ? subjects.at(number).messages : 0;
-    has_lasts = has_lasts && (!subjects.is_listed(number) || table_.has(subjects.at(number).last));
-  }
-  return has_lasts && purged_below_ <= table_.end() && table_.restore_end(table_.end()) &&
-         counted == table_.messages();
+  table_.mutable_subjects().end_restore();
+  const std::vector<std::uint64_t> lasts = std::exchange(listed_lasts_, {});
+  return std::ranges::all_of(lasts, [this](std::uint64_t last) { return table_.has(last); }) &&
+         purged_below_ <= table_.end() && table_.restore_end(table_.end()) &&
+         counted_messages_ == table_.messages();
 }
 
 std::uint64_t IndexCheckpoint::abandon_loading() {
@@ -335,6 +333,7 @@ std::uint64_t IndexCheckpoint::abandon_loading() {
         summary, std::min<std::uint64_t>(MessagePage::rows_max, table_.end() - first));
   }
   unread_ = {};
+  std::vector<std::uint64_t>().swap(listed_lasts_);
   return messages;
 }
 
@@ -413,6 +412,7 @@ bool IndexCheckpoint::count_subjects(std::uint64_t first, MessagePage& page, Pac
       }
     }
     table_.count(subjects.at(number), first + page.offset_of(row));
+    ++counted_messages_;
     names_subjects = true;
   }
   if (page.flags().names_subjects != names_subjects) {

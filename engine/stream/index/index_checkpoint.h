@@ -109,6 +109,9 @@ class IndexCheckpoint {
   SlimDeque<std::uint64_t> unread_;        // pages, ascending
   // Summaries of an older release, which cannot be decoded before their rows.
   SortedMap<std::uint64_t, std::string> old_summaries_;
+  // Of the subjects that are loaded so far.
+  std::uint64_t counted_messages_ = 0;
+  std::vector<std::uint64_t> listed_lasts_;
   std::uint64_t next_subjects_ = index_keys::first_subjects;  // the key, for load_next()
 };
 

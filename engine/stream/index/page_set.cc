@@ -48,14 +48,28 @@ PageSet::Position PageSet::find(std::uint64_t sequence) const {
 }
 
 std::uint64_t PageSet::memory_bytes() const {
-  std::uint64_t bytes = changed_.size() * 12 + erased_.size() * sizeof(Erased);
-  for (const auto& [first, page] : pages_) {
+  std::uint64_t next = 0;
+  std::uint64_t bytes = 0;
+  WorkBudget unlimited;
+  count_memory(next, bytes, unlimited);
+  return bytes;
+}
+
+bool PageSet::count_memory(std::uint64_t& next, std::uint64_t& bytes, WorkBudget& work) const {
+  for (auto at = pages_.lower_bound(next); at != pages_.end(); ++at) {
+    if (work.is_spent()) {
+      next = at->first;
+      return false;
+    }
+    work.charge(1);
+    const MessagePage& page = at->second;
     bytes += page.summary_bytes();
     if (page.is_loaded() && (!is_paged() || page.flags().has_new_rows)) {
       bytes += page.rows().memory_bytes();
     }
   }
-  return bytes;
+  bytes += changed_.size() * 12 + erased_.size() * sizeof(Erased);
+  return true;
 }
 
 // ---- changes ------------------------------------------------------------------------------------

@@ -37,6 +37,8 @@ class PageSet {
   Position find(std::uint64_t sequence) const;
   // Without the pages in the cache. Visits every page.
   std::uint64_t memory_bytes() const;
+  // The same in slices, beginning with `next` at 0. Returns false if the work ran out first.
+  bool count_memory(std::uint64_t& next, std::uint64_t& bytes, WorkBudget& work) const;
 
   // ---- changes ----------------------------------------------------------------------------------
   // The page that a row for `sequence` can join; null if there is none.

@@ -11,6 +11,8 @@ namespace rubus {
 
 namespace {
 
+constexpr std::uint64_t work_per_configuration = 2000;
+
 FeatureLevel level_of(const ConsumerEvent& event) {
   if (event.kind >= ConsumerEvent::Kind::set_aside) {
     return std::max(
@@ -19,10 +21,16 @@ FeatureLevel level_of(const ConsumerEvent& event) {
   return event.needs_consumer_settings() ? feature::consumer_settings : feature::consumer_events;
 }
 
-// Each of these entries removes a slice of messages, and a follower can get hundreds at once.
-bool is_removal(const StoredEntry& entry) {
+// A follower can get hundreds at once that remove a slice of messages, hold a configuration or have
+// headers.
+bool is_costly(const StoredEntry& entry) {
   const EntryKind kind{PackReader(entry.bytes.view()).byte()};
-  return kind == EntryKind::expired || kind == EntryKind::trimmed;
+  if (kind == EntryKind::message) {
+    const std::optional<MessageView> message = read_message(entry.bytes.view());
+    return message.has_value() && message->header_size > 0;
+  }
+  return kind == EntryKind::expired || kind == EntryKind::trimmed ||
+         kind == EntryKind::consumer_config || kind == EntryKind::stream_config;
 }
 
 }  // namespace
@@ -54,7 +62,8 @@ bool LogReplay::replay(const StoredEntry& entry) {
 }
 
 bool LogReplay::submit(const StoredEntry& entry) {
-  if (!state_.is_busy() && (!is_removal(entry) || state_.stream().messages().pages().may_work())) {
+  if (!state_.is_busy() && (!context_.step.work.is_spent() || !is_costly(entry) ||
+                            state_.stream().messages().pages().may_work())) {
     if (const bool is_applied = dispatch(entry); !std::exchange(must_wait_, false)) {
       return is_applied;
     }
@@ -120,6 +129,7 @@ bool LogReplay::dispatch(const StoredEntry& entry) {
     case EntryKind::source_position:
       return decode_and_apply<SourcePosition>(reader);
     case EntryKind::stream_config:
+      state_.stream().messages().pages().charge(work_per_configuration);
       return decode_and_apply<StreamUpdateEntry>(reader);
     case EntryKind::purged:
       return decode_and_apply<PurgedEntry>(reader);
@@ -175,6 +185,7 @@ bool LogReplay::replay_consumer(PackReader& reader) {
   if (!entry.read(reader) || !reader.is_done()) {
     return false;
   }
+  state_.stream().messages().pages().charge(work_per_configuration);
   const bool is_new = state_.consumers().find(entry.number) == nullptr;
   return is_new && !Consumer::load_start(entry.config, state_.stream()) ? wait()
                                                                         : state_.apply(entry);
@@ -194,8 +205,12 @@ bool LogReplay::replay_message(const StoredEntry& entry) {
                ? state_.apply(MessageEntry{entry.sequence, *message, headers})
                : wait();
   };
-  return message->header_size == 0 ? apply_with(no_publish_headers)
-                                   : apply_with(read_publish_headers(message->headers()));
+  if (message->header_size == 0) {
+    return apply_with(no_publish_headers);
+  }
+  constexpr std::uint64_t work_per_header_block = 40;
+  state_.stream().messages().pages().charge(work_per_header_block);
+  return apply_with(read_publish_headers(message->headers()));
 }
 
 bool LogReplay::replay_progress(PackReader& reader) {

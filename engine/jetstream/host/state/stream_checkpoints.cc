@@ -15,7 +15,6 @@ namespace {
 constexpr std::uint64_t replayed_entries_max = 16'384;
 // Large checkpoints are written less often, or they would cost more than a restart saves.
 constexpr std::uint64_t checkpoint_bytes_per_entry = 16;
-constexpr std::uint64_t work_per_saved_part = 100;  // in the store
 
 // Keys of a checkpoint's parts, besides index_keys.
 constexpr std::uint64_t root_key = 0;
@@ -53,7 +52,11 @@ std::uint64_t StreamCheckpoints::erased_pages_max() const {
 
 bool StreamCheckpoints::is_getting_large() const {
   constexpr std::uint64_t trimmed_pages_max = 64;
-  return state_.stream().messages().unsaved_bytes() >= index_bytes_max() ||
+  // A TTL or a marker takes as much as its row.
+  const Stream& stream = state_.stream();
+  const std::uint64_t tables =
+      stream.checkpoint_bytes() > 0 && feature_level(context_) >= feature::table_blocks ? 2 : 1;
+  return tables * stream.messages().unsaved_bytes() >= index_bytes_max() ||
          state_.trimmed_pages() - trimmed_pages_ >= trimmed_pages_max ||
          ((state_.consumers().change_limit().is_reached || consumers_.has_many_new()) &&
           allows_chains());
