@@ -38,7 +38,7 @@ void configure_small_pods(Scenario& scenario) {
 
 std::vector<Task> on_small_pods(std::vector<Task> tasks) {
   for (Task& task : tasks) {
-    task.nodes = {3};
+    task.nodes = {task.nodes.front()};
     task.store_mib = 480;
     task.memory_mib = 256;
     task.has_random_faults = false;
@@ -54,8 +54,10 @@ std::vector<Task> on_small_pods(std::vector<Task> tasks) {
 
 AgedCluster::AgedCluster(TaskWorld& world, const std::string& settings)
     : world_(world), model_(reading_count(world.knobs())) {
-  for (std::uint32_t node = 0; node < 3; ++node) {
-    world_.stage().network.set_rate(node, (node + 1) % 3, link_bytes_per_second);
+  for (std::uint32_t node = 0; node < world_.nodes().size(); ++node) {
+    for (std::uint32_t other = 0; other < node; ++other) {
+      world_.stage().network.set_rate(other, node, link_bytes_per_second);
+    }
   }
   world_.create_stream("A", settings);
   world_.wait(seconds(1));
@@ -109,8 +111,9 @@ void AgedCluster::on_step(std::uint32_t node, const ShardStep& step) {
   for (const HistoryEvent& event : step.output.events) {
     // A server may hand a stream over to balance the leaders, which interrupts nobody.
     const bool is_election =
-        event.kind == EventKind::leader_lost ||
+        (event.kind == EventKind::leader_lost && !excused_.contains(node)) ||
         (event.kind == EventKind::stepped_down && !mentions(event.detail, "transfer"));
+    elections_ += is_election ? 1 : 0;
     if (is_election && client_.has_value()) {
       report("an election without a fault",
              "; node " + number_text(node) + " reports: " + event_text(event));
@@ -283,6 +286,18 @@ void AgedCluster::survive(const std::string& phase, const std::function<void()>&
   world_.end_faults();
   wait_for_replicas(world_, "A");
   connect();
+}
+
+void AgedCluster::restart_gracefully(std::uint32_t node) {
+  const std::uint64_t before = elections_;
+  excuse(node);
+  survive("an orderly restart", [&] {
+    world_.inject({FaultKind::stop, {node}, {}, 3'000'000, 0});
+  });
+  if (elections_ > before) {
+    report("streams are not handed over",
+           "; replicas that lose their leader: " + number_text(elections_ - before));
+  }
 }
 
 void AgedCluster::restart_somehow() {

@@ -22,7 +22,7 @@
 
 namespace rubus::sim {
 
-// Gives tasks the pods, disks and network of a small cluster.
+// Gives tasks the pods, disks and network of a small cluster, of the first size that they name.
 std::vector<Task> on_small_pods(std::vector<Task> tasks);
 
 class AgedCluster : public Check {
@@ -83,11 +83,15 @@ class AgedCluster : public Check {
   void survive(const std::string& phase, const std::function<void()>& fault);
   // One of: a restart of all servers, a crash of A's leader, and the loss of a follower's volume.
   void restart_somehow();
+  // Its replicas may lose their leaders from now on, as those do that leave their groups.
+  void excuse(std::uint32_t node) { excused_.insert(node); }
+  // Restarts a server in an orderly way. In a metered run it must hand over every stream.
+  void restart_gracefully(std::uint32_t node);
 
   void on_step(std::uint32_t node, const ShardStep& step) override;
 
  private:
-  Node& any_node() { return world_.nodes()[below(world_.nodes().size())]; }
+  Node& any_node() { return world_.nodes()[below(cluster_size(world_.stage().scenario))]; }
   std::string new_inbox();
   void connect();
   void disconnect();
@@ -101,6 +105,8 @@ class AgedCluster : public Check {
   std::map<std::string, std::vector<Frame>> inboxes_;
   std::uint64_t inbox_count_ = 0;
   bool has_filler_ = false;
+  std::uint64_t elections_ = 0;
+  std::set<std::uint32_t> excused_;
 
   std::optional<LoadConnection> sensor_;
   bool has_readings_ = false;

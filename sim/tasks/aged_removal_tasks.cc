@@ -151,6 +151,28 @@ void expire_aged_data(TaskWorld& world) {
   cluster.cause_checkpoints();
 }
 
+// Each key has a TTL of its own.
+void free_large_tables(TaskWorld& world) {
+  AgedCluster cluster(world);
+  const std::uint64_t keys = cluster.readings() / 2;
+  const auto store_keys = [&] {
+    cluster.begin("keys with TTLs");
+    cluster.store(keys, [](std::uint64_t number) {
+      return AgedCluster::Message{AgedCluster::key_subject(number), "", "Nats-TTL: 24h\r\n"};
+    });
+  };
+  cluster.api("STREAM.CREATE.B", AgedCluster::stream_request("B", R"(,"allow_msg_ttl":true)"));
+  store_keys();
+  cluster.begin("a purge of all keys");
+  cluster.check(number_in(cluster.api("STREAM.PURGE.B"), "purged") == keys, "it leaves keys");
+  store_keys();
+  cluster.restart_somehow();
+  cluster.check(number_in(cluster.api("STREAM.INFO.B"), "num_subjects") == keys, "keys are lost");
+  cluster.begin("the deletion of the bucket");
+  cluster.api("STREAM.DELETE.B");
+  cluster.cause_checkpoints();
+}
+
 }  // namespace
 
 std::vector<Task> aged_removal_tasks() {
@@ -158,6 +180,7 @@ std::vector<Task> aged_removal_tasks() {
       {.name = "aged/purges", .play = purge_aged_data},
       {.name = "aged/limits", .play = lower_limits},
       {.name = "aged/expiry", .play = expire_aged_data},
+      {.name = "aged/deletion", .play = free_large_tables},
   });
 }
 

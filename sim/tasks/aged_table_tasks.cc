@@ -1,5 +1,5 @@
-// Large things other than a stream's history: tables of streams, consumers and MQTT sessions,
-// monitoring pages that list them, and single messages.
+// Large things other than a stream's history: tables of streams, consumers, MQTT sessions and
+// subscriptions, monitoring pages that list them, and single messages.
 #include <algorithm>
 #include <functional>
 #include <string>
@@ -64,8 +64,9 @@ void leave_mqtt_sessions(AgedCluster& cluster, std::uint64_t count) {
 
 void read_monitoring_pages(AgedCluster& cluster, std::uint64_t streams) {
   Node& node = cluster.world().nodes()[cluster.world().leader_of("A")];
-  for (const std::string path : {"/jsz?streams=true&consumers=true&config=true", "/metrics",
-                                 "/raftz", "/subsz?subs=true", "/connz?subs=true", "/healthz"}) {
+  for (const std::string path :
+       {"/jsz?streams=true&consumers=true&config=true", "/metrics", "/raftz", "/subsz?subs=true",
+        "/connz?subs=true", "/healthz", "/varz", "/jsz", "/accountz?acc=$G", "/accstatz"}) {
     cluster.begin("the page " + path);
     cluster.check(!cluster.world().monitor(node, path).empty(), "it gets no answer");
   }
@@ -74,18 +75,25 @@ void read_monitoring_pages(AgedCluster& cluster, std::uint64_t streams) {
   cluster.api("CONSUMER.LIST.A");
 }
 
+// `settings` as for AgedCluster::stream_request().
+void configure_streams(AgedCluster& cluster, std::uint64_t count, const std::string& verb,
+                       const std::string& settings) {
+  request_many(cluster, count, [&](std::uint64_t number) {
+    const std::string name = "S" + number_text(number);
+    return cluster.ask("$JS.API.STREAM." + verb + "." + name,
+                       AgedCluster::stream_request(name, settings));
+  });
+}
+
 void grow_tables(TaskWorld& world) {
-  constexpr std::uint64_t consumers_max = 900;  // a stream takes 1,000 by default
+  constexpr std::uint64_t consumers_max = 999;  // a stream takes 1,000 by default
   AgedCluster cluster(world);
   const std::uint64_t streams = cluster.readings() / 500;
-  const std::uint64_t consumers = std::min<std::uint64_t>(cluster.readings() / 250, consumers_max);
+  const std::uint64_t consumers = std::min<std::uint64_t>(cluster.readings() / 200, consumers_max);
   const std::uint64_t unacknowledged = cluster.readings() / 4;
   cluster.store_readings();
   cluster.begin("the creation of streams");
-  request_many(cluster, streams, [&cluster](std::uint64_t number) {
-    const std::string name = "S" + number_text(number);
-    return cluster.ask("$JS.API.STREAM.CREATE." + name, AgedCluster::stream_request(name, ""));
-  });
+  configure_streams(cluster, streams, "CREATE", "");
   cluster.begin("the creation of consumers");
   request_many(cluster, consumers, [&cluster](std::uint64_t number) {
     const std::string name = "C" + number_text(number);
@@ -115,6 +123,126 @@ void grow_tables(TaskWorld& world) {
   cluster.check(number_in(cluster.api("CONSUMER.NAMES.A"), "total") == consumers + 1,
                 "consumers are missing");
   cluster.check(number_in(cluster.api("STREAM.NAMES"), "total") >= streams, "streams are missing");
+}
+
+// On four servers. One misses an update of every stream, one is evacuated, and one then hands over
+// a third of the streams.
+void move_streams(TaskWorld& world) {
+  AgedCluster cluster(world);
+  const std::uint64_t streams = cluster.readings() / 500;
+  cluster.begin("the creation of streams");
+  configure_streams(cluster, streams, "CREATE", "");
+  const auto first = static_cast<std::uint32_t>(cluster.below(4));
+  cluster.survive("a catch-up with the metadata", [&] {
+    world.nodes()[first].end(false);
+    world.wait(seconds(3));
+    for (std::uint64_t number = 0; number < streams / 2; ++number) {
+      const std::string name = "S" + number_text(number);
+      world.api("STREAM.UPDATE." + name, AgedCluster::stream_request(name, R"(,"max_msgs":9)"));
+    }
+    world.nodes()[first].start_later(0);
+  });
+  const std::uint32_t emptied = (first + 1) % 4;
+  cluster.begin("the evacuation of node " + number_text(emptied));
+  cluster.excuse(emptied);
+  world.api("SERVER.EVACUATE", R"({"peer":"node)" + number_text(emptied) + "\"}",
+            TaskWorld::operator_client);
+  cluster.wait_until("replicas stay on the server", [&] {
+    world.wait(milliseconds(500));
+    return mentions(world.monitor(world.nodes()[emptied], "/jsz"), R"("streams": 0,)");
+  });
+  cluster.restart_gracefully((first + 2) % 4);
+  cluster.check(number_in(cluster.api("STREAM.NAMES"), "total") == streams + 1,
+                "streams are missing");
+}
+
+// A client with a subscription for every tenth reading: most literal, some with a wildcard, and
+// some in a queue group.
+class Dashboard {
+ public:
+  Dashboard(AgedCluster& cluster, std::uint32_t node)
+      : cluster_(cluster),
+        name_("node" + number_text(node)),
+        count_(cluster.readings() / 10),
+        connection_(cluster.world().stage(), cluster.world().nodes()[node], "a dashboard", "idle") {
+    for (std::uint64_t number = 0; number < count_; ++number) {
+      connection_.subscribe(subject(number, number % 10 == 1 ? "*" : "x"),
+                            number % 10 == 2 ? "workers" : "");
+    }
+  }
+
+  void close() { connection_.close(); }
+  // Waits until requests from every server reach a sample of the subscriptions, or once it is
+  // closed, until they all get "no responders".
+  void require_interest() {
+    TaskWorld& world = cluster_.world();
+    for (Node& node : world.nodes()) {
+      LoadConnection sender(world.stage(), node, "a sender", "status." + name_);
+      cluster_.wait_until(
+          "node " + number_text(node.number()) + " has the wrong interest of " + name_,
+          [&] { return probe(sender); });
+      sender.close();
+    }
+  }
+
+ private:
+  std::string subject(std::uint64_t number, std::string_view last) const {
+    return "panel." + name_ + "." + number_text(number) + "." + std::string(last);
+  }
+
+  bool probe(LoadConnection& sender) {
+    constexpr std::uint64_t probes = 30;
+    for (std::uint64_t probe = 0; probe < probes; ++probe) {
+      sender.publish(subject(cluster_.below(count_), "x"), "status." + name_, "");
+    }
+    sender.flush();
+    cluster_.world().wait(milliseconds(300));
+    std::uint64_t delivered = 0;
+    std::uint64_t refused = 0;
+    sender.read([&refused](const Frame& /*status*/) { ++refused; });
+    if (connection_.is_open()) {
+      connection_.read([&delivered](const Frame& /*request*/) { ++delivered; });
+    }
+    return (connection_.is_open() ? delivered : refused) == probes;
+  }
+
+  AgedCluster& cluster_;
+  const std::string name_;
+  const std::uint64_t count_;
+  LoadConnection connection_;
+};
+
+// The fourth server is a leaf node.
+void churn_subscriptions(TaskWorld& world) {
+  constexpr std::uint32_t leaf = 3;
+  AgedCluster cluster(world);
+  const auto hub = static_cast<std::uint32_t>(cluster.below(leaf));
+  cluster.begin("many subscriptions");
+  Dashboard at_hub(cluster, hub);
+  at_hub.require_interest();
+  Dashboard at_leaf(cluster, leaf);
+  at_leaf.require_interest();
+  cluster.survive("new routes and a new leaf connection", [&] {
+    for (std::uint32_t node = 0; node < leaf; ++node) {
+      world.inject({FaultKind::cut, {node, leaf}, {}, 1000, 0});
+    }
+    world.inject({FaultKind::cut, {hub, (hub + 1) % leaf}, {}, 1000, 0});
+  });
+  at_hub.require_interest();
+  at_leaf.require_interest();
+  cluster.begin("the close of clients with many subscriptions");
+  at_hub.close();
+  at_leaf.close();
+  at_hub.require_interest();
+  at_leaf.require_interest();
+}
+
+void add_leaf_node(Scenario& scenario) {
+  scenario.knobs.leaf = 1;
+  for (ScenarioNode& node : scenario.nodes) {
+    node.routes.pop_back();
+  }
+  scenario.nodes.back().routes.clear();
 }
 
 constexpr std::int64_t large_payload_bytes = 8'000'000;
@@ -147,6 +275,11 @@ std::vector<Task> aged_table_tasks() {
       {.name = "aged/tables",
        .play = grow_tables,
        .configure = [](Scenario& scenario) { scenario.knobs.mqtt = 1; }},
+      {.name = "aged/moves", .play = move_streams, .nodes = {4}},
+      {.name = "aged/subscriptions",
+       .play = churn_subscriptions,
+       .nodes = {4},
+       .configure = add_leaf_node},
       {.name = "aged/large_messages",
        .play = store_large_messages,
        .configure = [](Scenario& scenario) { scenario.knobs.max_payload = large_payload_bytes; }},

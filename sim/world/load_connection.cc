@@ -35,6 +35,11 @@ LoadConnection::LoadConnection(Stage& stage, Node& node, std::string name, std::
   flush();
 }
 
+void LoadConnection::subscribe(std::string_view subject, std::string_view queue) {
+  unsent_.append("SUB ").append(subject).append(" ").append(queue).append(queue.empty() ? "" : " ");
+  unsent_.append(number_text(++last_sid_)).append("\r\n");
+}
+
 void LoadConnection::publish(std::string_view subject, std::string_view reply,
                              std::string_view payload) {
   stage_.requests.on_sent(wire_, subject, reply, payload);

@@ -21,6 +21,8 @@ class LoadConnection {
   LoadConnection(Stage& stage, Node& node, std::string name, std::string_view subject,
                  const std::string& user = {});
 
+  // `queue` may be empty. The subscription leaves with the next flush().
+  void subscribe(std::string_view subject, std::string_view queue);
   // Buffers a message until the next flush(). `reply` may be empty.
   void publish(std::string_view subject, std::string_view reply, std::string_view payload);
   void publish_with_id(std::string_view subject, std::string_view reply, std::string_view id,
@@ -52,6 +54,7 @@ class LoadConnection {
   std::string name_;
   std::string unsent_;
   ServerFrames frames_;
+  std::uint64_t last_sid_ = 2;
   bool may_disconnect_ = false;
 };
 
