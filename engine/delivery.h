@@ -59,7 +59,9 @@ class Delivery {
 
   // Hands a message to those of `wanted` that may have it. Whether anybody took it.
   bool fan_out(Account& account, const MessageSource& source, const PublishCommand& publish,
-               const MatchResult& wanted);
+               const MatchResult& wanted) {
+    return fan_out_as(account, source, publish, publish, wanted);
+  }
   // A message out of a stream, for those who listen on `target`. Clients see it as `stored`, with
   // the subject that it was published on; peers are told both.
   bool hand_out(Account& account, std::string_view target, const PublishCommand& stored,
@@ -140,6 +142,8 @@ class Delivery {
   void check_load(const MessageSource& source);
   bool fan_out_as(Account& account, const MessageSource& source, const PublishCommand& publish,
                   const PublishCommand& shown, const MatchResult& wanted);
+  bool offer_to_all(Account& account, const MessageSource& source, const PublishCommand& publish,
+                    const PublishCommand& shown, const MatchResult& wanted);
   static bool is_scoped(const Service& service, std::string_view subject);
   bool pass_to_relay(Account& account, const MessageSource& source, const PublishCommand& publish);
   bool call_services_as_chosen(const MessageSource& source, const PublishCommand& publish,
@@ -149,6 +153,8 @@ class Delivery {
   bool call_traced(const Service& service, const MessageSource& source,
                    const PublishCommand& publish);
   bool call(const Service& service, const MessageSource& source, const PublishCommand& publish);
+  bool serve_restricted(const Service& service, const MessageSource& source,
+                        const PublishCommand& publish);
   bool serve(const Service& service, const MessageSource& source, const PublishCommand& publish);
 
   StepContext& step_;

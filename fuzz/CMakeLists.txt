@@ -8,7 +8,7 @@ set(fuzz_targets schedule_counter_fuzz
   client_parser_fuzz header_block_fuzz jetstream_fuzz json_fuzz leaf_protocol_fuzz mqtt_fuzz
   nkey_fuzz peer_inputs_fuzz peer_json_fuzz raft_frame_fuzz route_protocol_fuzz server_words_fuzz
   repair_fuzz shard_inputs_fuzz store_fuzz subject_fuzz metadata_fuzz subject_mapping_fuzz
-  leader_notice_fuzz pacer_fuzz trace_callout_fuzz jwt_fuzz dead_letter_fuzz)
+  leader_notice_fuzz pacer_fuzz trace_callout_fuzz jwt_fuzz dead_letter_fuzz ack_subject_fuzz)
 if(RUBUS_IO)
   list(APPEND fuzz_targets config_fuzz declarations_fuzz mosquitto_fuzz websocket_fuzz)
 endif()

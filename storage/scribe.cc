@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <variant>
 
 #include "engine/base/ensure.h"
 
@@ -51,19 +52,31 @@ std::uint32_t Scribe::contents_offset(std::uint32_t frames_end, std::uint64_t fi
   return (frames_end + page - 1) / page * page;
 }
 
-void Scribe::append_entry(Log& log, Record& record, std::string_view text, std::string_view body,
-                          bool is_urgent) {
-  if (record.sequence > log.last_sequence + 1 || (log.shared != nullptr && record.sequence != 0)) {
-    make_way(log, record, text.size() + body.size());
+std::size_t Scribe::append_entries(Log& log, std::span<const StoreWish> requests,
+                                   std::string_view texts) {
+  const AppendEntry& first = std::get<AppendEntry>(requests.front());
+  Record record = record_of(first);
+  // Only a number that is used again, or that follows a gap, needs a record before its entry.
+  const bool has_next_number =
+      first.sequence == log.last_sequence + 1 && first.sequence > log.dropped.last();
+  if (first.sequence > log.last_sequence + 1 ||
+      (log.shared != nullptr && first.sequence != 0 && !has_next_number)) {
+    make_way(log, record, first.text_size + first.body.size());
   }
-  const Place place = journal_.append(record, text, body, is_urgent);
+  const Place place = journal_.append(record, texts.substr(first.text_at, first.text_size),
+                                      first.body.view(), first.is_urgent);
   if (place.segment != ledger_.contents().segment) {
     turn(place.segment);
   }
-  ensure(ledger_.note_entry(log, record, place, journal_.window()),
+  EntryStretch stretch(record, place);
+  if (has_next_number) {
+    journal_.extend(stretch, requests.subspan(1), texts);
+  }
+  ensure(ledger_.note_entries(log, stretch, journal_.window()),
          "entries and messages are counted upwards");
   const std::uint64_t cuts = log.shared == nullptr ? 0 : log.shared->cuts;
-  journal_.note_index({{record.log}, record.index, cuts}, log.frame, log.mark);
+  journal_.note_index({first.log, stretch.last_index(), cuts}, log.frame, log.mark);
+  return stretch.count;
 }
 
 // Numbers that are left out, and those that were given up and are used again, are said to be so in

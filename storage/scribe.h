@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -24,8 +25,9 @@ class Scribe {
   // Once the journal is open.
   void open();
 
-  void append_entry(Log& log, Record& record, std::string_view text, std::string_view body,
-                    bool is_urgent);
+  // Appends the first request, an entry of `log`, and those after it that form one stretch with it.
+  // Returns how many that were. Their texts are in `texts`.
+  std::size_t append_entries(Log& log, std::span<const StoreWish> requests, std::string_view texts);
   // Nobody waits for such a record.
   Place append(Record record, std::string_view body);
   // Of shared logs. A message that belongs to no entry:

@@ -204,7 +204,11 @@ void Store::perform(const StoreWishes& wishes, Events& events) {
     }
   };
   for (auto wish = wishes.list.begin(); wish != wishes.list.end();) {
-    if (std::holds_alternative<DropRanges>(*wish)) {
+    if (const auto* const entry = std::get_if<AppendEntry>(&*wish);
+        entry != nullptr && !is_replicated_memory_log(entry->log) && !is_in_memory(entry->log)) {
+      wish +=
+          static_cast<std::ptrdiff_t>(append_to_journal({wish, wishes.list.end()}, wishes.text));
+    } else if (std::holds_alternative<DropRanges>(*wish)) {
       dispatch(take_drops(wish, wishes.list.end()));
     } else {
       std::visit(dispatch, *wish++);
@@ -317,34 +321,31 @@ void Store::carry_out(const OpenLog& wish, const StoreWishes& /*all*/, Events& /
   }
 }
 
+// Of a log in memory.
 void Store::carry_out(const AppendEntry& wish, const StoreWishes& all, Events& events) {
   const std::string_view text = std::string_view(all.text).substr(wish.text_at, wish.text_size);
-  if (!memory_logs_.empty()) {
-    const auto memory = memory_logs_.find(wish.log.value);
-    if (memory != memory_logs_.end()) {
-      if (wish.sequence != 0) {
-        memory->second.add(blocks_, wish.sequence, text, wish.body.view());
-      }
-      auto* const last = events.empty() ? nullptr : std::get_if<EntriesDurable>(&events.back());
-      if (last != nullptr && last->log == wish.log) {
-        last->index = wish.index;
-      } else {
-        events.push_back(EntriesDurable{wish.log, wish.index});
-      }
-      return;
-    }
+  const auto memory = memory_logs_.find(wish.log.value);
+  ensure(memory != memory_logs_.end(), "append_to_journal() takes the entries of other logs");
+  if (wish.sequence != 0) {
+    memory->second.add(blocks_, wish.sequence, text, wish.body.view());
   }
-  Record record;
-  record.term = wish.term;
-  record.log = wish.log.value;
-  record.index = wish.index;
-  record.sequence = wish.sequence;
-  Log& log = log_of(wish.log);
-  repair_if_damaged(log, wish.log);
-  ensure(wish.index == log.last_index + 1 || log.last_index == 0, "entries have no gaps");
+  auto* const last = events.empty() ? nullptr : std::get_if<EntriesDurable>(&events.back());
+  if (last != nullptr && last->log == wish.log) {
+    last->index = wish.index;
+  } else {
+    events.push_back(EntriesDurable{wish.log, wish.index});
+  }
+}
+
+// The first request is an entry. Returns how many were carried out.
+std::size_t Store::append_to_journal(std::span<const StoreWish> requests, std::string_view texts) {
+  const AppendEntry& first = std::get<AppendEntry>(requests.front());
+  Log& log = log_of(first.log);
+  repair_if_damaged(log, first.log);
+  ensure(first.index == log.last_index + 1 || log.last_index == 0, "entries have no gaps");
   ensure(log.shared == nullptr || !log.shared->is_ahead,
          "a log that was cut behind its end goes on with a checkpoint");
-  scribe_.append_entry(log, record, text, wish.body.view(), wish.is_urgent);
+  return scribe_.append_entries(log, requests, texts);
 }
 
 void Store::carry_out(const ReadMessages& wish, const StoreWishes& /*all*/, Events& events) {

@@ -28,7 +28,9 @@
 
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "engine/base/block.h"
@@ -120,6 +122,7 @@ class Store {
   void carry_out(const ReadCheckpoint& wish, const StoreWishes& all, Events& events);
   void carry_out(const AdoptMessage& wish, const StoreWishes& all, Events& events);
 
+  std::size_t append_to_journal(std::span<const StoreWish> requests, std::string_view texts);
   template <class Request>
   void carry_out_in_memory(const Request& request, const StoreWishes& all, Events& events);
   void reopen_memory_logs(Events& events, std::size_t first);

@@ -29,16 +29,7 @@ class ChangeRecorder {
   template <class Encode>
   void record(std::uint64_t table_bytes, const Encode& encode) {
     if (is_recording_) [[unlikely]] {
-      if (changes_.empty() ||
-          (limit_ != nullptr && changes_.back().size() > limit_->piece_bytes())) {
-        changes_.emplace_back();
-      }
-      const std::uint64_t before = changes_.back().size();
-      encode(changes_.back());
-      change_bytes_ += changes_.back().size() - before;
-      if (change_bytes_ > table_bytes) {
-        stop();
-      }
+      append(table_bytes, encode);
     }
     // Once only, because no checkpoint saves some tables.
     if (!has_reported_ && limit_ != nullptr && outdated_bytes(table_bytes) > limit_->bytes) {
@@ -67,6 +58,19 @@ class ChangeRecorder {
   }
 
  private:
+  template <class Encode>
+  [[gnu::noinline]] void append(std::uint64_t table_bytes, const Encode& encode) {
+    if (changes_.empty() || (limit_ != nullptr && changes_.back().size() > limit_->piece_bytes())) {
+      changes_.emplace_back();
+    }
+    const std::uint64_t before = changes_.back().size();
+    encode(changes_.back());
+    change_bytes_ += changes_.back().size() - before;
+    if (change_bytes_ > table_bytes) {
+      stop();
+    }
+  }
+
   std::vector<std::string> changes_;
   std::uint64_t change_bytes_ = 0;
   ChangeLimit* limit_ = nullptr;

@@ -16,6 +16,37 @@ namespace rubus {
 static_assert(std::endian::native == std::endian::little, "eight digits are handled as one word");
 inline constexpr std::uint64_t continuation_bits = 0x8080'8080'8080'8080;
 
+inline constexpr std::size_t packed_number_size_max = 10;
+
+// Returns the end. It may overwrite packed_number_size_max bytes.
+inline char* put_packed_number(char* place, std::uint64_t value) {
+  if (value < 0x80) {
+    *place = static_cast<char>(value);
+    return place + 1;
+  }
+  if (value < 0x4000) {
+    place[0] = static_cast<char>(value | 0x80U);
+    place[1] = static_cast<char>(value >> 7U);
+    return place + 2;
+  }
+  std::uint64_t low = (value & 0x0FFF'FFFFU) | (value & 0x00FF'FFFF'F000'0000U) << 4U;
+  low = (low & 0x0000'3FFF'0000'3FFFU) | (low & 0x0FFF'C000'0FFF'C000U) << 2U;
+  low = (low & 0x007F'007F'007F'007FU) | (low & 0x3F80'3F80'3F80'3F80U) << 1U;
+  low |= continuation_bits;
+  std::memcpy(place, &low, sizeof low);
+  place[8] = static_cast<char>(value >> 56U);
+  place[9] = 1;
+  char* const last = place + static_cast<std::size_t>(63 - std::countl_zero(value)) / 7;
+  *last = static_cast<char>(*last & 0x7F);
+  return last + 1;
+}
+
+// With the sign in the lowest bit, so that small negative numbers are short too.
+constexpr std::uint64_t zigzag(std::int64_t value) {
+  const auto bits = static_cast<std::uint64_t>(value);
+  return value < 0 ? ~(bits << 1U) : bits << 1U;
+}
+
 class PackWriter {
  public:
   explicit PackWriter(std::string& bytes) : bytes_(bytes) {}
@@ -27,22 +58,11 @@ class PackWriter {
       byte(static_cast<std::uint8_t>(value));
       return;
     }
-    std::uint64_t low = (value & 0x0FFF'FFFFU) | (value & 0x00FF'FFFF'F000'0000U) << 4U;
-    low = (low & 0x0000'3FFF'0000'3FFFU) | (low & 0x0FFF'C000'0FFF'C000U) << 2U;
-    low = (low & 0x007F'007F'007F'007FU) | (low & 0x3F80'3F80'3F80'3F80U) << 1U;
-    low |= continuation_bits;
-    char digits[10];
-    std::memcpy(digits, &low, sizeof low);
-    digits[8] = static_cast<char>(value >> 56U);
-    digits[9] = 1;
-    const auto last = static_cast<std::size_t>(63 - std::countl_zero(value)) / 7;
-    digits[last] = static_cast<char>(digits[last] & 0x7F);
-    bytes_.append(digits, last + 1);
+    char digits[packed_number_size_max];
+    bytes_.append(digits, static_cast<std::size_t>(put_packed_number(digits, value) - digits));
   }
-  void signed_number(std::int64_t value) {
-    const std::uint64_t bits = static_cast<std::uint64_t>(value);
-    number(value < 0 ? ~(bits << 1U) : bits << 1U);
-  }
+  void signed_number(std::int64_t value) { number(zigzag(value)); }
+  void raw(std::string_view bytes) { bytes_.append(bytes); }
   void text(std::string_view value) {
     number(value.size());
     bytes_.append(value);

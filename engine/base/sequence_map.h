@@ -118,7 +118,7 @@ class SequenceMap {
   Row* find_row(std::uint64_t sequence) const {
     return sequence == run_->front().sequence ? &run_->front() : search_row(sequence);
   }
-  Row* search_row(std::uint64_t sequence) const {
+  [[gnu::noinline]] Row* search_row(std::uint64_t sequence) const {
     if (sequence > run_->back().sequence) {
       return nullptr;
     }

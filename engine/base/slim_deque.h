@@ -22,7 +22,7 @@ class SlimDeque {
   SlimDeque(SlimDeque&& other) noexcept
       : items_(std::move(other.items_)), first_(std::exchange(other.first_, 0)) {}
   SlimDeque& operator=(SlimDeque&& other) noexcept {
-    items_ = std::move(other.items_);
+    items_ = std::exchange(other.items_, {});
     first_ = std::exchange(other.first_, 0);
     return *this;
   }
@@ -30,7 +30,7 @@ class SlimDeque {
   SlimDeque& operator=(const SlimDeque&) = delete;
   ~SlimDeque() = default;
 
-  bool empty() const { return first_ == items_.size(); }
+  bool empty() const { return items_.empty(); }  // see settle()
   std::size_t size() const { return items_.size() - first_; }
   const T& operator[](std::size_t at) const { return items_[first_ + at]; }
   T& operator[](std::size_t at) { return items_[first_ + at]; }
@@ -53,6 +53,17 @@ class SlimDeque {
     ++first_;
     settle();
   }
+  void keep_last(std::size_t count) {
+    ensure(count <= size(), "it keeps no more than it has");
+    if (count == 0) {
+      clear();
+      return;
+    }
+    for (const std::size_t end = items_.size() - count; first_ < end; ++first_) {
+      items_[first_] = T();
+    }
+    settle();
+  }
   void clear() {
     items_ = std::vector<T>();
     first_ = 0;
@@ -62,7 +73,7 @@ class SlimDeque {
   static constexpr std::size_t gap_min = 16;  // elements that are gone, before the others move up
 
   void settle() {
-    if (empty()) {
+    if (first_ == items_.size()) {
       clear();
     } else if (first_ >= gap_min && first_ * 2 >= items_.size()) {
       items_.erase(items_.begin(), items_.begin() + static_cast<std::ptrdiff_t>(first_));

@@ -19,13 +19,6 @@ std::uint64_t spread_digits(std::uint64_t value) {
   return tens | (twos - tens * 10) << 8U;
 }
 
-// The inverse.
-std::uint64_t gather_digits(std::uint64_t digits) {
-  const std::uint64_t twos = (digits * 10 + (digits >> 8U)) & 0x00FF'00FF'00FF'00FFU;
-  const std::uint64_t fours = (twos * 100 + (twos >> 16U)) & 0xFFFF'0000'FFFFU;
-  return (fours * 10'000 + (fours >> 32U)) & 0xFFFF'FFFFU;
-}
-
 char* write_digits(char* place, std::uint64_t digits, std::size_t skipped) {
   const std::uint64_t text = (digits | repeated_byte('0')) >> 8 * skipped;
   std::memcpy(place, &text, sizeof text);
@@ -54,6 +47,11 @@ char* write_long_number(char* place, std::uint64_t value) {
   return write_digits(place, digits, first_in_mask(digits));
 }
 
+void NumberRun::move_to(std::uint64_t value) {
+  base_ = value / 100 * 100;
+  size_ = static_cast<std::uint8_t>(write_number(digits_, value / 100) - digits_);
+}
+
 std::optional<std::int64_t> parse_signed(std::string_view digits) {
   return parse_whole<std::int64_t>(digits);
 }
@@ -65,7 +63,7 @@ std::optional<std::uint64_t> parse_unsigned(std::string_view digits) {
   std::uint64_t value = 0;
   for (; digits.size() >= word_bytes; digits.remove_prefix(word_bytes)) {
     const std::uint64_t word = load_word(digits.data()) ^ repeated_byte('0');
-    if (((word | (word + repeated_byte(0x80 - 10))) & repeated_byte(0x80)) != 0) {
+    if (!has_only_digits(word)) {
       return std::nullopt;
     }
     value = value * word_limit + gather_digits(word);

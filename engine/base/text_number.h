@@ -4,6 +4,7 @@
 #include <charconv>
 #include <cstddef>
 #include <cstdint>
+#include <cstring>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -28,6 +29,35 @@ inline char* write_number(char* place, std::uint64_t value) {
   *place = static_cast<char>('0' + value);
   return place + 1;
 }
+
+// Writes a run of numbers that lie close together, such as sequences. They share all but their last
+// two digits.
+class NumberRun {
+ public:
+  // Like write_number().
+  [[gnu::always_inline]] char* write(char* place, std::uint64_t value) {
+    if (value - base_ >= 100 || value < base_) {
+      if (value < 100) {
+        return write_number(place, value);
+      }
+      move_to(value);
+    }
+    const auto rest = static_cast<unsigned>(value - base_);
+    const unsigned tens = rest * 103 >> 10U;
+    std::memcpy(place, digits_, sizeof digits_);
+    place += size_;
+    place[0] = static_cast<char>('0' + tens);
+    place[1] = static_cast<char>('0' + rest - tens * 10);
+    return place + 2;
+  }
+
+ private:
+  void move_to(std::uint64_t value);
+
+  std::uint64_t base_ = 100;  // a multiple of 100, and never 0
+  char digits_[number_text_size_max] = {'1'};
+  std::uint8_t size_ = 1;  // of the digits of base_ / 100
+};
 
 inline void append_number(std::string& text, std::uint64_t value) {
   char digits[number_text_size_max];

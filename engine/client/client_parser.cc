@@ -40,6 +40,41 @@ constexpr std::array<KnownVerb, 10> verbs = {
      verb("-ERR", Verb::error)}};
 constexpr LineGrammar grammar{verbs, true};
 
+// True if a word lies between `begin` and `stop`, and a space follows it.
+bool ends_word(const char* begin, const char* stop, const char* end) {
+  return stop != begin && stop != end && *stop == ' ';
+}
+
+// Reads what parse_size() accepts. Returns the place of the `separator` after it, or else null.
+[[gnu::always_inline]] inline const char* read_size(const char* digits, const char* end,
+                                                    char separator, std::uint32_t& size) {
+  const char* at = digits;
+  for (size = 0; at != end && *at >= '0' && *at <= '9'; ++at) {
+    size = size * 10 + static_cast<std::uint32_t>(*at - '0');
+  }
+  const bool is_size = at != digits && at - digits <= std::ptrdiff_t{size_digits_max};
+  return is_size && at != end && *at == separator ? at : nullptr;
+}
+
+struct Sizes {
+  const char* line_end = nullptr;  // the CR; null: these are not the sizes
+  std::uint32_t header = 0;
+  std::uint32_t total = 0;
+};
+
+[[gnu::always_inline]] inline Sizes read_sizes(const char* at, const char* end, bool has_headers) {
+  Sizes sizes;
+  if (has_headers) {
+    at = read_size(at, end, ' ', sizes.header);
+    if (at == nullptr) {
+      return sizes;
+    }
+    ++at;
+  }
+  sizes.line_end = read_size(at, end, '\r', sizes.total);
+  return sizes;
+}
+
 }  // namespace
 
 void ClientParser::feed(Slice bytes) {
@@ -60,16 +95,19 @@ std::size_t ClientParser::missing_payload() const {
   return state_ == State::payload ? payload_.missing() : 0;
 }
 
-// The commonest case: a whole PUB without reply, to the subject of the publish before, lies in this
+// The commonest case: a whole PUB without reply, to the subject of the two before it, lies in this
 // read. Every byte is looked at once. False: not so, or something is wrong; nothing was used up.
 // Inline: a call would be a twentieth of what a message that nobody wants costs.
 [[gnu::always_inline]] inline bool ClientParser::next_repeated_publish() {
+  if (!publish_.same_subject || !publish_.reply.empty()) {
+    return false;
+  }
   const std::size_t known = last_subject_.size();
   const char* const begin = input_.data() + at_;
   const std::size_t available = input_.size() - at_;
   const std::size_t line_min = 4 + known + 1 + 1 + 2;
   if (known == 0 || available < line_min + size_digits_max || std::memcmp(begin, "PUB ", 4) != 0 ||
-      begin[4 + known] != ' ' || std::memcmp(begin + 4, last_subject_.data(), known) != 0) {
+      begin[4 + known] != ' ' || !is_same_name({begin + 4, known}, last_subject_)) {
     return false;
   }
   if (!read_whole_message(begin + 4 + known + 1, begin + available,
@@ -89,11 +127,7 @@ ParseResult ClientParser::next() {
       (next_repeated_publish() || next_whole_publish())) [[likely]] {
     return ParseResult::publish;
   }
-  const ParseResult result = next_slowly();
-  if (result == ParseResult::need_more) {
-    let_go();
-  }
-  return result;
+  return next_slowly();
 }
 
 // The common case: a whole PUB or HPUB, with single spaces in its line, lies in this read. False:
@@ -109,45 +143,36 @@ ParseResult ClientParser::next() {
   if (std::memcmp(subject - 4, "PUB ", 4) != 0 || (has_headers && !limits.headers)) {
     return false;
   }
-  const char* at = subject;
-  // Each word is followed by one separator, which at[-1] then is.
-  const auto take_word = [&at, end] {
-    const char* const word = at;
-    const char* const stop = find_space_or_control(word, end);
-    at = stop + (stop == end ? 0 : 1);
-    return text_between(word, stop);
-  };
-  const auto goes_on = [&at](std::string_view word) { return !word.empty() && at[-1] == ' '; };
-  const std::string_view name = take_word();
-  if (!goes_on(name)) {
+  const char* const name_end = find_space_or_control(subject, end);
+  if (!ends_word(subject, name_end, end)) {
     return false;
   }
-  const char* const tail = at;
+  const char* const tail = name_end + 1;
   std::string_view reply;
-  std::string_view header_text;
-  std::string_view total_text = take_word();
-  if (has_headers && goes_on(total_text)) {
-    header_text = std::exchange(total_text, take_word());
+  Sizes sizes = read_sizes(tail, end, has_headers);
+  if (sizes.line_end == nullptr) {
+    const char* const reply_end = find_space_or_control(tail, end);
+    if (!ends_word(tail, reply_end, end)) {
+      return false;
+    }
+    reply = text_between(tail, reply_end);
+    sizes = read_sizes(reply_end + 1, end, has_headers);
   }
-  if (goes_on(total_text)) {
-    reply = has_headers ? std::exchange(header_text, total_text) : total_text;
-    total_text = take_word();
-  }
-  const std::optional<std::uint32_t> total = parse_size(total_text);
-  const std::uint32_t header = has_headers ? parse_size(header_text).value_or(0) : 0;
-  if (!total.has_value() || has_headers != (header > 0) || header > *total ||
-      (limits.max_payload >= 0 && *total > limits.max_payload) ||
-      at - 1 - subject > limits.max_control_line || end - at < std::ptrdiff_t{*total} + 3 ||
-      std::memcmp(at - 1, "\r\n", 2) != 0 || std::memcmp(at + 1 + *total, "\r\n", 2) != 0) {
+  const auto [at, header, total] = sizes;
+  if (at == nullptr || has_headers != (header > 0) || header > total ||
+      (limits.max_payload >= 0 && total > limits.max_payload) ||
+      at - subject > limits.max_control_line || end - at < std::ptrdiff_t{total} + 4 ||
+      at[1] != '\n' || std::memcmp(at + 2 + total, "\r\n", 2) != 0) {
     return false;
   }
-  const std::string_view body(at + 1, std::size_t{*total} + 2);
+  const std::string_view name = text_between(subject, name_end);
+  const std::string_view body(at + 2, std::size_t{total} + 2);
   publish_ = {.subject = name,
               .reply = reply,
               .header_size = header,
-              .total_size = *total,
+              .total_size = total,
               .has_headers = has_headers,
-              .same_subject = name == last_subject_,
+              .same_subject = is_same_name(name, last_subject_),
               .origin = {OriginKind::request},
               .line_tail = text_between(tail, body.data()),
               .body = body,
@@ -171,10 +196,13 @@ void ClientParser::let_go() {
   at_ = 0;
 }
 
-ParseResult ClientParser::next_slowly() {
+[[gnu::noinline]] ParseResult ClientParser::next_slowly() {
   ParseResult result = ParseResult::need_more;
   while (at_ < input_.size() && result == ParseResult::need_more) {
     result = state_ == State::payload ? on_payload() : on_line_bytes();
+  }
+  if (result == ParseResult::need_more) {
+    let_go();
   }
   return result;
 }

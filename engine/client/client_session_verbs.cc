@@ -1,7 +1,6 @@
 // Commands of a client and the messages delivered to it.
-#include <cstring>
-
 #include "engine/accounts/request_info.h"
+#include "engine/base/scratch_text.h"
 #include "engine/base/text_number.h"
 #include "engine/client/client_session.h"
 #include "engine/mqtt_state/live_copy.h"
@@ -17,11 +16,6 @@ namespace rubus {
 
 namespace {
 
-char* put(char* place, std::string_view text) {
-  std::memcpy(place, text.data(), text.size());
-  return place + text.size();
-}
-
 // The message as the subscription `sid` gets it. Its first line is returned.
 std::string_view write_message(Wire& wire, std::string_view sid, const PublishCommand& publish) {
   const std::string_view tail = publish.line_tail;
@@ -34,16 +28,16 @@ std::string_view write_message(Wire& wire, std::string_view sid, const PublishCo
   if (publish.has_headers) {
     *at++ = 'H';
   }
-  at = put(put(at, "MSG "), publish.subject);
+  at = put_short_text(put_text(at, "MSG "), publish.subject);
   *at++ = ' ';
-  at = put(at, sid);
+  at = put_short_text(at, sid);
   *at++ = ' ';
   if (copies && tail.data() + tail.size() == body.data()) {
-    at = put(at, {tail.data(), tail.size() + body.size()});
+    at = put_short_text(at, {tail.data(), tail.size() + body.size()});
   } else {
-    at = put(at, tail);
+    at = put_short_text(at, tail);
     if (copies) {
-      at = put(at, body);
+      at = put_text(at, body);
     }
   }
   wire.commit(static_cast<std::size_t>(at - place));
@@ -282,7 +276,8 @@ bool ClientSession::publish_traced(const PublishCommand& written) {
   return true;
 }
 
-const MatchResult& ClientSession::look_up(const PublishCommand& publish) {
+[[gnu::always_inline]] inline const MatchResult& ClientSession::look_up(
+    const PublishCommand& publish) {
   MatchCache& cache = account_->cache();
   if (MatchCache::is_fleeting(publish.subject)) {
     last_route_.entry = nullptr;

@@ -8,6 +8,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
 
 #include "engine/base/time.h"
@@ -27,6 +28,20 @@ struct AckSubject {
 // Nothing: no message is named like that.
 std::optional<AckSubject> read_ack_subject(std::string_view subject);
 
+// Reads a run of ack subjects. Those for one consumer begin alike, so only the numbers are new.
+class AckSubjectReader {
+ public:
+  // What read_ack_subject() finds, or null. Valid until the next call.
+  const AckSubject* read(std::string_view subject);
+
+ private:
+  bool continues_run(std::string_view subject);
+  const AckSubject* begin_run(std::string_view subject);
+
+  std::string prefix_;  // up to the dot after the consumer's name; empty: no run
+  AckSubject last_;
+};
+
 // Sent by a server, for a connection whose acknowledgements it does not read for now. See ADR 82.
 inline constexpr std::string_view pause_notice = "+PAUSED";
 inline constexpr Duration pause_notice_lifetime = seconds(1);
@@ -39,6 +54,11 @@ struct Ack {
   std::string_view detail;  // of terminated: the reason; of next: a pull request
 };
 
-Ack read_ack(std::string_view payload);
+// For read_ack(), and any payload but those of AckKind::done.
+Ack read_other_ack(std::string_view payload);
+
+inline Ack read_ack(std::string_view payload) {
+  return payload.empty() || payload == "+ACK" || payload == "+OK" ? Ack() : read_other_ack(payload);
+}
 
 }  // namespace rubus

@@ -211,7 +211,9 @@ void Consumer::erase_pending(std::uint64_t sequence) {
 void Consumer::drop(std::uint64_t sequence, End how) {
   erase_pending(sequence);
   dead_.leaving().end(sequence, how);
-  deferred_.erase_copy(sequence);
+  if (deferred_.copies() > 0) {
+    deferred_.erase_copy(sequence);
+  }
   if (pending_.empty()) {
     ack_floor_.consumer = delivered_.consumer;
     ack_floor_.stream = delivered_.stream;

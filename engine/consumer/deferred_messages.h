@@ -42,7 +42,7 @@ class DeferredMessages {
   std::uint64_t undelivered() const { return held_.size() + queued_.size(); }
   // The next for a consumer that keeps no order. Requires undelivered() > 0.
   std::uint64_t first() const { return held_.empty() ? queued_.begin()->second : *held_.begin(); }
-  bool contains(std::uint64_t sequence) const {
+  [[gnu::always_inline]] bool contains(std::uint64_t sequence) const {
     return !empty() && (held_.contains(sequence) || copies_.contains(sequence));
   }
   bool empty() const { return held_.empty() && copies_.empty(); }

@@ -71,7 +71,8 @@ bool PendingMessages::is_last_delivery(std::uint32_t deliveries) const {
   return config_.max_deliver > 0 && deliveries >= config_.max_deliver;
 }
 
-void PendingMessages::unlist(std::uint64_t sequence, const Entry& entry) {
+[[gnu::always_inline]] inline void PendingMessages::unlist(std::uint64_t sequence,
+                                                           const Entry& entry) {
   if (entry.is_stopped) {
     queue_.erase({entry.since, sequence});
     exhausted_.erase(sequence);
@@ -237,8 +238,8 @@ void PendingMessages::write_row(PackWriter& writer, std::uint64_t sequence,
   writer.signed_number(entry.is_nak ? entry.nak_delay.nanoseconds : -1);
 }
 
-void PendingMessages::record_change(std::uint64_t sequence) {
-  changes_.record(row_bytes(), [&](std::string& changes) {
+[[gnu::always_inline]] inline void PendingMessages::record_change(std::uint64_t sequence) {
+  changes_.record(row_bytes(), [this, sequence](std::string& changes) {
     PackWriter writer(changes);
     if (const Entry* const entry = entries_.find(sequence)) {
       write_row(writer, sequence, *entry);

@@ -46,20 +46,25 @@ bool is_filling(const StepContext& context, const Wire& wire) {
 }
 
 // False: this receiver misses the message. One that falls behind slows its publishers down.
-bool has_room(const FanOut& fan, const ClientConnection& to) {
-  ClientConnection* const from = fan.source.client;
-  if (is_filling(fan.step, to.wire())) [[unlikely]] {
-    if (!fan.step.options->fast_producer_stall) {
+[[gnu::always_inline]] inline bool has_room(const StepContext& step, ClientConnection* from,
+                                            const ClientConnection& to) {
+  if (is_filling(step, to.wire())) [[unlikely]] {
+    if (!step.options->fast_producer_stall) {
       return false;
     }
     if (from != nullptr && &to != from) {
       from->request_stall(false);
     }
-  } else if (to.outbound().size() > fan.step.memory.limit() / 64 && fan.step.memory.is_tight() &&
-             fan.step.options->fast_producer_stall && from != nullptr && &to != from) [[unlikely]] {
+  } else if (from != nullptr && to.outbound().size() > step.memory.limit() / 64 &&
+             step.memory.is_tight() && step.options->fast_producer_stall && &to != from)
+      [[unlikely]] {
     from->request_stall(false);
   }
   return true;
+}
+
+bool has_room(const FanOut& fan, const ClientConnection& to) {
+  return has_room(fan.step, fan.source.client, to);
 }
 
 // The reader of the server's own output may be slow, wherever it is.
@@ -382,14 +387,6 @@ void wait_for_route(const FanOut& fan, const PeerLink& link) {
   }
 }
 
-FlowControl::Scope scope_that_pauses(const PeerLink& link) {
-  if (link.is_sibling()) {
-    return FlowControl::Scope::publishers;
-  }
-  return link.kind() == ConnectionKind::leaf ? FlowControl::Scope::leaves_too
-                                             : FlowControl::Scope::routes_too;
-}
-
 void send_over_links(const FanOut& fan, const LeaderChoice& leader) {
   for (PeerLink* link : fan.state.links) {
     if (link->is_sibling() ? link->is_full_sibling() : is_filling(fan.step, link->wire))
@@ -475,12 +472,19 @@ void send_over_links(const FanOut& fan, const LeaderChoice& leader) {
   return is_taken;
 }
 
-}  // namespace
-
-bool Delivery::fan_out(Account& account, const MessageSource& source, const PublishCommand& publish,
-                       const MatchResult& wanted) {
-  return fan_out_as(account, source, publish, publish, wanted);
+bool is_nats_client(const Subscription& subscription) {
+  return subscription.kind != SubscriptionKind::shadow &&
+         subscription.session->protocol() == ClientProtocol::nats;
 }
+
+[[gnu::noinline]] void remove_expired(FanOutState& state) {
+  for (Subscription* subscription : state.expired) {
+    subscription->session->remove_subscription(subscription);
+  }
+  state.expired.clear();
+}
+
+}  // namespace
 
 bool Delivery::fan_out_as(Account& account, const MessageSource& source,
                           const PublishCommand& publish, const PublishCommand& shown,
@@ -495,6 +499,35 @@ bool Delivery::fan_out_as(Account& account, const MessageSource& source,
   if (wanted.has_imported_streams && source.imported_streams == ImportedStreams::due) [[unlikely]] {
     return fan_out_and_store(account, source, publish, shown, wanted);
   }
+  // Most messages have one receiver on this shard, and nothing to choose.
+  const bool is_local = wanted.peers.empty() && wanted.queues.empty() && source.trace == nullptr;
+  bool taken = false;
+  if (is_local && wanted.services.empty() && wanted.plain.size() == 1 &&
+      is_nats_client(*wanted.plain.front())) {
+    Subscription& subscription = *wanted.plain.front();
+    auto& to = static_cast<ClientSession&>(*subscription.session);
+    ++state_.asked;
+    taken = has_room(step_, source.client, to) && to.deliver(subscription, shown, source.client);
+    if (!state_.expired.empty()) [[unlikely]] {
+      remove_expired(state_);
+    }
+  } else if (is_local && wanted.plain.empty() && wanted.services.size() == 1 &&
+             leaders == nullptr) {
+    ++state_.asked;
+    taken = call(*wanted.services.front()->service, source, publish);
+  } else {
+    taken = offer_to_all(account, source, publish, shown, wanted);
+  }
+  if (state_.asked > state_.check_at) [[unlikely]] {
+    check_load(source);
+  }
+  return taken;
+}
+
+[[gnu::noinline]] bool Delivery::offer_to_all(Account& account, const MessageSource& source,
+                                              const PublishCommand& publish,
+                                              const PublishCommand& shown,
+                                              const MatchResult& wanted) {
   const FanOut fan{step_, state_, account, source, publish, shown, wanted, *this};
   state_.asked += wanted.plain.size();
   const LeaderChoice leader = wanted.services.empty() || leaders == nullptr
@@ -528,51 +561,13 @@ bool Delivery::fan_out_as(Account& account, const MessageSource& source,
     send_imported(fan);
   }
   if (!fan.state.expired.empty()) [[unlikely]] {
-    for (Subscription* subscription : fan.state.expired) {
-      subscription->session->remove_subscription(subscription);
-    }
-    fan.state.expired.clear();
+    remove_expired(state_);
   }
   if (!wanted.services.empty()) [[unlikely]] {
     state_.asked += wanted.services.size();
     taken = call_services_as_chosen(source, publish, wanted, leader) || taken;
   }
-  if (state_.asked > state_.check_at) [[unlikely]] {
-    check_load(source);
-  }
   return taken;
-}
-
-// One read can fan out into far more bytes than it has. With memory short the sender waits until
-// the receivers' sockets have taken what is queued.
-void Delivery::check_load(const MessageSource& source) {
-  const bool is_tight = step_.memory.is_tight();
-  const bool is_short = is_tight || step_.memory.is_loaded();
-  if (!is_short && state_.asked <= asked_max) {
-    state_.check_at = std::min(state_.asked + check_interval, asked_max);
-  } else if (source.client != nullptr) {
-    source.client->request_rest();
-    if (is_tight && step_.options->fast_producer_stall) {
-      source.client->request_stall(false);
-    }
-  } else if (source.peer != nullptr && is_short) {
-    source.peer->must_yield = true;
-  }
-}
-
-void Delivery::pause_if_closed(const MessageSource& source, std::uint64_t gate) {
-  FlowControl& flow = *step_.flow;
-  if (!flow.is_closed(gate)) {
-    return;
-  }
-  if (source.client != nullptr) {
-    if (source.client->throttle()) {
-      flow.wait(gate, {source.client->id(), {}});
-    }
-  } else if (source.peer != nullptr && flow.pauses(gate, scope_that_pauses(*source.peer)) &&
-             !std::exchange(source.peer->is_throttled, true)) {
-    flow.wait(gate, {source.peer->wire.id(), {}});
-  }
 }
 
 }  // namespace rubus

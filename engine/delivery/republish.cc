@@ -92,14 +92,14 @@ bool Delivery::republish(Account& account, const MessageSource& source, Rewritte
 // travels behind the '@' of its reply (cluster_protocol.md section C).
 bool Delivery::hand_out(Account& account, std::string_view target, const PublishCommand& stored,
                         const MatchResult& wanted) {
-  const auto is_leaf_import = [](const Subscription* each) { return each->session == nullptr; };
-  const bool is_near =
-      wanted.peers.empty() && wanted.services.empty() &&
-      std::none_of(wanted.plain.begin(), wanted.plain.end(), is_leaf_import) &&
-      std::all_of(wanted.queues.begin(), wanted.queues.end(), [](const QueueMatch& each) {
-        return each.remotes.empty() && each.imported.empty();
-      });
-  const MessageSource source = MessageSource::of_engine();
+  bool is_near = wanted.peers.empty() && wanted.services.empty();
+  for (const Subscription* const each : wanted.plain) {
+    is_near = is_near && each->session != nullptr;  // else a leaf node's import
+  }
+  for (const QueueMatch& each : wanted.queues) {
+    is_near = is_near && each.remotes.empty() && each.imported.empty();
+  }
+  const MessageSource& source = MessageSource::of_engine();
   PublishCommand routed = stored;
   routed.subject = target;
   if (is_near || stored.reply.empty()) {

@@ -1,4 +1,6 @@
 // Delivery: a message reached something the engine itself listens for.
+#include <cstring>
+
 #include "engine/accounts/account.h"
 #include "engine/accounts/account_imports.h"
 #include "engine/accounts/request_info.h"
@@ -16,7 +18,8 @@ namespace rubus {
 
 namespace {
 
-bool has_request_info(const MessageSource& source, const PublishCommand& publish) {
+[[gnu::always_inline]] inline bool has_request_info(const MessageSource& source,
+                                                    const PublishCommand& publish) {
   return publish.has_headers &&
          (source.via != nullptr || source.peer != nullptr || source.scope == LeaderScope::only) &&
          publish.body.substr(0, publish.header_size).find(request_info_header) !=
@@ -24,7 +27,9 @@ bool has_request_info(const MessageSource& source, const PublishCommand& publish
 }
 
 // A delivery or a flow control request. A stream does not answer those.
-bool has_consumer_reply(const PublishCommand& publish) { return publish.reply.starts_with("$JS."); }
+[[gnu::always_inline]] inline bool has_consumer_reply(const PublishCommand& publish) {
+  return publish.reply.size() >= 4 && std::memcmp(publish.reply.data(), "$JS.", 4) == 0;
+}
 
 // A stream gets the message without what imports and consumers added for its transport.
 [[gnu::noinline]] bool store_unwrapped(const Delivery& delivery, BlockPool& pool,
@@ -72,14 +77,21 @@ bool Delivery::call(const Service& service, const MessageSource& source,
       has_consumer_reply(publish)) [[likely]] {
     return serve(service, source, publish);
   }
+  return serve_restricted(service, source, publish);
+}
+
+[[gnu::noinline]] bool Delivery::serve_restricted(const Service& service,
+                                                  const MessageSource& source,
+                                                  const PublishCommand& publish) {
   const std::string address = restricted_reply_address(publish.reply);
   PublishCommand addressed = publish;
   addressed.reply = address;
   return serve(service, source, addressed);
 }
 
-bool Delivery::serve(const Service& service, const MessageSource& source,
-                     const PublishCommand& publish) {
+[[gnu::always_inline]] inline bool Delivery::serve(const Service& service,
+                                                   const MessageSource& source,
+                                                   const PublishCommand& publish) {
   switch (service.kind) {
     case ServiceKind::service_import:
       return service.account->imports()->on_request(service.number, source, publish);

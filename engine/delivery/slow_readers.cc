@@ -33,6 +33,9 @@ bool Delivery::is_filling(const MatchResult& wanted, const MessageSource& source
            std::ranges::all_of(queue.remotes, is_slow_reader) &&
            std::ranges::all_of(queue.imported, is_slow_reader);
   };
+  if (wanted.plain.size() == 1 && wanted.peers.empty() && wanted.queues.empty()) [[likely]] {
+    return is_slow_reader(wanted.plain.front());
+  }
   return std::ranges::any_of(wanted.plain, is_slow_reader) ||
          std::ranges::any_of(wanted.peers, is_slow_reader) ||
          std::ranges::any_of(wanted.queues, are_all_slow);

@@ -28,6 +28,10 @@ constexpr std::string_view api_prefix = "$JS.API.";
 constexpr std::string_view direct_prefix = "DIRECT.GET.";
 constexpr std::string_view no_responders = "NATS/1.0 503\r\n\r\n";
 
+bool is_own(const MessageSource& source) {
+  return source.client == nullptr && source.peer == nullptr && source.scope != LeaderScope::only;
+}
+
 // Bodies are small but for configurations with long metadata.
 std::string_view payload_of(const PublishCommand& publish) {
   std::string_view payload = publish.body.substr(publish.header_size);
@@ -240,20 +244,36 @@ Instant JetStream::wake_at() const {
 
 bool JetStream::on_message(const Service& service, const MessageSource& source,
                            const PublishCommand& publish) {
+  return service.kind == ServiceKind::stream && !is_own(source)
+             ? pass_to_stream(service, publish)
+             : on_other_message(service, source, publish);
+}
+
+bool JetStream::pass_to_stream(const Service& service, const PublishCommand& publish) {
+  StreamHost* const home = streams_.find(service.number);
+  if (home == nullptr || home->is_ended()) {
+    return false;
+  }
+  home->on_publish(publish);
+  return true;
+}
+
+[[gnu::noinline]] bool JetStream::on_other_message(const Service& service,
+                                                   const MessageSource& source,
+                                                   const PublishCommand& publish) {
   std::string sender;
   if (service.kind == ServiceKind::jetstream &&
       static_cast<Ear>(service.number) != Ear::acknowledgement &&
       is_logged_request(publish.subject)) [[unlikely]] {
     sender = context_.delivery.describe_sender(source);
   }
-  if (source.client == nullptr && source.peer == nullptr && source.scope != LeaderScope::only) {
+  if (is_own(source)) {
     keep_own(service, publish, std::move(sender), source.scope);
     return true;
   }
-  const bool is_request = service.kind == ServiceKind::jetstream;  // it may delete the service
   context_.closed_gate.reset();
   if (serve(service, source, publish, sender)) {
-    if (is_request && context_.closed_gate.has_value()) {
+    if (context_.closed_gate.has_value()) {
       context_.delivery.pause_if_closed(source, *context_.closed_gate);
     }
     return true;
@@ -262,7 +282,7 @@ bool JetStream::on_message(const Service& service, const MessageSource& source,
   const bool owes_status =
       source.kind == ConnectionKind::route || (source.kind == ConnectionKind::sibling &&
                                                has_one_listener(*service.account, publish.subject));
-  if (owes_status && service.kind == ServiceKind::jetstream && state_ == State::serving &&
+  if (owes_status && state_ == State::serving &&
       (static_cast<Ear>(service.number) != Ear::domain_api || source.scope != LeaderScope::any)) {
     context_.post.send(*service.account, publish.reply, {},
                        "NATS/1.0 503\r\nNats-Subject: " + std::string(publish.subject) + "\r\n\r\n",
@@ -293,14 +313,9 @@ void JetStream::keep_own(const Service& service, const PublishCommand& publish, 
 bool JetStream::serve(const Service& service, const MessageSource& source,
                       const PublishCommand& publish, std::string_view sender) {
   if (service.kind == ServiceKind::stream) {
-    StreamHost* const home = streams_.find(service.number);
-    if (home == nullptr || home->is_ended()) {
-      return false;
-    }
-    home->on_publish(publish);
-    return true;
+    return pass_to_stream(service, publish);
   }
-  AccountStreams* const streams = streams_.find_account(service.account->name());
+  AccountStreams* const streams = streams_.find_account(*service.account);
   ensure(streams != nullptr, "an account that is listened for is known");
   switch (static_cast<Ear>(service.number)) {
     case Ear::api:
@@ -476,8 +491,8 @@ void JetStream::wait_with(StreamHost& home, AccountStreams& streams, const Publi
 }
 
 bool JetStream::on_acknowledgement(AccountStreams& streams, const PublishCommand& publish) {
-  const std::optional<AckSubject> subject = read_ack_subject(publish.subject);
-  StreamHost* const home = subject.has_value() ? streams.find(subject->stream) : nullptr;
+  const AckSubject* const subject = ack_subjects_.read(publish.subject);
+  StreamHost* const home = subject != nullptr ? streams.find(subject->stream) : nullptr;
   if (home != nullptr && !home->leads()) {
     return true;
   }
@@ -485,7 +500,8 @@ bool JetStream::on_acknowledgement(AccountStreams& streams, const PublishCommand
   if (host == nullptr || host->state().config().ack_policy == AckPolicy::none) {
     return false;
   }
-  if (payload_of(publish) == pause_notice) {
+  const std::string_view payload = payload_of(publish);
+  if (payload == pause_notice) {
     host->state().pending().postpone_timeouts(context_.step.now + pause_notice_lifetime);
     return true;
   }
@@ -495,7 +511,7 @@ bool JetStream::on_acknowledgement(AccountStreams& streams, const PublishCommand
       wait_with(*home, streams, publish, &JetStream::on_acknowledgement);
       return true;
     }
-    host->on_ack(*subject, read_ack(payload_of(publish)), publish.reply);
+    host->on_ack(*subject, read_ack(payload), publish.reply);
   }
   return true;
 }

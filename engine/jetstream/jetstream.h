@@ -14,6 +14,7 @@
 #include <string_view>
 #include <vector>
 
+#include "engine/consumer/ack.h"
 #include "engine/jetstream/api/call.h"
 #include "engine/jetstream/backup/transfers.h"
 #include "engine/jetstream/context/account_streams.h"
@@ -122,6 +123,9 @@ class JetStream {
   void wait_with(StreamHost& home, AccountStreams& streams, const PublishCommand& publish,
                  bool (JetStream::*handle)(AccountStreams&, const PublishCommand&));
 
+  bool pass_to_stream(const Service& service, const PublishCommand& publish);
+  bool on_other_message(const Service& service, const MessageSource& source,
+                        const PublishCommand& publish);
   bool serve(const Service& service, const MessageSource& source, const PublishCommand& publish,
              std::string_view sender);
   void keep_own(const Service& service, const PublishCommand& publish, std::string sender,
@@ -153,6 +157,7 @@ class JetStream {
   State state_ = State::off;
   std::string trouble_;
   StreamTable streams_;
+  AckSubjectReader ack_subjects_;
   const std::unique_ptr<Standalone> standalone_ = std::make_unique<Standalone>(context_, streams_);
   bool is_answering_ = true;  // false while other servers answer because the store is closed
   // Requests that came when the step had done enough.

@@ -54,7 +54,7 @@ void Standalone::begin(const StoreReady& ready) {
     }
     if (host->is_ended()) {
       drop_log(*log);
-    } else if (host->streams().by_name.emplace(host->stream().config().name, host).second) {
+    } else if (host->streams().edit_names().emplace(host->stream().config().name, host).second) {
       host->end_recovery();
       host->lead();
     } else {
@@ -154,7 +154,7 @@ void Standalone::rebuild_catalogue() {
 void Standalone::propose(const CatalogueCommand& command) {
   const auto remove = [](StreamHost& host) {
     host.end();
-    host.streams().by_name.erase(std::string(host.stream().config().name));
+    host.streams().edit_names().erase(std::string(host.stream().config().name));
   };
   const auto host_of = [this](GroupId group) -> StreamHost* {
     const CatalogueStream* const stream = catalogue_.find(group);

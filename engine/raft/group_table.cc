@@ -69,12 +69,21 @@ void GroupTable::remove(GroupId id) {
   pulses_.claim({id, 0, 0}, {});
   touched_.erase(std::remove(touched_.begin(), touched_.end(), id), touched_.end());
   unsaid_.erase(id);
+  recent_ = nullptr;
   rows_.erase(found);
 }
 
+GroupTable::Row* GroupTable::find_row(GroupId id) const {
+  if (recent_ == nullptr || recent_->group.id() != id) {
+    const auto found = rows_.find(id);
+    recent_ = found == rows_.end() ? nullptr : found->second.get();
+  }
+  return recent_;
+}
+
 const RaftGroup* GroupTable::find(GroupId id) const {
-  const auto found = rows_.find(id);
-  return found == rows_.end() ? nullptr : &found->second->group;
+  const Row* const row = find_row(id);
+  return row == nullptr ? nullptr : &row->group;
 }
 
 LogId GroupTable::log_of(GroupId id) const {
@@ -83,12 +92,12 @@ LogId GroupTable::log_of(GroupId id) const {
 }
 
 RaftGroup* GroupTable::use(GroupId id) {
-  const auto found = rows_.find(id);
-  if (found == rows_.end()) {
+  Row* const row = find_row(id);
+  if (row == nullptr) {
     return nullptr;
   }
-  touch(*found->second);
-  return &found->second->group;
+  touch(*row);
+  return &row->group;
 }
 
 Instant GroupTable::kept_up_at(GroupId id) const {

@@ -131,6 +131,7 @@ class GroupTable {
     Instant until = Instant::never();  // never: nothing is held
   };
 
+  Row* find_row(GroupId id) const;
   void touch(Row& row);
   Row* row_of(LogId log);
   void tell_disconnected(MemberId peer);
@@ -148,6 +149,7 @@ class GroupTable {
   RaftContext context_;
   PulseDesk pulses_;
   SortedMap<GroupId, std::unique_ptr<Row>> rows_;
+  mutable Row* recent_ = nullptr;  // of rows_: entries come in runs
   SortedMap<LogId, Row*> by_log_;
   std::vector<GroupId> touched_;
   SortedSet<std::pair<Instant, GroupId>> deadlines_;

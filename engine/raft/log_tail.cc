@@ -64,12 +64,16 @@ void LogTail::restart(LogPosition base) {
 
 void LogTail::trim(std::uint64_t index, std::uint64_t bytes_max, std::uint64_t pinned_after) {
   constexpr std::uint64_t cached_entry_bytes = 128;
-  while (!entries_.empty() && entries_.front().at.index <= pinned_after &&
-         (entries_.front().at.index < index ||
-          bytes_ + entries_.size() * cached_entry_bytes > bytes_max)) {
-    bytes_ -= entries_.front().size();
-    entries_.pop_front();
+  std::size_t left = entries_.size();
+  for (const RaftEntry& entry : entries_) {
+    if (entry.at.index > pinned_after ||
+        (entry.at.index >= index && bytes_ + left * cached_entry_bytes <= bytes_max)) {
+      break;
+    }
+    bytes_ -= entry.size();
+    --left;
   }
+  entries_.keep_last(left);
 }
 
 void LogTail::forget_until(std::uint64_t index) {

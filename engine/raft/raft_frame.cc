@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "engine/base/packed.h"
+#include "engine/base/scratch_text.h"
 
 namespace rubus {
 
@@ -42,11 +43,18 @@ void write(PackWriter& head, const AppendRequest& body) {
   head.number(body.commit);
   head.number(body.entries.size());
   std::uint64_t term = body.before.term;
+  constexpr std::size_t numbers_bytes = 512;
+  char numbers[numbers_bytes + 3 * packed_number_size_max];
+  char* end = numbers;
   for (const RaftEntry& entry : body.entries) {
-    head.number(entry.at.term - std::exchange(term, entry.at.term));
-    head.number(entry.sequence);
-    head.number(std::uint64_t{entry.size()} << 1U | (entry.is_urgent ? 1U : 0U));
+    end = put_packed_number(end, entry.at.term - std::exchange(term, entry.at.term));
+    end = put_packed_number(end, entry.sequence);
+    end = put_packed_number(end, std::uint64_t{entry.size()} << 1U | (entry.is_urgent ? 1U : 0U));
+    if (end > numbers + numbers_bytes) {
+      head.raw(text_between(numbers, std::exchange(end, numbers)));
+    }
   }
+  head.raw(text_between(numbers, end));
 }
 void write(PackWriter& head, const AppendReply& body) {
   head.number(body.index);
@@ -176,13 +184,12 @@ void read(Reader& reader, AppendRequest& body) {
   for (std::uint64_t left = count; left > 0 && !reader.head.failed(); --left) {
     ++at.index;
     at.term += reader.head.number();
-    RaftEntry entry;
+    RaftEntry& entry = body.entries.emplace_back();
     entry.at = at;
     entry.sequence = reader.head.number();
     const std::uint64_t size = reader.head.number();
     entry.is_urgent = (size & 1U) != 0;
     sizes.push_back(size >> 1U);
-    body.entries.push_back(std::move(entry));
   }
   for (std::size_t each = 0; each < sizes.size(); ++each) {
     body.entries[each].body = reader.payload(sizes[each]);
@@ -270,10 +277,11 @@ void write_frame(const RaftFrame& frame, BlockPool& blocks, ByteQueue& queue) {
   queue.append(blocks, head);
   for_each_payload(frame, [&](const Slice& bytes) {
     // A reference takes one of the few vectors of a write, so small entries are copied.
-    if (bytes.size() <= copied_bytes_max) {
-      queue.append(blocks, bytes.view());
-    } else {
+    if (bytes.size() > copied_bytes_max) {
       queue.append_slice(blocks, bytes);
+    } else if (!bytes.empty()) {
+      put_short_text(queue.reserve(blocks, bytes.size()), bytes.view());
+      queue.commit(bytes.size());
     }
   });
 }

@@ -43,7 +43,8 @@ bool RaftLog::add(RaftEntry entry) {
 }
 
 void RaftLog::write(const RaftEntry& entry, std::string_view text, bool is_urgent) const {
-  AppendEntry request;
+  auto& request =
+      std::get<AppendEntry>(context_.store->list.emplace_back(std::in_place_type<AppendEntry>));
   request.log = id_;
   request.index = entry.at.index;
   request.term = entry.at.term;
@@ -52,8 +53,9 @@ void RaftLog::write(const RaftEntry& entry, std::string_view text, bool is_urgen
   request.text_size = static_cast<std::uint32_t>(text.size());
   request.body = entry.body;
   request.is_urgent = is_urgent;
-  context_.store->text.append(text);
-  context_.store->list.emplace_back(std::move(request));
+  if (!text.empty()) {
+    context_.store->text.append(text);
+  }
 }
 
 void RaftLog::append(RaftEntry entry) {
@@ -132,6 +134,9 @@ void RaftLog::apply() {
     if (entry == nullptr) {
       applying_ = read(applied_ + 1, applied_ + std::min(committed_ - applied_, applicable_), true);
       break;
+    }
+    if (news.entries.empty()) {
+      news.entries.reserve(std::min(committed_ - applied_, applicable_));
     }
     ++applied_;
     if (!entry->is_own()) {

@@ -128,6 +128,10 @@ bool Replicator::send_from_cache(FollowerProgress& to) {
     if (entry == nullptr) {
       break;
     }
+    if (entries.empty()) {
+      entries.reserve(
+          std::min<std::uint64_t>(log_.last_index() + 1 - to.next, settings.message_entries_max));
+    }
     bytes += entry->size() + raft_entry_overhead;
     entries.push_back(*entry);
   }

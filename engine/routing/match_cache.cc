@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/base/byte_words.h"
 #include "engine/base/checksum.h"
 
 namespace rubus {
@@ -20,13 +21,14 @@ void match_anew(const SubjectIndex& index, MatchCache::Entry& entry) {
 
 }  // namespace
 
-MatchCache::Entry* MatchCache::known(std::string_view subject, std::uint64_t hash) {
+[[gnu::always_inline]] inline MatchCache::Entry* MatchCache::known(std::string_view subject,
+                                                                   std::uint64_t hash) {
   if (table_.empty()) {
     return nullptr;
   }
   for (const Place& place : table_[hash % sets].places) {
-    if (place.entry != nullptr && place.hash == hash && place.entry->is_used &&
-        place.entry->subject == subject) {
+    if (place.hash == hash && place.entry != nullptr && place.entry->is_used &&
+        is_same_name(place.entry->subject, subject)) {
       return place.entry.get();
     }
   }
@@ -47,6 +49,14 @@ const MatchCache::Entry* MatchCache::find(const SubjectIndex& index, std::string
     ++hits_;
     return entry;
   }
+  return match_and_keep(index, subject, hash, entry);
+}
+
+// `entry` is the outdated one of this subject, or null.
+[[gnu::noinline]] const MatchCache::Entry* MatchCache::match_and_keep(const SubjectIndex& index,
+                                                                      std::string_view subject,
+                                                                      std::uint64_t hash,
+                                                                      Entry* entry) {
   if (apart_.bytes > 0 &&
       (!apart_.is_used || apart_.wildcard_generation != index.wildcard_generation())) [[unlikely]] {
     entry = entry == &apart_ ? nullptr : entry;

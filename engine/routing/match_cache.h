@@ -84,6 +84,8 @@ class MatchCache {
   };
 
   Entry* known(std::string_view subject, std::uint64_t hash);
+  const Entry* match_and_keep(const SubjectIndex& index, std::string_view subject,
+                              std::uint64_t hash, Entry* entry);
   Entry* make_room(std::uint64_t hash);
   void begin_anew();
   const Entry* set_apart(Entry& entry, std::size_t bytes);

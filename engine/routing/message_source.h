@@ -55,7 +55,12 @@ struct MessageSource {
     source.client = &session;
     return source;
   }
-  static MessageSource of_engine() { return {}; }
+  static const MessageSource& of_engine();
 };
+
+inline const MessageSource& MessageSource::of_engine() {
+  static constexpr MessageSource source;
+  return source;
+}
 
 }  // namespace rubus

@@ -59,7 +59,7 @@ bool is_jetstream_request(std::string_view subject) {
 }
 
 OriginKind required_origin(std::string_view subject, bool is_system_account) {
-  if (!subject.starts_with('$') && !subject.starts_with("_GR_.")) [[likely]] {
+  if (!may_require_origin(subject)) {
     return OriginKind::reply;
   }
   if (!api_operation_of(subject).empty() || is_acknowledgement_subject(subject) ||

@@ -28,8 +28,14 @@ bool is_jetstream_request(std::string_view subject);
 // that know no origins.
 OriginKind required_origin(std::string_view subject, bool is_system_account);
 
+// Every origin may use any other subject.
+inline bool may_require_origin(std::string_view subject) {
+  return subject.starts_with('$') || subject.starts_with("_GR_.");
+}
+
 inline bool may_use_subject(OriginKind origin, std::string_view subject, bool is_system_account) {
-  return origin == OriginKind::request || origin >= required_origin(subject, is_system_account);
+  return origin == OriginKind::request || !may_require_origin(subject) ||
+         origin >= required_origin(subject, is_system_account);
 }
 
 // Whether a stream may store a message of that origin, or MQTT retain it.

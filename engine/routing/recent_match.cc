@@ -5,7 +5,7 @@
 namespace rubus {
 
 bool RecentMatch::continues_run(std::string_view subject) const {
-  return later_tokens_ > 0 && subject.starts_with({subject_.data(), prefix_size_}) &&
+  return later_tokens_ > 0 && has_name_prefix(subject, {subject_.data(), prefix_size_}) &&
          count_nonempty_tokens(subject, prefix_size_) == later_tokens_ &&
          !index_->has_literal(subject);
 }

@@ -10,6 +10,7 @@
 #include <string>
 #include <string_view>
 
+#include "engine/base/byte_words.h"
 #include "engine/routing/subject_index.h"
 
 namespace rubus {
@@ -19,7 +20,7 @@ class RecentMatch {
   // Valid until the subscriptions change, or the next call.
   const MatchResult& find(const SubjectIndex& index, std::string_view subject) {
     if (&index != index_ || index.changes() != changes_ ||
-        (subject != subject_ && !continues_run(subject))) {
+        (!is_same_name(subject, subject_) && !continues_run(subject))) {
       match(index, subject);
     }
     return result_;

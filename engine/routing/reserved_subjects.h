@@ -8,7 +8,7 @@ namespace rubus {
 // A leaf connection that is told of its own such subject is part of a loop.
 inline constexpr std::string_view loop_subject_prefix = "$LDS.";
 
-inline bool is_reserved_reply(std::string_view reply) {
+[[gnu::always_inline]] inline bool is_reserved_reply(std::string_view reply) {
   return reply.starts_with("_R_.") || reply.starts_with("$JS.") || reply.starts_with("_GR_.") ||
          reply.starts_with("$GR.");
 }

@@ -62,16 +62,22 @@ std::size_t count_nonempty_tokens(std::string_view subject, std::size_t from) {
     return 0;
   }
   std::size_t count = 1;
-  std::uint64_t first_begins_token = 0x80;  // a mask
-  for (std::size_t at = from; at < subject.size(); at += word_bytes) {
-    const std::uint64_t dots = mask_of_byte(load_word(subject, at), '.');
-    if ((dots & (dots << 8U | first_begins_token)) != 0) {
-      return 0;
-    }
-    first_begins_token = dots >> 56U;
+  std::uint64_t begins_token = 0x80;  // a mask of the first byte
+  std::uint64_t empty_tokens = 0;
+  const auto scan = [&](std::uint64_t word) {
+    const std::uint64_t dots = mask_of_byte(word, '.');
+    empty_tokens |= dots & (dots << 8U | begins_token);
+    begins_token = dots >> 56U;
     count += count_in_mask(dots);
+  };
+  std::size_t at = from;
+  for (; at + word_bytes <= subject.size(); at += word_bytes) {
+    scan(load_word(subject.data() + at));
   }
-  return count;
+  if (at < subject.size()) {
+    scan(load_word(subject, at));
+  }
+  return empty_tokens == 0 ? count : 0;
 }
 
 bool subject_matches(std::string_view pattern, std::string_view subject) {

@@ -98,23 +98,7 @@ MessagePage::Marks& MessagePage::marks() {
 
 // ---- rows ---------------------------------------------------------------------------------------
 
-PageRows& MessagePage::rows() const {
-  ensure(is_loaded(), "an index page is loaded before its rows are used");
-  rows_->cache_entry().touch();
-  return *rows_;
-}
-
-void MessagePage::push(const MessageFacts& facts) {
-  if (row_count_ == 0) {
-    rows_ = std::make_unique<PageRows>();
-  }
-  rows_->push(facts);
-  if (facts.size > size_code_) {  // a code is never above the bound that it stands for
-    raise_size_bound(facts.size);
-  }
-  ++row_count_;
-  ++live_;
-}
+[[gnu::noinline]] void MessagePage::begin_rows() { rows_ = std::make_unique<PageRows>(); }
 
 void MessagePage::push_absent(WallTime time) {
   const std::uint32_t row = row_count_;

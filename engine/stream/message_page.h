@@ -13,6 +13,7 @@
 #include <string_view>
 #include <vector>
 
+#include "engine/base/ensure.h"
 #include "engine/base/packed.h"
 #include "engine/base/time.h"
 #include "engine/stream/index/page_rows.h"
@@ -73,8 +74,22 @@ class MessagePage {
 
   // ---- rows -------------------------------------------------------------------------------------
   bool is_loaded() const { return rows_ != nullptr; }
-  PageRows& rows() const;
-  void push(const MessageFacts& facts);
+  PageRows& rows() const {
+    ensure(is_loaded(), "an index page is loaded before its rows are used");
+    rows_->cache_entry().touch();
+    return *rows_;
+  }
+  [[gnu::always_inline]] void push(const MessageFacts& facts) {
+    if (row_count_ == 0) [[unlikely]] {
+      begin_rows();
+    }
+    rows_->push(facts);
+    if (facts.size > size_code_) {  // a code is never above the bound that it stands for
+      raise_size_bound(facts.size);
+    }
+    ++row_count_;
+    ++live_;
+  }
   // A sequence without a message; `time` keeps the order.
   void push_absent(WallTime time);
   void remove(std::uint32_t row);
@@ -114,6 +129,7 @@ class MessagePage {
   static constexpr std::uint32_t size_unit = 1U << 15U;
 
   Marks& marks();
+  void begin_rows();
   void raise_size_bound(std::uint64_t size);
   bool read_marks(PackReader& reader);
   void append_summary_end(std::string& bytes) const;

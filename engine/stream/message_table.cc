@@ -46,6 +46,7 @@ void MessageTable::begin_at(std::uint64_t sequence) {
 const StreamSubject& MessageTable::push(std::string_view name, std::uint32_t size, WallTime time,
                                         bool replaces) {
   StreamSubject& subject = subjects_.make(name);
+  newest_subject_ = subject.number;
   MessagePage* open = pages_.open_page(end_, time);
   // Each checkpoint copies the open page whole, with the names of its rare subjects.
   constexpr std::size_t page_name_bytes_max = std::size_t{512} << 10U;
@@ -94,17 +95,9 @@ void MessageTable::skip_to(std::uint64_t next, WallTime time) {
   }
 }
 
-void MessageTable::count(StreamSubject& subject, std::uint64_t sequence) {
-  ensure(sequence >= subject.last, "messages come in order");
-  if (subject.messages == 0) {
-    subject.not_before = sequence;
-  } else if (sequence - subject.last >= SubjectGaps::length_min) {
-    pages_.set_gap_after(subject.last, sequence - subject.last);
-    gaps_.record(subjects_, subject.number, subject.last, sequence);
-  }
-  subject.last = sequence;
-  ++subject.messages;
-  subjects_.note_change(subject);
+void MessageTable::note_gap(const StreamSubject& subject, std::uint64_t sequence) {
+  pages_.set_gap_after(subject.last, sequence - subject.last);
+  gaps_.record(subjects_, subject.number, subject.last, sequence);
 }
 
 void MessageTable::clear() {
@@ -138,6 +131,10 @@ std::uint64_t MessageTable::next(std::uint64_t sequence) const {
   if (is_gapless(*this)) {
     return std::clamp(sequence, first_, end_);
   }
+  return search_next(sequence);
+}
+
+[[gnu::noinline]] std::uint64_t MessageTable::search_next(std::uint64_t sequence) const {
   for (auto page = start_of_search(pages_, sequence); page != pages_.all().end(); ++page) {
     const std::uint32_t row = page->second.next_live(row_from(page, sequence));
     if (row < page->second.row_count()) {

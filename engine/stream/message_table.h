@@ -13,6 +13,7 @@
 #include <string_view>
 #include <vector>
 
+#include "engine/base/ensure.h"
 #include "engine/stream/index/page_set.h"
 #include "engine/stream/index/span_counts.h"
 #include "engine/stream/index/subject_gaps.h"
@@ -52,6 +53,8 @@ class MessageTable {
   // `replaces`: the subject's earlier messages are about to be removed.
   const StreamSubject& push(std::string_view subject, std::uint32_t size, WallTime time,
                             bool replaces = false);
+  // Of the last push(), while the table has that message.
+  const StreamSubject& newest_subject() const { return subjects_.at(newest_subject_); }
   // The next sequence is used up without a message.
   void push_absent(WallTime time);
   // Leaves the sequences below `next` without a message.
@@ -125,7 +128,17 @@ class MessageTable {
   SubjectGaps& gaps() { return gaps_; }
   SpanCounts& spans() { return spans_; }
   // Adds a message of a restored page to its subject, in ascending order.
-  void count(StreamSubject& subject, std::uint64_t sequence);
+  [[gnu::always_inline]] void count(StreamSubject& subject, std::uint64_t sequence) {
+    ensure(sequence >= subject.last, "messages come in order");
+    if (subject.messages == 0) {
+      subject.not_before = sequence;
+    } else if (sequence - subject.last >= SubjectGaps::length_min) {
+      note_gap(subject, sequence);
+    }
+    subject.last = sequence;
+    ++subject.messages;
+    subjects_.note_change(subject);
+  }
   // Derives the totals from the pages. Returns false if a page lies beyond `end`.
   bool restore_end(std::uint64_t end);
 
@@ -140,6 +153,8 @@ class MessageTable {
     std::uint64_t below = 0;  // no message of the subject lies from here to `of`
   };
 
+  void note_gap(const StreamSubject& subject, std::uint64_t sequence);
+  std::uint64_t search_next(std::uint64_t sequence) const;
   std::optional<Row> locate(std::uint64_t sequence) const;
   std::uint64_t scan_for(const StreamSubject& subject, std::uint64_t sequence) const;
   std::uint64_t scan_back_for(const StreamSubject& subject, std::uint64_t sequence) const;
@@ -155,6 +170,7 @@ class MessageTable {
   std::uint64_t end_ = 1;
   std::uint64_t messages_ = 0;
   std::uint64_t unsaved_bytes_ = 0;
+  SubjectNumber newest_subject_ = 0;
   bool is_loading_ = false;
 };
 

@@ -1,19 +1,33 @@
 #include "engine/stream/message_view.h"
 
+#include <cstring>
+
 #include "engine/base/ensure.h"
 #include "engine/base/packed.h"
+#include "engine/base/scratch_text.h"
 #include "engine/stream/entry_kind.h"
 
 namespace rubus {
 
-void write_message_start(std::string& text, WallTime time, std::string_view subject,
-                         std::uint32_t header_size) {
+void MessageStartWriter::write(std::string& text, WallTime time, std::string_view subject,
+                               std::uint32_t header_size) {
   ensure(!subject.empty(), "a stored message has a subject");
-  PackWriter writer(text);
-  writer.byte(static_cast<std::uint8_t>(EntryKind::message));
-  writer.signed_number(time.nanoseconds);
-  writer.number(header_size);
-  writer.text(subject);
+  if (size_ == 0 || time != time_) {
+    time_ = time;
+    encoded_[0] = static_cast<char>(EntryKind::message);
+    size_ = static_cast<std::uint8_t>(put_packed_number(&encoded_[1], zigzag(time.nanoseconds)) -
+                                      encoded_.data());
+  }
+  constexpr std::size_t short_subject_max = 96;
+  char start[1 + 3 * packed_number_size_max + short_subject_max];
+  std::memcpy(start, encoded_.data(), encoded_.size());
+  char* const end =
+      put_packed_number(put_packed_number(start + size_, header_size), subject.size());
+  if (subject.size() <= short_subject_max) {
+    text.append(text_between(start, put_short_text(end, subject)));
+  } else {
+    text.append(text_between(start, end)).append(subject);
+  }
 }
 
 std::optional<MessageView> read_message(std::string_view entry) {

@@ -8,6 +8,7 @@
 // disk.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -29,8 +30,21 @@ struct MessageView {
   }
 };
 
-void write_message_start(std::string& text, WallTime time, std::string_view subject,
-                         std::uint32_t header_size);
+// The messages of one step have the same time, which it encodes once.
+class MessageStartWriter {
+ public:
+  void write(std::string& text, WallTime time, std::string_view subject, std::uint32_t header_size);
+
+ private:
+  WallTime time_;
+  std::array<char, 16> encoded_{};  // the kind and time_
+  std::uint8_t size_ = 0;           // 0: nothing is encoded yet
+};
+
+inline void write_message_start(std::string& text, WallTime time, std::string_view subject,
+                                std::uint32_t header_size) {
+  MessageStartWriter().write(text, time, subject, header_size);
+}
 
 // Nothing: these bytes are no message.
 std::optional<MessageView> read_message(std::string_view entry);

@@ -55,14 +55,6 @@ Stream::Stream(StreamConfig config, WallTime created, std::uint64_t table_seed)
   }
 }
 
-std::uint32_t Stream::size_of(const MessageView& message) const {
-  const std::size_t content = message.subject.size() + message.body.size() - 2;
-  const std::size_t frame = config_.storage == StorageKind::memory ? 16
-                            : message.header_size > 0              ? 34
-                                                                   : 30;
-  return static_cast<std::uint32_t>(content + frame);
-}
-
 std::uint64_t Stream::store(const MessageView& message, const PublishHeaders& headers) {
   ensure(message.time >= last_time_, "time does not run backwards in a stream");
   ensure(!is_removing(), "earlier removals finish before a message is stored");
@@ -79,7 +71,9 @@ std::uint64_t Stream::store(const MessageView& message, const PublishHeaders& he
   const std::uint64_t sequence = subject.last;
   bytes_ += size;
   last_time_ = message.time;
-  record_message_id(headers.message_id);
+  if (!headers.message_id.empty() || !last_message_id_.empty() || duplicates_.size() > 0) {
+    record_message_id(headers.message_id);
+  }
   if (!headers.time_to_live.empty() && config_.allow_message_ttl) {
     note_time_to_live(sequence, message.time, headers.time_to_live);
   }
@@ -103,7 +97,7 @@ std::uint64_t Stream::store(const MessageView& message, const PublishHeaders& he
   if (config_.max_messages_per_subject > 0) {
     keep_subject_limit(subject);
   }
-  if (!keeps_excess) {
+  if (!keeps_excess && exceeds_limits()) {
     keep_limits();
   }
   return sequence;

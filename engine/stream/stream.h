@@ -99,6 +99,11 @@ class Stream {
   bool load_for(const MessageView& message, const PublishHeaders& headers) const {
     return messages_.pages().is_all_loaded() || load_oldest_of_subjects(message, headers);
   }
+  // False if judge() has no reason to refuse: a message without headers sets no condition.
+  bool may_refuse(const MessageView& message) const {
+    return message.header_size > 0 || config_.is_sealed ||
+           config_.discard == Discard::new_messages || is_too_large(message);
+  }
   PublishVerdict judge(const MessageView& message, const PublishHeaders& headers) const;
   // The first checks of judge(), which also apply to each message of a batch as it arrives.
   std::optional<ApiError> check_seal_and_size(const MessageView& message) const;
@@ -161,7 +166,13 @@ class Stream {
   std::uint64_t take_emptied() { return std::exchange(emptied_from_, 0); }
 
   // What a message counts towards max_bytes.
-  std::uint32_t size_of(const MessageView& message) const;
+  std::uint32_t size_of(const MessageView& message) const {
+    const std::size_t content = message.subject.size() + message.body.size() - 2;
+    const std::size_t frame = config_.storage == StorageKind::memory ? 16
+                              : message.header_size > 0              ? 34
+                                                                     : 30;
+    return static_cast<std::uint32_t>(content + frame);
+  }
 
   // For checkpoints: everything but the configuration and the table of messages, which saves
   // itself. The tables by sequence are saved in blocks if that is allowed, and else by write().
@@ -194,6 +205,10 @@ class Stream {
   }
 
  private:
+  bool is_too_large(const MessageView& message) const {
+    return config_.max_message_size >= 0 &&
+           std::cmp_greater(message.body.size() - 2, config_.max_message_size);
+  }
   std::optional<ApiError> judge_expectations(const MessageView& message,
                                              const PublishHeaders& headers) const;
   std::optional<ApiError> judge_form(const PublishHeaders& headers) const;

@@ -61,8 +61,7 @@ std::optional<ApiError> Stream::check_seal_and_size(const MessageView& message) 
   if (config_.is_sealed) {
     return api_errors::stream_sealed;
   }
-  const std::size_t size = message.body.size() - 2;
-  if (config_.max_message_size >= 0 && size > static_cast<std::size_t>(config_.max_message_size)) {
+  if (is_too_large(message)) {
     return api_errors::message_too_large;
   }
   if (message.header_size > header_bytes_max) {

@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "engine/base/byte_words.h"
 #include "engine/base/checksum.h"
 
 namespace rubus {
@@ -37,7 +38,7 @@ class SubjectHints {
     if (slots_.empty()) {
       return false;
     }
-    const std::uint64_t hash = hash_of(name);
+    const std::uint64_t hash = hash_of_name(name);
     for (std::size_t probe = 0; probe < probes; ++probe) {
       const Slot slot = slots_[index_of(hash, probe)];
       if (key_of(slot) != none && slot >> key_bits == tag_of(hash) && accepts(key_of(slot) - 1)) {
@@ -56,6 +57,14 @@ class SubjectHints {
   static constexpr std::uint32_t none = 0;
 
   static std::uint32_t key_of(Slot slot) { return slot & ((1U << key_bits) - 1); }
+  // Inline for the usual length of a name.
+  static std::uint64_t hash_of_name(std::string_view name) {
+    if (name.size() < word_bytes || name.size() > 2 * word_bytes) {
+      return hash_of(name);
+    }
+    const std::uint64_t last = load_word(name.data() + name.size() - word_bytes);
+    return hash_of(hash_of(hash_of(load_word(name.data()) + name.size()) ^ last));
+  }
   static std::uint32_t tag_of(std::uint64_t hash) {
     return static_cast<std::uint32_t>(hash >> 58U);
   }
@@ -66,7 +75,7 @@ class SubjectHints {
     if (slots_.empty() || key_of(after) != after) {
       return;
     }
-    const std::uint64_t hash = hash_of(name);
+    const std::uint64_t hash = hash_of_name(name);
     for (std::size_t probe = 0; probe < probes; ++probe) {
       if (Slot& slot = slots_[index_of(hash, probe)]; key_of(slot) == before) {
         slot = tag_of(hash) << key_bits | after;

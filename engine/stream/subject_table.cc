@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "engine/base/byte_words.h"
 #include "engine/base/ensure.h"
 
 namespace rubus {
@@ -23,13 +24,17 @@ void SubjectTable::clear() {
 }
 
 StreamSubject& SubjectTable::make(std::string_view name) {
-  if (recent_ != nullptr && recent_->name() == name) {
+  if (recent_ != nullptr && is_same_name(recent_->name(), name)) {
     return *recent_;
   }
   if (StreamSubject* const known = find_hinted(name)) {
     recent_ = known;
     return *known;
   }
+  return find_or_insert(name);
+}
+
+[[gnu::noinline]] StreamSubject& SubjectTable::find_or_insert(std::string_view name) {
   const auto place = sorted_.lower_bound(name);
   if (place != sorted_.end() && (*place)->name() == name) {
     recent_ = *place;
@@ -56,7 +61,7 @@ StreamSubject& SubjectTable::make(std::string_view name) {
   return *made;
 }
 
-StreamSubject* SubjectTable::find_hinted(std::string_view name) const {
+[[gnu::noinline]] void SubjectTable::extend_hints() const {
   constexpr int added_per_lookup = 16;
   if (!hints_.suits(size())) {
     hints_.reset(size());
@@ -69,10 +74,17 @@ StreamSubject* SubjectTable::find_hinted(std::string_view name) const {
       hints_.add(subject->name(), subject->number);
     }
   }
+}
+
+[[gnu::always_inline]] inline StreamSubject* SubjectTable::find_hinted(
+    std::string_view name) const {
+  if (hinted_end_ < number_end() || !hints_.suits(size())) [[unlikely]] {
+    extend_hints();
+  }
   StreamSubject* proposed = nullptr;
   const bool is_found = hints_.find(name, [&](SubjectNumber number) {
     proposed = by_number_[number];
-    return proposed->name() == name;
+    return is_same_name(proposed->name(), name);
   });
   return is_found ? proposed : nullptr;
 }
@@ -102,10 +114,7 @@ void SubjectTable::drop(StreamSubject& subject) {
   }
 }
 
-void SubjectTable::release_dropped() {
-  if (dropped_.empty()) {
-    return;
-  }
+void SubjectTable::free_dropped() {
   // After a purge or an expiry there may be no lookup for a long time.
   if (dropped_.size() > 1 && !hints_.suits(size())) {
     hints_.reset(0);

@@ -63,7 +63,11 @@ class SubjectTable {
   const StreamSubject& at(SubjectNumber number) const { return *by_number_[number]; }
   // Its last message has gone. at() still gives its name until release_dropped() or make().
   void drop(StreamSubject& subject);
-  void release_dropped();
+  void release_dropped() {
+    if (!dropped_.empty()) {
+      free_dropped();
+    }
+  }
   void clear();
   // From now on clear() and the destructor leave many subjects to `disposal`.
   void set_disposal(Disposal& disposal) { disposal_ = &disposal; }
@@ -139,6 +143,9 @@ class SubjectTable {
     bool is_saved = false;
   };
 
+  StreamSubject& find_or_insert(std::string_view name);
+  void free_dropped();
+  void extend_hints() const;
   // Null does not mean that the subject is missing.
   StreamSubject* find_hinted(std::string_view name) const;
 

@@ -85,7 +85,7 @@ inline char* put_sizes(char* place, const PublishCommand& message) {
 inline char* put_line_tail(char* place, PublishCommand& message) {
   char* end = place;
   if (!message.reply.empty()) {
-    end = put_text(end, message.reply);
+    end = put_short_text(end, message.reply);
     *end++ = ' ';
   }
   end = put_sizes(end, message);

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "engine/base/byte_words.h"
 #include "engine/base/memory_budget.h"
 #include "engine/base/sorted.h"
 #include "engine/base/time.h"
@@ -27,7 +28,8 @@ class RecentConsumers {
   static bool is_delivery(std::string_view reply) { return reply.starts_with("$JS.ACK."); }
   // False if add() would change nothing worth its cost, as for most of a consumer's deliveries.
   bool is_news(std::string_view account, std::string_view reply, Instant now) const {
-    return now >= refresh_at_ || !reply.starts_with(last_prefix_) || account != last_account_;
+    return now >= refresh_at_ || !has_name_prefix(reply, last_prefix_) ||
+           !is_same_name(account, last_account_);
   }
   // `reply` is a delivery's. Past a fixed number of consumers, further ones are not kept.
   void add(std::string_view account, std::string_view reply, Instant now);

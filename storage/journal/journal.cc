@@ -3,9 +3,11 @@
 #include <algorithm>
 #include <cstring>
 #include <utility>
+#include <variant>
 
 #include "engine/base/checksum.h"
 #include "engine/base/ensure.h"
+#include "engine/base/scratch_text.h"
 #include "storage/journal/trouble.h"
 
 namespace rubus {
@@ -39,22 +41,56 @@ void Journal::roll() {
   must_roll_ = true;
 }
 
+[[gnu::always_inline]] inline void Journal::write_record(char* to, Record& record,
+                                                         std::string_view text,
+                                                         std::string_view body, bool is_urgent) {
+  put_text(put_short_text(to + head_bytes, text), body);
+  record.check = hash_of({to + head_bytes, record.size});
+  write_head(to, record, end_.place, identity_);
+  open_.folded = fold(open_.folded, record.hash);
+  open_.is_urgent = open_.is_urgent || is_urgent;
+  end_.place = end_.place + head_bytes + record.size;
+}
+
 Place Journal::append(Record& record, std::string_view text, std::string_view body,
                       bool is_urgent) {
   ensure(text.size() + body.size() <= body_bytes_max, "an entry has a bounded size");
   record.size = static_cast<std::uint32_t>(text.size() + body.size());
-  const std::uint32_t bytes = head_bytes + record.size;
-  make_room(bytes);
+  make_room(head_bytes + record.size);
   const Place place = end_.place;
-  char* const to = tape_.reserve(place, bytes);
-  std::copy(text.begin(), text.end(), to + head_bytes);
-  std::copy(body.begin(), body.end(), to + head_bytes + text.size());
-  record.check = hash_of({to + head_bytes, record.size});
-  write_head(to, record, place, identity_);
-  open_.folded = fold(open_.folded, record.hash);
-  open_.is_urgent = open_.is_urgent || is_urgent;
-  end_.place = place + bytes;
+  write_record(tape_.reserve(place, head_bytes + record.size), record, text, body, is_urgent);
   return place;
+}
+
+std::uint32_t Journal::adjacent_space() const {
+  ensure(has_open_, "the last record is in the open frame");
+  const std::uint64_t frame_end = std::min<std::uint64_t>(
+      std::uint64_t{open_.head.offset} + settings_.frame_bytes, settings_.segment_bytes);
+  return static_cast<std::uint32_t>(std::min<std::uint64_t>(
+      frame_end - std::min<std::uint64_t>(frame_end, end_.place.offset), tape_.space()));
+}
+
+void Journal::extend(EntryStretch& stretch, std::span<const StoreWish> requests,
+                     std::string_view texts) {
+  const std::uint64_t bytes_max = std::uint64_t{stretch.bytes} + adjacent_space();
+  for (const StoreWish& request : requests) {
+    const auto* const entry = std::get_if<AppendEntry>(&request);
+    if (entry == nullptr || entry->log.value != stretch.log ||
+        entry->index != stretch.last_index() + 1 ||
+        entry->sequence != stretch.last_sequence() + 1) {
+      return;
+    }
+    const std::uint64_t size = std::uint64_t{entry->text_size} + entry->body.size();
+    if (stretch.bytes + head_bytes + size > bytes_max) {
+      return;
+    }
+    Record record = record_of(*entry);
+    record.size = static_cast<std::uint32_t>(size);
+    write_record(tape_.extend(head_bytes + record.size), record,
+                 texts.substr(entry->text_at, entry->text_size), entry->body.view(),
+                 entry->is_urgent);
+    stretch.extend(record);
+  }
 }
 
 void Journal::make_room(std::uint32_t bytes) {

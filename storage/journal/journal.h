@@ -14,6 +14,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <deque>
+#include <span>
 #include <string_view>
 #include <vector>
 
@@ -22,7 +23,7 @@
 #include "storage/journal/disk_requests.h"
 #include "storage/journal/store_settings.h"
 #include "storage/journal/tape.h"
-#include "storage/ledger/record.h"
+#include "storage/ledger/entry_stretch.h"
 
 namespace rubus {
 
@@ -33,6 +34,11 @@ struct JournalEnd {
   std::uint64_t chain = 0;     // its hash
   std::uint32_t segments = 0;  // the last that exists
 };
+
+inline Record record_of(const AppendEntry& entry) {
+  return {
+      .term = entry.term, .log = entry.log.value, .index = entry.index, .sequence = entry.sequence};
+}
 
 class Journal {
  public:
@@ -46,6 +52,9 @@ class Journal {
 
   // Fills in size, checks and hash of the record. An urgent one leaves with the next flush.
   Place append(Record& record, std::string_view text, std::string_view body, bool is_urgent);
+  // After append() of the stretch's first entry: appends those of `requests` that continue it, as
+  // far as they fit its frame and its piece of the tape. Their texts are in `texts`.
+  void extend(EntryStretch& stretch, std::span<const StoreWish> requests, std::string_view texts);
   // The next records, of `bytes` with their heads, will be in one frame: all of them or none.
   void keep_together(std::uint32_t bytes);
   // While it is held, the open frame grows beyond the usual sizes.
@@ -118,6 +127,9 @@ class Journal {
     std::vector<VoteDurable> votes;
   };
 
+  void write_record(char* to, Record& record, std::string_view text, std::string_view body,
+                    bool is_urgent);
+  std::uint32_t adjacent_space() const;
   void make_room(std::uint32_t bytes);
   bool needs_new_segment(std::uint32_t bytes) const;
   void open_frame(std::uint32_t bytes);

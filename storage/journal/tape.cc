@@ -11,9 +11,8 @@ char* Tape::reserve(Place place, std::uint32_t bytes) {
     Piece& last = pieces_.back();
     ensure(place == last.begin + last.used || place.segment > last.begin.segment,
            "the journal has no gaps");
-    if (place.segment == last.begin.segment && last.block.size() - last.used >= bytes) {
-      last.used += bytes;
-      return last.bytes + last.used - bytes;
+    if (place.segment == last.begin.segment && space() >= bytes) {
+      return extend(bytes);
     }
   }
   Block* const block = pool_.take(std::max(bytes, piece_bytes));

@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <deque>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "engine/base/block.h"
@@ -22,6 +23,17 @@ class Tape {
 
   // `bytes` in one piece at `place`, which is the end or the beginning of a new segment.
   char* reserve(Place place, std::uint32_t bytes);
+  // The bytes that the last piece can still take.
+  std::uint32_t space() const {
+    return pieces_.empty()
+               ? 0
+               : static_cast<std::uint32_t>(pieces_.back().block.size() - pieces_.back().used);
+  }
+  // Like reserve() at the end, for at most space() bytes.
+  char* extend(std::uint32_t bytes) {
+    Piece& last = pieces_.back();
+    return last.bytes + std::exchange(last.used, last.used + bytes);
+  }
   // What is held from `place` on, as far as it lies in one piece; empty: nothing.
   Slice find(Place place) const;
   void list(Place from, std::uint32_t bytes, std::vector<std::string_view>& pieces) const;

@@ -3,35 +3,40 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/base/ensure.h"
+
 namespace rubus {
 
-void EntryIndex::add(const Record& record, Place place, Place window) {
-  const std::uint32_t bytes = head_bytes + record.size;
+void EntryIndex::add(const EntryStretch& entries, Place window) {
+  const Place place = entries.place;
   if (!std::exchange(is_run_over_, false) && !runs_.empty() &&
-      runs_.back().last + 1 == record.index && runs_.back().place >= window &&
+      runs_.back().last + 1 == entries.first_index && runs_.back().place >= window &&
       runs_.back().place.segment == place.segment) {
-    runs_.back().last = record.index;
-    runs_.back().bytes = place.offset + bytes - runs_.back().place.offset;
+    runs_.back().last = entries.last_index();
+    runs_.back().bytes = place.offset + entries.bytes - runs_.back().place.offset;
   } else {
-    runs_.push_back({record.index, record.index, place, bytes});
+    runs_.push_back({entries.first_index, entries.last_index(), place, entries.bytes});
   }
   const std::uint64_t skipped = std::exchange(skipped_from_, 0);
-  if (record.sequence == 0) {
+  const std::uint64_t first = entries.first_sequence;
+  if (first == 0) {
     return;
   }
-  highest_ = std::max(highest_, record.sequence);
-  taken_.remove(record.sequence, record.sequence);
+  ensure(skipped == 0 || entries.count == 1, "an entry that skips numbers stands alone");
+  const std::uint64_t last = entries.last_sequence();
+  highest_ = std::max(highest_, last);
+  taken_.remove(first, last);
   if (skipped == 0 && !brought_.empty()) {
     Brought& before = brought_.back();
-    if (before.last_index + 1 == record.index && before.last + 1 == record.sequence &&
+    if (before.last_index + 1 == entries.first_index && before.last + 1 == first &&
         before.last_index - before.first_index == before.last - before.first) {
-      before.last_index = record.index;
-      before.last = record.sequence;
+      before.last_index = entries.last_index();
+      before.last = last;
       return;
     }
   }
   brought_.push_back(
-      {record.index, record.index, skipped == 0 ? record.sequence : skipped, record.sequence});
+      {entries.first_index, entries.last_index(), skipped == 0 ? first : skipped, last});
 }
 
 void EntryIndex::take_messages(std::uint64_t first, std::uint64_t last) {

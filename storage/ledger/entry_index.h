@@ -13,7 +13,7 @@
 
 #include "engine/base/sequence_set.h"
 #include "engine/base/slim_deque.h"
-#include "storage/ledger/record.h"
+#include "storage/ledger/entry_stretch.h"
 
 namespace rubus {
 
@@ -31,7 +31,7 @@ class EntryIndex {
   // No message has the numbers from `first` up to that of the next entry.
   void skip(std::uint64_t first) { skipped_from_ = first; }
   // It joins the run before it if that begins in `window` or behind; see MessageIndex.
-  void add(const Record& record, Place place, Place window);
+  void add(const EntryStretch& entries, Place window);
   // What follows joins no run: entries that do not count may lie between.
   void end_run() { is_run_over_ = true; }
   // These messages belong to no entry any more.

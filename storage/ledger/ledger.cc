@@ -67,33 +67,36 @@ void Ledger::begin_segment(std::uint32_t segment, std::uint64_t before) {
 
 // ---- entries and messages -----------------------------------------------------------------------
 
-bool Ledger::note_entry(Log& log, const Record& record, Place place, Place window) {
-  if (record.index <= log.last_index ||
-      (record.sequence != 0 && record.sequence <= log.last_sequence)) {
+bool Ledger::note_entries(Log& log, const EntryStretch& entries, Place window) {
+  const Place place = entries.place;
+  const std::uint64_t last_index = entries.last_index();
+  if (entries.first_index <= log.last_index ||
+      (entries.first_sequence != 0 && entries.first_sequence <= log.last_sequence)) {
     if (!is_starting_ && log.shared == nullptr) {
       return false;
     }
     log.turned_back = place;
   }
-  if (record.sequence != 0) {
-    log.last_sequence = std::max(log.last_sequence, record.sequence);
-    const std::uint32_t bytes = head_bytes + record.size;
-    note_run(record.log, log, {record.sequence, record.sequence, place, bytes, bytes}, window);
+  if (entries.first_sequence != 0) {
+    log.last_sequence = std::max(log.last_sequence, entries.last_sequence());
+    note_run(entries.log, log,
+             {entries.first_sequence, entries.last_sequence(), place, entries.bytes, entries.bytes},
+             window);
   }
-  log.last_index = record.index;
+  log.last_index = last_index;
   log.last_segment = place.segment;
-  note_span(log, place.segment, record.index, true);
+  note_span(log, place.segment, last_index, true);
   if (log.shared != nullptr && !is_starting_) {
     log.shared->is_cut = false;
-    log.shared->entries.add(record, place, window);
+    log.shared->entries.add(entries, window);
   }
   std::vector<Contents::Entries>& noted = contents_.entries;
-  if (log.noted_entries >= noted.size() || noted[log.noted_entries].log != record.log ||
-      noted[log.noted_entries].last_index + 1 != record.index) {
+  if (log.noted_entries >= noted.size() || noted[log.noted_entries].log != entries.log ||
+      noted[log.noted_entries].last_index + 1 != entries.first_index) {
     log.noted_entries = noted.size();
-    noted.push_back({record.log, record.index, record.index});
+    noted.push_back({entries.log, entries.first_index, last_index});
   }
-  noted[log.noted_entries].last_index = record.index;
+  noted[log.noted_entries].last_index = last_index;
   return true;
 }
 
@@ -190,7 +193,7 @@ bool Ledger::note(const Record& record, Place place, Place window) {
     return false;
   }
   if (record.kind == RecordKind::entry) {
-    return note_entry(logs_[record.log], record, place, window);
+    return note_entries(logs_[record.log], {record, place}, window);
   }
   if (record.kind == RecordKind::moved || record.kind == RecordKind::pack) {
     Log& log = logs_[record.log];

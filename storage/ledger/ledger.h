@@ -17,6 +17,7 @@
 #include "engine/base/sequence_set.h"
 #include "engine/base/sorted.h"
 #include "storage/ledger/contents.h"
+#include "storage/ledger/entry_stretch.h"
 #include "storage/ledger/message_index.h"
 #include "storage/ledger/part_index.h"
 #include "storage/ledger/record.h"
@@ -116,7 +117,7 @@ class Ledger {
 
   // False: the record contradicts those before it. `window`: see MessageIndex.
   bool note(const Record& record, Place place, Place window);
-  bool note_entry(Log& log, const Record& record, Place place, Place window);
+  bool note_entries(Log& log, const EntryStretch& entries, Place window);
   bool note(const Contents& contents);
   // Once the journal was read: what cuts say of all that was found. Returns where a log of one node
   // contradicts itself.

@@ -66,7 +66,7 @@ bool read_head(const char* from, Record& record, Place place, std::uint64_t iden
          record.kind >= RecordKind::segment && record.kind <= RecordKind::padding;
 }
 
-bool RecordWalk::next() {
+[[gnu::flatten]] bool RecordWalk::next() {
   for (;;) {
     at_ = next_;
     if (is_broken_ || at_ == bytes_.size()) {

@@ -546,7 +546,7 @@ void Recovery::repair() {
 bool Recovery::note_shared(SharedLog& shared, const RecordWalk& walk, bool is_next) {
   const Record& record = walk.record();
   if (is_next && !shared.is_cut_off(record.index, walk.place())) {
-    shared.entries.add(record, walk.place(), window_of(walk.place()));
+    shared.entries.add({record, walk.place()}, window_of(walk.place()));
     return true;
   }
   if (record.kind == RecordKind::cut) {

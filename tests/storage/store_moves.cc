@@ -36,7 +36,7 @@ void play_shared(StoreWorld& world, std::uint64_t log, std::uint32_t kind, std::
     case 2:
       world.cut(log, more % 12);
       for (std::uint32_t count = more >> 4U & 7U; count > 0; --count) {
-        world.append(log, more % 300, count % 3 != 0, true);
+        world.append(log, more % 300, count % 3 != 0, true, count % 2 + 1);
       }
       break;
     case 3:
@@ -74,9 +74,7 @@ void play(StoreWorld& world, const Move& move) {
     case 0:
     case 1:
     case 2:
-      for (std::uint32_t count = more % 7 + 1; count > 0; --count) {
-        world.append(log, more % 300, more % 5 != 0, more % 3 != 0);
-      }
+      world.append(log, more % 300, more % 5 != 0, more % 3 != 0, more % 7 + 1);
       break;
     case 3:
       world.append(log, more % 20'000, true, true);

@@ -3,6 +3,8 @@
 #include <gtest/gtest.h>
 
 #include "engine/base/checksum.h"
+#include "engine/base/random.h"
+#include "engine/base/visit.h"
 #include "tests/storage/start_store.h"
 #include "tests/storage/store_world.h"
 
@@ -29,6 +31,49 @@ TEST(Store, what_came_during_a_flush_leaves_with_one_more) {
   world.let_disk_work(1);
   EXPECT_EQ(world.durable_index(1), 51U);
   EXPECT_EQ(world.trouble(), "");
+}
+
+// What the store holds after the same entries, given in runs or one by one.
+std::string after_entries(std::uint64_t seed, bool has_runs) {
+  StoreSettings chosen = seed % 2 == 0 ? small_store() : settings();
+  chosen.frame_bytes = 4096U << seed % 3 * 3;
+  StoreWorld world(seed, chosen);
+  world.open();
+  world.open_shared();
+  world.skip_numbers();
+  RandomStream random(seed, "runs");
+  for (int round = 0; round < 24; ++round) {
+    const std::uint64_t log = 1 + random.below(2);
+    const std::size_t count = 1 + random.below(40);
+    const std::size_t bytes = random.below(600);
+    if (log == 2 && random.below(3) == 0) {
+      world.cut(log, random.below(20));
+    }
+    for (std::size_t call = 0; call < (has_runs ? 1 : count); ++call) {
+      world.append(log, bytes, round % 7 != 0, true, has_runs ? count : 1);
+    }
+    world.finish_step({});
+    world.let_disk_work(random.below(3));
+  }
+  world.settle();
+  world.read_all();
+  std::string text = std::to_string(world.store().memory_bytes()) + " ";
+  TextVisitor visitor(text);
+  world.store().visit(visitor);
+  for (const auto& [number, use] : world.store().segments().all()) {
+    text.append(" ").append(std::to_string(use.uses)).append("/");
+    text.append(std::to_string(use.live_bytes));
+  }
+  world.crash(true, 0);
+  world.read_all();
+  EXPECT_EQ(world.trouble(), "");
+  return text;
+}
+
+TEST(Store, the_journal_does_not_depend_on_where_a_run_of_entries_ends) {
+  for (std::uint64_t seed = 1; seed <= 12; ++seed) {
+    EXPECT_EQ(after_entries(seed, true), after_entries(seed, false)) << "seed " << seed;
+  }
 }
 
 TEST(Store, an_entry_that_nobody_waits_for_leaves_after_a_quarter_of_a_second) {

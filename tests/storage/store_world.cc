@@ -87,16 +87,20 @@ void StoreWorld::open_shared() {
   shares_ = shares;
 }
 
-void StoreWorld::append(std::uint64_t id, std::size_t bytes, bool has_message, bool is_urgent) {
-  const Text text = some_text(bytes);
-  LogModel::Entry entry{salt_ / 10 + 1, has_message ? logs_.at(id).now.next_sequence() : 0, text};
-  if (has_message && skips_ && salt_ % 11 == 0) {  // numbers may be left out
-    entry.sequence += 2;
+void StoreWorld::append(std::uint64_t id, std::size_t bytes, bool has_message, bool is_urgent,
+                        std::size_t count) {
+  for (; count > 0; --count) {
+    const Text text = some_text(bytes);
+    LogModel::Entry entry{salt_ / 10 + 1, has_message ? logs_.at(id).now.next_sequence() : 0, text};
+    if (has_message && skips_ && salt_ % 11 == 0) {  // numbers may be left out
+      entry.sequence += 2;
+    }
+    send_entry(id, entry, is_urgent);
   }
-  append_entry(id, entry, is_urgent);
+  perform();
 }
 
-void StoreWorld::append_entry(std::uint64_t id, const LogModel::Entry& entry, bool is_urgent) {
+void StoreWorld::send_entry(std::uint64_t id, const LogModel::Entry& entry, bool is_urgent) {
   History& log = logs_.at(id);
   const std::string_view text = *entry.bytes;
   AppendEntry wish;
@@ -104,15 +108,14 @@ void StoreWorld::append_entry(std::uint64_t id, const LogModel::Entry& entry, bo
   wish.index = log.now.last + 1;
   wish.term = entry.term;
   wish.sequence = entry.sequence;
-  wish.text_at = 0;
+  wish.text_at = static_cast<std::uint32_t>(wishes_.text.size());
   wish.text_size = static_cast<std::uint32_t>(moment_ % (text.size() + 1));
-  wishes_.text = text.substr(0, wish.text_size);
+  wishes_.text += text.substr(0, wish.text_size);
   wish.body = Slice::copy_of(*pool_, text.substr(wish.text_size));
   wish.is_urgent = is_urgent;
   act(id, [index = wish.index, entry](LogModel& model) { model.append(index, entry); });
   log.reached.push_back({moment_, {{id}, wish.index, log.cuts}});
   send(wish);
-  perform();
 }
 
 void StoreWorld::drop(std::uint64_t id, std::uint64_t first, std::uint64_t last) {

@@ -31,8 +31,9 @@ class StoreWorld {
 
   void open();  // one more log; they are called 1, 2, …
   void open_shared();
-  // Appends an entry, with a message if `has_message`.
-  void append(std::uint64_t log, std::size_t bytes, bool has_message, bool is_urgent);
+  // Appends `count` entries in one step, with messages if `has_message`.
+  void append(std::uint64_t log, std::size_t bytes, bool has_message, bool is_urgent,
+              std::size_t count = 1);
   void drop(std::uint64_t log, std::uint64_t first, std::uint64_t last);
   void erase(std::uint64_t log, std::uint64_t sequence);
   void save(std::uint64_t log, std::uint64_t keys, std::size_t bytes);
@@ -129,7 +130,7 @@ class StoreWorld {
   };
 
   void act(std::uint64_t log, Act act);
-  void append_entry(std::uint64_t log, const LogModel::Entry& entry, bool is_urgent);
+  void send_entry(std::uint64_t log, const LogModel::Entry& entry, bool is_urgent);
   void adopt_text(std::uint64_t log, std::uint64_t sequence, const Text& text);
   void perform();
   void send(StoreWish wish);

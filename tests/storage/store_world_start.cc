@@ -278,7 +278,8 @@ void StoreWorld::repair(std::uint64_t id, const LogModel& truth) {
   }
   for (auto entry = truth.entries.upper_bound(logs_.at(id).now.last); entry != truth.entries.end();
        ++entry) {
-    append_entry(id, entry->second, true);
+    send_entry(id, entry->second, true);
+    perform();
   }
   vote(id, 1, 1);
 }

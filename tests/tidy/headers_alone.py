@@ -62,8 +62,8 @@ _PROVIDES = {
     "type_traits": "is_enum_v is_same_v decay_t remove_const_t remove_cvref_t underlying_type_t "
                    "is_unsigned_v is_convertible_v is_empty_v "
                    "conditional_t enable_if_t is_trivially_destructible_v is_trivially_copyable_v",
-    "utility": "as_const exchange index_sequence make_index_sequence",
-    "variant": "variant monostate visit get_if holds_alternative variant_size_v",
+    "utility": "as_const cmp_greater exchange in_place_type index_sequence make_index_sequence",
+    "variant": "variant monostate visit get get_if holds_alternative variant_size_v",
     "vector": "vector erase_if",
 }
 # Practically any header of the library brings these.

@@ -23,42 +23,52 @@ inline std::uint64_t growth_of(const StreamConfig& config, std::uint64_t stored,
   return std::min(added, limit - std::min(limit, stored));
 }
 
-inline std::optional<ApiError> judge_room(const JetStreamContext& context,
-                                          const AccountStreams& streams, const StreamConfig& config,
-                                          std::uint64_t bytes) {
+inline bool exceeds_storage(const StoredBytes& stored, StorageKind kind, std::uint64_t bytes,
+                            std::int64_t most_in_memory, std::int64_t most_in_files) {
+  const bool is_file = kind == StorageKind::file;
+  const std::int64_t most = is_file ? most_in_files : most_in_memory;
+  return most >= 0 &&
+         (is_file ? stored.file : stored.memory) + bytes > static_cast<std::uint64_t>(most);
+}
+
+// A tier's limit counts each message once. Null: the bytes fit.
+[[gnu::noinline]] inline const ApiErrorKind* check_tier(const AccountStreams& streams,
+                                                        const StreamConfig& config,
+                                                        std::uint64_t bytes) {
+  const AccountJetstream* const limits = streams.find_tier(config.replicas);
+  const std::size_t index = AccountStreams::tier_index(config.replicas);
+  const TierUsage& used = streams.tier_usage[index];
+  const StoredBytes once{
+      std::max(used.stored.memory, (used.stored.memory + used.remote.stored.memory) / (index + 1)),
+      std::max(used.stored.file, (used.stored.file + used.remote.stored.file) / (index + 1))};
+  if (limits == nullptr) {
+    return &api_errors::no_tier;
+  }
+  return exceeds_storage(once, config.storage, bytes, limits->max_memory, limits->max_file)
+             ? &api_errors::account_resources_exceeded
+             : nullptr;
+}
+
+[[gnu::always_inline]] inline std::optional<ApiError> judge_room(const JetStreamContext& context,
+                                                                 const AccountStreams& streams,
+                                                                 const StreamConfig& config,
+                                                                 std::uint64_t bytes) {
   if (!streams.is_enabled) {
     return api_errors::not_enabled_for_account;
   }
-  const bool is_file = config.storage == StorageKind::file;
-  const JetstreamOptions& server = context.step.options->jetstream;
-  const auto exceeds = [is_file, bytes](const StoredBytes& stored, std::int64_t most_in_memory,
-                                        std::int64_t most_in_files) {
-    const std::int64_t most = is_file ? most_in_files : most_in_memory;
-    return most >= 0 &&
-           (is_file ? stored.file : stored.memory) + bytes > static_cast<std::uint64_t>(most);
-  };
   const StoredBytes in_cluster{streams.stored.memory + streams.remote.stored.memory,
                                streams.stored.file + streams.remote.stored.file};
-  if (exceeds(in_cluster, streams.limits.max_memory, streams.limits.max_file)) {
+  if (exceeds_storage(in_cluster, config.storage, bytes, streams.limits.max_memory,
+                      streams.limits.max_file)) {
     return api_errors::account_resources_exceeded;
   }
-  if (!streams.tiers.empty()) [[unlikely]] {
-    // A tier's limit counts each message once.
-    const AccountJetstream* const limits = streams.find_tier(config.replicas);
-    const std::size_t index = AccountStreams::tier_index(config.replicas);
-    const TierUsage& used = streams.tier_usage[index];
-    const StoredBytes once{
-        std::max(used.stored.memory,
-                 (used.stored.memory + used.remote.stored.memory) / (index + 1)),
-        std::max(used.stored.file, (used.stored.file + used.remote.stored.file) / (index + 1))};
-    if (limits == nullptr) {
-      return api_errors::no_tier;
-    }
-    if (exceeds(once, limits->max_memory, limits->max_file)) {
-      return api_errors::account_resources_exceeded;
-    }
+  if (const ApiErrorKind* const error =
+          streams.tiers.empty() ? nullptr : check_tier(streams, config, bytes)) {
+    return *error;
   }
-  if (exceeds(context.stored, server.max_memory_bytes, server.max_file_bytes)) {
+  const JetstreamOptions& server = context.step.options->jetstream;
+  if (exceeds_storage(context.stored, config.storage, bytes, server.max_memory_bytes,
+                      server.max_file_bytes)) {
     return api_errors::insufficient_resources;
   }
   return std::nullopt;

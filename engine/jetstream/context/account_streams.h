@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "engine/accounts/account.h"
+#include "engine/base/byte_words.h"
 #include "engine/base/sorted.h"
 #include "engine/seam/options.h"
 #include "engine/stream/stream_config.h"
@@ -47,11 +48,23 @@ struct TierUsage {
 };
 
 struct AccountStreams {
+  using ByName = SortedMap<std::string, StreamHost*>;
+
   explicit AccountStreams(Account& of) : account(of) {}
+  AccountStreams(const AccountStreams&) = delete;
+  AccountStreams& operator=(const AccountStreams&) = delete;
 
   StreamHost* find(std::string_view name) const {
-    const auto found = by_name.find(name);
-    return found == by_name.end() ? nullptr : found->second;
+    if (recent_ == nullptr || !is_same_name(recent_->first, name)) {
+      const auto found = names_.find(name);
+      recent_ = found == names_.end() ? nullptr : &*found;
+    }
+    return recent_ == nullptr ? nullptr : recent_->second;
+  }
+  // The result serves one change, with no find() before its end.
+  ByName& edit_names() {
+    recent_ = nullptr;
+    return names_;
   }
 
   // Null if the account has no tier for streams with this many replicas.
@@ -78,11 +91,15 @@ struct AccountStreams {
   std::vector<JetstreamTier> tiers;     // if any, they replace `limits`
   std::array<TierUsage, 6> tier_usage;  // see tier_index(); no stream is in the last
   std::string ack_scope;                // see ack_scope.h
-  SortedMap<std::string, StreamHost*> by_name;
+  const ByName& by_name = names_;
   StoredBytes stored;
   std::uint64_t requests = 0;
   std::uint64_t refusals = 0;
   AccountUsage remote;  // on the other servers, as last reported
+
+ private:
+  ByName names_;
+  mutable const ByName::value_type* recent_ = nullptr;  // acknowledgements come in runs
 };
 
 }  // namespace rubus

@@ -31,17 +31,10 @@ class Post {
 
   // To a reply address or a destination that a client chose, so never as a request.
   // False: nobody listens. An empty subject is nobody's.
-  bool send(Account& account, std::string_view address, std::string_view payload) {
-    return send(account, address, {}, {}, payload);
-  }
+  bool send(Account& account, std::string_view address, std::string_view payload);
   // `headers` is a whole block, or empty.
   bool send(Account& account, std::string_view address, std::string_view reply,
-            std::string_view headers, std::string_view payload) {
-    const ReplyAddress to = address.starts_with(confirmation_mark)
-                                ? ReplyAddress{address.substr(1), OriginKind::event}
-                                : read_reply_address(address);
-    return publish(account, to.origin, to.subject, reply, headers, payload);
-  }
+            std::string_view headers, std::string_view payload);
   // An advisory or a metric.
   void send_event(Account& account, std::string_view subject, std::string_view payload) {
     publish(account, OriginKind::event, subject, {}, {}, payload);
@@ -68,6 +61,10 @@ class Post {
   bool hand_out(Account& account, const MatchResult& wanted, const Stored& stored);
 
  private:
+  bool fan_out(Account& account, const MatchResult& wanted, ReplyAddress to, std::string_view reply,
+               std::string_view headers, std::string_view payload);
+  bool fan_out_large(Account& account, const MatchResult& wanted, PublishCommand command);
+  bool hand_out_headers(Account& account, const MatchResult& wanted, const Stored& stored);
   bool publish(Account& account, OriginKind origin, std::string_view subject,
                std::string_view reply, std::string_view headers, std::string_view payload,
                const MatchResult* only = nullptr);

@@ -29,7 +29,7 @@ class ConsumerHosts {
   }
   std::size_t size() const { return by_name_.size(); }
   ConsumerHost* find(std::string_view name) const {
-    if (recent_ == nullptr || recent_->state().name() != name) {
+    if (recent_ == nullptr || !is_same_name(recent_->state().name(), name)) {
       const auto found = by_name_.find(name);
       recent_ = found == by_name_.end() ? nullptr : found->second.get();
     }

@@ -4,11 +4,7 @@
 
 namespace rubus {
 
-void PendingReplies::add(std::string_view reply, std::string_view text) {
-  if (!log_.is_settled()) {
-    by_index_.hold(log_.last(), reply, text);
-    return;
-  }
+void PendingReplies::add_after_commit(std::string_view reply, std::string_view text) {
   const std::uint64_t ticket = request_read_index();
   if (ticket == 0) {
     context_.post.send(account_, reply, text);

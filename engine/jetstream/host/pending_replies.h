@@ -25,7 +25,13 @@ class PendingReplies {
   bool empty() const { return by_index_.size() + by_ticket_.size() == 0; }
   bool is_full() const { return bytes() > context_.step.memory.cap(shares::requests); }
 
-  void add(std::string_view reply, std::string_view text);
+  [[gnu::always_inline]] void add(std::string_view reply, std::string_view text) {
+    if (!log_.is_settled()) {
+      by_index_.hold(log_.last(), reply, text);
+    } else {
+      add_after_commit(reply, text);
+    }
+  }
   // Gives `get` a turn after each commit, ReadIndex result and timer of the stream. Returns false
   // if too much waits already.
   [[nodiscard]] bool add_get(WaitingStep get);
@@ -42,6 +48,8 @@ class PendingReplies {
   void on_leadership_lost();
 
  private:
+  void add_after_commit(std::string_view reply, std::string_view text);
+
   JetStreamContext& context_;
   Account& account_;
   StreamLog& log_;

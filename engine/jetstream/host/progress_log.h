@@ -2,6 +2,7 @@
 // They become one progress entry before any other entry, so the log keeps the order of events.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <utility>
@@ -26,6 +27,7 @@ class ProgressLog {
   void add(std::uint32_t consumer, const ConsumerEvent& event) {
     select(consumer);
     add_step(StepMark::event, static_cast<std::uint64_t>(event.kind));
+    end_run();
     PackWriter writer(steps_);
     writer.number(event.sequence);
     writer.signed_number(event.value);
@@ -35,7 +37,8 @@ class ProgressLog {
   }
 
   // Appends an entry even if there are no steps.
-  void append_to(StreamLog& log, WallTime wall, bool is_urgent) {
+  [[gnu::noinline]] void append_to(StreamLog& log, WallTime wall, bool is_urgent) {
+    end_run();
     const std::string steps = std::exchange(steps_, {});
     consumer_ = 0;
     sequence_ = 0;
@@ -52,12 +55,33 @@ class ProgressLog {
     }
   }
   void add_step(StepMark mark, std::uint64_t value) {
-    PackWriter(steps_).number((value << 2U) | static_cast<std::uint64_t>(mark));
+    const std::uint64_t step = (value << 2U) | static_cast<std::uint64_t>(mark);
+    if (step == repeated_) {
+      ++repeats_;
+    } else {
+      begin_run(step);
+    }
   }
+  [[gnu::noinline]] void begin_run(std::uint64_t step) {
+    end_run();
+    PackWriter(steps_).number(step);
+    repeated_ = step < 0x80 ? step : no_step;
+  }
+  void end_run() {
+    if (repeats_ > 0) {
+      steps_.append(std::exchange(repeats_, 0), static_cast<char>(repeated_));
+    }
+    repeated_ = no_step;
+  }
+
+  static constexpr std::uint64_t no_step = 0;  // no consumer has the number 0
 
   std::string steps_;
   std::uint32_t consumer_ = 0;  // of the last step
   std::uint64_t sequence_ = 0;  // of the last step
+  // Consecutive messages give equal steps of one byte. steps_ lacks `repeats_` of them.
+  std::uint64_t repeated_ = no_step;
+  std::size_t repeats_ = 0;
 };
 
 }  // namespace rubus

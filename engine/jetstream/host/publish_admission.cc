@@ -44,10 +44,7 @@ PublishAdmission::PublishAdmission(JetStreamContext& context, StreamReplica& hos
 void PublishAdmission::on_publish(const PublishCommand& publish) {
   if (publish.origin.kind == OriginKind::output &&
       publish.reply.starts_with(dead_letter_reply_prefix)) [[unlikely]] {
-    const std::string address = confirmation_mark + std::string(publish.reply);
-    PublishCommand letter = publish;
-    letter.reply = address;
-    on_publish(letter);
+    on_dead_letter(publish);
   } else if (queue_.empty() && accepts_publishes() && !is_held() && load_index_for(publish)) {
     process(publish);
   } else {
@@ -55,9 +52,16 @@ void PublishAdmission::on_publish(const PublishCommand& publish) {
   }
 }
 
+[[gnu::noinline]] void PublishAdmission::on_dead_letter(const PublishCommand& publish) {
+  const std::string address = confirmation_mark + std::string(publish.reply);
+  PublishCommand letter = publish;
+  letter.reply = address;
+  on_publish(letter);
+}
+
 // The subject and size are those of the publish. If the stream changes them and then lacks a page,
 // it refuses the message or applies it later.
-bool PublishAdmission::load_index_for(const PublishCommand& publish) {
+[[gnu::always_inline]] inline bool PublishAdmission::load_index_for(const PublishCommand& publish) {
   if (host_.waits_for_removal(publish) ||
       (publish.header_size > 0 && !find_expected_sequence(stream_, publish))) {
     return false;
@@ -69,7 +73,7 @@ bool PublishAdmission::load_index_for(const PublishCommand& publish) {
   return stream_.load_for(message, {});
 }
 
-bool PublishAdmission::accepts_publishes() const {
+[[gnu::always_inline]] inline bool PublishAdmission::accepts_publishes() const {
   return !stream_.config().is_restoring && stream_.counters().unloaded().empty() &&
          host_.accepts_publishes() && !context_.step.work.is_spent() && !is_congested();
 }
@@ -81,7 +85,7 @@ bool PublishAdmission::has_capacity() const {
 }
 
 // True only while a commit is outstanding, which drains the queue again.
-bool PublishAdmission::is_congested() const {
+[[gnu::always_inline]] inline bool PublishAdmission::is_congested() const {
   const StreamLog& log = host_.log();
   if (log.is_settled()) {
     return false;
@@ -96,7 +100,7 @@ bool PublishAdmission::is_congested() const {
          (context_.waiting_bytes >= window && bytes >= uncommitted_window_min) || !log.has_room();
 }
 
-void PublishAdmission::enqueue(const PublishCommand& publish) {
+[[gnu::noinline]] void PublishAdmission::enqueue(const PublishCommand& publish) {
   if (!queue_.admits()) {
     replies_.refuse(publish.reply, api_errors::too_many_requests);
     if (host_.log().trails_quorum() && !context_.step.memory.is_exceeded()) {
@@ -125,8 +129,8 @@ PublishAdmission::Hold PublishAdmission::hold_later_publishes() {
   return hold;
 }
 
-bool PublishAdmission::is_held() const {
-  return std::ranges::any_of(holds_, [this](const Hold::weak_type& each) {
+[[gnu::always_inline]] inline bool PublishAdmission::is_held() const {
+  return !holds_.empty() && std::ranges::any_of(holds_, [this](const Hold::weak_type& each) {
     const Hold hold = each.lock();
     return hold != nullptr && has_reached(*hold);
   });
@@ -189,12 +193,9 @@ void PublishAdmission::on_leadership_lost() {
   drop_queue();
 }
 
-std::string_view PublishAdmission::stored_subject(std::string_view subject) {
-  const std::optional<TransformConfig>& transform = stream_.config().subject_transform;
-  if (!transform.has_value()) {
-    return subject;
-  }
-  const std::string_view rewritten = rewriter_.rewrite(*transform, subject, context_.tokens);
+std::string_view PublishAdmission::transformed(std::string_view subject) {
+  const std::string_view rewritten =
+      rewriter_.rewrite(*stream_.config().subject_transform, subject, context_.tokens);
   return rewritten.empty() ? subject : rewritten;
 }
 
@@ -254,8 +255,10 @@ void PublishAdmission::process(const PublishCommand& publish) {
   }
 }
 
-void PublishAdmission::publish_single(const PublishCommand& publish, const MessageView& message,
-                                      const PublishHeaders& headers, const Slice* source) {
+[[gnu::always_inline]] inline void PublishAdmission::publish_single(const PublishCommand& publish,
+                                                                    const MessageView& message,
+                                                                    const PublishHeaders& headers,
+                                                                    const Slice* source) {
   const std::string_view reply = stream_.config().no_ack ? std::string_view() : publish.reply;
   const bool is_letter = reply.starts_with(confirmation_mark);
   if (const auto error = is_letter ? check_dead_letter(host_, message.subject) : std::nullopt) {
@@ -264,7 +267,9 @@ void PublishAdmission::publish_single(const PublishCommand& publish, const Messa
   }
   const bool is_copy = publish.origin.kind == OriginKind::output && is_republished(publish);
   const std::size_t trims = stream_.trims().size();
-  const Result result = store(message, headers, source, is_letter || is_copy);
+  const Result result = is_counter()
+                            ? store_increment(message, headers)
+                            : validate_and_store(message, headers, source, is_letter || is_copy);
   if (stream_.config().durability == Durability::replicated &&
       dead_letter_hops(message.headers()) > 0) {
     host_.writer().require_disks();  // the reply lets another stream drop its copy
@@ -275,8 +280,9 @@ void PublishAdmission::publish_single(const PublishCommand& publish, const Messa
 }
 
 // A large rollup, or its retry, is confirmed when the earlier messages are gone.
-void PublishAdmission::answer_single(std::string_view reply, const Result& result,
-                                     bool began_trim) {
+[[gnu::always_inline]] inline void PublishAdmission::answer_single(std::string_view reply,
+                                                                   const Result& result,
+                                                                   bool began_trim) {
   const std::string_view more = result.kind == PublishVerdict::Kind::duplicate
                                     ? std::string_view(",\"duplicate\": true")
                                     : std::string_view();
@@ -297,9 +303,8 @@ void PublishAdmission::answer_single(std::string_view reply, const Result& resul
 PublishAdmission::Result PublishAdmission::store(const MessageView& message,
                                                  const PublishHeaders& headers, const Slice* source,
                                                  bool is_dead_letter) {
-  return stream_.config().allow_counters && !stream_.config().is_sealed
-             ? store_increment(message, headers)
-             : validate_and_store(message, headers, source, is_dead_letter);
+  return is_counter() ? store_increment(message, headers)
+                      : validate_and_store(message, headers, source, is_dead_letter);
 }
 
 [[gnu::noinline]] PublishAdmission::Result PublishAdmission::store_increment(
@@ -336,17 +341,22 @@ std::optional<ApiError> PublishAdmission::add_to_counters(std::deque<BatchMember
   return std::nullopt;
 }
 
-PublishAdmission::Result PublishAdmission::validate_and_store(const MessageView& message,
-                                                              const PublishHeaders& headers,
-                                                              const Slice* source,
-                                                              bool is_dead_letter) {
+PublishVerdict PublishAdmission::judge(const MessageView& message, const PublishHeaders& headers,
+                                       bool is_dead_letter) const {
   if (auto error = check_schedule_zone(stream_, message, headers, context_.time_zones.names())) {
     return {PublishVerdict::Kind::refuse, 0, std::move(*error)};
   }
-  PublishVerdict verdict =
-      is_dead_letter ? judge_moved(stream_, message, headers) : stream_.judge(message, headers);
-  if (verdict.kind != PublishVerdict::Kind::store) {
-    return {verdict.kind, verdict.duplicate_of, std::move(verdict.error)};
+  return is_dead_letter ? judge_moved(stream_, message, headers) : stream_.judge(message, headers);
+}
+
+[[gnu::always_inline]] inline PublishAdmission::Result PublishAdmission::validate_and_store(
+    const MessageView& message, const PublishHeaders& headers, const Slice* source,
+    bool is_dead_letter) {
+  if (stream_.may_refuse(message)) {
+    if (PublishVerdict verdict = judge(message, headers, is_dead_letter);
+        verdict.kind != PublishVerdict::Kind::store) {
+      return {verdict.kind, verdict.duplicate_of, std::move(verdict.error)};
+    }
   }
   const std::size_t id_bytes =
       headers.message_id.empty() ? 0 : DuplicateWindow::cost_of(headers.message_id);

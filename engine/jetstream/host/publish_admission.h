@@ -16,6 +16,7 @@
 #include "engine/jetstream/host/fast_batches.h"
 #include "engine/jetstream/host/publish_replies.h"
 #include "engine/jetstream/host/subject_rewriter.h"
+#include "engine/stream/stream.h"
 
 namespace rubus {
 
@@ -41,7 +42,9 @@ class PublishAdmission {
   Result store(const MessageView& message, const PublishHeaders& headers, const Slice* source,
                bool is_dead_letter = false);
   // Applies subject_transform. The result is valid until the next call.
-  std::string_view stored_subject(std::string_view subject);
+  std::string_view stored_subject(std::string_view subject) {
+    return stream_.config().subject_transform.has_value() ? transformed(subject) : subject;
+  }
   // Checks the limits of memory, disk, account and server for `bytes` of messages from `first` on.
   std::optional<ApiError> check_resources(const MessageView& first, std::uint64_t bytes,
                                           std::size_t id_bytes);
@@ -70,8 +73,13 @@ class PublishAdmission {
   void refuse_queue(const ApiError& error);
 
  private:
+  std::string_view transformed(std::string_view subject);
+  void on_dead_letter(const PublishCommand& publish);
   bool is_congested() const;
   bool is_held() const;
+  bool is_counter() const { return stream_.config().allow_counters && !stream_.config().is_sealed; }
+  PublishVerdict judge(const MessageView& message, const PublishHeaders& headers,
+                       bool is_dead_letter) const;
   Result validate_and_store(const MessageView& message, const PublishHeaders& headers,
                             const Slice* source, bool is_dead_letter = false);
   std::optional<ApiError> add_to_counters(std::deque<BatchMember>& members) const;

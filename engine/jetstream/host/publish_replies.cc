@@ -26,7 +26,7 @@ void PublishReplies::confirm(std::string_view reply, std::uint64_t sequence,
   }
   char* const text =
       scratch_of(ack_text_, ack_prefix_size_ + number_text_size_max + more.size() + 1);
-  char* const end = put_text(write_number(text + ack_prefix_size_, sequence), more);
+  char* const end = put_text(sequences_.write(text + ack_prefix_size_, sequence), more);
   answer(reply, text_between(text, put_text(end, "}")));
 }
 

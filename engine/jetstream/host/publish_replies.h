@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "engine/base/text_number.h"
 #include "engine/stream/api_error.h"
 
 namespace rubus {
@@ -31,6 +32,7 @@ class PublishReplies {
   StreamReplica& host_;
   std::string ack_text_;             // reused
   std::size_t ack_prefix_size_ = 0;  // the part of ack_text_ before the sequence
+  NumberRun sequences_;
 };
 
 }  // namespace rubus

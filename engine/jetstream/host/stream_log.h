@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <string>
 #include <utility>
+#include <variant>
 
 #include "engine/base/ensure.h"
 #include "engine/base/packed.h"
@@ -119,21 +120,13 @@ class StreamLog {
   template <class Write>
   std::uint64_t append(std::uint64_t sequence, Slice body, bool is_urgent, const Write& write) {
     if (group_ != nullptr) {
-      // Followers acknowledge after a flush. Lazy entries must not fill the replication window
-      // (RaftSettings::in_flight_messages_max), or an urgent one would wait behind them.
-      constexpr std::uint64_t lazy_entries_max = 48;
-      is_urgent = is_urgent || last_ - std::max(urgent_, durable_) >= lazy_entries_max;
-      text_.clear();
-      write(text_);
-      written_bytes_ += text_.size() + body.size();
-      last_ = use_group().propose(text_, std::move(body), sequence, is_urgent);
-      urgent_ = is_urgent ? last_ : urgent_;
-      return last_;
+      return propose(sequence, std::move(body), is_urgent, write);
     }
     std::string& text = context_.step.store->text;
     const std::size_t begin = text.size();
     write(text);
-    AppendEntry entry;
+    auto& entry = std::get<AppendEntry>(
+        context_.step.store->list.emplace_back(std::in_place_type<AppendEntry>));
     entry.log = id_;
     entry.index = ++last_;
     entry.term = 1;
@@ -144,7 +137,6 @@ class StreamLog {
     entry.is_urgent = is_urgent;
     urgent_ = is_urgent ? last_ : urgent_;
     written_bytes_ += entry.text_size + entry.body.size();
-    context_.step.store->list.emplace_back(std::move(entry));
     return last_;
   }
   // An entry without a message: its kind, then what `write(PackWriter&)` says.
@@ -189,6 +181,20 @@ class StreamLog {
   void restore(std::uint64_t index) { last_ = durable_ = index; }
 
  private:
+  template <class Write>
+  [[gnu::noinline]] std::uint64_t propose(std::uint64_t sequence, Slice body, bool is_urgent,
+                                          const Write& write) {
+    // Followers acknowledge after a flush. Lazy entries must not fill the replication window
+    // (RaftSettings::in_flight_messages_max), or an urgent one would wait behind them.
+    constexpr std::uint64_t lazy_entries_max = 48;
+    is_urgent = is_urgent || last_ - std::max(urgent_, durable_) >= lazy_entries_max;
+    text_.clear();
+    write(text_);
+    written_bytes_ += text_.size() + body.size();
+    last_ = use_group().propose(text_, std::move(body), sequence, is_urgent);
+    urgent_ = is_urgent ? last_ : urgent_;
+    return last_;
+  }
   RaftGroup& use_group() { return *context_.groups->use(group().id()); }
 
   JetStreamContext& context_;

@@ -17,10 +17,7 @@ StreamReplica::StreamReplica(JetStreamContext& context, AccountStreams& streams,
   state_.set_on_unpinned([this] { scheduler_.request_end_round(); });
 }
 
-bool StreamReplica::waits_for_removal(const PublishCommand& publish) const {
-  if (stream().trims().empty() && !has_overdue_messages()) [[likely]] {
-    return false;
-  }
+bool StreamReplica::depends_on_removal(const PublishCommand& publish) const {
   const StreamConfig& config = stream().config();
   const MessageView message{{}, publish.subject, publish.body, publish.header_size};
   if (config.discard == Discard::new_messages &&
@@ -54,19 +51,24 @@ void StreamReplica::answer(std::string_view reply, std::string_view text) {
   if (reply.empty()) {
     return;
   }
-  if (replies_.is_full()) {
-    context_.drops.add(account().name(), stream().config().name,
-                       "too many replies wait for a commit");
-    return;
-  }
-  if (role_ == StreamRole::closed && log_.may_fail_over()) {
-    context_.post.send(account(), reply, text);  // the metadata has committed the deletion
+  if (replies_.is_full() || (role_ == StreamRole::closed && log_.may_fail_over())) [[unlikely]] {
+    answer_without_waiting(reply, text);
     return;
   }
   if (role_ != StreamRole::follower) {
     writer_.flush();
   }
   replies_.add(reply, text);
+}
+
+[[gnu::noinline]] void StreamReplica::answer_without_waiting(std::string_view reply,
+                                                             std::string_view text) {
+  if (replies_.is_full()) {
+    context_.drops.add(account().name(), stream().config().name,
+                       "too many replies wait for a commit");
+  } else {
+    context_.post.send(account(), reply, text);  // the metadata has committed the deletion
+  }
 }
 
 bool StreamReplica::give_up(std::uint64_t sequence) {

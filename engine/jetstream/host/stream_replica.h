@@ -56,7 +56,9 @@ class StreamReplica {
            (!has_overdue_messages() || stream().messages().messages() > atomic_removal_max);
   }
   // True if its verdict may depend on messages that a trim or an overdue expiry has yet to remove.
-  bool waits_for_removal(const PublishCommand& publish) const;
+  bool waits_for_removal(const PublishCommand& publish) const {
+    return (!stream().trims().empty() || has_overdue_messages()) && depends_on_removal(publish);
+  }
   // True if it also accepts, expires and delivers them.
   bool serves() const { return is_writable() && !stream().config().is_restoring; }
   // True while the state waits for index pages or is in the middle of a large removal, and while
@@ -104,6 +106,8 @@ class StreamReplica {
  private:
   friend class StreamHost;
 
+  void answer_without_waiting(std::string_view reply, std::string_view text);
+  bool depends_on_removal(const PublishCommand& publish) const;
   bool has_leader_role() const {
     return role_ == StreamRole::leader || role_ == StreamRole::draining;
   }

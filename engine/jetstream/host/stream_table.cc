@@ -13,7 +13,7 @@
 namespace rubus {
 
 AccountStreams* StreamTable::find_account(std::string_view name) const {
-  if (recent_account_ == nullptr || recent_account_->account.name() != name) {
+  if (recent_account_ == nullptr || !is_same_name(recent_account_->account.name(), name)) {
     const auto found = accounts_.find(name);
     recent_account_ = found == accounts_.end() ? nullptr : found->second.get();
   }
@@ -64,8 +64,11 @@ void StreamTable::report_if_unreachable(const AccountStreams& streams) const {
 }
 
 StreamHost* StreamTable::find(LogId log) const {
-  const auto found = by_log_.find(log);
-  return found == by_log_.end() ? nullptr : found->second;
+  if (recent_ == nullptr || recent_->log_id() != log) {
+    const auto found = by_log_.find(log);
+    recent_ = found == by_log_.end() ? nullptr : found->second;
+  }
+  return recent_;
 }
 
 // ---- they come and go ---------------------------------------------------------------------------
@@ -173,7 +176,7 @@ StreamHost& StreamTable::install(std::unique_ptr<StreamHost> home) {
     made.request_index_work();
   }
   if (!recovering_.contains(log)) {
-    made.streams().by_name.insert_or_assign(made.stream().config().name, &made);
+    made.streams().edit_names().insert_or_assign(made.stream().config().name, &made);
   }
   return made;
 }
@@ -189,7 +192,7 @@ std::unique_ptr<StreamHost> StreamTable::release(LogId log) {
     return nullptr;
   }
   const StreamHost& home = *found->second;
-  SortedMap<std::string, StreamHost*>& by_name = home.streams().by_name;
+  AccountStreams::ByName& by_name = home.streams().edit_names();
   // Another stream may bear the name by now.
   if (const auto named = by_name.find(home.stream().config().name);
       named != by_name.end() && named->second == &home) {
@@ -197,6 +200,7 @@ std::unique_ptr<StreamHost> StreamTable::release(LogId log) {
   }
   const std::uint32_t number = home.number();
   by_log_.erase(found);
+  recent_ = nullptr;
   return std::move(all_.extract(number).mapped());
 }
 

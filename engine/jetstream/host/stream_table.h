@@ -56,6 +56,10 @@ class StreamTable {
   const ByNumber& all() const { return all_; }
   const SortedMap<LogId, Lost>& lost() const { return lost_; }
   AccountStreams* find_account(std::string_view name) const;
+  AccountStreams* find_account(const Account& account) const {
+    const bool is_recent = recent_account_ != nullptr && &recent_account_->account == &account;
+    return is_recent ? recent_account_ : find_account(account.name());
+  }
   AccountStreams& add_account(Account& account);
   // In operator mode a stream is kept and replicated even while its account's JWT is missing.
   AccountStreams* account_for_stream(std::string_view name);
@@ -66,8 +70,11 @@ class StreamTable {
   void report_if_unreachable(const AccountStreams& streams) const;
   StreamHost* find(LogId log) const;
   StreamHost* find(std::uint32_t number) const {
-    const auto found = all_.find(number);
-    return found == all_.end() ? nullptr : found->second.get();
+    if (recent_ == nullptr || recent_->number() != number) {
+      const auto found = all_.find(number);
+      recent_ = found == all_.end() ? nullptr : found->second.get();
+    }
+    return recent_;
   }
 
   // Runs `action` once no deleted stream waits for its last entry to be durable, or never if the
@@ -91,6 +98,7 @@ class StreamTable {
   void drop(LogId log);
   void clear() {
     all_.clear();
+    recent_ = nullptr;
     oversized_.clear();
   }
   // The store has closed. Only streams whose log is in memory may remain.
@@ -164,6 +172,7 @@ class StreamTable {
   ByAccount accounts_;
   mutable AccountStreams* recent_account_ = nullptr;  // requests come in runs
   ByNumber all_;
+  mutable StreamHost* recent_ = nullptr;  // of all_: publishes and entries come in runs
   SortedMap<LogId, StreamHost*> by_log_;
   SortedMap<LogId, Lost> lost_;
   SortedMap<LogId, OversizedStream> oversized_;

@@ -2,6 +2,7 @@
 
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "engine/base/text_number.h"
 #include "engine/jetstream/catalogue/feature_gate.h"
@@ -21,7 +22,7 @@ constexpr std::uint64_t sweep_checks_per_entry = 1024;
 std::string with_raised_ttl(const StreamConfig& config, const MessageView& message,
                             const PublishHeaders& headers) {
   const Duration least = config.delete_marker_ttl;
-  if (least == Duration{} || headers.time_to_live.empty() || config.max_messages_per_subject == 1) {
+  if (least == Duration{} || config.max_messages_per_subject == 1) {
     return {};
   }
   const std::optional<Duration> own = read_time_to_live(headers.time_to_live);
@@ -36,7 +37,7 @@ std::string with_raised_ttl(const StreamConfig& config, const MessageView& messa
 
 }  // namespace
 
-WallTime StreamWriter::stamp() {
+void StreamWriter::correct_times() {
   const Stream& stream = state_.stream();
   const WallTime wall = context_.step.wall;
   if (stream.is_ahead_of(wall) && !state_.is_busy() &&
@@ -51,7 +52,6 @@ WallTime StreamWriter::stamp() {
   if (!state_.is_busy() && stream.message_ids().has_id_after(wall + clock_step_min)) {
     shift_message_ids({});  // an earlier shift followed a clock that was wrong
   }
-  return stream.stamp(wall);
 }
 
 void StreamWriter::shift_message_ids(Duration jump) {
@@ -78,7 +78,8 @@ bool StreamWriter::defer_next_sweep() {
   return state_.stream().trims().defers_next();
 }
 
-void StreamWriter::defer_large_rollup(std::string_view subject, std::string_view rollup) {
+[[gnu::noinline]] void StreamWriter::defer_large_rollup(std::string_view subject,
+                                                        std::string_view rollup) {
   const Stream& stream = state_.stream();
   if (rollup.empty() || !stream.config().allow_rollup || stream.config().allow_schedules ||
       stream.messages().messages() <= atomic_removal_max) {
@@ -92,32 +93,41 @@ void StreamWriter::defer_large_rollup(std::string_view subject, std::string_view
 
 std::uint64_t StreamWriter::store(const MessageView& message, const PublishHeaders& headers,
                                   const Slice* source) {
-  defer_large_rollup(message.subject, headers.rollup);
+  if (!headers.rollup.empty()) {
+    defer_large_rollup(message.subject, headers.rollup);
+  }
   return store_one(message, headers, source);
 }
 
 std::uint64_t StreamWriter::store_one(const MessageView& message, const PublishHeaders& headers,
                                       const Slice* source) {
   const Stream& stream = state_.stream();
-  if (const std::string body = with_raised_ttl(stream.config(), message, headers); !body.empty()) {
-    MessageView raised = message;
-    raised.header_size = static_cast<std::uint32_t>(body.size() - message.payload().size() - 2);
-    raised.body = body;
-    return store_one(raised, read_publish_headers(raised.headers()), nullptr);
+  if (!headers.time_to_live.empty()) {
+    if (const std::string body = with_raised_ttl(stream.config(), message, headers);
+        !body.empty()) {
+      MessageView raised = message;
+      raised.header_size = static_cast<std::uint32_t>(body.size() - message.payload().size() - 2);
+      raised.body = body;
+      return store_one(raised, read_publish_headers(raised.headers()), nullptr);
+    }
   }
   const std::uint64_t sequence = state_.last_sequence() + 1;
   if (stream.config().retention == Retention::interest &&
       !state_.consumers().wants(message.subject) &&
       !(stream.config().allow_schedules && !headers.scheduler.empty())) {
-    const bool logs_id = (!headers.message_id.empty() || !stream.last_message_id().empty() ||
-                          !state_.backlog().empty()) &&
-                         feature_level(context_) >= feature::skipped_message_ids;
-    submit(SkippedEntry{message.time, logs_id ? std::optional(headers.message_id) : std::nullopt});
+    skip_unwanted(message.time, headers.message_id);
     state_.backlog().note_sequence(sequence);
     return sequence;
   }
   append_message(message, headers, source);
   return sequence;
+}
+
+[[gnu::noinline]] void StreamWriter::skip_unwanted(WallTime time, std::string_view message_id) {
+  const bool logs_id = (!message_id.empty() || !state_.stream().last_message_id().empty() ||
+                        !state_.backlog().empty()) &&
+                       feature_level(context_) >= feature::skipped_message_ids;
+  submit(SkippedEntry{time, logs_id ? std::optional(message_id) : std::nullopt});
 }
 
 void StreamWriter::store_at(std::uint64_t sequence, const MessageView& message,
@@ -141,26 +151,31 @@ void StreamWriter::skip_to(std::uint64_t next) {
   }
 }
 
-void StreamWriter::append_message(const MessageView& message, const PublishHeaders& headers,
-                                  const Slice* source) {
+[[gnu::always_inline]] inline void StreamWriter::append_message(const MessageView& message,
+                                                                const PublishHeaders& headers,
+                                                                const Slice* source) {
   const std::uint64_t sequence = state_.last_sequence() + 1;
   begin_entry();
   if (const StreamConfig& config = state_.stream().config();
       config.republish.has_value() && !config.is_restoring) {
     republisher_.add(context_, account_, state_.stream(), message, sequence);
   }
-  const Slice body =
-      source == nullptr
-          ? Slice::copy_of(context_.step.pool, message.body)
-          : source->part(static_cast<std::size_t>(message.body.data() - source->data()),
-                         message.body.size());
-  log_.append(sequence, body, true, [&message](std::string& text) {
-    write_message_start(text, message.time, message.subject, message.header_size);
+  Slice body = source == nullptr
+                   ? Slice::copy_of(context_.step.pool, message.body)
+                   : source->part(static_cast<std::size_t>(message.body.data() - source->data()),
+                                  message.body.size());
+  log_.append(sequence, std::move(body), true, [this, &message](std::string& text) {
+    message_starts_.write(text, message.time, message.subject, message.header_size);
   });
   if (!state_.is_busy() && state_.stream().load_for(message, headers)) [[likely]] {
     apply(MessageEntry{sequence, message, headers});
-    return;
+  } else {
+    defer_message(message, sequence);
   }
+}
+
+[[gnu::noinline]] void StreamWriter::defer_message(const MessageView& message,
+                                                   std::uint64_t sequence) {
   std::string bytes;
   write_message_start(bytes, message.time, message.subject, message.header_size);
   defer(bytes.append(message.body), sequence);
@@ -311,15 +326,20 @@ void StreamWriter::record_event(Consumer& consumer, const ConsumerEvent& event) 
   }
 }
 
-void StreamWriter::log_step(const Consumer& consumer, StepMark mark, std::uint64_t sequence) {
+[[gnu::always_inline]] inline void StreamWriter::log_step(const Consumer& consumer, StepMark mark,
+                                                          std::uint64_t sequence) {
   if (state_.is_logged(consumer.config())) {
     scheduler_.request_end_round();
     progress_.add(consumer.number(), mark, sequence);
   } else if (state_.stream().config().retention == Retention::workqueue) {
-    // The log does not know this consumer, so it records the messages that the step removed.
-    for (const std::uint64_t removed : state_.finished()) {
-      append(DeletedEntry{removed, false}, Urgency::lazy);
-    }
+    log_removals();
+  }
+}
+
+// The log does not know the consumer, so it records the messages that its step removed.
+[[gnu::noinline]] void StreamWriter::log_removals() {
+  for (const std::uint64_t removed : state_.finished()) {
+    append(DeletedEntry{removed, false}, Urgency::lazy);
   }
 }
 

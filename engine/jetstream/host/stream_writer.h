@@ -50,7 +50,15 @@ class StreamWriter {
   }
 
   // The timestamp of a new message. Logs a clock correction first if one is due.
-  WallTime stamp();
+  WallTime stamp() {
+    const Stream& stream = state_.stream();
+    const WallTime wall = context_.step.wall;
+    if (stream.is_ahead_of(wall) || stream.message_ids().has_id_after(wall + clock_step_min))
+        [[unlikely]] {
+      correct_times();
+    }
+    return stream.stamp(wall);
+  }
   // The wall clock has just jumped forward by `jump`, which has not aged any message id.
   void shift_message_ids(Duration jump);
   // Returns the sequence. `source` is the buffer that holds the body, or null to copy it.
@@ -139,16 +147,20 @@ class StreamWriter {
     state_.backlog().push({0, 0, sequence, Slice::copy_of(context_.step.pool, bytes)});
   }
   bool needs_flush() const { return !progress_.empty() || !log_.is_hurried(); }
+  void correct_times();
   void begin_sweep();
-  void begin_entry() {
+  [[gnu::always_inline]] void begin_entry() {
     scheduler_.request_end_round();
     write_progress();
   }
   void defer_large_rollup(std::string_view subject, std::string_view rollup);
   std::uint64_t store_one(const MessageView& message, const PublishHeaders& headers,
                           const Slice* source);
+  void skip_unwanted(WallTime time, std::string_view message_id);
+  void defer_message(const MessageView& message, std::uint64_t sequence);
   void append_message(const MessageView& message, const PublishHeaders& headers,
                       const Slice* source);
+  void log_removals();
   void log_step(const Consumer& consumer, StepMark mark, std::uint64_t sequence);
 
   JetStreamContext& context_;
@@ -156,6 +168,7 @@ class StreamWriter {
   StreamLog& log_;
   ReplicaState& state_;
   StreamScheduler& scheduler_;
+  MessageStartWriter message_starts_;
   ProgressLog progress_;
   Sweep sweep_;
   bool flushes_after_round_ = false;

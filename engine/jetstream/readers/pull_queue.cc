@@ -35,11 +35,15 @@ void PullQueue::finish(const Pull& pull, std::string_view status) {
   send_status(pull.reply, status, more);
 }
 
-const MatchResult* PullQueue::requester(Pull& pull) {
+const MatchResult* PullQueue::find_requester(Pull& pull) {
   const MatchResult& match = pull.route.find_requester(context_.accounts, account_, pull.reply);
   const Focus focus = focus_of(match);
   pull.focus = std::max(pull.focus, focus);
-  return focus == pull.focus ? &match : nullptr;
+  const MatchResult* const present = focus == pull.focus ? &match : nullptr;
+  // Through an import it also depends on the subscriptions of another account.
+  pull.present = is_import_reply(pull.reply) ? nullptr : present;
+  pull.present_at = account_.index().changes();
+  return present;
 }
 
 std::size_t PullQueue::count_present() {
@@ -214,8 +218,8 @@ std::unique_ptr<PullQueue::Pull> PullQueue::take(std::size_t place) {
 
 PullQueue::Pull* PullQueue::select(std::int64_t bytes) {
   const bool checks_pin = consumer_.config().priority_policy == PriorityPolicy::pinned_client;
-  for (selected_ = 0; selected_ < size();) {
-    Pull& pull = *pulls_[selected_];
+  for (selected_ = 0; !empty() && (selected_ == 0 || selected_ < size());) {
+    Pull& pull = selected();
     if (!is_eligible(pull.request)) {
       ++selected_;
       continue;
@@ -237,7 +241,7 @@ PullQueue::Pull* PullQueue::select(std::int64_t bytes) {
 }
 
 void PullQueue::on_delivered(std::int64_t bytes) {
-  Pull& pull = *pulls_[selected_];
+  Pull& pull = selected();
   if (pull.reply.starts_with("_R_.")) [[unlikely]] {
     if (const MatchResult* const match = requester(pull)) {
       Delivery::count_output(*match, static_cast<std::size_t>(bytes));
@@ -253,7 +257,7 @@ void PullQueue::on_delivered(std::int64_t bytes) {
     finish(*take(selected_), "409 Batch Completed");
   } else if (pull.messages_left == 0 || (is_bounded && pull.bytes_left == 0)) {
     take(selected_);
-  } else if (size() > 1) {
+  } else if (pulls_.front() != pulls_.back()) {
     enqueue(take(selected_));
   }
 }

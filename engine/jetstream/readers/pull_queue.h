@@ -29,6 +29,9 @@ class PullQueue {
     Instant next_heartbeat = Instant::never();
     Route route;
     Focus focus = Focus::any;  // of its requester's subscription; wider ones only look on
+    // The last result of requester(), and the SubjectIndex::changes() for which it holds.
+    const MatchResult* present = nullptr;
+    std::uint64_t present_at = 0;
   };
   // The client that gets all messages under `priority_policy: pinned_client`.
   struct Pin {
@@ -50,7 +53,9 @@ class PullQueue {
   // Messages that are requested by clients that read.
   std::uint64_t demand();
   std::uint64_t memory_bytes() const;
-  const MatchResult& subscribers(Pull& pull) { return pull.route.find(account_, pull.reply); }
+  const MatchResult& subscribers(Pull& pull) {
+    return is_known_present(pull) ? *pull.present : pull.route.find(account_, pull.reply);
+  }
 
   // Queues the request or answers it with a status.
   void add(std::string_view body, std::string_view reply);
@@ -83,10 +88,17 @@ class PullQueue {
   void end_all(std::string_view status, bool with_remainder);
 
  private:
+  bool is_known_present(const Pull& pull) const {
+    return pull.present != nullptr && pull.present_at == account_.index().changes();
+  }
   // Null while the requester is absent.
-  const MatchResult* requester(Pull& pull);
+  const MatchResult* requester(Pull& pull) {
+    return is_known_present(pull) ? pull.present : find_requester(pull);
+  }
+  const MatchResult* find_requester(Pull& pull);
   using Pulls = std::deque<std::unique_ptr<Pull>>;
 
+  Pull& selected() { return selected_ == 0 ? *pulls_.front() : *pulls_[selected_]; }
   bool is_prioritized() const {
     return consumer_.config().priority_policy == PriorityPolicy::prioritized;
   }

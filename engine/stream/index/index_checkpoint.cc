@@ -1,9 +1,12 @@
 #include "engine/stream/index/index_checkpoint.h"
 
 #include <algorithm>
+#include <bit>
+#include <memory>
 #include <utility>
 
 #include "engine/base/ensure.h"
+#include "engine/base/scratch_text.h"
 #include "engine/stream/index/summary_blocks.h"
 
 namespace rubus {
@@ -23,6 +26,44 @@ std::span<const CheckpointPart> parts_between(std::span<const CheckpointPart> pa
 
 std::uint64_t page_of_rows(std::uint64_t key) {
   return (key & ~index_keys::second_generation) >> 1U;
+}
+
+// Numbers are mostly dense, and then a bit for each sorts them in linear time.
+void sort_distinct(std::vector<SubjectNumber>& numbers, SubjectNumber end) {
+  if (end / 64 > numbers.size()) {
+    std::ranges::sort(numbers);
+    numbers.erase(std::unique(numbers.begin(), numbers.end()), numbers.end());
+    return;
+  }
+  std::vector<std::uint64_t> words(end / 64 + 1);
+  for (const SubjectNumber number : numbers) {
+    words[number / 64] |= std::uint64_t{1} << (number % 64);
+  }
+  auto next = numbers.begin();
+  for (SubjectNumber word = 0; word < words.size(); ++word) {
+    for (std::uint64_t bits = words[word]; bits != 0; bits &= bits - 1) {
+      *next++ = word * 64 + static_cast<SubjectNumber>(std::countr_zero(bits));
+    }
+  }
+  numbers.erase(next, numbers.end());
+}
+
+// The subjects of the page's messages that the checkpoint does not list, in ascending order.
+std::vector<SubjectNumber> unlisted_subjects(const MessagePage& page,
+                                             const SubjectTable& subjects) {
+  std::vector<SubjectNumber> numbers(page.row_count());
+  page.rows().copy_subjects(0, numbers);
+  auto end = numbers.begin();
+  std::uint32_t row = 0;
+  for (const SubjectNumber number : numbers) {
+    if (page.has(row) && !subjects.is_listed(number)) {
+      *end++ = number;
+    }
+    ++row;
+  }
+  numbers.erase(end, numbers.end());
+  sort_distinct(numbers, subjects.number_end());
+  return numbers;
 }
 
 }  // namespace
@@ -152,29 +193,24 @@ void IndexCheckpoint::save_subjects(std::vector<CheckpointPart>& parts, bool may
 
 void IndexCheckpoint::save_page(std::uint64_t first, std::vector<CheckpointPart>& parts) {
   MessagePage& page = table_.pages().at(first);
-  const PageRows& rows = page.rows();
   const SubjectTable& subjects = table_.subjects();
-  std::vector<SubjectNumber> named;
-  for (std::uint32_t row = 0; row < page.row_count(); ++row) {
-    if (page.has(row) && !subjects.is_listed(rows.subject_at(row))) {
-      named.push_back(rows.subject_at(row));
-    }
-  }
-  std::sort(named.begin(), named.end());
-  named.erase(std::unique(named.begin(), named.end()), named.end());
+  const std::vector<SubjectNumber> named = unlisted_subjects(page, subjects);
   std::string bytes;
   PackWriter writer(bytes);
-  rows.write(writer);
-  std::size_t size = bytes.size() + 2;
-  for (const SubjectNumber number : named) {
-    size += subjects.at(number).name().size() + 6;
-  }
-  bytes.reserve(size);
+  page.rows().write(writer);
   writer.number(named.size());
+  constexpr std::size_t two_numbers_max = 10;  // of 32 bits
+  std::size_t size = packed_number_size_max;
   for (const SubjectNumber number : named) {
-    writer.number(number);
-    writer.text(subjects.at(number).name());
+    size += subjects.at(number).name().size() + two_numbers_max;
   }
+  const auto names = std::make_unique_for_overwrite<char[]>(size);
+  char* end = names.get();
+  for (const SubjectNumber number : named) {
+    const std::string_view name = subjects.at(number).name();
+    end = put_short_text(put_packed_number(put_packed_number(end, number), name.size()), name);
+  }
+  bytes.append(text_between(names.get(), end));
   page.flags().names_subjects = !named.empty();
   parts.push_back({index_keys::rows(first) | generation_, std::move(bytes)});
 }

@@ -23,17 +23,6 @@ std::uint8_t width_of(std::uint64_t value) {
 
 }  // namespace
 
-void PageRows::push(const MessageFacts& facts) {
-  ensure(count_ < count_max, "a page has capacity for the row");
-  if (is_packed()) {
-    unpack();
-  }
-  open_.push_back(facts);
-  if (++count_ == count_max) {
-    seal();
-  }
-}
-
 void PageRows::seal() {
   if (!is_packed()) {
     std::string packed;

@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "engine/base/ensure.h"
 #include "engine/base/packed.h"
 #include "engine/base/time.h"
 #include "engine/stream/index/index_cache.h"
@@ -34,11 +35,21 @@ class PageRows {
   }
   IndexCache::Entry& cache_entry() { return cache_entry_; }
 
-  void push(const MessageFacts& facts);
+  [[gnu::always_inline]] void push(const MessageFacts& facts) {
+    ensure(count_ < count_max, "a page has capacity for the row");
+    if (is_packed()) [[unlikely]] {
+      unpack();
+    }
+    open_.push_back(facts);
+    if (++count_ == count_max) [[unlikely]] {
+      seal();
+    }
+  }
   void seal();
 
   MessageFacts at(std::uint32_t row) const;
   WallTime time_at(std::uint32_t row) const;
+  WallTime last_time() const { return is_packed() ? time_at(count_ - 1) : open_.back().time; }
   SubjectNumber subject_at(std::uint32_t row) const;
   // Those of consecutive rows, faster than one by one.
   void copy_subjects(std::uint32_t first, std::span<SubjectNumber> subjects) const;

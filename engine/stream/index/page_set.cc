@@ -81,7 +81,7 @@ void PageSet::note_new_summary(std::uint64_t first, MessagePage& page) {
   }
 }
 
-void PageSet::note_new_rows(std::uint64_t first, MessagePage& page) {
+[[gnu::noinline]] void PageSet::note_new_rows(std::uint64_t first, MessagePage& page) {
   if (!page.flags().has_new_rows) {
     page.flags().has_new_rows = true;
     note_new_summary(first, page);
@@ -98,10 +98,12 @@ MessagePage* PageSet::open_page(std::uint64_t sequence, WallTime time) {
   auto& [first, page] = *std::prev(pages_.end());
   const std::uint32_t rows = page.row_count();
   if (rows == MessagePage::rows_max || first + rows != sequence || !page.is_loaded() ||
-      page.is_merged() || page.rows().time_at(rows - 1) > time) {
+      page.is_merged() || page.rows().last_time() > time) {
     return nullptr;
   }
-  note_new_rows(first, page);
+  if (!page.flags().has_new_rows) {
+    note_new_rows(first, page);
+  }
   return &page;
 }
 

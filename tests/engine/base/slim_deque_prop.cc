@@ -24,6 +24,10 @@ RC_GTEST_PROP(SlimDeque, behaves_like_a_deque, (std::vector<std::pair<std::uint8
     } else if (kind % 8 == 5) {
       deque.pop_back();
       model.pop_back();
+    } else if (kind % 16 == 14) {
+      const std::size_t kept = static_cast<unsigned>(value) % (model.size() + 1);
+      deque.keep_last(kept);
+      model.erase(model.begin(), model.end() - static_cast<std::ptrdiff_t>(kept));
     } else if (kind % 8 == 6) {
       for (std::size_t more = kind; more > 0 && !model.empty(); more /= 2) {
         deque.pop_front();

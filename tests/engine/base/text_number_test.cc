@@ -41,6 +41,20 @@ TEST(TextNumber, every_length_makes_the_round_trip) {
   expect_round_trip(UINT64_MAX);
 }
 
+TEST(TextNumber, a_run_is_written_like_its_numbers_alone) {
+  NumberRun run;
+  std::uint64_t power = 1;
+  for (int digits = 1; digits <= 20; ++digits, power *= 10) {
+    for (const std::uint64_t first : {power - 150, power + 150, std::uint64_t{0}}) {
+      for (std::uint64_t step = 0; step < 300; ++step) {
+        const std::uint64_t value = first < power ? first + step : first - step;  // may wrap
+        char text[number_text_size_max];
+        ASSERT_EQ(std::string(text, run.write(text, value)), std::to_string(value));
+      }
+    }
+  }
+}
+
 TEST(TextNumber, any_byte_at_any_place_is_judged_like_from_chars) {
   const std::string digits = "184467440737095516150";
   EXPECT_EQ(parse_unsigned(""), std::nullopt);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/base/scratch_text.h"
 #include "engine/base/text_number.h"
 #include "engine/jetstream/catalogue/feature_gate.h"
 #include "engine/jetstream/host/stream_replica.h"
@@ -33,15 +34,24 @@ bool AckHandler::logs_events() const {
 }
 
 // Only such an ack can be for a message of an earlier stream with this name.
-std::optional<WallTime> AckHandler::time_before_stream(const AckSubject& subject) const {
+[[gnu::always_inline]] inline std::optional<WallTime> AckHandler::time_before_stream(
+    const AckSubject& subject) const {
+  const WallTime created = home_.stream().created();
+  // Comparing the digits is cheaper than reading them.
+  char digits[number_text_size_max];
+  const std::string_view created_text = text_between(
+      digits, created_digits_.write(digits, static_cast<std::uint64_t>(created.nanoseconds)));
+  if (subject.time.size() == created_text.size() && subject.time >= created_text) [[likely]] {
+    return std::nullopt;
+  }
   const std::optional<WallTime> time = acknowledged_time(subject);
-  return time.has_value() && *time < home_.stream().created() ? time : std::nullopt;
+  return time.has_value() && *time < created ? time : std::nullopt;
 }
 
 bool AckHandler::load_for(const AckSubject& subject) const {
   const MessageTable& messages = home_.stream().messages();
-  if (home_.is_busy() || messages.pages().is_all_loaded()) {
-    return !home_.is_busy();
+  if (const bool is_busy = home_.is_busy(); is_busy || messages.pages().is_all_loaded()) {
+    return !is_busy;
   }
   const bool needs_subject =
       !consumer_.filter().matches_all() && !consumer_.pending().contains(*subject.sequence);
@@ -50,7 +60,8 @@ bool AckHandler::load_for(const AckSubject& subject) const {
 }
 
 // A worker can outlive a restore or the deletion of its stream, after which sequences repeat.
-bool AckHandler::is_for_another_message(const AckSubject& subject) const {
+[[gnu::always_inline]] inline bool AckHandler::is_for_another_message(
+    const AckSubject& subject) const {
   const std::uint64_t sequence = *subject.sequence;
   if (const DeferredMessages::Copy* const copy = consumer_.deferred().find_copy(sequence)) {
     const WallTime own = read_message(copy->bytes).value_or(MessageView()).time;
@@ -130,7 +141,7 @@ bool AckHandler::on_ack(const AckSubject& subject, const Ack& ack) {
   return true;
 }
 
-void AckHandler::acknowledge(const AckSubject& subject) {
+[[gnu::always_inline]] inline void AckHandler::acknowledge(const AckSubject& subject) {
   const std::uint64_t floor_before = consumer_.ack_floor().stream;
   home_.writer().record_ack(consumer_, *subject.sequence);
   const SequencePair& floor = consumer_.ack_floor();

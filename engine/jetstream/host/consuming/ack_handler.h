@@ -4,6 +4,7 @@
 
 #include <cstdint>
 
+#include "engine/base/text_number.h"
 #include "engine/consumer/ack.h"
 #include "engine/consumer/consumer.h"
 #include "engine/jetstream/context/jetstream_context.h"
@@ -41,6 +42,7 @@ class AckHandler {
   JetStreamContext& context_;
   StreamReplica& home_;
   Consumer& consumer_;
+  mutable NumberRun created_digits_;
   std::int64_t sample_credit_ = 0;  // percent
 };
 

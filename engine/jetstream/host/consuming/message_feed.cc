@@ -1,7 +1,6 @@
 #include "engine/jetstream/host/consuming/message_feed.h"
 
 #include <algorithm>
-#include <array>
 
 #include "engine/base/scratch_text.h"
 #include "engine/base/text_number.h"
@@ -101,7 +100,7 @@ bool MessageFeed::has_memory_for_delivery() const {
   return home_.log().admits({Demand::consumer, held});
 }
 
-std::optional<NextMessage> MessageFeed::choose() {
+[[gnu::always_inline]] inline std::optional<NextMessage> MessageFeed::choose() {
   if (consumer_.unread().is_counting() || home_.is_busy()) {
     is_delayed_ = true;
     return std::nullopt;
@@ -187,28 +186,28 @@ bool MessageFeed::find_next(Ready& ready, PullQueue* pulls) {
   return false;
 }
 
-void MessageFeed::write_ack_subject(const Ready& ready) {
+[[gnu::always_inline]] inline void MessageFeed::write_ack_subject(const Ready& ready) {
   if (ack_prefix_size_ == 0) [[unlikely]] {
     ack_text_ = "$JS.ACK." + home_.streams().ack_scope + home_.stream().config().name + "." +
                 consumer_.name();
     ack_prefix_size_ = ack_text_.size();
   }
-  const std::array<std::uint64_t, 5> values{
-      ready.next.deliveries, ready.next.sequence, consumer_.delivered().consumer + 1,
-      static_cast<std::uint64_t>(ready.message.time.nanoseconds),
-      consumer_.left() - (ready.next.deliveries == 1 ? 1U : 0U)};
-  char* const text =
-      scratch_of(ack_text_, ack_prefix_size_ + values.size() * (1 + number_text_size_max));
-  char* end = text + ack_prefix_size_;
-  for (const std::uint64_t value : values) {
+  char* const text = scratch_of(ack_text_, ack_prefix_size_ + 5 * (1 + number_text_size_max));
+  text[ack_prefix_size_] = '.';
+  char* end = write_number(text + ack_prefix_size_ + 1, ready.next.deliveries);
+  const auto add = [&end](NumberRun& run, std::uint64_t value) {
     *end = '.';
-    end = write_number(end + 1, value);
-  }
+    end = run.write(end + 1, value);
+  };
+  add(ack_numbers_[0], ready.next.sequence);
+  add(ack_numbers_[1], consumer_.delivered().consumer + 1);
+  add(ack_numbers_[2], static_cast<std::uint64_t>(ready.message.time.nanoseconds));
+  add(ack_numbers_[3], consumer_.left() - (ready.next.deliveries == 1 ? 1U : 0U));
   ack_subject_ = text_between(text, end);
 }
 
 // Writes the ack subject and the size. False if the pacer holds the message back.
-bool MessageFeed::prepare(Ready& ready) {
+[[gnu::always_inline]] inline bool MessageFeed::prepare(Ready& ready) {
   const MessageView& message = ready.message;
   write_ack_subject(ready);
   std::size_t size = message.subject.size() + ack_subject_.size();

@@ -2,10 +2,12 @@
 // while is_delayed(), a read, a commit or a timer will make its owner call find_next() again.
 #pragma once
 
+#include <array>
 #include <functional>
 #include <memory>
 #include <string>
 
+#include "engine/base/text_number.h"
 #include "engine/consumer/pacer.h"
 #include "engine/jetstream/host/consuming/first_values.h"
 #include "engine/jetstream/host/consuming/ordered_delivery.h"
@@ -77,10 +79,11 @@ class MessageFeed {
   ReadAhead read_ahead_;
   Pacer pacer_;
   FirstValues first_values_{context_, home_, consumer_};
-  std::string ack_text_;             // reused
-  std::size_t ack_prefix_size_ = 0;  // the part of ack_text_ that names the consumer
-  std::string_view ack_subject_;     // in ack_text_
-  std::size_t charged_pending_ = 0;  // the most pending messages since the last census
+  std::string ack_text_;                  // reused
+  std::size_t ack_prefix_size_ = 0;       // the part of ack_text_ that names the consumer
+  std::string_view ack_subject_;          // in ack_text_
+  std::array<NumberRun, 4> ack_numbers_;  // those after the count of deliveries
+  std::size_t charged_pending_ = 0;       // the most pending messages since the last census
   Instant overdue_since_ = Instant::never();
   Instant congested_since_ = Instant::never();
   Instant sent_at_;          // of the last delivery

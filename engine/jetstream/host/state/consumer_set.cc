@@ -11,8 +11,11 @@ Consumer* ConsumerSet::find(std::string_view name) const {
 }
 
 Consumer* ConsumerSet::find(std::uint32_t number) const {
-  const auto found = by_number_.find(number);
-  return found == by_number_.end() ? nullptr : found->second.get();
+  if (recent_ == nullptr || recent_->number() != number) {
+    const auto found = by_number_.find(number);
+    recent_ = found == by_number_.end() ? nullptr : found->second.get();
+  }
+  return recent_;
 }
 
 std::vector<Consumer*> ConsumerSet::in_memory() const {
@@ -122,6 +125,7 @@ void ConsumerSet::add(std::unique_ptr<Consumer> state) {
   suspects_all_ = suspects_all_ || empty();  // on_stored() is not called without consumers
   last_number_ = std::max(last_number_, number);
   by_name_.emplace(state->name(), state.get());
+  recent_ = nullptr;
   changes_.push_back({number, by_number_[number] = std::move(state)});
 }
 
@@ -145,6 +149,7 @@ void ConsumerSet::remove(const Consumer& consumer) {
   changes_.push_back({number, nullptr});
   pins_.erase(number);
   by_name_.erase(consumer.name());
+  recent_ = nullptr;
   by_number_.erase(number);
 }
 

@@ -88,6 +88,7 @@ class ConsumerSet {
 
   ChangeLimit change_limit_;
   SortedMap<std::uint32_t, std::shared_ptr<Consumer>> by_number_;
+  mutable Consumer* recent_ = nullptr;  // of by_number_
   ByName by_name_;
   std::vector<Change> changes_;
   FilterIndex by_filter_;

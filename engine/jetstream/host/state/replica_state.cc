@@ -55,7 +55,7 @@ bool ReplicaState::execute(const MessageEntry& entry) {
   }
   const MessageTable& messages = stream_.messages();
   if (messages.has(sequence)) {
-    consumers_.on_stored(sequence, messages.subject_of(sequence));
+    consumers_.on_stored(sequence, messages.newest_subject());
   } else {
     // The message alone exceeds the stream's limits, so consumers never count it.
     std::erase_if(stream_.removed(), [sequence](const Stream::Removed& removed) {

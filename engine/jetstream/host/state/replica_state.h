@@ -50,8 +50,12 @@ class ReplicaState {
   template <class Entry>
   [[nodiscard]] bool apply(const Entry& entry) {
     const bool is_valid = execute(entry);
-    // If a crash loses an expiry, the messages expire again.
-    propagate_removals(!std::is_same_v<Entry, ExpiredEntry>);
+    constexpr bool only_removes =
+        std::is_same_v<Entry, DeliveryStep> || std::is_same_v<Entry, AckStep>;
+    if (!only_removes || !stream_.removed().empty()) {
+      // If a crash loses an expiry, the messages expire again.
+      propagate_removals(!std::is_same_v<Entry, ExpiredEntry>);
+    }
     return is_valid;
   }
 

@@ -25,21 +25,29 @@ class UsageCharge {
   MessageIdQuota& id_quota() { return id_quota_; }
   // Call after the stream has changed.
   void update() {
-    if (stream_.bytes() != charged_ ||
-        tier_ != AccountStreams::tier_index(stream_.config().replicas)) {
-      charge(stream_.bytes());
+    if (stream_.config().replicas != replicas_) [[unlikely]] {
+      change_tier();
     }
+    charge(stream_.bytes());
     id_quota_.update();
   }
 
  private:
+  std::uint64_t& tier_bytes() {
+    return account_.tier_usage[tier_].stored.of(stream_.config().storage);
+  }
+  void change_tier() {
+    tier_bytes() -= charged_;
+    replicas_ = stream_.config().replicas;
+    tier_ = AccountStreams::tier_index(replicas_);
+    tier_bytes() += charged_;
+  }
   void charge(std::uint64_t bytes) {
     const std::uint64_t growth = bytes - charged_;  // modulo 2^64 when the stream shrinks
-    account_.stored.of(stream_.config().storage) += growth;
-    account_.tier_usage[tier_].stored.of(stream_.config().storage) -= charged_;
-    tier_ = AccountStreams::tier_index(stream_.config().replicas);
-    account_.tier_usage[tier_].stored.of(stream_.config().storage) += bytes;
-    context_.stored.of(stream_.config().storage) += growth;
+    const StorageKind storage = stream_.config().storage;
+    account_.stored.of(storage) += growth;
+    account_.tier_usage[tier_].stored.of(storage) += growth;
+    context_.stored.of(storage) += growth;
     if (is_in_memory_ && bytes > charged_) {
       context_.growth.charge_locally(growth + memory_message_overhead);
     }
@@ -48,7 +56,8 @@ class UsageCharge {
 
   JetStreamContext& context_;
   AccountStreams& account_;
-  std::size_t tier_ = 0;
+  std::int64_t replicas_ = 1;
+  std::size_t tier_ = 0;  // of replicas_
   const Stream& stream_;
   const bool is_in_memory_;
   MessageIdQuota id_quota_;

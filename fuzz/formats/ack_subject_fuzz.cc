@@ -1,0 +1,31 @@
+// A run of ack subjects, one on each line.
+// - AckSubjectReader finds in each what read_ack_subject() finds in it alone.
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <tuple>
+
+#include "engine/consumer/ack.h"
+#include "fuzz/target.h"
+
+namespace rubus::fuzz {
+
+void run_target(std::string_view input) {
+  const auto fields = [](const AckSubject& ack) {
+    return std::tie(ack.stream, ack.consumer, ack.sequence, ack.consumer_sequence, ack.deliveries,
+                    ack.time, ack.pending);
+  };
+  AckSubjectReader reader;
+  while (!input.empty()) {
+    const std::string subject(input.substr(0, input.find('\n')));  // a read past it is noticed
+    input.remove_prefix(std::min(input.size(), subject.size() + 1));
+    const AckSubject* const in_run = reader.read(subject);
+    const std::optional<AckSubject> alone = read_ack_subject(subject);
+    law(in_run == nullptr ? !alone.has_value()
+                          : alone.has_value() && fields(*in_run) == fields(*alone),
+        "a subject is read in a run as it is alone", subject);
+  }
+}
+
+}  // namespace rubus::fuzz
