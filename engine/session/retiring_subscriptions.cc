@@ -39,10 +39,17 @@ void RetiringSubscriptions::add(Owner owner) {
   hide(owner.account);
   const ConnectionId connection = owner.connection;
   Subscription* const first = owner.list->first();
-  const bool is_new =
-      retiring_.emplace(connection, Retiring{std::move(owner), nullptr, first}).second;
+  const bool is_short = owner.count <= copied_at_once_max && !owner.copied_for.has_value();
+  const auto [added, is_new] =
+      retiring_.emplace(connection, Retiring{std::move(owner), nullptr, first});
   ensure(is_new, "a connection closes once");
-  to_withdraw_.push_back(connection);
+  if (is_short) {  // its queue groups would lose messages while it waits behind a long list
+    WorkBudget unlimited;
+    withdraw(added->second, unlimited);
+    step_.work.charge(unlimited.used());
+  } else {
+    to_withdraw_.push_back(connection);
+  }
   job_.schedule();
 }
 

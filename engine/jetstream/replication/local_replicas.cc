@@ -372,7 +372,7 @@ void LocalReplicas::pace(GroupId id) {
 
 // A server with a new volume gets the first entries of hundreds of streams at once.
 bool LocalReplicas::postpone_creation(const EntriesCommitted& news) {
-  if (home_of(news.group) != nullptr ||
+  if (home_of(news.group) != nullptr || receiver.is_staging(news.group) ||
       streams_.find_oversized(groups_.log_of(news.group)) != nullptr) {
     return false;
   }

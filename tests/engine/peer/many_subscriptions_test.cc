@@ -122,6 +122,27 @@ TEST_F(ManySubscriptions, AreWithdrawnWithTheQueueGroupsFirst) {
   EXPECT_TRUE(shard_.take(route).starts_with("RS- $G work G\r\nRS- $G s.0\r\n"));
 }
 
+TEST_F(ManySubscriptions, DoNotDelayTheWithdrawalOfAnotherClientsQueueGroup) {
+  const int route = join(shard_, "B", "b");
+  const int large = connect();
+  const int worker = connect();
+  say(large, lines("SUB s.# G #\r\n"));
+  std::string subscriptions = "SUB job W w\r\n";
+  for (std::uint64_t number = 0; number < 20; ++number) {
+    subscriptions.append("SUB other ").append(number_text(number)).append("\r\n");
+  }
+  say(worker, subscriptions);
+  shard_.take(route);
+  shard_.stop_reading(route);
+  shard_.hang_up(large);
+  shard_.hang_up(worker);
+  shard_.resume_reading(route);
+  finish_slices();
+  const std::string told = shard_.take(route);
+  ASSERT_NE(told.find("RS- $G s.1500 G"), std::string::npos);
+  EXPECT_LT(told.find("RS- $G job W"), told.find("RS- $G s.1500 G"));
+}
+
 TEST_F(ManySubscriptions, AreListedWithTheirClosedClient) {
   const int client = connect();
   say(client, lines("SUB s.# #\r\n"));
