@@ -20,20 +20,22 @@
 
 namespace rubus {
 
+struct SubscriptionOwner {
+  ConnectionId connection;
+  Account* account = nullptr;  // null: each subscription names its own in place of a sid
+  OwnedSubscriptions* list = nullptr;
+  std::size_t count = 0;
+  std::function<void()> remove_first;           // may remove others with it
+  std::optional<ClientNumber> copied_for = {};  // on_copied gets the list
+};
+
 class RetiringSubscriptions {
  public:
   // A closing connection copies up to this many for /connz?state=closed. A longer list follows
   // later.
   static constexpr std::size_t copied_at_once_max = 128;
 
-  struct Owner {
-    ConnectionId connection;
-    Account* account = nullptr;  // null: each subscription names its own in place of a sid
-    OwnedSubscriptions* list = nullptr;
-    std::size_t count = 0;
-    std::function<void()> remove_first;           // may remove others with it
-    std::optional<ClientNumber> copied_for = {};  // on_copied gets the list
-  };
+  using Owner = SubscriptionOwner;
 
   RetiringSubscriptions(StepContext& step, Accounts& accounts) : step_(step), accounts_(accounts) {}
 
