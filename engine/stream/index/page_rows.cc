@@ -5,13 +5,13 @@
 #include <cstring>
 #include <utility>
 
+#include "engine/base/byte_words.h"
 #include "engine/base/ensure.h"
 
 namespace rubus {
 
 namespace {
 
-constexpr std::size_t word_bytes = sizeof(std::uint64_t);
 constexpr std::size_t time_column = 0;
 constexpr std::size_t size_column = 1;
 constexpr std::size_t subject_column = 2;
