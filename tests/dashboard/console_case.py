@@ -114,7 +114,8 @@ class ConsoleCase(unittest.TestCase):
         self.browser.devtools("Browser.setDownloadBehavior", behavior="allow",
                               downloadPath=str(path.parent))
         self.click(button)
-        sp.wait_until(path.exists, name, 12 * sp.DEADLINE_S)
+        # Chromium reserves the name with an empty file before it moves the download there.
+        sp.wait_until(lambda: path.exists() and path.stat().st_size > 0, name, 12 * sp.DEADLINE_S)
         content = path.read_bytes()
         path.unlink()
         return content
