@@ -61,7 +61,7 @@ void MemberSession::on_bytes(Slice bytes) {
   while (splitter_.next(bytes, frame)) {
     unfinished_bytes = bytes.size();
     if (frame.size() > sign_of_life.size() - 4 && !context_.members.on_frame(node_.id, frame)) {
-      close("invalid frame");
+      carrier_.close("invalid frame", true);  // a refused server learns why from our greeting
     }
     if (carrier_.is_closing()) {
       return;
