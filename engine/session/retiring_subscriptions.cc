@@ -80,7 +80,7 @@ void RetiringSubscriptions::finish() {
 }
 
 void RetiringSubscriptions::run(WorkBudget& work) {
-  while (!to_withdraw_.empty() && withdraw(retiring_.at(to_withdraw_.front()), work)) {
+  while (!to_withdraw_.empty() && withdraw(retiring_.find(to_withdraw_.front())->second, work)) {
     to_withdraw_.pop_front();
   }
   while (to_withdraw_.empty() && !retiring_.empty() && !work.is_spent()) {

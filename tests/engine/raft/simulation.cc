@@ -80,12 +80,12 @@ class Simulation {
 
   const Plan plan_;
   const Climate climate_;
-  Wires wires_;
   RandomStream disks_;
   RandomStream clients_;
   bool has_changes_;
   bool has_damage_;
   RaftWorld world_;
+  Wires wires_;  // its letters have bytes of the world's pool
   std::multimap<Instant, Deed> deeds_;
   std::map<std::uint64_t, Instant> disk_free_at_;
   std::map<std::uint64_t, Instant> asleep_until_;
@@ -103,12 +103,12 @@ class Simulation {
 Simulation::Simulation(const Plan& plan)
     : plan_(plan),
       climate_(plan.seed),
-      wires_(plan.seed, climate_),
       disks_(plan.seed, "disks"),
       clients_(plan.seed, "clients"),
       has_changes_(climate_.has_changes),
       has_damage_(climate_.has_damage),
-      world_(plan.seed, draw_settings(plan.seed)) {
+      world_(plan.seed, draw_settings(plan.seed)),
+      wires_(plan.seed, climate_) {
   world_.judge.allows_memory_commits = climate_.commits_from_memory;
   world_.reads_are_late = climate_.reads_are_late;
   if (plan_.has_trace) {
