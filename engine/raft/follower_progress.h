@@ -96,7 +96,7 @@ class FollowerProgress {
   }
   // A learner that had caught up has to do so again.
   void lose_match(std::uint64_t last, Instant now) {
-    match = 0;
+    match = abandoned_until = 0;
     has_caught_up = false;
     round_end = last;
     round_began = now;
@@ -123,6 +123,9 @@ class FollowerProgress {
   Instant heard;
   Instant sent;
   std::uint64_t pulse_after_bulk = 0;  // the pulse that follows the last frame, if that was large
+  // The end of the last window that a rejection ended. Its late rejections would each repeat a
+  // whole window, so those up to here are ignored until the next retry.
+  std::uint64_t abandoned_until = 0;
 
   std::uint64_t lazy_until = 0;  // the last urgent message that it was sent as a lazy one
   Instant lazy_since;            // when it fell behind for that reason, or last advanced

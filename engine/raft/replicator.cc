@@ -79,9 +79,13 @@ void Replicator::on_rejected(FollowerProgress& from, const AppendReply& reply) {
     // It lost entries that it had acknowledged, whether it knows that or not.
     from.lose_match(log_.last_index(), context_.now);
   }
-  const bool is_stale = is_probing ? !answers_probe : reply.index <= from.match;
+  const bool is_stale =
+      is_probing ? !answers_probe : reply.index <= std::max(from.match, from.abandoned_until);
   if (from.state == ProgressState::snapshot || is_stale) {
     return;
+  }
+  if (!is_probing) {
+    from.abandoned_until = from.next - 1;
   }
   if (reply.index <= log_.tail().base().index) {
     begin_snapshot(from);
@@ -255,6 +259,7 @@ void Replicator::retry_unanswered() {
 
 void Replicator::retry(FollowerProgress& to) {
   to.sent = context_.now;
+  to.abandoned_until = 0;
   if (to.may_be_in_transit(context_)) {
     return;
   }
