@@ -56,7 +56,7 @@ inline bool is_same_name(std::string_view one, std::string_view other) {
 }
 
 inline bool has_name_prefix(std::string_view name, std::string_view prefix) {
-  return name.size() >= prefix.size() && is_same_name({name.data(), prefix.size()}, prefix);
+  return name.size() >= prefix.size() && is_same_name(name.substr(0, prefix.size()), prefix);
 }
 
 constexpr std::uint64_t mask_of_byte(std::uint64_t word, std::uint8_t byte) {

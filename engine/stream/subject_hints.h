@@ -63,7 +63,7 @@ class SubjectHints {
       return hash_of(name);
     }
     const std::uint64_t last = load_word(name.data() + name.size() - word_bytes);
-    return hash_of(hash_of(hash_of(load_word(name.data()) + name.size()) ^ last));
+    return hash_of(hash_of(hash_of(load_word(name, 0) + name.size()) ^ last));
   }
   static std::uint32_t tag_of(std::uint64_t hash) {
     return static_cast<std::uint32_t>(hash >> 58U);
