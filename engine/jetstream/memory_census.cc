@@ -136,7 +136,7 @@ void MemoryCensus::count_stream(const StreamHost& host) {
   const std::uint64_t limit = context_.step.memory.limit();
   MemoryCount& count = pass_.count;
   const StreamMemory held{message_bytes_of(host, pass_.partial.page_bytes),
-                          pass_.partial.consumer_bytes};
+                          pass_.partial.consumer_bytes, host.stream().messages().messages()};
   const std::uint64_t bytes = add_replica(count, host, held);
   count.consumers += held.consumers;
   if (held.messages + held.consumers >= limit / MemoryCount::negligible_divisor) {

@@ -51,6 +51,7 @@ struct MemoryUser {
 struct StreamMemory {
   std::uint64_t messages = 0;
   std::uint64_t consumers = 0;
+  std::uint64_t message_count = 0;
 };
 
 // The result of a census.

@@ -67,10 +67,20 @@ bool is_upkeep(const MessageView& message, const StreamSubject* subject, const S
   return subject != nullptr && !is_in_memory && !has_own_ttl;
 }
 
+// The last count, less the share of the messages that a purge has removed since.
+std::uint64_t remaining_bytes(const StreamMemory& counted, std::uint64_t message_count) {
+  if (message_count >= counted.message_count) {
+    return counted.messages;
+  }
+  const std::uint64_t removed = counted.message_count - message_count;
+  return counted.messages - removed * (counted.messages / counted.message_count);
+}
+
 // A burst can fill the budget between two counts, so the largest parts are read directly.
 std::uint64_t held_by(const Stream& stream, const StreamLog& log) {
   const std::uint64_t payloads = log.is_in_memory() ? stream.bytes() : 0;
-  return std::max(log.held().messages, payloads + stream.messages().subjects().memory_bytes());
+  return std::max(remaining_bytes(log.held(), stream.messages().messages()),
+                  payloads + stream.messages().subjects().memory_bytes());
 }
 
 std::uint64_t payload_growth(const MessageView& message, const MemoryClaim& claim,

@@ -168,6 +168,24 @@ TEST_F(Budget, a_bucket_with_too_many_keys_refuses_new_keys_and_updates_old_ones
   EXPECT_TRUE(has_logged("cannot grow: stream '$G > K'"));
 }
 
+TEST_F(Budget, a_refused_stream_takes_a_publish_right_after_its_purge) {
+  for (const std::string storage : {"file", "memory"}) {
+    stage.add_stream("K", R"(,"storage":")" + storage + '"');
+    const std::string prefix = "K." + std::string(3000, 'k');
+    for (int key = 0; key < 4000; ++key) {
+      send_paced(stage.client, publishes(prefix + std::to_string(key), 1, 1));
+      shard.advance(milliseconds(1));
+    }
+    shard.advance(seconds(2));
+    stage.add_stream(storage);  // begins a census, so none follows the purge at once
+    ASSERT_TRUE(has(stage.answer(prefix + "next", "x"), "insufficient resources")) << storage;
+    ASSERT_TRUE(has(stage.answer("$JS.API.STREAM.PURGE.K", ""), "success"));
+    EXPECT_FALSE(has(stage.answer(prefix + "next", "x"), "error")) << storage;
+    stage.answer("$JS.API.STREAM.DELETE.K", "");
+    shard.advance(seconds(2));
+  }
+}
+
 TEST_F(Budget, a_full_ring_whose_subjects_multiply_is_refused_before_a_small_stream) {
   stage.add_stream("R", R"(,"max_msgs":6000)");
   stage.add_stream("S");
