@@ -233,6 +233,7 @@ bool PeerLink::on_interest(const PeerInterest& said) {
   if (interest_max >= 0 && static_cast<std::int64_t>(subscriptions_.size()) >= interest_max) {
     return false;
   }
+  context_.retiring.make_room();
   constexpr std::uint64_t subscription_bytes = 350;
   if (kind_ == ConnectionKind::leaf &&
       !context_.step.memory.admits({.held = subscriptions_.size() * subscription_bytes})) {

@@ -91,6 +91,7 @@ void ClientConnection::close_as_slow(std::string_view reason) {
 }
 
 bool ClientConnection::has_memory_for(std::uint64_t bytes, std::string_view what) {
+  context_.retiring.make_room();
   if (context_.step.memory.admits({Demand::client, memory_.bytes(), bytes})) {
     return true;
   }

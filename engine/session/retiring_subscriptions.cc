@@ -47,6 +47,7 @@ void RetiringSubscriptions::add(Owner owner) {
     WorkBudget unlimited;
     withdraw(added->second, unlimited);
     step_.work.charge(unlimited.used());
+    to_remove_.push_back(connection);
   } else {
     to_withdraw_.push_back(connection);
   }
@@ -79,18 +80,40 @@ void RetiringSubscriptions::finish() {
   }
 }
 
-void RetiringSubscriptions::run(WorkBudget& work) {
+void RetiringSubscriptions::make_room() {
+  WorkBudget work;
+  work.renew(2 * work_per_subscription);  // an MQTT filter can be two subscriptions
+  withdraw_oldest(work);
+  if (!to_remove_.empty()) {
+    remove_one(work);
+  }
+  step_.work.charge(work.used());
+}
+
+void RetiringSubscriptions::withdraw_oldest(WorkBudget& work) {
   while (!to_withdraw_.empty() && withdraw(retiring_.find(to_withdraw_.front())->second, work)) {
+    to_remove_.push_back(to_withdraw_.front());
     to_withdraw_.pop_front();
   }
-  while (to_withdraw_.empty() && !retiring_.empty() && !work.is_spent()) {
-    const Owner& owner = retiring_.begin()->second.owner;
-    work.charge(work_per_subscription);
-    if (owner.list->empty()) {
-      retiring_.erase(retiring_.begin());
-    } else {
-      owner.remove_first();
-    }
+}
+
+void RetiringSubscriptions::remove_one(WorkBudget& work) {
+  const auto oldest = retiring_.find(to_remove_.front());
+  const Owner& owner = oldest->second.owner;
+  work.charge(work_per_subscription);
+  if (!owner.list->empty()) {
+    owner.remove_first();
+  }
+  if (owner.list->empty()) {
+    to_remove_.pop_front();
+    retiring_.erase(oldest);
+  }
+}
+
+void RetiringSubscriptions::run(WorkBudget& work) {
+  withdraw_oldest(work);
+  while (!to_remove_.empty() && !work.is_spent()) {
+    remove_one(work);
   }
   if (!retiring_.empty()) {
     step_.note_activity("subscriptions of closed connections");

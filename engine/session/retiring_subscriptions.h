@@ -43,6 +43,9 @@ class RetiringSubscriptions {
   void add(Owner owner);
   // Takes the session of a connection that is gone, and destroys it once it has no subscription.
   void keep(ConnectionId connection, std::shared_ptr<void> session);
+  // Call before adding a subscription, and not during a fan-out. It retires one, because slices
+  // alone fall behind many connections that subscribe and close.
+  void make_room();
   // Removes all that are left, in this step.
   void finish();
 
@@ -57,6 +60,8 @@ class RetiringSubscriptions {
 
   void hide(Account* account);
   void run(WorkBudget& work);
+  void withdraw_oldest(WorkBudget& work);
+  void remove_one(WorkBudget& work);
   // Returns false if the work ran out first.
   bool withdraw(Retiring& retiring, WorkBudget& work);
   void copy(Owner& owner, const Subscription& subscription);
@@ -66,6 +71,7 @@ class RetiringSubscriptions {
   SortedMap<ConnectionId, Retiring> retiring_;
   SlimDeque<ConnectionId> to_withdraw_;     // before or in their first pass, oldest first
   std::vector<SubscriptionRecord> copies_;  // of the first of these
+  SlimDeque<ConnectionId> to_remove_;       // all others, oldest first
   MemoryCharge copy_memory_{step_.memory, MemoryUse::clients};
   SliceQueue::Job job_{step_.slices, [this] { run(step_.work); }};
 };

@@ -201,6 +201,27 @@ TEST_F(ManySubscriptions, OfAReconnectedLeafNodeAreNotEchoedAndSurviveTheOldOnes
   EXPECT_EQ(shard_.take(leaf), "LMSG s.2999 0\r\n\r\n");
 }
 
+TEST_F(ManySubscriptions, DoNotPileUpWhileTheirOwnersReconnect) {
+  Options small = options();
+  small.memory_budget = std::uint64_t{4} << 20U;  // for two or three owners
+  for (const bool is_leaf : {false, true}) {
+    ShardHarness shard(small);
+    for (int round = 0; round < 10; ++round) {
+      const int owner = is_leaf ? shard.open_peer(ConnectionKind::leaf, {}) : shard.connect();
+      shard.send_only(owner, is_leaf ? "CONNECT {\"name\":\"L\"}\r\n" + lines("LS+ s.#\r\n")
+                                     : lines("SUB s.# #\r\n"));
+      std::string told = shard.send(owner, "PING\r\n");
+      for (int step = 0; step < 10'000 && told.find("PONG") == std::string::npos; ++step) {
+        shard.advance(nanoseconds(1));
+        told += shard.take(owner);
+      }
+      ASSERT_NE(told.find("PONG"), std::string::npos) << is_leaf << round;
+      ASSERT_EQ(told.find("-ERR"), std::string::npos) << is_leaf << round;
+      shard.hang_up(owner);
+    }
+  }
+}
+
 TEST_F(ManySubscriptions, RetireBeforeAReloadBeginsToCountInterest) {
   Options alone = ShardHarness::default_options();
   alone.work_per_step = 1000;
