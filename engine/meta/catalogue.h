@@ -125,6 +125,7 @@ struct StreamMove {
   std::uint64_t assigned_at = 0;
   std::vector<MemberId> members;
   StreamConfig config;
+  std::string stored_config = {};  // `config` encoded for checkpoints; empty if it is large
 };
 
 struct CatalogueStream {

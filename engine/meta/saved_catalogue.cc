@@ -67,7 +67,7 @@ void SavedCatalogue::restore(const Catalogue& catalogue, std::span<const Checkpo
 }
 
 void SavedCatalogue::note_change(const Catalogue& catalogue, GroupId stream) {
-  if (stream != GroupId() && is_split_) {
+  if (stream != GroupId()) {
     changed_[stream] = encode_assignment(catalogue, stream);
   }
 }
@@ -85,7 +85,12 @@ void SavedCatalogue::save(const Catalogue& catalogue, SaveCheckpoint& checkpoint
     std::exchange(is_received_, false) ? encode_ends(catalogue) : encode_all(catalogue);
     checkpoint.is_whole = true;
     if (!may_split) {
-      checkpoint.parts.push_back({0, piece(0, size())});
+      std::string& whole = checkpoint.parts.emplace_back(CheckpointPart{0, head_}).bytes;
+      whole.reserve(size());
+      for (const auto& [group, bytes] : streams_) {
+        whole += bytes;
+      }
+      whole += tail_;
       return;
     }
     for (const auto& [group, bytes] : streams_) {
@@ -125,9 +130,11 @@ void SavedCatalogue::add_received(std::string_view stream) {
 }
 
 void SavedCatalogue::encode_all(const Catalogue& catalogue) {
+  SortedMap<GroupId, std::string> encoded = std::exchange(changed_, {});
   *this = {};
   for (const auto& [group, stream] : catalogue.streams()) {
-    keep_stream(group, encode_assignment(catalogue, group));
+    const auto known = encoded.extract(group);
+    keep_stream(group, known ? known.mapped() : encode_assignment(catalogue, group));
   }
   encode_ends(catalogue);
 }

@@ -45,7 +45,7 @@ class SavedCatalogue {
   SortedMap<GroupId, std::string> streams_;
   std::string tail_;
   std::size_t stream_bytes_ = 0;
-  SortedMap<GroupId, std::string> changed_;  // only while is_split_
+  SortedMap<GroupId, std::string> changed_;  // since the last save()
   bool is_split_ = false;                    // the store has a part for each of streams_
   bool is_received_ = false;                 // streams_ is current, although nothing is saved
 };

@@ -142,6 +142,17 @@ TEST(SavedCatalogue, writes_only_changed_streams_from_level_4_and_sends_the_same
   EXPECT_EQ(catalogue.find(GroupId{5})->adopted_log, LogId{7});
 }
 
+TEST(SavedCatalogue, has_more_streams_than_a_snapshot_piece_below_level_4) {
+  Catalogue catalogue = three_nodes();
+  for (int number = 0; number < 40; ++number) {
+    catalogue.apply(catalogue.applied() + 1, wanted("S" + std::to_string(number), {{1}}));
+  }
+  SaveCheckpoint checkpoint;
+  SavedCatalogue().save(catalogue, checkpoint);
+  ASSERT_EQ(checkpoint.parts.size(), 1U);
+  EXPECT_EQ(checkpoint.parts.front().bytes, written(catalogue));
+}
+
 TEST(Catalogue, the_index_misses_no_overlap) {
   const std::vector<std::string> patterns = {">",
                                              "*",
