@@ -31,6 +31,7 @@ class ReplicatedMemoryLog {
   void perform(const DropSuffix& request, Events& events);
   void perform(const ReadEntries& request, Events& events) const;
   void note_vote(const SaveVote& vote) { vote_ = vote; }
+  MemoryLog& messages() { return messages_; }
 
   // After a storage outage: completes what recovery found on disk, and returns the entries.
   EntriesFound reopen(LogFound& found);

@@ -172,6 +172,31 @@ void Store::save_missing_memory_votes() {
   }
 }
 
+void Store::retire(MemoryLog messages) {
+  messages.drop(0, UINT64_MAX);
+  if (messages.needs_sweep()) {
+    retired_logs_.push_back(std::move(messages));
+    needs_memory_sweep_ = true;
+  }
+}
+
+void Store::sweep_memory_logs(WorkBudget& work) {
+  if (!needs_memory_sweep_) {
+    return;
+  }
+  for (MemoryLog& log : retired_logs_) {
+    log.sweep(work);
+  }
+  std::erase_if(retired_logs_, [](const MemoryLog& log) { return !log.needs_sweep(); });
+  for (auto& [id, log] : memory_logs_) {
+    log.sweep(work);
+  }
+  for (auto& [id, log] : replicated_memory_logs_) {
+    log.messages().sweep(work);
+  }
+  needs_memory_sweep_ = work.is_spent();
+}
+
 template <class Request>
 void Store::carry_out_in_memory(const Request& request, const StoreWishes& all, Events& events) {
   ReplicatedMemoryLog& log =
@@ -183,8 +208,10 @@ void Store::carry_out_in_memory(const Request& request, const StoreWishes& all, 
     log.note_vote(request);
     save_memory_vote(request);
   } else if constexpr (std::is_same_v<Request, DropLog>) {
+    retire(std::move(log.messages()));
     replicated_memory_logs_.erase(request.log);
     carry_out(request, all, events);
+    return;
   } else if constexpr (std::is_same_v<Request, DropRanges> || std::is_same_v<Request, DropChunk>) {
     request.for_each([&](const DropMessages& drop) { log.perform(drop, events); });
   } else if constexpr (std::is_same_v<Request, DropParts>) {
@@ -192,6 +219,7 @@ void Store::carry_out_in_memory(const Request& request, const StoreWishes& all, 
   } else if constexpr (!std::is_same_v<Request, OpenLog>) {
     log.perform(request, events);
   }
+  needs_memory_sweep_ = needs_memory_sweep_ || log.messages().needs_sweep();
 }
 
 void Store::perform(const StoreWishes& wishes, Events& events) {
@@ -263,10 +291,15 @@ void Store::perform_in_memory(const StoreWishes& wishes, Events& events) {
         },
         wish);
   }
+  WorkBudget unlimited;  // a closed store gets no further steps
+  sweep_memory_logs(unlimited);
 }
 
 void Store::finish_step(Instant now, std::vector<DiskOp>& disk) {
   now_ = now;
+  WorkBudget work;
+  work.renew(1 + settings_.compaction_work / 2);  // compaction may run in the same step
+  sweep_memory_logs(work);
   if (recovery_ == nullptr) {
     eraser_.finish_step();
     if (eraser_.take_checkpoint_request()) {
@@ -291,7 +324,7 @@ void Store::finish_step(Instant now, std::vector<DiskOp>& disk) {
 }
 
 Instant Store::wake_at() const {
-  if (cleaner_.wants_step() || sweeper_.wants_step()) {
+  if (cleaner_.wants_step() || sweeper_.wants_step() || needs_memory_sweep_) {
     return now_ + nanoseconds(1);
   }
   return recovery_ != nullptr ? Instant::never()
@@ -363,6 +396,7 @@ void Store::carry_out(const DropMessages& wish, const StoreWishes& /*all*/, Even
   const auto memory = memory_logs_.find(wish.log.value);
   if (memory != memory_logs_.end()) {
     memory->second.drop(wish.first, wish.last);
+    needs_memory_sweep_ = needs_memory_sweep_ || memory->second.needs_sweep();
     return;
   }
   Ledger::drop(log_of(wish.log), wish.first, wish.last);
@@ -527,7 +561,9 @@ void Store::carry_out(const ReadParts& request, const StoreWishes& /*all*/, Even
 
 void Store::carry_out(const DropLog& wish, const StoreWishes& /*all*/, Events& /*events*/) {
   recent_ = nullptr;
-  if (memory_logs_.erase(wish.log.value) == 0 && ledger_.find(wish.log.value) != nullptr) {
+  if (auto memory = memory_logs_.extract(wish.log.value)) {
+    retire(std::move(memory.mapped()));
+  } else if (ledger_.find(wish.log.value) != nullptr) {
     Log& log = log_of(wish.log);
     // In one frame: who is told to overwrite a message must not find its log alive.
     journal_.keep_together(static_cast<std::uint32_t>((log.to_erase.size() + 1) * head_bytes));

@@ -76,6 +76,8 @@ class Store {
 
   // Logs in memory outlive a failed store, and are served while its successor is not ready.
   void take_memory_logs(Store& failed) {
+    WorkBudget unlimited;
+    failed.sweep_memory_logs(unlimited);
     memory_logs_.swap(failed.memory_logs_);
     unclaimed_logs_.swap(failed.unclaimed_logs_);
     unclaimed_logs_.merge(failed.replicated_memory_logs_);
@@ -128,6 +130,8 @@ class Store {
   void reopen_memory_logs(Events& events, std::size_t first);
   void save_memory_vote(SaveVote vote);
   void save_missing_memory_votes();
+  void retire(MemoryLog messages);
+  void sweep_memory_logs(WorkBudget& work);
 
   void open();
   void note_journal_progress();
@@ -165,6 +169,8 @@ class Store {
   SortedMap<std::uint64_t, MemoryLog> memory_logs_;
   SortedMap<LogId, ReplicatedMemoryLog> replicated_memory_logs_;
   SortedMap<LogId, ReplicatedMemoryLog> unclaimed_logs_;  // of a failed store, until recovery ends
+  std::vector<MemoryLog> retired_logs_;                   // deleted, but not yet freed
+  bool needs_memory_sweep_ = false;
   LogId recent_id_;  // of recent_: entries come in runs of one log
   Log* recent_ = nullptr;
 };

@@ -28,7 +28,8 @@ set_tests_properties(store_reader PROPERTIES LABELS unit TIMEOUT 60)
 rubus_store_test(store_test unit erase_test.cc pack_test.cc recovery_table_test.cc
                  ledger_memory_test.cc live_scan_test.cc packed_map_test.cc packed_number_test.cc
                  sequence_set_test.cc shared_log_test.cc store_test.cc turned_bit_test.cc
-                 journal_modes_test.cc point_read_test.cc regression_test.cc space_test.cc)
+                 journal_modes_test.cc point_read_test.cc regression_test.cc space_test.cc
+                 memory_log_test.cc)
 rubus_store_test(store_prop prop store_prop.cc)
 if(RUBUS_SANITIZE)
   set_tests_properties(store_prop PROPERTIES TIMEOUT 1500)
