@@ -120,6 +120,7 @@ void PendingMessages::clear() {
   exhausted_.clear();
   redelivered_ = 0;
   changes_.stop();
+  scan_from_ = 0;
   next_due_ = Instant::never();
 }
 
@@ -132,18 +133,32 @@ Instant PendingMessages::last_deadline() const {
   return last;
 }
 
+// The limit is fixed, so that the order of redeliveries does not depend on a step's other work.
 void PendingMessages::collect_due(Instant now) {
-  if (now < next_due_) {
+  constexpr std::uint64_t scan_work_max = 16'384;
+  constexpr std::uint64_t work_per_timeout = 7;
+  if (now < next_due()) {
     return;
   }
-  next_due_ = Instant::never();
-  entries_.visit_from(0, [&](std::uint64_t sequence, Entry& entry) {
+  if (scan_from_ == 0) {
+    next_due_ = Instant::never();
+  }
+  std::uint64_t work = 0;
+  entries_.visit_from(std::exchange(scan_from_, 0), [&](std::uint64_t sequence, Entry& entry) {
+    if (++work > scan_work_max) {
+      scan_from_ = sequence;
+      scan_resumes_at_ = now + nanoseconds(1);
+      return false;
+    }
     if (entry.is_stopped) {
       return true;
     }
     if (const Instant due = deadline(entry); due > now) {
       next_due_ = std::min(next_due_, due);
-    } else if (is_last_delivery(entry.deliveries)) {
+      return true;
+    }
+    work += work_per_timeout;
+    if (is_last_delivery(entry.deliveries)) {
       exhaust(describe(sequence, entry));
     } else {
       entry.is_stopped = true;

@@ -118,9 +118,10 @@ class PendingMessages {
   // No acknowledgement times out before `until`, unless it is long overdue. NAK delays stay exact.
   void postpone_timeouts(Instant until) { postponed_until_ = until; }
 
-  Instant next_due() const { return next_due_; }
+  Instant next_due() const { return scan_from_ == 0 ? next_due_ : scan_resumes_at_; }
   Instant last_deadline() const;
   // Queues what is due for redelivery. Gives up the messages that have reached max_deliver instead.
+  // A large table takes several steps, during which next_due() is the next instant.
   void collect_due(Instant now);
   std::size_t queued() const { return queue_.size(); }
   bool is_queued(const PendingMessage& each) const {
@@ -174,7 +175,9 @@ class PendingMessages {
   SequenceMap<Entry> entries_;
   SortedSet<std::pair<WallTime, std::uint64_t>> queue_;
   SortedSet<std::uint64_t> exhausted_;
-  Instant next_due_ = Instant::never();  // no deadline is earlier
+  Instant next_due_ = Instant::never();  // no deadline is earlier, except from scan_from_ on
+  std::uint64_t scan_from_ = 0;          // where collect_due() continues; 0: it has finished
+  Instant scan_resumes_at_;
   Instant postponed_until_;
   std::vector<GivenUp> given_up_;
   std::size_t redelivered_ = 0;  // entries with more than one delivery

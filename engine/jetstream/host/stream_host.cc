@@ -254,10 +254,13 @@ void StreamHost::on_durable(std::uint64_t index) {
   writer().republisher().on_commit(context_, account(), committed());
   replica_.replies().on_commit(index);
   replica_.commits_.free_payloads(index);
-  if (replica_.role_ == StreamRole::draining && log().is_final()) {
-    save_checkpoint();
+  const bool has_drained = replica_.role_ == StreamRole::draining && log().is_final();
+  if (has_drained) {
+    save_checkpoint();  // asks for a timer, which delivers if this step has no work left
   }
-  consumers_.pump();
+  if (!has_drained || !context_.step.work.is_spent()) {
+    consumers_.pump();
+  }
   if (jobs_.is_waiting() && serves()) {
     jobs_.run();  // before publishers fill the window again
   }

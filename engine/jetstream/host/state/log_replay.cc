@@ -277,6 +277,10 @@ bool LogReplay::replay_delivery(Consumer& consumer, std::uint64_t sequence, Wall
       return wait();
     }
   }
+  if (before.has_value()) {
+    constexpr std::uint64_t work_per_redelivery = 24;  // its lookups are in the middle of the table
+    state_.stream().messages().pages().charge(work_per_redelivery);
+  }
   const NextMessage message{sequence, before.has_value() ? before->deliveries + 1 : 1};
   const bool can_have_happened = consumer.unread().size() > 0 || consumer.unread().is_counting() ||
                                  consumer.pending().contains(sequence) ||
