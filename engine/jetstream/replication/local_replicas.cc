@@ -294,6 +294,9 @@ bool LocalReplicas::try_checkpoint(GroupId id) {
   // Without this, each election would pin a segment for as long as the group stays idle.
   const std::uint64_t settled = std::min(group->applied(), group->commit());
   if (id == catalogue_group) {
+    if (metadata_snapshots.needs_checkpoint() && !context_.is_disk_full) {
+      return false;
+    }
     catalogue_.skip_to(settled);
     catalogue_.save_checkpoint();
   } else if (StreamHost* const home = home_of(id); home != nullptr && !home->is_ended()) {

@@ -8,6 +8,7 @@
 #include "engine/jetstream/catalogue/catalogue_keeper.h"
 #include "engine/jetstream/context/checkpoint_pacer.h"
 #include "engine/jetstream/replication/memory/memory_replicas.h"
+#include "engine/jetstream/replication/metadata_snapshots.h"
 #include "engine/jetstream/replication/oversized_replicas.h"
 #include "engine/jetstream/replication/replicated_durability.h"
 #include "engine/jetstream/replication/snapshot_desk.h"
@@ -117,6 +118,7 @@ class LocalReplicas {
   // The other ways in which a replica arrives or is kept. Each has its own state.
   StreamAdoption adoption{context_, streams_};
   SnapshotDesk snapshots{context_, streams_, groups_};
+  MetadataSnapshots metadata_snapshots{context_.step, catalogue_, groups_};
   SnapshotReceiver receiver{context_, streams_, groups_, links_};
   MemoryReplicas memory{context_, streams_, links_, memory_callbacks()};
   OversizedReplicas oversized{context_, streams_, groups_};

@@ -7,8 +7,30 @@
 
 namespace rubus {
 
+// The follower gets as long for the entries after the snapshot as the snapshot has taken. A
+// repeated request is no progress, so a follower that is gone or rejects it holds nothing for long.
+void MetadataSnapshots::note_progress(const SnapshotWanted& wanted) {
+  constexpr Duration stall_max = seconds(5);
+  Transfer& transfer = sent_[wanted.to];
+  const std::pair confirmed(wanted.at.index, wanted.offset);
+  if (wanted.offset == 0 || confirmed <= transfer.confirmed) {
+    return;
+  }
+  if (confirmed.first != transfer.confirmed.first || transfer.expires <= step_.now) {
+    transfer.began = step_.now;
+  }
+  transfer.confirmed = confirmed;
+  transfer.expires = step_.now + stall_max + (step_.now - transfer.began);
+}
+
+bool MetadataSnapshots::needs_checkpoint() const {
+  return std::ranges::any_of(sent_,
+                             [this](const auto& each) { return step_.now < each.second.expires; });
+}
+
 void MetadataSnapshots::send(const SnapshotWanted& wanted) {
-  constexpr std::size_t piece_size = std::size_t{256} << 10U;
+  constexpr std::size_t piece_size = std::size_t{16} << 10U;  // the follower decodes it in one step
+  note_progress(wanted);
   const SavedCatalogue& all = catalogue_.saved();
   const LogPosition at = catalogue_.group().checkpoint().at;
   const std::size_t offset = at == wanted.at ? std::min<std::size_t>(wanted.offset, all.size()) : 0;

@@ -310,7 +310,7 @@ void Replication::on_metadata(EntriesCommitted& news) {
 }
 
 void Replication::on_metadata(SnapshotArrived& news) {
-  if (metadata_snapshots_.receive(news)) {
+  if (replicas_.metadata_snapshots.receive(news)) {
     reconciler_.on_metadata_replaced();
     relay_.on_all_assignments();
   }
@@ -365,7 +365,7 @@ void Replication::look() {
   repair_.look();
   replicas_.snapshots.sweep();
   replicas_.receiver.sweep();
-  metadata_snapshots_.sweep();
+  replicas_.metadata_snapshots.sweep();
   for (const auto& [group, follower] : replicas_.oversized.transfers()) {
     hand_over(group, follower);
   }

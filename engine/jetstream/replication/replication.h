@@ -20,7 +20,6 @@
 #include "engine/jetstream/replication/limit_questions.h"
 #include "engine/jetstream/replication/memory_reporter.h"
 #include "engine/jetstream/replication/message_repair.h"
-#include "engine/jetstream/replication/metadata_snapshots.h"
 #include "engine/jetstream/replication/metadata_tasks.h"
 #include "engine/jetstream/replication/reconciler.h"
 #include "engine/jetstream/replication/report_exchange.h"
@@ -112,7 +111,7 @@ class Replication {
   void on_metadata(EntriesCommitted& news);
   void on_metadata(CommitAdvanced& news) { reconciler_.carry_out(catalogue_.on(news)); }
   void on_metadata(EntriesUndone& /*news*/) { catalogue_.undo(); }
-  void on_metadata(SnapshotWanted& news) { metadata_snapshots_.send(news); }
+  void on_metadata(SnapshotWanted& news) { replicas_.metadata_snapshots.send(news); }
   void on_metadata(SnapshotArrived& news);
   template <class News>
   void on_metadata(News& news) {
@@ -131,7 +130,6 @@ class Replication {
   GroupTable groups_;
   CatalogueKeeper catalogue_;
   MetaGroup meta_group_{context_, catalogue_};
-  MetadataSnapshots metadata_snapshots_{context_.step, catalogue_, groups_};
   MetadataTasks metadata_tasks_{catalogue_};
   RollCall roll_call_;
   LimitQuestions limit_questions_{context_, meta_group_, streams_, links_};
