@@ -173,6 +173,28 @@ void free_large_tables(TaskWorld& world) {
   cluster.cause_checkpoints();
 }
 
+void free_memory_stream(TaskWorld& world) {
+  AgedCluster cluster(world);
+  const std::uint64_t count = 2 * cluster.readings();
+  const auto fill = [&] {
+    cluster.begin("messages in memory");
+    cluster.store(count, [](std::uint64_t number) {
+      return AgedCluster::Message{"M.x", number_text(number)};
+    });
+  };
+  cluster.api("STREAM.CREATE.M", AgedCluster::stream_request("M", R"(,"storage":"memory")"));
+  fill();
+  cluster.begin("purges of a memory stream");
+  cluster.api("STREAM.PURGE.M", R"({"keep":)" + number_text(count / 2) + "}");
+  cluster.check(number_in(cluster.api("STREAM.PURGE.M"), "purged") == count / 2,
+                "the wrong number of messages is purged");
+  world.wait(seconds(1));
+  fill();
+  cluster.begin("the deletion of a memory stream");
+  cluster.api("STREAM.DELETE.M");
+  world.wait(seconds(1));
+}
+
 }  // namespace
 
 std::vector<Task> aged_removal_tasks() {
@@ -181,6 +203,7 @@ std::vector<Task> aged_removal_tasks() {
       {.name = "aged/limits", .play = lower_limits},
       {.name = "aged/expiry", .play = expire_aged_data},
       {.name = "aged/deletion", .play = free_large_tables},
+      {.name = "aged/memory_stream", .play = free_memory_stream},
   });
 }
 

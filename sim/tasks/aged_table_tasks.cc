@@ -85,6 +85,30 @@ void configure_streams(AgedCluster& cluster, std::uint64_t count, const std::str
   });
 }
 
+// It has no limit of pending messages.
+std::string ask_for_worker(AgedCluster& cluster, const std::string& name, Duration ack_wait) {
+  return cluster.ask_for_consumer("A", name,
+                                  R"("durable_name":")" + name +
+                                      R"(","ack_policy":"explicit","max_ack_pending":-1,)" +
+                                      R"("ack_wait":)" + std::to_string(ack_wait.nanoseconds));
+}
+
+void pull_without_acks(AgedCluster& cluster, const std::string& name, std::uint64_t count) {
+  std::uint64_t pulled = cluster.messages(name).size();
+  for (const std::uint64_t end = pulled + count; pulled < end;) {
+    const std::uint64_t batch = std::min<std::uint64_t>(1000, end - pulled);
+    pulled += batch;
+    cluster.ask("$JS.API.CONSUMER.MSG.NEXT.A." + name, number_text(batch));
+    cluster.wait_until("a consumer does not deliver",
+                       [&] { return cluster.messages(name).size() >= pulled; });
+  }
+}
+
+void require_pending(AgedCluster& cluster, const std::string& name, std::uint64_t count) {
+  cluster.check(number_in(cluster.api("CONSUMER.INFO.A." + name), "num_ack_pending") == count,
+                "a consumer has the wrong number of pending messages");
+}
+
 void grow_tables(TaskWorld& world) {
   constexpr std::uint64_t consumers_max = 999;  // a stream takes 1,000 by default
   AgedCluster cluster(world);
@@ -102,27 +126,134 @@ void grow_tables(TaskWorld& world) {
                                         ReadingModel::Filter::device(number).subject() + "\"");
   });
   cluster.begin("deliveries that are not acknowledged");
-  cluster.answer(
-      cluster.ask_for_consumer("A", "W",
-                               R"("durable_name":"W","ack_policy":"explicit","max_ack_pending":-1,)"
-                               R"("ack_wait":3600000000000)"));
-  for (std::uint64_t pulled = 0; pulled < unacknowledged;) {
-    const std::uint64_t batch = std::min<std::uint64_t>(1000, unacknowledged - pulled);
-    pulled += batch;
-    cluster.ask("$JS.API.CONSUMER.MSG.NEXT.A.W", number_text(batch));
-    cluster.wait_until("a consumer does not deliver",
-                       [&] { return cluster.messages("W").size() >= pulled; });
-  }
+  cluster.answer(ask_for_worker(cluster, "W", seconds(3600)));
+  pull_without_acks(cluster, "W", unacknowledged);
   cluster.begin("the creation of MQTT sessions");
   leave_mqtt_sessions(cluster, cluster.readings() / 50);
   cluster.cause_checkpoints();
   read_monitoring_pages(cluster, streams);
   cluster.restart_somehow();
-  cluster.check(number_in(cluster.api("CONSUMER.INFO.A.W"), "num_ack_pending") == unacknowledged,
-                "a consumer forgets deliveries");
+  require_pending(cluster, "W", unacknowledged);
   cluster.check(number_in(cluster.api("CONSUMER.NAMES.A"), "total") == consumers + 1,
                 "consumers are missing");
   cluster.check(number_in(cluster.api("STREAM.NAMES"), "total") >= streams, "streams are missing");
+}
+
+void keep_many_pending(TaskWorld& world) {
+  AgedCluster cluster(world);
+  const std::uint64_t count = cluster.readings() / 2;
+  cluster.store_readings();
+  cluster.begin("deliveries that are not acknowledged");
+  cluster.answer(ask_for_worker(cluster, "W", seconds(3600)));
+  pull_without_acks(cluster, "W", count);
+  cluster.cause_checkpoints();
+  cluster.restart_somehow();
+  require_pending(cluster, "W", count);
+  cluster.begin("the timeout of all deliveries");
+  cluster.answer(ask_for_worker(cluster, "W", seconds(1)));
+  world.wait(seconds(3));
+  cluster.answer(ask_for_worker(cluster, "W", seconds(3600)));
+  pull_without_acks(cluster, "W", count);
+  for (std::uint64_t at = 0; at < count; ++at) {
+    cluster.check(cluster.messages("W")[count + at].payload() == number_text(at + 1),
+                  "a redelivery is missing or out of order");
+  }
+  cluster.begin("the deletion of the consumer");
+  cluster.api("CONSUMER.DELETE.A.W");
+  cluster.cause_checkpoints();
+}
+
+void keep_many_consumers(TaskWorld& world) {
+  AgedCluster cluster(world);
+  const std::uint64_t pending_each = 1 + cluster.readings() / 20'000;
+  const std::uint64_t consumers = std::min<std::uint64_t>(cluster.readings() / 200, 1000);
+  const auto name = [](std::uint64_t number) { return "C" + number_text(number); };
+  cluster.begin("the creation of consumers");
+  cluster.store(pending_each, [](std::uint64_t /*number*/) {
+    return AgedCluster::Message{"A.job", ""};
+  });
+  request_many(cluster, consumers, [&](std::uint64_t number) {
+    return ask_for_worker(cluster, name(number), seconds(3600));
+  });
+  cluster.begin("deliveries that are not acknowledged");
+  for (std::uint64_t number = 0; number < consumers; ++number) {
+    pull_without_acks(cluster, name(number), pending_each);
+  }
+  cluster.cause_checkpoints();
+  cluster.begin("a step-down");
+  cluster.api("STREAM.LEADER.STEPDOWN.A");
+  world.wait(seconds(2));
+  cluster.restart_somehow();
+  for (std::uint64_t number = 0; number < consumers; number += 1 + consumers / 20) {
+    require_pending(cluster, name(number), pending_each);
+  }
+  cluster.begin("the deletion of the stream");
+  cluster.api("STREAM.DELETE.A");
+  cluster.cause_checkpoints();
+}
+
+void miss_updates(AgedCluster& cluster, std::uint32_t node, std::uint64_t streams) {
+  TaskWorld& world = cluster.world();
+  cluster.survive("the absence of a server", [&] {
+    world.nodes()[node].end(false);
+    world.wait(seconds(3));
+    for (std::uint64_t number = 0; number < streams; ++number) {
+      const std::string name = "S" + number_text(number);
+      world.api("STREAM.UPDATE." + name, AgedCluster::stream_request(name, R"(,"max_msgs":9)"));
+    }
+    cluster.begin("a catch-up with the metadata");
+    world.nodes()[node].start_later(0);
+  });
+}
+
+// Every server has a replica of each.
+void keep_many_streams(TaskWorld& world) {
+  AgedCluster cluster(world);
+  const std::uint64_t streams = cluster.readings() / 500;
+  cluster.begin("the creation of streams");
+  configure_streams(cluster, streams, "CREATE", "");
+  read_monitoring_pages(cluster, streams);
+  miss_updates(cluster, static_cast<std::uint32_t>(cluster.below(3)), streams * 2 / 5);
+  cluster.restart_somehow();
+  cluster.check(number_in(cluster.api("STREAM.NAMES"), "total") == streams + 1,
+                "streams are missing");
+}
+
+// The snapshot takes 20 s, in which the metadata changes more than a checkpoint interval holds.
+void send_metadata_slowly(TaskWorld& world) {
+  constexpr std::uint64_t streams = 100;
+  constexpr std::int64_t bytes_per_second = 100'000;
+  AgedCluster cluster(world);
+  std::uint64_t updates = 0;
+  const auto update = [&] {
+    world.api("STREAM.UPDATE.A",
+              AgedCluster::stream_request("A", R"(,"max_msgs":)" + number_text(++updates)));
+  };
+  cluster.survive("a slow snapshot of the metadata", [&] {
+    Node& absent = world.nodes()[2];
+    absent.end(false);
+    world.wait(seconds(3));
+    for (std::uint64_t number = 0; number < streams; ++number) {
+      const std::string name = "S" + number_text(number);
+      world.api("STREAM.CREATE." + name, R"({"name":")" + name + R"(","metadata":{"note":")" +
+                                             std::string(20'000, 'n') + "\"}}");
+    }
+    while (updates < 700) {
+      update();
+    }
+    for (const std::uint32_t other : {0U, 1U}) {
+      world.stage().network.set_rate(other, absent.number(), bytes_per_second);
+    }
+    absent.start_later(0);
+    const Instant end = world.now() + seconds(90);
+    while (updates % 20 != 19 ||
+           !mentions(world.monitor(absent, "/healthz?js-meta-only=true"), R"("ok")")) {
+      cluster.check(world.now() < end, "the server never catches up");
+      const Instant next = world.now() + milliseconds(40);
+      update();
+      world.wait(std::max(next, world.now()) - world.now());
+    }
+  });
 }
 
 // On four servers. One misses an update of every stream, one is evacuated, and one then hands over
@@ -133,15 +264,7 @@ void move_streams(TaskWorld& world) {
   cluster.begin("the creation of streams");
   configure_streams(cluster, streams, "CREATE", "");
   const auto first = static_cast<std::uint32_t>(cluster.below(4));
-  cluster.survive("a catch-up with the metadata", [&] {
-    world.nodes()[first].end(false);
-    world.wait(seconds(3));
-    for (std::uint64_t number = 0; number < streams / 2; ++number) {
-      const std::string name = "S" + number_text(number);
-      world.api("STREAM.UPDATE." + name, AgedCluster::stream_request(name, R"(,"max_msgs":9)"));
-    }
-    world.nodes()[first].start_later(0);
-  });
+  miss_updates(cluster, first, streams / 2);
   const std::uint32_t emptied = (first + 1) % 4;
   cluster.begin("the evacuation of node " + number_text(emptied));
   cluster.excuse(emptied);
@@ -275,6 +398,10 @@ std::vector<Task> aged_table_tasks() {
       {.name = "aged/tables",
        .play = grow_tables,
        .configure = [](Scenario& scenario) { scenario.knobs.mqtt = 1; }},
+      {.name = "aged/pending", .play = keep_many_pending},
+      {.name = "aged/consumers", .play = keep_many_consumers},
+      {.name = "aged/streams", .play = keep_many_streams},
+      {.name = "aged/slow_metadata", .play = send_metadata_slowly},
       {.name = "aged/moves", .play = move_streams, .nodes = {4}},
       {.name = "aged/subscriptions",
        .play = churn_subscriptions,
