@@ -13,7 +13,8 @@ namespace rubus {
 // Shared by the tables of one stream.
 struct ChangeLimit {
   std::uint64_t bytes = ~std::uint64_t{0};
-  bool is_reached = false;  // by one of the tables, since the last checkpoint
+  bool is_reached = false;         // since the last checkpoint
+  std::uint64_t changed_rows = 0;  // of all tables, since their changes were last added up
 
   // A restart decodes about this much at once.
   std::uint64_t piece_bytes() const { return bytes / 16; }
@@ -31,8 +32,12 @@ class ChangeRecorder {
     if (is_recording_) [[unlikely]] {
       append(table_bytes, encode);
     }
+    if (limit_ == nullptr) {
+      return;
+    }
+    ++limit_->changed_rows;
     // Once only, because no checkpoint saves some tables.
-    if (!has_reported_ && limit_ != nullptr && outdated_bytes(table_bytes) > limit_->bytes) {
+    if (!has_reported_ && outdated_bytes(table_bytes) > limit_->bytes) {
       has_reported_ = limit_->is_reached = true;
     }
   }

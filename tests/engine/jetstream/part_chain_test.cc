@@ -6,6 +6,7 @@
 
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 
 #include "engine/base/random.h"
@@ -185,6 +186,81 @@ TEST(ConsumerCheckpoint, KeepsManyPendingMessagesAndDeadLettersAcrossRestarts) {
     EXPECT_TRUE(info_has(R"("num_ack_pending":150,"num_redelivered":200)"));
     acknowledge(1, 390, "+ACK");
     EXPECT_TRUE(info_has(R"("num_ack_pending":10,"num_redelivered":10)"));
+  }
+}
+
+// At this allowance, the consumers share a chain from 308 pending messages on, and one with 52 gets
+// its own.
+class ManyConsumersTest : public testing::Test {
+ protected:
+  struct Model {
+    std::uint64_t delivered = 0;
+    std::set<std::uint64_t> pending;
+  };
+
+  static Options short_steps() {
+    Options options = StreamsStage::default_options();
+    options.work_per_step = 300;
+    return options;
+  }
+  std::string ask(const std::string& verb, const std::string& name, std::string_view body = {}) {
+    const std::string early = stage->ask("$JS.API.CONSUMER." + verb + ".S." + name, body);
+    return early + stage.wait(milliseconds(5));
+  }
+  void fetch(const std::string& name, std::uint64_t count) {
+    if (!models.contains(name)) {
+      ask("CREATE", name,
+          R"({"stream_name":"S","config":{"durable_name":")" + name +
+              R"(","ack_policy":"explicit","ack_wait":3600000000000}})");
+    }
+    ASSERT_EQ(count_of(ask("MSG.NEXT", name, std::to_string(count)), "$JS.ACK"), count);
+    for (Model& model = models[name]; count > 0; --count) {
+      model.pending.insert(++model.delivered);
+    }
+  }
+  void acknowledge_some(const std::string& name, std::uint64_t percent) {
+    std::erase_if(models.at(name).pending, [&](std::uint64_t sequence) {
+      const bool is_chosen = random.below(100) < percent;
+      if (is_chosen) {
+        stage->publish("$JS.ACK.S." + name + ".1." + std::to_string(sequence) + ".1.1.0", "",
+                       "+ACK");
+      }
+      return is_chosen;
+    });
+    stage.wait(milliseconds(100));
+  }
+  void restart_and_compare() {
+    stage.restart();
+    for (const auto& [name, model] : models) {
+      ASSERT_TRUE(has(ask("INFO", name),
+                      R"("num_ack_pending":)" + std::to_string(model.pending.size()) + ","));
+    }
+  }
+
+  RestartableStage stage{short_steps()};
+  RandomStream random{1, "many consumers"};
+  std::map<std::string, Model> models;
+};
+
+TEST_F(ManyConsumersTest, KeepTheirPendingMessagesWhileTablesMoveBetweenChains) {
+  stage->add_stream("S");
+  for (int count = 0; count < 1000; ++count) {
+    stage->publish("S.a", "", "x");
+  }
+  stage.wait(milliseconds(100));
+  for (const std::uint64_t acknowledged_percent : {10U, 50U, 95U, 20U, 100U}) {
+    for (int turn = 1; turn <= 120; ++turn) {
+      const std::string name = "C" + std::to_string(random.below(30));
+      fetch(name, 1 + random.below(30));
+      acknowledge_some(name, acknowledged_percent);
+      if (random.below(25) == 0) {
+        ask("DELETE", name);
+        models.erase(name);
+      }
+      if (turn % 20 == 0) {
+        ASSERT_NO_FATAL_FAILURE(restart_and_compare());
+      }
+    }
   }
 }
 

@@ -23,12 +23,22 @@ std::string encode_definition(const Consumer& consumer) {
   return bytes;
 }
 
+void restart_recorders(Consumer& consumer, bool will_record) {
+  consumer.pending().changes().restart(consumer.pending().row_bytes(), will_record);
+  consumer.dead_letters().changes().restart(consumer.dead_letters().row_bytes(), will_record);
+}
+
+std::uint64_t outdated_table_bytes(Consumer& consumer) {
+  return consumer.pending().changes().outdated_bytes(consumer.pending().row_bytes()) +
+         consumer.dead_letters().changes().outdated_bytes(consumer.dead_letters().row_bytes());
+}
+
 }  // namespace
 
 std::uint64_t ConsumerCheckpoint::progress_bytes() const {
   std::uint64_t bytes = 0;
   for (const auto& [name, consumer] : state_.consumers().by_name()) {
-    bytes += chains_.contains(consumer->number()) ? 0 : consumer->checkpoint_bytes();
+    bytes += has_tables_in_root(*consumer) ? consumer->checkpoint_bytes() : 0;
   }
   return bytes;
 }
@@ -41,16 +51,77 @@ bool ConsumerCheckpoint::has_many_new() const {
   return std::min(made, count) >= std::max(new_consumers_max, count / 32);
 }
 
-void ConsumerCheckpoint::save_tables(Consumer& consumer, bool allows_chains,
-                                     std::vector<CheckpointPart>& parts) {
+// The sum visits every consumer, so it waits for as many changes.
+bool ConsumerCheckpoint::has_many_changes() const {
+  ChangeLimit& limit = state_.consumers().change_limit();
+  const ConsumerSet::ByName& consumers = state_.consumers().by_name();
+  if (limit.is_reached || limit.changed_rows < std::max(limit.bytes / 256, consumers.size())) {
+    return limit.is_reached;
+  }
+  std::uint64_t small = 0;
+  std::uint64_t outdated = 0;
+  for (const auto& [name, consumer] : consumers) {
+    if (state_.is_logged(consumer->config())) {
+      small += chains_.contains(consumer->number()) ? 0 : table_bytes(*consumer);
+      outdated += has_tables_in_root(*consumer) ? 0 : outdated_table_bytes(*consumer);
+    }
+  }
+  limit.changed_rows = 0;
+  limit.is_reached = std::max(outdated, shared_.shrinkage(small)) > limit.bytes ||
+                     (!shared_.is_used() && small > SharedChain::whole_bytes_max(limit));
+  return limit.is_reached;
+}
+
+// A move between chains encodes the tables whole, so each checkpoint makes only a few.
+bool ConsumerCheckpoint::gets_own_chains(Consumer& consumer, std::uint64_t& moved_bytes) const {
+  const ChangeLimit& limit = state_.consumers().change_limit();
+  const bool has_own = chains_.contains(consumer.number());
+  const bool is_large = PartChain::is_worthwhile(table_bytes(consumer), limit);
+  if (is_large == has_own ||
+      (moved_bytes >= limit.bytes / 2 && consumer.pending().changes().is_recording() &&
+       table_bytes(consumer) < limit.bytes)) {
+    return has_own;
+  }
+  moved_bytes += table_bytes(consumer);
+  restart_recorders(consumer, false);
+  return is_large;
+}
+
+void ConsumerCheckpoint::save_tables(bool allows_chains, std::vector<CheckpointPart>& parts) {
+  std::vector<Consumer*> small;
+  SortedSet<std::uint32_t> large;
+  std::uint64_t moved_bytes = 0;
+  for (const auto& [name, consumer] : state_.consumers().by_name()) {
+    if (!state_.is_logged(consumer->config())) {
+      consumer->pending().changes().stop();
+      consumer->dead_letters().changes().stop();
+    } else if (!allows_chains) {
+      restart_recorders(*consumer, false);
+    } else if (gets_own_chains(*consumer, moved_bytes)) {
+      save_own_chains(*consumer, parts);
+      large.insert(consumer->number());
+    } else {
+      small.push_back(consumer);
+    }
+  }
+  erase_if(chains_, [&](auto& each) {
+    const bool is_unused = !large.contains(each.first);
+    if (is_unused) {
+      each.second.pending.discard(parts);
+      each.second.dead_letters.discard(parts);
+    }
+    return is_unused;
+  });
+  shared_.save(small, state_.consumers().change_limit(), parts);
+  if (!shared_.is_used()) {
+    std::ranges::for_each(small, [](Consumer* each) { restart_recorders(*each, false); });
+  }
+}
+
+void ConsumerCheckpoint::save_own_chains(Consumer& consumer, std::vector<CheckpointPart>& parts) {
   const ChangeLimit& limit = state_.consumers().change_limit();
   PendingMessages& pending = consumer.pending();
   DeadLetters& dead = consumer.dead_letters();
-  if (!allows_chains || !PartChain::is_worthwhile(pending.row_bytes() + dead.row_bytes(), limit)) {
-    pending.changes().restart(0, false);
-    dead.changes().restart(0, false);
-    return;
-  }
   Chains& chains = chains_.try_emplace(consumer.number(), consumer.number()).first->second;
   chains.pending.save({pending.changes(), pending.row_bytes(),
                        std::bind_front(&PendingMessages::copy_rows, &pending)},
@@ -65,15 +136,16 @@ void ConsumerCheckpoint::write_progress(const Consumer& consumer, std::string& b
                                         PackWriter& root) const {
   const auto chains = chains_.find(consumer.number());
   bytes.clear();
-  if (chains == chains_.end()) {
+  const bool has_tables = has_tables_in_root(consumer);
+  if (has_tables) {
     bytes.reserve(consumer.checkpoint_bytes());
-  } else {
+  } else if (chains != chains_.end()) {
     root.text({});
     chains->second.pending.write_manifest(root);
     chains->second.dead_letters.write_manifest(root);
   }
   PackWriter writer(bytes);
-  consumer.write(writer, chains == chains_.end());
+  consumer.write(writer, has_tables);
   root.text(bytes);
 }
 
@@ -82,14 +154,12 @@ void ConsumerCheckpoint::save(PackWriter& root, std::vector<CheckpointPart>& par
   const bool allows_parts = feature_level(context_) >= feature::paged_index;
   std::vector<const Consumer*> inline_consumers;
   std::vector<const Consumer*> large_consumers;
+  save_tables(allows_chains, parts);
   for (const auto& [name, each] : state_.consumers().by_name()) {
-    Consumer& consumer = *each;
+    const Consumer& consumer = *each;
     if (!state_.is_logged(consumer.config())) {
-      consumer.pending().changes().stop();
-      consumer.dead_letters().changes().stop();
       continue;
     }
-    save_tables(consumer, allows_chains, parts);
     const auto saved = saved_definitions_.find(consumer.number());
     if (!allows_parts || saved == saved_definitions_.end() ||
         saved->second != consumer.config_changes()) {
@@ -107,15 +177,6 @@ void ConsumerCheckpoint::save(PackWriter& root, std::vector<CheckpointPart>& par
   if (saved_definitions_.size() > large_consumers.size()) {
     erase_other_definitions(large_consumers, parts);
   }
-  erase_if(chains_, [&](auto& each) {
-    Consumer* const consumer = state_.consumers().find(each.first);
-    const bool is_unused = consumer == nullptr || !consumer->pending().changes().is_recording();
-    if (is_unused) {
-      each.second.pending.discard(parts);
-      each.second.dead_letters.discard(parts);
-    }
-    return is_unused;
-  });
 
   saved_last_number_ = state_.consumers().last_number();
   std::string progress;
@@ -146,12 +207,16 @@ void ConsumerCheckpoint::erase_other_definitions(const std::vector<const Consume
   });
 }
 
-void ConsumerCheckpoint::restore(std::string_view root, TableLoader& loader) {
+bool ConsumerCheckpoint::restore(std::string_view root, TableLoader& loader) {
+  if (!shared_.restore(loader)) {
+    return false;
+  }
   PackReader reader(root);
   saved_last_number_ = static_cast<std::uint32_t>(reader.number());
   state_.consumers().restore_last_number(saved_last_number_);
   const std::uint64_t count = reader.count();
   loader.add(0, [=, this, &loader] { return restore_next(reader, count, loader); });
+  return true;
 }
 
 // Adds the tasks of one consumer, and then one for the rest.
@@ -163,20 +228,20 @@ bool ConsumerCheckpoint::restore_next(PackReader root, std::uint64_t inline_left
       return false;
     }
   } else if (root.rest().empty()) {
+    shared_.end_restore();
     return root.is_done();
   } else {
     const auto number = static_cast<std::uint32_t>(root.number());
-    const std::span<const CheckpointPart> parts = loader.parts();
-    const auto part = std::ranges::lower_bound(parts, first_key + number, {}, &CheckpointPart::key);
-    if (part == parts.end() || part->key != first_key + number) {
+    const std::string* const part = loader.find(first_key + number);
+    if (part == nullptr) {
       return false;
     }
-    PackReader definition(part->bytes);
+    PackReader definition(*part);
     if (!restore_consumer(definition, root, loader) || !definition.is_done()) {
       return false;
     }
     saved_definitions_[number] = 0;
-    context_.step.work.charge(part->bytes.size());
+    context_.step.work.charge(part->size());
   }
   constexpr std::uint64_t work_per_definition = 800;
   context_.step.work.charge(work_per_definition);
@@ -194,16 +259,8 @@ bool ConsumerCheckpoint::restore_tables(Consumer& consumer, PackReader& root, Ta
     return dead.apply_rows(bytes);
   };
   Chains& chains = chains_.try_emplace(consumer.number(), consumer.number()).first->second;
-  if (!chains.pending.restore(root, loader, apply_pending) ||
-      !chains.dead_letters.restore(root, loader, apply_dead)) {
-    return false;
-  }
-  loader.add(0, [&pending, &dead] {
-    pending.changes().restart(pending.row_bytes(), true);
-    dead.changes().restart(dead.row_bytes(), true);
-    return true;
-  });
-  return true;
+  return chains.pending.restore(root, loader, apply_pending) &&
+         chains.dead_letters.restore(root, loader, apply_dead);
 }
 
 bool ConsumerCheckpoint::restore_consumer(PackReader& definition, PackReader& root,
@@ -223,8 +280,11 @@ bool ConsumerCheckpoint::restore_consumer(PackReader& definition, PackReader& ro
       return false;
     }
     saved = root.text();
+  } else if (shared_.is_used()) {
+    shared_.load(*loading_, loader);
   }
   loader.add(saved.size(), [this, saved] {
+    restart_recorders(*loading_, !has_tables_in_root(*loading_));
     PackReader progress(saved);
     if (!loading_->read(progress, context_.step.now, context_.step.wall)) {
       return false;

@@ -3,7 +3,7 @@
 // They end the checkpoint's root part, which is written every time. A large definition, and each of
 // many, has a part of its own instead, which is written only when it changes, and the root holds
 // only its progress. Many pending messages or dead letters are in two PartChains, and the root has
-// their manifests.
+// their manifests. The small tables of many consumers are in a SharedChain.
 #pragma once
 
 #include <cstdint>
@@ -16,6 +16,7 @@
 #include "engine/base/sorted.h"
 #include "engine/jetstream/host/state/part_chain.h"
 #include "engine/jetstream/host/state/replica_state.h"
+#include "engine/jetstream/host/state/shared_chain.h"
 
 namespace rubus {
 
@@ -33,9 +34,12 @@ class ConsumerCheckpoint {
   std::uint64_t progress_bytes() const;
   // True if the definitions of the consumers since the last checkpoint take a step to encode.
   bool has_many_new() const;
+  // True if one table of the stream, or those of all consumers together, have reached the
+  // ChangeLimit.
+  bool has_many_changes() const;
   void save(PackWriter& root, std::vector<CheckpointPart>& parts, bool allows_chains);
   // Adds its tasks to `loader`, which owns `root`: what save() has written.
-  void restore(std::string_view root, TableLoader& loader);
+  bool restore(std::string_view root, TableLoader& loader);
 
  private:
   struct Chains {
@@ -48,7 +52,12 @@ class ConsumerCheckpoint {
     PartChain dead_letters;
   };
 
-  void save_tables(Consumer& consumer, bool allows_chains, std::vector<CheckpointPart>& parts);
+  bool has_tables_in_root(const Consumer& consumer) const {
+    return !shared_.is_used() && !chains_.contains(consumer.number());
+  }
+  bool gets_own_chains(Consumer& consumer, std::uint64_t& moved_bytes) const;
+  void save_own_chains(Consumer& consumer, std::vector<CheckpointPart>& parts);
+  void save_tables(bool allows_chains, std::vector<CheckpointPart>& parts);
   void write_progress(const Consumer& consumer, std::string& bytes, PackWriter& root) const;
   void erase_other_definitions(const std::vector<const Consumer*>& kept,
                                std::vector<CheckpointPart>& parts);
@@ -60,7 +69,8 @@ class ConsumerCheckpoint {
   ReplicaState& state_;
   // Consumer::config_changes() of the definitions that have a part, by number.
   SortedMap<std::uint32_t, std::uint32_t> saved_definitions_;
-  SortedMap<std::uint32_t, Chains> chains_;  // by number
+  SortedMap<std::uint32_t, Chains> chains_;             // by number
+  SharedChain shared_{context_.step, first_chain_key};  // no consumer has the number 0
   std::uint32_t saved_last_number_ = 0;
   std::unique_ptr<Consumer> loading_;  // not yet in the state
 };

@@ -147,6 +147,7 @@ void ConsumerSet::remove(const Consumer& consumer) {
   unindex(consumer);
   const std::uint32_t number = consumer.number();
   changes_.push_back({number, nullptr});
+  change_limit_.changed_rows += consumer.pending().size() + consumer.dead_letters().size();
   pins_.erase(number);
   by_name_.erase(consumer.name());
   recent_ = nullptr;

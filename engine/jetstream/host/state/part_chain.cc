@@ -85,21 +85,19 @@ void PartChain::write_manifest(PackWriter& writer) const {
 }
 
 bool PartChain::restore(PackReader& manifest, TableLoader& loader, const Apply& apply) {
-  const std::span<const CheckpointPart> parts = loader.parts();
   cursor_ = manifest.number();
   next_number_ = manifest.number();
   for (std::uint64_t left = manifest.count(); left > 0; --left) {
     const Kind kind{manifest.byte()};
     const std::uint64_t end = manifest.number();
-    const std::uint64_t key = first_key_ + next_number_;
-    const auto part = std::ranges::lower_bound(parts, key, {}, &CheckpointPart::key);
+    const std::string* const part = loader.find(first_key_ + next_number_);
     if (manifest.failed() || kind > Kind::rows_of_last_cycle || next_number_ >= key_count ||
-        part == parts.end() || part->key != key || part->bytes.empty()) {
+        part == nullptr || part->empty()) {
       return false;
     }
-    const std::string_view bytes = std::string_view(part->bytes).substr(1);
+    const std::string_view bytes = std::string_view(*part).substr(1);
     loader.add(bytes.size(), [=] { return apply(bytes, kind != Kind::changes); });
-    links_.push_back({next_number_++, kind, end, part->bytes.size()});
+    links_.push_back({next_number_++, kind, end, part->size()});
   }
   return !manifest.failed() && !empty();
 }

@@ -1,6 +1,5 @@
 #include "engine/jetstream/host/state/session_checkpoint.h"
 
-#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -33,11 +32,7 @@ void SessionCheckpoint::save(std::vector<CheckpointPart>& parts, bool allows_cha
 }
 
 bool SessionCheckpoint::restore(TableLoader& loader) {
-  const auto find = [parts = loader.parts()](std::uint64_t key) {
-    const auto part = std::ranges::lower_bound(parts, key, {}, &CheckpointPart::key);
-    return part == parts.end() || part->key != key ? nullptr : &part->bytes;
-  };
-  if (const std::string* const manifest = find(manifest_key)) {
+  if (const std::string* const manifest = loader.find(manifest_key)) {
     mqtt_state::SessionTable& table = state_.mqtt_sessions();
     PackReader reader(*manifest);
     if (!chain_.restore(reader, loader,
@@ -51,7 +46,7 @@ bool SessionCheckpoint::restore(TableLoader& loader) {
       return true;
     });
   }
-  if (const std::string* const rest = find(table_key)) {
+  if (const std::string* const rest = loader.find(table_key)) {
     loader.add(rest->size(), [this, rest] { return state_.mqtt_sessions().replay(*rest); });
   }
   return true;

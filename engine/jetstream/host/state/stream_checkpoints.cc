@@ -58,8 +58,7 @@ bool StreamCheckpoints::is_getting_large() const {
       stream.checkpoint_bytes() > 0 && feature_level(context_) >= feature::table_blocks ? 2 : 1;
   return tables * stream.messages().unsaved_bytes() >= index_bytes_max() ||
          state_.trimmed_pages() - trimmed_pages_ >= trimmed_pages_max ||
-         ((state_.consumers().change_limit().is_reached || consumers_.has_many_new()) &&
-          allows_chains());
+         (allows_chains() && (consumers_.has_many_new() || consumers_.has_many_changes()));
 }
 
 bool StreamCheckpoints::is_due() const {
@@ -146,11 +145,8 @@ bool StreamCheckpoints::load_index() {
       });
     }
   }
-  if (!sessions_.restore(*loader_)) {
-    return false;
-  }
-  consumers_.restore(loader_->parts().front().bytes, *loader_);
-  return true;
+  return sessions_.restore(*loader_) &&
+         consumers_.restore(loader_->parts().front().bytes, *loader_);
 }
 
 bool StreamCheckpoints::load_tables() {

@@ -2,9 +2,11 @@
 // so it applies no entry and answers no request. See ADR 136.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <span>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -29,6 +31,10 @@ class TableLoader {
   }
 
   std::span<const CheckpointPart> parts() const { return parts_; }
+  const std::string* find(std::uint64_t key) const {
+    const auto part = std::ranges::lower_bound(parts_, key, {}, &CheckpointPart::key);
+    return part == parts_.end() || part->key != key ? nullptr : &part->bytes;
+  }
   bool is_done() const { return tasks_.empty(); }
   // `bytes` is about how much the task decodes.
   void add(std::uint64_t bytes, Task task) { tasks_.push_back({bytes, std::move(task)}); }
