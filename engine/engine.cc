@@ -99,6 +99,9 @@ void Engine::begin_linking() {
       options.shard.count == 1) {
     return;
   }
+  if (!accounts_.is_joined()) {
+    sessions_.retiring.finish();  // their removal would withdraw interest that was never counted
+  }
   for (Account* const account : accounts_.join()) {
     connections_.for_each_client([account](const ClientConnection& session) {
       if (session.account() == account) {
@@ -463,7 +466,6 @@ std::optional<std::string> Engine::reload_refusal(const Options& fresh) const {
 
 void Engine::on(const OptionsChanged& changed) {
   ensure(changed.options != nullptr, "a reload brings options");
-  sessions_.retiring.finish();  // an account may begin to count its interest
   const std::shared_ptr<const Options> before = context_.options;
   context_.options = changed.options;
   update_accounts();

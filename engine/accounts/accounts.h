@@ -54,6 +54,7 @@ class Accounts {
   // From now on there can be peers, and accounts count interest. Returns those that begin to, with
   // what their imports and owed answers want counted; their sessions' wishes are not.
   std::vector<Account*> join();
+  bool is_joined() const { return is_joined_; }
 
   // Of the timer that all accounts share.
   void forget_late_answers() const;
