@@ -9,6 +9,9 @@ namespace rubus {
 inline constexpr std::string_view loop_subject_prefix = "$LDS.";
 
 [[gnu::always_inline]] inline bool is_reserved_reply(std::string_view reply) {
+  if (reply.size() < 4 || (reply[3] != '.' && reply[3] != '_')) [[likely]] {
+    return false;
+  }
   return reply.starts_with("_R_.") || reply.starts_with("$JS.") || reply.starts_with("_GR_.") ||
          reply.starts_with("$GR.");
 }

@@ -34,7 +34,7 @@ class SubjectHints {
   void remove(std::string_view name, std::uint32_t number) { replace(name, number + 1, none); }
   // Calls accepts(number) for each proposal until it returns true.
   template <class Accepts>
-  bool find(std::string_view name, const Accepts& accepts) const {
+  [[gnu::always_inline]] bool find(std::string_view name, const Accepts& accepts) const {
     if (slots_.empty()) {
       return false;
     }
@@ -58,7 +58,7 @@ class SubjectHints {
 
   static std::uint32_t key_of(Slot slot) { return slot & ((1U << key_bits) - 1); }
   // Inline for the usual length of a name.
-  static std::uint64_t hash_of_name(std::string_view name) {
+  [[gnu::always_inline]] static std::uint64_t hash_of_name(std::string_view name) {
     if (name.size() < word_bytes || name.size() > 2 * word_bytes) {
       return hash_of(name);
     }

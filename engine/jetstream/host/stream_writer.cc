@@ -102,16 +102,10 @@ std::uint64_t StreamWriter::store(const MessageView& message, const PublishHeade
 std::uint64_t StreamWriter::store_one(const MessageView& message, const PublishHeaders& headers,
                                       const Slice* source) {
   const Stream& stream = state_.stream();
-  if (!headers.time_to_live.empty()) {
-    if (const std::string body = with_raised_ttl(stream.config(), message, headers);
-        !body.empty()) {
-      MessageView raised = message;
-      raised.header_size = static_cast<std::uint32_t>(body.size() - message.payload().size() - 2);
-      raised.body = body;
-      return store_one(raised, read_publish_headers(raised.headers()), nullptr);
-    }
-  }
   const std::uint64_t sequence = state_.last_sequence() + 1;
+  if (!headers.time_to_live.empty() && store_with_raised_ttl(message, headers)) [[unlikely]] {
+    return sequence;
+  }
   if (stream.config().retention == Retention::interest &&
       !state_.consumers().wants(message.subject) &&
       !(stream.config().allow_schedules && !headers.scheduler.empty())) {
@@ -121,6 +115,20 @@ std::uint64_t StreamWriter::store_one(const MessageView& message, const PublishH
   }
   append_message(message, headers, source);
   return sequence;
+}
+
+// False if the message keeps its TTL, and is not stored yet.
+[[gnu::noinline]] bool StreamWriter::store_with_raised_ttl(const MessageView& message,
+                                                           const PublishHeaders& headers) {
+  const std::string body = with_raised_ttl(state_.stream().config(), message, headers);
+  if (body.empty()) {
+    return false;
+  }
+  MessageView raised = message;
+  raised.header_size = static_cast<std::uint32_t>(body.size() - message.payload().size() - 2);
+  raised.body = body;
+  store_one(raised, read_publish_headers(raised.headers()), nullptr);
+  return true;
 }
 
 [[gnu::noinline]] void StreamWriter::skip_unwanted(WallTime time, std::string_view message_id) {

@@ -156,6 +156,7 @@ class StreamWriter {
   void defer_large_rollup(std::string_view subject, std::string_view rollup);
   std::uint64_t store_one(const MessageView& message, const PublishHeaders& headers,
                           const Slice* source);
+  bool store_with_raised_ttl(const MessageView& message, const PublishHeaders& headers);
   void skip_unwanted(WallTime time, std::string_view message_id);
   void defer_message(const MessageView& message, std::uint64_t sequence);
   void append_message(const MessageView& message, const PublishHeaders& headers,

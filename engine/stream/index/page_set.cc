@@ -95,7 +95,7 @@ MessagePage* PageSet::open_page(std::uint64_t sequence, WallTime time) {
   if (pages_.empty()) {
     return nullptr;
   }
-  auto& [first, page] = *std::prev(pages_.end());
+  auto& [first, page] = *--pages_.end();
   const std::uint32_t rows = page.row_count();
   if (rows == MessagePage::rows_max || first + rows != sequence || !page.is_loaded() ||
       page.is_merged() || page.rows().last_time() > time) {
