@@ -339,14 +339,20 @@ class Pods:
 
     def wait_nats(self, *words):
         """The same, again until it succeeds: streams need a leader."""
-        answer = None
+        answer = failure = None
 
         def succeeds():
-            nonlocal answer
-            with contextlib.suppress(AssertionError):
+            nonlocal answer, failure
+            try:
                 answer = self.nats(*map(str, words))
+            except AssertionError as error:
+                failure = error
             return answer is not None
-        sp.wait_until(succeeds, f"nats {' '.join(map(str, words))}")
+        try:
+            sp.wait_until(succeeds, f"nats {' '.join(map(str, words))}")
+        except AssertionError as error:
+            logs = "\n".join(f"{pod.name}:\n{pod.process.log()}" for pod in self.servers)
+            raise AssertionError(f"{error}\n{failure}\n{logs}") from None
         return answer
 
     def metrics(self, place):
