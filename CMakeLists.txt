@@ -32,6 +32,7 @@ option(RUBUS_TESTS "build the tests (needs GoogleTest and RapidCheck)" ON)
 option(RUBUS_BENCH "build the benchmarks (needs Google Benchmark)" ON)
 option(RUBUS_COVERAGE "instrument for gcov" OFF)
 option(RUBUS_METERED "count the basic blocks of engine/ and storage/, for rubus-sim --metered" OFF)
+set(RUBUS_PROFILE "" CACHE STRING "generate or use a branch profile of engine/ and storage/")
 option(RUBUS_LTO "link-time optimisation" OFF)
 option(RUBUS_UNITY "compile the sources of a folder together, which is faster" ON)
 option(RUBUS_UNITY_LARGE "with 3 GiB of memory per core, compile several folders together" OFF)
@@ -153,6 +154,27 @@ foreach(folder IN LISTS folders)
     add_subdirectory(${folder})
   endif()
 endforeach()
+
+# ---- profiles (ADR 159) -------------------------------------------------------------------------
+set(profiled_targets "")
+if(RUBUS_PROFILE)
+  set(profiled_targets rubus_base rubus_raft rubus_engine rubus_store rubus_shard)
+  if(RUBUS_PROFILE STREQUAL "generate")
+    # Branches only: value profiles record the alignment of addresses, which differs between runs.
+    set(profile_flags -fprofile-arcs -fprofile-update=single)
+    target_link_options(rubus_base INTERFACE -fprofile-arcs)
+  elseif(RUBUS_PROFILE STREQUAL "use")
+    # Code that the training does not reach is optimised as usual.
+    set(profile_flags -flto -fprofile-use -fprofile-partial-training -Wno-missing-profile
+                      -fno-profile-values -fno-vpt -fno-profile-reorder-functions)
+    target_link_options(rubus_base INTERFACE -flto=auto --param=hot-bb-count-ws-permille=999)
+  else()
+    message(FATAL_ERROR "RUBUS_PROFILE is 'generate' or 'use', not '${RUBUS_PROFILE}'")
+  endif()
+  foreach(target IN LISTS profiled_targets)
+    target_compile_options(${target} PRIVATE ${profile_flags})
+  endforeach()
+endif()
 
 # ---- unity build --------------------------------------------------------------------------------
 include(tests/unity/unity.cmake)

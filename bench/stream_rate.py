@@ -49,8 +49,12 @@ def tables(options: argparse.Namespace) -> Iterator[Table]:
     with sp.Workspace() as workspace:
         synced = f"{JETSTREAM} -c " + workspace.file("conf", "jetstream { sync_interval: always }")
         yield durable_rates(synced, options)
-        yield rates("Other modes, in msg/s", {
-            row: (mode, Load(options, mode, flags=flags)) for row, mode, flags in (
-                ("Fetch and ack, batches of 256", "fetch:256", JETSTREAM),
-                ("Ordered replay", "replay:2" if options.quick else "replay:1000", JETSTREAM),
-                ("R3, 256 in flight, `sync_interval: always`", "store3:256", synced))}, options)
+        others = {row: (mode, Load(options, mode, flags=flags)) for row, mode, flags in (
+            ("Fetch and ack, batches of 256", "fetch:256", JETSTREAM),
+            ("Ordered replay", "replay:2" if options.quick else "replay:1000", JETSTREAM),
+            ("R3, 256 in flight, `sync_interval: always`", "store3:256", synced))}
+    yield rates("Other modes, in msg/s", others, options)
+    yield Table("Messages per server CPU-second", {
+        name: {row: load.median("Million", side, mode=mode) * 1e6
+               for row, (mode, load) in (runs | others).items()}
+        for name, side in sides(options)})

@@ -151,6 +151,7 @@ add_library(rubus_sim_tasks STATIC
   tasks/read_tasks.cc
   tasks/restore_tasks.cc
   tasks/space_tasks.cc
+  tasks/traffic_tasks.cc
   tasks/trim_tasks.cc
   tasks/strict_client.cc
   tasks/task.cc)
@@ -159,6 +160,10 @@ target_link_libraries(rubus_sim_tasks PUBLIC rubus_sim_world)
 # Replaces operator new; for executables that run scenarios twice.
 add_library(rubus_hostile_heap OBJECT world/hostile_heap.cc)
 target_link_libraries(rubus_hostile_heap PUBLIC rubus_block_counter)
+
+add_executable(rubus_train meter/train_main.cc)
+set_target_properties(rubus_train PROPERTIES OUTPUT_NAME rubus-train)
+target_link_libraries(rubus_train PRIVATE rubus_sim_tasks rubus_hostile_heap)
 
 set(commit_source ${CMAKE_CURRENT_BINARY_DIR}/git_commit.cc)
 add_custom_target(rubus_sim_find_commit BYPRODUCTS ${commit_source}

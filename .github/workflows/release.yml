@@ -19,7 +19,7 @@ jobs:
     needs: test
     runs-on: ubuntu-latest
     container: debian:12
-    timeout-minutes: 120
+    timeout-minutes: 180  # the engine is built twice for each architecture
     env:
       GH_TOKEN: ${{ github.token }}
     defaults:

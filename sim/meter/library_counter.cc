@@ -1,7 +1,5 @@
 // Counts the work of uninstrumented libraries by their bytes. The linker's --wrap sends their calls
 // here; see sim/CMakeLists.txt.
-#include <absl/container/flat_hash_set.h>
-
 #include <cstddef>
 
 #include "sim/meter/block_counter.h"
@@ -47,10 +45,3 @@ std::size_t __wrap_ZSTD_decompress(void* to, std::size_t capacity, const void* f
 
 }  // extern "C"
 // NOLINTEND(bugprone-reserved-identifier,readability-identifier-naming)
-
-// Debian 12 builds this function of Abseil without NDEBUG. It then picks slots at random, and the
-// counts of two runs differ. The preset defines NDEBUG, so this copy picks the first free slot.
-#if defined(NDEBUG) && ABSL_LTS_RELEASE_VERSION == 20220623
-template absl::container_internal::FindInfo absl::container_internal::find_first_non_full(
-    const absl::container_internal::ctrl_t*, std::size_t, std::size_t);
-#endif

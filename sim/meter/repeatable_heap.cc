@@ -1,5 +1,7 @@
 #include "sim/meter/repeatable_heap.h"
 
+#include <absl/container/flat_hash_set.h>
+
 #include <algorithm>
 #include <array>
 #include <bit>
@@ -78,3 +80,10 @@ void RepeatableHeap::release(char* piece, std::size_t bytes) {
 }
 
 }  // namespace rubus::sim
+
+// Debian 12 builds this function of Abseil without NDEBUG. It then picks slots at random, and the
+// counts of two runs differ. With NDEBUG, this copy picks the first free slot.
+#if defined(NDEBUG) && ABSL_LTS_RELEASE_VERSION == 20220623
+template absl::container_internal::FindInfo absl::container_internal::find_first_non_full(
+    const absl::container_internal::ctrl_t*, std::size_t, std::size_t);
+#endif

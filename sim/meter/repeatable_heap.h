@@ -1,4 +1,4 @@
-// RepeatableHeap: gives the nodes the same addresses in every metered run of a scenario.
+// RepeatableHeap: gives the nodes the same addresses in every metered or profiled run.
 //
 // Abseil's tables mix their address into each hash, so the blocks that a lookup executes depend on
 // it. This heap starts empty with each run, at a multiple of its size. The operator new of

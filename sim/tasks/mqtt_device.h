@@ -31,6 +31,20 @@ class MqttDevice {
     run_until("an MQTT publish gets no response", [this] { return client_.in_flight() == 0; });
   }
 
+  // Sends `count` messages with consecutive numbers at once, and waits for their acknowledgements.
+  void publish_run(MqttMessage message, std::uint64_t count) {
+    connect();
+    for (; count > 0; --count, ++message.number) {
+      client_.publish(message);
+    }
+    poll();
+    run_until("an MQTT publish gets no response", [this] { return client_.in_flight() == 0; });
+  }
+
+  void listen_for(std::size_t total) {
+    run_until("an MQTT message does not arrive", [&] { return delivered.size() >= total; });
+  }
+
   void listen_until_silence() {
     run_until("an MQTT queue does not end",
               [this] { return client_.is_connected() && world_.now() > heard_at_ + seconds(2); });

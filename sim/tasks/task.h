@@ -48,6 +48,7 @@ std::vector<Task> oversized_tasks();
 std::vector<Task> read_tasks();
 std::vector<Task> restore_tasks();
 std::vector<Task> space_tasks();
+std::vector<Task> traffic_tasks();
 std::vector<Task> trim_tasks();
 
 }  // namespace rubus::sim

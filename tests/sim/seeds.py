@@ -35,6 +35,7 @@ KINDS = [
     ("restores", 4, "rubus-sim run --tasks restores/"),
     ("settings", 4, "rubus-sim run --tasks settings/"),
     ("space", 1, "rubus-sim run --quick --tasks space/"),
+    ("traffic", 1, "rubus-sim run --quick --tasks traffic/"),
     ("trims", 2, "rubus-sim run --tasks trims/"),
     ("jepsen", 2, "rubus-sim jepsen --quick --seconds 60"),
     ("raft", 400, "component_simulation raft"),

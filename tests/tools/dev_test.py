@@ -50,6 +50,19 @@ class DevScript(unittest.TestCase):
         self.assertNotIn("missing", self.shell("./dev run -DV"))
         self.assertEqual(self.console_settings(), ["OFF", "ON", "ON"])
 
+    def test_the_shipped_build_needs_a_repeatable_profile_of_its_sources(self):
+        for name in ("CMakeLists.txt", "CMakePresets.json", "engine/a.cc", "storage/a.cc",
+                     "sim/a.cc", "tests/unity/a.cmake"):
+            self.stand_in(name, "")
+        self.stand_in("bin/dpkg", "echo amd64")
+        trainer = "build/shipped-amd64/rubus-train"
+        self.stand_in(trainer, 'echo $$ >"$0.gcda"')
+        self.assertIn("different profiles", self.shell("! ./dev shipped"))
+        self.stand_in(trainer, 'echo 1 >"$0.gcda"')
+        self.shell("./dev shipped && ./dev shipped && echo >>engine/a.cc && ./dev shipped")
+        self.assertEqual(re.findall(r"PROFILE=(\w+)", (self.tree / "cmake.log").read_text()),
+                         ["generate", "generate", "use", "use", "generate", "use"])
+
     def test_the_page_of_a_missing_console_needs_no_registry(self):
         self.shell("python3 io/console/bundle.py page.cc --missing")
         octal = "".join(f"\\{byte:03o}" for byte in b"The console is missing")

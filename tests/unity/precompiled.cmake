@@ -70,6 +70,8 @@ endfunction()
 
 rubus_compiled_targets(${CMAKE_SOURCE_DIR} compiled)
 list(FILTER compiled EXCLUDE REGEX "_files$")
+# A precompiled header holds the optimisation flags with which it was made.
+list(REMOVE_ITEM compiled ${profiled_targets})
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   rubus_precompile_for_gcc("${compiled}")
 elseif(RUBUS_FUZZ)
