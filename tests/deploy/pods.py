@@ -268,6 +268,14 @@ class Pod:
         with contextlib.suppress(ProcessLookupError):  # gone by itself
             os.kill(first, signal.SIGTERM)
 
+    def kill(self):
+        """Returns when the container has released its volumes. It can outlive bwrap."""
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+            if not self.has_ended():
+                os.kill(self.first_process(), signal.SIGKILL)
+                self.process.process.wait()
+        self.process.kill()
+
     def wait_end(self):
         self.process.wait_exit(self.spec["terminationGracePeriodSeconds"])
 
@@ -361,7 +369,7 @@ class Pods:
     def __exit__(self, *_):
         for pod in self.servers + ([self.box] if self.box else []):
             if pod.process:
-                pod.process.kill()
+                pod.kill()
         self.network.close()
         if self.is_own_folder:
             shutil.rmtree(self.folder, ignore_errors=True)

@@ -51,6 +51,7 @@ class Servers(unittest.TestCase):
                 running.wait_nats("pub", "s", "kept alone", "--jetstream")
             values["config"]["cluster"] = {"enabled": True}
             with pods.Pods(chart.render(values), SERVER, place.path) as running:
+                running.wait_ready()
                 self.assertIn("kept alone", running.wait_nats("stream", "get", "S", "1"))
                 running.wait_nats("stream", "edit", "S", "--replicas=3", "--force")
 
