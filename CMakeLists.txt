@@ -167,7 +167,9 @@ if(RUBUS_PROFILE)
     # Code that the training does not reach is optimised as usual.
     set(profile_flags -flto -fprofile-use -fprofile-partial-training -Wno-missing-profile
                       -fno-profile-values -fno-vpt -fno-profile-reorder-functions)
-    target_link_options(rubus_base INTERFACE -flto=auto --param=hot-bb-count-ws-permille=999)
+    # At link time, GCC 12 warns about branches of std::string that cannot be taken.
+    target_link_options(rubus_base INTERFACE -flto=auto --param=hot-bb-count-ws-permille=999
+                        -Wno-stringop-overread)
   else()
     message(FATAL_ERROR "RUBUS_PROFILE is 'generate' or 'use', not '${RUBUS_PROFILE}'")
   endif()

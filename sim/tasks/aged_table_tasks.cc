@@ -165,7 +165,7 @@ void keep_many_pending(TaskWorld& world) {
 
 void keep_many_consumers(TaskWorld& world) {
   AgedCluster cluster(world);
-  const std::uint64_t pending_each = 1 + cluster.readings() / 1000;
+  const std::uint64_t pending_each = 1 + cluster.readings() / 2000;
   const std::uint64_t consumers = std::min<std::uint64_t>(cluster.readings() / 200, 1000);
   const auto name = [](std::uint64_t number) { return "C" + number_text(number); };
   cluster.begin("the creation of consumers");

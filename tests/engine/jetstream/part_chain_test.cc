@@ -189,7 +189,7 @@ TEST(ConsumerCheckpoint, KeepsManyPendingMessagesAndDeadLettersAcrossRestarts) {
   }
 }
 
-// At this allowance, the consumers share a chain from 308 pending messages on, and one with 52 gets
+// At this allowance, the consumers share a chain from 205 pending messages on, and one with 52 gets
 // its own.
 class ManyConsumersTest : public testing::Test {
  protected:

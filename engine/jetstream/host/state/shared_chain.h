@@ -27,7 +27,7 @@ class SharedChain {
       : step_(step), manifest_key_(first_key + PartChain::key_count), chain_(first_key) {}
 
   // Up to this size, a checkpoint encodes the small tables whole.
-  static std::uint64_t whole_bytes_max(const ChangeLimit& limit) { return 3 * limit.bytes; }
+  static std::uint64_t whole_bytes_max(const ChangeLimit& limit) { return 2 * limit.bytes; }
 
   // False: the caller saves the tables.
   bool is_used() const { return !chain_.empty(); }
