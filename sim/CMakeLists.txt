@@ -161,7 +161,7 @@ target_link_libraries(rubus_sim_tasks PUBLIC rubus_sim_world)
 add_library(rubus_hostile_heap OBJECT world/hostile_heap.cc)
 target_link_libraries(rubus_hostile_heap PUBLIC rubus_block_counter)
 
-add_executable(rubus_train meter/train_main.cc)
+add_executable(rubus_train commands/train_main.cc)
 set_target_properties(rubus_train PROPERTIES OUTPUT_NAME rubus-train)
 target_link_libraries(rubus_train PRIVATE rubus_sim_tasks rubus_hostile_heap)
 
