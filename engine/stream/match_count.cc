@@ -4,6 +4,7 @@
 #include <array>
 #include <optional>
 #include <span>
+#include <utility>
 
 #include "engine/stream/search/filter_summary.h"
 
@@ -73,7 +74,11 @@ bool MatchCount::continue_summary(const MessageFilter& filter, std::uint64_t& co
       nearest = *known;
     }
     few_.assign(summary_->few_subjects().begin(), summary_->few_subjects().end());
-    use_count(nearest, summary_->added(), count);
+    // The oldest spans have no counts, and only a range after the start can change its side.
+    const SpanCounts& spans = filter.messages().spans();
+    if (nearest.distance(first_) <= spans.span_sequences() / 2 || !spans.covers(first_, end_ - 1)) {
+      use_count(nearest, summary_->added(), count);
+    }
     searches.offer(summary_);
   } else if (!summary_->is_outdated() && summary_->examined() <= end_ - first_) {
     return false;  // with more subjects than rows, the scan is cheaper
@@ -102,8 +107,12 @@ bool MatchCount::count_span(const MessageFilter& filter, std::uint64_t& count) {
   }
   const SpanCounts::Span* const span =
       messages.spans().find(is_surplus_ ? messages.next(first_) : messages.previous(end_));
-  if (span == nullptr || messages.next(span->begin()) < first_ ||
-      messages.previous(span->end()) >= end_) {
+  if (span == nullptr || messages.previous(span->end()) >= end_) {
+    return false;
+  }
+  // In the span of the start, the rows before it may be fewer than those after it.
+  const bool changes_side = messages.next(span->begin()) < first_;
+  if (changes_side && (is_surplus_ || first_ - span->begin() >= end_ - first_)) {
     return false;
   }
   messages.searches().charge(work_per_span + span->counts.size() / 4);
@@ -124,6 +133,10 @@ bool MatchCount::count_span(const MessageFilter& filter, std::uint64_t& count) {
   if (is_surplus_) {
     count -= found;
     first_ = std::max(first_, span->end());
+  } else if (changes_side) {
+    count += found;
+    is_surplus_ = true;
+    end_ = std::exchange(first_, messages.next(span->begin()));
   } else {
     count += found;
     end_ = std::min(end_, span->begin());
@@ -159,17 +172,19 @@ void MatchCount::skip_gaps(const MessageTable& messages) {
 bool MatchCount::scan_rows(const MessageFilter& filter, std::uint64_t& count) {
   constexpr std::uint32_t block_rows = 256;
   const MessageTable& messages = filter.messages();
-  const auto position = messages.pages().find(is_surplus_ ? first_ : end_ - 1);
-  if (!messages.pages().request(position, is_surplus_ ? Prefetch::later : Prefetch::earlier)) {
-    return false;
-  }
-  const auto& [base, page] = *position;
   // The scan stops at the end of a span, because the next one may have counts.
   const std::uint64_t span = messages.spans().span_sequences();
   const std::uint64_t span_begin = (is_surplus_ ? first_ : end_ - 1) / span * span;
   const std::uint64_t first = std::max(first_, span_begin);
+  const std::uint64_t end = span_begin + std::min(end_ - span_begin, span);
+  const auto position = messages.pages().find(is_surplus_ ? first_ : end_ - 1);
+  if (!messages.pages().request(position, is_surplus_ ? Prefetch::later : Prefetch::earlier, first,
+                                end)) {
+    return false;
+  }
+  const auto& [base, page] = *position;
   std::uint32_t from = page.row_from(first - std::min(first, base));
-  std::uint32_t until = page.row_from(span_begin + std::min(end_ - span_begin, span) - base);
+  std::uint32_t until = page.row_from(end - base);
   // Comparing a name takes many times longer than reading the memo.
   const std::uint64_t work_max = messages.searches().work_used() + block_rows;
   std::array<SubjectNumber, block_rows> numbers{};

@@ -169,7 +169,8 @@ void PageSet::want(Position page) const {
   }
 }
 
-bool PageSet::request(Position page, Prefetch prefetch) const {
+bool PageSet::request(Position page, Prefetch prefetch, std::uint64_t first,
+                      std::uint64_t end) const {
   if (page->second.is_loaded()) {
     return true;
   }
@@ -178,10 +179,12 @@ bool PageSet::request(Position page, Prefetch prefetch) const {
   constexpr std::uint64_t cache_bytes_per_prefetched_page = std::uint64_t{128} << 10U;
   std::uint64_t left =
       std::min<std::uint64_t>(31, cache_->capacity() / cache_bytes_per_prefetched_page);
-  for (; prefetch == Prefetch::later && left > 0 && ++page != pages_.end(); --left) {
+  for (; prefetch == Prefetch::later && left > 0 && ++page != pages_.end() && page->first < end;
+       --left) {
     want(page);
   }
-  for (; prefetch == Prefetch::earlier && left > 0 && page != pages_.begin(); --left) {
+  for (; prefetch == Prefetch::earlier && left > 0 && page != pages_.begin() && page->first > first;
+       --left) {
     want(--page);
   }
   return false;

@@ -50,8 +50,10 @@ class PageSet {
   void set_gap_after(std::uint64_t sequence, std::uint64_t gap);
 
   // ---- paging -----------------------------------------------------------------------------------
-  // Returns true if the page is loaded. Otherwise it is added to wanted().
-  bool request(Position page, Prefetch prefetch) const;
+  // Returns true if the page is loaded. Otherwise it is added to wanted(), with neighbours that
+  // have sequences from `first` until `end`.
+  bool request(Position page, Prefetch prefetch, std::uint64_t first = 0,
+               std::uint64_t end = UINT64_MAX) const;
   // A scan charges its work, and waits for the next slice as it waits for a page. Without paging
   // nothing can wait, so the budget is ignored.
   void charge(std::uint64_t units) const {

@@ -73,6 +73,13 @@ const SpanCounts::Span* SpanCounts::find(std::uint64_t sequence) const {
   return span == spans_.end() || span->number != number ? nullptr : &*span;
 }
 
+bool SpanCounts::covers(std::uint64_t first, std::uint64_t last) const {
+  const Span* const from = find(first);
+  const Span* const to = find(last);
+  return from != nullptr && to != nullptr &&
+         to->number - from->number == static_cast<std::uint64_t>(to - from);
+}
+
 std::uint64_t SpanCounts::memory_bytes() const {
   std::uint64_t bytes = changed_parts_.size() * 2 * sizeof(std::uint64_t);
   for (const Span& span : spans_) {

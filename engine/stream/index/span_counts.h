@@ -49,6 +49,8 @@ class SpanCounts {
   bool was_restored() const { return was_restored_; }
   // Null if the span of `sequence` has no counts.
   const Span* find(std::uint64_t sequence) const;
+  // True if every span from that of `first` to that of `last` has counts.
+  bool covers(std::uint64_t first, std::uint64_t last) const;
   std::uint64_t memory_bytes() const;
 
   // Appends the changed parts, whose keys begin at `first_key`.

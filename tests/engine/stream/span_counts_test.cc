@@ -18,8 +18,7 @@ class CountedSpans : public testing::Test {
  protected:
   static constexpr std::uint64_t span = SpanCounts::span_sequences_max;
   static constexpr int absent = -1;
-  // Of the two spans before counting began, the one at the far end, and read-ahead.
-  static constexpr std::uint64_t pages_max = 3 * 64 + 8;
+  static constexpr std::uint64_t pages_max = 32 + 2;  // half a span
 
   static std::string name_of(int sensor) {
     return "k." + std::to_string(sensor % 4) + "." + std::to_string(sensor);
@@ -76,8 +75,17 @@ TEST_F(CountedSpans, spare_the_pages_after_removals_and_a_restart) {
   ASSERT_TRUE(restarted.restore(model.size()));
   fill(restarted.table, 2 * span);
   for (int round = 0; round < 6; ++round) {
-    EXPECT_LE(check(restarted, 1 + draw.below(model.size())), pages_max);
+    EXPECT_LE(check(restarted, 2 * span + draw.below(model.size() - 2 * span)), pages_max);
   }
+}
+
+TEST_F(CountedSpans, are_scanned_from_the_nearer_edge) {
+  fill(paged.table, 6 * span + 5000);
+  for (const std::uint64_t start :
+       {std::uint64_t{900}, 2 * span + 900, 3 * span - 900, 5 * span + 900, 6 * span + 4100}) {
+    EXPECT_LE(check(paged, start), 2U) << start;
+  }
+  check(paged, span - 900);  // before counting began
 }
 
 TEST_F(CountedSpans, that_missed_messages_are_scanned) {
