@@ -123,7 +123,7 @@ void KeyOrder::add_waiting(std::uint64_t sequence, std::string_view subject, Pla
   constexpr std::size_t name_size_max = 256;
   const std::string_view name = name_of(subject);
   const Key key = hash_of(name, seed_);
-  messages_[sequence] = key;
+  messages_.find_or_add(sequence) = key;
   if (place.second != 0) {
     copy_places_[sequence] = place;
     last_copy_ = place.second;
@@ -144,9 +144,11 @@ void KeyOrder::add_waiting(std::uint64_t sequence, std::string_view subject, Pla
 }
 
 void KeyOrder::add_pending(std::uint64_t sequence, Key key) {
-  const auto [known, is_new] = messages_.try_emplace(sequence, key);
-  key = known->second;
-  change(key, [this, sequence, was_waiting = !is_new](State& state) {
+  const std::size_t size = messages_.size();
+  Key& known = messages_.find_or_add(sequence);
+  const bool was_waiting = messages_.size() == size;
+  known = was_waiting ? known : key;
+  change(known, [this, sequence, was_waiting](State& state) {
     if (was_waiting) {
       leave_line(state, sequence);
     }
@@ -169,9 +171,8 @@ std::uint64_t KeyOrder::redeliverable(Key key) const {
 }
 
 bool KeyOrder::postpone_redelivery(std::uint64_t sequence) {
-  const auto found = inherited_.empty() ? messages_.end() : messages_.find(sequence);
-  if (found == messages_.end() || !inherited_.contains({found->second, sequence}) ||
-      redeliverable(found->second) == sequence) {
+  const Key* const key = inherited_.empty() ? nullptr : messages_.find(sequence);
+  if (key == nullptr || !inherited_.contains({*key, sequence}) || redeliverable(*key) == sequence) {
     return false;
   }
   postponed_.insert(sequence);
@@ -179,18 +180,22 @@ bool KeyOrder::postpone_redelivery(std::uint64_t sequence) {
 }
 
 void KeyOrder::on_finished(std::uint64_t sequence) {
-  const auto found = messages_.find(sequence);
-  if (found == messages_.end()) {
+  const Key* const found = messages_.find(sequence);
+  if (found == nullptr) {
     return;
   }
-  const Key key = found->second;
-  messages_.erase(found);
+  const Key key = *found;
+  messages_.erase(sequence);
   if (!inherited_.empty()) {
     inherited_.erase({key, sequence});
     postponed_.erase(sequence);
   }
   change(key, [&](State& state) {
-    state.pending -= leave_line(state, sequence) ? 0 : 1;
+    if (state.waiting == 0 || !leave_line(state, sequence)) {
+      --state.pending;
+      ++unsealed_.deliveries;
+      ++ended_deliveries_;
+    }
     ++state.uncommitted;
   });
   unsealed_.keys.push_back(key);
@@ -216,6 +221,7 @@ void KeyOrder::seal(std::uint64_t mark) {
     std::vector<Key>& keys = sealed_.back().keys;
     keys.insert(keys.end(), unsealed_.keys.begin(), unsealed_.keys.end());
     unsealed_.keys.clear();
+    sealed_.back().deliveries += std::exchange(unsealed_.deliveries, 0);
     return;
   }
   unsealed_.mark = mark;
@@ -230,6 +236,7 @@ void KeyOrder::release_oldest() {
     }
   }
   blocks_all_ -= sealed_.front().blocks_all ? 1 : 0;
+  ended_deliveries_ -= sealed_.front().deliveries;
   sealed_.pop_front();
 }
 

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "engine/base/lookup.h"
+#include "engine/base/sequence_map.h"
 #include "engine/base/slim_deque.h"
 #include "engine/base/sorted.h"
 
@@ -46,6 +47,11 @@ class KeyOrder {
 
   Key key_of(std::string_view subject);
   bool is_unused(Key key) const { return keys_.find(key) == nullptr; }
+  // True if the key will be unused after a commit.
+  bool is_finishing(Key key) const {
+    const auto* const state = keys_.find(key);
+    return state != nullptr && (*state)->pending + (*state)->waiting == 0;
+  }
   // The oldest waiting message whose key is free.
   std::optional<std::uint64_t> next_ready() const {
     return ready_.empty() ? std::nullopt : std::optional(ready_.begin()->second);
@@ -81,6 +87,8 @@ class KeyOrder {
   }
   // How many messages it would make ready.
   std::uint64_t contended_keys() const { return contended_; }
+  // The delivered messages that have ended, but still block their keys.
+  std::uint64_t ended_deliveries() const { return ended_deliveries_; }
 
   std::uint64_t blocked_keys() const { return blocked_.size(); }
   // Those with the most waiting messages. Visits every blocked key.
@@ -111,6 +119,7 @@ class KeyOrder {
   struct Finished {
     std::uint64_t mark = 0;
     std::vector<Key> keys;
+    std::uint64_t deliveries = 0;  // the other messages were removed undelivered
     bool blocks_all = false;
   };
 
@@ -130,7 +139,7 @@ class KeyOrder {
   LookupMap<Key, std::unique_ptr<State>> keys_;
   std::size_t keys_peak_ = 0;  // the table does not shrink until it is empty
   std::vector<State*> blocked_;
-  SortedMap<std::uint64_t, Key> messages_;              // pending and waiting
+  SequenceMap<Key> messages_;                           // pending and waiting
   SortedMap<std::uint64_t, Place> copy_places_;         // of the waiting copies
   SortedMap<Place, std::uint64_t> ready_;               // the first in line for each free key
   SortedSet<std::pair<Key, std::uint64_t>> inherited_;  // pending
@@ -140,6 +149,7 @@ class KeyOrder {
   SlimDeque<Finished> sealed_;
   std::uint64_t blocks_all_ = 0;
   std::uint64_t contended_ = 0;
+  std::uint64_t ended_deliveries_ = 0;
   std::uint64_t name_bytes_ = 0;
 };
 

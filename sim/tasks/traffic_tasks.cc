@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <deque>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -200,6 +201,48 @@ void streams(TaskWorld& world) {
   replay(world, leader, last);
 }
 
+// Sensors take turns, and the workers answer all that they hold at once, except for one message.
+void keys(TaskWorld& world) {
+  constexpr std::uint64_t sensors = 1000;
+  constexpr std::uint64_t turns = 12;
+  world.create_stream("S");
+  TrafficClient client(world, world.random().below(3));
+  for (std::uint64_t first = 1; first <= turns * sensors; first += sensors) {
+    for (std::uint64_t number = first; number < first + sensors; ++number) {
+      client.request(sensor_subject(number), reading(number, paces[0]));
+    }
+    require_stored(client, first, first + sensors);
+  }
+  create_consumer(world, "C", R"("ack_policy":"explicit","metadata":{"rubus.order_by":"subject"})");
+  client.request("$JS.API.CONSUMER.MSG.NEXT.S.C", number_text(turns * sensors));
+  const std::uint64_t stuck = 1 + world.random().below(turns * sensors);
+  std::string stuck_ack;
+  for (std::uint64_t turn = 0; turn < turns; ++turn) {
+    const Instant began = world.now();
+    std::map<std::uint64_t, std::string> acks;
+    while (acks.size() < sensors - (stuck_ack.empty() ? 0 : 1)) {
+      const Frame frame = client.next();
+      const std::uint64_t number = read_delivery(frame.reply).value_or(Delivery()).sequence;
+      require((number - 1) / sensors == turn && acks.emplace(number, frame.reply).second &&
+                  (number <= stuck || number % sensors != stuck % sensors),
+              "message " + number_text(number) + " arrives while its key is blocked");
+    }
+    require(world.now() - began < seconds(2), "free keys wait although their acks are committed");
+    if (const auto kept = acks.extract(stuck)) {
+      stuck_ack = kept.mapped();
+    }
+    for (const auto& [number, ack] : acks) {
+      client.connection().publish(ack, {}, "+ACK");
+    }
+  }
+  for (std::uint64_t number = stuck + sensors; number <= turns * sensors; number += sensors) {
+    client.connection().publish(stuck_ack, {}, "+ACK");
+    const Frame frame = client.next();
+    require_reading(frame, number);
+    stuck_ack = frame.reply;
+  }
+}
+
 void bucket(TaskWorld& world) {
   world.create_stream("S", R"(,"max_msgs_per_subject":1)");
   TrafficClient client(world, world.leader_of("S"));
@@ -256,6 +299,7 @@ void configure(Scenario& scenario) {
 std::vector<Task> traffic_tasks() {
   std::vector<Task> tasks = {{"traffic/core", core},
                              {"traffic/streams", streams},
+                             {"traffic/keys", keys},
                              {"traffic/bucket", bucket},
                              {"traffic/mqtt", mqtt}};
   for (Task& task : tasks) {

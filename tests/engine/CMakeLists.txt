@@ -23,7 +23,8 @@ rubus_engine_test(engine_test unit
   base/sequence_map_test.cc base/short_text_test.cc base/slice_queue_test.cc
   base/text_number_test.cc
   client/client_parser_test.cc client/client_session_test.cc
-  consumer/ack_test.cc consumer/pending_messages_test.cc jetstream/held_answers_test.cc
+  consumer/ack_test.cc consumer/key_order_test.cc consumer/pending_messages_test.cc
+  jetstream/held_answers_test.cc
   routing/interest_test.cc routing/match_cache_test.cc routing/subject_test.cc)
 rubus_engine_test(engine_prop prop
   auth/permissions_prop.cc

@@ -73,8 +73,9 @@ void ConsumerHost::on_ack(const AckSubject& subject, const Ack& ack, std::string
   note_activity();
   // Otherwise every message that a client can take has been delivered, or will be by a commit, a
   // read or a timer, and this acknowledgement changes nothing about that.
+  const bool has_demand = config().is_push() || !pulls_.empty();
   const bool may_allow_delivery = ack.kind != AckKind::done || consumer_->pending().room() == 0 ||
-                                  feed_.may_wait_for_ack() || mover_ != nullptr;
+                                  (has_demand && feed_.may_wait_for_ack()) || mover_ != nullptr;
   if (!acks_.on_ack(subject, ack)) {
     return;
   }
@@ -85,6 +86,8 @@ void ConsumerHost::on_ack(const AckSubject& subject, const Ack& ack, std::string
   home_.answer(reply, {});
   if (may_allow_delivery) {
     pump();
+  } else {
+    feed_.on_acknowledged();
   }
 }
 

@@ -55,6 +55,10 @@ class ReadAhead {
   // For deliveries in any order: releases nothing, and also looks in the read before the last.
   const StoredMessage* find(std::uint64_t sequence) const {
     for (const std::vector<StoredMessage>* const read : {&messages_, &previous_}) {
+      const std::uint64_t offset = read->empty() ? 0 : sequence - read->front().sequence;
+      if (offset < read->size() && (*read)[offset].sequence == sequence) {  // there is no gap
+        return &(*read)[offset];
+      }
       const auto found = std::ranges::lower_bound(*read, sequence, {}, &StoredMessage::sequence);
       if (found != read->end() && found->sequence == sequence) {
         return &*found;

@@ -55,7 +55,13 @@ class MessageFeed {
   bool is_delayed() const { return is_delayed_; }
   // False if no acknowledgement can end a delay, whether for a key or for memory.
   bool may_wait_for_ack() const {
-    return order_ != nullptr || (is_delayed_ && !read_ahead_.is_reading());
+    return order_ != nullptr ? !order_->is_resting() : is_delayed_ && !read_ahead_.is_reading();
+  }
+  // For an acknowledgement that no round follows.
+  void on_acknowledged() {
+    if (order_ != nullptr) {
+      order_->request_commit();
+    }
   }
   // For how long a client has been ready for an available message without getting it, counted from
   // the first call that found it so.

@@ -39,6 +39,7 @@ void OrderedDelivery::resume_redelivery(std::uint64_t sequence) {
 }
 
 void OrderedDelivery::follow_commits() {
+  is_resting_ = false;
   keys_.seal(home_.commit_mark());
   for (auto mark = keys_.oldest_mark(); mark.has_value() && home_.is_committed(*mark);
        mark = keys_.oldest_mark()) {
@@ -51,7 +52,7 @@ void OrderedDelivery::follow_commits() {
 
 void OrderedDelivery::request_commit() {
   keys_.seal(home_.commit_mark());
-  if (!keys_.awaits_commit() || !home_.serves()) {
+  if (!awaits_commit() || !home_.serves()) {
     return;
   }
   home_.writer().flush_after_round();
@@ -108,6 +109,9 @@ bool OrderedDelivery::complete_keys() {
 // A redriven copy joins the line of its key behind every message that was stored before it.
 bool OrderedDelivery::add_copies_before(std::uint64_t sequence) {
   const auto& queued = consumer_.deferred().queued_copies();
+  if (queued.empty()) {
+    return false;
+  }
   const std::uint64_t last = keys_.last_copy();
   for (auto at = queued.upper_bound(last); at != queued.end(); ++at) {
     const DeferredMessages::Copy& copy = *consumer_.deferred().find_copy(at->second);
@@ -156,9 +160,27 @@ NextChoice OrderedDelivery::choose_due_or_next() {
   return choose_by_key();
 }
 
+// True if looking further would only fill the look-ahead. Keys that take turns, as sensors do,
+// all lack the same commit, so a run of such messages stands for those behind it.
+bool OrderedDelivery::commit_supplies_work() {
+  constexpr std::uint64_t ample_work = 256;
+  constexpr std::size_t finishing_run_min = 16;
+  const auto suffices = [this](std::uint64_t supplied) {
+    return supplied >= consumer_.pending().room() &&
+           supplied + consumer_.pending().unacknowledged() >= ample_work;
+  };
+  const bool is_finishing = keys_.is_finishing(chosen_key_);
+  is_resting_ =
+      is_finishing && finishing_run_ >= finishing_run_min && suffices(keys_.ended_deliveries());
+  if (is_resting_ || suffices(keys_.contended_keys())) {
+    return true;
+  }
+  finishing_run_ = is_finishing ? finishing_run_ + 1 : 0;
+  return false;
+}
+
 NextChoice OrderedDelivery::choose_by_key() {
   constexpr std::size_t charged_at_once = 32;
-  constexpr std::uint64_t ample_work = 256;
   const MessageTable& messages = home_.stream().messages();
   is_full_ = false;
   add_copies_before(consumer_.unread().first());
@@ -183,11 +205,10 @@ NextChoice OrderedDelivery::choose_by_key() {
     const std::string_view subject = messages.subject_of(next->sequence).name();
     chosen_key_ = keys_.key_of(subject);
     if (keys_.is_unused(chosen_key_)) {
+      finishing_run_ = 0;
       return {next};
     }
-    // Looking further would only fill the look-ahead: the next commit supplies enough work.
-    if (keys_.contended_keys() >= consumer_.pending().room() &&
-        keys_.contended_keys() + consumer_.pending().unacknowledged() >= ample_work) {
+    if (commit_supplies_work()) {
       break;
     }
     is_full_ = !may_hold_back();
@@ -204,7 +225,7 @@ NextChoice OrderedDelivery::choose_by_key() {
       home_.log().charge_consumer(charged_at_once * KeyOrder::message_bytes_each);
     }
   }
-  return {.is_delayed = keys_.awaits_commit()};
+  return {.is_delayed = awaits_commit()};
 }
 
 }  // namespace rubus

@@ -27,7 +27,9 @@ class OrderedDelivery {
   void follow_commits();
   // Has the log flushed if messages wait only for that.
   void request_commit();
-  bool awaits_commit() const { return keys_.awaits_commit(); }
+  bool awaits_commit() const { return is_resting_ || keys_.awaits_commit(); }
+  // It looks no further before the next commit, whatever is acknowledged meanwhile.
+  bool is_resting() const { return is_resting_; }
   NextChoice choose();
   // The first delivery of the last choice.
   void on_delivered(std::uint64_t sequence) { keys_.add_pending(sequence, chosen_key_); }
@@ -45,6 +47,7 @@ class OrderedDelivery {
   bool add_copies_before(std::uint64_t sequence);
   NextChoice choose_due_or_next();
   NextChoice choose_by_key();
+  bool commit_supplies_work();
   bool may_hold_back() const;
 
   JetStreamContext& context_;
@@ -53,6 +56,8 @@ class OrderedDelivery {
   KeyOrder keys_;
   KeyOrder::Key chosen_key_ = 0;
   std::size_t charged_held_ = 0;
+  std::size_t finishing_run_ = 0;  // consecutive unread messages that lacked only a commit
+  bool is_resting_ = false;
   bool is_waiting_ = false;
   bool is_full_ = false;
 };
