@@ -66,6 +66,8 @@ class SequenceMap {
     }
   }
   void clear() { *this = {}; }
+  // The same, but the caller frees the entries outside the run, which can be many.
+  SortedMap<std::uint64_t, Value> clear_later() { return std::exchange(*this, {}).tree_; }
 
   // Calls visit(sequence, value) in ascending order, from `from` on, while it returns true.
   template <class Visit>

@@ -52,6 +52,7 @@ Consumer::Consumer(std::uint32_t number, std::string name, ConsumerConfig config
       config_(std::move(config)),
       created_(created),
       may_track_unmatched_(start == Start::saved),
+      disposal_(stream.disposal()),
       unread_(config_, stream.messages()) {
   ensure(!name_.empty(), "a consumer has a name");
   if (start == Start::by_policy) {
@@ -60,6 +61,11 @@ Consumer::Consumer(std::uint32_t number, std::string name, ConsumerConfig config
     unread_.start_by_policy(config_);
     start_positions();
   }
+}
+
+Consumer::~Consumer() {
+  pending_.clear(disposal_);
+  dead_.clear(disposal_);
 }
 
 void Consumer::start_positions() {
@@ -121,8 +127,8 @@ void Consumer::forget_delivered(std::uint64_t repeated_from) {
                         is_repeated(each) || deferred_.contains(each) ? End::returned : End::lost);
   }
   deferred_.restart(is_repeated);
-  pending_.clear();
-  dead_.clear();
+  pending_.clear(disposal_);
+  dead_.clear(disposal_);
   if (key_order_ != nullptr) {
     key_order_->clear();
   }

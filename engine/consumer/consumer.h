@@ -48,6 +48,7 @@ class Consumer {
   // `number` tells the consumers of a stream apart and is never given again.
   Consumer(std::uint32_t number, std::string name, ConsumerConfig config, WallTime created,
            const Stream& stream, Start start = Start::by_policy);
+  ~Consumer();
   Consumer(const Consumer&) = delete;
   Consumer& operator=(const Consumer&) = delete;
 
@@ -163,6 +164,7 @@ class Consumer {
   WallTime created_;
   std::uint32_t config_changes_ = 0;
   bool may_track_unmatched_;
+  Disposal* const disposal_;  // may be null
 
   SequencePair delivered_;
   SequencePair ack_floor_;

@@ -131,8 +131,8 @@ class DeadLetters {
     set_aside_ -= was_leaving ? 1U : 0U;
     return was_leaving;
   }
-  void clear() {
-    entries_.clear();
+  void clear(Disposal* disposal) {
+    Disposal::clear(disposal, entries_, size() * 40);
     set_aside_ = 0;
     changes_.stop();
   }

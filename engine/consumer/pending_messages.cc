@@ -114,10 +114,11 @@ void PendingMessages::erase(std::uint64_t sequence) {
   }
 }
 
-void PendingMessages::clear() {
-  entries_.clear();
-  queue_.clear();
-  exhausted_.clear();
+void PendingMessages::clear(Disposal* disposal) {
+  auto older = entries_.clear_later();
+  Disposal::clear(disposal, older, older.size() * 80);
+  Disposal::clear(disposal, queue_, queue_.size() * 32);
+  Disposal::clear(disposal, exhausted_, exhausted_.size() * 16);
   redelivered_ = 0;
   changes_.stop();
   scan_from_ = 0;

@@ -20,6 +20,7 @@
 #include "engine/base/sorted.h"
 #include "engine/base/time.h"
 #include "engine/consumer/consumer_config.h"
+#include "engine/stream/trim/disposal.h"
 
 namespace rubus {
 
@@ -111,7 +112,7 @@ class PendingMessages {
   // Adds or replaces the message and starts its timer at `time`.
   void put(const PendingMessage& message, const EventTime& time);
   void erase(std::uint64_t sequence);
-  void clear();
+  void clear(Disposal* disposal = nullptr);
   // The configured timeouts may have changed.
   void on_configured() { next_due_ = empty() ? Instant::never() : Instant(); }
 

@@ -60,6 +60,7 @@ class Stream {
   Stream& operator=(const Stream&) = delete;
   // From now on a purge of everything and the destructor leave large tables to `disposal`.
   void set_disposal(Disposal& disposal);
+  Disposal* disposal() const { return disposal_; }  // may be null
 
   const StreamConfig& config() const { return config_; }
   WallTime created() const { return created_; }

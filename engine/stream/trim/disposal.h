@@ -1,4 +1,4 @@
-// Disposal: frees the large tables of purged and deleted streams in slices. See ADR 152.
+// Disposal: frees the large tables of streams and consumers in slices. See ADR 152.
 //
 // Freeing an entry takes less work than making one, so what waits here cannot pile up.
 #pragma once
