@@ -1,6 +1,7 @@
 // CommitWindow: how many bytes a stream may have uncommitted. All streams share one journal, so a
 // small message waits for the bulk data before it. The window therefore shrinks while the server's
-// commits are slow, and grows again when they are fast.
+// commits are slow, and grows while they are fast. It starts small, so that a restore does
+// not begin with a long flush, and grows with every commit until the first slow one.
 #pragma once
 
 #include <algorithm>
@@ -18,8 +19,9 @@ class CommitWindow {
       const Duration mean{(took.nanoseconds - took_.nanoseconds) /
                           static_cast<std::int64_t>(commits - commits_)};
       if (mean > slow_commit) {
-        parts_ = std::max(parts_ / 2, parts_max / 4);
-      } else if (mean < fast_commit) {
+        parts_ = std::max(parts_ / 2, parts_min);
+        was_slow_ = true;
+      } else if (mean < fast_commit || !was_slow_) {
         parts_ = std::min(parts_ + 1, parts_max);
       }
     }
@@ -36,12 +38,14 @@ class CommitWindow {
   static constexpr Duration slow_commit = milliseconds(250);
   static constexpr Duration fast_commit = milliseconds(125);
   static constexpr std::uint64_t parts_max = 32;
+  static constexpr std::uint64_t parts_min = 4;
   // Below this, a flush costs about the same whatever its size.
   static constexpr std::uint64_t bytes_min = std::uint64_t{1} << 20U;
 
-  std::uint64_t parts_ = parts_max;
+  std::uint64_t parts_ = parts_min;
   std::uint64_t commits_ = 0;
   Duration took_;
+  bool was_slow_ = false;
 };
 
 }  // namespace rubus

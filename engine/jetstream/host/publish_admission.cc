@@ -93,8 +93,8 @@ bool PublishAdmission::has_capacity() const {
   if (log.may_stall_for_space()) {
     return false;  // messages are refused, so they need not wait
   }
-  const std::uint64_t window =
-      window_.bytes(context_.step.memory.cap(shares::window, uncommitted_window_max));
+  const std::uint64_t limit = context_.step.memory.cap(shares::window, uncommitted_window_max);
+  const std::uint64_t window = log.is_in_memory() ? limit : window_.bytes(limit);
   const std::uint64_t bytes = host_.uncommitted_bytes();
   return log.last() - log.durable() >= uncommitted_entries_max || bytes >= window ||
          (context_.waiting_bytes >= window && bytes >= uncommitted_window_min) || !log.has_room();

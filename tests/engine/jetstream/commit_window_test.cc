@@ -26,12 +26,17 @@ class CommitWindows : public testing::Test {
   Duration took_;
 };
 
-TEST_F(CommitWindows, slow_commits_shrink_it_to_a_quarter_and_fast_ones_restore_it) {
+TEST_F(CommitWindows, it_starts_at_an_eighth_and_grows_until_a_commit_is_slow) {
+  EXPECT_EQ(after(0, {}, 16 * mebibyte), 2 * mebibyte);
+  EXPECT_EQ(after(4, milliseconds(200)), 2 * mebibyte);
   EXPECT_EQ(after(100, milliseconds(200)), 8 * mebibyte);
   EXPECT_EQ(after(1, milliseconds(400)), 4 * mebibyte);
-  EXPECT_EQ(after(100, milliseconds(400)), 2 * mebibyte);
-  EXPECT_EQ(after(100, milliseconds(200)), 2 * mebibyte);
-  EXPECT_EQ(after(4, milliseconds(1)), 3 * mebibyte);
+}
+
+TEST_F(CommitWindows, only_fast_commits_restore_it_after_slow_ones) {
+  EXPECT_EQ(after(100, milliseconds(400), 16 * mebibyte), 2 * mebibyte);
+  EXPECT_EQ(after(100, milliseconds(200)), mebibyte);
+  EXPECT_EQ(after(4, milliseconds(1)), 2 * mebibyte);
   EXPECT_EQ(after(100, milliseconds(1)), 8 * mebibyte);
 }
 
