@@ -30,7 +30,7 @@ class Cleaner {
         ledger_(ledger),
         scribe_(scribe),
         scan_(pool, disk, piece_bytes, nullptr),
-        live_scan_(ledger, disk),
+        live_scan_(ledger, disk, journal.scattered(), pool),
         packer_(journal, ledger, scribe, disk),
         policy_(settings, ledger.segments()) {}
 

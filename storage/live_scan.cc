@@ -50,6 +50,12 @@ LiveScan::Piece LiveScan::next(WorkBudget& work) {
 }
 
 void LiveScan::read(Range range) {
+  const Place place{segment_, range.begin};
+  if (const std::string_view copy = copy_of(range);
+      !needs_contents_ && !copy.empty() && are_records_whole(copy, place, identity_)) {
+    piece_ = {place, Slice::copy_of(pool_, copy)};
+    return;
+  }
   asked_ = range;
   ticket_ = disk_.read({DiskFileKind::segment, segment_}, range.begin, range.end - range.begin);
 }
@@ -147,7 +153,8 @@ void LiveScan::adopt(Plan& plan) {
     Range* const last = unread_.empty() ? nullptr : &unread_.back();
     if (last != nullptr &&
         (range.begin < last->end ||
-         (range.begin - last->end <= gap_max && range.end - last->begin <= joined_bytes_max))) {
+         (range.begin - last->end <= gap_max && range.end - last->begin <= joined_bytes_max &&
+          copy_of(range).empty()))) {
       last->end = std::max(last->end, range.end);
     } else {
       unread_.push_back(range);

@@ -14,6 +14,7 @@
 
 #include "engine/base/work_budget.h"
 #include "storage/journal/disk_requests.h"
+#include "storage/journal/scattered_messages.h"
 #include "storage/ledger/contents.h"
 #include "storage/ledger/ledger.h"
 
@@ -26,7 +27,8 @@ class LiveScan {
     Slice bytes;  // empty: there is none
   };
 
-  LiveScan(Ledger& ledger, DiskRequests& disk) : ledger_(ledger), disk_(disk) {}
+  LiveScan(Ledger& ledger, DiskRequests& disk, const ScatteredMessages& scattered, BlockPool& pool)
+      : ledger_(ledger), disk_(disk), scattered_(scattered), pool_(pool) {}
 
   void begin(std::uint32_t segment, std::uint64_t identity);
   // Without a piece, the scan waits for the disk, has spent `work` on its plan, or has ended.
@@ -53,6 +55,9 @@ class LiveScan {
   };
 
   std::optional<std::uint64_t> segment_uses() const;
+  std::string_view copy_of(Range range) const {
+    return scattered_.find({segment_, range.begin}, range.end - range.begin);
+  }
   void read(Range range);
   void on_contents(std::string_view bytes);
   // Returns false if the work ran out first.
@@ -62,6 +67,8 @@ class LiveScan {
 
   Ledger& ledger_;
   DiskRequests& disk_;
+  const ScatteredMessages& scattered_;
+  BlockPool& pool_;
   std::uint32_t segment_ = 0;
   std::uint64_t identity_ = 0;
   bool needs_contents_ = false;

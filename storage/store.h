@@ -91,7 +91,10 @@ class Store {
   // Some entries wait for company on their way to the disk: not the moment to end the process.
   bool has_unwritten() const { return is_ready_ && journal_.has_unwritten(); }
   std::uint64_t file_bytes() const { return ledger_.segments().file_bytes(); }
-  std::uint64_t memory_bytes() const { return ledger_.memory_bytes(); }  // of its tables
+  // Of its tables.
+  std::uint64_t memory_bytes() const {
+    return ledger_.memory_bytes() + journal_.scattered().memory_bytes();
+  }
   const SegmentTable& segments() const { return ledger_.segments(); }
 
   template <class V>

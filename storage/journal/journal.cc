@@ -270,6 +270,9 @@ bool Journal::on(const DiskDone& done, std::vector<StoreEvent>& events) {
     durable_end_ = sealed_.front().end;
     events.insert(events.end(), sealed_.front().newest.begin(), sealed_.front().newest.end());
     events.insert(events.end(), sealed_.front().votes.begin(), sealed_.front().votes.end());
+    if (settings_.append_only) {
+      scattered_.add_frame(tape_, sealed_.front().from, durable_end_, settings_.cache_bytes);
+    }
     tape_.trim(sealed_.front().end, settings_.cache_bytes);
     sealed_.pop_front();
     flush_lacks_space_ = false;

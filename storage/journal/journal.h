@@ -21,6 +21,7 @@
 #include "engine/base/time.h"
 #include "engine/seam/store.h"
 #include "storage/journal/disk_requests.h"
+#include "storage/journal/scattered_messages.h"
 #include "storage/journal/store_settings.h"
 #include "storage/journal/tape.h"
 #include "storage/ledger/entry_stretch.h"
@@ -78,6 +79,8 @@ class Journal {
   Instant wake_at() const;
 
   const Tape& tape() const { return tape_; }
+  const ScatteredMessages& scattered() const { return scattered_; }
+  void on_removed(std::uint32_t segment) { scattered_.forget(segment); }
   Place window() const { return tape_.last_piece(); }  // see MessageIndex
   const JournalEnd& end() const { return end_; }
   // As end() was when the last segment was full.
@@ -141,6 +144,7 @@ class Journal {
   const StoreSettings& settings_;
   DiskRequests& disk_;
   Tape tape_;
+  ScatteredMessages scattered_;
   std::uint64_t identity_ = 0;
   std::uint64_t newest_log_ = 0;  // the highest name
   JournalEnd end_;

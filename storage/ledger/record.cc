@@ -36,9 +36,9 @@ void take_fields(const RawHead& raw, Record& record) {
   record.check = raw.check_of_body;
 }
 
-std::uint64_t hash_head(const RawHead& raw, Place place, std::uint64_t identity) {
-  const char* const bytes = reinterpret_cast<const char*>(&raw) + sizeof raw.check;
-  return hash_of({bytes, sizeof raw - sizeof raw.check}, identity ^ packed(place));
+std::uint64_t hash_head(const char* head, Place place, std::uint64_t identity) {
+  constexpr std::size_t skipped = sizeof(RawHead::check);
+  return hash_of({head + skipped, head_bytes - skipped}, identity ^ packed(place));
 }
 
 }  // namespace
@@ -52,7 +52,7 @@ void write_head(char* to, Record& record, Place place, std::uint64_t identity) {
               record.index,
               record.sequence,
               record.check};
-  record.hash = hash_head(raw, place, identity);
+  record.hash = hash_head(reinterpret_cast<const char*>(&raw), place, identity);
   raw.check = static_cast<std::uint32_t>(record.hash);
   std::memcpy(to, &raw, sizeof raw);
 }
@@ -60,7 +60,7 @@ void write_head(char* to, Record& record, Place place, std::uint64_t identity) {
 bool read_head(const char* from, Record& record, Place place, std::uint64_t identity) {
   RawHead raw;
   std::memcpy(&raw, from, sizeof raw);
-  record.hash = hash_head(raw, place, identity);
+  record.hash = hash_head(from, place, identity);  // unaligned loads from the new copy would stall
   take_fields(raw, record);
   return raw.check == static_cast<std::uint32_t>(record.hash) &&
          record.kind >= RecordKind::segment && record.kind <= RecordKind::padding;

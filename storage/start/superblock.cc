@@ -192,6 +192,7 @@ bool SuperblockPair::on(const DiskDone& done, Journal& journal, Ledger& ledger,
       journal.fail({DiskFileKind::segment, removed->second}, "cannot be deleted", done, events);
     } else {
       ledger.remove_segment(removed->second);
+      journal.on_removed(removed->second);
     }
     removing_.erase(removed);
     return true;

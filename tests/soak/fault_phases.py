@@ -84,12 +84,15 @@ def dead_mount(run):
     poll(lambda: pod.process is not process, f"{pod.name} to fail liveness", 2 * DEADLINE_S)
 
 
-def store_mib(pod):
-    total = 0
+def store_mib(pod, known=None):
+    """`known` keeps the sizes between calls, because hundreds of stat calls slow a FUSE mount."""
+    total, known = 0, {} if known is None else known
     for folder, _, names in os.walk(pod.volume / "jetstream"):
         for name in names:
             with contextlib.suppress(FileNotFoundError):  # compaction deletes files meanwhile
-                total += os.stat(os.path.join(folder, name)).st_size
+                if (path := os.path.join(folder, name)) not in known:
+                    known[path] = os.stat(path).st_size
+                total += known[path]
     return total / MIB
 
 
@@ -114,11 +117,14 @@ def full_store(run, hits_quota=False):
         space_return_s = SPACE_RETURN_S + (cluster.volumes.USAGE_LAG_S if hits_quota else 0)
         with run.reporting():
             run.verify(acks)
+        known, goal = {}, before + accepted / 2
+        for pod in cluster.pods:
+            store_mib(pod, known)
         start = time.monotonic()
         cluster.api(f"STREAM.PURGE.{acks.stream}")
         for pod in cluster.pods:  # frequent listings would take much of SeaweedFS's CPU quota
-            poll(lambda pod=pod: store_mib(pod) < before + accepted / 2 or pause(0.8),
-                 "the purged space to return")
+            poll(lambda pod=pod: (store_mib(pod, known) < goal and store_mib(pod) < goal)
+                 or pause(0.8), "the purged space to return")
         run.figure("space returned after, s", time.monotonic() - start, space_return_s)
         acks.checksums.clear()
         poll(lambda: not acks.publish_window(client), "the purged stream to accept messages")

@@ -14,16 +14,17 @@ class PurgedNeighbour : public ::testing::TestWithParam<bool> {
   static constexpr std::uint64_t bulk_messages = 400;
   static constexpr std::uint64_t bulk_message_bytes = 16'000;
 
-  static StoreSettings settings() {
+  static StoreSettings settings(std::size_t cache_bytes = 0) {
     StoreSettings large = small_store();
     large.segment_bytes = 1U << 20U;
     large.frame_bytes = 1U << 18U;
+    large.cache_bytes = cache_bytes;
     large.append_only = GetParam();
     large.compaction_work = 100;  // so a plan takes several slices
     return large;
   }
 
-  PurgedNeighbour() {
+  explicit PurgedNeighbour(std::size_t cache_bytes = 0) : world_(1, settings(cache_bytes)) {
     world_.save_when_wanted();
     world_.open();
     world_.open();
@@ -40,7 +41,8 @@ class PurgedNeighbour : public ::testing::TestWithParam<bool> {
   // Returns the bytes that the store reads meanwhile.
   std::uint64_t purge() {
     std::uint64_t bytes = 0;
-    world_.listener = [&bytes](const std::string& line) {
+    world_.listener = [&](const std::string& line) {
+      reads_ += line.starts_with("    read ") ? 1U : 0U;
       bytes += line.starts_with("    read ") ? std::stoull(line.substr(line.rfind(' '))) : 0;
     };
     world_.drop(bulk, 1, world_.last_sequence(bulk));
@@ -59,7 +61,8 @@ class PurgedNeighbour : public ::testing::TestWithParam<bool> {
     EXPECT_EQ(world_.trouble(), "");
   }
 
-  StoreWorld world_{1, settings()};
+  StoreWorld world_;
+  std::uint64_t reads_ = 0;
 };
 
 TEST_P(PurgedNeighbour, is_not_read) {
@@ -79,6 +82,31 @@ TEST_P(PurgedNeighbour, is_read_where_a_live_record_has_a_flipped_bit) {
   expect_all_readings();
 }
 
+class RecentNeighbour : public PurgedNeighbour {
+ protected:
+  RecentNeighbour() : PurgedNeighbour(1U << 16U) {}
+};
+
+TEST_P(RecentNeighbour, costs_few_reads_per_segment) {
+  purge();
+  EXPECT_LE(reads_, 2 * bulk_messages * bulk_message_bytes / settings().segment_bytes);
+  EXPECT_FALSE(has_first_segment());
+  expect_all_readings();
+}
+
+class NeighbourBeyondTheCache : public PurgedNeighbour {
+ protected:
+  NeighbourBeyondTheCache() : PurgedNeighbour(4096) {}
+};
+
+TEST_P(NeighbourBeyondTheCache, has_its_older_messages_read) {
+  purge();
+  EXPECT_GT(reads_, bulk_messages / 20);
+  expect_all_readings();
+}
+
+INSTANTIATE_TEST_SUITE_P(AppendOnly, RecentNeighbour, ::testing::Values(true));
+INSTANTIATE_TEST_SUITE_P(AppendOnly, NeighbourBeyondTheCache, ::testing::Values(true));
 INSTANTIATE_TEST_SUITE_P(JournalModes, PurgedNeighbour, ::testing::Bool());
 
 }  // namespace
