@@ -51,7 +51,7 @@ def performance(_: str, options: argparse.Namespace) -> tuple[str, str]:
     for name in BENCHMARKS:
         generator = ["--generator", options.build / "rubus-load"] * (name in ("streams", "core"))
         tables.append(output_of(sys.executable, ROOT / "bench/run.py", name, *generator,
-                                "--server", options.build / "rubus",
+                                "--server", options.server,
                                 "--quick" if options.quick else f"--runs={options.runs}"))
     peer = output_of(TOOLS / "bin/nats-server", "-v").split()[-1].removeprefix("v")
     disk = output_of("findmnt", "-no", "FSTYPE", "-T", os.environ.get("TMPDIR", "/tmp")).split()[-1]
@@ -121,16 +121,18 @@ def main() -> None:
     parser = argparse.ArgumentParser(prog="./dev report", description=__doc__)
     parser.add_argument("page", nargs="?", choices=measurers, help="only this one")
     parser.add_argument("--build", type=Path, default=ROOT / "build/release")
+    parser.add_argument("--server", type=Path, help="for the benchmarks (that of ./dev shipped)")
     parser.add_argument("--runs", type=int, default=5, help="for each median (%(default)s)")
     parser.add_argument("--quick", action="store_true",
                         help="tiny sizes, to try the command; writes to build/report, not to docs")
     options = parser.parse_args()
     options.build, docs = options.build.resolve(), ROOT / "docs"
+    options.server = (options.server or options.build / "rubus").resolve()
     if options.quick:
         docs = Path(shutil.copytree(docs, ROOT / "build/report", dirs_exist_ok=True))
     elif output_of("git", "status", "--porcelain", "--untracked-files=no", "--", ":!docs"):
         parser.error("commit your changes first, so that the pages can name the build")
-    build = describe_build(options.build / "rubus")
+    build = describe_build(options.server)
     for name in [options.page] if options.page else measurers:
         path = docs / f"{name}.md"
         tables, addition = measurers[name](path.read_text(), options)
