@@ -145,7 +145,10 @@ std::uint64_t PublishAdmission::mark_queue() {
 }
 
 void PublishAdmission::drain_queue() {
-  window_.observe(context_.flushes, context_.flushes_took);
+  // A restore keeps its window full for minutes, so it yields at a quarter of the commit time.
+  // The observation after its end counts as one fast commit.
+  const std::int64_t weight = host_.stream().config().is_restoring ? 4 : 1;
+  window_.observe(context_.flushes, context_.flushes_took * weight);
   for (;;) {
     if (!marks_.empty() && has_reached(marks_.front())) [[unlikely]] {
       while (!marks_.empty() && has_reached(marks_.front())) {

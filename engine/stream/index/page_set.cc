@@ -179,8 +179,10 @@ bool PageSet::request(Position page, Prefetch prefetch, std::uint64_t first,
   constexpr std::uint64_t cache_bytes_per_prefetched_page = std::uint64_t{128} << 10U;
   std::uint64_t left =
       std::min<std::uint64_t>(31, cache_->capacity() / cache_bytes_per_prefetched_page);
-  for (; prefetch == Prefetch::later && left > 0 && ++page != pages_.end() && page->first < end;
-       --left) {
+  for (; prefetch == Prefetch::later && left > 0 && ++page != pages_.end(); --left) {
+    if (page->first >= end) {
+      break;
+    }
     want(page);
   }
   for (; prefetch == Prefetch::earlier && left > 0 && page != pages_.begin() && page->first > first;
