@@ -1,5 +1,6 @@
 #include "engine/jetstream/host/publish_replies.h"
 
+#include "engine/base/json_reader.h"
 #include "engine/base/scratch_text.h"
 #include "engine/base/text_number.h"
 #include "engine/jetstream/host/stream_replica.h"
