@@ -36,7 +36,8 @@ inline std::optional<std::uint64_t> free_bytes_of(const struct statvfs& space) {
 inline constexpr std::string_view seaweedfs_warning =
     "SeaweedFS does not make an fsync durable: acknowledged messages can be lost if its servers "
     "lose power, and replicas on the same SeaweedFS share that failure. Use local volumes for "
-    "streams that must survive a power cut";
+    "streams that must survive a power cut. Mounts of SeaweedFS 4.03 to 4.26 can also lose synced "
+    "writes in normal operation: use 4.27 or later";
 
 inline constexpr std::string_view seaweedfs_in_place_warning =
     "journal_mode in_place is unsafe on SeaweedFS: flushes get slower over time, and a clock "
