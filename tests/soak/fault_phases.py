@@ -117,9 +117,10 @@ def full_store(run, hits_quota=False):
         space_return_s = SPACE_RETURN_S + (cluster.volumes.USAGE_LAG_S if hits_quota else 0)
         with run.reporting():
             run.verify(acks)
-        known, goal = {}, before + accepted / 2
-        for pod in cluster.pods:
-            store_mib(pod, known)
+        known = {}
+        full = max(store_mib(pod, known) for pod in cluster.pods)
+        # `before` can include files that an earlier phase had just deleted.
+        goal = min(before + accepted / 2, full - accepted / 2)
         start = time.monotonic()
         cluster.api(f"STREAM.PURGE.{acks.stream}")
         for pod in cluster.pods:  # frequent listings would take much of SeaweedFS's CPU quota
