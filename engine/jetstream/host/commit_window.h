@@ -13,10 +13,11 @@ namespace rubus {
 
 class CommitWindow {
  public:
-  // Takes the server's totals: the number of commits, and the time that they took.
-  void observe(std::uint64_t commits, Duration took) {
+  // Takes the server's totals: the number of commits, and the time that they took. A restore keeps
+  // its window full for minutes, so it yields at a quarter of the commit time.
+  void observe(std::uint64_t commits, Duration took, bool is_restoring) {
     if (commits > commits_) {
-      const Duration mean{(took.nanoseconds - took_.nanoseconds) /
+      const Duration mean{(took.nanoseconds - took_.nanoseconds) * (is_restoring ? 4 : 1) /
                           static_cast<std::int64_t>(commits - commits_)};
       if (mean > slow_commit) {
         parts_ = std::max(parts_ / 2, parts_min);

@@ -145,10 +145,7 @@ std::uint64_t PublishAdmission::mark_queue() {
 }
 
 void PublishAdmission::drain_queue() {
-  // A restore keeps its window full for minutes, so it yields at a quarter of the commit time.
-  // The observation after its end counts as one fast commit.
-  const std::int64_t weight = host_.stream().config().is_restoring ? 4 : 1;
-  window_.observe(context_.flushes, context_.flushes_took * weight);
+  window_.observe(context_.flushes, context_.flushes_took, host_.stream().config().is_restoring);
   for (;;) {
     if (!marks_.empty() && has_reached(marks_.front())) [[unlikely]] {
       while (!marks_.empty() && has_reached(marks_.front())) {

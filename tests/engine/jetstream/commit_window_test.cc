@@ -15,12 +15,14 @@ class CommitWindows : public testing::Test {
   std::uint64_t after(int count, Duration each, std::uint64_t limit = 8 * mebibyte) {
     for (int done = 0; done < count; ++done) {
       took_ = took_ + each;
-      window_.observe(++commits_, took_);
+      window_.observe(++commits_, took_, is_restoring_);
     }
     return window_.bytes(limit);
   }
+  void set_restoring(bool is_restoring) { is_restoring_ = is_restoring; }
 
  private:
+  bool is_restoring_ = false;
   CommitWindow window_;
   std::uint64_t commits_ = 0;
   Duration took_;
@@ -38,6 +40,15 @@ TEST_F(CommitWindows, only_fast_commits_restore_it_after_slow_ones) {
   EXPECT_EQ(after(100, milliseconds(200)), mebibyte);
   EXPECT_EQ(after(4, milliseconds(1)), 2 * mebibyte);
   EXPECT_EQ(after(100, milliseconds(1)), 8 * mebibyte);
+}
+
+TEST_F(CommitWindows, a_restore_yields_to_commits_that_are_fast_for_other_streams) {
+  EXPECT_EQ(after(100, milliseconds(100)), 8 * mebibyte);
+  set_restoring(true);
+  EXPECT_EQ(after(1, milliseconds(50)), 8 * mebibyte);
+  EXPECT_EQ(after(1, milliseconds(100)), 4 * mebibyte);
+  set_restoring(false);
+  EXPECT_EQ(after(1, milliseconds(400)), 2 * mebibyte);
 }
 
 TEST_F(CommitWindows, it_keeps_one_mebibyte_unless_memory_allows_less) {
