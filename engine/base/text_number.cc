@@ -39,6 +39,13 @@ std::optional<Number> parse_whole(std::string_view digits) {
 }  // namespace
 
 char* write_long_number(char* place, std::uint64_t value) {
+  if (value >= 100 && value < 1000) {  // the size of most messages
+    const auto small = static_cast<unsigned>(value);
+    place[0] = static_cast<char>('0' + small / 100);
+    place[1] = static_cast<char>('0' + small / 10 % 10);
+    place[2] = static_cast<char>('0' + small % 10);
+    return place + 3;
+  }
   if (value >= word_limit) {
     place = write_number(place, value / word_limit);
     return write_digits(place, spread_digits(value % word_limit), 0);

@@ -156,6 +156,9 @@ NextChoice UnreadMessages::find_next(std::uint64_t last) {
   if (left_ == 0) {
     return {};
   }
+  if (filter_.matches_all() && first_round_.empty() && next_ <= last && messages().has(next_)) {
+    return {NextMessage{next_, 1}};
+  }
   const std::optional<std::uint64_t> found =
       first_round_.empty() ? cursor_.next(filter_, next_) : first_round_.front();
   return {found && *found <= last ? std::optional(NextMessage{*found, 1}) : std::nullopt, !found};

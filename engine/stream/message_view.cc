@@ -30,19 +30,23 @@ void MessageStartWriter::write(std::string& text, WallTime time, std::string_vie
   }
 }
 
-std::optional<MessageView> read_message(std::string_view entry) {
+bool read_message(std::string_view entry, MessageView& message) {
   PackReader reader(entry);
   const bool is_message = reader.byte() == static_cast<std::uint8_t>(EntryKind::message);
-  MessageView message;
   message.time = {reader.signed_number()};
   const std::uint64_t header_size = reader.number();
   message.subject = reader.text();
   message.body = reader.rest();
-  if (!is_message || reader.failed() || message.subject.empty() || message.body.size() < 2 ||
-      header_size > message.body.size() - 2) {
-    return std::nullopt;
-  }
   message.header_size = static_cast<std::uint32_t>(header_size);
+  return is_message && !reader.failed() && !message.subject.empty() && message.body.size() >= 2 &&
+         header_size <= message.body.size() - 2;
+}
+
+[[gnu::flatten]] std::optional<MessageView> read_message(std::string_view entry) {
+  std::optional<MessageView> message(std::in_place);
+  if (!read_message(entry, *message)) {
+    message.reset();
+  }
   return message;
 }
 

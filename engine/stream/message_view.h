@@ -48,5 +48,7 @@ inline void write_message_start(std::string& text, WallTime time, std::string_vi
 
 // Nothing: these bytes are no message.
 std::optional<MessageView> read_message(std::string_view entry);
+// The same without a copy. After a result of false, `message` must not be used.
+bool read_message(std::string_view entry, MessageView& message);
 
 }  // namespace rubus

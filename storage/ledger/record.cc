@@ -125,10 +125,13 @@ void fill_erased(char* to, std::size_t bytes, std::uint64_t hash) {
 // be what was written, either.
 bool RecordWalk::is_body_erased() const {
   const std::string_view bytes = body();
-  const std::size_t first = std::min(sizeof record_.hash, bytes.size());
-  return !bytes.empty() && std::memcmp(bytes.data(), &record_.hash, first) == 0 &&
-         bytes.substr(first) == bytes.substr(0, bytes.size() - first) &&
-         (bytes.size() >= sizeof record_.hash || !is_body_whole());
+  constexpr std::size_t word = sizeof record_.hash;
+  if (bytes.size() >= word) {
+    return std::memcmp(bytes.data(), &record_.hash, word) == 0 &&
+           bytes.substr(word) == bytes.substr(0, bytes.size() - word);
+  }
+  return !bytes.empty() && std::memcmp(bytes.data(), &record_.hash, bytes.size()) == 0 &&
+         !is_body_whole();
 }
 
 FrameView look_at_frame(std::string_view bytes, Place place, std::uint64_t identity) {

@@ -379,20 +379,34 @@ void ConsumerHost::pump_pulls() {
 }
 
 void ConsumerHost::pump_push() {
-  if (is_bound()) {
-    inactivity_.on_activity(now(), true);
+  if (!is_bound()) {
+    return;
   }
-  for (MessageFeed::Ready ready; push_.is_window_open() && is_bound();) {
-    if (context_.delivery.is_filling(push_.subscribers())) {
+  inactivity_.on_activity(now(), true);
+  while (push_run() && is_bound()) {
+  }
+}
+
+// Delivers to the present subscribers. True if it stopped because subscriptions have changed, as
+// they do when a delivery is the last that a subscriber asked for.
+bool ConsumerHost::push_run() {
+  const SubjectIndex& index = home_.account().index();
+  const std::uint64_t changes = index.changes();
+  const MatchResult& subscribers = push_.subscribers();
+  for (MessageFeed::Ready ready; push_.is_window_open() && index.changes() == changes;) {
+    if (context_.delivery.is_filling(subscribers)) {
       feed_.wait_for_slow_client();
-      return;
+      return false;
     }
     if (!feed_.find_next(ready, nullptr)) {
-      return;
+      return false;
     }
-    feed_.deliver(ready, push_.subscribers(), config().deliver_subject);
+    // find_next() can publish an advisory, which can end a subscription too.
+    feed_.deliver(ready, index.changes() == changes ? subscribers : push_.subscribers(),
+                  config().deliver_subject);
     push_.on_delivered(static_cast<std::uint64_t>(ready.size));
   }
+  return push_.is_window_open();
 }
 
 }  // namespace rubus

@@ -98,6 +98,7 @@ class ConsumerHost {
   void set_unheard(bool is_unheard);
   void pump_pulls();
   void pump_push();
+  bool push_run();
 
   JetStreamContext& context_;
   StreamReplica& home_;

@@ -24,7 +24,7 @@ class PushTarget {
         consumer_(consumer) {}
 
   // Never the consumer's own stream, whose subjects an update may have extended to the deliver
-  // subject. Valid until the subscriptions change, or the next call.
+  // subject. Valid until the subscriptions or the configuration change.
   const MatchResult& subscribers() {
     const MatchResult& all = route_.find(account_, consumer_.config().deliver_subject);
     return all.services.empty() ? all : without_own_stream(all);

@@ -232,6 +232,16 @@ TEST_F(Deliveries, a_new_deliver_subject_gets_the_pending_messages) {
   EXPECT_EQ(messages_in(configure(R"("deliver_subject":"new")")), 2U);
 }
 
+TEST_F(Deliveries, a_push_consumer_follows_subscriptions_that_end_within_a_run) {
+  stage->add_stream("S");
+  fill(20);
+  stage->send("SUB push group 2\r\nUNSUB 2 3\r\nSUB push group 3\r\nUNSUB 3 5\r\n");
+  EXPECT_EQ(messages_in(configure(R"("deliver_subject":"push","deliver_group":"group")")), 8U);
+  EXPECT_TRUE(has(info(), R"("num_pending":12)"));
+  const std::string rest = stage->send("SUB push group 4\r\n");
+  EXPECT_EQ(messages_in(rest + stage.wait(seconds(1))), 12U);
+}
+
 TEST_F(Deliveries, inactivity_starts_at_the_last_ack_or_deadline) {
   set_up(1, R"("inactive_threshold":4000000000)");
   pull();

@@ -12,6 +12,9 @@ namespace {
 
 // Reading one message costs about as much CPU as reading so many as part of a range.
 constexpr std::uint64_t range_gap_max = 32;
+// A step that delivers a whole read also requests the next, which then runs while the shell sends.
+// Reads are sized in bytes, and can bring a quarter more messages than planned.
+constexpr std::uint64_t one_step_of_messages = JetStreamContext::handed_out_max * 3 / 4;
 
 // True if several of the messages after `sequence` match. Requests no index page.
 bool begins_burst(const MessageFilter& filter, std::uint64_t sequence) {
@@ -100,18 +103,24 @@ bool MessageFeed::has_memory_for_delivery() const {
   return home_.log().admits({Demand::consumer, held});
 }
 
-[[gnu::always_inline]] inline std::optional<NextMessage> MessageFeed::choose() {
+// Copies field by field: the processor stalls on a wide load of fields that were just stored.
+[[gnu::always_inline]] inline bool MessageFeed::choose(NextMessage& next) {
   if (consumer_.unread().is_counting() || home_.is_busy()) {
     is_delayed_ = true;
-    return std::nullopt;
+    return false;
   }
   const NextChoice choice =
       order_ == nullptr ? consumer_.next(home_.committed(), now()) : order_->choose();
   is_delayed_ = is_delayed_ || choice.is_delayed || choice.is_looking;
-  if (choice.message.has_value() || (choice.is_looking && home_.state().wants_index_pages())) {
-    return choice.message;
+  if (choice.message.has_value()) {
+    next.sequence = choice.message->sequence;
+    next.deliveries = choice.message->deliveries;
+    return true;
   }
   if (choice.is_looking) {
+    if (home_.state().wants_index_pages()) {
+      return false;
+    }
     retry_after({});
   }
   // With persist_mode async, a message that is not committed yet was acknowledged already.
@@ -119,7 +128,7 @@ bool MessageFeed::has_memory_for_delivery() const {
   if (order_ == nullptr || consumer_.left() == 0) {
     read_ahead_.clear();
   }
-  return std::nullopt;
+  return false;
 }
 
 void MessageFeed::record_delivery(const NextMessage& next) {
@@ -141,47 +150,47 @@ bool MessageFeed::find_next(Ready& ready, PullQueue* pulls) {
     retry_after({});
     return false;
   }
-  while (const std::optional<NextMessage> next = choose()) {
-    if (next->deliveries == 1 && !has_memory_for_delivery()) {
+  for (const NextMessage& next = ready.next; choose(ready.next);) {
+    if (next.deliveries == 1 && !has_memory_for_delivery()) {
       retry_after(milliseconds(100));
       return false;
     }
     // A redriven copy can have a sequence that is not committed yet.
-    if (now() < pacer_.holds_until() || next->sequence > home_.committed()) {
+    if (now() < pacer_.holds_until() || next.sequence > home_.committed()) {
       is_delayed_ = true;
       return false;
     }
     StoredMessage redriven;
     const StoredMessage* stored = &redriven;
-    if (const DeferredMessages::Copy* const copy = consumer_.deferred().find_copy(next->sequence)) {
+    if (const DeferredMessages::Copy* const copy = consumer_.deferred().find_copy(next.sequence)) {
       redriven.bytes = Slice::copy_of(context_.step.pool, copy->bytes);
     } else {
-      stored = order_ == nullptr ? read_ahead_.advance_to(next->sequence)
-                                 : read_ahead_.find(next->sequence);
+      stored = order_ == nullptr ? read_ahead_.advance_to(next.sequence)
+                                 : read_ahead_.find(next.sequence);
     }
     // After a restart, the log can list a replaced value whose payload the store has dropped.
-    if (consumer_.unread().replaced().has(next->sequence) &&
-        (stored == nullptr ? read_ahead_.has_missed(next->sequence)
+    if (consumer_.unread().replaced().has(next.sequence) &&
+        (stored == nullptr ? read_ahead_.has_missed(next.sequence)
                            : !read_message(stored->bytes.view()))) {
       first_values_.stop("they cannot be read");
       continue;
     }
     if (stored == nullptr) {
-      fetch(next->sequence, pulls);
+      fetch(next.sequence, pulls);
       return false;
     }
-    if (const std::optional<MessageView> message = read_message(stored->bytes.view())) {
-      ready = {*next, stored->bytes, *message};
+    if (read_message(stored->bytes.view(), ready.message)) {
+      ready.bytes = stored->bytes;
       return prepare(ready);
     }
-    if (!home_.give_up(next->sequence)) {  // another replica may still repair it
+    if (!home_.give_up(next.sequence)) {  // another replica may still repair it
       is_delayed_ = true;
       read_ahead_.clear();
       return false;
     }
     // A message that is corrupt on every replica is skipped.
-    record_delivery(*next);
-    home_.writer().record_ack(consumer_, next->sequence);
+    record_delivery(next);
+    home_.writer().record_ack(consumer_, next.sequence);
   }
   return false;
 }
@@ -235,7 +244,8 @@ void MessageFeed::fetch(std::uint64_t sequence, PullQueue* pulls) {
   }
   const bool is_ordered = order_ != nullptr;
   const std::uint64_t demand = pulls == nullptr || is_ordered ? ~std::uint64_t{0} : pulls->demand();
-  std::uint64_t count = std::min({demand, std::uint64_t{4096}, consumer_.pending().room()});
+  const std::uint64_t count_max = is_ordered ? 4096 : one_step_of_messages;
+  std::uint64_t count = std::min({demand, count_max, consumer_.pending().room()});
   std::uint64_t last = home_.committed();
   if (!consumer_.filter().matches_all()) {
     // The store reads 64 KiB or more for a range, but little more than a single message. ADR 147.

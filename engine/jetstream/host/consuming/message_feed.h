@@ -72,7 +72,7 @@ class MessageFeed {
  private:
   Instant now() const { return context_.step.now; }
   bool has_memory_for_delivery() const;
-  std::optional<NextMessage> choose();
+  bool choose(NextMessage& next);
   void record_delivery(const NextMessage& next);
   void write_ack_subject(const Ready& ready);
   bool prepare(Ready& ready);
