@@ -110,8 +110,8 @@ class Declarations(Follower):
     def wait_for_repeated(self, refusal: str) -> None:
         """Until the HelmRelease shows the refusal, and still does after two more attempts."""
         self.says("False", refusal)
-        failures = self.release()["status"]["failures"]
-        self.kubelet.wait(lambda: self.release()["status"]["failures"] >= failures + 2,
+        failures = self.release()["status"].get("failures", 0)  # Flux omits a count of zero
+        self.kubelet.wait(lambda: self.release()["status"].get("failures", 0) >= failures + 2,
                           "two more attempts", 120)
         self.says("False", refusal)
 

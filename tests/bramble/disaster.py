@@ -47,6 +47,8 @@ def is_listening(port):
 class Disaster(Story):
     def tell(self):
         install(RCLONE, os.path.join(self.kubelet.tools_of("rclone"), "rclone"))
+        # rclone's image has awk. Debian's is a link through /etc, which a pod does not see.
+        install("/usr/bin/awk", os.path.join(self.kubelet.tools_of("rclone"), "awk"))
         server, port, self.environment = start_s3(pathlib.Path(self.plane.folder, "s3"))
         values = STREAMS | {"promExporter": {"enabled": True}, "backup": {
             "enabled": True, "schedule": "0 0 31 2 *", "args": ["--keep-last", 2],

@@ -83,7 +83,13 @@ class Follower:
             ready = found.get("Ready", {"status": "", "message": ""})
             return (ready["status"] == status and words in ready["message"] and
                     ready["observedGeneration"] == release["metadata"]["generation"])
-        self.kubelet.wait(heard, f"Flux to say {status}: {words}", 120)
+        try:
+            self.kubelet.wait(heard, f"Flux to say {status}: {words}", 120)
+        except AssertionError as error:
+            error.add_note(yaml.safe_dump(self.release().get("status", {}).get("conditions")))
+            for controller in self.controllers:
+                error.add_note(controller.log()[-6000:])
+            raise
 
     # ---- the story ------------------------------------------------------------------------------
 
