@@ -139,9 +139,12 @@ class Account:
         reply = json.loads(self.replies[inbox].payload or "{}")
         stream, code = self.streams.get(reply.get("stream")), reply.get("error", {}).get("err_code")
         if stream and stream.is_modelled and code in (10071, 10077):
-            check = stream.has_other_last_sequence if code == 10071 else stream.is_full_for
-            expected = code if check(message) else None
-            self.client.expect_reply(inbox, {"error": {"err_code": expected}})
+            actual = stream.unexpected_last_sequences(message)
+            is_right = actual if code == 10071 else stream.is_full_for(message)
+            error = {"err_code": code if is_right else None}
+            if code == 10071 and len(actual) == 1:
+                error["description"] = f"wrong last sequence: {actual.pop()}"
+            self.client.expect_reply(inbox, {"error": error})
 
     def _stream_request(self, verb, name, request, reply):
         if verb == "CREATE" and name not in self.streams:

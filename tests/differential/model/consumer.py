@@ -6,6 +6,8 @@ import math
 
 from model.stream import header_block, matches
 
+EPOCH = 10**18  # gives the time in an ack subject its real length
+
 
 @dataclasses.dataclass
 class Pending:
@@ -140,9 +142,11 @@ class Consumer:
 
     def acknowledge(self, subject, body):
         """False without a confirmation: a reset or a lost memory stream undid the delivery."""
-        deliveries, sequence, consumer_seq = map(int, subject.split(".")[4:7])
+        deliveries, sequence, consumer_seq, time = map(int, subject.split(".")[4:8])
         if sequence > self.stream.last:
             return False
+        if sequence in self.stream.messages and time < EPOCH + self.stream.messages[sequence].time:
+            return True  # it is for a message of an earlier stream, and has no effect
         named = {"consumer_seq": consumer_seq, "stream_seq": sequence, "deliveries": deliveries}
         kind, _, detail = (body or "+ACK").partition(" ")
         entry, self.active_at = self.pending.get(sequence), self.client.now
@@ -254,11 +258,11 @@ class Consumer:
         if sequence is None:
             return None
         count = self.pending[sequence].deliveries + 1 if sequence in self.pending else 1
-        _, headers, payload, _ = self.stream.messages[sequence]
+        _, headers, payload, time = self.stream.messages[sequence]
         if self.config.get("headers_only"):
             headers, payload = headers | {"Nats-Msg-Size": len(payload)}, b""
         return sequence, (f"$JS.ACK.{self.stream.config['name']}.{self.name}.{count}.{sequence}."
-                          f"{self.delivered[0] + 1}.{10**18}.{len(left)}"), headers, payload
+                          f"{self.delivered[0] + 1}.{EPOCH + time}.{len(left)}"), headers, payload
 
     def deliver(self, target, sequence, ack, headers, payload):
         self.client.deliver(target, self.stream.messages[sequence].subject, ack, headers, payload)

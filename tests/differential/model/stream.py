@@ -70,12 +70,12 @@ class Stream:
         return config["discard"] == "new" and (
             0 < config["max_msgs"] <= len(others) or 0 < config["max_bytes"] <= size)
 
-    def has_other_last_sequence(self, message):
-        """Whether a header of the message expects another last sequence."""
+    def unexpected_last_sequences(self, message):
+        """The last sequences that differ from what the message's headers expect."""
         name = "Nats-Expected-Last-Subject-Sequence"
         on_subject = self.matching(message.headers.get(name + "-Subject", message.subject))
         actual = {"Nats-Expected-Last-Sequence": self.last, name: max(on_subject, default=0)}
-        return any(message.headers.get(each, value) != value for each, value in actual.items())
+        return {last for each, last in actual.items() if message.headers.get(each, last) != last}
 
     def state(self, request):
         deleted = [each for each in range(self.first, self.last + 1)
