@@ -49,7 +49,8 @@ def performance(_: str, options: argparse.Namespace) -> tuple[str, str]:
     """The new tables, and what the paragraph about the build adds."""
     tables = []
     for name in BENCHMARKS:
-        generator = ["--generator", options.build / "rubus-load"] * (name in ("streams", "core"))
+        uses_generator = name in ("streams", "core", "fsync")
+        generator = ["--generator", options.build / "rubus-load"] * uses_generator
         tables.append(output_of(sys.executable, ROOT / "bench/run.py", name, *generator,
                                 "--server", options.server,
                                 "--quick" if options.quick else f"--runs={options.runs}"))

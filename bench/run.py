@@ -16,7 +16,7 @@ BENCHMARKS = {
     "streams": "stream_rate", "key-value": "key_value", "backup": "backup_rate",
     "mirror": "mirror_rate", "mqtt": "mqtt_rate", "websocket": "websocket_rate",
     "login": "login_rate", "core": "core_rate", "idle": "many_streams", "failover": "failover",
-    "ordered": "ordered_rate", "sensors": "sensors",
+    "ordered": "ordered_rate", "sensors": "sensors", "fsync": "sync_cost",
 }
 
 
