@@ -111,9 +111,7 @@ def picture(browser, url, out, seconds, is_all):
     looks = (("dashboard", 1280, False, False), ("dashboard-dark", 1280, True, False),
              ("dashboard-phone", 390, False, True))
     for name, width, dark, phone in looks if is_all else looks[:1]:
-        browser.shape(width, 600, dark=dark, phone=phone)
-        height = browser.run("return document.documentElement.scrollHeight")
-        browser.shape(width, height, dark=dark, phone=phone)
+        browser.shape(width, 960, dark=dark, phone=phone)
         browser.picture(os.path.join(out, name + ".png"))
 
 
