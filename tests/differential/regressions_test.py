@@ -133,6 +133,13 @@ class Regressions(StreamCase):
             (reply,) = self.batch(f"b.10.{control}", 1)
             self.assertEqual(reply.get("error", {}).get("err_code"), 10206, control)
 
+    def test_the_size_of_a_message_is_checked_before_its_fast_batch(self):
+        self.start()
+        self.create(self.client, replicas=1, allow_batched=True, max_msg_size=10)
+        self.client.sub("batch.>", "batch")
+        for control in ("unknown.10.ok.2.1", "invalid.10.ok.2.0"):
+            self.assertEqual(self.batch(control, 1)[0]["error"]["err_code"], 10054, control)
+
     def test_a_repeated_sequence_ends_a_fast_batch(self):
         self.start_batches()
         self.batch("b.10.ok.1.0", 1)

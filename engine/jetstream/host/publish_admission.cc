@@ -470,7 +470,7 @@ void PublishAdmission::publish_fast(const FastBatches::Request& request, const M
   ApiError error;
   FastBatches::Batch* const batch = fast_batches_.find(request, error);
   if (batch == nullptr) {
-    replies_.refuse(reply, error);
+    replies_.refuse(reply, stream_.check_seal_and_size(message).value_or(error));
     return;
   }
   host_.wake_at(batch->until);
