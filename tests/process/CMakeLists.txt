@@ -6,6 +6,9 @@
 find_program(RUBUS_NATS_SERVER nats-server
              HINTS $ENV{RUBUS_TOOLS}/bin $ENV{HOME}/.cache/rubus/bin /opt/nats/bin)
 
+add_test(NAME process_ports COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/ports_test.py)
+set_tests_properties(process_ports PROPERTIES LABELS process TIMEOUT 60)
+
 function(add_process_tests prefix label server)
   foreach(part command_line lifecycle reload logging unharmed tls monitoring system)
     add_test(NAME ${prefix}_${part}

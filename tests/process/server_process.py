@@ -26,26 +26,33 @@ DEADLINE_S = 20.0
 PORT_FIRST, PORT_LAST = 16000, 16999
 SPARE_PORTS = 10000, 14999  # for a test whose own range is used up
 _ports_handed_out = set()
+_ports_mutex = threading.Lock()  # a file lock does not exclude the threads of one process
 # Tests run side by side. Each locks byte N of this file for port N, until it exits.
 _port_locks = os.open(os.path.join(tempfile.gettempdir(), f"rubus-test-ports-{os.getuid()}"),
                       os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW, 0o600)
 
 
+def reserve_port(port):
+    """False if a program listens on this port, or if a test or another thread has reserved it."""
+    with _ports_mutex, socket.socket() as probe:
+        if port in _ports_handed_out:
+            return False
+        probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        try:
+            fcntl.lockf(_port_locks, fcntl.LOCK_EX | fcntl.LOCK_NB, 1, port)
+            probe.bind(("127.0.0.1", port))
+        except OSError:
+            return False
+        _ports_handed_out.add(port)
+        return True
+
+
 def free_port():
-    """A port in the test range that nobody listens on now, and that no other test has reserved."""
+    """A reserved port in the test range."""
     for attempt in range(2000):
         port = random.randint(*((PORT_FIRST, PORT_LAST) if attempt < 1000 else SPARE_PORTS))
-        if port in _ports_handed_out:
-            continue
-        with socket.socket() as probe:
-            probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-            try:
-                fcntl.lockf(_port_locks, fcntl.LOCK_EX | fcntl.LOCK_NB, 1, port)
-                probe.bind(("127.0.0.1", port))
-            except OSError:
-                continue
-        _ports_handed_out.add(port)
-        return port
+        if reserve_port(port):
+            return port
     raise RuntimeError("no free port in the test range")
 
 

@@ -24,6 +24,9 @@ import tempfile
 import time
 
 HERE = pathlib.Path(__file__).resolve().parent
+sys.path.append(str(HERE.parents[1] / "process"))
+import server_process as sp
+
 DEADLINE_S = 20.0
 LINES_DEADLINE_S = 8.0  # for log lines after the server said that it is ready
 PORT_FIRST, PORT_LAST = 17000, 17989  # below the ephemeral range: nobody gets them by chance
@@ -64,17 +67,12 @@ def make_certificate(folder):
 
 
 def free_port_block():
-    """The first of ten neighbouring ports nobody listens on."""
+    """The first of ten neighbouring ports nobody listens on. Releases the previous ten."""
+    sp.release_ports()
     for _ in range(500):
         first = random.randrange(PORT_FIRST, PORT_LAST, 10)
-        try:
-            for port in range(first, first + 10):
-                with socket.socket() as probe:
-                    probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-                    probe.bind(("127.0.0.1", port))
-        except OSError:
-            continue
-        return first
+        if all(map(sp.reserve_port, range(first, first + 10))):
+            return first
     raise SystemExit("no ten free ports in a row")
 
 
