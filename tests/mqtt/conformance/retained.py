@@ -21,7 +21,7 @@ def qos_0_replaces_too(t):
     t.connect().publish(t / "a", "old", retain=True).publish(t / "a", "new", 0, retain=True)
 
     def is_replaced():
-        message = t.connect().subscribe(t / "a").message()
+        message = t.connect(propagate=False).subscribe(t / "a").message()
         return (message.text, message.retain, message.qos) == ("new", True, 0)
     sp.wait_until(is_replaced, "the new retained message")
 
