@@ -388,6 +388,67 @@ void use_a_stream_at_once(TaskWorld& world) {
   client.close();
 }
 
+// The account "guest" uses the consumers of the task's own account.
+void import_the_api(Scenario& scenario) {
+  vary_shards(scenario);
+  scenario.users.front().account = "home";
+  ScenarioUser& user = scenario.users.emplace_back();
+  user.name = user.password = user.account = "guest";
+  scenario.configure_node = [](std::uint32_t /*node*/, Options& options) {
+    AccountOptions& home = *std::ranges::find(options.accounts, "home", &AccountOptions::name);
+    AccountOptions& guest = *std::ranges::find(options.accounts, "guest", &AccountOptions::name);
+    guest.jetstream.reset();
+    for (const char* subject : {"$JS.API.>", "$JS.ACK.>"}) {
+      ServiceExport& exported = home.service_exports.emplace_back();
+      exported.subject = subject;
+      exported.response_type = ResponseType::stream;
+      guest.service_imports.push_back({home.name, subject, "", false});
+    }
+  };
+}
+
+// Workers disconnect during an election. Their pulls wait at the old leader, or in the relay.
+void cancel_pulls_without_a_leader(TaskWorld& world) {
+  const std::string next = "$JS.API.CONSUMER.MSG.NEXT.S.C";
+  world.create_stream("S");
+  world.api("CONSUMER.CREATE.S.C",
+            R"({"stream_name":"S","config":{"durable_name":"C","ack_policy":"explicit"}})");
+  move_leader(world, "S", 2);
+  std::deque<LoadConnection> workers;
+  for (std::uint32_t node = 0; node < 2; ++node) {
+    const std::string inbox = "_INBOX.w" + number_text(node);
+    workers.emplace_back(world.stage(), world.nodes()[node], "worker", inbox, "guest");
+    workers.back().publish(next, inbox, "1");
+    workers.back().flush();
+  }
+  store_messages(world, "S.a", 2);
+  world.wait(milliseconds(500));
+  workers[0].publish(next, "_INBOX.w0", "1");
+  workers[0].flush();
+  workers[1].publish(next, "_INBOX.w1", "1");
+  workers[1].flush();
+  world.wait(milliseconds(100));
+  require(number_in(world.api("CONSUMER.INFO.S.C"), "num_waiting") == 2, "the pulls do not wait");
+  const std::uint32_t awake = one_in(world, 2) ? 0 : 1;
+  world.inject({FaultKind::freeze, {1 - awake}, {}, 300'000, 0});  // delays the election
+  world.inject({FaultKind::crash, {2}, {}, 5'000'000, 0});
+  world.wait(milliseconds(50));
+  LoadConnection& worker = workers[awake];
+  const std::string inbox = "_INBOX.w" + number_text(awake);
+  worker.read([&](const Frame& frame) { worker.publish(frame.reply, inbox, "+NXT"); });
+  worker.publish(next, inbox, "1");
+  worker.flush();
+  world.wait(milliseconds(50));
+  for (LoadConnection& each : workers) {
+    each.close();
+  }
+  world.wait(seconds(4));
+  store_messages(world, "S.a", 1);
+  const std::string info = world.api("CONSUMER.INFO.S.C");
+  require(number_in(info, "num_pending") == 1, "a cancelled pull took a message: " + info);
+  require(number_in(info, "num_ack_pending") == 1, "the ack of a cancelled +NXT is lost: " + info);
+}
+
 }  // namespace
 
 std::vector<Task> leader_tasks() {
@@ -401,6 +462,11 @@ std::vector<Task> leader_tasks() {
            .nodes = {3, 3, 3, 4, 4},
            .has_random_faults = false,
            .configure = vary_shards},
+          {.name = "leaders/cancelled",
+           .play = cancel_pulls_without_a_leader,
+           .nodes = {3},
+           .has_random_faults = false,
+           .configure = import_the_api},
           {.name = "leaders/deposed",
            .play = read_from_a_deposed_leader,
            .nodes = {3},

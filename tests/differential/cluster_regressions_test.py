@@ -45,6 +45,20 @@ class Cluster(StreamCase):
             subject, body = self.request(worker, NEXT, wait_s=sp.DEADLINE_S).reply, "+NXT"
             self.assertIn(f".C.1.{sequence}.{sequence}.", subject)
 
+    def test_a_cancelled_pull_does_not_reach_the_next_leader(self):
+        self.add_consumer()
+        workers = self.clients(self.followers)
+        for number, worker in enumerate(workers):
+            worker.sub(f"pull{number}").pub(NEXT, "1", reply=f"pull{number}")
+        self.wait_pulls(2)
+        for worker in workers:
+            worker.unsub("1").sync()
+        self.first.kill()
+        for worker in workers:
+            self.publish(worker, "s.a", "x")
+        info = self.ask(self.client, "CONSUMER.INFO.S.C")
+        self.assertEqual((info["num_waiting"], info["delivered"]["consumer_seq"]), (0, 0))
+
     def test_a_fast_batch_crosses_the_import(self):
         for last, client in zip((2, 4, 6), self.clients(self.nodes), strict=True):
             client.sub(f"in{last}.>").pub("s.a", "x", reply=f"in{last}.b{last}.10.fail.1.0.$FI")

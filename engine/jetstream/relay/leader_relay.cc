@@ -51,6 +51,13 @@ bool expects_answer(const PublishCommand& publish) {
   return !publish.reply.empty() && !publish.reply.starts_with("$JS.");
 }
 
+// Behind an import, a leader on another server cannot tell a requester that has unsubscribed from
+// one that route permissions hide, and would deliver to it.
+bool is_cancelled_pull(Accounts& accounts, const Account& account, const PublishCommand& publish) {
+  return read_pull_text(publish).has_value() &&
+         Route().find_requester(accounts, account, publish.reply).empty();
+}
+
 void send_no_responders(Post& post, Account& account, const PublishCommand& publish) {
   if (expects_answer(publish)) {
     post.send(account, reply_address_of(publish), {},
@@ -244,15 +251,24 @@ void LeaderRelay::send(const Target& target, const HeldMessage& held) {
   const Released message(held);
   Account& account = *held.account;
   ensure(target.has_leader, "a held message is sent to an announced leader");
+  const auto forward = [&](const PublishCommand& publish) {
+    target.link->set_scope(LeaderScope::only);
+    target.link->forward(account, publish, message.source);
+  };
   if (target.link == nullptr) {
     if (!context_.delivery.call_leader(message.source, message.publish, message.wanted)) {
       send_no_responders(context_.post, account, message.publish);
     }
   } else if (!is_wanted_by(*target.link, message.source, message.publish.subject, message.wanted)) {
     fail(target, held);
+  } else if (is_cancelled_pull(context_.accounts, account, message.publish)) {
+    if (message.publish.subject.starts_with("$JS.ACK.")) {  // +NXT still acknowledges
+      RewrittenPublish ack(message.publish);
+      ack.set_reply({});
+      forward(ack.command());
+    }
   } else if (track_if_pull(target, account, message.publish)) {
-    target.link->set_scope(LeaderScope::only);
-    target.link->forward(account, message.publish, message.source);
+    forward(message.publish);
   }
 }
 
