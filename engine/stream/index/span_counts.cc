@@ -27,10 +27,13 @@ void SpanCounts::add(std::uint64_t sequence, SubjectNumber subject) {
     }
     spans_.emplace_back().number = sequence / length_;
     spans_.back().length = length_;
+    span_bytes_ += spans_.back().memory_bytes();
   }
   Span& span = spans_.back();
   if (subject >= span.counts.size()) {
+    span_bytes_ -= span.memory_bytes();
     span.counts.resize(subject + 1);
+    span_bytes_ += span.memory_bytes();
   }
   ++span.counts[subject];
   ++span.total;
@@ -57,11 +60,13 @@ void SpanCounts::erase_if_thin(std::vector<Span>::iterator span) {
   if (span->total * (span_sequences_max / length_) <
       span->counts.size() * sizeof(std::uint16_t) + sizeof(Span)) {
     changed_parts_.insert(span->number / spans_per_part);
+    span_bytes_ -= span->memory_bytes();
     spans_.erase(span);
   }
 }
 
 void SpanCounts::clear() {
+  span_bytes_ = 0;
   for (const Span& span : std::exchange(spans_, {})) {
     changed_parts_.insert(span.number / spans_per_part);
   }
@@ -80,12 +85,14 @@ bool SpanCounts::covers(std::uint64_t first, std::uint64_t last) const {
          to->number - from->number == static_cast<std::uint64_t>(to - from);
 }
 
+std::uint32_t SpanCounts::Span::memory_bytes() const {
+  return static_cast<std::uint32_t>(2 * sizeof(Span) +
+                                    std::bit_ceil(counts.size()) * sizeof(std::uint16_t));
+}
+
 std::uint64_t SpanCounts::memory_bytes() const {
-  std::uint64_t bytes = changed_parts_.size() * 2 * sizeof(std::uint64_t);
-  for (const Span& span : spans_) {
-    bytes += 2 * sizeof(Span) + std::bit_ceil(span.counts.size()) * sizeof(std::uint16_t);
-  }
-  return bytes;
+  ensure(spans_.empty() == (span_bytes_ == 0), "the total follows the spans");
+  return span_bytes_ + changed_parts_.size() * 2 * sizeof(std::uint64_t);
 }
 
 void SpanCounts::save(std::vector<CheckpointPart>& parts, std::uint64_t first_key) {
@@ -134,6 +141,7 @@ bool SpanCounts::restore_part(std::uint64_t part, std::string_view bytes) {
     span.counts.resize(counts.size() / sizeof(std::uint16_t));
     std::memcpy(span.counts.data(), counts.data(), counts.size());
     span.total = std::accumulate(span.counts.begin(), span.counts.end(), std::uint32_t{0});
+    span_bytes_ += span.memory_bytes();
     spans_.push_back(std::move(span));
   }
   return true;

@@ -30,6 +30,7 @@ class SpanCounts {
 
     std::uint64_t begin() const { return number * length; }
     std::uint64_t end() const { return begin() + length; }
+    std::uint32_t memory_bytes() const;
   };
 
   // Before the first message or restore(). Saved counts are valid only for the same length.
@@ -68,6 +69,7 @@ class SpanCounts {
   SortedSet<std::uint64_t> changed_parts_;
   std::uint16_t length_ = span_sequences_max;
   bool was_restored_ = false;  // from at least one part
+  std::uint32_t span_bytes_ = 0;
 };
 
 }  // namespace rubus
