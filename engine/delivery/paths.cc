@@ -1,10 +1,27 @@
 // Delivery: the path of a message through imports, and the end of a cycle.
+#include <algorithm>
+
 #include "engine/accounts/account.h"
 #include "engine/delivery.h"
 #include "engine/peer/peer_link.h"
 #include "engine/text/quoted.h"
 
 namespace rubus {
+
+namespace {
+
+// The subject that a message had in the leaf cluster that sent it. Empty if that is unknown,
+// because the server or shard with the leaf connection may have mapped it.
+std::string_view subject_at_origin(const Account& account, const MessageSource& source,
+                                   std::string_view subject) {
+  if (source.kind == ConnectionKind::leaf) {
+    return source.mapped_from == nullptr ? subject : *source.mapped_from;
+  }
+  const auto may_yield = [subject](const SubjectMapping& each) { return each.may_yield(subject); };
+  return std::ranges::any_of(account.mappings.all(), may_yield) ? std::string_view() : subject;
+}
+
+}  // namespace
 
 std::uint64_t Delivery::subject_space_of(const Account& account) const {
   const std::string& cluster =
@@ -20,8 +37,10 @@ std::uint64_t Delivery::place_of(const Account& account, std::string_view subjec
 const VisitedPlace* Delivery::leave(const Account& account, const MessageSource& source,
                                     std::string_view subject, Departure& departure) const {
   const VisitedPlace* path = source.path;
-  if (source.origin != 0) {
-    departure[0] = {path, place_id(source.peer->subject_space_of(source.origin, account), subject)};
+  const std::string_view sent =
+      source.origin == 0 ? std::string_view() : subject_at_origin(account, source, subject);
+  if (!sent.empty()) {
+    departure[0] = {path, place_id(source.peer->subject_space_of(source.origin, account), sent)};
     path = departure.data();
   }
   departure[1] = {path, place_of(account, subject)};

@@ -62,8 +62,9 @@ bool Delivery::republish(Account& account, const MessageSource& source, Rewritte
         }
         // The hub may have chosen another server of this cluster for a group.
         from.all_queues = from.hub_copy == HubCopy::mapped;
-        if (source.peer != nullptr && !from.all_queues) {
+        if (source.peer != nullptr) {
           sent = message.command().subject;
+          from.mapped_from = &sent;
         }
         message.set_subject(std::move(mapped));
         if (is_permitted_response(source, message.command())) {
@@ -81,7 +82,7 @@ bool Delivery::republish(Account& account, const MessageSource& source, Rewritte
   const MatchResult& wanted =
       account.cache().find(account.index(), message.command().subject)->result;
   std::vector<std::string_view> queues;
-  if (!sent.empty() && !wanted.queues.empty()) {
+  if (!sent.empty() && !from.all_queues && !wanted.queues.empty()) {
     queues = queues_after_mapping(source, sent, wanted);
     from.queues = queues;
   }

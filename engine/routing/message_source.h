@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <span>
+#include <string>
 #include <string_view>
 
 #include "engine/routing/leader_scope.h"
@@ -45,8 +46,9 @@ struct MessageSource {
   OriginNumber hub = 0;     // that sent it, if it could circle through that hub's imports
   // From a peer: the groups that are to be served here. Others are not.
   std::span<const std::string_view> queues;
-  const VisitedPlace* path = nullptr;  // null until it has passed an import
-  const ServiceStep* via = nullptr;    // the service import it came through here, if any
+  const VisitedPlace* path = nullptr;        // null until it has passed an import
+  const ServiceStep* via = nullptr;          // the service import it came through here, if any
+  const std::string* mapped_from = nullptr;  // the subject that a peer sent, if it was mapped here
   MessageTrace* trace = nullptr;
   std::string_view sender;  // of a message that was held: see Delivery::describe_sender()
 

@@ -61,6 +61,11 @@ void draw_cycle(RandomStream& random, std::size_t site, std::vector<Rule>& rules
                 [site](const Rule& rule) { return rule.from.site == 0 || rule.from.site == site; });
   rules.push_back({Rule::Kind::stream_import, {0, first, 0}, {0, second, 0}});
   rules.push_back({Rule::Kind::stream_import, {site, second, 0}, {site, first, 0}});
+  // What one side renames is new to the other side, and has to get there.
+  if (const std::uint64_t side = random.below(4); side < 2) {
+    const Spot to = side == 0 ? Spot{0, first, 0} : Spot{site, second, 0};
+    rules.push_back({Rule::Kind::mapping, {to.site, to.account, 1}, to});
+  }
 }
 
 // Follows one message. A strict walk takes only the ways that it must take.
@@ -78,6 +83,7 @@ class NetworkWalk {
       : sites_(sites), rules_(rules), is_strict_(is_strict) {}
 
   void enter(Step step) {
+    const std::size_t sent_topic = step.spot.topic;
     for (const Rule& rule : rules_) {
       if (rule.kind == Rule::Kind::mapping && rule.from == step.spot) {
         step.spot = rule.to;
@@ -94,7 +100,7 @@ class NetworkWalk {
       Step next{rule.to, std::nullopt, true, step.left};
       next.left.insert(step.spot);
       if (is_strict_ && step.from_site.has_value()) {
-        next.left.insert({*step.from_site, step.spot.account, step.spot.topic});
+        next.left.insert({*step.from_site, step.spot.account, sent_topic});
       }
       if (rule.kind == Rule::Kind::service_import) {
         enter(next);

@@ -144,6 +144,17 @@ class Mappings(SiteCase):
         workers = [node.connect("A").sub("job.*", "1", "crew") for node in nodes]
         self.count_copies(hub.connect("A"), "job", workers, 1)
 
+    def test_imports_return_a_message_to_its_sender_under_the_mapped_name(self):
+        if not (is_rubus(leaf_case.HUB) and is_rubus(leaf_case.LEAF)):
+            self.skipTest("nats-server passes on no path")
+        for kind, (first, second) in (("service", "BA"), ("stream", "AB")):
+            rules = {first: exports(kind, "new"), second: imports(kind, first, "new")}
+            rules["A"] += ", mappings: {old: new}"
+            back = {second: exports(kind, "new"), first: imports(kind, second, "new")}
+            hub = self.hub(top=accounts(**rules)).start()
+            (leaf,) = self.house(hub, accounts(**back), "AB")
+            self.count_copies(leaf.connect("A"), "old", [leaf.connect("A").sub("new")], 1)
+
 
 class Groups(SiteCase):
     """One member of a queue group gets each message, whichever ways lead to the group."""
