@@ -31,6 +31,7 @@ struct PublishHeaders {
   std::string_view schedule_next;
   std::string_view scheduler;
   std::string_view stream_source;
+  bool is_in_fast_batch = false;  // which the reply subject says
 };
 
 inline constexpr PublishHeaders no_publish_headers;

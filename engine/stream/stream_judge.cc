@@ -76,10 +76,11 @@ PublishVerdict Stream::judge(const MessageView& message, const PublishHeaders& h
   }
   if (message.header_size > 0) {
     std::optional<ApiError> error = judge_expectations(message, headers);
-    // A retry fails its own condition. In nats-server, only replicated streams call it a duplicate.
+    // A retry fails its own condition. In nats-server, only replicated streams and fast batches
+    // call it a duplicate.
     const bool may_be_retry =
-        !error.has_value() ||
-        (config_.replicas > 1 && error->error_code == api_errors::wrong_last_sequence.error_code);
+        !error.has_value() || ((config_.replicas > 1 || headers.is_in_fast_batch) &&
+                               error->error_code == api_errors::wrong_last_sequence.error_code);
     if (may_be_retry && !headers.message_id.empty() && config_.duplicate_window.nanoseconds > 0) {
       const std::uint64_t earlier =
           duplicates_.find(headers.message_id, message.time, config_.duplicate_window);
@@ -194,6 +195,9 @@ std::optional<ApiError> Stream::judge_expectations(const MessageView& message,
   if (!headers.time_to_live.empty() && !config_.allow_message_ttl) {
     return api_errors::message_ttl_disabled;
   }
+  if (!headers.time_to_live.empty() && !read_time_to_live(headers.time_to_live).has_value()) {
+    return api_errors::message_ttl_invalid;
+  }
   const auto differs = [](std::string_view expected, std::uint64_t actual) {
     return parse_unsigned(expected) != actual;
   };
@@ -226,9 +230,6 @@ std::optional<ApiError> Stream::judge_form(const PublishHeaders& headers) const 
         !equals_ignoring_case(headers.rollup, "all")) {
       return api_errors::rollup_failed.with("rollup value invalid: " + in_quotes(headers.rollup));
     }
-  }
-  if (!headers.time_to_live.empty() && !read_time_to_live(headers.time_to_live).has_value()) {
-    return api_errors::message_ttl_invalid;
   }
   return std::nullopt;
 }

@@ -267,9 +267,6 @@ STREAMS_DIVERGE = [Deliberate(*each, diverges=EVERYTHING) for each in [
      lambda c: c.sent("TTL': '(soon|0)'")),
     ("A publish is validated alike on one server and three", ERROR, 10077,
      lambda c: c.theirs is None and c.after('"interest"')),
-    ("A publish is validated alike on one server and three", r"\$FI#.*err_code", 10071,
-     lambda c: c.theirs is None and c.is_cluster() and c.sent("Nats-Msg-Id") and
-     c.after('"num_replicas":1')),
     ("A wrong `Nats-Expected-Last-Msg-Id` affects only its message", INFO, modelled,
      lambda c: not c.their_fields and c.is_cluster() and c.was_refused(10070)),
     ("A wrong `Nats-Expected-Last-Msg-Id` affects only its message", r"\.duplicate$", True,

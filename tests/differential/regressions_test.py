@@ -140,6 +140,20 @@ class Regressions(StreamCase):
         for control in ("unknown.10.ok.2.1", "invalid.10.ok.2.0"):
             self.assertEqual(self.batch(control, 1)[0]["error"]["err_code"], 10054, control)
 
+    def test_a_retry_in_a_fast_batch_is_a_duplicate_despite_its_condition(self):
+        self.start_batches()
+        retried = "Nats-Msg-Id: 1\r\nNats-Expected-Last-Subject-Sequence: 0"
+        self.put("s.a", retried)
+        self.assertEqual(self.batch("b.10.fail.1.0", 1, retried)[0].get("type"), "ack")
+        self.assertEqual(self.batch("b.10.fail.2.2", 1),
+                         [{"stream": "S", "seq": 2, "batch": "b", "count": 2}])
+
+    def test_an_invalid_ttl_is_refused_before_a_wrong_sequence(self):
+        self.start()
+        self.create(self.client, replicas=1, allow_msg_ttl=True)
+        reply = self.put("s.a", "Nats-TTL: soon\r\nNats-Expected-Last-Sequence: 7")
+        self.assertEqual(reply["error"]["err_code"], 10165)
+
     def test_a_repeated_sequence_ends_a_fast_batch(self):
         self.start_batches()
         self.batch("b.10.ok.1.0", 1)

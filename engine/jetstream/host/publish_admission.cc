@@ -515,7 +515,9 @@ void PublishAdmission::publish_fast(const FastBatches::Request& request, const M
     end(request.sequence - 1);
     return;
   }
-  answer_fast(request, *batch, store(message, headers, source), is_new, reply);
+  PublishHeaders member = headers;
+  member.is_in_fast_batch = true;
+  answer_fast(request, *batch, store(message, member, source), is_new, reply);
 }
 
 void PublishAdmission::answer_fast(const FastBatches::Request& request, FastBatches::Batch& batch,
