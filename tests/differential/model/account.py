@@ -102,7 +102,7 @@ class Account:
             for name, stream in self.streams.items()
             if stream.config["storage"] == "file" or self.is_cluster}
         for consumer in self._consumers():
-            consumer.is_pinned = False
+            consumer.on_restart()
 
     def _expect_action(self, event, consumer, action):
         channel = event_channel(event, consumer.stream.config["name"], consumer.name)

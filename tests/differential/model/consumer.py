@@ -172,6 +172,12 @@ class Consumer:
     def deadline(self, entry):
         return entry.since + (self.config["ack_wait"] if entry.delay is None else entry.delay)
 
+    def on_restart(self):
+        """Both servers compute each deadline from the current ack_wait, which may be longer."""
+        self.is_pinned = False
+        for entry in self.pending.values():
+            entry.is_queued = entry.is_queued and self.deadline(entry) <= self.client.now
+
     def give_up_if_last(self, sequence):
         entry = self.pending[sequence]
         if is_last := 0 < self.config["max_deliver"] <= entry.deliveries:
