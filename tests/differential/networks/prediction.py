@@ -2,6 +2,7 @@
 
 Each time a message enters an account, it reaches every site that a leaf connection joins to that
 account. Each subscriber and stream there gets it once, and so does one member of each queue group.
+Stream imports that give it the same name are only different ways to a group, which gets one copy.
 The model knows nothing about servers, routes or interest.
 """
 
@@ -43,6 +44,17 @@ class Copy:
     def last_step(self):
         return next((kind for kind, _ in reversed(self.path) if kind != "mapping"), "client")
 
+    @property
+    def identity(self):
+        """The steps that have made it a new message for a queue group."""
+        places, steps = (*self.visited, self.place), []
+        for (kind, _), before, after in zip(self.path, places, places[1:], strict=False):
+            if kind in ("service", "republish"):
+                steps.append((before, after))
+            elif kind == "stream" and before[2] != after[2]:
+                steps.append(after[2])
+        return tuple(steps)
+
     def step(self, kind, description, **changes):
         moved = dataclasses.replace(self, path=(*self.path, (kind, description)),
                                     visited=(*self.visited, self.place), **changes)
@@ -61,6 +73,7 @@ class Prediction:
         self.tenant, self.plan, self.probe = tenant, plan, probe
         self.least, self.most = collections.Counter(), collections.Counter()
         self.paths, self.has_cycle = {}, False
+        self.group_copies = set()
         self.entries = collections.deque([Copy(probe.site, probe.account, probe.subject)])
         while self.entries:
             copy = self.entries.popleft()
@@ -113,6 +126,8 @@ class Prediction:
             if ((each.site, each.account) == copy.place[:2] and matches(each.pattern, copy.subject)
                     and each.name not in served):
                 served.add(each.name)
+                if each.role == "member" and self.is_second_way(each.name, copy):
+                    continue
                 self.add(each.name, copy)
                 if each.role != "observer":
                     self.answer(each.name, copy)
@@ -125,6 +140,14 @@ class Prediction:
             if stream.republishes:
                 self.entries.append(
                     copy.step("republish", f"by {stream.name}", subject="copy" + copy.subject[1:]))
+
+    def is_second_way(self, group, copy):
+        if copy.is_optional:
+            return False
+        key = (group, copy.identity)
+        is_second = key in self.group_copies
+        self.group_copies.add(key)
+        return is_second
 
     def answer(self, receiver, copy):
         """A stream import carries no answer back, unless it leads to the requester's account."""
