@@ -17,6 +17,7 @@ from tree import Tree
 PROGRAM = "clang-tidy-22"
 # Deep path analysis costs many times as much as all other checks together.
 ANALYZER = ["-Xclang", "-analyzer-config", "-Xclang", "mode=shallow,max-nodes=2000"]
+HUGE_PAGES = {"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1"}  # fewer page faults while parsing
 
 
 def translation_units(paths: list[str], build: Path) -> list[list[str]]:
@@ -91,7 +92,8 @@ class ClangTidy:
         stamp = self.cache / hashlib.sha256(json.dumps(key).encode()).hexdigest()
         if stamp.exists():
             return ""
-        done = subprocess.run(command, cwd=self.tree.root, capture_output=True, text=True)
+        done = subprocess.run(command, cwd=self.tree.root, capture_output=True, text=True,
+                              env=HUGE_PAGES | os.environ)
         if done.returncode != 0:
             return done.stdout or f"{unit[0]}: {PROGRAM} failed: {done.stderr}"
         stamp.touch()

@@ -60,7 +60,7 @@ setup_build() {
 
 setup_test_packages() {
   need_packages binutils openssl ca-certificates curl clang libclang-rt-dev llvm mold bindfs \
-    e2fsprogs mount
+    e2fsprogs mount python3-yaml
   setup_clang_format
 }
 
