@@ -6,7 +6,7 @@ configure_shipped() {  # architecture, generate or use
   local preset=release
   [ "$1" = "$(dpkg --print-architecture)" ] || preset=aarch64
   cmake --preset $preset -B "build/shipped-$1" -DRUBUS_IO=ON -DRUBUS_TESTS=OFF \
-    -DRUBUS_UNITY_LARGE=ON -DRUBUS_PROFILE="$2" >"$log" || {
+    -DRUBUS_PROFILE="$2" >"$log" || {
     cat "$log" >&2
     return 1
   }
