@@ -104,6 +104,8 @@ def misfits(mutants):
         found += [f"{mutant.name}: no such search: {seeker}" for seeker in mutant.seekers
                   if not is_known_search(seeker, texts)]
         for name, old, new in mutant.changes:
+            if not name.endswith(".cc"):
+                found.append(f"{mutant.name}: only a .cc file can be replaced, not {name}")
             count = source_text(name, texts).count("\n".join(old)) if old else 0
             if count != 1:
                 found.append(f"{mutant.name}: {name} says {count} times: {' '.join(old)}")
