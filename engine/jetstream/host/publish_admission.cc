@@ -515,9 +515,11 @@ void PublishAdmission::publish_fast(const FastBatches::Request& request, const M
     end(request.sequence - 1);
     return;
   }
-  PublishHeaders member = headers;
-  member.is_in_fast_batch = true;
-  answer_fast(request, *batch, store(message, member, source), is_new, reply);
+  std::optional<PublishHeaders> marked;  // only a message with an ID can be a retry
+  if (!headers.message_id.empty()) {
+    marked.emplace(headers).is_in_fast_batch = true;
+  }
+  answer_fast(request, *batch, store(message, marked ? *marked : headers, source), is_new, reply);
 }
 
 void PublishAdmission::answer_fast(const FastBatches::Request& request, FastBatches::Batch& batch,
