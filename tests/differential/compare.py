@@ -40,6 +40,11 @@ def counts_probes(case):
             case.after("'(step_down|restart)'"))
 
 
+def created_memory_stream(messages):
+    """The reply decides, because a request for one may be refused."""
+    return any(b'"storage":"memory"' in each.payload for each in messages)
+
+
 def unexplained(history, ours, theirs):
     """The differing fields that no rule predicts, apart from the rules that diverge."""
     cases = [Case(path, history, ours, theirs) for path in ours | theirs
@@ -109,7 +114,7 @@ def first_difference(sequence, trace, references, undisturbed=(), imports=False)
         if trace[index] is None:
             return Difference(played, {"leader": (ABSENT, "elected")}, trace)
         history.advance()
-        if step.event == "restart" and '"storage":"memory"' in str(played.steps[0]):
+        if step.event == "restart" and created_memory_stream(trace[0]):
             runs = [run for run in runs if not run[1]]  # this restart has to be visible
         runs = [run for run in runs if run[0][index] is not None]
         if not runs:

@@ -130,9 +130,6 @@ PASSING = [
                r"^reply.*ack_floor\.last_active", "TIME",
                lambda c: c.sent(r"API\.CONSUMER\.CREATE") and
                c.after("RESTORE_COMPLETE", "TERMINATED")),
-    Deliberate("A cumulative ack moves the floor to the acknowledged delivery",
-               r"ack_floor\.consumer_seq", modelled,
-               lambda c: c.after('"ack_policy":"all"', r"ACK\.S\.\w\.[2-9]", "acknowledge")),
     Deliberate("A restore's last reply names the stream's cluster", r"^reply[^#]*#0\.cluster\.",
                cluster_field, lambda c: c.theirs is None and c.sent("RESTORE_COMPLETE")),
     Deliberate("A restored stream is announced only when it is complete", r"\.LEADER_ELECTED",
@@ -273,9 +270,6 @@ STREAMS_DIVERGE = [Deliberate(*each, diverges=EVERYTHING) for each in [
      lambda c: c.is_cluster() and c.was_refused(10070) and 10071 in c.their_fields.values()),
     ("`max_consumers` cannot fall below the number of consumers", ERROR, 10069,
      lambda c: c.theirs is None and exceeds_max_consumers(c)),
-    ("A restart keeps messages below an updated `first_seq`", r"^reply.*\.status$", modelled,
-     lambda c: c.theirs == "404 No Results" and
-     c.after(r'STREAM\.UPDATE.*"first_seq":[1-9]', "'restart'")),
     ("A memory stream loses its consumers when all replicas restart", "", modelled,
      lambda c: c.is_cluster() and c.after('CREATE.S.*"memory"', r"CONSUMER\.CREATED", "'restart'")),
     ("A purge affects only the purged messages", STATE, modelled,

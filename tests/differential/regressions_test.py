@@ -35,9 +35,9 @@ class Regressions(StreamCase):
     def fetch(self):
         return self.request(self.client, "$JS.API.CONSUMER.MSG.NEXT.S.C", wait_s=sp.DEADLINE_S)
 
-    def start_batches(self):
+    def start_batches(self, **fields):
         self.start()
-        self.create(self.client, replicas=1, allow_batched=True)
+        self.create(self.client, replicas=1, allow_batched=True, **fields)
         self.client.sub("batch.>", "batch")
 
     def batch(self, control, replies, header="Color: red"):
@@ -170,6 +170,43 @@ class Regressions(StreamCase):
                          [gap, {"stream": "S", "seq": 1, "batch": "a", "count": 1}])
         self.batch("b.2.ok.1.0", 1)
         self.assertEqual(self.batch("b.2.ok.2.4", 2), [gap, {"type": "ack", "seq": 2, "msgs": 2}])
+
+    def test_an_oversized_message_after_a_gap_leaves_its_fast_batch_unchanged(self):
+        self.start_batches(max_msg_size=50)
+        self.batch("b.10.fail.1.0", 1)
+        (reply,) = self.batch("b.10.fail.3.2", 1, "Color: " + "red" * 20)
+        self.assertEqual(reply["error"]["err_code"], 10054)
+        self.assertEqual(self.batch("b.10.fail.2.2", 1),
+                         [{"stream": "S", "seq": 2, "batch": "b", "count": 2}])
+
+    def test_a_cumulative_ack_of_a_redelivery_passes_no_pending_delivery(self):
+        self.start()
+        self.create(self.client, replicas=1)
+        self.put("s.a")
+        self.put("s.b")
+        self.api("CONSUMER.CREATE.S.C", stream_name="S",
+                 config={"durable_name": "C", "ack_policy": "all"})
+        first = self.fetch()
+        self.fetch()
+        self.request(self.client, first.reply, "-NAK")
+        self.request(self.client, self.fetch().reply)
+        floor = self.api("CONSUMER.INFO.S.C")["ack_floor"]
+        self.assertEqual((floor["consumer_seq"], floor["stream_seq"]), (1, 1))
+
+    def test_the_reply_to_a_new_filter_omits_the_pull_that_it_ended(self):
+        self.start()
+        self.create(self.client, replicas=1, retention="interest")
+        config = {"durable_name": "C", "ack_policy": "explicit", "max_ack_pending": 1}
+        self.api("CONSUMER.CREATE.S.C", stream_name="S", config=config)
+        self.put("s.a")
+        self.put("s.a")
+        worker = self.nodes[0].connect().sub("pull", "1")
+        worker.pub("$JS.API.CONSUMER.MSG.NEXT.S.C", '{"batch":9,"no_wait":true}', reply="pull")
+        worker.message()
+        self.assertEqual(self.api("CONSUMER.INFO.S.C")["num_waiting"], 1)
+        updated = self.api("CONSUMER.CREATE.S.C", stream_name="S",
+                           config=config | {"filter_subject": "s.none"})
+        self.assertEqual(updated["num_waiting"], 0)
 
     def test_flow_acks_keep_their_interval_after_a_gap(self):
         self.start_batches()

@@ -129,6 +129,7 @@ void ConsumerHost::update(ConsumerConfig changed) {
   }
   if (has_new_filter && logs_events()) {
     acks_.record({ConsumerEvent::Kind::filter_changed});
+    pump();  // an interest stream has removed pending messages that the filter excludes
   }
 }
 

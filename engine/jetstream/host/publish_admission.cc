@@ -501,6 +501,12 @@ void PublishAdmission::publish_fast(const FastBatches::Request& request, const M
     replies_.answer(reply, FastBatches::word(*batch));
     return;
   }
+  if (request.sequence != batch->expected) {  // as in nats-server, the size comes before the gap
+    if (const std::optional<ApiError> refusal = stream_.check_seal_and_size(message)) {
+      replies_.refuse(reply, *refusal);
+      return;
+    }
+  }
   if (request.sequence < batch->expected) {  // ends the batch in either gap mode
     replies_.answer(reply, FastBatches::gap(batch->expected, request.sequence));
     end(batch->expected - 1);

@@ -183,12 +183,10 @@ class Account:
         if verb == "CREATE":
             filters, consumer.config = consumer.filters, reply["config"]
             consumer.active_at = self.client.now
-            had_lost_pending = consumer.has_lost_pending
             if filters != consumer.filters:
                 stream.drop_unneeded()
             if not consumer.undelivered() + consumer.queued():
                 consumer.serve()  # the reply precedes deliveries, but not the end of a pull
-            return consumer.info(had_lost_pending)  # it also precedes the time of a new loss
         elif verb == "DELETE":
             self._delete_consumer(consumer)
         elif verb == "PAUSE":

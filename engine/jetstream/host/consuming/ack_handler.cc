@@ -143,9 +143,12 @@ bool AckHandler::on_ack(const AckSubject& subject, const Ack& ack) {
 
 [[gnu::always_inline]] inline void AckHandler::acknowledge(const AckSubject& subject) {
   const std::uint64_t floor_before = consumer_.ack_floor().stream;
+  // The floor moves to the message's first delivery. Only a pending message still records that.
+  const bool takes_floor_from_ack =
+      config().has_cumulative_acks() && !consumer_.pending().contains(*subject.sequence);
   home_.writer().record_ack(consumer_, *subject.sequence);
   const SequencePair& floor = consumer_.ack_floor();
-  if (config().has_cumulative_acks() && floor.stream != floor_before &&
+  if (takes_floor_from_ack && floor.stream != floor_before &&
       subject.consumer_sequence > floor.consumer && logs_events()) {
     record({ConsumerEvent::Kind::ack_floor, *subject.sequence,
             static_cast<std::int64_t>(subject.consumer_sequence)});
