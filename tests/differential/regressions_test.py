@@ -186,12 +186,12 @@ class Regressions(StreamCase):
         self.put("s.b")
         self.api("CONSUMER.CREATE.S.C", stream_name="S",
                  config={"durable_name": "C", "ack_policy": "all"})
-        first = self.fetch()
-        self.fetch()
+        first, second = self.fetch(), self.fetch()
         self.request(self.client, first.reply, "-NAK")
-        self.request(self.client, self.fetch().reply)
-        floor = self.api("CONSUMER.INFO.S.C")["ack_floor"]
-        self.assertEqual((floor["consumer_seq"], floor["stream_seq"]), (1, 1))
+        for message, expected in ((self.fetch(), (1, 1)), (second, (3, 2))):
+            self.request(self.client, message.reply)
+            floor = self.api("CONSUMER.INFO.S.C")["ack_floor"]
+            self.assertEqual((floor["consumer_seq"], floor["stream_seq"]), expected)
 
     def test_the_reply_to_a_new_filter_omits_the_pull_that_it_ended(self):
         self.start()

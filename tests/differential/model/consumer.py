@@ -130,9 +130,11 @@ class Consumer:
         finished = [sequence] if sequence in self.pending | self.dead_letters else []
         if self.config["ack_policy"] == "all":
             finished = sorted(each for each in self.pending | self.dead_letters if each <= sequence)
-            from_ack = sequence not in self.pending and self.floor[1] != sequence
+            named = 0 if sequence in self.pending else consumer_seq
             if covered := [self.pending.pop(each) for each in finished if each in self.pending]:
-                self.floor = (max(covered[-1].consumer_seq, from_ack * consumer_seq), sequence)
+                has_moved = self.floor[1] != sequence
+                delivery = named if self.pending else self.delivered[0]
+                self.floor = (max(covered[-1].consumer_seq, has_moved * delivery), sequence)
         elif sequence in self.pending:
             self.forget(sequence)
         for each in finished:

@@ -142,16 +142,22 @@ bool AckHandler::on_ack(const AckSubject& subject, const Ack& ack) {
 }
 
 [[gnu::always_inline]] inline void AckHandler::acknowledge(const AckSubject& subject) {
+  if (!config().has_cumulative_acks()) {
+    home_.writer().record_ack(consumer_, *subject.sequence);
+    return;
+  }
   const std::uint64_t floor_before = consumer_.ack_floor().stream;
-  // The floor moves to the message's first delivery. Only a pending message still records that.
-  const bool takes_floor_from_ack =
-      config().has_cumulative_acks() && !consumer_.pending().contains(*subject.sequence);
+  const bool was_pending = consumer_.pending().contains(*subject.sequence);
   home_.writer().record_ack(consumer_, *subject.sequence);
+  // While others are pending, the floor stays at the message's first delivery, if that is known.
+  const bool is_finished = consumer_.pending().empty();
+  const std::uint64_t delivery =
+      is_finished ? consumer_.delivered().consumer : subject.consumer_sequence;
   const SequencePair& floor = consumer_.ack_floor();
-  if (takes_floor_from_ack && floor.stream != floor_before &&
-      subject.consumer_sequence > floor.consumer && logs_events()) {
-    record({ConsumerEvent::Kind::ack_floor, *subject.sequence,
-            static_cast<std::int64_t>(subject.consumer_sequence)});
+  if ((is_finished || !was_pending) && floor.stream != floor_before && delivery > floor.consumer &&
+      logs_events()) {
+    record(
+        {ConsumerEvent::Kind::ack_floor, *subject.sequence, static_cast<std::int64_t>(delivery)});
   }
 }
 
