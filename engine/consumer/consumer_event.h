@@ -14,7 +14,7 @@ struct ConsumerEvent {
     dead_letter = 2,     // the message has reached max_deliver
     reset = 3,           // delivery starts again at `sequence`
     filter_changed = 4,  // an interest stream removes what no consumer needs any more
-    ack_floor = 5,       // a cumulative ack named the redelivery with consumer sequence `value`
+    ack_floor = 5,       // a cumulative ack moved the floor to consumer sequence `value`
     held_back = 6,       // passed over for now, because its key is blocked
     leaving = 7,         // on its way to the dead-letter stream; `value` is 1 if it was terminated
     released = 8,        // a held message no longer matches, or a leaving one cannot be read
