@@ -270,13 +270,23 @@ void read_from_a_deposed_leader(TaskWorld& world) {
   Requester reader(world.stage(), world.nodes(), "reader", old, 1);
   Requester writer(world.stage(), world.nodes(), "writer", (old + 1) % 3, 1);
   ask_for_number(world, reader, "S.a", "first", "seq");
+  LoadConnection last(world.stage(), world.nodes()[old], "last", "_INBOX.last");
+  last.allow_disconnect();
+  world.wait(milliseconds(50));
+  if (one_in(world, 2)) {  // its successor commits its last entry
+    world.inject({FaultKind::one_way, {(old + 1) % 3, (old + 2) % 3}, {}, 200'000, 0});
+    last.publish("S.a", "_INBOX.last", "last");
+    last.flush();
+    world.wait(milliseconds(100));
+  }
   const Instant ask_at = world.now() + milliseconds(3900);
-  world.inject({FaultKind::partition, {old}, {}, 6'000'000, 0});
+  world.inject({FaultKind::partition, {old}, {}, one_in(world, 2) ? 6'000'000U : 4'050'000U, 0});
   world.inject({FaultKind::freeze, {old}, {}, 4'000'000, 0});
   const std::uint64_t written = ask_for_number(world, writer, "S.a", "second", "seq");
   world.wait(std::max(ask_at - world.now(), Duration()));
   const std::uint64_t read = ask_for_number(world, reader, "$JS.API.STREAM.INFO.S", {}, "last_seq");
   require(read == written, "a deposed leader answers with an old state");
+  last.close();
   reader.close();
   writer.close();
 }

@@ -21,10 +21,11 @@ namespace rubus {
 
 class HeldAnswers {
  public:
+  // With a `ticket`, the answer also waits for that ReadIndex request.
   [[gnu::always_inline]] void hold(std::uint64_t index, std::string_view subject,
-                                   std::string_view payload) {
+                                   std::string_view payload, std::uint64_t ticket = 0) {
     ensure(empty() || last_index_ <= index, "answers are given in order");
-    const Head head{index, static_cast<std::uint32_t>(subject.size()),
+    const Head head{index, ticket, static_cast<std::uint32_t>(subject.size()),
                     static_cast<std::uint32_t>(payload.size())};
     const std::size_t begin = std::exchange(end_, end_ + head.bytes());
     if (end_ > text_.size()) [[unlikely]] {
@@ -39,16 +40,26 @@ class HeldAnswers {
   bool empty() const { return size_ == 0; }
   std::size_t size() const { return size_; }
   std::size_t bytes() const { return end_ - first_; }
-  // Nobody will be told.
-  void clear() {
-    std::string().swap(text_);  // an assignment would keep the memory
-    first_ = end_ = size_ = 0;
+  // Drops the answers that wait for a later ticket.
+  void drop_unconfirmed(std::uint64_t granted_ticket) {
+    std::string kept;
+    for (std::size_t at = std::exchange(first_, 0); at < end_;) {
+      const Head head = head_at(text_.data() + at);
+      if (head.ticket <= granted_ticket) {
+        kept.append(text_, at, head.bytes());
+      } else {
+        --size_;
+      }
+      at += head.bytes();
+    }
+    text_.swap(kept);  // an assignment would keep the memory
+    end_ = text_.size();
   }
 
   // Calls say(subject, payload) for those that hang on entries up to `index`. It may call hold().
   template <class Say>
-  void release(std::uint64_t index, const Say& say) {
-    if (first_ == end_ || head_at(text_.data() + first_).index > index) {
+  void release(std::uint64_t index, const Say& say, std::uint64_t granted_ticket = 0) {
+    if (first_ == end_ || head_at(text_.data() + first_).waits(index, granted_ticket)) {
       return;
     }
     std::string text;
@@ -58,7 +69,7 @@ class HeldAnswers {
     last_run_bytes_ = std::min(end, expected_bytes_max);
     while (at < end) {
       const Head head = head_at(text.data() + at);
-      if (head.index > index) {
+      if (head.waits(index, granted_ticket)) {
         put_back(std::move(text), at, end);
         return;
       }
@@ -74,10 +85,14 @@ class HeldAnswers {
   // The subject and the payload follow it.
   struct Head {
     std::uint64_t index = 0;
+    std::uint64_t ticket = 0;
     std::uint32_t subject_size = 0;
     std::uint32_t payload_size = 0;
 
     std::size_t bytes() const { return sizeof(Head) + subject_size + payload_size; }
+    bool waits(std::uint64_t committed, std::uint64_t granted_ticket) const {
+      return index > committed || ticket > granted_ticket;
+    }
   };
   static constexpr std::size_t spare_bytes_max = 1024;
   static constexpr std::size_t expected_bytes_max = std::size_t{32} << 10U;

@@ -4,13 +4,15 @@
 
 namespace rubus {
 
-void PendingReplies::add_after_commit(std::string_view reply, std::string_view text) {
+// The commit of an older entry does not confirm leadership: a newer leader may have committed it,
+// and further entries, before the request arrived.
+void PendingReplies::add_without_entry(std::string_view reply, std::string_view text) {
   const std::uint64_t ticket = request_read_index();
-  if (ticket == 0) {
+  if (ticket == 0 && log_.is_settled()) {
     context_.post.send(account_, reply, text);
     return;
   }
-  by_ticket_.hold(ticket, reply, text);
+  held_.hold(log_.last(), reply, text, ticket);
 }
 
 std::uint64_t PendingReplies::request_read_index() {
@@ -40,23 +42,38 @@ void PendingReplies::continue_gets() {
   }
 }
 
-void PendingReplies::on_commit(std::uint64_t index) {
-  by_index_.release(index, [this](std::string_view reply, std::string_view text) {
+void PendingReplies::release() {
+  const auto send = [this](std::string_view reply, std::string_view text) {
     context_.post.send(account_, reply, text);
-  });
+  };
+  held_.release(log_.durable(), send, granted_ticket_);
+}
+
+void PendingReplies::on_commit() {
+  release();
   continue_gets();
 }
 
 void PendingReplies::on_read_index(ReadTicket ticket, bool is_granted) {
-  granted_ticket_ = is_granted ? ticket.value : granted_ticket_;
-  by_ticket_.release(ticket.value, [&](std::string_view reply, std::string_view text) {
-    if (is_granted) {
-      context_.post.send(account_, reply, text);
-    }
-  });
+  if (is_granted) {
+    granted_ticket_ = ticket.value;
+    release();
+  } else {
+    on_leadership_lost();
+  }
   continue_gets();
 }
 
-void PendingReplies::on_leadership_lost() { by_ticket_.clear(); }
+void PendingReplies::end_round() {
+  has_ticket_ = false;
+  sent_index_ = log_.last();
+}
+
+void PendingReplies::on_leadership_lost() {
+  if (std::exchange(failed_ticket_, last_ticket_) != last_ticket_) {
+    held_.drop_unconfirmed(granted_ticket_);
+    release();
+  }
+}
 
 }  // namespace rubus

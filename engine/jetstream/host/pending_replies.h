@@ -1,7 +1,8 @@
 // PendingReplies: replies and direct gets that wait until the state they depend on is committed.
-// If the log is committed already, a reply waits for ReadIndex instead. See ADR 16.
+// Unless its round has appended an entry, a reply also waits for ReadIndex. See ADR 16.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <string_view>
 
@@ -18,18 +19,17 @@ class PendingReplies {
                  StreamScheduler& scheduler)
       : context_(context), account_(account), log_(log), scheduler_(scheduler) {}
 
-  std::size_t awaiting_commit() const { return by_index_.size(); }
-  std::uint64_t bytes_awaiting_commit() const { return by_index_.bytes(); }
-  std::uint64_t bytes() const { return by_index_.bytes() + by_ticket_.bytes(); }
+  std::size_t size() const { return held_.size(); }
+  std::uint64_t bytes() const { return held_.bytes(); }
   // Without the gets, which continue on a follower.
-  bool empty() const { return by_index_.size() + by_ticket_.size() == 0; }
+  bool empty() const { return held_.empty(); }
   bool is_full() const { return bytes() > context_.step.memory.cap(shares::requests); }
 
   [[gnu::always_inline]] void add(std::string_view reply, std::string_view text) {
-    if (!log_.is_settled()) {
-      by_index_.hold(log_.last(), reply, text);
+    if (log_.last() > std::max(sent_index_, log_.durable())) {
+      held_.hold(log_.last(), reply, text);
     } else {
-      add_after_commit(reply, text);
+      add_without_entry(reply, text);
     }
   }
   // Gives `get` a turn after each commit, ReadIndex result and timer of the stream. Returns false
@@ -41,23 +41,26 @@ class PendingReplies {
   std::uint64_t request_read_index();
   std::uint64_t granted_read_index() const { return granted_ticket_; }
 
-  void on_commit(std::uint64_t index);
+  void on_commit();
   void on_read_index(ReadTicket ticket, bool is_granted);
-  void end_round() { has_ticket_ = false; }
-  // Replies that wait for an entry stay: the next leader may still commit it.
+  // After the last entry of the round.
+  void end_round();
+  // Replies that wait only for an entry stay: the next leader may still commit it.
   void on_leadership_lost();
 
  private:
-  void add_after_commit(std::string_view reply, std::string_view text);
+  void add_without_entry(std::string_view reply, std::string_view text);
+  void release();
 
   JetStreamContext& context_;
   Account& account_;
   StreamLog& log_;
   StreamScheduler& scheduler_;
-  HeldAnswers by_index_;
-  HeldAnswers by_ticket_;
+  HeldAnswers held_;
   WaitQueue<WaitingStep> gets_{context_, std::nullopt};
+  std::uint64_t sent_index_ = 0;  // no follower has a later entry of this leader
   std::uint64_t last_ticket_ = 0;
+  std::uint64_t failed_ticket_ = 0;
   std::uint64_t granted_ticket_ = 0;
   bool has_ticket_ = false;  // the replies of one round share a ReadIndex request
 };

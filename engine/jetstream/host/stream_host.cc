@@ -252,7 +252,7 @@ void StreamHost::on_durable(std::uint64_t index) {
   replica_.log_.on_durable(index);
   replica_.commits_.on_commit(index);
   writer().republisher().on_commit(context_, account(), committed());
-  replica_.replies().on_commit(index);
+  replica_.replies().on_commit();
   replica_.commits_.free_payloads(index);
   const bool has_drained = replica_.role_ == StreamRole::draining && log().is_final();
   if (has_drained) {
@@ -298,8 +298,8 @@ void StreamHost::on_timer() {
 void StreamHost::end_round() {
   ensure(replica_.state_.consumers().changes().empty(), "every consumer has its host");
   replica_.scheduler_.on_end_round();
-  replica_.replies().end_round();
   writer().end_round();
+  replica_.replies().end_round();
   replica_.commits_.end_round();
   schedule_trim();
   if (is_busy()) {

@@ -160,7 +160,7 @@ class StreamHost {
     v("last", log().last());
     v("durable", log().durable());
     v("committed", committed());
-    v("held", replica_.replies_.awaiting_commit());
+    v("held", replica_.replies_.size());
     stream().visit(v);
     for (const auto& [name, consumer] : consumers()) {
       v("consumer", std::string_view(name));

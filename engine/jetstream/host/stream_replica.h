@@ -72,8 +72,7 @@ class StreamReplica {
   // The sequence of the last committed message.
   std::uint64_t committed() const { return commits_.sequence(); }
   std::uint64_t uncommitted_bytes() const {
-    return commits_.uncommitted_bytes() + replies_.bytes_awaiting_commit() +
-           writer_.republisher().bytes();
+    return commits_.uncommitted_bytes() + replies_.bytes() + writer_.republisher().bytes();
   }
 
   // Stands for everything that the leader has applied so far, unwritten progress included.

@@ -35,5 +35,25 @@ TEST(HeldAnswers, leave_in_order_also_if_one_causes_another) {
   EXPECT_EQ(held.bytes(), 0U);
 }
 
+TEST(HeldAnswers, an_unconfirmed_answer_delays_later_ones_until_it_is_granted_or_dropped) {
+  HeldAnswers held;
+  held.hold(1, "a", "");
+  held.hold(1, "b", "", 1);
+  held.hold(2, "c", "");
+  held.hold(3, "d", "", 2);
+  held.hold(3, "e", "", 3);
+  held.hold(4, "f", "");
+  std::string sent;
+  const auto send = [&](std::string_view subject, std::string_view) { sent.append(subject); };
+  held.release(2, send, 0);
+  EXPECT_EQ(sent, "a");
+  held.release(2, send, 2);
+  EXPECT_EQ(sent, "abc");
+  held.drop_unconfirmed(2);
+  held.release(4, send, 4);
+  EXPECT_EQ(sent, "abcdf");
+  EXPECT_TRUE(held.empty());
+}
+
 }  // namespace
 }  // namespace rubus::test
