@@ -96,7 +96,7 @@ class FollowerProgress {
   }
   // A learner that had caught up has to do so again.
   void lose_match(std::uint64_t last, Instant now) {
-    match = abandoned_until = 0;
+    match = 0;
     has_caught_up = false;
     round_end = last;
     round_began = now;
