@@ -306,7 +306,10 @@ Instant Gateway::batch_at() const {
 
 // Keeps the order of one publisher's messages, which reach subscribers by two paths (ADR 86).
 bool Gateway::is_ready(PendingCommand& command) {
-  if (Link* const link = find(command.publisher)) {
+  Link* const link = find(command.publisher);
+  if (link != nullptr && !context_.is_ordered) {
+    link->commands().make_unordered(command);
+  } else if (link != nullptr) {
     link->commands().refuse_if_later(command);
     if (command.verdict == Verdict::done && !command.is_answered &&
         command.serial < link->last_ordered_serial()) {

@@ -428,20 +428,16 @@ void Link::publish(const StateMessage& message, std::uint16_t packet_id) {
   ++submitted_publishes_;
   unacknowledged_ += message.qos > 0 ? 1U : 0U;
   const Publish request{message, packet_id, message.qos == 2 ? context_.random.next() : 0};
-  if (context_.is_ordered) {
-    // A held command leaves after later ones of other links, so its serial cannot detect repeats.
-    const std::uint64_t serial = ++context_.serials;
-    PendingCommand& pending =
-        commands_.submit(OrderedPublish{request, is_connecting() ? 0 : serial, context_.clock(),
-                                        message.origin.kind, message.origin.is_reply_restricted},
-                         verdict);
-    pending.publisher = number_;
-    pending.serial = serial;
-    last_ordered_serial_ = verdict.has_value() ? last_ordered_serial_ : serial;
-    may_overtake_queue_ = message.qos > 0;
-  } else {
-    commands_.submit(request, verdict);
-  }
+  // A held command leaves after later ones of other links, so its serial cannot detect repeats.
+  const std::uint64_t serial = ++context_.serials;
+  PendingCommand& pending =
+      commands_.submit(OrderedPublish{request, is_connecting() ? 0 : serial, context_.clock(),
+                                      message.origin.kind, message.origin.is_reply_restricted},
+                       verdict);
+  pending.publisher = number_;
+  pending.serial = serial;
+  last_ordered_serial_ = verdict.has_value() ? last_ordered_serial_ : serial;
+  may_overtake_queue_ = message.qos > 0 && (context_.is_ordered || is_connecting());
   update_publishing();
 }
 

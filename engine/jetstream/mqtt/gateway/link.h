@@ -58,7 +58,7 @@ class Link final : public mqtt::SessionLink {
   }
   mqtt::SessionClient* client() const { return client_; }
 
-  const LinkCommands& commands() const { return commands_; }
+  LinkCommands& commands() { return commands_; }
   std::uint64_t last_ordered_serial() const { return last_ordered_serial_; }
   bool take_direct_publishes() { return std::exchange(has_published_directly_, false); }
   // Live events are lost: a clean subscriber must start again.

@@ -48,6 +48,17 @@ void LinkCommands::refuse_if_later(PendingCommand& unsent) const {
   }
 }
 
+void LinkCommands::make_unordered(PendingCommand& unsent) {
+  Command command;
+  ensure(decode(unsent.bytes, command), "a gateway can read its own commands");
+  if (const auto* const ordered = std::get_if<OrderedPublish>(&command.action)) {
+    const std::uint64_t before = unsent.memory_bytes();
+    unsent.bytes = encode(Command{number_, ordered->publish});
+    unsent.publisher = 0;
+    discharge(before - unsent.memory_bytes());
+  }
+}
+
 void LinkCommands::release_held() {
   std::move(held_->begin(), held_->end(), std::back_inserter(context_.commands));
   held_.reset();

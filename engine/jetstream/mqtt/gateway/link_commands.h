@@ -26,6 +26,9 @@ class LinkCommands {
   // the same verdict to its QoS 1 and 2 messages, which would overtake that one.
   void on_refused(Verdict verdict) { refusal_ = verdict; }
   void refuse_if_later(PendingCommand& unsent) const;
+  // Rewrites a publish for a cluster below feature::ordered_mqtt. Not at submission, because a
+  // server that starts during an outage accepts messages before it knows the level.
+  void make_unordered(PendingCommand& unsent);
 
   // submit() holds commands back until the coordinator knows the connection.
   void hold() { held_ = std::make_unique<std::deque<PendingCommand>>(); }
