@@ -17,8 +17,7 @@ namespace {
 constexpr Duration erase_wait = seconds(1);  // for others that are to be erased
 
 // Joins the requests of one log that follow each other: one commit may cover many removals.
-DropRanges take_drops(std::vector<StoreWish>::const_iterator& at,
-                      std::vector<StoreWish>::const_iterator end) {
+DropRanges take_drops(std::vector<StoreWish>::iterator& at, std::vector<StoreWish>::iterator end) {
   DropRanges joined = std::get<DropRanges>(*at);
   for (++at; at != end; ++at) {
     const auto* const next = std::get_if<DropRanges>(&*at);
@@ -222,9 +221,9 @@ void Store::carry_out_in_memory(const Request& request, const StoreWishes& all, 
   needs_memory_sweep_ = needs_memory_sweep_ || log.messages().needs_sweep();
 }
 
-void Store::perform(const StoreWishes& wishes, Events& events) {
+void Store::perform(StoreWishes& wishes, Events& events) {
   ensure(wishes.list.empty() || is_ready_, "wishes come after StoreReady");
-  const auto dispatch = [&](const auto& each) {
+  const auto dispatch = [&](auto&& each) {
     if (is_replicated_memory_log(each.log)) {
       carry_out_in_memory(each, wishes, events);
     } else {
@@ -274,17 +273,17 @@ void Store::report_backlog(Events& events) {
   }
 }
 
-void Store::perform_atomically(const StoreWishes& wishes, Events& events) {
+void Store::perform_atomically(StoreWishes& wishes, Events& events) {
   journal_.hold_frame(true);
   perform(wishes, events);
   journal_.hold_frame(false);
 }
 
-void Store::perform_in_memory(const StoreWishes& wishes, Events& events) {
-  for (const StoreWish& wish : wishes.list) {
+void Store::perform_in_memory(StoreWishes& wishes, Events& events) {
+  for (StoreWish& wish : wishes.list) {
     const auto* const open = std::get_if<OpenLog>(&wish);
     std::visit(
-        [&](const auto& each) {
+        [&](auto& each) {
           if (is_in_memory(each.log) || (open != nullptr && open->in_memory)) {
             carry_out(each, wishes, events);
           }
@@ -483,7 +482,7 @@ std::vector<std::uint64_t> parts_left_out(const SaveCheckpoint& wish, const Log&
 
 }  // namespace
 
-void Store::carry_out(const SaveCheckpoint& wish, const StoreWishes& /*all*/, Events& /*events*/) {
+void Store::carry_out(SaveCheckpoint& wish, const StoreWishes& /*all*/, Events& /*events*/) {
   if (memory_logs_.contains(wish.log.value)) {
     return;
   }
@@ -504,9 +503,10 @@ void Store::carry_out(const SaveCheckpoint& wish, const StoreWishes& /*all*/, Ev
   record.kind = RecordKind::part;
   record.log = wish.log.value;
   record.sequence = scribe_.begin_save(bytes);
-  for (const CheckpointPart& part : wish.parts) {
+  for (CheckpointPart& part : wish.parts) {
     record.index = part.key;
     scribe_.append(record, part.bytes);
+    std::string().swap(part.bytes);  // or a snapshot's parts would be in memory twice
   }
   for (const std::uint64_t key : gone) {
     record.index = key;

@@ -67,10 +67,10 @@ class Store {
   void start(std::vector<DiskOp>& disk);
   void begin_step(Instant now) { now_ = now; }
   void on(const DiskDone& answer, std::vector<StoreEvent>& events);
-  // Some answers are there at once. Does not clear the wishes.
-  void perform(const StoreWishes& wishes, std::vector<StoreEvent>& events);
+  // Some answers are there at once. Does not clear the wishes, but empties checkpoint parts.
+  void perform(StoreWishes& wishes, std::vector<StoreEvent>& events);
   // Writes all of their records in one frame, whatever its size.
-  void perform_atomically(const StoreWishes& wishes, std::vector<StoreEvent>& events);
+  void perform_atomically(StoreWishes& wishes, std::vector<StoreEvent>& events);
   void finish_step(Instant now, std::vector<DiskOp>& disk);
   Instant wake_at() const;
 
@@ -84,7 +84,7 @@ class Store {
   }
   bool is_in_memory(LogId log) const { return memory_logs_.contains(log.value); }
   // Skips the requests for other logs: the engine made them before it learned of the failure.
-  void perform_in_memory(const StoreWishes& wishes, std::vector<StoreEvent>& events);
+  void perform_in_memory(StoreWishes& wishes, std::vector<StoreEvent>& events);
 
   bool is_ready() const { return is_ready_; }
   bool has_found_corrupt_part() const { return checkpoint_reader_.has_found_corruption(); }
@@ -117,7 +117,7 @@ class Store {
   void carry_out(const DropChunk& request, const StoreWishes& all, Events& events);
   void carry_out(const DropParts& request, const StoreWishes& all, Events& events);
   void carry_out(const EraseMessage& wish, const StoreWishes& all, Events& events);
-  void carry_out(const SaveCheckpoint& wish, const StoreWishes& all, Events& events);
+  void carry_out(SaveCheckpoint& wish, const StoreWishes& all, Events& events);
   void carry_out(const DropLog& wish, const StoreWishes& all, Events& events);
   void carry_out(const ReadParts& request, const StoreWishes& all, Events& events);
   // Of shared logs (store_shared.cc).

@@ -250,7 +250,7 @@ void StoreSupervisor::back_off() {
 
 // ---- requests of the engine ---------------------------------------------------------------------
 
-void StoreSupervisor::perform(const StoreWishes& requests, Events& events) {
+void StoreSupervisor::perform(StoreWishes& requests, Events& events) {
   if (requests.quarantine && state_ == State::closed) {
     wants_quarantine_ = true;
     retry_at_ = now_;

@@ -30,7 +30,7 @@ class StoreSupervisor {
   // The same sequence of calls as for a Store. The first step starts it.
   void begin_step(Instant now, Output& output);
   void on(const DiskDone& done, Events& events);
-  void perform(const StoreWishes& requests, Events& events);
+  void perform(StoreWishes& requests, Events& events);
   void finish_step();
   Instant wake_at() const;
 

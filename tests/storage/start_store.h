@@ -29,7 +29,7 @@ inline std::vector<StoreEvent> start_store(
 }
 
 // Returns once the disk has done all that the requests lead to.
-inline void perform_fully(Store& store, SimDisk& disk, BlockPool& pool, const StoreWishes& wishes) {
+inline void perform_fully(Store& store, SimDisk& disk, BlockPool& pool, StoreWishes wishes) {
   std::vector<StoreEvent> events;
   store.perform(wishes, events);
   std::vector<DiskOp> ops;

@@ -162,7 +162,8 @@ std::uint64_t first_stored(SimDisk& disk) {
   BlockPool pool;
   Store store(pool, StoreSettings());
   std::vector<StoreEvent> events = start_store(store, disk, pool);
-  store.perform({{}, {ReadMessages{{1}, {1}, 1, 100, 1}}}, events);
+  StoreWishes requests{{}, {ReadMessages{{1}, {1}, 1, 100, 1}}};
+  store.perform(requests, events);
   std::vector<DiskOp> operations;
   for (store.finish_step({}, operations); !operations.empty(); store.finish_step({}, operations)) {
     for (const DiskOp& operation : std::exchange(operations, {})) {
