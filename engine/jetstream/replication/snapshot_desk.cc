@@ -90,6 +90,14 @@ void SnapshotDesk::start_waiting() {
 
 void SnapshotDesk::on(const SnapshotWanted& wanted) {
   const Way way{wanted.group, wanted.to};
+  const RaftGroup& group = *groups_.find(wanted.group);
+  // A transfer delays checkpoints, and with them the return of disk space. Raft asks again.
+  const auto is_absent = [&](const FollowerProgress& each) {
+    return each.id == wanted.to && !group.is_there(each);
+  };
+  if (std::ranges::any_of(group.followers(), is_absent)) {
+    return;
+  }
   const auto found = sending_.find(way);
   if (found == sending_.end()) {
     waiting_.insert({wanted.to, wanted.group});
@@ -97,7 +105,7 @@ void SnapshotDesk::on(const SnapshotWanted& wanted) {
     return;
   }
   if ((wanted.offset == 0 && found->second.offset != 0) ||
-      found->second.at != groups_.find(wanted.group)->checkpoint().at) {
+      found->second.at != group.checkpoint().at) {
     begin(way);
     return;
   }

@@ -339,7 +339,11 @@ void ReplicaState::propagate_removals(bool needs_commit) {
     report_removals(first, needs_commit);
   }
   stream_.saved_messages().release_dropped_subjects();
-  usage_.update();
+  // An excess that only waits for an index page must not use the capacity of other streams.
+  const std::int64_t limit = stream_.config().max_bytes;
+  if (!stream_.is_removing() || limit <= 0 || std::cmp_less_equal(stream_.bytes(), limit)) {
+    usage_.update();
+  }
 }
 
 // `first` is that of Stream::take_emptied().
