@@ -322,8 +322,7 @@ void Replication::exchange_reports() {
 }
 
 void Replication::note_offers() {
-  catalogue_.set_expects_streams(replicas_.adoption.is_offering() ||
-                                 reports_.any_peer(&NodeReport::offers_streams));
+  catalogue_.set_expects_streams(replicas_.adoption.is_offering() || reports_.has_offering_peer());
 }
 
 // Servers that all stop would pass their groups back and forth until their deadline.

@@ -49,6 +49,11 @@ bool ReportExchange::any_peer(bool NodeReport::*flag) const {
                      [flag](const auto& each) { return each.second.report.*flag; });
 }
 
+bool ReportExchange::has_offering_peer() const {
+  const auto is_awaited = [this](const auto& each) { return context_.step.now < each.second; };
+  return any_peer(&NodeReport::offers_streams) || std::ranges::any_of(offering_until_, is_awaited);
+}
+
 std::uint64_t ReportExchange::count_leaders() const {
   std::uint64_t count = 0;
   std::as_const(*context_.groups).for_each([&count](const RaftGroup& group) {
@@ -159,6 +164,7 @@ bool ReportExchange::on_report(MemberId from, std::string_view frame) {
     }
   }
   known = *std::move(report);
+  offering_until_.erase(from);
   sum_usage();
   finish_refreshes();
   return true;
@@ -166,6 +172,10 @@ bool ReportExchange::on_report(MemberId from, std::string_view frame) {
 
 // The usage of an offline server no longer counts: a purge could not reduce it.
 void ReportExchange::on_left(MemberId member) {
+  constexpr Duration restart_time = seconds(10);
+  if (peers_[member].report.offers_streams) {
+    offering_until_[member] = context_.step.now + restart_time;
+  }
   peers_.erase(member);
   sum_usage();
 }

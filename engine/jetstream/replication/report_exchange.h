@@ -42,6 +42,8 @@ class ReportExchange {
 
   const SortedMap<MemberId, Peer>& peers() const { return peers_; }
   bool any_peer(bool NodeReport::*flag) const;
+  // Also for a while after such a peer has left, so that its restart causes no name conflict.
+  bool has_offering_peer() const;
   std::uint64_t count_leaders() const;
 
  private:
@@ -62,6 +64,7 @@ class ReportExchange {
   StreamTable& streams_;
   MemberLinks& links_;
   SortedMap<MemberId, Peer> peers_;
+  SortedMap<MemberId, Instant> offering_until_;  // of peers that left while they offered streams
   std::deque<Refresh> refreshes_;
   std::uint64_t questions_ = 0;
   bool offers_streams_ = false;
