@@ -22,6 +22,8 @@ import signal
 import subprocess
 import sys
 import zlib
+from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
+from functools import partial
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
@@ -31,6 +33,8 @@ PROGRAMS = {"sim": "rubus-sim", "raft": "component_simulation", "store": "compon
             "recover": "component_simulation"}
 BOTH_JOURNAL_MODES = ["store in_place", "store append_only"]  # what "seek: store" stands for
 STUCK_AFTER = 300  # seconds, for that many seeds
+JOBS = int(os.environ.get("RUBUS_JOBS") or len(os.sched_getaffinity(0)))
+NO_MUTANT = -1
 USAGE_ERROR = 2  # the exit status for a wrong command line, which detects no mutant
 CHOICE = """#include <cstdlib>
 namespace rubus {
@@ -152,11 +156,12 @@ def compile_sources(build, folder, mutants):
     with open(os.path.join(build, "compile_commands.json"), encoding="utf-8") as file:
         commands = {os.path.relpath(os.path.join(each["directory"], each["file"]), ROOT): each
                     for each in json.load(file)}
-    objects, cache = [], [shutil.which("ccache")] if shutil.which("ccache") else []
+    cache = [shutil.which("ccache")] if shutil.which("ccache") else []
     # As the build sets it: without this nothing that uses precompiled headers is kept.
     environment = {**os.environ, "CCACHE_SLOPPINESS": "pch_defines,time_macros,"
                                                       "include_file_mtime,include_file_ctime"}
-    for name, text in {**changed_sources(mutants), "choice.cc": CHOICE}.items():
+
+    def compile_one(name, text):
         source = os.path.join(folder, name.replace("/", "-"))
         with open(source, "w", encoding="utf-8") as file:
             file.write(text)
@@ -165,8 +170,11 @@ def compile_sources(build, folder, mutants):
         words[words.index("-o") + 1] = source + ".o"
         words[words.index("-c") + 1] = source
         subprocess.run(cache + words, cwd=entry["directory"], env=environment, check=True)
-        objects.append(source + ".o")
-    return objects
+        return source + ".o"
+
+    sources = {**changed_sources(mutants), "choice.cc": CHOICE}
+    with ThreadPoolExecutor(JOBS) as pool:
+        return list(pool.map(compile_one, sources, sources.values()))
 
 
 def link(build, folder, program, objects):
@@ -190,6 +198,12 @@ class Search:
     def __init__(self, seeker):
         self.seeker, self.seeds, self.virtual, self.seconds, self.told = seeker, 0, 0, 0.0, ""
 
+    def command(self, programs, first):
+        kind, *words = self.seeker.split()
+        if kind == "sim":
+            return [programs[kind], "run", *words, "--quick", "--seeds", f"{first}..{self.seeds}"]
+        return [programs[kind], kind, str(self.seeds - first + 1), str(first), *words]
+
     def play(self, programs, number, patience):
         kind, *words = self.seeker.split()
         at_once = 1 if "--metered" in words else SEEDS_AT_ONCE[kind]
@@ -197,11 +211,13 @@ class Search:
         while not self.told and self.seconds < patience:
             first = self.seeds + 1
             self.seeds += at_once
-            command = ([programs[kind], "run", *words, "--quick", "--seeds",
-                        f"{first}..{self.seeds}"] if kind == "sim" else
-                       [programs[kind], kind, str(at_once), str(first), *words])
-            self.take(run(command, number), first)
+            self.take(run(self.command(programs, first), number), first)
             self.seconds = processor_time() - began
+        if self.told:
+            control = self.command(programs, first if "from seed" in self.told else self.seeds)
+            if run(control, NO_MUTANT)[0] != 0:
+                print("fails without a mutant too:", *control[1:], file=sys.stderr, flush=True)
+                self.told = ""
 
     def take(self, run_result, first):
         status, text = run_result
@@ -256,6 +272,20 @@ def playable(build, mutants, words):
     return [mutant for mutant in mutants if mutant.is_metered() == is_metered]
 
 
+def search_for(programs, seconds, mutant):
+    """Returns the rows of the table, and whether a search detected the mutant."""
+    rows = []
+    for seeker in mutant.seekers:
+        searches = list(map(Search, BOTH_JOURNAL_MODES if seeker == "store" else [seeker]))
+        for search in searches:
+            search.play(programs, mutant.number, seconds)
+            rows.append(row(mutant, search))
+            print(rows[-1], flush=True)
+        if all(search.told for search in searches):
+            return rows, True
+    return rows, False
+
+
 def play(options, mutants):
     build = os.path.abspath(options.build)
     mutants = playable(build, mutants, options.words)
@@ -273,17 +303,12 @@ def play(options, mutants):
         linked = {program: link(build, folder, program, objects)
                   for program in sorted({PROGRAMS[kind] for kind in kinds})}
         programs = {kind: linked[PROGRAMS[kind]] for kind in kinds}
-        for mutant in chosen:
-            for seeker in mutant.seekers:
-                searches = list(map(Search, BOTH_JOURNAL_MODES if seeker == "store" else [seeker]))
-                for search in searches:
-                    search.play(programs, mutant.number, options.seconds)
-                    rows.append(row(mutant, search))
-                    print(rows[-1], flush=True)
-                if all(search.told for search in searches):
-                    break
-            else:
-                missed.append(mutant.name)
+        # Processes, so that each search measures only its own children.
+        with ProcessPoolExecutor(JOBS) as pool:
+            results = pool.map(partial(search_for, programs, options.seconds), chosen)
+            for mutant, (new_rows, is_detected) in zip(chosen, results):
+                rows += new_rows
+                missed += [] if is_detected else [mutant.name]
     return rows, missed
 
 
@@ -304,7 +329,7 @@ def main():
         return
     if not options.build:
         parser.error("say where rubus-sim was built, or --check")
-    print(HEAD)
+    print(HEAD, flush=True)
     rows, missed = play(options, mutants)
     if options.report:
         with open(options.report, "w", encoding="utf-8") as file:
