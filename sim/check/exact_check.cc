@@ -266,6 +266,7 @@ bool ExactCheck::take_expected(ModelSession& session, const Frame& frame) {
                        [&frame](const ExpectedFrame& one) { return fits(one, frame); });
       if (found != item.frames.end()) {
         session.expected_bytes -= std::min<std::uint64_t>(session.expected_bytes, frame.raw.size());
+        session.info_bytes = found->is_prefix ? frame.raw.size() : session.info_bytes;
         item.frames.erase(found);
         if (item.frames.empty()) {
           items.erase(items.begin(), items.begin() + static_cast<std::ptrdiff_t>(at) + 1);

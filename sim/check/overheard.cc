@@ -20,7 +20,7 @@ void Overheard::take_received(WireNumber wire, std::uint64_t bytes, bool is_star
   }
   talk.handed_in += bytes;
   while (!talk.operations.empty() && talk.operations.front().end <= talk.handed_in) {
-    ClientOperation& next = talk.operations.front();
+    Operation& next = talk.operations.front();
     const bool begins_to_wait = is_starting && talk.held.empty() && !next.is_pong &&
                                 next.step.kind == StepKind::publish &&
                                 !next.step.subject.starts_with("$SYS.");
@@ -33,7 +33,7 @@ void Overheard::take_received(WireNumber wire, std::uint64_t bytes, bool is_star
 }
 
 void Overheard::release(WireNumber wire) {
-  for (ClientOperation& each : std::exchange(talks_[wire].held, {})) {
+  for (Operation& each : std::exchange(talks_[wire].held, {})) {
     told.push_back(std::move(each));
   }
 }

@@ -18,25 +18,29 @@ namespace rubus::sim {
 
 class Overheard {
  public:
+  struct Operation : ClientOperation {
+    WireNumber wire = 0;
+  };
+
   void on_said(const Wire& wire, const ClientOperation& what) {
-    talks_[wire.number].operations.push_back(what);
+    talks_[wire.number].operations.push_back({what, wire.number});
   }
   void listen(const ShardStep& step);
   void on_node_gone();
   // From the next step on, the server holds no publishes.
   void on_startup_ended() { holds_until_ = Instant(); }
 
-  std::vector<ClientOperation> told;
+  std::vector<Operation> told;
   std::vector<Frame> said;
   std::string violation;  // what was said is no frame
 
  private:
   struct Talk {
-    std::deque<ClientOperation> operations;  // not yet wholly handed in
-    std::uint64_t handed_in = 0;             // bytes
+    std::deque<Operation> operations;  // not yet wholly handed in
+    std::uint64_t handed_in = 0;       // bytes
     ServerFrames reader;
-    bool is_refused = false;            // nobody listens
-    std::vector<ClientOperation> held;  // handed in, from its first publish during startup on
+    bool is_refused = false;      // nobody listens
+    std::vector<Operation> held;  // handed in, from its first publish during startup on
   };
 
   void take_received(WireNumber wire, std::uint64_t bytes, bool is_starting);

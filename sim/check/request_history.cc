@@ -91,7 +91,8 @@ void RequestHistory::on_read(const Wire& wire, const Frame& frame, Instant /*now
   }
   Inbox& inbox = found->second;
   inbox.sid = inbox.sid.empty() ? frame.sid : inbox.sid;
-  if (inbox.is_checked && inbox.sid == frame.sid) {
+  if (inbox.is_checked && inbox.sid == frame.sid &&
+      inbox.readers.try_emplace(hash_of(frame.raw), wire.number).first->second == wire.number) {
     on_answer(inbox, frame);
   }
 }
@@ -109,6 +110,8 @@ void RequestHistory::on_answer(Inbox& inbox, const Frame& frame) {
         check(*inbox.change, inbox.subject);
       }
     }
+  } else if (inbox.refused > 0 && frame.subject.ends_with(".$FI")) {
+    return;  // the refusal ends a fast batch, and this acknowledges its earlier messages
   } else if (is_metadata_operation(operation)) {
     inbox.succeeded[""] = 1;
   } else if (!operation.empty()) {

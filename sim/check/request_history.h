@@ -49,6 +49,9 @@ class RequestHistory : public Check {
     std::uint64_t sent = 0;
     std::uint64_t refused = 0;
     std::map<std::string, std::uint64_t> succeeded;  // by the stream that answered
+    // The first connection to read each answer, by its hash. One that the client opens on another
+    // server can get a copy that is still on a route.
+    std::map<std::uint64_t, std::uint32_t> readers;
   };
 
   void on_answer(Inbox& inbox, const Frame& frame);

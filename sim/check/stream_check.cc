@@ -35,9 +35,10 @@ std::vector<std::string> texts_of(std::string_view list) {
   return texts;
 }
 
-// Refusals of the API rest on nothing that has to be durable first.
+// Refusals about a stream's name rest on nothing that has to be durable first.
 bool is_held(std::string_view answer) {
-  return !answer.starts_with("nobody") && !answer.starts_with("refused 1005");
+  return !answer.starts_with("nobody") &&
+         (!answer.starts_with("refused 1005") || answer.starts_with("refused 10057"));
 }
 
 }  // namespace
@@ -81,8 +82,9 @@ void StreamCheck::on_step(std::uint32_t /*node*/, const ShardStep& step) {
   if (!heard_.violation.empty()) {
     violations.push_back(heard_.violation);
   }
+  follow_clock(step.batch);
   read_logs(step);
-  for (const ClientOperation& what : heard_.told) {
+  for (const Overheard::Operation& what : heard_.told) {
     if (what.is_pong || what.step.kind != StepKind::publish) {
       continue;
     }
@@ -92,12 +94,26 @@ void StreamCheck::on_step(std::uint32_t /*node*/, const ShardStep& step) {
       early_.push_back(what);
     }
   }
+  note_closed(step);
   take_answers();
   note_gone(step);
   take_given(step.batch.now);
   for (const Frame& frame : heard_.said) {
     if (frame.kind == FrameKind::message && !read_delivery(frame.reply)) {
       take_status(frame, step.batch.now);
+    }
+  }
+}
+
+void StreamCheck::follow_clock(const InputBatch& batch) {
+  const Duration offset{batch.wall.nanoseconds - batch.now.nanoseconds};
+  StreamOperation operation;
+  operation.kind = StreamOperation::Kind::clock_jump;
+  operation.at = batch.wall;
+  operation.jump = {offset.nanoseconds - std::exchange(clock_offset_, offset).nanoseconds};
+  if (is_serving_ && operation.jump > seconds(1)) {
+    for (auto& [name, stream] : streams_) {
+      stream.worlds.on_told(operation);
     }
   }
 }
@@ -143,10 +159,26 @@ void StreamCheck::begin_again(const InputBatch& batch) {
   }
   has_served_ = true;
   is_wiped_ = false;
-  for (const ClientOperation& what : std::exchange(early_, {})) {
+  for (const Overheard::Operation& what : std::exchange(early_, {})) {
     if (what.step.subject.find(".MSG.NEXT.") == std::string::npos) {
       take_told(what, batch);
     }
+  }
+}
+
+void StreamCheck::note_closed(const ShardStep& step) {
+  const auto note = [this](const Wire* wire) {
+    for (auto& [name, stream] : streams_) {
+      stream.worlds.on_closed(wire == nullptr ? 0 : wire->number);
+    }
+  };
+  for (const Input& input : step.batch.inputs) {
+    if (const auto* const closed = std::get_if<ConnectionClosed>(&input)) {
+      note(step.wire_of(closed->connection));
+    }
+  }
+  for (const CloseConnection& close : step.output.closes) {
+    note(step.wire_of(close.connection));
   }
 }
 
@@ -172,27 +204,30 @@ void StreamCheck::note_gone(const ShardStep& step) {
 
 // ---- what it is told ---------------------------------------------------------------------------
 
-void StreamCheck::take_told(const ClientOperation& what, const InputBatch& batch) {
+void StreamCheck::take_told(const Overheard::Operation& what, const InputBatch& batch) {
   std::string_view subject = what.step.subject;
   if (take_prefix(subject, api_prefix)) {
     take_request(subject, what, batch);
   } else if (const std::optional<Delivery> given = read_delivery(subject)) {
     if (ConsumerModel* const consumer = find(given->stream, given->consumer)) {
       consumer->on_answer(given->sequence, what.payload, batch.now);
-    }
-    if (what.payload == "+ACK" || what.payload == "+TERM") {
-      confirms_[what.step.reply] = *given;
+      // A client may repeat an acknowledgement for the consumer that a wiped disk held.
+      if ((what.payload == "+ACK" || what.payload == "+TERM") &&
+          consumer->has_given(given->sequence)) {
+        confirms_[what.step.reply] = *given;
+      }
     }
   } else {
     take_publish(what, batch.wall);
   }
 }
 
-void StreamCheck::take_request(std::string_view name, const ClientOperation& what,
+void StreamCheck::take_request(std::string_view name, const Overheard::Operation& what,
                                const InputBatch& batch) {
   using Kind = StreamOperation::Kind;
   StreamOperation operation;
   operation.reply = what.step.reply;
+  operation.connection = what.wire;
   operation.at = batch.wall;
   if (take_prefix(name, "CONSUMER.")) {
     const bool is_pull = take_prefix(name, "MSG.NEXT.");
@@ -238,7 +273,7 @@ void StreamCheck::take_request(std::string_view name, const ClientOperation& wha
   }
 }
 
-void StreamCheck::take_publish(const ClientOperation& what, WallTime wall) {
+void StreamCheck::take_publish(const Overheard::Operation& what, WallTime wall) {
   for (auto& [name, stream] : streams_) {
     const bool is_wanted = std::any_of(
         stream.subjects.begin(), stream.subjects.end(),
@@ -248,6 +283,7 @@ void StreamCheck::take_publish(const ClientOperation& what, WallTime wall) {
     }
     StreamOperation operation;
     operation.reply = what.step.reply;
+    operation.connection = what.wire;
     operation.at = wall;
     operation.subject = what.step.subject;
     operation.mark = mark_of(what.payload);

@@ -52,11 +52,14 @@ class StreamCheck : public Check {
   };
 
   void read_logs(const ShardStep& step);
+  void follow_clock(const InputBatch& batch);
   void begin_again(const InputBatch& batch);
+  void note_closed(const ShardStep& step);
   void note_gone(const ShardStep& step);
-  void take_told(const ClientOperation& what, const InputBatch& batch);
-  void take_request(std::string_view name, const ClientOperation& what, const InputBatch& batch);
-  void take_publish(const ClientOperation& what, WallTime wall);
+  void take_told(const Overheard::Operation& what, const InputBatch& batch);
+  void take_request(std::string_view name, const Overheard::Operation& what,
+                    const InputBatch& batch);
+  void take_publish(const Overheard::Operation& what, WallTime wall);
   void take_answers();
   void take_given(Instant now);
   void judge_given(const Delivery& given, const Frame& frame, Instant now);
@@ -72,7 +75,8 @@ class StreamCheck : public Check {
   std::map<std::string, Pull> pulls_;         // by inbox
   std::map<std::string, Delivery> confirms_;  // by inbox: acknowledgements that want an answer
   std::map<std::string, std::pair<std::string, std::string>> makes_;  // of consumers, likewise
-  std::vector<ClientOperation> early_;  // requests that wait until it serves
+  std::vector<Overheard::Operation> early_;  // requests that wait until it serves
+  Duration clock_offset_;                    // of the wall clock from the monotonic one
   bool is_serving_ = false;
   bool is_refusing_ = false;  // after an outage, requests no longer wait for the store
   bool has_served_ = false;

@@ -52,19 +52,24 @@ void print_failure(const Scenario& scenario, RunOptions options) {
   if (scenario.task != nullptr) {
     return print_task_failure(scenario, options);
   }
-  const std::string kind = kind_of(run_twice(scenario, options));
+  const std::string path = "sim-failure-" + number_text(scenario.seed) + ".scn";
+  const std::string story = "sim-failure-" + number_text(scenario.seed) + ".log";
+  const auto run_and_save = [&](const Scenario& failing) {
+    RunOptions with_trace = options;
+    with_trace.has_trace = true;
+    RunResult result = run_twice(failing, with_trace);
+    std::ofstream(path, std::ios::binary) << scenario_text(failing);
+    std::ofstream(story, std::ios::binary) << result.trace;
+    return result;
+  };
+  const std::string kind = kind_of(run_and_save(scenario));  // shrinking can take many minutes
   const Scenario small = shrunk(
       scenario,
       [&](const Scenario& simpler) { return kind_of(run_twice(simpler, options)) == kind; },
       !scenario.workloads.empty() ? load_questions_max
       : is_cluster(scenario)      ? cluster_questions_max
                                   : shrink_questions_max);
-  options.has_trace = true;
-  const RunResult result = run_twice(small, options);
-  const std::string path = "sim-failure-" + number_text(scenario.seed) + ".scn";
-  std::ofstream(path, std::ios::binary) << scenario_text(small);
-  const std::string story = "sim-failure-" + number_text(scenario.seed) + ".log";
-  std::ofstream(story, std::ios::binary) << result.trace;
+  const RunResult result = run_and_save(small);
   std::cout << "FAILED seed " << scenario.seed << ", build " << git_commit() << ", step "
             << result.steps << "\n";
   for (const std::string& what : result.violations) {

@@ -36,6 +36,9 @@ class ConsumerModel {
   // The client's answer: "+ACK", "-NAK", "+TERM", "+WPI".
   void on_answer(std::uint64_t sequence, std::string_view answer, Instant now);
   // The server has confirmed that it is acknowledged.
+  bool has_given(std::uint64_t sequence) const {
+    return given_.contains(sequence) || earlier_.contains(sequence);
+  }
   void on_confirmed(std::uint64_t sequence) { confirmed_.insert(sequence); }
   // Another process goes on from here.
   void on_restart(Instant now);

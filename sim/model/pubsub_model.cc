@@ -305,6 +305,7 @@ void PubsubModel::apply_ping(ModelSession& session) {
     session.has_pinged = true;
     if (session.wish.protocol >= 1) {
       session.expected[session.serial].push_back({"INFO", {{{"INFO {"}, true}}, false});
+      session.expected_bytes += session.info_bytes;
     }
   }
 }

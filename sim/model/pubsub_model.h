@@ -72,6 +72,7 @@ struct ModelSession {
   std::deque<ClientOperation> held;                     // arrived while the login was pending
   std::map<Serial, std::deque<ExpectedItem>> expected;  // by cause
   std::uint64_t expected_bytes = 0;
+  std::uint64_t info_bytes = 0;  // of the last INFO; the one after the first PONG is no shorter
   Instant opened_at;
 };
 

@@ -33,6 +33,11 @@ std::string StreamState::apply(const StreamOperation& operation) {
   switch (operation.kind) {
     case Kind::create:
       break;
+    case Kind::clock_jump:
+      if (!has_id_after(operation.at - operation.jump + seconds(1))) {
+        shift_ids(operation.jump, operation.at);
+      }
+      break;
     case Kind::remove:
       *this = StreamState();
       return "success";
@@ -102,12 +107,24 @@ std::string StreamState::judge_room(const StreamOperation& operation) const {
   return "";
 }
 
+bool StreamState::has_id_after(WallTime time) const {
+  return std::ranges::any_of(ids_, [time](const auto& each) { return each.second.at > time; });
+}
+
+void StreamState::shift_ids(Duration shift, WallTime limit) {
+  for (auto& [id, known] : ids_) {
+    known.at = std::min(known.at + shift, limit);
+  }
+}
+
 void StreamState::follow_clock(const StreamOperation& operation) {
-  if (operation.kind == StreamOperation::Kind::publish && operation.at + seconds(1) < last_time_) {
-    last_time_ = operation.at;
-    for (auto& [id, known] : ids_) {
-      known.at = std::min(known.at, last_time_);
-    }
+  if (operation.kind != StreamOperation::Kind::publish) {
+    return;
+  }
+  const bool is_ahead = operation.at + seconds(1) < last_time_;
+  last_time_ = is_ahead ? operation.at : last_time_;
+  if (is_ahead || has_id_after(operation.at + seconds(1))) {
+    shift_ids({}, operation.at);
   }
 }
 

@@ -16,11 +16,13 @@
 namespace rubus::sim {
 
 struct StreamOperation {
-  enum class Kind : std::uint8_t { create, remove, publish, purge, erase, info };
+  enum class Kind : std::uint8_t { create, remove, publish, purge, erase, info, clock_jump };
 
   Kind kind = Kind::publish;
   std::string reply;  // where the answer goes; empty: nobody wants one
   WallTime at;        // on the server's clock
+  std::uint32_t connection = 0;
+  bool is_connection_closed = false;  // so the answer may be lost
 
   std::string config;                     // create: the request
   std::string subject;                    // publish; purge: of what, empty: of all
@@ -30,6 +32,7 @@ struct StreamOperation {
   std::optional<std::uint64_t> expected;  // publish: the last sequence on its subject
   std::uint64_t sequence = 0;             // erase; purge: below this one, 0: any
   std::uint64_t keep = 0;                 // purge: so many of them
+  Duration jump;                          // clock_jump: forward, which ages no id
 };
 
 class StreamState {
@@ -59,6 +62,8 @@ class StreamState {
   };
 
   void create(std::string_view config);
+  bool has_id_after(WallTime time) const;
+  void shift_ids(Duration shift, WallTime limit);
   std::string publish(const StreamOperation& operation);
   std::string judge_room(const StreamOperation& operation) const;
   std::uint64_t purge(const StreamOperation& operation);

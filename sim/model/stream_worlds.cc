@@ -24,6 +24,48 @@ std::string misfit(const std::vector<std::string>& expected, const std::string& 
   return text;
 }
 
+using Told = std::deque<StreamOperation>;
+
+// A connection pauses while a queue is long. Within one connection, publishes wait for a commit and
+// removals for an index page, in separate queues.
+bool may_overtake(const StreamOperation& later, const StreamOperation& earlier) {
+  using Kind = StreamOperation::Kind;
+  if (later.connection != earlier.connection) {
+    return true;
+  }
+  const auto is_removal = [](Kind kind) { return kind == Kind::purge || kind == Kind::erase; };
+  if (later.kind == Kind::info || later.kind == Kind::create) {
+    return earlier.kind != Kind::remove;
+  }
+  return is_removal(later.kind) && earlier.kind != Kind::publish && earlier.kind != Kind::remove;
+}
+
+// Reorders the operations from `next` on until `left` more answers fit. False: it changed nothing.
+bool find_order(const StreamState& state, const Told::iterator& next, const Told::iterator& end,
+                const std::map<std::string, std::string>& answers, std::size_t left,
+                int& attempts) {
+  for (auto at = next; left > 0 && at != end && attempts > 0; ++at) {
+    const auto answer = answers.find(at->reply);
+    const bool is_answered = answer != answers.end();
+    const bool needs_answer = !at->reply.empty() && !at->is_connection_closed && state.exists();
+    const auto is_passable = [&at](const StreamOperation& each) { return may_overtake(*at, each); };
+    if ((needs_answer && !is_answered) || !std::all_of(next, at, is_passable)) {
+      continue;
+    }
+    --attempts;
+    StreamState then = state;
+    if (const std::string due = then.apply(*at); is_answered && due != answer->second) {
+      continue;
+    }
+    std::rotate(next, at, at + 1);
+    if (find_order(then, next + 1, end, answers, left - (is_answered ? 1 : 0), attempts)) {
+      return true;
+    }
+    std::rotate(next, next + 1, at + 1);
+  }
+  return left == 0;
+}
+
 }  // namespace
 
 bool StreamWorlds::is_waiting_for(const std::string& reply) const {
@@ -32,6 +74,25 @@ bool StreamWorlds::is_waiting_for(const std::string& reply) const {
 }
 
 std::string StreamWorlds::on_answers(std::map<std::string, std::string> answers) {
+  const auto skips_answer = [&](const StreamOperation& each) {
+    return !each.reply.empty() && !each.is_connection_closed && !answers.contains(each.reply);
+  };
+  if (StreamWorlds in_order = *this;
+      in_order.take_in_order(answers).empty() &&
+      std::none_of(told_.begin(), told_.end() - std::ssize(in_order.told_), skips_answer)) {
+    *this = std::move(in_order);
+    return "";
+  }
+  for (const StreamState& state : states_) {
+    int attempts = 10'000;
+    if (find_order(state, told_.begin(), told_.end(), answers, answers.size(), attempts)) {
+      break;
+    }
+  }
+  return take_in_order(std::move(answers));
+}
+
+std::string StreamWorlds::take_in_order(std::map<std::string, std::string> answers) {
   while (!answers.empty()) {
     if (told_.empty()) {
       return "the answer \"" + answers.begin()->second + "\" to " + answers.begin()->first +
@@ -60,6 +121,14 @@ std::string StreamWorlds::on_answers(std::map<std::string, std::string> answers)
 }
 
 std::string StreamWorlds::on_early_answer(const std::string& reply, const std::string& answer) {
+  // A deletion refuses the requests that still wait in the stream.
+  const auto request = std::ranges::find(told_, reply, &StreamOperation::reply);
+  if (answer.starts_with("refused 10059") && request != told_.end() &&
+      std::ranges::count(request + 1, told_.end(), StreamOperation::Kind::remove,
+                         &StreamOperation::kind) > 0) {
+    told_.erase(request);
+    return "";
+  }
   std::vector<StreamState> fitting;
   std::vector<std::string> expected;
   for (const StreamState& state : states_) {
@@ -85,6 +154,12 @@ std::string StreamWorlds::on_early_answer(const std::string& reply, const std::s
     }
   }
   return "";
+}
+
+void StreamWorlds::on_closed(std::uint32_t connection) {
+  for (StreamOperation& each : told_) {
+    each.is_connection_closed = each.is_connection_closed || each.connection == connection;
+  }
 }
 
 void StreamWorlds::on_crash() {
@@ -131,7 +206,8 @@ std::string StreamWorlds::unanswered() const {
 
 bool StreamWorlds::has_removals_under_way() const {
   return std::any_of(told_.begin(), told_.end(), [](const StreamOperation& each) {
-    return each.kind != StreamOperation::Kind::info;
+    return each.kind != StreamOperation::Kind::info &&
+           each.kind != StreamOperation::Kind::clock_jump;
   });
 }
 

@@ -3,6 +3,7 @@
 // A server does what it is told in order, and answers when that is durable. So an answer makes
 // certain all that was told before, and a crash leaves any state between the last certain one and
 // the last that there was. Each later answer must fit one of them, and rules out the others.
+// An operation can overtake unanswered ones only as may_overtake() says.
 // Invariant: there is always a state that explains everything; otherwise the server has lost,
 // invented or mixed up something.
 #pragma once
@@ -25,6 +26,7 @@ class StreamWorlds {
   std::string on_answers(std::map<std::string, std::string> answers);
   // One that promises nothing of what was told before.
   std::string on_early_answer(const std::string& reply, const std::string& answer);
+  void on_closed(std::uint32_t connection);
   void on_crash();
   void on_wipe();
 
@@ -37,6 +39,8 @@ class StreamWorlds {
   std::string unanswered() const;
 
  private:
+  std::string take_in_order(std::map<std::string, std::string> answers);
+
   std::vector<StreamState> states_ = std::vector<StreamState>(1);  // none twice, never empty
   std::deque<StreamOperation> told_;                               // and not known to be durable
 };

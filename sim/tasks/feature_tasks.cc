@@ -381,6 +381,7 @@ void sample_acks(TaskWorld& world) {
 // ---- fast batches -------------------------------------------------------------------------------
 
 struct FastBatch {
+  std::set<std::uint64_t> refused;
   bool ends_at_gap = false;
   std::uint64_t acknowledged = 0;   // the highest batch sequence
   std::uint64_t last_sequence = 0;  // in the stream, from the final reply
@@ -421,7 +422,9 @@ void check_fast_batch(const FastBatch& batch) {
           "a message of a batch is stored twice or out of order");
   const std::uint64_t last = batch.stored.empty() ? 0 : batch.stored.back();
   require(!batch.ends_at_gap || last == batch.stored.size(), "a batch continues after a gap");
-  require(last >= batch.acknowledged, "an acknowledged message of a batch is lost");
+  // In a batch that continues after errors, an acknowledgement also covers the refused messages.
+  const bool was_refused = !batch.ends_at_gap && batch.refused.contains(batch.acknowledged);
+  require(last >= batch.acknowledged || was_refused, "an acknowledged message of a batch is lost");
   require(batch.last_sequence == 0 || batch.last_sequence == batch.last_stored_at,
           "the final reply of a batch has a wrong sequence");
 }
@@ -442,6 +445,8 @@ void publish_fast_batches(TaskWorld& world) {
     const std::string_view reply = frame.payload();
     if (mentions(reply, R"("type":"ack")")) {
       batch.acknowledged = std::max(batch.acknowledged, number_in(reply, "seq"));
+    } else if (mentions(reply, R"("type":"err")")) {
+      batch.refused.insert(number_in(reply, "seq"));
     } else if (mentions(reply, R"("count")")) {
       batch.acknowledged = std::max(batch.acknowledged, number_in(reply, "count"));
       batch.last_sequence = number_in(reply, "seq");

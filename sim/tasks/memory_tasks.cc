@@ -312,7 +312,11 @@ std::vector<Task> memory_tasks() {
       {.name = "memory/full_bucket", .play = fill_a_bucket, .nodes = {3, 1}},
       {.name = "memory/full_follower", .play = fill_a_follower, .nodes = {3}},
       {.name = "memory/old_keys", .play = keep_old_keys, .nodes = {1, 3}},
-      {.name = "memory/dead_letters", .play = keep_dead_letters, .nodes = {1, 3}},
+      // Only pages in the cache are merged.
+      {.name = "memory/dead_letters",
+       .play = keep_dead_letters,
+       .nodes = {1, 3},
+       .configure = [](Scenario& scenario) { scenario.knobs.index_cache = 1; }},
       {.name = "memory/watchers", .play = finish_watchers, .nodes = {1, 3}},
       {.name = "memory/waiting_copies", .play = keep_copies_waiting, .nodes = {1, 3}},
       {.name = "memory/unacknowledged", .play = leave_messages_unacknowledged, .nodes = {1, 3}},

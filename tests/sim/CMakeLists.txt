@@ -36,6 +36,7 @@ if(TARGET rubus_io)
   target_link_libraries(component_simulation PRIVATE rubus_raft_world rubus_store_test_support
                         rubus_io rubus_commit rubus_sim_tasks rubus_hostile_heap)
   add_test(NAME raft_simulation COMMAND component_simulation raft 1000)
+  add_test(NAME raft_damaged_follower COMMAND component_simulation raft 1 363000194)
   add_test(NAME store_simulation COMMAND component_simulation store 1000)
   add_test(NAME recover_simulation COMMAND component_simulation recover 9)
   # A restart interrupts a compaction, and then the copy of a message is erased.
@@ -43,7 +44,7 @@ if(TARGET rubus_io)
     add_test(NAME store_simulation_${seed} COMMAND component_simulation store 1 ${seed})
     set_tests_properties(store_simulation_${seed} PROPERTIES LABELS sim TIMEOUT 60)
   endforeach()
-  set_tests_properties(raft_simulation store_simulation recover_simulation
+  set_tests_properties(raft_simulation raft_damaged_follower store_simulation recover_simulation
                        PROPERTIES LABELS sim TIMEOUT 300)
 endif()
 
@@ -68,6 +69,10 @@ rubus_task_test(traffic_tasks traffic/ 1..2)
 rubus_task_test(trim_tasks trims/ 1..4)
 rubus_task_test(settings_behind_metadata settings/order_by 15..21)
 rubus_task_test(space_tasks space/ 1..2)
+rubus_task_test(space_without_index_cache space/mixed_lifetimes 3..6)
+rubus_task_test(space_with_absent_follower space/whole_store_ring 364000003..364000003)
+rubus_task_test(memory_of_a_snapshot memory/mqtt_sessions 363000000..363000000)
+rubus_task_test(deposed_leader leaders/deposed 7..30)
 foreach(task sensors full_bucket full_follower old_keys dead_letters watchers waiting_copies
              unacknowledged many_consumers configurations ttls mqtt_sessions lowered_limit
              absent_replica fair_to_small_users fair_to_live_devices)
@@ -89,6 +94,11 @@ add_test(NAME sim_upgrade_seeds COMMAND rubus_sim run --lifetimes --nodes 3 --qu
 add_test(NAME sim_copy_seeds COMMAND rubus_sim run --copies --quick --seeds 1..10)
 add_test(NAME sim_mqtt_seeds COMMAND rubus_sim run --mqtt --quick --seeds 1..10)
 set_tests_properties(sim_lifetime_seeds sim_upgrade_seeds sim_copy_seeds sim_mqtt_seeds
+                     PROPERTIES LABELS sim TIMEOUT 300)
+add_test(NAME sim_mqtt_start_in_outage COMMAND rubus_sim run --mqtt --quick --seed 363000015)
+add_test(NAME sim_restart_during_adoption
+         COMMAND rubus_sim run --streams --nodes 3 --quick --seed 364000089)
+set_tests_properties(sim_mqtt_start_in_outage sim_restart_during_adoption
                      PROPERTIES LABELS sim TIMEOUT 300)
 # A core flood towards a throttled server must not close the route.
 add_test(NAME sim_route_backlog COMMAND rubus_sim run --load --quick --seeds 24..24)

@@ -51,6 +51,18 @@ TEST(StreamWorlds, what_was_answered_cannot_be_lost) {
             "the answer is \"stored 1\", expected was \"stored 2\"");
 }
 
+TEST(StreamWorlds, only_another_connection_overtakes_a_publish) {
+  for (const std::uint32_t connection : {0U, 1U}) {
+    StreamWorlds worlds = with_one_message();
+    StreamOperation later = publish("three");
+    later.connection = connection;
+    worlds.on_told(publish("two"));
+    worlds.on_told(later);
+    EXPECT_EQ(worlds.on_answers({{"three", "stored 2"}, {"two", "stored 3"}}).empty(),
+              connection == 1);
+  }
+}
+
 TEST(StreamWorlds, a_repeated_id_is_stored_once) {
   StreamWorlds worlds = with_one_message();
   StreamOperation first = publish("two");

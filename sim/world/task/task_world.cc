@@ -257,7 +257,11 @@ PublishCounts TaskWorld::publish(const std::vector<Publish>& batch, Duration spa
     sent.emplace_back(ask(each.subject, payload), hash_of(payload));
     wait(spacing);
   }
-  run_until(answer_time, [&] { return answers_.size() >= batch.size(); });
+  // A new leader may also repeat the answer to the stream's creation.
+  const auto is_answered = [this](const auto& each) { return answers_.contains(each.first); };
+  run_until(answer_time, [&] {
+    return answers_.size() >= batch.size() && std::ranges::all_of(sent, is_answered);
+  });
   PublishCounts counts;
   for (std::size_t at = 0; at < batch.size(); ++at) {
     const std::string_view answer = answers_[sent[at].first].payload();
