@@ -191,6 +191,11 @@ bool RouteSession::run_command(PeerResult result) {
       if (link_.parser.argument() == "Invalid Subscription") {
         return true;  // nats-server says so and goes on
       }
+      if (RouteSession* const route = members_.route_beside(dial_);
+          phase_ == Phase::awaiting_member && route != nullptr &&
+          link_.parser.argument().starts_with("only the server that dialed")) {
+        route->on_member_link_closed(true);  // the peer has probably closed its end
+      }
       close("the peer reports an error", false);
       return false;
     case PeerResult::unknown_operation:

@@ -98,7 +98,9 @@ set_tests_properties(sim_lifetime_seeds sim_upgrade_seeds sim_copy_seeds sim_mqt
 add_test(NAME sim_mqtt_start_in_outage COMMAND rubus_sim run --mqtt --quick --seed 363000015)
 add_test(NAME sim_restart_during_adoption
          COMMAND rubus_sim run --streams --nodes 3 --quick --seed 364000089)
-set_tests_properties(sim_mqtt_start_in_outage sim_restart_during_adoption
+add_test(NAME sim_half_closed_route
+         COMMAND rubus_sim run --streams --nodes 3 --quick --seed 365000591)
+set_tests_properties(sim_half_closed_route sim_mqtt_start_in_outage sim_restart_during_adoption
                      PROPERTIES LABELS sim TIMEOUT 300)
 # A core flood towards a throttled server must not close the route.
 add_test(NAME sim_route_backlog COMMAND rubus_sim run --load --quick --seeds 24..24)
