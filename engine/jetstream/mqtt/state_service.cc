@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "engine/jetstream/catalogue/catalogue_keeper.h"
 #include "engine/jetstream/catalogue/feature_gate.h"
 #include "engine/jetstream/catalogue/meta_group.h"
 #include "engine/jetstream/mqtt/coordinator/coordinator.h"
@@ -11,6 +12,16 @@
 #include "engine/mqtt/workspace.h"
 
 namespace rubus::mqtt_state {
+
+namespace {
+
+// With old metadata it would acknowledge messages without the streams that must store them.
+bool may_start_coordinator(const JetStreamContext& context, const StreamHost* host) {
+  return host != nullptr && host->serves() &&
+         (context.catalogue == nullptr || context.catalogue->is_current());
+}
+
+}  // namespace
 
 StateService::StateService(JetStreamContext& context, StreamTable& streams,
                            std::function<bool()> is_store_open)
@@ -205,7 +216,7 @@ void StateService::run_coordinators() {
     if (coordinator != nullptr && !coordinator->leads(host)) {
       coordinator.reset();
     }
-    if (coordinator == nullptr && host != nullptr && host->serves()) {
+    if (coordinator == nullptr && may_start_coordinator(context_, host)) {
       coordinator =
           std::make_unique<Coordinator>(context_, *bus_, random_, *host, *store_times_[account]);
     }
@@ -257,7 +268,8 @@ Instant StateService::wake_at() const {
   Instant first = route_sync_->wake_at();
   for (const auto& [account, coordinator] : coordinators_) {
     const StreamHost* const host = find_host(account);
-    if (coordinator == nullptr ? host != nullptr && host->serves() : !coordinator->leads(host)) {
+    if (coordinator == nullptr ? may_start_coordinator(context_, host)
+                               : !coordinator->leads(host)) {
       return now;
     }
     first = coordinator == nullptr ? first : std::min(first, coordinator->wake_at());
