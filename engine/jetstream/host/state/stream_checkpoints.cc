@@ -262,7 +262,7 @@ bool StreamCheckpoints::on_rows(std::span<const CheckpointPart> parts) {
   return true;
 }
 
-// The summaries of the pages have been restored.
+// The summaries of the pages have been restored, but not the end, which next() may return.
 bool StreamCheckpoints::release_withheld(std::string_view bytes) {
   has_withheld_part_ = true;
   const MessageTable& messages = state_.stream().messages();
@@ -270,7 +270,7 @@ bool StreamCheckpoints::release_withheld(std::string_view bytes) {
     const ReleasedPayloads::Range range{reader.number(), reader.number()};
     const std::uint64_t live = messages.next(range.first);
     if (reader.failed() || range.first > range.last || range.last >= withheld_key ||
-        (live <= range.last && messages.has(live))) {
+        (live >= range.first && live <= range.last && messages.has(live))) {
       return false;
     }
     state_.released().dropped.push_back(range);
