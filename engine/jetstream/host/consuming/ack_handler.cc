@@ -99,6 +99,8 @@ bool AckHandler::on_ack(const AckSubject& subject, const Ack& ack) {
   const auto is_active = [&] {
     return pending.contains(sequence) && !pending.exhausted().contains(sequence);
   };
+  // Also while the leader drains for a checkpoint: nothing repeats a termination later.
+  const auto can_keep = [this] { return feature_level(context_) >= feature::safe_dead_letters; };
   switch (ack.kind) {
     case AckKind::done:
     case AckKind::next:
@@ -126,10 +128,10 @@ bool AckHandler::on_ack(const AckSubject& subject, const Ack& ack) {
       // A redriven copy may be all that is left of its message, so it waits for a destination.
       if (pending.contains(sequence) &&
           (has_destination ||
-           (consumer_.deferred().find_copy(sequence) != nullptr && may_set_aside()))) {
+           (consumer_.deferred().find_copy(sequence) != nullptr && can_keep()))) {
         record({ConsumerEvent::Kind::leaving, sequence, 1,
                 ack.detail.substr(0, LeavingMessages::detail_size_max)});
-      } else if (has_destination && message.has_value() && may_set_aside()) {
+      } else if (has_destination && message.has_value() && can_keep()) {
         record({ConsumerEvent::Kind::set_aside, sequence, 1});
       } else {
         acknowledge(subject);
