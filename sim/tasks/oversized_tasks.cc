@@ -90,7 +90,7 @@ void lower_the_limit(TaskWorld& world) {
 }
 
 // The leader accepts keys while the smallest node is away. With odd seeds that node then receives
-// a snapshot, and with even ones the rest of the log.
+// a snapshot, and with even ones an older snapshot and the rest of the log.
 void overfill_an_absent_replica(TaskWorld& world) {
   Node& small = world.nodes()[2];
   restart_with_low_limit(small);
@@ -99,11 +99,20 @@ void overfill_an_absent_replica(TaskWorld& world) {
   add_consumer(world, "C", R"("ack_policy":"explicit")");
   move_leader(world, "A", 0);
   if (world.stage().scenario.seed % 2 == 0) {
-    fill_until_refused(world, keys_from(0));
+    // During a snapshot the leader delays its checkpoints, and so keeps its log.
+    small.end(false);
+    world.wait(seconds(3));
+    publish_many(world, keys_from(0), 18'000);
+    const std::size_t files = small.disk(0).files().size();
+    small.start_later(0);
+    for (const Instant end = world.now() + seconds(10); small.disk(0).files().size() < files + 2;) {
+      require(world.now() < end, "no snapshot arrives");
+      world.wait(milliseconds(1));
+    }
   }
   const std::uint64_t before = number_in(world.api("STREAM.INFO.A"), "messages");
   small.end(false);
-  world.wait(seconds(3));
+  world.wait(seconds(1));
   const std::uint64_t added = (too_many_keys - before) / 250 * 250;
   publish_many(world, keys_from(too_many_keys), added);
   small.start_later(0);
