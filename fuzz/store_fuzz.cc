@@ -74,7 +74,8 @@ class Desk {
     for (std::size_t steps = 0;; ++steps) {
       law(steps < operations_max, "a store comes to rest");
       if (store_.is_ready()) {
-        store_.perform({}, events_);
+        StoreWishes none;
+        store_.perform(none, events_);
       }
       take_events();
       std::vector<DiskOp> ops;

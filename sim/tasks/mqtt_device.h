@@ -51,7 +51,7 @@ class MqttDevice {
   }
 
   void disconnect() {
-    if (wire_->ends[0].has_socket) {
+    if (wire_ != nullptr && wire_->ends[0].has_socket) {
       world_.stage().network.close_socket(*wire_, 0);
     }
     wire_ = nullptr;
