@@ -74,6 +74,7 @@ rubus_task_test(space_with_absent_follower space/whole_store_ring 364000003..364
 rubus_task_test(memory_of_a_snapshot memory/mqtt_sessions 363000000..363000000)
 rubus_task_test(restart_with_pinned_last_message reads/one_moment 365000005..365000005)
 rubus_task_test(termination_during_checkpoint restores/account 365000079..365000079)
+rubus_task_test(commit_beside_snapshot leaders/planned 366000062..366000066)
 rubus_task_test(deposed_leader leaders/deposed 7..30)
 foreach(task sensors full_bucket full_follower old_keys dead_letters watchers waiting_copies
              unacknowledged many_consumers configurations ttls mqtt_sessions lowered_limit

@@ -403,6 +403,9 @@ void LocalReplicas::on(EntriesCommitted& news) {
       postpone_creation(news)) {
     return;  // the group repeats them
   }
+  if (news.entries.back().at.index <= groups_.find(news.group)->checkpoint().at.index) {
+    return;  // a snapshot of the same round has replaced them
+  }
   for (const RaftEntry& entry : news.entries) {
     apply(news.group, entry);
   }

@@ -305,6 +305,9 @@ void Replication::on_metadata(LeaderChanged& news) {
 }
 
 void Replication::on_metadata(EntriesCommitted& news) {
+  if (news.entries.back().at.index <= catalogue_.group().checkpoint().at.index) {
+    return;  // a snapshot of the same round has replaced them
+  }
   context_.step.work.charge(news.entries.size() * work_per_metadata_command);
   reconciler_.carry_out(catalogue_.on(news));
 }
