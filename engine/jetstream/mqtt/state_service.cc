@@ -18,7 +18,7 @@ namespace {
 // With old metadata it would acknowledge messages without the streams that must store them.
 bool may_start_coordinator(const JetStreamContext& context, const StreamHost* host) {
   return host != nullptr && host->serves() &&
-         (context.catalogue == nullptr || context.catalogue->is_current());
+         (!host->log().may_fail_over() || context.catalogue->is_current());
 }
 
 }  // namespace
