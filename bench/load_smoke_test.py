@@ -14,6 +14,7 @@ import socket
 import subprocess
 import sys
 import threading
+import time
 import unittest
 
 LOAD = ""
@@ -108,6 +109,10 @@ class WithoutAServer(LoadCase):
                         "--no-limits", seconds=60)
         self.assertEqual(done.returncode, 0, done.stderr)
 
+    def test_a_rate_of_twenty_messages_a_second_is_not_rounded_to_zero(self):
+        command = shlex.join([sys.executable, os.path.abspath(__file__), "--dishonest"])
+        self.check(command + " {port} slow", "pubsub", "16", "--messages", "4", "--no-limits")
+
     def test_the_port_of_a_server_is_reserved_before_it_listens(self):
         script = "import socket, sys; socket.socket().bind(('127.0.0.1', int(sys.argv[1])))"
         done = run_load("run", "--server", f'{sys.executable} -c "{script}" {{port}}',
@@ -148,7 +153,9 @@ class DishonestServer:
         with self.lock:
             self.count += 1
             copies = [frame]
-            if self.count % self.period == 0:
+            if self.flaw == "slow":
+                time.sleep(0.05)
+            elif self.count % self.period == 0:
                 copies = {"lose": [], "double": [frame, frame],
                           "cut": [b"MSG x 1 %d\r\n" % (len(body) - 3) + body[1:]]}[self.flaw]
             for subscriber in self.subscribers:

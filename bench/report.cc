@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cmath>
 #include <cstdio>
 #include <vector>
 
@@ -38,7 +39,10 @@ std::optional<Statistic> statistic_of(const std::vector<Sample>& samples, Figure
 std::string decimal(double value) {
   std::array<char, 64> text{};
   const double size = std::max(value, -value);
-  const int places = size < 1.0 ? 4 : (size < 10.0 ? 2 : (size < 100.0 ? 1 : 0));
+  int places = size < 1.0 ? 4 : (size < 10.0 ? 2 : (size < 100.0 ? 1 : 0));
+  if (size > 0.0 && size < 0.001) {  // two significant digits: a slow disk's rate is not zero
+    places = 1 - static_cast<int>(std::floor(std::log10(size)));
+  }
   std::snprintf(text.data(), text.size(), "%.*f", places, value);
   return text.data();
 }
