@@ -15,14 +15,23 @@ void Trace::add(Instant at, std::uint64_t step, std::string_view what) {
   line += what;
   lines_.push_back(std::move(line));
   if (lines_.size() > lines_max) {
+    std::string& oldest = lines_.front();
+    if (oldest.find(" logs: ") != oldest.npos || oldest.find(" net ") != oldest.npos) {
+      earlier_.push_back(std::move(oldest));
+    }
     lines_.pop_front();
+  }
+  if (earlier_.size() > lines_max) {
+    earlier_.pop_front();
   }
 }
 
-std::string Trace::last(std::size_t count) const {
+std::string Trace::text() const {
   std::string text;
-  for (std::size_t at = lines_.size() - std::min(count, lines_.size()); at < lines_.size(); ++at) {
-    text += lines_[at] + "\n";
+  for (const auto* const part : {&earlier_, &lines_}) {
+    for (const std::string& line : *part) {
+      text += line + "\n";
+    }
   }
   return text;
 }

@@ -17,11 +17,12 @@ class Trace {
   std::size_t lines_max = 4000;
 
   void add(Instant at, std::uint64_t step, std::string_view what);
-  // The last `count` lines.
-  std::string last(std::size_t count) const;
+  // The last `lines_max` lines, behind as many of the earlier log lines and faults.
+  std::string text() const;
 
  private:
   std::deque<std::string> lines_;
+  std::deque<std::string> earlier_;
 };
 
 }  // namespace rubus::sim

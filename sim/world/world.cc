@@ -523,7 +523,7 @@ RunResult World::run() {
   result.virtual_time = stage_.now - stage_.began;
   result.cluster = cluster_ ? cluster_->counts() : ClusterCounts{};
   result.has_canary_sung = stage_.canary.has_sung();
-  result.trace = stage_.trace.last(stage_.trace.lines_max);
+  result.trace = stage_.trace.text();
   return std::move(result);
 }
 
