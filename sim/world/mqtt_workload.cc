@@ -315,10 +315,12 @@ void MqttWorkload::read(Actor& actor) {
   Pipe& pipe = actor.wire->to(0);
   while (actor.wire->ends[0].has_socket && pipe.has_arrived()) {
     const bool was_subscribed = actor.client.is_subscribed();
+    const std::size_t in_flight = actor.client.in_flight();
     const MqttEvents events = actor.client.receive(pipe.take(pipe.arrived_bytes()));
     actor.heard_at = stage_.now;
     stage_.network.on_space(*actor.wire, 1);
-    if (events.has_connected && actor.role == Role::device) {
+    const bool is_refused = actor.client.in_flight() + events.acknowledged.size() < in_flight;
+    if (actor.role == Role::device && (events.has_connected || is_refused)) {
       actor.client.publish({status_topic, device_online, 1, true});
     } else if (events.has_connected && actor.role == Role::never_returns) {
       actor.client.publish({"hello", 1, 1, false});
