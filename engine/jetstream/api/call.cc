@@ -245,6 +245,10 @@ StreamHost* ApiCall::find_stream() {
   // Whoever leads the catalogue knows which streams there are.
   const MetaGroup& metadata = *context.metadata;
   const GroupId group = metadata.latest().find(streams.account.name(), name(0));
+  if (group == GroupId() && !is_addressed &&
+      metadata.certain().find(streams.account.name(), name(0)) != GroupId()) {
+    return nullptr;  // until its deletion commits, the stream's leader executes the request
+  }
   const CatalogueStream* const committed = metadata.certain().find(group);
   const bool is_missing =
       group == GroupId() ||
