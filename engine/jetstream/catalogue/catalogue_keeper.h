@@ -69,8 +69,10 @@ class CatalogueKeeper {
   std::vector<MemberId> present() const;             // nodes that can be reached, with this one
   SortedMap<MemberId, StorageRoom> rooms() const;    // of these
   std::vector<MemberId> avoided() const;
+  // Also before a new cluster has set its level, unless an older server keeps it from rising.
   bool expects_streams() const {
-    return expects_streams_ && latest_.feature_level() >= feature::stream_adoption;
+    return expects_streams_ && (latest_.feature_level() >= feature::stream_adoption ||
+                                !has_peer_below(feature::stream_adoption));
   }
   void set_expects_streams(bool expects) { expects_streams_ = expects; }
   MemberId self() const { return groups_.self(); }
