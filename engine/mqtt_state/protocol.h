@@ -168,6 +168,8 @@ struct Outcome {
   Verdict verdict = Verdict::done;
   std::string_view stream;           // the user stream that takes the message
   std::uint64_t metadata_index = 0;  // at which that stream exists
+  // At QoS 2, that of the first attempt. For a retained QoS 0 message that subscribers received but
+  // the stream refused, the `seen_sequence` of its Backfill.
   std::uint64_t token = 0;
   bool is_persistent = false;
   std::vector<StateSubscription> subscriptions;

@@ -61,11 +61,14 @@ class MqttDevice {
   void connect() {
     run_until("an MQTT client cannot connect", [this] { return client_.is_connected(); });
   }
+  void send(const MqttMessage& message) {
+    connect();
+    client_.publish(message);
+    poll();
+  }
   // Retained. Above QoS 0 it returns after the acknowledgement.
   void report(const std::string& topic, std::uint64_t number, std::uint32_t qos) {
-    connect();
-    client_.publish({topic, number, qos, true});
-    poll();
+    send({topic, number, qos, true});
     run_until("an MQTT publish gets no response", [this] { return client_.in_flight() == 0; });
   }
   void stay_connected() {

@@ -164,6 +164,28 @@ void lose_the_routes(TaskWorld& world) {
   home.disconnect();
 }
 
+// A sensor gets no acknowledgement from a server that is cut off. It reports a later value to
+// another one and goes to sleep, and its first connection stays half open.
+void abandon_a_connection(TaskWorld& world) {
+  Node& apart = world.nodes()[world.random().below(world.nodes().size())];
+  MqttDevice first(world, {.id = "sensor", .is_persistent = false});
+  MqttDevice second(world, {.id = "sensor", .is_persistent = false});
+  MqttDevice home(world, {.id = "home", .filter = "home/a"});
+  first.server = &apart;
+  home.server = second.server = &world.nodes()[(apart.number() + 1) % world.nodes().size()];
+  home.subscribe();
+  home.disconnect();
+  world.inject({FaultKind::partition, {apart.number()}, {}, 12'000'000, 0});
+  first.send({"home/a", 1, 1, true});
+  second.report("home/a", 2, 1);
+  second.disconnect();
+  keep_connected(world, {&first, &home}, seconds(30));
+  require(home.values["home/a"] == 2, "an abandoned connection publishes after its successor");
+  require_values(world, {{"home/a", 2}});
+  first.disconnect();
+  home.disconnect();
+}
+
 void use_mqtt(Scenario& scenario) { scenario.knobs.mqtt = 1; }
 
 void limit_the_queue(Scenario& scenario) {
@@ -191,6 +213,11 @@ std::vector<Task> mqtt_tasks() {
        .configure = use_mqtt},
       {.name = "features/mqtt_stream_outage",
        .play = publish_through_an_outage,
+       .nodes = {3},
+       .has_random_faults = false,
+       .configure = use_mqtt},
+      {.name = "features/mqtt_abandoned",
+       .play = abandon_a_connection,
        .nodes = {3},
        .has_random_faults = false,
        .configure = use_mqtt},

@@ -98,13 +98,18 @@ add_test(NAME sim_copy_seeds COMMAND rubus_sim run --copies --quick --seeds 1..1
 add_test(NAME sim_mqtt_seeds COMMAND rubus_sim run --mqtt --quick --seeds 1..10)
 set_tests_properties(sim_lifetime_seeds sim_upgrade_seeds sim_copy_seeds sim_mqtt_seeds
                      PROPERTIES LABELS sim TIMEOUT 300)
-add_test(NAME sim_mqtt_start_in_outage COMMAND rubus_sim run --mqtt --quick --seed 363000015)
-add_test(NAME sim_restart_during_adoption
-         COMMAND rubus_sim run --streams --nodes 3 --quick --seed 364000089)
-add_test(NAME sim_half_closed_route
-         COMMAND rubus_sim run --streams --nodes 3 --quick --seed 365000591)
-set_tests_properties(sim_half_closed_route sim_mqtt_start_in_outage sim_restart_during_adoption
-                     PROPERTIES LABELS sim TIMEOUT 300)
+# A random scenario that has found a fault.
+function(rubus_seed_test name seed)
+  add_test(NAME sim_${name} COMMAND rubus_sim run ${ARGN} --quick --seed ${seed})
+  set_tests_properties(sim_${name} PROPERTIES LABELS sim TIMEOUT 300)
+endfunction()
+rubus_seed_test(mqtt_start_in_outage 363000015 --mqtt)
+rubus_seed_test(mqtt_backfill_after_election 366000128 --mqtt)
+rubus_seed_test(mqtt_subscribe_before_adoption 366000323 --mqtt)
+rubus_seed_test(restart_during_adoption 364000089 --streams --nodes 3)
+rubus_seed_test(create_before_adoption 365000549 --streams --nodes 3)
+rubus_seed_test(half_closed_route 365000591 --streams --nodes 3)
+rubus_seed_test(request_during_deletion 365000404 --streams --nodes 3)
 # A core flood towards a throttled server must not close the route.
 add_test(NAME sim_route_backlog COMMAND rubus_sim run --load --quick --seeds 24..24)
 set_tests_properties(sim_route_backlog PROPERTIES LABELS sim TIMEOUT 300)

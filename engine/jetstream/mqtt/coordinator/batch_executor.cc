@@ -85,6 +85,12 @@ void BatchExecutor::report(const Command& command, Verdict verdict) {
         outcome.stream = {};
       }
     }
+  } else if (const auto* const ordered = std::get_if<OrderedPublish>(&command.action)) {
+    const StateMessage& message = ordered->publish.message;
+    if (message.retain && verdict != Verdict::done && !is_routed(verdict) &&
+        !router_.times().is_outdated(message.subject, channel_.translate(ordered->time), 0)) {
+      outcome.token = log_.host.stream().messages().end();
+    }
   } else if (is_connect) {
     if (const Session* const session = log_.table.find(channel_.gateway(), command.connection)) {
       outcome.is_persistent = session->is_persistent;

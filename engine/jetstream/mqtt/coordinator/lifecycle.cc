@@ -76,6 +76,10 @@ Verdict Lifecycle::connect(GatewayId gateway, ConnectionNumber connection, const
 }
 
 Verdict Lifecycle::adopt(GatewayId gateway, ConnectionNumber connection, const Connect& request) {
+  // The client has left this connection, whose held messages would follow its later ones.
+  if (log_.table.was_connected_since(request.client_id, request.seen_index, gateway)) {
+    return Verdict::superseded;
+  }
   Connect current = request;
   if (const Session* const session = log_.table.find(request.client_id)) {
     if (request.seen_index < session->connect_index &&

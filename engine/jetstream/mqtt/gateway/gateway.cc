@@ -339,7 +339,8 @@ void Gateway::begin_batch() {
   if (batch.empty()) {
     return;
   }
-  if (const bool wants_all = context_.listeners > 0;
+  // A connection that awaits its adoption gets a SUBACK without the coordinator.
+  if (const bool wants_all = context_.listeners > 0 || context_.unregistered > 0;
       context_.is_ordered && std::exchange(told_wants_all_, wants_all) != wants_all) {
     submit({0, Listen{wants_all}}, true);
     batch.insert(0, context_.commands.front().bytes);

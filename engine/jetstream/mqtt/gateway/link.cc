@@ -217,10 +217,14 @@ void Link::on_connected(Outcome& outcome) {
     return;
   }
   const bool is_as_guessed = connecting_->guess.has_value() && connecting_->guess->matches(outcome);
+  const bool may_have_missed = connecting_->may_miss_messages;
   connecting_.reset();
   memory_.set(link_bytes + client_id_.size() + will_.encoded().size());
   if (is_opened_) {
     adopt(is_as_guessed, outcome);
+    if (may_have_missed) {
+      on_missed();
+    }
     return;
   }
   is_persistent_ = outcome.is_persistent;
@@ -457,7 +461,7 @@ void Link::on_routed(const PendingCommand& pending, const Action& action, Outcom
       pending.verdict.has_value() ? nullptr : std::get_if<OrderedPublish>(&action);
   std::string headers;
   if (message.retain) {
-    settle_retained(context_, message, ordered, outcome.verdict);
+    settle_retained(context_, message, ordered, outcome);
     message = without_publisher_mark(message, headers);
   }
   if (message.retain && will_.is_for(message.subject)) {
@@ -568,6 +572,8 @@ void Link::on_missed() {
   } else if (is_opened_ && subscriptions_.is_listening()) {
     ++context_.step.mqtt_workspace->statistics.resync_disconnects;
     lose(StateResult::unavailable, "it may have missed messages while this server was cut off");
+  } else if (is_opened_ && is_connecting()) {
+    connecting_->may_miss_messages = true;
   }
 }
 

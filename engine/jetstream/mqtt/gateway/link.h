@@ -80,6 +80,7 @@ class Link final : public mqtt::SessionLink {
     std::optional<Instant> first_retry_at;
     bool is_submitted = false;
     std::optional<SessionGuess> guess;  // if the gateway has admitted it on its own
+    bool may_miss_messages = false;     // until it is adopted, even if it subscribes only later
   };
   // A PUBACK or PUBREC that waits for a stream, for a slow subscriber, or for an earlier one.
   struct Reply {

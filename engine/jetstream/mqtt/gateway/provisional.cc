@@ -43,7 +43,8 @@ void keep_retained(GatewayContext& context, std::string_view subject,
 }
 
 void settle_retained(GatewayContext& context, const StateMessage& message,
-                     const OrderedPublish* ordered, Verdict verdict) {
+                     const OrderedPublish* ordered, const Outcome& outcome) {
+  const Verdict verdict = outcome.verdict;
   const auto [result, reason] = describe(verdict);
   const UnstoredRetained::Entry* const kept = context.unstored.find(message.subject);
   // Within one millisecond, only a message that was answered in an outage can be the later one.
@@ -54,7 +55,7 @@ void settle_retained(GatewayContext& context, const StateMessage& message,
   }
   if (message.qos == 0 && result == mqtt::StateResult::quota_exceeded) {
     if (ordered != nullptr && verdict != Verdict::too_many_retained) {
-      keep_retained(context, message.subject, {{encode(message), ordered->time, 0}, 0});
+      keep_retained(context, message.subject, {{encode(message), ordered->time, outcome.token}, 0});
     } else {
       context.jetstream.drops.add(context.account.name(), state_stream_name, reason);
     }

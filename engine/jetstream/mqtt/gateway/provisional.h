@@ -20,7 +20,7 @@ void keep_retained(GatewayContext& context, std::string_view subject,
 // After the coordinator's verdict on a retained message: keeps a refused one of QoS 0, or forgets
 // the one that a stored one replaces. A later one stays. `ordered` is null below feature level 4.
 void settle_retained(GatewayContext& context, const StateMessage& message,
-                     const OrderedPublish* ordered, Verdict verdict);
+                     const OrderedPublish* ordered, const Outcome& outcome);
 // `client` is reset if the connection closes meanwhile.
 void send_unstored_retained(GatewayContext& context, const StateSubscription& subscription,
                             mqtt::SessionClient* const& client);
