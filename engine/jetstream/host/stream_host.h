@@ -86,6 +86,7 @@ class StreamHost {
   void close(bool is_deleted);
 
   void stop_listening();
+  void unsubscribe() { subscriptions_.clear(); }  // its sources go on
   // See StreamReplica::is_paused().
   void set_paused(bool is_paused);
   // True if no publish or request waits here, for capacity, the index or a commit.

@@ -118,8 +118,7 @@ LeaderRelay::Target* LeaderRelay::target_of_request(const Account& account,
   }
   Target* const stream = find(catalogue_.certain().find(account.name(), name));
   const bool is_known = stream != nullptr && stream->stand_in.account != nullptr;
-  if (!is_answered_in_json(subject) ||
-      (is_known && stream->state != State::unavailable && !stream->is_deleted)) {
+  if (!is_answered_in_json(subject) || (is_known && stream->state != State::unavailable)) {
     return is_known ? stream : nullptr;
   }
   // This server's metadata may be behind. An earlier release passes no request on, so there every
@@ -293,9 +292,6 @@ void LeaderRelay::on_notice(PeerLink* from, const LeaderNotice& notice) {
     return;
   }
   Target& target = find_or_add(notice.group);
-  if (target.is_deleted && notice.kind == LeaderNotice::Kind::serving) {
-    return;
-  }
   const bool is_from_leader = target.has_leader && target.link == from;
   switch (notice.kind) {
     case LeaderNotice::Kind::serving:
@@ -317,14 +313,15 @@ void LeaderRelay::on_notice(PeerLink* from, const LeaderNotice& notice) {
       }
       break;
     case LeaderNotice::Kind::deleted:
-      begin_waiting(target);
-      // A leader on this server would acknowledge messages until the metadata arrives.
-      if (!target.has_leader || target.link != nullptr) {
-        target.give_up_at = context_.step.now;
+      // Or a leader on this server would acknowledge messages until the metadata arrives.
+      if (StreamHost* const host = streams_.find(context_.groups->log_of(notice.group));
+          host != nullptr && from != nullptr) {
+        host->unsubscribe();
       }
-      target.is_deleted = true;
       target.has_leader = false;
       target.link = nullptr;
+      begin_waiting(target);
+      target.give_up_at = context_.step.now;
       break;
     case LeaderNotice::Kind::pull:
       if (from == nullptr || notice.tenure != target.replaced) {

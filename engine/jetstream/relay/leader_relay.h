@@ -97,7 +97,6 @@ class LeaderRelay {
     Tenure tenure;              // of the latest leader
     Tenure replaced;            // the latest tenure whose pull requests this server repeated itself
     bool is_paused = false;     // the latest leader returns its pull requests
-    bool is_deleted = false;    // which this server's metadata does not show yet
     bool holds_output = false;  // meaningful while `held` is not empty
     Instant give_up_at;
     WaitQueue<HeldMessage> held;
