@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "engine/base/checksum.h"
 #include "engine/routing/subject.h"
 
 namespace rubus::mqtt_state {
@@ -293,22 +292,7 @@ bool SessionTable::execute(Session& session, const SessionConnected& change) {
   return true;
 }
 
-bool SessionTable::was_connected_since(std::string_view client_id, std::uint64_t index,
-                                       GatewayId except) const {
-  const std::uint64_t hash = hash_of(client_id);
-  return std::any_of(ended_.begin(), ended_.end(), [&](const EndedConnection& each) {
-    return each.client_hash == hash && each.connect_index > index && each.gateway != except;
-  });
-}
-
 bool SessionTable::execute(Session& session, const SessionDisconnected& change) {
-  constexpr std::size_t ended_max = 256;
-  if (session.is_connected()) {
-    if (ended_.size() == ended_max) {
-      ended_.pop_front();
-    }
-    ended_.push_back({hash_of(session.client_id), session.connect_index, session.gateway});
-  }
   unlist(session);
   session.gateway = session.connection = 0;
   session.disconnected_at = change.time;

@@ -90,9 +90,6 @@ class SessionTable {
   Session* find(SessionNumber number) const;
   Session* find(std::string_view client_id) const;
   Session* find(GatewayId gateway, ConnectionNumber connection) const;
-  // Whether the client connected to another gateway after log entry `index`, in one of the last
-  // connections whose end this server has seen. Their sessions may be gone.
-  bool was_connected_since(std::string_view client_id, std::uint64_t index, GatewayId except) const;
   SessionNumber unused_number() const {
     return sessions_.empty() ? 1 : sessions_.rbegin()->first + 1;
   }
@@ -114,16 +111,10 @@ class SessionTable {
   // Includes the two copies of a checkpoint.
   std::uint64_t memory_bytes() const {
     return sessions_.size() * 448 + other_bytes_ + filters_.memory_bytes() + queue_memory_bytes() +
-           2 * snapshot_bytes() + ended_.size() * sizeof(EndedConnection);
+           2 * snapshot_bytes();
   }
 
  private:
-  struct EndedConnection {
-    std::uint64_t client_hash = 0;
-    std::uint64_t connect_index = 0;
-    GatewayId gateway = 0;
-  };
-
   bool execute(const SessionCreated& change);
   bool execute(const SessionChanged& change);
   bool execute(const BatchApplied& change);
@@ -162,7 +153,6 @@ class SessionTable {
   SlimDeque<LiveMessage> unsettled_;                    // a new leader sends them again
   SortedMap<std::uint64_t, std::uint32_t> references_;  // by sequence
   std::vector<std::uint64_t> unreferenced_;
-  SlimDeque<EndedConnection> ended_;  // not part of a snapshot
   std::uint64_t persistent_sessions_ = 0;
   std::uint64_t queued_items_ = 0;
   std::uint64_t other_bytes_ = 0;

@@ -165,7 +165,8 @@ void lose_the_routes(TaskWorld& world) {
 }
 
 // A sensor gets no acknowledgement from a server that is cut off. It reports a later value to
-// another one and goes to sleep, and its first connection stays half open.
+// another one and goes to sleep, and its first connection stays half open. A device that moves the
+// other way keeps its connection.
 void abandon_a_connection(TaskWorld& world) {
   Node& apart = world.nodes()[world.random().below(world.nodes().size())];
   MqttDevice first(world, {.id = "sensor", .is_persistent = false});
@@ -175,13 +176,21 @@ void abandon_a_connection(TaskWorld& world) {
   home.server = second.server = &world.nodes()[(apart.number() + 1) % world.nodes().size()];
   home.subscribe();
   home.disconnect();
+  MqttDevice moved(world, {.id = "moved", .is_persistent = false});
+  moved.server = home.server;
+  moved.report("home/b", 1, 1);
+  moved.disconnect();
+  moved.server = &apart;
   world.inject({FaultKind::partition, {apart.number()}, {}, 12'000'000, 0});
   first.send({"home/a", 1, 1, true});
+  moved.send({"home/b", 2, 1, true});
+  keep_connected(world, {&first, &moved}, seconds(1));
   second.report("home/a", 2, 1);
   second.disconnect();
-  keep_connected(world, {&first, &home}, seconds(30));
+  keep_connected(world, {&first, &moved, &home}, seconds(30));
   require(home.values["home/a"] == 2, "an abandoned connection publishes after its successor");
-  require_values(world, {{"home/a", 2}});
+  require_values(world, {{"home/a", 2}, {"home/b", 2}});
+  moved.disconnect();
   first.disconnect();
   home.disconnect();
 }

@@ -58,8 +58,7 @@ TEST_F(SessionTableTest, ASnapshotKeepsEverything) {
   SessionTable copy(2);
   ASSERT_TRUE(copy.replay(table.snapshot()));
   EXPECT_EQ(copy.snapshot(), table.snapshot());
-  constexpr std::uint64_t ended_connection_bytes = 24;
-  EXPECT_EQ(copy.memory_bytes() + ended_connection_bytes, table.memory_bytes());
+  EXPECT_EQ(copy.memory_bytes(), table.memory_bytes());
   EXPECT_EQ(copy.find(11, 12), copy.find("a"sv));
   EXPECT_EQ(copy.find("b"sv)->find_item(7)->stage, Stage::received);
   EXPECT_EQ(copy.find("b"sv)->sent, 9U);
@@ -69,21 +68,7 @@ TEST_F(SessionTableTest, ASnapshotKeepsEverything) {
 
   ASSERT_TRUE(change(1, SessionRemoved()) && change(2, SessionRemoved()) &&
               table.apply(WillPublished()));
-  EXPECT_EQ(table.memory_bytes(), ended_connection_bytes);
-}
-
-TEST_F(SessionTableTest, RemembersTheLastConnectionsThatEnded) {
-  ASSERT_TRUE(change(1, SessionConnected{11, 12, 13, 0, {}, 0}) &&
-              change(1, SessionDisconnected{1000, 0, 0}) && change(1, SessionRemoved()));
-  EXPECT_FALSE(table.was_connected_since("a", 13, 22));
-  EXPECT_FALSE(table.was_connected_since("a", 12, 11));
-  EXPECT_FALSE(table.was_connected_since("b", 12, 22));
-  for (int later = 0; later < 256; ++later) {
-    ASSERT_TRUE(table.was_connected_since("a", 12, 22));
-    ASSERT_TRUE(change(2, SessionConnected{11, 14, 15, 60, {}, 0}) &&
-                change(2, SessionDisconnected{1000, 60, 0}));
-  }
-  EXPECT_FALSE(table.was_connected_since("a", 12, 22));
+  EXPECT_EQ(table.memory_bytes(), 0U);
 }
 
 TEST_F(SessionTableTest, RejectsChangesThatCannotFollow) {

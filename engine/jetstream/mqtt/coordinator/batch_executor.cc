@@ -160,6 +160,11 @@ Verdict BatchExecutor::backfill(const Backfill& request) {
 
 Verdict BatchExecutor::on(Session& session, const OrderedPublish& request) {
   log_.begin_ordering();
+  // Below feature level 5 the times come from wall clocks.
+  if (log_.is_dated() && lifecycle_.end_if_abandoned(session, channel_.translate(request.time).at,
+                                                     request.serial == 0)) {
+    return Verdict::superseded;
+  }
   const StateMessage& message = request.publish.message;
   const Verdict verdict = publish(session, request.publish, request.time);
   if (verdict == Verdict::done && message.qos > 0 && !message.retain &&

@@ -76,10 +76,6 @@ Verdict Lifecycle::connect(GatewayId gateway, ConnectionNumber connection, const
 }
 
 Verdict Lifecycle::adopt(GatewayId gateway, ConnectionNumber connection, const Connect& request) {
-  // The client has left this connection, whose held messages would follow its later ones.
-  if (log_.table.was_connected_since(request.client_id, request.seen_index, gateway)) {
-    return Verdict::superseded;
-  }
   Connect current = request;
   if (const Session* const session = log_.table.find(request.client_id)) {
     if (request.seen_index < session->connect_index &&
@@ -90,6 +86,18 @@ Verdict Lifecycle::adopt(GatewayId gateway, ConnectionNumber connection, const C
     current.seen_index = session->connect_index;
   }
   return connect(gateway, connection, current);
+}
+
+bool Lifecycle::end_if_abandoned(Session& session, Instant at, bool was_held) {
+  if (session.is_persistent || !log_.context.metadata->allows_peers()) {
+    return false;
+  }
+  if (was_held && publishers_.has_moved_since(session, at)) {
+    disconnect(session, {false, std::nullopt});
+    return true;
+  }
+  publishers_.note(session, at);
+  return false;
 }
 
 // Returns true while the old gateway may still disconnect the session itself. That puts the old

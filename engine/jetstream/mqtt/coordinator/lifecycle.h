@@ -1,6 +1,7 @@
 // Lifecycle: connects, takes over, disconnects and expires sessions, and publishes their wills.
 #pragma once
 
+#include "engine/jetstream/mqtt/coordinator/publisher_times.h"
 #include "engine/jetstream/mqtt/coordinator/router.h"
 
 namespace rubus::mqtt_state {
@@ -11,6 +12,9 @@ class Lifecycle {
 
   Verdict connect(GatewayId gateway, ConnectionNumber connection, const Connect& request);
   Verdict adopt(GatewayId gateway, ConnectionNumber connection, const Connect& request);
+  // For each message, published `at`. If it was held until an adoption and its client has since
+  // published elsewhere, this removes the session and returns true.
+  bool end_if_abandoned(Session& session, Instant at, bool was_held);
   // May remove the session. The will counts as published at `will_time`, by default now.
   void disconnect(Session& session, const Disconnect& request,
                   const std::optional<PublishTime>& will_time = std::nullopt);
@@ -38,6 +42,7 @@ class Lifecycle {
   Feeds& feeds_;
   Router& router_;
   const Channels& channels_;
+  PublisherTimes publishers_{log_};
   SlimDeque<Barrier> will_barriers_;  // for the first of SessionTable::fired_wills()
   // Wills that an earlier leader fired, and may have published.
   std::size_t inherited_wills_;
