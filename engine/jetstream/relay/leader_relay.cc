@@ -46,11 +46,6 @@ std::string reply_address_of(const PublishCommand& publish) {
                                             : std::string(publish.reply);
 }
 
-// A stream does not answer a delivery that it stores.
-bool expects_answer(const PublishCommand& publish) {
-  return !publish.reply.empty() && !publish.reply.starts_with("$JS.");
-}
-
 // Behind an import, a leader on another server cannot tell a requester that has unsubscribed from
 // one that route permissions hide, and would deliver to it.
 bool is_cancelled_pull(Accounts& accounts, const Account& account, const PublishCommand& publish) {

@@ -13,6 +13,11 @@ namespace rubus {
 // The stream whose leader serves this API operation; empty if the meta leader does.
 std::string_view stream_of_operation(std::string_view operation);
 
+// A stream does not answer a delivery that it stores.
+inline bool expects_answer(const PublishCommand& publish) {
+  return !publish.reply.empty() && !publish.reply.starts_with("$JS.");
+}
+
 struct PullText {
   std::string_view consumer;
   std::string_view request;
