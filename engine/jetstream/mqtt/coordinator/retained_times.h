@@ -5,6 +5,7 @@
 // differ from that, and those of wills and deletions.
 #pragma once
 
+#include "engine/jetstream/mqtt/coordinator/recent_notes.h"
 #include "engine/jetstream/mqtt/coordinator/state_log.h"
 
 namespace rubus::mqtt_state {
@@ -44,15 +45,10 @@ class RetainedTimes {
     bool is_will = false;
   };
 
-  void add_note(std::uint64_t key, const Note& added);
-  const Note* find_note(std::string_view subject) const;
   const StreamSubject* find_stored(std::string_view subject) const;
 
   StateLog& log_;
-  // By hash of the subject. When `recent_` is full, it replaces `older_`.
-  SortedMap<std::uint64_t, Note> recent_;
-  SortedMap<std::uint64_t, Note> older_;
-  MemoryCharge memory_{log_.context.step.memory, MemoryUse::queues};
+  RecentNotes<Note, 8192> notes_{log_.context.step};  // by subject
 };
 
 }  // namespace rubus::mqtt_state
