@@ -1,6 +1,7 @@
 #include "sim/model/stream_worlds.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 namespace rubus::sim {
@@ -40,31 +41,89 @@ bool may_overtake(const StreamOperation& later, const StreamOperation& earlier) 
   return is_removal(later.kind) && earlier.kind != Kind::publish && earlier.kind != Kind::remove;
 }
 
-// Reorders the operations from `next` on until `left` more answers fit. False: it changed nothing.
-bool find_order(const StreamState& state, const Told::iterator& next, const Told::iterator& end,
-                const std::map<std::string, std::string>& answers, std::size_t left,
-                int& attempts) {
-  for (auto at = next; left > 0 && at != end && attempts > 0; ++at) {
-    const auto answer = answers.find(at->reply);
-    const bool is_answered = answer != answers.end();
-    const bool needs_answer = !at->reply.empty() && !at->is_connection_closed && state.exists();
-    const auto is_passable = [&at](const StreamOperation& each) { return may_overtake(*at, each); };
-    if ((needs_answer && !is_answered) || !std::all_of(next, at, is_passable)) {
-      continue;
+// Searches for an order of the pending operations in which all answers fit.
+class OrderSearch {
+ public:
+  OrderSearch(const Told& told, const std::map<std::string, std::string>& answers)
+      : told_(told), answers_(answers), is_taken_(told.size()) {}
+
+  std::optional<Told> run(const StreamState& state) {
+    if (!extend(state, answers_.size())) {
+      return std::nullopt;
     }
-    --attempts;
-    StreamState then = state;
-    if (const std::string due = then.apply(*at); is_answered && due != answer->second) {
-      continue;
+    for (std::size_t at = 0; at < told_.size(); ++at) {
+      if (!is_taken_[at]) {
+        order_.push_back(told_[at]);
+      }
     }
-    std::rotate(next, at, at + 1);
-    if (find_order(then, next + 1, end, answers, left - (is_answered ? 1 : 0), attempts)) {
+    return std::move(order_);
+  }
+
+ private:
+  struct Move {
+    std::size_t at = 0;
+    bool is_answered = false;
+    StreamState then;
+  };
+
+  std::vector<Move> moves_from(const StreamState& state) const {
+    std::vector<Move> moves;
+    std::vector<const StreamOperation*> earlier;
+    for (std::size_t at = 0; at < told_.size(); ++at) {
+      if (is_taken_[at]) {
+        continue;
+      }
+      const StreamOperation& operation = told_[at];
+      const bool may_run = std::ranges::all_of(
+          earlier, [&](const StreamOperation* each) { return may_overtake(operation, *each); });
+      earlier.push_back(&operation);
+      if (!may_run) {
+        continue;
+      }
+      const auto answer = answers_.find(operation.reply);
+      Move move{at, answer != answers_.end(), state};
+      const std::string due = move.then.apply(operation);
+      const bool needs_answer =
+          !operation.reply.empty() && !operation.is_connection_closed && state.exists();
+      if (move.is_answered ? due != answer->second : needs_answer) {
+        continue;
+      }
+      // A later position cannot help an operation whose answer shows that it had no effect.
+      if (move.is_answered && due != "created" && move.then == state) {
+        return {std::move(move)};
+      }
+      moves.push_back(std::move(move));
+    }
+    return moves;
+  }
+
+  bool extend(const StreamState& state, std::size_t answers_left) {
+    if (answers_left == 0) {
       return true;
     }
-    std::rotate(next, next + 1, at + 1);
+    std::vector<StreamState>& visited = visited_[is_taken_];
+    if (std::ranges::count(visited, state) > 0 || --attempts_ < 0) {
+      return false;
+    }
+    visited.push_back(state);
+    for (const Move& move : moves_from(state)) {
+      is_taken_[move.at] = true;
+      if (extend(move.then, answers_left - (move.is_answered ? 1 : 0))) {
+        order_.push_front(told_[move.at]);
+        return true;
+      }
+      is_taken_[move.at] = false;
+    }
+    return false;
   }
-  return left == 0;
-}
+
+  const Told& told_;
+  const std::map<std::string, std::string>& answers_;
+  std::vector<bool> is_taken_;
+  std::map<std::vector<bool>, std::vector<StreamState>> visited_;
+  Told order_;
+  int attempts_ = 10'000;
+};
 
 }  // namespace
 
@@ -84,8 +143,8 @@ std::string StreamWorlds::on_answers(std::map<std::string, std::string> answers)
     return "";
   }
   for (const StreamState& state : states_) {
-    int attempts = 10'000;
-    if (find_order(state, told_.begin(), told_.end(), answers, answers.size(), attempts)) {
+    if (std::optional<Told> order = OrderSearch(told_, answers).run(state)) {
+      told_ = std::move(*order);
       break;
     }
   }
@@ -197,7 +256,8 @@ std::string StreamWorlds::unanswered() const {
   StreamState state = states_.front();
   for (const StreamOperation& operation : told_) {
     const std::string answer = state.apply(operation);
-    if (!operation.reply.empty() && !answer.starts_with("nobody") && states_.size() == 1) {
+    if (!operation.reply.empty() && !operation.is_connection_closed &&
+        !answer.starts_with("nobody") && states_.size() == 1) {
       return operation.reply;
     }
   }

@@ -63,6 +63,15 @@ TEST(StreamWorlds, only_another_connection_overtakes_a_publish) {
   }
 }
 
+TEST(StreamWorlds, an_answer_is_owed_until_its_connection_closes) {
+  StreamWorlds worlds = with_one_message();
+  worlds.on_told(publish("two"));
+  worlds.on_closed(1);
+  EXPECT_EQ(worlds.unanswered(), "two");
+  worlds.on_closed(0);
+  EXPECT_EQ(worlds.unanswered(), "");
+}
+
 TEST(StreamWorlds, a_repeated_id_is_stored_once) {
   StreamWorlds worlds = with_one_message();
   StreamOperation first = publish("two");
