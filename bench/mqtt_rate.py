@@ -148,12 +148,15 @@ def tables(options: argparse.Namespace) -> Iterator[Table]:
         with ExitStack() as cleanup:
             yield rate_table({name: start(cleanup) for name, (parts, start) in starters.items()
                               if "rates" in parts}, options)
-    columns = {}
+
+    def measure(name: str) -> dict[str, float]:
+        with ExitStack() as cleanup:
+            return sessions(starters[name][1](cleanup), options.sessions)
+
+    chosen = {name: name for name, (parts, _) in starters.items()
+              if set(parts.split()) & set(options.parts) - {"rates"}}
     try:
-        for name, (parts, start) in starters.items():
-            if set(parts.split()) & set(options.parts) - {"rates"}:
-                with ExitStack() as cleanup:
-                    columns[name] = sessions(start(cleanup), options.sessions)
+        columns = alternate(chosen, options.runs, measure)
     except (PermissionError, Unsupported) as error:
         sys.exit(f"cannot create the pods' cgroups ({error}); run as root or choose --parts")
     if columns:

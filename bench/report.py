@@ -2,10 +2,12 @@
 """Measures one build and writes the tables and charts of performance.md and testing.md.
 
 A page changes only if all of its measurements succeed. Its paragraph "**Build:**" then names the
-build. A table is found by its first heading cell.
+build. A table is found by its first heading cell. With --resume, the benchmarks that an earlier run
+completed with the same server and options are not repeated.
 """
 
 import argparse
+import hashlib
 import os
 import re
 import shlex
@@ -45,15 +47,22 @@ def describe_build(server: Path) -> str:
             f"({model[1] if model else os.uname().machine}) with {gib:.0f} GiB of memory")
 
 
+def benchmark(name: str, options: argparse.Namespace) -> str:
+    uses_generator = name in ("streams", "core", "fsync")
+    generator = ["--generator", options.build / "rubus-load"] * uses_generator
+    command = [sys.executable, ROOT / "bench/run.py", name, *generator, "--server", options.server,
+               "--quick" if options.quick else f"--runs={options.runs}"]
+    digest = hashlib.sha256(options.server.read_bytes() + str(command[2:]).encode()).hexdigest()
+    saved: Path = options.build / "report-tables" / f"{name}-{digest[:16]}.md"
+    if not (options.resume and saved.exists()):
+        saved.parent.mkdir(exist_ok=True)
+        saved.write_text(output_of(*command))
+    return saved.read_text()
+
+
 def performance(_: str, options: argparse.Namespace) -> tuple[str, str]:
     """The new tables, and what the paragraph about the build adds."""
-    tables = []
-    for name in BENCHMARKS:
-        uses_generator = name in ("streams", "core", "fsync")
-        generator = ["--generator", options.build / "rubus-load"] * uses_generator
-        tables.append(output_of(sys.executable, ROOT / "bench/run.py", name, *generator,
-                                "--server", options.server,
-                                "--quick" if options.quick else f"--runs={options.runs}"))
+    tables = [benchmark(name, options) for name in BENCHMARKS]
     peer = output_of(TOOLS / "bin/nats-server", "-v").split()[-1].removeprefix("v")
     disk = output_of("findmnt", "-no", "FSTYPE", "-T", os.environ.get("TMPDIR", "/tmp")).split()[-1]
     return "\n".join(tables), (f" and {disk}, beside nats-server {peer}. "
@@ -126,6 +135,7 @@ def main() -> None:
     parser.add_argument("--runs", type=int, default=5, help="for each median (%(default)s)")
     parser.add_argument("--quick", action="store_true",
                         help="tiny sizes, to try the command; writes to build/report, not to docs")
+    parser.add_argument("--resume", action="store_true", help="after a failure or interruption")
     options = parser.parse_args()
     options.build, docs = options.build.resolve(), ROOT / "docs"
     options.server = (options.server or options.build / "rubus").resolve()

@@ -94,5 +94,5 @@ def tables(options: argparse.Namespace) -> Iterator[Table]:
     yield Table("Million WebSocket deliveries per server CPU-second", alternate(
         options.binaries, options.runs, lambda binary: {
             row: fan_out(binary, shape, options.seconds) / 1e6 for row, shape in SHAPES.items()}))
-    yield Table("WebSocket memory", alternate(options.binaries, 1, lambda binary: {
+    yield Table("WebSocket memory", alternate(options.binaries, options.runs, lambda binary: {
         "Idle subscriber, KiB": idle_kib(binary, options.connections)}), lambda row: True)
