@@ -87,6 +87,27 @@ void info(ApiCall& call) {
 
 // ---- messages -----------------------------------------------------------------------------------
 
+// An update can change these settings while a removal waits, so each attempt checks them.
+std::optional<ApiError> check_may_purge(const StreamConfig& config) {
+  if (config.is_sealed) {
+    return api_errors::stream_sealed;
+  }
+  if (config.deny_purge) {
+    return api_errors::purge_failed.with("stream purge not permitted");
+  }
+  return std::nullopt;
+}
+
+std::optional<ApiError> check_may_delete(const StreamConfig& config) {
+  if (config.is_sealed) {
+    return api_errors::stream_sealed;
+  }
+  if (config.deny_delete) {
+    return api_errors::message_delete_failed.with("message delete not permitted");
+  }
+  return std::nullopt;
+}
+
 // One purge request, which may have to wait for index pages before and after its entry.
 class Purge {
  public:
@@ -97,7 +118,7 @@ class Purge {
   bool operator()(ApiCall& call, StreamHost& home) {
     const MessageTable& messages = home.stream().messages();
     if (!messages_before_.has_value()) {
-      if (begin_trim(call, home)) {
+      if (call.refuses(check_may_purge(home.stream().config())) || begin_trim(call, home)) {
         return true;
       }
       if (!resolve_keep(messages)) {
@@ -156,11 +177,8 @@ class Purge {
 };
 
 std::optional<ApiError> check_purge(const Stream& stream, const PurgeRequest& request) {
-  if (stream.config().is_sealed) {
-    return api_errors::stream_sealed;
-  }
-  if (stream.config().deny_purge) {
-    return api_errors::purge_failed.with("stream purge not permitted");
+  if (std::optional<ApiError> error = check_may_purge(stream.config())) {
+    return error;
   }
   if (request.sequence > std::max(chosen_sequence_max, stream.messages().end())) {
     return api_errors::purge_failed.with("no stream has sequence " + number_text(request.sequence));
@@ -232,16 +250,9 @@ void delete_message(ApiCall& call) {
   if (home == nullptr) {
     return;
   }
-  const StreamConfig& config = home->stream().config();
-  if (config.is_sealed) {
-    call.refuse(api_errors::stream_sealed);
-  } else if (config.deny_delete) {
-    call.refuse(api_errors::message_delete_failed.with("message delete not permitted"));
-  } else {
-    remove_in_order(call, *home, [request](ApiCall& now, StreamHost& host) {
-      return try_delete(now, host, request);
-    });
-  }
+  remove_in_order(call, *home, [request](ApiCall& now, StreamHost& host) {
+    return now.refuses(check_may_delete(host.stream().config())) || try_delete(now, host, request);
+  });
 }
 
 void write_message(JsonWriter& json, std::uint64_t sequence, const MessageView& message,

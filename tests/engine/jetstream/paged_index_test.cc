@@ -263,6 +263,37 @@ TEST_P(SlicedReads, answer_as_reads_in_one_step_do) {
 INSTANTIATE_TEST_SUITE_P(Streams, SlicedReads,
                          testing::Values("", R"(,"storage":"memory","max_msgs_per_subject":1)"));
 
+// The update commits while the removal waits for a page.
+void expect_refused_after_update(const std::string& setting, const std::string& removal,
+                                 const std::string& body) {
+  RestartableStage stage(paging_options(false));
+  stage->add_stream("S");
+  for (int count = 0; count < 3000; ++count) {
+    stage->ask("S.a", std::string(500, 'x'));
+  }
+  stage.restart();
+  stage->shard.stall_disk(true);
+  stage->ask("$JS.API.STREAM." + removal + ".S", body);
+  stage->ask("$JS.API.STREAM.UPDATE.S",
+             R"({"name":"S","subjects":["S.>"],")" + setting + "\":true}");
+  stage->shard.stall_disk(false);
+  stage->shard.step({});
+  EXPECT_TRUE(has(stage.wait(seconds(1)), setting == "sealed" ? "sealed stream" : "not permitted"));
+  EXPECT_TRUE(has(stage->answer("$JS.API.STREAM.INFO.S", ""), R"("messages":3000,)"));
+}
+
+TEST(WaitingRemoval, ADeleteObeysAnUpdate) {
+  for (const char* const setting : {"sealed", "deny_delete"}) {
+    expect_refused_after_update(setting, "MSG.DELETE", R"({"seq":1500})");
+  }
+}
+
+TEST(WaitingRemoval, APurgeObeysAnUpdate) {
+  for (const char* const setting : {"sealed", "deny_purge"}) {
+    expect_refused_after_update(setting, "PURGE", R"({"filter":"S.*","keep":1500})");
+  }
+}
+
 TEST(ConsumerCheckpoint, LargeDefinitionsFollowUpdatesAndDeletionsAcrossRestarts) {
   RestartableStage stage;
   stage->add_stream("S");
