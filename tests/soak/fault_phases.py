@@ -3,7 +3,6 @@
 import contextlib
 import os
 import re
-import shutil
 import time
 from functools import partial
 
@@ -135,10 +134,7 @@ def full_store(run, hits_quota=False):
 
 def full_volume(run):
     """Other files take half of each volume, so it fills before max_file_store is reached."""
-    run.cluster.volumes.settle_usage()
-    # SeaweedFS can count the files that earlier phases deleted for several minutes.
-    poll(lambda: all(shutil.disk_usage(pod.volume).free > 0.6 * run.options.volume * MIB
-                     for pod in run.cluster.pods), "the volumes to have space", 900)
+    run.wait_for_space(0.6 * run.options.volume)
     with contextlib.ExitStack() as cleanup:
         for pod in run.cluster.pods:
             cleanup.callback((pod.volume / "ballast").unlink, missing_ok=True)

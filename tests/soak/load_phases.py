@@ -133,6 +133,12 @@ def backup_and_restore(run):
     cluster, stream, size = run.cluster, run.stream(), 4096
     mib = min(2048, run.options.volume * 2 // 5) if run.options.timing else 4
     acks = AckLog(stream, size)
+
+    def wait_for_space():
+        if run.options.timing and run.options.disk == "seaweedfs":
+            run.wait_for_space(2 * mib)  # a mount can count recent writes twice
+
+    wait_for_space()
     with cluster.client(cluster.leader(stream), timeout=60) as client:
         for _ in range(mib):
             errors = acks.publish(client, [os.urandom(size) for _ in range(MIB // size)])
@@ -147,6 +153,7 @@ def backup_and_restore(run):
     try:
         timed("backup", f"{stream} saved")
         cluster.delete_stream(stream)
+        wait_for_space()
         timed("restore", "saved")
         cluster.restores += 1
     finally:

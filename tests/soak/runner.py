@@ -4,12 +4,13 @@ import contextlib
 import dataclasses
 import itertools
 import os
+import shutil
 import time
 import traceback
 from collections.abc import Callable
 
 from client import AckLog
-from harness import MIB, log
+from harness import MIB, log, poll
 from traffic import Sensor
 
 SENSOR_WAIT_S = 1
@@ -56,6 +57,12 @@ class Runner:
         self._streams.append(name := name or self.unique("LOAD"))
         self.cluster.create_stream(name, **config)
         return name
+
+    def wait_for_space(self, mib):
+        """SeaweedFS can count deleted files against a quota for several minutes."""
+        self.cluster.volumes.settle_usage()
+        poll(lambda: all(shutil.disk_usage(pod.volume).free > mib * MIB
+                         for pod in self.cluster.pods), "the volumes to have space", 900)
 
     def verify(self, acks, pod=None):
         with self.cluster.client(pod, timeout=20) as client:
