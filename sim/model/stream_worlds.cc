@@ -27,6 +27,10 @@ std::string misfit(const std::vector<std::string>& expected, const std::string& 
 
 using Told = std::deque<StreamOperation>;
 
+bool is_answer_owed(const StreamOperation& operation) {
+  return !operation.reply.empty() && !operation.is_connection_closed;
+}
+
 // A connection pauses while a queue is long. Within one connection, publishes wait for a commit and
 // removals for an index page, in separate queues.
 bool may_overtake(const StreamOperation& later, const StreamOperation& earlier) {
@@ -83,8 +87,7 @@ class OrderSearch {
       const auto answer = answers_.find(operation.reply);
       Move move{at, answer != answers_.end(), state};
       const std::string due = move.then.apply(operation);
-      const bool needs_answer =
-          !operation.reply.empty() && !operation.is_connection_closed && state.exists();
+      const bool needs_answer = is_answer_owed(operation) && state.exists();
       if (move.is_answered ? due != answer->second : needs_answer) {
         continue;
       }
@@ -134,7 +137,7 @@ bool StreamWorlds::is_waiting_for(const std::string& reply) const {
 
 std::string StreamWorlds::on_answers(std::map<std::string, std::string> answers) {
   const auto skips_answer = [&](const StreamOperation& each) {
-    return !each.reply.empty() && !each.is_connection_closed && !answers.contains(each.reply);
+    return is_answer_owed(each) && !answers.contains(each.reply);
   };
   if (StreamWorlds in_order = *this;
       in_order.take_in_order(answers).empty() &&
@@ -256,8 +259,7 @@ std::string StreamWorlds::unanswered() const {
   StreamState state = states_.front();
   for (const StreamOperation& operation : told_) {
     const std::string answer = state.apply(operation);
-    if (!operation.reply.empty() && !operation.is_connection_closed &&
-        !answer.starts_with("nobody") && states_.size() == 1) {
+    if (is_answer_owed(operation) && !answer.starts_with("nobody") && states_.size() == 1) {
       return operation.reply;
     }
   }
