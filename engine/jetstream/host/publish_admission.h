@@ -63,6 +63,7 @@ class PublishAdmission {
   // requests at that position, from which on has_reached() is true for it.
   std::uint64_t mark_queue();
   bool has_reached(std::uint64_t mark) const { return queue_.taken() >= mark; }
+  std::size_t marked_requests() const { return marks_.size(); }
   // For a request that removes messages and may have to wait for the index. Publishes that arrive
   // after it stay queued for as long as a copy of the result exists.
   using Hold = std::shared_ptr<const std::uint64_t>;

@@ -284,7 +284,7 @@ void StreamHost::on_timer() {
     }
     return;
   }
-  if (!replica_.waiters_.empty() && !state().wants_index_pages()) {
+  if (replica_.waiters_.size() > admission_->marked_requests() && !state().wants_index_pages()) {
     request_index_work();  // they may have missed their page during a leadership transfer
   }
   expiry_->expire();

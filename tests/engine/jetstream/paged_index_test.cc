@@ -263,16 +263,20 @@ TEST_P(SlicedReads, answer_as_reads_in_one_step_do) {
 INSTANTIATE_TEST_SUITE_P(Streams, SlicedReads,
                          testing::Values("", R"(,"storage":"memory","max_msgs_per_subject":1)"));
 
-// The update commits while the removal waits for a page.
-void expect_refused_after_update(const std::string& setting, const std::string& removal,
-                                 const std::string& body) {
-  RestartableStage stage(paging_options(false));
+void store_pages_and_stall(RestartableStage& stage) {
   stage->add_stream("S");
   for (int count = 0; count < 3000; ++count) {
     stage->ask("S.a", std::string(500, 'x'));
   }
   stage.restart();
   stage->shard.stall_disk(true);
+}
+
+// The update commits while the removal waits for a page.
+void expect_refused_after_update(const std::string& setting, const std::string& removal,
+                                 const std::string& body) {
+  RestartableStage stage(paging_options(false));
+  store_pages_and_stall(stage);
   stage->ask("$JS.API.STREAM." + removal + ".S", body);
   stage->ask("$JS.API.STREAM.UPDATE.S",
              R"({"name":"S","subjects":["S.>"],")" + setting + "\":true}");
@@ -292,6 +296,24 @@ TEST(WaitingRemoval, APurgeObeysAnUpdate) {
   for (const char* const setting : {"sealed", "deny_purge"}) {
     expect_refused_after_update(setting, "PURGE", R"({"filter":"S.*","keep":1500})");
   }
+}
+
+TEST(WaitingRequest, CostsNoStepsWhileEarlierPublishesWaitForTheDisk) {
+  RestartableStage stage(paging_options(false));
+  store_pages_and_stall(stage);
+  stage->ask("$JS.API.STREAM.MSG.DELETE.S", R"({"seq":1500,"no_erase":true})");
+  ShardHarness& shard = stage->shard;
+  for (const std::size_t bytes : {530'000U, 530'000U, 1U}) {  // two fill the commit window
+    shard.send(shard.connect(),
+               "PUB S.a " + std::to_string(bytes) + "\r\n" + std::string(bytes, 'x') + "\r\n");
+  }
+  stage->ask("$JS.API.STREAM.INFO.S", "");
+  while (!shard.disk()->is_idle()) {
+    shard.step({shard.disk()->carry_out(shard.shard().blocks())});
+    shard.advance(microseconds(1));
+    ASSERT_GT(shard.until_wake().nanoseconds, 1);
+  }
+  EXPECT_TRUE(has(stage.wait(seconds(1)), R"("messages":3002,)"));
 }
 
 TEST(ConsumerCheckpoint, LargeDefinitionsFollowUpdatesAndDeletionsAcrossRestarts) {
