@@ -14,14 +14,13 @@ constexpr std::size_t piece_bytes = std::size_t{256} << 10U;
 // The follower writes a piece in one step. A message costs 1, and a gap before it more.
 constexpr std::uint64_t piece_cost_max = 640;
 constexpr std::uint64_t gap_cost = 2;
+constexpr MemberId last_member{UINT64_MAX};
 constexpr Duration patience = seconds(5);  // with a node that asks for nothing more
 
 }  // namespace
 
 void SnapshotDesk::forget(GroupId group) {
-  for (auto at = sending_.begin(); at != sending_.end();) {
-    at = at->first.first == group ? sending_.erase(at) : std::next(at);
-  }
+  sending_.erase(sending_.lower_bound({group, {}}), sending_.upper_bound({group, last_member}));
   catching_up_.erase(group);
 }
 
@@ -29,7 +28,8 @@ void SnapshotDesk::sweep() {
   for (auto at = sending_.begin(); at != sending_.end();) {
     const bool has_ended = !at->second.is_reading && !is_wanted(at->first);
     if (has_ended) {
-      catching_up_[at->first.first] = at->second.made_at + patience;
+      Instant& until = catching_up_[at->first.first];
+      until = std::max(until, at->second.made_at + patience);
     }
     at = has_ended ? sending_.erase(at) : std::next(at);
   }
@@ -122,6 +122,9 @@ void SnapshotDesk::on(const SnapshotWanted& wanted) {
     }
     send(way, sending);
   } else {
+    if (sending.is_last) {  // the follower confirms the last piece before it installs it
+      catching_up_[wanted.group] = context_.step.now + patience;
+    }
     sending_.erase(found);  // nobody knows any more what stood there: it begins anew
   }
 }
@@ -135,8 +138,9 @@ bool SnapshotDesk::needs_checkpoint(GroupId group) const {
     return false;
   }
   const auto first = sending_.lower_bound({group, {}});
-  return catching_up_.contains(group) || std::any_of(first, sending_.end(), [&](const auto& each) {
-           return each.first.first == group && each.second.made_at + patience > context_.step.now;
+  return catching_up_.contains(group) ||
+         std::any_of(first, sending_.upper_bound({group, last_member}), [&](const auto& each) {
+           return each.second.made_at + patience > context_.step.now;
          });
 }
 

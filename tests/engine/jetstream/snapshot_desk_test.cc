@@ -110,6 +110,21 @@ TEST_F(SnapshotSending, delays_a_checkpoint_only_while_that_would_fit_in_memory)
   EXPECT_FALSE(desk.needs_checkpoint(id));
 }
 
+TEST_F(SnapshotSending, delays_a_checkpoint_while_the_follower_installs_the_last_piece) {
+  send_head_and_hear_skip();
+  ask(12);
+  MessagesRead read;
+  read.messages.push_back({100, Slice::copy_of(pool, "m")});
+  context.reads.extract(take<ReadMessages>().value().ticket).mapped().then(read);
+  ask(15);  // the sequence, the length and the text take a byte each
+  desk.sweep();
+  EXPECT_TRUE(desk.needs_checkpoint(id));
+
+  step.now = step.now + seconds(5);
+  desk.sweep();
+  EXPECT_FALSE(desk.needs_checkpoint(id));
+}
+
 TEST_F(SnapshotSending, skips_the_messages_that_the_follower_has) {
   send_head_and_hear_skip();
   ask(12);
