@@ -14,7 +14,6 @@
 #include "engine/routing/origin_rules.h"
 #include "engine/trace/message_trace.h"
 #include "engine/trace/trace_headers.h"
-#include "engine/wire/message_line.h"
 
 namespace rubus {
 
@@ -22,24 +21,8 @@ namespace {
 
 constexpr Duration sweep_interval = seconds(1);
 constexpr std::uint64_t work_per_target = 800;  // mostly for its subscriptions
-
-// A HeldMessage as Delivery takes it.
-class Released {
- public:
-  explicit Released(const HeldMessage& held) : publish(held.command()) {
-    write_line_tail(line_tail_, publish);
-    source.scope = LeaderScope::only;
-    source.sender = held.sender;
-    held.account->index().match(publish.subject, wanted);
-  }
-
-  PublishCommand publish;
-  MessageSource source;
-  MatchResult wanted;
-
- private:
-  std::string line_tail_;
-};
+constexpr std::uint64_t work_per_check = 16;
+constexpr std::int64_t quorum_check_ns = milliseconds(100).nanoseconds;
 
 std::string reply_address_of(const PublishCommand& publish) {
   return publish.origin.is_reply_restricted ? restricted_reply_address(publish.reply)
@@ -195,7 +178,8 @@ bool LeaderRelay::continues_batch(const Target& target, const PublishCommand& pu
 
 LeaderChoice LeaderRelay::hold(Target& target, Account& account, const MessageSource& source,
                                const PublishCommand& publish) {
-  ensure(active_.contains(target.group), "a held message has a deadline");
+  ensure(target.state == State::waiting || target.state == State::releasing,
+         "a held message has a deadline");
   if (target.held.admits()) {
     RewrittenPublish message(publish);
     if (source.trace != nullptr) {
@@ -209,6 +193,7 @@ LeaderChoice LeaderRelay::hold(Target& target, Account& account, const MessageSo
     target.held.push(
         {KeptMessage::copy_of(context_.step.pool, message.command()), &account,
          is_logged_request(publish.subject) ? context_.delivery.describe_sender(source) : ""});
+    schedule(target, context_.step.now);
   } else if (expects_answer(publish)) {
     // Clients take any other answer to an ack for a confirmation.
     refusals_.push_back(
@@ -243,7 +228,7 @@ bool LeaderRelay::track_if_pull(const Target& target, Account& account,
 }
 
 void LeaderRelay::send(const Target& target, const HeldMessage& held) {
-  const Released message(held);
+  const ReleasedMessage message(held);
   Account& account = *held.account;
   ensure(target.has_leader, "a held message is sent to an announced leader");
   const auto forward = [&](const PublishCommand& publish) {
@@ -268,7 +253,7 @@ void LeaderRelay::send(const Target& target, const HeldMessage& held) {
 }
 
 void LeaderRelay::fail(const Target& target, const HeldMessage& held) {
-  const Released message(held);
+  const ReleasedMessage message(held);
   if (is_answered_in_json(message.publish.subject)) {
     context_.delivery.call_leader(message.source, message.publish, message.wanted);  // refuses
   } else if (expects_answer(message.publish)) {
@@ -342,7 +327,7 @@ void LeaderRelay::on_serving(Target& target, PeerLink* from, Tenure tenure) {
   target.link = from;
   target.tenure = tenure;
   target.state = State::releasing;
-  active_.insert(target.group);
+  schedule(target, context_.step.now);
 }
 
 void LeaderRelay::on_returned_pull(Target& target, const LeaderNotice& notice) {
@@ -402,7 +387,21 @@ void LeaderRelay::begin_waiting(Target& target) {
     target.give_up_at = context_.step.now + hold_time_max;
   }
   target.state = State::waiting;
-  active_.insert(target.group);
+  schedule(target, context_.step.now);
+}
+
+void LeaderRelay::schedule(Target& target, Instant check_at) {
+  checks_.erase({std::exchange(target.check_at, check_at), target.group});
+  const bool opens_cheaply = target.subscriptions != nullptr || target.group == catalogue_group;
+  if (target.state == State::open || target.state == State::unavailable) {
+    ensure(target.held.empty(), "only an active group holds messages");
+    active_.erase(target.group);
+  } else if (!target.held.empty() || (target.state == State::releasing && opens_cheaply)) {
+    active_.insert(target.group);
+  } else {
+    active_.erase(target.group);
+    checks_.emplace(check_at, target.group);
+  }
 }
 
 // As far as this server can see. Without a quorum no election can end, and waiting is pointless.
@@ -422,8 +421,8 @@ bool LeaderRelay::has_quorum(const Target& target) const {
 
 bool LeaderRelay::end_round() {
   const bool is_sweep_due = context_.step.now >= sweep_at_;
-  if (changed_.empty() && revived_.empty() && active_.empty() && refusals_.empty() && !is_sweep_due)
-      [[likely]] {
+  if (changed_.empty() && revived_.empty() && active_.empty() && refusals_.empty() &&
+      !is_sweep_due && !has_due_check()) [[likely]] {
     return false;
   }
   bool has_published = !refusals_.empty() || !changed_.empty() || (is_sweep_due && !pulls_.empty());
@@ -437,18 +436,11 @@ bool LeaderRelay::end_round() {
   share.drain(changed_, work_per_target, [this](GroupId group) { follow_assignment(group); });
   share.drain(revived_, work_per_target, [this](GroupId group) { revive(group); });
   for (const GroupId group : std::vector<GroupId>(active_.begin(), active_.end())) {
-    Target* const target = find(group);
-    // Without a quorum all groups lose their stand-ins, and with it all get them back.
-    if (target != nullptr && target->held.empty() &&
-        (target->state == State::waiting || target->subscriptions == nullptr) &&
-        !share.has_time()) {
-      continue;
-    }
-    has_published = (target != nullptr && advance(*target)) || has_published;
-    if (target == nullptr || target->state == State::open || target->state == State::unavailable) {
-      ensure(target == nullptr || target->held.empty(), "only an active group holds messages");
-      active_.erase(group);
-    }
+    has_published = advance(*find(group)) || has_published;
+  }
+  while (has_due_check() && share.has_time()) {
+    context_.step.work.charge(work_per_check);
+    has_published = advance(*find(checks_.begin()->second)) || has_published;
   }
   for (const Refusal& each : std::exchange(refusals_, {})) {
     context_.post.send(*each.account, each.reply, {}, status_block(each.status, {}), {});
@@ -464,9 +456,11 @@ bool LeaderRelay::advance(Target& target) {
     give_up(target);
   } else {
     subscribe(target);
-    return false;
   }
-  return true;
+  // All groups share these times, and so the steps.
+  const Instant next{(context_.step.now.nanoseconds / quorum_check_ns + 1) * quorum_check_ns};
+  schedule(target, std::min(next, target.give_up_at));
+  return target.state != State::waiting;
 }
 
 // Pull requests first: they are older than all that is held.
@@ -501,20 +495,20 @@ void LeaderRelay::give_up(Target& target) {
 }
 
 bool LeaderRelay::is_holding() const {
-  return std::ranges::any_of(active_, [this](GroupId group) {
-    return !pulls_.empty() || (find(group) != nullptr && !find(group)->held.empty());
-  });
+  return (!pulls_.empty() && !(active_.empty() && checks_.empty())) ||
+         std::ranges::any_of(active_, [this](GroupId group) { return !find(group)->held.empty(); });
 }
 
 bool LeaderRelay::holds_output(GroupId except) const {
   return std::ranges::any_of(active_, [&](GroupId group) {
     const Target* const target = find(group);
-    return group != except && target != nullptr && target->holds_output && !target->held.empty();
+    return group != except && target->holds_output && !target->held.empty();
   });
 }
 
 void LeaderRelay::clear() {
   active_.clear();
+  checks_.clear();
   targets_.clear();
 }
 
@@ -522,11 +516,9 @@ Instant LeaderRelay::wake_at() const {
   const Instant soon = context_.step.now + nanoseconds(1);
   Instant at = changed_.empty() && refusals_.empty() ? Instant::never() : soon;
   for (const GroupId group : active_) {
-    if (const Target* const target = find(group)) {
-      at = std::min(at, target->state == State::releasing ? soon : target->give_up_at);
-    }
+    at = std::min(at, find(group)->state == State::releasing ? soon : find(group)->give_up_at);
   }
-  return std::max(at, soon);
+  return std::max(checks_.empty() ? at : std::min(at, checks_.begin()->first), soon);
 }
 
 // ---- metadata -----------------------------------------------------------------------------------
@@ -548,6 +540,7 @@ void LeaderRelay::follow_assignment(GroupId group) {
     if (Target* const target = find(group);
         target != nullptr && group.value <= catalogue_.certain().applied()) {
       give_up(*target);
+      schedule(*target, Instant::never());
       pulls_.forget(group);
       targets_.erase(group);
     }

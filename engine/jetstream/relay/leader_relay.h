@@ -17,12 +17,13 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "engine/base/sorted.h"
-#include "engine/jetstream/context/kept_message.h"
 #include "engine/jetstream/context/wait_queue.h"
 #include "engine/jetstream/host/stream_subscriptions.h"
+#include "engine/jetstream/relay/held_message.h"
 #include "engine/jetstream/relay/leader_notice.h"
 #include "engine/jetstream/relay/tracked_pulls.h"
 #include "engine/routing/leader_router.h"
@@ -31,11 +32,6 @@ namespace rubus {
 
 class CatalogueKeeper;
 class StreamTable;
-
-struct HeldMessage : KeptMessage {
-  Account* account = nullptr;
-  std::string sender;  // only if is_logged_request()
-};
 
 class LeaderRelay {
  public:
@@ -99,6 +95,7 @@ class LeaderRelay {
     bool is_paused = false;     // the latest leader returns its pull requests
     bool holds_output = false;  // meaningful while `held` is not empty
     Instant give_up_at;
+    Instant check_at;  // of its entry in `checks_`, if it has one
     WaitQueue<HeldMessage> held;
     SortedSet<std::string> held_batches;    // whose first message is held
     std::vector<LeaderNotice> early_pulls;  // returned before the metadata had the stream
@@ -133,6 +130,11 @@ class LeaderRelay {
   void revive(GroupId group);
   void begin_waiting(Target& target);
   bool has_quorum(const Target& target) const;
+  // Call after a change of its state or of what it holds.
+  void schedule(Target& target, Instant check_at);
+  bool has_due_check() const {
+    return !checks_.empty() && checks_.begin()->first <= context_.step.now;
+  }
   bool advance(Target& target);
   void release(Target& target);
   void give_up(Target& target);
@@ -146,7 +148,10 @@ class LeaderRelay {
   const CatalogueKeeper& catalogue_;
   TrackedPulls pulls_{context_};
   SortedMap<GroupId, std::unique_ptr<Target>> targets_;
-  SortedSet<GroupId> active_;           // waiting or releasing
+  // A waiting or releasing group is in one of these two. Every round visits the active ones, which
+  // hold messages or open cheaply. The others take turns: a restart affects all groups at once.
+  SortedSet<GroupId> active_;
+  SortedSet<std::pair<Instant, GroupId>> checks_;
   SortedSet<GroupId> changed_;          // in the metadata
   SortedSet<GroupId> revived_;          // unavailable, but a new peer may complete their quorum
   SortedSet<GroupId> without_account_;  // which a reload may bring

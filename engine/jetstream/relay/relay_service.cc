@@ -42,13 +42,6 @@ void RelayService::stop() {
   context_.delivery.leaders = nullptr;
 }
 
-void RelayService::on_leader_changed(GroupId group, bool is_ours) {
-  announcer_.on_leadership_lost(group);
-  if (is_ours) {
-    announcer_.on_elected(group);
-  }
-}
-
 void RelayService::on_assignment(GroupId group) {
   if (!is_active_) {
     return;

@@ -22,8 +22,6 @@ class RelayService {
 
   bool is_active() const { return is_active_; }
   LeaderAnnouncer& announcer() { return announcer_; }
-  // Call before the stream learns of it.
-  void on_leader_changed(GroupId group, bool is_ours);
   void on_assignment(GroupId group);
   void on_all_assignments();
   // Returns true if streams may have new entries to write.

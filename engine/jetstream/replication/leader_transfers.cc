@@ -188,12 +188,16 @@ void LeaderTransfers::resume(GroupId id, Transfer& transfer) {
 }
 
 bool LeaderTransfers::start_all() {
+  if (std::ssize(transfers_) > recent_transfers_max && context_.step.now < rescan_at_) {
+    return true;  // a server that stops asks in every step
+  }
   bool leads = false;
   std::as_const(groups_).for_each([&](const RaftGroup& group) {
     if (group.role() == RaftRole::leader) {
       leads = group.is_handing_over() || start(group.id(), {}) || leads;
     }
   });
+  rescan_at_ = leads ? context_.step.now + retry_interval : Instant();
   return leads;
 }
 

@@ -64,6 +64,7 @@ class LeaderTransfers {
   GroupTable& groups_;
   RelayService& relay_;
   SortedMap<GroupId, Transfer> transfers_;
+  Instant rescan_at_;  // by start_all(), while many transfers are left
 };
 
 }  // namespace rubus

@@ -184,7 +184,37 @@ void LocalReplicas::leave(GroupId group) {
   groups_.remove(group);
   records_.erase(group);
   waiting_.erase(group);
+  elected_.erase(group);
   checkpoints_due_.erase(group);
+}
+
+bool LocalReplicas::is_applying_backlog(GroupId id) const {
+  const StreamHost* const host = home_of(id);
+  return host != nullptr && host->is_busy() && !host->state().wants_index_pages();
+}
+
+// After a restart thousands of streams may have a backlog. Each of those causes another round, so
+// a round skips only a few.
+bool LocalReplicas::accept_elections() {
+  const std::size_t count = elected_.size();
+  std::size_t skips_left = std::min<std::size_t>(count, 32);
+  for (RoundShare share(context_); skips_left > 0 && !elected_.empty() && share.has_time();) {
+    const auto next = elected_.upper_bound(last_elected_);
+    last_elected_ = next == elected_.end() ? *elected_.begin() : *next;
+    if (is_applying_backlog(last_elected_)) {
+      --skips_left;
+    } else {
+      context_.step.work.charge(work_per_record);
+      elected_.erase(last_elected_);
+      accept_election(last_elected_);
+    }
+  }
+  return elected_.size() < count;
+}
+
+void LocalReplicas::accept_election(GroupId id) {
+  callbacks_.on_elected(id);
+  begin_leading(id);
 }
 
 void LocalReplicas::begin_leading(GroupId id) {
@@ -237,6 +267,7 @@ bool LocalReplicas::resume_waiting() {
       waiting_.insert(id);
     }
   }
+  has_resumed = accept_elections() || has_resumed;
   for (const GroupId id : receiver.take_unloaded()) {
     if (groups_.find(id) != nullptr) {
       make_again(id);
@@ -320,6 +351,7 @@ bool LocalReplicas::try_checkpoint(GroupId id) {
 
 void LocalReplicas::on(LeaderChanged& news) {
   StreamHost* const home = home_of(news.group);
+  elected_.erase(news.group);
   if (!news.is_ours) {
     snapshots.forget(news.group);
     receiver.forget(news.group);
@@ -332,11 +364,11 @@ void LocalReplicas::on(LeaderChanged& news) {
     }
     return;
   }
-  if (context_.step.work.is_spent()) {
-    wait(news.group).is_elected = true;  // a server that stops hands over all its groups at once
+  if (context_.step.work.is_spent() || is_applying_backlog(news.group)) {
+    elected_.insert(news.group);  // a server that stops hands over all its groups at once
     return;
   }
-  begin_leading(news.group);
+  accept_election(news.group);
 }
 
 void LocalReplicas::begin_step() {
@@ -449,6 +481,7 @@ void LocalReplicas::make_again(GroupId group) {
   groups_.use(group)->pause_applying();
   Record& known = record(group);
   known.is_paused = known.is_elected = false;
+  elected_.erase(group);
   known.reload = {++context_.reads_made};
   context_.step.store->list.emplace_back(
       ReadCheckpoint{known.reload, log, ReadCheckpoint::Defer::large_index});

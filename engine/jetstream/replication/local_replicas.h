@@ -21,6 +21,7 @@ class LocalReplicas {
  public:
   struct Callbacks {
     std::function<void(GroupId)> on_loaded;
+    std::function<void(GroupId)> on_elected;  // once, before the first attempt to lead
     std::function<void(GroupId)> on_leading;
     std::function<void(GroupId)> on_leaving;
   };
@@ -94,6 +95,9 @@ class LocalReplicas {
   void pace(GroupId id);
   bool postpone_creation(const EntriesCommitted& news);
   void apply(GroupId group, const RaftEntry& entry);
+  bool is_applying_backlog(GroupId id) const;
+  bool accept_elections();
+  void accept_election(GroupId id);
   void begin_leading(GroupId id);
   bool may_save(LogId log) const;
   bool try_paced_checkpoint(GroupId id);
@@ -109,8 +113,10 @@ class LocalReplicas {
   CheckpointPacer pacer_{context_.step};
   SortedMap<GroupId, Record> records_;
   SortedSet<GroupId> waiting_;          // includes every group whose record is_waiting()
+  SortedSet<GroupId> elected_;          // they wait only for CPU time
   SortedSet<GroupId> checkpoints_due_;  // of local groups
   SlimDeque<GroupId> postponed_;        // in the order of their turns; some may have left
+  GroupId last_elected_;                // where the visit of `elected_` has stopped
   Instant check_at_;
   GroupId next_checked_;
 

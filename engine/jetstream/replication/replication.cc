@@ -83,10 +83,11 @@ Replication::~Replication() {
 
 LocalReplicas::Callbacks Replication::replica_callbacks() {
   return {[this](GroupId group) { reconciler_.on_loaded(group); },
+          [this](GroupId group) { relay_.announcer().on_elected(group); },
           [this](GroupId group) { reconciler_.on_leading(group); },
           [this](GroupId group) {
             transfers_.forget(group);
-            relay_.on_leader_changed(group, false);
+            relay_.announcer().on_leadership_lost(group);
             reconciler_.on_leaving(group);
           }};
 }
@@ -283,7 +284,7 @@ void Replication::watch_space() {
 template <class News>
 void Replication::on_news(News& news) {
   if constexpr (std::is_same_v<News, LeaderChanged>) {
-    relay_.on_leader_changed(news.group, news.is_ours);
+    relay_.announcer().on_leadership_lost(news.group);
     if (news.group != catalogue_group) {
       quorum_watch_.on_leader_changed(news.group, news.leader);
     }
@@ -300,6 +301,7 @@ void Replication::on_news(News& news) {
 void Replication::on_metadata(LeaderChanged& news) {
   catalogue_.on(news);
   if (news.is_ours) {
+    relay_.announcer().on_elected(catalogue_group);
     advise_meta_leader_elected(context_);
   }
 }
