@@ -19,6 +19,7 @@ namespace {
 // every 100 ms. It wakes the server only if there is none between these two times.
 constexpr Duration look_interval_min = milliseconds(90);
 constexpr Duration look_interval_max = milliseconds(120);
+constexpr std::uint64_t work_per_leader_change = 200;  // mostly its log line and history event
 
 bool has_stream_subject(const Catalogue& catalogue, std::string_view account,
                         std::string_view subject) {
@@ -284,6 +285,7 @@ void Replication::watch_space() {
 template <class News>
 void Replication::on_news(News& news) {
   if constexpr (std::is_same_v<News, LeaderChanged>) {
+    context_.step.work.charge(work_per_leader_change);
     relay_.announcer().on_leadership_lost(news.group);
     if (news.group != catalogue_group) {
       quorum_watch_.on_leader_changed(news.group, news.leader);
