@@ -1,6 +1,7 @@
 #include "engine/jetstream/readers/pull_queue.h"
 
 #include <algorithm>
+#include <span>
 
 #include "engine/consumer/consumer_feature_rules.h"
 #include "engine/jetstream/readers/status_block.h"
@@ -18,6 +19,18 @@ constexpr std::size_t pin_id_size = 22;
 bool ends_without_messages(const PullQueue::Pull& pull) {
   const PullRequest& request = pull.request;
   return request.no_wait && (request.expires == Duration() || pull.messages_left < request.batch);
+}
+
+template <class T>
+std::span<T> span_of(SlimDeque<T>& queue) {
+  return {queue.empty() ? nullptr : &queue.front(), queue.size()};
+}
+
+template <class T, class Predicate>
+void erase_pulls_if(SlimDeque<T>& queue, const Predicate& ends) {
+  for (auto left = std::ranges::remove_if(span_of(queue), ends).size(); left > 0; --left) {
+    queue.pop_back();
+  }
 }
 
 }  // namespace
@@ -88,7 +101,7 @@ std::string_view PullQueue::no_wait_refusal(const PullRequest& request) {
 bool PullQueue::is_full() {
   const auto limit = static_cast<std::size_t>(consumer_.config().max_waiting);
   if (size() >= limit) {
-    std::erase_if(pulls_, [this](const auto& pull) { return requester(*pull) == nullptr; });
+    erase_pulls_if(pulls_, [this](const auto& pull) { return requester(*pull) == nullptr; });
   }
   return size() >= limit ||
          (size() >= guaranteed_requests && !context_.step.memory.admits({Demand::optional}));
@@ -154,14 +167,15 @@ void PullQueue::add(std::string_view body, std::string_view reply) {
 }
 
 void PullQueue::enqueue(std::unique_ptr<Pull> pull) {
+  pulls_.push_back(std::move(pull));
   if (!is_prioritized()) {
-    pulls_.push_back(std::move(pull));
     return;
   }
+  const std::span all = span_of(pulls_);
   const auto place = std::upper_bound(
-      pulls_.begin(), pulls_.end(), pull->request.priority,
+      all.begin(), all.end() - 1, all.back()->request.priority,
       [](std::int64_t priority, const auto& other) { return priority < other->request.priority; });
-  pulls_.insert(place, std::move(pull));
+  std::rotate(place, all.end() - 1, all.end());
 }
 
 void PullQueue::on_configured() {
@@ -170,7 +184,8 @@ void PullQueue::on_configured() {
     unpin();
   }
   if (is_prioritized()) {
-    for (auto& pull : std::exchange(pulls_, Pulls())) {
+    Pulls unsorted = std::exchange(pulls_, Pulls());
+    for (auto& pull : span_of(unsorted)) {
       enqueue(std::move(pull));
     }
   }
@@ -212,7 +227,10 @@ PullQueue::Readiness PullQueue::readiness() {
 
 std::unique_ptr<PullQueue::Pull> PullQueue::take(std::size_t place) {
   std::unique_ptr<Pull> pull = std::move(pulls_[place]);
-  pulls_.erase(pulls_.begin() + static_cast<std::ptrdiff_t>(place));
+  for (; place > 0; --place) {
+    pulls_[place] = std::move(pulls_[place - 1]);
+  }
+  pulls_.pop_front();
   return pull;
 }
 
@@ -298,7 +316,7 @@ void PullQueue::on_timer() {
     return;
   }
   next_due_ = Instant::never();
-  std::erase_if(pulls_, [this, now](const auto& pull) {
+  erase_pulls_if(pulls_, [this, now](const auto& pull) {
     if (pull->expires <= now) {
       finish(*pull, "408 Request Timeout");
       return true;
@@ -322,7 +340,7 @@ void PullQueue::end_no_wait_requests() {
   if (!std::exchange(has_no_wait_, false)) {
     return;
   }
-  std::erase_if(pulls_, [this](const auto& pull) {
+  erase_pulls_if(pulls_, [this](const auto& pull) {
     const bool ends = ends_without_messages(*pull);
     if (ends) {
       send_status(pull->reply, "404 No Messages");

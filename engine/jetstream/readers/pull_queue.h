@@ -5,13 +5,13 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "engine/accounts/route.h"
+#include "engine/base/slim_deque.h"
 #include "engine/consumer/consumer.h"
 #include "engine/consumer/pull_request.h"
 #include "engine/jetstream/context/jetstream_context.h"
@@ -96,7 +96,7 @@ class PullQueue {
     return is_known_present(pull) ? pull.present : find_requester(pull);
   }
   const MatchResult* find_requester(Pull& pull);
-  using Pulls = std::deque<std::unique_ptr<Pull>>;
+  using Pulls = SlimDeque<std::unique_ptr<Pull>>;
 
   Pull& selected() { return selected_ == 0 ? *pulls_.front() : *pulls_[selected_]; }
   bool is_prioritized() const {
