@@ -113,6 +113,28 @@ std::uint64_t stream_state_bytes(TaskWorld& world) {
   return charged - cached;
 }
 
+void require_charged(TaskWorld& world, const std::string& what, const std::function<void()>& grow) {
+  const auto measure = [&world] {
+    world.wait(seconds(3));  // for the census
+    const BlockPool& pool = world.nodes()[0].shell(0).shard().blocks();
+    const std::uint64_t live = HeapMeter::of_node(0).live_bytes();  // 0 under sanitizers
+    const std::uint64_t allocated = live == 0 ? 0 : live - pool.kept_bytes() - pool.bytes_in_use();
+    std::string varz = world.monitor(world.nodes()[0], "/varz");
+    varz.erase(0, varz.find("memory_budget"));
+    std::erase(varz, ' ');
+    const std::uint64_t charged = number_in(varz, "used") - number_in(varz, "buffers");
+    return std::pair(static_cast<std::int64_t>(charged), static_cast<std::int64_t>(allocated));
+  };
+  const auto before = measure();
+  grow();
+  const auto after = measure();
+  const std::int64_t charged = after.first - before.first;
+  const std::int64_t allocated = after.second - before.second;
+  require(
+      allocated <= charged + charged / 8,
+      what + " take " + number_text(allocated) + " bytes, but are charged " + number_text(charged));
+}
+
 void require_within_budget(TaskWorld& world) {
   for (Node& node : world.nodes()) {
     const std::string metrics = world.monitor(node, "/metrics");

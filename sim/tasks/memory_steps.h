@@ -23,6 +23,9 @@ std::uint64_t fill_until_refused(TaskWorld& world, const SubjectOf& key);
 
 // What the first node has charged for streams and consumers, without the cache of index pages.
 std::uint64_t stream_state_bytes(TaskWorld& world);
+// The first node's heap must not grow by more than its charges during `grow`, plus the eighth that
+// the budget leaves free at any limit. Both leave out the block pool.
+void require_charged(TaskWorld& world, const std::string& what, const std::function<void()>& grow);
 void require_within_budget(TaskWorld& world);
 
 void add_consumer(TaskWorld& world, const std::string& name, const std::string& settings);

@@ -213,6 +213,33 @@ void create_consumers_until_refused(TaskWorld& world) {
   world.end_faults();
 }
 
+// A fixed estimate that is too low would otherwise show only at a large memory limit.
+void compare_estimates(TaskWorld& world) {
+  const std::string pulled = R"("ack_policy":"explicit","ack_wait":3600000000000)";
+  const std::string pushed = R"("filter_subject":"A.x","deliver_subject":"push")";
+  world.create_stream("A", R"(,"max_consumers":5000)");
+  world.publish({{"A.x", 8}});
+  world.subscribe("push");
+  // Fills the cache of matches, whose size is fixed.
+  for (std::uint64_t number = 0; number < 8000; ++number) {
+    world.send({std::string(50, 'n') + number_text(number), {}, {}, {}});
+  }
+  require_charged(world, "consumers", [&] {
+    for (std::uint64_t number = 0; number < 1000; ++number) {
+      add_consumer(world, "idle" + number_text(number), pulled);
+      add_consumer(world, "push" + number_text(number), pushed);
+      add_consumer(world, "busy" + number_text(number), pulled);
+      world.send({"$JS.API.CONSUMER.MSG.NEXT.A.busy" + number_text(number), "push", {}, "2"});
+    }
+  });
+  require_charged(world, "streams", [&world] {
+    for (std::uint64_t number = 0; number < 300; ++number) {
+      world.create_stream("S" + number_text(number));
+      world.request("S" + number_text(number) + ".x", "1");
+    }
+  });
+}
+
 // ---- state that a checkpoint copies -------------------------------------------------------------
 
 // Makes the journal grow by several segments, so that every log saves a checkpoint.
@@ -321,6 +348,7 @@ std::vector<Task> memory_tasks() {
       {.name = "memory/waiting_copies", .play = keep_copies_waiting, .nodes = {1, 3}},
       {.name = "memory/unacknowledged", .play = leave_messages_unacknowledged, .nodes = {1, 3}},
       {.name = "memory/many_consumers", .play = create_consumers_until_refused, .nodes = {1, 3}},
+      {.name = "memory/estimates", .play = compare_estimates, .nodes = {1, 3}, .memory_mib = 256},
       {.name = "memory/configurations", .play = create_streams_until_refused, .nodes = {3}},
       {.name = "memory/ttls", .play = store_ttls_until_refused, .nodes = {1, 3}},
       {.name = "memory/mqtt_sessions",

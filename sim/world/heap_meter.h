@@ -40,6 +40,7 @@ class HeapMeter {
   void credit(std::uint64_t bytes) { live_ -= bytes; }
   // Starts measuring a new process; earlier allocations do not count.
   void restart() { baseline_ = peak_ = live_; }
+  std::uint64_t live_bytes() const { return live_; }
   std::uint64_t peak_bytes() const { return peak_ - baseline_; }
 
  private:
