@@ -28,7 +28,8 @@ std::span<T> span_of(SlimDeque<T>& queue) {
 
 template <class T, class Predicate>
 void erase_pulls_if(SlimDeque<T>& queue, const Predicate& ends) {
-  for (auto left = std::ranges::remove_if(span_of(queue), ends).size(); left > 0; --left) {
+  const std::span<T> all = span_of(queue);
+  for (auto left = all.end() - std::remove_if(all.begin(), all.end(), ends); left > 0; --left) {
     queue.pop_back();
   }
 }
