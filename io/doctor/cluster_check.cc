@@ -45,6 +45,12 @@ class Gathering {
     }
     ++answers_[id];
     const json::object& data = object_of(*answer, "data");
+    if (answer->contains("error")) {
+      report.error = visible_text(string_of(object_of(*answer, "error"), "description"));
+    }
+    if (report.has_jetstream && truth_of(data, "disabled")) {
+      report.is_jetstream_unavailable = true;
+    }
     const std::string_view end = string_of(data, "tls_cert_not_after");
     if (!end.empty()) {
       go_parse_time(end, report.certificate_end);
@@ -92,6 +98,9 @@ class Gathering {
     std::vector<ServerReport> all;
     for (const auto& [id, report] : reports_) {
       all.push_back(report);
+      if (answers_.at(id) < std::size(zones)) {
+        all.back().error = "a request timed out";
+      }
     }
     std::sort(all.begin(), all.end(), [](const ServerReport& a, const ServerReport& b) {
       return std::pair(a.name, a.id) < std::pair(b.name, b.id);
@@ -275,6 +284,15 @@ std::vector<Finding> judge_cluster(const std::vector<ServerReport>& servers, std
   std::set<std::string> unreachable;
   std::map<std::string, std::string> waiting;
   for (const ServerReport& server : servers) {
+    if (server.error.has_value()) {
+      findings.push_back(
+          {FindingLevel::wrong, "report", server.name + ": incomplete: " + *server.error});
+    }
+    if (server.is_jetstream_unavailable) {
+      findings.push_back({FindingLevel::wrong, "JetStream",
+                          server.name + ": still recovering, or stopped; /healthz and the log "
+                                        "give the reason"});
+    }
     if (server.disk_hung_seconds > 0) {
       findings.push_back({FindingLevel::wrong, "disk",
                           server.name + ": a disk operation has not finished for " +

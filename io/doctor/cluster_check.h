@@ -8,6 +8,7 @@
 #include <boost/json.hpp>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -31,7 +32,9 @@ struct ServerReport {
     std::string name;
   };
   std::vector<Neighbour> routes;
+  std::optional<std::string> error;  // why a part of this report is missing
   bool has_jetstream = false;
+  bool is_jetstream_unavailable = false;  // enabled, but not serving
   std::string domain;
   bool shares_system_account = false;            // with the hub of one of its leaf remotes
   std::vector<std::string> unreachable_streams;  // "ACCOUNT > NAME"

@@ -7,10 +7,11 @@ RUBUS_TOOL is the binary with the commands, if the server is another one.
 
 import json
 import os
+from pathlib import Path
 
 import process_case
 import server_process as sp
-from client_case import FAILED, MISUSED, ClientCase
+from client_case import FAILED, MISUSED, ClientCase, clean_environment, tool
 
 ACCOUNTS = ("accounts { SYS { users: [{user: sys, password: sys}] }\n"
             "A { users: [{user: a, password: a}] } }\nsystem_account: SYS\nno_auth_user: a\n")
@@ -78,6 +79,36 @@ class Cluster(ClientCase):
         code, out, _ = self.examine(server, "--servers=2", "--timeout", "100ms")
         self.assertEqual(code, FAILED)
         self.assertIn("1 of 2 responded: one", out)
+
+    def test_a_server_whose_jetstream_stopped_is_a_fault(self):
+        config = ACCOUNTS + f'server_name: one\njetstream {{ store_dir: "{self.workspace.path}" }}'
+        server, _ = self.start_with(config)
+        server.wait_for("JetStream is ready")
+        self.assertEqual(self.examine(server)[0], 0)
+        server.stop()
+        for file in Path(self.workspace.path).glob("**/shard.0/*"):
+            file.write_bytes(b"damaged" * 10_000)
+        server, _ = self.start_with(config)
+        server.wait_for("JetStream stopped")
+        code, out, _ = self.examine(server)
+        self.assertEqual(code, FAILED)
+        self.assertRegex(out, r"WRONG +JetStream +one: still recovering, or stopped")
+
+    def test_a_server_that_omits_or_refuses_an_answer_is_a_fault(self):
+        server = self.grow(["one"])[0]
+        mock = self.connect(server, {"user": "sys", "pass": "sys"})
+        mock.send("SUB $SYS.REQ.SERVER.PING.JSZ 1\r\n")
+        mock.flush()
+        for answers, reason in (([{}, {}], "a request timed out"),
+                                ([{}, {}, {"error": {"description": "busy"}}], "busy")):
+            doctor = self.launch("doctor", "cluster", "--servers=2", "--timeout=5s", "-s",
+                                 self.url(server, "sys:sys@"), binary=tool(),
+                                 env=clean_environment())
+            inbox = mock.read_message(mock.line_but_ping()).reply
+            for answer in answers:
+                mock.pub(inbox, json.dumps({"server": {"id": "2", "name": "two"}, **answer}))
+            doctor.wait_for(f"WRONG +report +two: incomplete: {reason}")
+            self.assertEqual(doctor.wait_exit(), FAILED)
 
     def test_an_ordinary_user_is_told_whom_it_takes(self):
         server = self.grow(["one"])[0]

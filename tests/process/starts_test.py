@@ -95,8 +95,9 @@ class Stores(StartCase):
 
         server, file = self.start_with(self.store() + ACCOUNTS)
         server.wait_for(UNREACHABLE)
+        server.wait_for("JetStream is ready")
         for code, findings in (self.doctor("config", file), self.doctor_cluster(server)):
-            self.assertEqual(code, 1)
+            self.assertEqual(code, 1, findings)
             self.assertIn("$G > OLD", findings["streams"]["text"])
 
         code, _, errors = self.run_binary(
