@@ -7,7 +7,6 @@ RUBUS_TOOL is the binary with the commands, if the server is another one.
 
 import json
 import os
-from pathlib import Path
 
 import process_case
 import server_process as sp
@@ -79,20 +78,6 @@ class Cluster(ClientCase):
         code, out, _ = self.examine(server, "--servers=2", "--timeout", "100ms")
         self.assertEqual(code, FAILED)
         self.assertIn("1 of 2 responded: one", out)
-
-    def test_a_server_whose_jetstream_stopped_is_a_fault(self):
-        config = ACCOUNTS + f'server_name: one\njetstream {{ store_dir: "{self.workspace.path}" }}'
-        server, _ = self.start_with(config)
-        server.wait_for("JetStream is ready")
-        self.assertEqual(self.examine(server)[0], 0)
-        server.stop()
-        for file in Path(self.workspace.path).glob("**/shard.0/*"):
-            file.write_bytes(b"damaged" * 10_000)
-        server, _ = self.start_with(config)
-        server.wait_for("JetStream stopped")
-        code, out, _ = self.examine(server)
-        self.assertEqual(code, FAILED)
-        self.assertRegex(out, r"WRONG +JetStream +one: still recovering, or stopped")
 
     def test_a_server_that_omits_or_refuses_an_answer_is_a_fault(self):
         server = self.grow(["one"])[0]

@@ -7,6 +7,7 @@ Usage: starts_test.py [--server PATH] [TEST]...
 import json
 import os
 import signal
+from pathlib import Path
 
 import process_case
 import server_process as sp
@@ -83,6 +84,19 @@ class Stores(StartCase):
             answer = self.ask(home, "S", "more")
             self.assertEqual((answer.get("error", {}).get("err_code"), answer["seq"]),
                              (code, sequence))
+
+    def test_doctor_fails_a_server_whose_jetstream_stopped(self):
+        server, _ = self.start_with(self.store() + ACCOUNTS + "server_name: one")
+        server.wait_for("JetStream is ready")
+        self.assertEqual(self.doctor_cluster(server)[0], 0)
+        server.stop()
+        for file in Path(self.workspace.path).glob("**/shard.0/*"):
+            file.write_bytes(b"damaged" * 10_000)
+        server, _ = self.start_with(self.store() + ACCOUNTS + "server_name: one")
+        server.wait_for("JetStream stopped")
+        code, findings = self.doctor_cluster(server)
+        self.assertEqual((code, findings["JetStream"]["level"]), (1, "wrong"))
+        self.assertIn("one: still recovering, or stopped", findings["JetStream"]["text"])
 
     def test_streams_that_new_accounts_hide_are_named_and_can_be_moved(self):
         server, file = self.start_with(self.store())
