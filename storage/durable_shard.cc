@@ -45,6 +45,7 @@ DurableShard::DurableShard(const Options& options, std::uint64_t seed, WallTime 
     StoreSettings settings;
     settings.segment_bytes = segment_bytes_of(options.jetstream.max_file_bytes);
     set_journal_mode(settings, options.jetstream.append_only);
+    settings.recovery_read_bytes_min = std::uint32_t{64} << 10U;  // each read can be a round trip
     settings.keeps_reserve = true;
     settings.compaction_work = std::max<std::uint64_t>(options.work_per_step, 1000);
     if (options.memory_budget != 0) {

@@ -12,6 +12,7 @@ struct StoreSettings {
   std::uint64_t identity = 0;
   std::uint32_t segment_bytes = std::uint32_t{16} << 20U;
   std::uint32_t frame_bytes = std::uint32_t{4} << 20U;  // of a flush; a single record may be larger
+  std::uint32_t recovery_read_bytes_min = std::uint32_t{1} << 10U;  // larger segments read more
   // For who only reads: what cannot be proven is passed over instead of refusing everything.
   bool passes_over_damage = false;
   std::size_t cache_bytes = std::size_t{4} << 20U;  // of records that are on the disk already

@@ -57,9 +57,8 @@ class Recovery {
   };
   // Small enough for the processor's cache: a start reads as fast as it looks at what it has read.
   static std::uint32_t piece_bytes_of(const StoreSettings& settings) {
-    constexpr std::uint32_t least = std::uint32_t{1} << 10U;
     constexpr std::uint32_t most = std::uint32_t{256} << 10U;
-    return std::clamp(settings.segment_bytes / 64, least, most);
+    return std::clamp(settings.segment_bytes / 64, settings.recovery_read_bytes_min, most);
   }
 
   struct WantedPart {
