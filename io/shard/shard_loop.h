@@ -25,11 +25,11 @@
 #include <memory>
 #include <vector>
 
+#include "engine/seam/batch_limit.h"
 #include "engine/seam/input.h"
 #include "engine/seam/output.h"
 #include "io/process/entropy_source.h"
 #include "io/process/process_facts.h"
-#include "io/shard/batch_limit.h"
 #include "io/shard/flush_queue.h"
 #include "io/shard/poller.h"
 #include "io/shard/refused_sockets.h"

@@ -18,6 +18,10 @@
 #include "sim/client/speech.h"
 #include "sim/network/wire.h"
 
+namespace rubus {
+class DurableShard;
+}
+
 namespace rubus::sim {
 
 // Bytes that newly wait to leave on a wire.
@@ -37,6 +41,7 @@ struct ShardStep {
   std::span<const Wire* const> wires;   // by slot; null: the shell has closed it before
   std::optional<std::uint64_t> digest;  // if it was asked for at this step
   const StepCost* cost = nullptr;       // set in a metered run
+  const DurableShard* shard = nullptr;  // after the step
 
   const Wire* wire_of(ConnectionId id) const {
     return id.slot < wires.size() ? wires[id.slot] : nullptr;

@@ -65,6 +65,7 @@ class LoadDrawer : SwarmDrawer {
     knobs.peer_socket_bytes = pick("peer socket", {256 * kib, mib, 4 * mib});
     // As in io/shard/shard_loop.cc and the default configuration.
     knobs.read_bytes = 256 * kib;
+    knobs.batch_limit = 1;
     knobs.write_pieces = 64;
     knobs.write_bytes = 4 * mib;
     knobs.peer_ping_ms = 30'000;

@@ -45,6 +45,7 @@ struct Knobs {
   std::int64_t cpu_millicores = 0;  // 0: computing takes no time
   std::int64_t memory_mb = 0;       // also determines the engine's memory budget
   std::int64_t read_bytes = 0;      // one read of this size per connection and turn; 0: by segment
+  std::int64_t batch_limit = 0;     // 1: BatchLimit lowers read_bytes and ends a turn's reads
   std::int64_t write_bytes = 65'536;  // per connection and turn
   std::int64_t write_pieces = 0;      // iovecs per write
   // Of clusters: pings, links between servers, and what surrounds them.
@@ -109,6 +110,7 @@ inline constexpr auto knob_names = std::to_array<KnobName>({
     {"cpu_millicores", &Knobs::cpu_millicores},
     {"memory_mb", &Knobs::memory_mb},
     {"read_bytes", &Knobs::read_bytes},
+    {"batch_limit", &Knobs::batch_limit},
     {"write_bytes", &Knobs::write_bytes},
     {"write_pieces", &Knobs::write_pieces},
     {"peer_ping_ms", &Knobs::peer_ping_ms},

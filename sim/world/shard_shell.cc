@@ -145,10 +145,14 @@ std::size_t ShardShell::read_size(const Socket& socket) const {
   if (knobs_.read_bytes <= 0) {
     return 0;
   }
-  const std::size_t usual =
-      socket.wire->kind == ConnectionKind::client && driver_.shard().is_memory_short()
-          ? low_memory_bytes
-          : static_cast<std::size_t>(knobs_.read_bytes);
+  const ConnectionKind kind = socket.wire->kind;
+  std::size_t usual = kind == ConnectionKind::client && driver_.shard().is_memory_short()
+                          ? low_memory_bytes
+                          : static_cast<std::size_t>(knobs_.read_bytes);
+  if (knobs_.batch_limit != 0) {
+    usual = std::min(usual, kind == ConnectionKind::route ? batch_limit_.peer_read_bytes()
+                                                          : batch_limit_.bytes());
+  }
   return std::min(std::max(usual, socket.next_read_bytes), turn_bytes_max);
 }
 
@@ -175,7 +179,7 @@ std::size_t ShardShell::collect_reads(Socket& socket) {
   return taken;
 }
 
-void ShardShell::collect() {
+std::size_t ShardShell::collect() {
   std::vector<Place> readable;
   std::swap(readable, readable_);
   // With production reads, routes come first and do not count towards the limit of a turn.
@@ -184,10 +188,12 @@ void ShardShell::collect() {
            network_.wires()[place.first - 1]->kind == ConnectionKind::route;
   };
   std::stable_partition(readable.begin(), readable.end(), has_priority);
+  const std::size_t taken_max = knobs_.batch_limit != 0 ? batch_limit_.bytes() : turn_bytes_max;
   std::size_t taken = 0;
+  std::size_t total = 0;
   std::ptrdiff_t deferred = 0;
   for (const Place& place : readable) {
-    if (taken >= turn_bytes_max) {
+    if (taken >= taken_max) {
       readable_.insert(readable_.begin() + deferred++, place);  // first in the next turn
       continue;
     }
@@ -200,6 +206,7 @@ void ShardShell::collect() {
     controls_.clear();
     const std::size_t bytes = collect_reads(*socket);
     taken += has_priority(place) ? 0 : bytes;
+    total += bytes;
     const Pipe& pipe = socket->wire->to(socket->end);
     if (pipe.is_at_end()) {
       close(*socket, CloseCause::peer_closed);
@@ -209,6 +216,7 @@ void ShardShell::collect() {
   }
   std::move(controls_.begin(), controls_.end(), std::back_inserter(inputs_));
   controls_.clear();
+  return total;
 }
 
 void ShardShell::turn(Instant now, WallTime wall) {
@@ -224,7 +232,8 @@ void ShardShell::read_and_step(Instant now, WallTime wall) {
     }
   }
   inputs_.clear();
-  collect();
+  const Duration earlier = work_.cpu_time();
+  const std::size_t received = collect();
   std::size_t first = 0;
   do {
     const std::size_t count = std::min(inputs_.size() - first, batch_inputs_);
@@ -232,6 +241,7 @@ void ShardShell::read_and_step(Instant now, WallTime wall) {
     first += count;
   } while (first < inputs_.size());
   inputs_.clear();
+  batch_limit_.on_step(now, received, {work_.cpu_time().nanoseconds - earlier.nanoseconds});
 }
 
 void ShardShell::step(Instant now, WallTime wall, std::span<Input> inputs) {
@@ -268,7 +278,7 @@ void ShardShell::step(Instant now, WallTime wall, std::span<Input> inputs) {
   const bool is_digest_due = habits_.digest_interval != 0 && steps_ % habits_.digest_interval == 0;
   on_step({batch, driver_.output(), fresh_, wires_,
            is_digest_due ? std::optional(driver_.shard().digest()) : std::nullopt,
-           is_metered ? &cost : nullptr});
+           is_metered ? &cost : nullptr, &driver_.shard()});
   for (Input& input : inputs) {
     if (const ConnectionClosed* closed = std::get_if<ConnectionClosed>(&input)) {
       Socket& socket = sockets_[closed->connection.slot];

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "engine/base/random.h"
+#include "engine/seam/batch_limit.h"
 #include "sim/check/check.h"
 #include "sim/disk/sim_disk.h"
 #include "sim/driver/driven_shard.h"
@@ -76,7 +77,7 @@ class ShardShell {
   using Place = std::pair<WireNumber, std::size_t>;
   Socket* socket_of(Place place);
   Socket* known_socket(ConnectionId id);
-  void collect();
+  std::size_t collect();  // returns the bytes that it has read
   std::size_t collect_reads(Socket& socket);
   std::size_t read_size(const Socket& socket) const;
   std::size_t write_size(const Socket& socket);
@@ -92,6 +93,7 @@ class ShardShell {
   const Knobs& knobs_;
   HeapMeter& heap_;
   ShellWork work_;
+  BatchLimit batch_limit_;
   bool is_writable_ = false;  // a blocked write can continue in the next turn
   std::size_t batch_inputs_;
   DrivenShard driver_;

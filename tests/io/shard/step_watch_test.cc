@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-#include "io/shard/batch_limit.h"
+#include "engine/seam/batch_limit.h"
 
 namespace rubus::io {
 namespace {

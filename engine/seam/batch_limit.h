@@ -1,4 +1,4 @@
-// BatchLimit: how many received bytes the next step may be given. See ADR 139.
+// BatchLimit: how many received bytes a shell may give the next step. See ADR 139.
 //
 // A byte of a tiny stream message costs a hundred times more than one of a large core message, so
 // the limit follows the time that the engine took for the last large batch.
@@ -11,7 +11,7 @@
 
 #include "engine/base/time.h"
 
-namespace rubus::io {
+namespace rubus {
 
 class BatchLimit {
  public:
@@ -41,4 +41,4 @@ class BatchLimit {
   Instant measured_at_;
 };
 
-}  // namespace rubus::io
+}  // namespace rubus
