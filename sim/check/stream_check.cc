@@ -4,9 +4,11 @@
 #include <utility>
 
 #include "engine/base/text_number.h"
+#include "sim/check/described_number.h"
 #include "sim/client/speech.h"
 #include "sim/client/stream_words.h"
 #include "sim/model/naive_subject.h"
+#include "storage/durable_shard.h"
 
 namespace rubus::sim {
 
@@ -94,6 +96,7 @@ void StreamCheck::on_step(std::uint32_t /*node*/, const ShardStep& step) {
       early_.push_back(what);
     }
   }
+  follow_queues(step);
   note_closed(step);
   take_answers();
   note_gone(step);
@@ -114,6 +117,20 @@ void StreamCheck::follow_clock(const InputBatch& batch) {
   if (is_serving_ && operation.jump > seconds(1)) {
     for (auto& [name, stream] : streams_) {
       stream.worlds.on_told(operation);
+    }
+  }
+}
+
+// No client can see when a publish leaves its stream's queue, and its duplicate window starts then.
+void StreamCheck::follow_queues(const ShardStep& step) {
+  std::string state;
+  for (auto& [name, stream] : streams_) {
+    if (stream.worlds.has_unadmitted_publishes()) {
+      if (state.empty()) {
+        step.shard->describe(state);
+      }
+      stream.worlds.on_queue_length(described_number(state, "queue_of=" + name + " queued"),
+                                    step.batch.wall);
     }
   }
 }

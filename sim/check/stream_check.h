@@ -53,6 +53,7 @@ class StreamCheck : public Check {
 
   void read_logs(const ShardStep& step);
   void follow_clock(const InputBatch& batch);
+  void follow_queues(const ShardStep& step);
   void begin_again(const InputBatch& batch);
   void note_closed(const ShardStep& step);
   void note_gone(const ShardStep& step);

@@ -23,6 +23,8 @@ struct StreamOperation {
   WallTime at;        // on the server's clock
   std::uint32_t connection = 0;
   bool is_connection_closed = false;  // so the answer may be lost
+  bool is_admitted = false;           // publish: it is in no queue, and `at` is final
+  bool has_waited = false;            // publish: it is or was in its stream's queue
 
   std::string config;                     // create: the request
   std::string subject;                    // publish; purge: of what, empty: of all

@@ -31,6 +31,10 @@ bool is_answer_owed(const StreamOperation& operation) {
   return !operation.reply.empty() && !operation.is_connection_closed;
 }
 
+bool is_unadmitted(const StreamOperation& operation) {
+  return operation.kind == StreamOperation::Kind::publish && !operation.is_admitted;
+}
+
 // A connection pauses while a queue is long. Within one connection, publishes wait for a commit and
 // removals for an index page, in separate queues.
 bool may_overtake(const StreamOperation& later, const StreamOperation& earlier) {
@@ -42,7 +46,8 @@ bool may_overtake(const StreamOperation& later, const StreamOperation& earlier) 
   if (later.kind == Kind::info || later.kind == Kind::create) {
     return earlier.kind != Kind::remove;
   }
-  return is_removal(later.kind) && earlier.kind != Kind::publish && earlier.kind != Kind::remove;
+  return is_removal(later.kind) &&
+         (earlier.kind == Kind::publish ? earlier.has_waited : earlier.kind != Kind::remove);
 }
 
 // Searches for an order of the pending operations in which all answers fit.
@@ -129,6 +134,27 @@ class OrderSearch {
 };
 
 }  // namespace
+
+void StreamWorlds::on_told(StreamOperation operation) {
+  operation.has_waited = std::ranges::any_of(
+      told_, [](const StreamOperation& each) { return is_unadmitted(each) && each.has_waited; });
+  told_.push_back(std::move(operation));
+}
+
+bool StreamWorlds::has_unadmitted_publishes() const {
+  return std::ranges::any_of(told_, is_unadmitted);
+}
+
+void StreamWorlds::on_queue_length(std::uint64_t length, WallTime now) {
+  for (auto each = told_.rbegin(); each != told_.rend(); ++each) {
+    if (is_unadmitted(*each)) {
+      each->at = now;
+      each->is_admitted = length == 0;
+      each->has_waited = each->has_waited || length > 0;
+      length -= length > 0 ? 1 : 0;
+    }
+  }
+}
 
 bool StreamWorlds::is_waiting_for(const std::string& reply) const {
   return std::any_of(told_.begin(), told_.end(),

@@ -20,7 +20,10 @@ namespace rubus::sim {
 
 class StreamWorlds {
  public:
-  void on_told(StreamOperation operation) { told_.push_back(std::move(operation)); }
+  void on_told(StreamOperation operation);
+  bool has_unadmitted_publishes() const;
+  // After a step at `now`, so many of the last publishes wait. The others have their time.
+  void on_queue_length(std::uint64_t length, WallTime now);
   bool is_waiting_for(const std::string& reply) const;
   // Answers that left together, by where they went. Returns what is wrong; empty: nothing.
   std::string on_answers(std::map<std::string, std::string> answers);

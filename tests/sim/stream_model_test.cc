@@ -63,6 +63,36 @@ TEST(StreamWorlds, only_another_connection_overtakes_a_publish) {
   }
 }
 
+TEST(StreamWorlds, a_purge_overtakes_only_a_queued_publish) {
+  for (const std::uint64_t queued : {0U, 1U}) {
+    StreamWorlds worlds = with_one_message();
+    StreamOperation purge;
+    purge.kind = StreamOperation::Kind::purge;
+    purge.reply = "purge";
+    worlds.on_told(publish("two"));
+    worlds.on_told(purge);
+    worlds.on_queue_length(queued, {});
+    EXPECT_EQ(worlds.on_answers({{"purge", "purged 1"}}).empty(), queued == 1);
+  }
+}
+
+TEST(StreamWorlds, a_duplicate_window_starts_when_the_publish_leaves_the_queue) {
+  for (const std::uint64_t queued : {0U, 1U}) {
+    StreamWorlds worlds = with_one_message();
+    StreamOperation operation = publish("two");
+    operation.id = "id";
+    worlds.on_told(operation);
+    worlds.on_queue_length(queued, {});
+    worlds.on_queue_length(0, WallTime() + seconds(10));
+    operation.reply = "again";
+    worlds.on_told(operation);
+    worlds.on_queue_length(0, WallTime() + seconds(125));
+    EXPECT_EQ(worlds.on_answers(
+                  {{"two", "stored 2"}, {"again", queued == 1 ? "duplicate 2" : "stored 3"}}),
+              "");
+  }
+}
+
 TEST(StreamWorlds, an_answer_is_owed_until_its_connection_closes) {
   StreamWorlds worlds = with_one_message();
   worlds.on_told(publish("two"));

@@ -56,6 +56,7 @@ class PublishAdmission {
   bool has_capacity() const;
 
   bool has_queued() const { return !queue_.empty(); }
+  std::size_t queued() const { return queue_.size(); }
   bool has_open_batches() const { return !atomic_batches_.empty() || !fast_batches_.empty(); }
   // True if only a page of the index holds up the queued messages.
   bool waits_for_index() const;

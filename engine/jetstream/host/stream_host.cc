@@ -220,6 +220,8 @@ void StreamHost::set_paused(bool is_paused) {
   }
 }
 
+std::size_t StreamHost::queued_publishes() const { return admission_->queued(); }
+
 bool StreamHost::has_answered_all() const {
   // The next leader finishes a trim that still runs.
   return !admission_->has_queued() && replica_.waiters_.empty() && replica_.replies_.empty() &&

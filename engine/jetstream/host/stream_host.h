@@ -162,6 +162,10 @@ class StreamHost {
     v("durable", log().durable());
     v("committed", committed());
     v("held", replica_.replies_.size());
+    if (const std::size_t queued = queued_publishes(); queued > 0) {
+      v("queue_of", std::string_view(stream().config().name));
+      v("queued", queued);
+    }
     stream().visit(v);
     for (const auto& [name, consumer] : consumers()) {
       v("consumer", std::string_view(name));
@@ -170,6 +174,7 @@ class StreamHost {
   }
 
  private:
+  std::size_t queued_publishes() const;
   void listen();
   void stop_serving();
   void dismiss_waiters(bool is_deleted);
