@@ -134,11 +134,15 @@ class Workers {
     Reading& reading = readings_[delivery.sequence];
     const std::string name =
         "sequence " + number_text(delivery.sequence) + " of key " + reading.key;
-    require(!reading.is_confirmed, name + " arrives after its confirmed ack");
+    if (reading.is_confirmed || is_overtaken(delivery)) {
+      // Unless it answers an earlier pull, and a partition has delayed it.
+      require(
+          world_.gets_second_answer(),
+          name + " arrives after " + (reading.is_confirmed ? "its confirmed ack" : "a later one"));
+      return;
+    }
     for (const auto& [sequence, other] : readings_) {
       if (is_ordered_ && delivery.number > deliveries_before_ && other.key == reading.key) {
-        require(sequence <= delivery.sequence || !other.was_delivered || !was_always_ordered_,
-                name + " arrives after a later one");
         // Deliveries that faults swallowed count towards max_deliver too.
         require(sequence >= delivery.sequence || other.was_acknowledged || other.may_be_dead ||
                     (has_dead_letters_ && is_dead_letter(sequence)),
@@ -147,6 +151,15 @@ class Workers {
     }
     reading.was_delivered = true;
     in_hand_.emplace_back(delivery.sequence, frame.reply);
+  }
+
+  bool is_overtaken(const Delivery& delivery) const {
+    const std::string& key = readings_.at(delivery.sequence).key;
+    return was_always_ordered_ && delivery.number > deliveries_before_ &&
+           std::any_of(readings_.upper_bound(delivery.sequence), readings_.end(),
+                       [&key](const auto& each) {
+                         return each.second.key == key && each.second.was_delivered;
+                       });
   }
 
   bool is_dead_letter(std::uint64_t sequence) {

@@ -96,8 +96,10 @@ TaskWorld::TaskWorld(Stage& stage, Nodes& nodes, Errands& errands, Faults& fault
       return;
     }
     // A consumer delivers under the subject of the message.
-    answers_.try_emplace(frame.reply.empty() ? frame.subject : "in." + number_text(requests_),
-                         frame);
+    const std::string inbox = frame.reply.empty() ? frame.subject : "in." + number_text(requests_);
+    if (!answers_.try_emplace(inbox, frame).second) {
+      answered_twice_ = inbox;
+    }
   };
   for (Node& node : nodes_) {
     node.disk(0).set_room(volume_bytes());
@@ -216,6 +218,11 @@ Frame TaskWorld::request(const std::string& subject, const std::string& body,
   const std::string inbox = ask(subject, body, client);
   run_until(answer_time, [&] { return answers_.contains(inbox); });
   return answers_[inbox];
+}
+
+bool TaskWorld::gets_second_answer() {
+  const std::string inbox = "in." + number_text(requests_);
+  return run_until(answer_time, [&] { return answered_twice_ == inbox; });
 }
 
 void TaskWorld::subscribe(const std::string& subject) {

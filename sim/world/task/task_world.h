@@ -69,6 +69,9 @@ class TaskWorld {
 
   // The first answer; its subject is empty if none came.
   Frame request(const std::string& subject, const std::string& body, std::uint32_t client = 0);
+  // Waits for another answer to the last request. A delivery does not name its pull request, so
+  // this shows that the first one may belong to an earlier request.
+  bool gets_second_answer();
   static constexpr std::uint32_t operator_client = 1;
   static constexpr std::uint32_t tenant_client = 2;
   // Does not wait. Returns the reply subject.
@@ -100,6 +103,7 @@ class TaskWorld {
   FaultInjector injector_;
   RandomStream random_;
   std::uint64_t requests_ = 0;
+  std::string answered_twice_;  // the last such inbox
   std::vector<Frame> received_;
   std::map<std::string, Frame> answers_;                                 // by subject
   std::map<std::string, std::map<std::uint64_t, std::uint64_t>> acked_;  // hash by stream, sequence
