@@ -5,6 +5,7 @@
 #include <string>
 
 #include "engine/base/text_number.h"
+#include "sim/check/described_number.h"
 #include "sim/world/damage.h"
 
 namespace rubus::sim {
@@ -67,8 +68,27 @@ void Faults::play(const Fault& fault) {
   }
 }
 
+// Scripts and tasks state their own expectations.
+bool Faults::may_lose_segment() {
+  const Scenario& scenario = stage_.scenario;
+  const auto knows_all_servers = [&scenario](Node& node) {
+    std::string state;
+    if (node.is_up()) {
+      node.shell(0).shard().describe(state);
+    }
+    return described_number(state, "nodes") >= cluster_size(scenario);
+  };
+  may_lose_segment_ = may_lose_segment_ || !is_cluster(scenario) || scenario.script != nullptr ||
+                      scenario.task != nullptr || std::ranges::any_of(nodes_, knows_all_servers);
+  return may_lose_segment_;
+}
+
 // Each ends `extra_us` after the one before: for a while some have to get on without the others.
 void Faults::play_on_nodes(Fault fault) {
+  // Before all servers have joined, the others may lack a quorum, and an operator has to decide.
+  if (!may_lose_segment() && fault.kind == FaultKind::lost_segment) {
+    fault.kind = FaultKind::power_off;
+  }
   for (const std::uint32_t node : fault.nodes) {
     if (nodes_[node].is_up() && !nodes_[node].is_leaving()) {
       count(fault.kind);

@@ -19,6 +19,7 @@ class Faults {
   void play(const Fault& fault);
 
  private:
+  bool may_lose_segment();
   void play_on_nodes(Fault fault);
   void play_on_node(const Fault& fault, Node& node);
   void play_on_pair(const Fault& fault);
@@ -35,6 +36,7 @@ class Faults {
   Nodes& nodes_;
   Errands& errands_;
   StorageFaults storage_{stage_, errands_};
+  bool may_lose_segment_ = false;
 };
 
 }  // namespace rubus::sim
