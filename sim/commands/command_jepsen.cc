@@ -50,6 +50,7 @@ bool play(std::uint32_t run, const Plan& plan, Totals& totals) {
   const Scenario scenario = jepsen_scenario(run, seed, plan.size);
   RunOptions options;
   options.has_trace = false;
+  options.habits.digest_interval = plan.is_quick ? 0 : 1;  // only a second run compares them
   const RunResult result =
       plan.is_quick ? run_scenario(scenario, options) : run_twice(scenario, options);
   totals.add(scenario, result);

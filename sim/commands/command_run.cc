@@ -149,6 +149,7 @@ std::string read_plan(Flags& flags, Plan& plan) {
   plan.draws_streams = flags.find("streams") != nullptr;
   plan.goes_on = flags.find("survey") != nullptr;
   plan.is_quick = flags.find("quick") != nullptr;
+  plan.options.habits.digest_interval = plan.is_quick ? 0 : 1;  // only a second run compares them
   if (plan.is_quick && flags.find("report") != nullptr) {
     return "--report cannot be combined with --quick";
   }
