@@ -142,6 +142,7 @@ add_library(rubus_sim_tasks STATIC
   tasks/leader_tasks.cc
   tasks/memory_steps.cc
   tasks/memory_tasks.cc
+  tasks/mqtt_stream_tasks.cc
   tasks/mqtt_tasks.cc
   tasks/network_plan.cc
   tasks/network_tasks.cc

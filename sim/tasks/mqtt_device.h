@@ -28,7 +28,7 @@ class MqttDevice {
   void publish(std::uint64_t number) {
     run_until("an MQTT client cannot connect", [this] { return client_.is_connected(); });
     client_.publish({"queue/a", number, 2, false});
-    run_until("an MQTT publish gets no response", [this] { return client_.in_flight() == 0; });
+    await_replies();
   }
 
   // Sends `count` messages with consecutive numbers at once, and waits for their acknowledgements.
@@ -38,6 +38,9 @@ class MqttDevice {
       client_.publish(message);
     }
     poll();
+    await_replies();
+  }
+  void await_replies() {
     run_until("an MQTT publish gets no response", [this] { return client_.in_flight() == 0; });
   }
 
@@ -69,7 +72,7 @@ class MqttDevice {
   // Retained. Above QoS 0 it returns after the acknowledgement.
   void report(const std::string& topic, std::uint64_t number, std::uint32_t qos) {
     send({topic, number, qos, true});
-    run_until("an MQTT publish gets no response", [this] { return client_.in_flight() == 0; });
+    await_replies();
   }
   void stay_connected() {
     if (client_.is_connected()) {

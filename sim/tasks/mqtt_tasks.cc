@@ -54,21 +54,6 @@ void overflow_a_queue(TaskWorld& world) {
   }
 }
 
-// After the outage, $MQTT_state may have a leader before the metadata has one.
-void publish_through_an_outage(TaskWorld& world) {
-  MqttDevice publisher(world, {.id = "publisher"});
-  publisher.connect();
-  world.create_stream("queue");
-  for (std::uint64_t number = 1; number <= 4; ++number) {
-    world.inject({FaultKind::outage, {0, 1, 2}, {}, 400'000, 0});
-    publisher.publish(number);
-    world.end_faults();
-    require(number_in(world.api("STREAM.INFO.queue"), "messages") == number,
-            "a stream lacks an acknowledged MQTT message");
-  }
-  publisher.disconnect();
-}
-
 constexpr std::uint64_t offline = 1;
 constexpr std::uint64_t online = 2;
 
@@ -218,11 +203,6 @@ std::vector<Task> mqtt_tasks() {
        .configure = limit_and_discard_new},
       {.name = "features/mqtt_power_cut",
        .play = cut_the_power,
-       .has_random_faults = false,
-       .configure = use_mqtt},
-      {.name = "features/mqtt_stream_outage",
-       .play = publish_through_an_outage,
-       .nodes = {3},
        .has_random_faults = false,
        .configure = use_mqtt},
       {.name = "features/mqtt_abandoned",

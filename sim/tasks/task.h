@@ -40,6 +40,7 @@ std::vector<Task> feature_tasks();
 std::vector<Task> flush_tasks();
 std::vector<Task> leader_tasks();
 std::vector<Task> memory_tasks();
+std::vector<Task> mqtt_stream_tasks();
 std::vector<Task> mqtt_tasks();
 std::vector<Task> network_tasks();
 std::vector<Task> operator_tasks();

@@ -137,7 +137,7 @@ PublishAdmission::Hold PublishAdmission::hold_later_publishes() {
 }
 
 std::uint64_t PublishAdmission::mark_queue() {
-  const std::uint64_t mark = queue_.taken() + queue_.size();
+  const std::uint64_t mark = queue_end();
   if (!queue_.empty()) {
     marks_.push_back(mark);
   }

@@ -63,6 +63,7 @@ class PublishAdmission {
   // Notes a request that follows the queued messages. drain_queue() runs the stream's waiting
   // requests at that position, from which on has_reached() is true for it.
   std::uint64_t mark_queue();
+  std::uint64_t queue_end() const { return queue_.taken() + queue_.size(); }
   bool has_reached(std::uint64_t mark) const { return queue_.taken() >= mark; }
   std::size_t marked_requests() const { return marks_.size(); }
   // For a request that removes messages and may have to wait for the index. Publishes that arrive

@@ -15,7 +15,7 @@ namespace {
 constexpr Duration remembered_for = seconds(30);
 
 // Returns the error, or an empty string.
-std::string store(StreamHost& host, const Publish& publish) {
+std::string store_message(StreamHost& host, const Publish& publish) {
   const StateMessage& message = publish.message;
   if (!is_well_formed(message)) {
     return "invalid message";
@@ -29,15 +29,20 @@ std::string store(StreamHost& host, const Publish& publish) {
   view.subject = host.admission().stored_subject(message.subject);
   view.header_size = static_cast<std::uint32_t>(body.size());
   view.body = body.append(message.payload).append("\r\n");
-  const PublishHeaders headers = read_publish_headers(view.headers());
-  if (!headers.batch_id.empty() || !header_value(view.headers(), "Nats-Schedule").empty()) {
+  if (!StreamIntake::supports(view.headers())) {
     return "batches and schedules cannot be published over MQTT above QoS 0";
   }
-  const PublishAdmission::Result result = host.admission().store(view, headers, nullptr);
+  const PublishAdmission::Result result =
+      host.admission().store(view, read_publish_headers(view.headers()), nullptr);
   return result.kind == PublishVerdict::Kind::refuse ? result.error.description : std::string();
 }
 
 }  // namespace
+
+bool StreamIntake::supports(std::string_view headers) {
+  return header_value(headers, "Nats-Batch-Id").empty() &&
+         header_value(headers, "Nats-Schedule").empty();
+}
 
 void StreamIntake::on_request(std::string_view account, const StoreRequest& request) {
   const AccountStreams* const streams = streams_.find_account(account);
@@ -46,23 +51,65 @@ void StreamIntake::on_request(std::string_view account, const StoreRequest& requ
     answer_if_deleted(account, request);
     return;
   }
-  if (!host->serves() || !host->log().has_room() || !host->stream().counters().unloaded().empty()) {
+  if (!host->leads()) {
     return;
   }
+  store_waiting();
   const Key key(host->number(), request.gateway);
   std::unique_ptr<Batch>& batch = batches_[key];
   if (batch == nullptr || request.batch > batch->number) {
+    std::erase(waiting_, key);
+    unanswered_.erase(key);
     batch = std::make_unique<Batch>();
     batch->number = request.batch;
-    Decoder messages(request.messages);
-    // The gateway sends the rest again.
-    for (Publish publish; host->log().has_room() && !host->is_busy() && messages.next(publish);) {
-      batch->errors.push_back(store(*host, publish));
+    batch->mark = host->admission().queue_end();
+    if (is_ready(*host, *batch)) {
+      store(*host, key, request.messages);
+    } else {
+      batch->messages = Slice::copy_of(context_.step.pool, request.messages);
+      waiting_.push_back(key);
     }
-    host->replica().flush_lazy_entries();
-    batch->index = host->log().last();
+  } else if (std::ranges::count(waiting_, key) == 0) {
+    unanswered_.insert(key);
   }
   batch->seen_at = context_.step.now;
+}
+
+bool StreamIntake::is_ready(StreamHost& host, const Batch& batch) {
+  return host.serves() && host.log().has_room() && !host.is_busy() &&
+         host.stream().counters().unloaded().empty() && host.admission().has_reached(batch.mark);
+}
+
+bool StreamIntake::ends_waiting(const Key& key) const {
+  StreamHost* const host = streams_.find(key.first);
+  return host == nullptr || !host->leads() || is_ready(*host, *batches_.find(key)->second);
+}
+
+void StreamIntake::store_waiting() {
+  for (auto at = waiting_.begin(); at != waiting_.end();) {
+    if (!ends_waiting(*at)) {
+      ++at;
+      continue;
+    }
+    const Slice messages = std::exchange(batches_[*at]->messages, {});
+    if (StreamHost* const host = streams_.find(at->first); host != nullptr && host->leads()) {
+      store(*host, *at, messages.view());
+    } else {
+      batches_.erase(*at);
+    }
+    at = waiting_.erase(at);
+  }
+}
+
+void StreamIntake::store(StreamHost& host, const Key& key, std::string_view messages) {
+  Batch& batch = *batches_[key];
+  Decoder decoder(messages);
+  // The gateway sends the rest again.
+  for (Publish publish; host.log().has_room() && !host.is_busy() && decoder.next(publish);) {
+    batch.errors.push_back(store_message(host, publish));
+  }
+  host.replica().flush_lazy_entries();
+  batch.index = host.log().last();
   unanswered_.insert(key);
 }
 
@@ -88,11 +135,12 @@ bool StreamIntake::is_settled(const Key& key) const {
 }
 
 bool StreamIntake::has_work() const {
-  return std::any_of(unanswered_.begin(), unanswered_.end(),
-                     [this](const Key& key) { return is_settled(key); });
+  return std::ranges::any_of(waiting_, [this](const Key& key) { return ends_waiting(key); }) ||
+         std::ranges::any_of(unanswered_, [this](const Key& key) { return is_settled(key); });
 }
 
 void StreamIntake::run() {
+  store_waiting();
   for (auto at = unanswered_.begin(); at != unanswered_.end();) {
     if (!is_settled(*at)) {
       ++at;
@@ -109,7 +157,8 @@ void StreamIntake::run() {
   if (const Instant now = context_.step.now; now >= sweep_at_) {
     sweep_at_ = now + remembered_for;
     erase_if(batches_, [&](const auto& each) {
-      return now >= each.second->seen_at + remembered_for && !unanswered_.contains(each.first);
+      return now >= each.second->seen_at + remembered_for && !unanswered_.contains(each.first) &&
+             std::ranges::count(waiting_, each.first) == 0;
     });
   }
 }

@@ -13,8 +13,11 @@ class StreamIntake {
   StreamIntake(JetStreamContext& context, StreamTable& streams, Bus& bus)
       : context_(context), streams_(streams), bus_(bus) {}
 
+  // False for the headers of an atomic batch or a schedule.
+  static bool supports(std::string_view headers);
+
   void on_request(std::string_view account, const StoreRequest& request);
-  // Answers the batches that have committed.
+  // Stores the batches that have waited, and answers those that have committed.
   void run();
   bool has_work() const;
 
@@ -25,16 +28,23 @@ class StreamIntake {
     std::vector<std::string> errors;
     std::uint64_t index = 0;
     Instant seen_at;
+    Slice messages;          // while it waits
+    std::uint64_t mark = 0;  // it follows the publishes that the stream had queued
   };
   using Key = std::pair<std::uint32_t, GatewayId>;  // with the number of the StreamHost
 
   void answer_if_deleted(std::string_view account, const StoreRequest& request);
+  static bool is_ready(StreamHost& host, const Batch& batch);
+  bool ends_waiting(const Key& key) const;
+  void store_waiting();
+  void store(StreamHost& host, const Key& key, std::string_view messages);
   bool is_settled(const Key& key) const;
 
   JetStreamContext& context_;
   StreamTable& streams_;
   Bus& bus_;
   SortedMap<Key, std::unique_ptr<Batch>> batches_;
+  std::vector<Key> waiting_;  // in the order of arrival
   SortedSet<Key> unanswered_;
   Instant sweep_at_;
 };

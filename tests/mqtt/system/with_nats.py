@@ -158,6 +158,21 @@ def stream_stores_each_kind_of_message_once(t):
 
 
 @case5()
+def stream_keeps_the_order_across_qos_levels_and_ends_with_the_will(t):
+    nodes = t.start(3)
+    t.connect()
+    t.broker.api("STREAM.CREATE.S", {"name": "S", "subjects": ["s"], "num_replicas": 3})
+    for total, node in enumerate(nodes, 1):
+        client = t.connect(node=node, will=p.Will("s", "6"))
+        client.send(*(t.encode.publish("s", str(each), 1 - each % 2, each + 1) for each in range(6)))
+        client.disconnect(4)
+        sp.wait_until(lambda count=7 * total:
+                      t.broker.api("STREAM.INFO.S")["state"]["messages"] == count, "the will")
+    stored = [t.broker.api("STREAM.MSG.GET.S", {"seq": each})["message"] for each in range(1, 22)]
+    equal([int(base64.b64decode(each["data"])) for each in stored], list(range(7)) * 3)
+
+
+@case5()
 def relayed_message_is_a_new_message(t):
     hub, = t.start(top="leafnodes { listen: '127.0.0.1:-1' }")
     t.broker.api("STREAM.CREATE.S", {"name": "S", "subjects": ["s"]})

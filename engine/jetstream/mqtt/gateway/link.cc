@@ -16,7 +16,9 @@ namespace {
 constexpr Duration connect_timeout = seconds(8);
 constexpr Duration poll_interval = milliseconds(10);
 constexpr Duration slow_subscriber_delay = milliseconds(100);
-constexpr std::uint64_t link_bytes = 680;
+// Less than the time for which the coordinator lets a successor wait.
+constexpr Duration takeover_grace = seconds(1);
+constexpr std::uint64_t link_bytes = 720;
 constexpr std::string_view replaced_reason = "another connection uses the same client identifier";
 
 }  // namespace
@@ -37,9 +39,9 @@ Link::Link(GatewayContext& context, ConnectionNumber number, const mqtt::Session
       window_(static_cast<std::uint16_t>(
           std::clamp<std::int64_t>(context.step.options->mqtt.max_ack_pending, 1,
                                    std::max<std::int64_t>(request.receive_maximum, 1)))),
-      is_version_5_(request.is_version_5),
       client_id_(request.client_id),
-      memory_(context.step.memory, MemoryUse::clients) {
+      memory_(context.step.memory, MemoryUse::clients),
+      replies_(context, number, client_, request.is_version_5) {
   memory_.set(link_bytes + 2 * (client_id_.size() + connecting_->request.will.size()));
   subscriptions_.set_listening(!request.clean_start);  // the session may have QoS 0 subscriptions
   wake_at(context_.step.now);
@@ -70,8 +72,8 @@ void Link::on_timer() {
   wake_at_ = Instant::never();
   try_connect();
   will_.take_watermark();
-  settle_will();
   send_replies();
+  settle_will();
   resume_if_wanted();
   if (client_ != nullptr && commands_.bytes() <= LinkCommands::bytes_max / 2 &&
       std::exchange(owes_drained_, false)) {
@@ -83,6 +85,7 @@ void Link::on_outcome(const PendingCommand& pending, const Action& action, Outco
   const auto [result, reason] = describe(outcome.verdict);
   if (outcome.verdict == Verdict::superseded) {
     lose(result, reason);
+    yield_streams({});
   }
   if (publish_of(action) != nullptr) {
     on_routed(pending, action, outcome);
@@ -99,7 +102,7 @@ void Link::on_outcome(const PendingCommand& pending, const Action& action, Outco
       lose(result, reason);
     }
   } else if (pending.is_silent) {
-    send_first_reply();
+    discharge(replies_.on_released());
     send_replies();
   } else if (client_ != nullptr) {
     if (std::holds_alternative<Connect>(action) || std::holds_alternative<Adopt>(action)) {
@@ -115,10 +118,10 @@ void Link::on_outcome(const PendingCommand& pending, const Action& action, Outco
 }
 
 void Link::on_notice(const Notice& notice) {
-  if (std::holds_alternative<Evicted>(notice) && will_.awaits_return()) {
-    replace(mqtt::SessionEnd::discard_will);
-  } else if (std::holds_alternative<Evicted>(notice)) {
-    lose(StateResult::taken_over, replaced_reason);
+  if (std::holds_alternative<Evicted>(notice)) {
+    will_.awaits_return() ? replace(mqtt::SessionEnd::discard_will)
+                          : lose(StateResult::taken_over, replaced_reason);
+    yield_streams(takeover_grace);
   }
   if (client_ == nullptr || is_connecting()) {
     return;
@@ -315,6 +318,22 @@ void Link::close(mqtt::SessionEnd end, std::optional<std::uint32_t> expiry, Dura
   if (will_.awaits_return()) {
     context_.awaited.emplace(client_id_, this);
   }
+  disconnect_if_due();
+}
+
+void Link::yield_streams(Duration grace) {
+  replies_.abandon_streams_at(context_.step.now + grace);
+  wake_at(replies_.wake_at());
+}
+
+// The will and the next connection follow the Disconnect, also in streams.
+void Link::disconnect_if_due() {
+  if (replies_.awaits_streams()) {
+    return;
+  }
+  if (unacknowledged_ == 0) {
+    will_.disconnect_if_discarded();
+  }
   if (submitted_publishes_ + local_publishes_ == 0) {
     will_.disconnect_if_due();
   }
@@ -336,9 +355,7 @@ void Link::settle_will() {
   if (is_local() && local_publishes_ == 0) {
     will_.publish_if_due();
   }
-  if (submitted_publishes_ + local_publishes_ == 0) {
-    will_.disconnect_if_due();
-  }
+  disconnect_if_due();
 }
 
 void Link::on_backfilled(const Backfill& backfill, Verdict verdict) {
@@ -378,7 +395,7 @@ bool Link::answer_early(const PendingCommand& pending, const Action& action) {
   }
   if (message.qos > 0) {
     unacknowledged_ -= pending.is_answered ? 0U : 1U;
-    replies_.push_back({request->packet_id, message.qos, StateResult::success, {}, 0, {}, false});
+    replies_.add({request->packet_id, message.qos});
     send_replies();
   }
   return true;
@@ -398,7 +415,8 @@ void Link::on_local_command(const PendingCommand& pending, const Action& action)
 
 void Link::update_publishing() {
   pending_publishes_ = local_publishes_ + (is_local() ? 0 : submitted_publishes_);
-  is_direct_ = pending_publishes_ == 0 && (is_local() || !may_overtake_queue_);
+  is_direct_ = pending_publishes_ == 0 &&
+               (is_local() || !(may_overtake_queue_ || replies_.awaits_streams()));
 }
 
 void Link::publish_locally(const StateMessage& message, std::uint16_t packet_id) {
@@ -449,6 +467,9 @@ void Link::on_routed(const PendingCommand& pending, const Action& action, Outcom
   Publish request = *publish_of(action);
   StateMessage& message = request.message;
   message.origin = pending.origin;
+  if (message.qos == 0 && !pending.is_answered) {
+    outcome.stream = replies_.stream_to_follow(message);
+  }
   if (!may_be_stored(message.origin.kind)) {
     outcome.stream = {};
   }
@@ -471,7 +492,6 @@ void Link::on_routed(const PendingCommand& pending, const Action& action, Outcom
   if (--submitted_publishes_ == 0 && !(is_queued && context_.has_peers)) {
     may_overtake_queue_ = false;
   }
-  update_publishing();
   if (!pending.is_answered &&
       (is_only_live || (is_accepted && outcome.verdict != Verdict::duplicate))) {
     has_published_directly_ = has_published_directly_ || ordered == nullptr;
@@ -483,64 +503,45 @@ void Link::on_routed(const PendingCommand& pending, const Action& action, Outcom
   if (client_ == nullptr) {
     wake_at(context_.step.now);  // for its will
   }
-  const std::uint64_t bytes = pending.memory_bytes();
-  if (message.qos == 0 || pending.is_answered) {
-    discharge(bytes);
-    return;
+  LinkReplies::Reply reply{request.packet_id,
+                           message.qos,
+                           result,
+                           std::string(reason),
+                           pending.memory_bytes(),
+                           is_slow ? context_.step.now + slow_subscriber_delay : Instant()};
+  if (message.qos > 0 && !pending.is_answered) {
+    --unacknowledged_;
+    if (!is_accepted && replies_.repeats_refused_messages()) {
+      commands_.on_refused(outcome.verdict);
+    }
   }
-  --unacknowledged_;
-  if (!is_accepted && repeats_refused_messages()) {
-    commands_.on_refused(outcome.verdict);
+  if (!pending.is_answered && (is_accepted || is_only_live) && !outcome.stream.empty()) {
+    replies_.add_after_store(std::move(reply), message, outcome);
+  } else if (!pending.is_answered && message.qos > 0) {
+    replies_.add(std::move(reply));
+  } else {
+    discharge(reply.bytes);
   }
-  const bool awaits_stream = is_accepted && !outcome.stream.empty() && !has_stream_gap_;
-  if (awaits_stream) {
-    context_.stream_writes.add(message, outcome, {number_, first_reply_ + replies_.size()},
-                               repeats_refused_messages());
-  }
-  replies_.push_back({request.packet_id, message.qos, result, std::string(reason), bytes,
-                      is_slow ? context_.step.now + slow_subscriber_delay : Instant(),
-                      awaits_stream});
+  update_publishing();
   send_replies();
 }
 
 void Link::on_stored(std::uint64_t number, StateResult result, std::string_view reason) {
-  Reply& reply = replies_[static_cast<std::size_t>(number - first_reply_)];
-  reply.awaits_stream = false;
-  reply.result = result;
-  reply.reason = reason;
-  has_stream_gap_ |= result != StateResult::success && repeats_refused_messages();
-  if (result == StateResult::unavailable) {  // an error code would be final
-    has_stream_gap_ = true;
+  if (!replies_.on_stored(number, result, reason)) {
     lose(result, reason);
   }
+  update_publishing();
   send_replies();
 }
 
 void Link::send_replies() {
-  while (!replies_.empty() && !replies_.front().awaits_stream) {
-    if (context_.step.now < replies_.front().due) {
-      wake_at(replies_.front().due);
-      return;
-    }
-    // No PUBREL follows a refusal, and the client may reuse the packet id at once on any server.
-    if (Reply& first = replies_.front(); client_ != nullptr && is_version_5_ && first.qos == 2 &&
-                                         first.result != StateResult::success) {
-      first.due = Instant::never();  // on_outcome() sends it
-      submit_release(first.packet_id, true);
-      return;
-    }
-    send_first_reply();
+  if (const std::uint64_t bytes = replies_.send_due(); bytes > 0) {
+    discharge(bytes);
   }
-}
-
-void Link::send_first_reply() {
-  const Reply reply = std::move(replies_.front());
-  replies_.pop_front();
-  ++first_reply_;
-  if (client_ != nullptr) {
-    client_->on_published(reply.packet_id, reply.qos, reply.result, reply.reason);
+  if (const std::optional<std::uint16_t> packet_id = replies_.take_id_to_release()) {
+    submit_release(*packet_id, true);
   }
-  discharge(reply.bytes);
+  wake_at(replies_.wake_at());
 }
 
 void Link::release(std::uint16_t packet_id) {

@@ -6,6 +6,7 @@
 #pragma once
 
 #include "engine/jetstream/mqtt/gateway/incoming_ids.h"
+#include "engine/jetstream/mqtt/gateway/link_replies.h"
 #include "engine/jetstream/mqtt/gateway/link_subscriptions.h"
 #include "engine/jetstream/mqtt/gateway/link_will.h"
 #include "engine/jetstream/mqtt/gateway/queue_receiver.h"
@@ -82,23 +83,11 @@ class Link final : public mqtt::SessionLink {
     std::optional<SessionGuess> guess;  // if the gateway has admitted it on its own
     bool may_miss_messages = false;     // until it is adopted, even if it subscribes only later
   };
-  // A PUBACK or PUBREC that waits for a stream, for a slow subscriber, or for an earlier one.
-  struct Reply {
-    std::uint16_t packet_id = 0;
-    std::uint8_t qos = 0;
-    StateResult result = StateResult::success;
-    std::string reason;
-    std::uint64_t bytes = 0;
-    Instant due;
-    bool awaits_stream = false;
-  };
 
   bool is_local() const { return context_.is_degraded || (is_opened_ && is_connecting()); }
   bool acknowledges_from_memory() const {
     return context_.may_acknowledge_from_memory() && is_local() && unacknowledged_ == 0;
   }
-  // MQTT 3 has no negative acknowledgement, so a refusal closes the connection.
-  bool repeats_refused_messages() const { return !is_version_5_ || client_ == nullptr; }
   void publish_locally(const StateMessage& message, std::uint16_t packet_id);
   void update_publishing();
   void open(bool is_present, const std::vector<StateSubscription>& subscriptions);
@@ -106,6 +95,8 @@ class Link final : public mqtt::SessionLink {
   void adopt(bool is_as_guessed, const Outcome& outcome);
   void drop_held();
   void settle_will();
+  void disconnect_if_due();
+  void yield_streams(Duration grace);
   void submit_release(std::uint16_t packet_id, bool is_silent);
   void wake_at(Instant at);
   void try_connect();
@@ -114,7 +105,6 @@ class Link final : public mqtt::SessionLink {
   void send_replies();
   void discharge(std::uint64_t bytes);
   void resume_if_wanted();
-  void send_first_reply();
 
   GatewayContext& context_;
   const ConnectionNumber number_;
@@ -123,7 +113,6 @@ class Link final : public mqtt::SessionLink {
   LinkWill will_;
   std::unique_ptr<Connecting> connecting_;
   const std::uint16_t window_;
-  const bool is_version_5_;
   const std::string client_id_;
   bool is_opened_ = false;
   // Its last message may still be on the way to a queue's subscriber, so the next may not be
@@ -136,12 +125,10 @@ class Link final : public mqtt::SessionLink {
   bool is_persistent_ = false;
   bool is_paused_ = false;
   bool owes_drained_ = false;
-  bool has_stream_gap_ = false;  // a message may be missing, so later ones must not be stored
   Instant wake_at_ = Instant::never();
   MemoryCharge memory_;
 
-  SlimDeque<Reply> replies_;
-  std::uint64_t first_reply_ = 0;
+  LinkReplies replies_;
   IncomingIds incoming_{context_.step.memory};
   QueueReceiver queue_{context_, commands_, client_};
   LinkSubscriptions subscriptions_{context_, commands_, client_};

@@ -44,6 +44,9 @@ void LinkWill::close(const Closure& closure) {
   if (is_registered_ ? !is_left : closure.is_submitted) {
     disconnect_ = {is_kept && is_registered_, closure.expiry};
   }
+}
+
+void LinkWill::disconnect_if_discarded() {
   if (disconnect_.has_value() && !disconnect_->keeps_will) {
     commands_.submit(*std::exchange(disconnect_, std::nullopt));
   }
@@ -53,8 +56,7 @@ void LinkWill::discard() {
   owes_copy_ = owes_date_ = false;
   due_at_ = {};
   if (disconnect_.has_value()) {
-    commands_.submit(Disconnect{false, disconnect_->expiry});
-    disconnect_.reset();
+    disconnect_->keeps_will = false;
   }
 }
 
@@ -71,6 +73,7 @@ void LinkWill::disconnect_if_due() {
   }
   if (is_overtaken()) {
     discard();
+    disconnect_if_discarded();
   }
   if (std::exchange(owes_date_, false)) {
     commands_.submit(DateWill{time_, seen_sequence_});

@@ -42,6 +42,7 @@ class LinkWill {
   void discard();
   // Subscribers get no copy from this gateway.
   void leave_to_coordinator() { owes_copy_ = false; }
+  void disconnect_if_discarded();
   // Call only when the coordinator, or this gateway, has sent out the client's last message.
   void disconnect_if_due();
   void publish_if_due();

@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/meta/catalogue.h"
+#include "engine/routing/subject.h"
+
 namespace rubus::mqtt_state {
 
 namespace {
@@ -21,8 +24,25 @@ void StreamWrites::add(const StateMessage& message, const Outcome& outcome, Tick
     found = queues_.emplace(outcome.stream, std::make_unique<Queue>()).first;
   }
   found->second->writes.push_back(
-      {ticket, encode(Publish{message, 0, outcome.token}), is_repeated});
+      {ticket, encode(Publish{message, 0, outcome.token}), is_repeated, message.qos == 0});
   found->second->metadata_index = std::max(found->second->metadata_index, outcome.metadata_index);
+}
+
+std::string_view StreamWrites::find_busy_stream(const Catalogue& catalogue,
+                                                std::string_view subject) const {
+  for (const auto& [name, queue] : queues_) {
+    const CatalogueStream* const stream = catalogue.find(catalogue.find(account_.name(), name));
+    if (stream == nullptr) {
+      continue;
+    }
+    step_.work.charge(stream->config.subjects.size());
+    for (const std::string& filter : stream->config.subjects) {
+      if (subject_matches(filter, subject)) {
+        return name;
+      }
+    }
+  }
+  return {};
 }
 
 void StreamWrites::on_reply(const StoreReply& reply) {
@@ -92,7 +112,11 @@ void StreamWrites::send(std::string_view stream, Queue& queue) {
   std::string messages;
   std::size_t count = 0;
   for (; count < queue.batch_size && messages.size() < batch_bytes_max; ++count) {
-    messages += queue.writes[count].publish;
+    Write& write = queue.writes[count];
+    if ((write.is_qos_0 && queue.attempts > 1) || abandoned_.contains(write.ticket.first)) {
+      write.publish = encode(Publish());  // keeps its position; the leader refuses it
+    }
+    messages += write.publish;
   }
   queue.batch_size = count;
   queue.send_at = step_.now + retry_interval;

@@ -1,5 +1,6 @@
 // StreamWrites: stores a gateway's QoS 1 and 2 messages in user streams. Each stream has one batch
 // outstanding, which is repeated until its leader answers; that keeps the order across elections.
+// A QoS 0 message takes this path only to stay behind earlier ones, and is never repeated.
 #pragma once
 
 #include <functional>
@@ -7,6 +8,10 @@
 
 #include "engine/base/slim_deque.h"
 #include "engine/jetstream/mqtt/bus.h"
+
+namespace rubus {
+class Catalogue;
+}
 
 namespace rubus::mqtt_state {
 
@@ -22,6 +27,11 @@ class StreamWrites {
 
   // `is_repeated`: after a refusal the client sends it again, and later ones must not overtake it.
   void add(const StateMessage& message, const Outcome& outcome, Ticket ticket, bool is_repeated);
+  // The stream with unanswered messages that takes this subject; empty if there is none.
+  std::string_view find_busy_stream(const Catalogue& catalogue, std::string_view subject) const;
+  // Sends no message of that connection from now on. Call forget() when all of them are done.
+  void abandon(ConnectionNumber connection) { abandoned_.insert(connection); }
+  void forget(ConnectionNumber connection) { abandoned_.erase(connection); }
   void on_reply(const StoreReply& reply);
   void run();
   Instant wake_at() const;
@@ -31,6 +41,7 @@ class StreamWrites {
     Ticket ticket;
     std::string publish;
     bool is_repeated = false;
+    bool is_qos_0 = false;
   };
   struct Queue {
     SlimDeque<Write> writes;
@@ -50,6 +61,7 @@ class StreamWrites {
   const GatewayId gateway_;
   const Done done_;
   SortedMap<std::string, std::unique_ptr<Queue>> queues_;  // none is empty
+  SortedSet<ConnectionNumber> abandoned_;
   std::uint64_t batches_ = 0;
 };
 

@@ -1,0 +1,67 @@
+// LinkReplies: the PUBACKs and PUBRECs of one connection, in the order of its publishes. A reply
+// waits for a stream, for a slow subscriber, or for an earlier reply.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "engine/jetstream/mqtt/gateway/gateway_context.h"
+
+namespace rubus::mqtt_state {
+
+class LinkReplies {
+ public:
+  struct Reply {
+    std::uint16_t packet_id = 0;
+    std::uint8_t qos = 0;  // 0: no packet is sent
+    StateResult result = StateResult::success;
+    std::string reason = {};
+    std::uint64_t bytes = 0;  // charged until it is sent
+    Instant due = {};
+    bool awaits_stream = false;
+  };
+
+  LinkReplies(GatewayContext& context, ConnectionNumber number, mqtt::SessionClient* const& client,
+              bool is_version_5)
+      : context_(context), number_(number), client_(client), is_version_5_(is_version_5) {}
+
+  // MQTT 3 has no negative acknowledgement, so a refusal closes the connection.
+  bool repeats_refused_messages() const { return !is_version_5_ || client_ == nullptr; }
+
+  void add(Reply reply) { replies_.push_back(std::move(reply)); }
+  // The same after `outcome.stream` has stored the message.
+  void add_after_store(Reply reply, const StateMessage& message, const Outcome& outcome);
+  // False if the connection must close: the outcome is unknown, and an error code would be final.
+  bool on_stored(std::uint64_t number, StateResult result, std::string_view reason);
+  bool awaits_streams() const { return stream_writes_ > 0 && !is_abandoned_; }
+  // The stream in which this QoS 0 message would overtake earlier ones; empty if there is none.
+  std::string_view stream_to_follow(const StateMessage& message) const;
+  // For a successor: messages that are unanswered at that time are not sent to a stream again.
+  void abandon_streams_at(Instant at);
+
+  // Returns the bytes of the replies that it has sent.
+  std::uint64_t send_due();
+  Instant wake_at() const;
+  // No PUBREL follows a refused QoS 2 message, and the client may reuse its packet id at once on
+  // any server. The reply therefore waits until the caller has released that id.
+  std::optional<std::uint16_t> take_id_to_release();
+  std::uint64_t on_released() { return send_first(); }
+
+ private:
+  bool is_first_due() const;
+  bool must_release_first() const;
+  std::uint64_t send_first();
+
+  GatewayContext& context_;
+  const ConnectionNumber number_;
+  mqtt::SessionClient* const& client_;
+  SlimDeque<Reply> replies_;
+  std::uint64_t first_ = 0;  // the number of the first reply
+  Instant abandon_at_ = Instant::never();
+  std::uint32_t stream_writes_ = 0;
+  const bool is_version_5_;
+  bool has_stream_gap_ = false;  // a message may be missing, so later ones must not be stored
+  bool is_abandoned_ = false;
+};
+
+}  // namespace rubus::mqtt_state

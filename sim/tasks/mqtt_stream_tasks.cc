@@ -1,0 +1,134 @@
+// What a user's stream holds of the messages and wills of MQTT clients, and in which order.
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "engine/base/text_number.h"
+#include "sim/tasks/mqtt_device.h"
+#include "sim/tasks/task.h"
+
+namespace rubus::sim {
+namespace {
+
+using Numbers = std::vector<std::uint64_t>;
+
+// The payloads on queue.a, in the stream's order.
+Numbers read_stream(TaskWorld& world) {
+  Numbers numbers;
+  const std::uint64_t last = number_in(world.api("STREAM.INFO.queue"), "last_seq");
+  for (std::uint64_t sequence = 1; sequence <= last; ++sequence) {
+    Frame answer;
+    world.eventually(seconds(5), "a stream cannot be read", [&] {
+      answer = world.request("$JS.API.DIRECT.GET.queue", "{\"seq\":" + number_text(sequence) + "}");
+      return !answer.payload().empty();
+    });
+    numbers.push_back(token_number(answer.payload(), 0));
+  }
+  return numbers;
+}
+
+std::string to_text(const Numbers& numbers) {
+  std::string text;
+  for (const std::uint64_t number : numbers) {
+    text += " " + number_text(number);
+  }
+  return text;
+}
+
+// After the outage, $MQTT_state may have a leader before the metadata has one.
+void publish_through_an_outage(TaskWorld& world) {
+  MqttDevice publisher(world, {.id = "publisher"});
+  publisher.connect();
+  world.create_stream("queue");
+  for (std::uint64_t number = 1; number <= 4; ++number) {
+    world.inject({FaultKind::outage, {0, 1, 2}, {}, 400'000, 0});
+    publisher.publish(number);
+    world.end_faults();
+    require(number_in(world.api("STREAM.INFO.queue"), "messages") == number,
+            "a stream lacks an acknowledged MQTT message");
+  }
+  publisher.disconnect();
+}
+
+// A bridge sends runs of messages at each QoS, and does not wait for acknowledgements.
+void mix_qos_levels(TaskWorld& world) {
+  MqttDevice bridge(world, {.id = "bridge", .is_persistent = one_in(world, 2)});
+  bridge.connect();
+  world.create_stream("queue");
+  Numbers sent;
+  for (int run = 0; run < 20; ++run) {
+    MqttMessage message{"queue/a", 0, static_cast<std::uint32_t>(draw(world, 3)), one_in(world, 4)};
+    for (std::int64_t left = 1 + draw(world, one_in(world, 4) ? 40 : 3); left > 0; --left) {
+      message.number = sent.emplace_back(sent.size() + 1);
+      bridge.send(message);
+    }
+    world.wait(milliseconds(one_in(world, 2) ? 0 : draw(world, 20)));
+  }
+  bridge.await_replies();
+  world.wait(seconds(2));
+  const Numbers stored = read_stream(world);
+  require(stored == sent, "a stream loses or reorders MQTT messages:" + to_text(stored));
+  bridge.disconnect();
+}
+
+// The stream's leader hangs while a device sends its last messages. The device then dies, or
+// returns to another server. Its will, or its next message, must be the stream's last.
+void leave_unacknowledged_messages(TaskWorld& world) {
+  constexpr std::uint64_t final_number = 9;
+  const bool returns = one_in(world, 2);
+  MqttSettings settings{.id = "device", .is_persistent = false};
+  MqttDevice successor(world, settings);
+  if (!returns || one_in(world, 2)) {
+    settings.will = {"queue/a", returns ? 8 : final_number, 1, one_in(world, 2)};
+  }
+  MqttDevice device(world, settings);
+  successor.connect();
+  successor.disconnect();
+  world.create_stream("queue");
+  const std::uint32_t leader = (world.leader_of("$MQTT_state") + 1) % 3;
+  move_leader(world, "queue", leader);
+  const std::uint32_t side = one_in(world, 2) ? 1 : 2;
+  device.server = &world.nodes()[(leader + side) % 3];
+  successor.server = &world.nodes()[(leader + 3 - side) % 3];
+  device.publish(1);
+  world.inject({FaultKind::freeze, {leader}, {}, 200'000 + draw(world, 5'000'000), 0});
+  for (std::uint64_t number = 2; number <= 4; ++number) {
+    device.send({"queue/a", number, static_cast<std::uint32_t>(1 + draw(world, 2)), false});
+    world.wait(milliseconds(draw(world, 100)));
+  }
+  if (!returns || one_in(world, 2)) {
+    device.disconnect();
+  }
+  if (returns) {
+    successor.publish(final_number);
+  }
+  world.wait(seconds(12));
+  world.end_faults();
+  const Numbers stored = read_stream(world);
+  const auto first_final = std::ranges::find(stored, final_number);
+  require(
+      first_final != stored.end() &&
+          std::ranges::count(first_final, stored.end(), final_number) == stored.end() - first_final,
+      "a stream does not end with the will or the new connection:" + to_text(stored));
+  device.disconnect();
+  successor.disconnect();
+}
+
+Task task(std::string_view name, void (*play)(TaskWorld&), std::vector<std::uint32_t> nodes) {
+  return {.name = name,
+          .play = play,
+          .nodes = std::move(nodes),
+          .has_random_faults = false,
+          .configure = [](Scenario& scenario) { scenario.knobs.mqtt = 1; }};
+}
+
+}  // namespace
+
+std::vector<Task> mqtt_stream_tasks() {
+  return {task("features/mqtt_stream_outage", publish_through_an_outage, {3}),
+          task("features/mqtt_stream_order", mix_qos_levels, {3, 1, 3, 4}),
+          task("features/mqtt_stream_handover", leave_unacknowledged_messages, {3})};
+}
+
+}  // namespace rubus::sim
