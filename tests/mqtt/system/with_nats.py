@@ -164,7 +164,7 @@ def stream_keeps_the_order_across_qos_levels_and_ends_with_the_will(t):
     t.broker.api("STREAM.CREATE.S", {"name": "S", "subjects": ["s"], "num_replicas": 3})
     for total, node in enumerate(nodes, 1):
         client = t.connect(node=node, will=p.Will("s", "6"))
-        client.send(*(t.encode.publish("s", str(each), 1 - each % 2, each + 1) for each in range(6)))
+        client.send(*(t.encode.publish("s", str(at), 1 - at % 2, at + 1) for at in range(6)))
         client.disconnect(4)
         sp.wait_until(lambda count=7 * total:
                       t.broker.api("STREAM.INFO.S")["state"]["messages"] == count, "the will")
