@@ -233,7 +233,15 @@ std::string StreamWorlds::on_early_answer(const std::string& reply, const std::s
     }
   }
   if (fitting.empty()) {
-    return misfit(expected, answer);
+    const auto is_overtaking_deletion = [&request](const StreamOperation& each) {
+      return each.kind == StreamOperation::Kind::remove && may_overtake(each, *request);
+    };
+    if (!answer.starts_with("nobody") || request == told_.end() ||
+        std::none_of(request + 1, told_.end(), is_overtaking_deletion)) {
+      return misfit(expected, answer);
+    }
+    told_.erase(request);
+    return "";
   }
   states_ = std::move(fitting);
   for (StreamOperation& operation : told_) {

@@ -63,6 +63,18 @@ TEST(StreamWorlds, only_another_connection_overtakes_a_publish) {
   }
 }
 
+TEST(StreamWorlds, only_a_deletion_on_another_connection_leaves_a_publish_without_a_stream) {
+  for (const std::uint32_t connection : {0U, 1U}) {
+    StreamWorlds worlds = with_one_message();
+    StreamOperation deletion;
+    deletion.kind = StreamOperation::Kind::remove;
+    deletion.connection = connection;
+    worlds.on_told(publish("two"));
+    worlds.on_told(deletion);
+    EXPECT_EQ(worlds.on_early_answer("two", "nobody listens").empty(), connection == 1);
+  }
+}
+
 TEST(StreamWorlds, a_purge_overtakes_only_a_queued_publish) {
   for (const std::uint64_t queued : {0U, 1U}) {
     StreamWorlds worlds = with_one_message();
