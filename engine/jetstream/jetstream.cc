@@ -62,7 +62,9 @@ bool has_one_listener(const Account& account, std::string_view subject) {
 
 JetStream::JetStream(StepContext& step, Accounts& accounts, Delivery& delivery,
                      MemberLinks& members)
-    : context_(step, accounts, delivery), members_(members), streams_(context_) {}
+    : context_(step, accounts, delivery), members_(members), streams_(context_) {
+  context_.own_messages = &own_;
+}
 
 JetStream::~JetStream() = default;
 

@@ -86,6 +86,8 @@ void MqttClient::connect() {
                          properties(session_expiry + receive_maximum) + payload);
 }
 
+void MqttClient::disconnect() { send(mqtt_disconnect, {}); }
+
 void MqttClient::on_connection_lost() {
   is_connected_ = false;
   is_subscribed_ = is_subscribed_ && !settings_.subscribes_again;

@@ -46,6 +46,7 @@ class MqttClient {
   void on_connection_lost();
   void publish(const MqttMessage& message);
   void ping();
+  void disconnect();
   MqttEvents receive(std::string_view bytes);
 
   const MqttSettings& settings() const { return settings_; }

@@ -61,6 +61,13 @@ class MqttDevice {
     client_.on_connection_lost();
   }
 
+  // With a DISCONNECT, which discards the will.
+  void leave() {
+    client_.disconnect();
+    poll();
+    disconnect();
+  }
+
   void connect() {
     run_until("an MQTT client cannot connect", [this] { return client_.is_connected(); });
   }

@@ -72,32 +72,51 @@ void mix_qos_levels(TaskWorld& world) {
   bridge.disconnect();
 }
 
-// The stream's leader hangs while a device sends its last messages. The device then dies, or
-// returns to another server. Its will, or its next message, must be the stream's last.
-void leave_unacknowledged_messages(TaskWorld& world) {
-  constexpr std::uint64_t final_number = 9;
-  const bool returns = one_in(world, 2);
-  MqttSettings settings{.id = "device", .is_persistent = false};
-  MqttDevice successor(world, settings);
-  if (!returns || one_in(world, 2)) {
-    settings.will = {"queue/a", returns ? 8 : final_number, 1, one_in(world, 2)};
-  }
-  MqttDevice device(world, settings);
-  successor.connect();
-  successor.disconnect();
+// The stream's leader hangs while the device sends its last messages to another server. Returns the
+// third server.
+Node& publish_to_a_hung_leader(TaskWorld& world, MqttDevice& device) {
+  device.connect();
+  device.leave();
   world.create_stream("queue");
   const std::uint32_t leader = (world.leader_of("$MQTT_state") + 1) % 3;
   move_leader(world, "queue", leader);
   const std::uint32_t side = one_in(world, 2) ? 1 : 2;
   device.server = &world.nodes()[(leader + side) % 3];
-  successor.server = &world.nodes()[(leader + 3 - side) % 3];
   device.publish(1);
   world.inject({FaultKind::freeze, {leader}, {}, 200'000 + draw(world, 5'000'000), 0});
   for (std::uint64_t number = 2; number <= 4; ++number) {
     device.send({"queue/a", number, static_cast<std::uint32_t>(1 + draw(world, 2)), false});
     world.wait(milliseconds(draw(world, 100)));
   }
-  if (!returns || one_in(world, 2)) {
+  return world.nodes()[(leader + 3 - side) % 3];
+}
+
+// Its server crashes soon after the DISCONNECT, which must not have waited for the stream.
+void leave_before_a_crash(TaskWorld& world) {
+  constexpr std::uint64_t will = 9;
+  MqttDevice device(world, {.id = "device", .is_persistent = false, .will = {"queue/a", will, 1}});
+  publish_to_a_hung_leader(world, device);
+  device.leave();
+  world.wait(milliseconds(800));
+  world.inject({FaultKind::crash, {device.server->number()}, {}, 100'000, 0});
+  world.wait(seconds(20));
+  world.end_faults();
+  require(std::ranges::count(read_stream(world), will) == 0, "a will follows a DISCONNECT");
+}
+
+// The device dies, or returns to another server. Its will, or its next message, must be the last.
+void leave_unacknowledged_messages(TaskWorld& world) {
+  constexpr std::uint64_t final_number = 9;
+  const bool returns = one_in(world, 2);
+  const bool has_will = !returns || one_in(world, 2);
+  MqttSettings settings{.id = "device", .is_persistent = false};
+  MqttDevice successor(world, settings);
+  if (has_will) {
+    settings.will = {"queue/a", returns ? 8 : final_number, 1, one_in(world, 2)};
+  }
+  MqttDevice device(world, settings);
+  successor.server = &publish_to_a_hung_leader(world, device);
+  if (!returns || (has_will && one_in(world, 2))) {
     device.disconnect();
   }
   if (returns) {
@@ -128,6 +147,7 @@ Task task(std::string_view name, void (*play)(TaskWorld&), std::vector<std::uint
 std::vector<Task> mqtt_stream_tasks() {
   return {task("features/mqtt_stream_outage", publish_through_an_outage, {3}),
           task("features/mqtt_stream_order", mix_qos_levels, {3, 1, 3, 4}),
+          task("features/mqtt_stream_disconnect", leave_before_a_crash, {3}),
           task("features/mqtt_stream_handover", leave_unacknowledged_messages, {3})};
 }
 

@@ -34,6 +34,9 @@ namespace rubus {
 class CatalogueKeeper;
 class GroupTable;
 class MetaGroup;
+template <class Item>
+class WaitQueue;
+struct WaitingStep;
 
 namespace mqtt_state {
 class StateService;
@@ -120,6 +123,7 @@ struct JetStreamContext {
   UnboundConsumers unheard;            // that push, and nobody listens
   std::uint64_t batches = 0;           // that wait to be committed, in all streams
   std::optional<std::uint64_t> closed_gate;  // of the long WaitQueue that was entered last
+  const WaitQueue<WaitingStep>* own_messages = nullptr;  // from the engine to JetStream
   bool is_disk_full = false;
   bool has_queued_requests = false;  // that have not reached their stream yet
   Instant serving_since;             // the logs were read

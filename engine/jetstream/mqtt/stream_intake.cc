@@ -62,7 +62,8 @@ void StreamIntake::on_request(std::string_view account, const StoreRequest& requ
     unanswered_.erase(key);
     batch = std::make_unique<Batch>();
     batch->number = request.batch;
-    batch->mark = host->admission().queue_end();
+    batch->own_mark = context_.own_messages->taken() + context_.own_messages->size();
+    mark_queue(*host, *batch);
     if (is_ready(*host, *batch)) {
       store(*host, key, request.messages);
     } else {
@@ -75,9 +76,20 @@ void StreamIntake::on_request(std::string_view account, const StoreRequest& requ
   batch->seen_at = context_.step.now;
 }
 
+bool StreamIntake::needs_queue_mark(const Batch& batch) const {
+  return !batch.queue_mark.has_value() && context_.own_messages->taken() >= batch.own_mark;
+}
+
+void StreamIntake::mark_queue(StreamHost& host, Batch& batch) const {
+  if (needs_queue_mark(batch)) {
+    batch.queue_mark = host.admission().queue_end();
+  }
+}
+
 bool StreamIntake::is_ready(StreamHost& host, const Batch& batch) {
   return host.serves() && host.log().has_room() && !host.is_busy() &&
-         host.stream().counters().unloaded().empty() && host.admission().has_reached(batch.mark);
+         host.stream().counters().unloaded().empty() && batch.queue_mark.has_value() &&
+         host.admission().has_reached(*batch.queue_mark);
 }
 
 bool StreamIntake::ends_waiting(const Key& key) const {
@@ -87,12 +99,16 @@ bool StreamIntake::ends_waiting(const Key& key) const {
 
 void StreamIntake::store_waiting() {
   for (auto at = waiting_.begin(); at != waiting_.end();) {
+    StreamHost* const host = streams_.find(at->first);
+    if (host != nullptr) {
+      mark_queue(*host, *batches_[*at]);
+    }
     if (!ends_waiting(*at)) {
       ++at;
       continue;
     }
     const Slice messages = std::exchange(batches_[*at]->messages, {});
-    if (StreamHost* const host = streams_.find(at->first); host != nullptr && host->leads()) {
+    if (host != nullptr && host->leads()) {
       store(*host, *at, messages.view());
     } else {
       batches_.erase(*at);
@@ -135,7 +151,11 @@ bool StreamIntake::is_settled(const Key& key) const {
 }
 
 bool StreamIntake::has_work() const {
-  return std::ranges::any_of(waiting_, [this](const Key& key) { return ends_waiting(key); }) ||
+  return std::ranges::any_of(waiting_,
+                             [this](const Key& key) {
+                               return ends_waiting(key) ||
+                                      needs_queue_mark(*batches_.find(key)->second);
+                             }) ||
          std::ranges::any_of(unanswered_, [this](const Key& key) { return is_settled(key); });
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 
 #include "engine/jetstream/host/stream_table.h"
 #include "engine/jetstream/mqtt/bus.h"
@@ -28,12 +29,17 @@ class StreamIntake {
     std::vector<std::string> errors;
     std::uint64_t index = 0;
     Instant seen_at;
-    Slice messages;          // while it waits
-    std::uint64_t mark = 0;  // it follows the publishes that the stream had queued
+    Slice messages;  // while it waits
+    // It follows the engine's own publishes, such as those of closed connections, and then the
+    // stream's queue.
+    std::uint64_t own_mark = 0;
+    std::optional<std::uint64_t> queue_mark;
   };
   using Key = std::pair<std::uint32_t, GatewayId>;  // with the number of the StreamHost
 
   void answer_if_deleted(std::string_view account, const StoreRequest& request);
+  bool needs_queue_mark(const Batch& batch) const;
+  void mark_queue(StreamHost& host, Batch& batch) const;
   static bool is_ready(StreamHost& host, const Batch& batch);
   bool ends_waiting(const Key& key) const;
   void store_waiting();

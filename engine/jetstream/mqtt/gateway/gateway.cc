@@ -27,9 +27,9 @@ Gateway::Gateway(JetStreamContext& jetstream, Bus& bus, RouteSync& route_sync, R
                {jetstream.step, bus, account, id},
                {jetstream.step, bus, account, id,
                 [this](StreamWrites::Ticket ticket, StateResult result, std::string_view reason) {
-                  Link* const link = find(ticket.first);
+                  Link* const link = find(ticket.connection);
                   ensure(link != nullptr, "a link outlives its stream writes");
-                  link->on_stored(ticket.second, result, reason);
+                  link->on_stored(ticket, result, reason);
                 }},
                {jetstream.step.memory, MemoryUse::queues},
                std::move(find_replica)} {}

@@ -18,7 +18,7 @@ constexpr Duration poll_interval = milliseconds(10);
 constexpr Duration slow_subscriber_delay = milliseconds(100);
 // Less than the time for which the coordinator lets a successor wait.
 constexpr Duration takeover_grace = seconds(1);
-constexpr std::uint64_t link_bytes = 720;
+constexpr std::uint64_t link_bytes = 736;
 constexpr std::string_view replaced_reason = "another connection uses the same client identifier";
 
 }  // namespace
@@ -49,14 +49,13 @@ Link::Link(GatewayContext& context, ConnectionNumber number, const mqtt::Session
 
 void Link::discharge(std::uint64_t bytes) {
   commands_.discharge(bytes);
-  if (client_ == nullptr ||
-      (owes_drained_ && commands_.bytes() <= commands_.limit(is_local()) / 2)) {
+  if (client_ == nullptr || (owes_drained_ && backlog() <= commands_.limit(is_local()) / 2)) {
     wake_at(context_.step.now);
   }
 }
 
 bool Link::is_congested() {
-  owes_drained_ = owes_drained_ || commands_.bytes() > commands_.limit(is_local());
+  owes_drained_ = owes_drained_ || backlog() > commands_.limit(is_local());
   return owes_drained_;
 }
 
@@ -75,7 +74,7 @@ void Link::on_timer() {
   send_replies();
   settle_will();
   resume_if_wanted();
-  if (client_ != nullptr && commands_.bytes() <= LinkCommands::bytes_max / 2 &&
+  if (client_ != nullptr && backlog() <= LinkCommands::bytes_max / 2 &&
       std::exchange(owes_drained_, false)) {
     client_->on_link_drained();
   }
@@ -84,8 +83,9 @@ void Link::on_timer() {
 void Link::on_outcome(const PendingCommand& pending, const Action& action, Outcome& outcome) {
   const auto [result, reason] = describe(outcome.verdict);
   if (outcome.verdict == Verdict::superseded) {
+    replies_.abandon_streams_at(context_.step.now);
     lose(result, reason);
-    yield_streams({});
+    send_replies();
   }
   if (publish_of(action) != nullptr) {
     on_routed(pending, action, outcome);
@@ -119,9 +119,10 @@ void Link::on_outcome(const PendingCommand& pending, const Action& action, Outco
 
 void Link::on_notice(const Notice& notice) {
   if (std::holds_alternative<Evicted>(notice)) {
+    replies_.abandon_streams_at(context_.step.now + takeover_grace);
     will_.awaits_return() ? replace(mqtt::SessionEnd::discard_will)
                           : lose(StateResult::taken_over, replaced_reason);
-    yield_streams(takeover_grace);
+    send_replies();
   }
   if (client_ == nullptr || is_connecting()) {
     return;
@@ -321,20 +322,13 @@ void Link::close(mqtt::SessionEnd end, std::optional<std::uint32_t> expiry, Dura
   disconnect_if_due();
 }
 
-void Link::yield_streams(Duration grace) {
-  replies_.abandon_streams_at(context_.step.now + grace);
-  wake_at(replies_.wake_at());
-}
-
-// The will and the next connection follow the Disconnect, also in streams.
+// A will and a waiting successor follow the Disconnect, also in streams. Any other Disconnect must
+// not wait: until it commits, the loss of this server would publish the will.
 void Link::disconnect_if_due() {
-  if (replies_.awaits_streams()) {
-    return;
-  }
-  if (unacknowledged_ == 0) {
+  if (!replies_.has_waiting_successor() || (unacknowledged_ == 0 && !replies_.awaits_streams())) {
     will_.disconnect_if_discarded();
   }
-  if (submitted_publishes_ + local_publishes_ == 0) {
+  if (submitted_publishes_ + local_publishes_ == 0 && !replies_.awaits_streams()) {
     will_.disconnect_if_due();
   }
 }
@@ -526,10 +520,11 @@ void Link::on_routed(const PendingCommand& pending, const Action& action, Outcom
   send_replies();
 }
 
-void Link::on_stored(std::uint64_t number, StateResult result, std::string_view reason) {
-  if (!replies_.on_stored(number, result, reason)) {
+void Link::on_stored(StreamWrites::Ticket ticket, StateResult result, std::string_view reason) {
+  if (!replies_.on_stored(ticket, result, reason)) {
     lose(result, reason);
   }
+  discharge(ticket.qos_0_bytes);
   update_publishing();
   send_replies();
 }

@@ -43,7 +43,7 @@ class Link final : public mqtt::SessionLink {
 
   void on_outcome(const PendingCommand& pending, const Action& action, Outcome& outcome);
   void on_notice(const Notice& notice);
-  void on_stored(std::uint64_t number, StateResult result, std::string_view reason);
+  void on_stored(StreamWrites::Ticket ticket, StateResult result, std::string_view reason);
   void on_new_channel();
   void on_timer();
   void lose(StateResult result, std::string_view reason);
@@ -88,6 +88,7 @@ class Link final : public mqtt::SessionLink {
   bool acknowledges_from_memory() const {
     return context_.may_acknowledge_from_memory() && is_local() && unacknowledged_ == 0;
   }
+  std::uint64_t backlog() const { return commands_.bytes() - replies_.stalled_bytes(); }
   void publish_locally(const StateMessage& message, std::uint16_t packet_id);
   void update_publishing();
   void open(bool is_present, const std::vector<StateSubscription>& subscriptions);
@@ -96,7 +97,6 @@ class Link final : public mqtt::SessionLink {
   void drop_held();
   void settle_will();
   void disconnect_if_due();
-  void yield_streams(Duration grace);
   void submit_release(std::uint16_t packet_id, bool is_silent);
   void wake_at(Instant at);
   void try_connect();

@@ -7,26 +7,46 @@
 
 namespace rubus::mqtt_state {
 
+namespace {
+
+constexpr Duration stalls_after = seconds(1);
+constexpr std::uint64_t stalled_bytes_max = std::uint64_t{64} << 10U;
+
+}  // namespace
+
 void LinkReplies::add_after_store(Reply reply, const StateMessage& message,
                                   const Outcome& outcome) {
+  if (message.qos == 0) {
+    stalls_at_ = qos_0_bytes_ == 0 ? context_.step.now + stalls_after : stalls_at_;
+    qos_0_bytes_ += reply.bytes;
+    ++stream_writes_;
+    context_.stream_writes.add(message, outcome, {number_, 0, reply.bytes}, false);
+    return;
+  }
   reply.awaits_stream = !has_stream_gap_;
   if (reply.awaits_stream) {
     ++stream_writes_;
-    context_.stream_writes.add(message, outcome, {number_, first_ + replies_.size()},
-                               message.qos > 0 && repeats_refused_messages());
+    context_.stream_writes.add(message, outcome, {number_, first_ + replies_.size(), 0},
+                               repeats_refused_messages());
   }
   add(std::move(reply));
 }
 
-bool LinkReplies::on_stored(std::uint64_t number, StateResult result, std::string_view reason) {
-  Reply& reply = replies_[static_cast<std::size_t>(number - first_)];
-  reply.awaits_stream = false;
-  reply.result = result;
-  reply.reason = reason;
+bool LinkReplies::on_stored(StreamWrites::Ticket ticket, StateResult result,
+                            std::string_view reason) {
   if (--stream_writes_ == 0 && is_abandoned_) {
     context_.stream_writes.forget(number_);
   }
-  if (reply.qos == 0 || result == StateResult::success) {
+  if (ticket.qos_0_bytes > 0) {
+    qos_0_bytes_ -= ticket.qos_0_bytes;
+    stalls_at_ = context_.step.now + stalls_after;
+    return true;
+  }
+  Reply& reply = replies_[static_cast<std::size_t>(ticket.reply - first_)];
+  reply.awaits_stream = false;
+  reply.result = result;
+  reply.reason = reason;
+  if (result == StateResult::success) {
     return true;
   }
   const bool is_unknown = result == StateResult::unavailable;
@@ -35,6 +55,9 @@ bool LinkReplies::on_stored(std::uint64_t number, StateResult result, std::strin
 }
 
 std::string_view LinkReplies::stream_to_follow(const StateMessage& message) const {
+  if (is_stalled() && (qos_0_bytes_ >= stalled_bytes_max || context_.is_full())) {
+    return {};
+  }
   // A reply subject asks for the stream's own answer.
   if (stream_writes_ == 0 || has_stream_gap_ || !message.reply.empty() ||
       !StreamIntake::supports(message.headers)) {
@@ -76,7 +99,8 @@ std::uint64_t LinkReplies::send_due() {
 
 Instant LinkReplies::wake_at() const {
   const bool is_timed = !replies_.empty() && !replies_.front().awaits_stream;
-  return std::min(abandon_at_, is_timed ? replies_.front().due : Instant::never());
+  return std::min({abandon_at_, is_timed ? replies_.front().due : Instant::never(),
+                   qos_0_bytes_ > 0 && !is_stalled() ? stalls_at_ : Instant::never()});
 }
 
 std::optional<std::uint16_t> LinkReplies::take_id_to_release() {
@@ -91,7 +115,7 @@ std::uint64_t LinkReplies::send_first() {
   const Reply reply = std::move(replies_.front());
   replies_.pop_front();
   ++first_;
-  if (client_ != nullptr && reply.qos > 0) {
+  if (client_ != nullptr) {
     client_->on_published(reply.packet_id, reply.qos, reply.result, reply.reason);
   }
   return reply.bytes;

@@ -1,5 +1,6 @@
 // LinkReplies: the PUBACKs and PUBRECs of one connection, in the order of its publishes. A reply
-// waits for a stream, for a slow subscriber, or for an earlier reply.
+// waits for a stream, for a slow subscriber, or for an earlier reply. QoS 0 messages that follow
+// them into a stream get no reply and delay none (ADR 160).
 #pragma once
 
 #include <optional>
@@ -13,7 +14,7 @@ class LinkReplies {
  public:
   struct Reply {
     std::uint16_t packet_id = 0;
-    std::uint8_t qos = 0;  // 0: no packet is sent
+    std::uint8_t qos = 0;
     StateResult result = StateResult::success;
     std::string reason = {};
     std::uint64_t bytes = 0;  // charged until it is sent
@@ -32,12 +33,15 @@ class LinkReplies {
   // The same after `outcome.stream` has stored the message.
   void add_after_store(Reply reply, const StateMessage& message, const Outcome& outcome);
   // False if the connection must close: the outcome is unknown, and an error code would be final.
-  bool on_stored(std::uint64_t number, StateResult result, std::string_view reason);
+  bool on_stored(StreamWrites::Ticket ticket, StateResult result, std::string_view reason);
   bool awaits_streams() const { return stream_writes_ > 0 && !is_abandoned_; }
+  // The bytes of QoS 0 messages for a stream that does not answer. They must not stop the reading.
+  std::uint64_t stalled_bytes() const { return is_stalled() ? qos_0_bytes_ : 0; }
   // The stream in which this QoS 0 message would overtake earlier ones; empty if there is none.
   std::string_view stream_to_follow(const StateMessage& message) const;
   // For a successor: messages that are unanswered at that time are not sent to a stream again.
   void abandon_streams_at(Instant at);
+  bool has_waiting_successor() const { return abandon_at_ != Instant::never(); }
 
   // Returns the bytes of the replies that it has sent.
   std::uint64_t send_due();
@@ -48,6 +52,7 @@ class LinkReplies {
   std::uint64_t on_released() { return send_first(); }
 
  private:
+  bool is_stalled() const { return qos_0_bytes_ > 0 && context_.step.now >= stalls_at_; }
   bool is_first_due() const;
   bool must_release_first() const;
   std::uint64_t send_first();
@@ -58,6 +63,8 @@ class LinkReplies {
   SlimDeque<Reply> replies_;
   std::uint64_t first_ = 0;  // the number of the first reply
   Instant abandon_at_ = Instant::never();
+  Instant stalls_at_;
+  std::uint64_t qos_0_bytes_ = 0;
   std::uint32_t stream_writes_ = 0;
   const bool is_version_5_;
   bool has_stream_gap_ = false;  // a message may be missing, so later ones must not be stored

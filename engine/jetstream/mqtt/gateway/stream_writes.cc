@@ -24,7 +24,7 @@ void StreamWrites::add(const StateMessage& message, const Outcome& outcome, Tick
     found = queues_.emplace(outcome.stream, std::make_unique<Queue>()).first;
   }
   found->second->writes.push_back(
-      {ticket, encode(Publish{message, 0, outcome.token}), is_repeated, message.qos == 0});
+      {ticket, encode(Publish{message, 0, outcome.token}), is_repeated});
   found->second->metadata_index = std::max(found->second->metadata_index, outcome.metadata_index);
 }
 
@@ -55,7 +55,7 @@ void StreamWrites::on_reply(const StoreReply& reply) {
   SortedSet<ConnectionNumber> refused;
   for (const std::string& error : reply.errors) {
     if (!error.empty() && queue.writes.front().is_repeated) {
-      refused.insert(queue.writes.front().ticket.first);
+      refused.insert(queue.writes.front().ticket.connection);
     }
     if (error.empty()) {
       done_(queue.writes.front().ticket, StateResult::success, {});
@@ -78,7 +78,7 @@ void StreamWrites::on_reply(const StoreReply& reply) {
 
 void StreamWrites::cancel(Queue& queue, const SortedSet<ConnectionNumber>& connections) {
   for (SlimDeque<Write> all = std::exchange(queue.writes, {}); !all.empty(); all.pop_front()) {
-    if (connections.contains(all.front().ticket.first)) {
+    if (connections.contains(all.front().ticket.connection)) {
       done_(all.front().ticket, StateResult::unavailable, "a stream refused an earlier message");
     } else {
       queue.writes.push_back(std::move(all.front()));
@@ -113,7 +113,8 @@ void StreamWrites::send(std::string_view stream, Queue& queue) {
   std::size_t count = 0;
   for (; count < queue.batch_size && messages.size() < batch_bytes_max; ++count) {
     Write& write = queue.writes[count];
-    if ((write.is_qos_0 && queue.attempts > 1) || abandoned_.contains(write.ticket.first)) {
+    if ((write.ticket.qos_0_bytes > 0 && queue.attempts > 1) ||
+        abandoned_.contains(write.ticket.connection)) {
       write.publish = encode(Publish());  // keeps its position; the leader refuses it
     }
     messages += write.publish;

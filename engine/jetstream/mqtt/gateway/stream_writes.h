@@ -17,8 +17,11 @@ namespace rubus::mqtt_state {
 
 class StreamWrites {
  public:
-  // The connection, and the number of the publish on it.
-  using Ticket = std::pair<ConnectionNumber, std::uint64_t>;
+  struct Ticket {
+    ConnectionNumber connection = 0;
+    std::uint64_t reply = 0;        // the number of its PUBACK or PUBREC on that connection
+    std::uint64_t qos_0_bytes = 0;  // what a QoS 0 message is charged; 0 for others
+  };
   // Must not call add(). After StateResult::unavailable the message may or may not be stored.
   using Done = std::function<void(Ticket, StateResult, std::string_view reason)>;
 
@@ -41,7 +44,6 @@ class StreamWrites {
     Ticket ticket;
     std::string publish;
     bool is_repeated = false;
-    bool is_qos_0 = false;
   };
   struct Queue {
     SlimDeque<Write> writes;
