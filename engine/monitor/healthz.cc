@@ -223,6 +223,12 @@ std::string trouble_of(const MonitorFacts& facts, GroupId id, const CatalogueStr
       host != nullptr && host->state().is_loading()) {
     return with_details(health_reasons::recovering, "; wait for it to finish");
   }
+  // Until it has replaced its former self as a voter, the stream cannot lose another server.
+  if (facts.jetstream.replication()->catalogue().began_empty() &&
+      (!group->membership().is_voter(facts.jetstream.replication()->catalogue().self()) ||
+       group->membership().voters.size() > stream.members.size())) {
+    return std::string(health_reasons::membership_change);
+  }
   const Instant well_at = facts.jetstream.replication()->groups().kept_up_at(id);
   if (group->role() == RaftRole::leader ||
       (well_at != Instant() && facts.context.now - well_at < replica_patience)) {
@@ -278,8 +284,11 @@ bool awaits_assignments(const MonitorFacts& facts, const Replication& shared) {
     StreamWanted wanted = current_assignment(each.first, stream);
     return !place_replicas(facts.jetstream.context(), wanted).has_value();
   };
+  const Membership& membership = keeper.group().membership();
   return !is_known(keeper.self()) || keeper.has_former_self() ||
-         (keeper.began_empty() && std::ranges::any_of(catalogue.streams(), may_come_here));
+         (keeper.began_empty() && (!membership.is_voter(keeper.self()) ||
+                                   !std::ranges::all_of(membership.voters, is_known) ||
+                                   std::ranges::any_of(catalogue.streams(), may_come_here)));
 }
 
 // Whether the next server may be restarted: if this one was given a configuration with which the

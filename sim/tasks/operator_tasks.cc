@@ -266,6 +266,33 @@ void replace_a_disk(TaskWorld& world) {
                    [&] { return buffered_bytes(world) < buffered + (1U << 20U); });
 }
 
+// As soon as /healthz passes on the new disk, the streams survive the loss of another server.
+void replace_a_disk_and_go_on(TaskWorld& world) {
+  const std::string names = "ABCD";
+  for (const char name : names) {
+    world.create_stream({name});
+    store_messages(world, std::string{name} + ".x", 5);
+  }
+  Node& node = world.nodes()[world.random().below(3)];
+  node.end(false);
+  node.lose_files();
+  node.start_later(500'000);
+  world.wait(milliseconds(500));
+  const Instant end = world.now() + seconds(60);
+  while (!node.is_listening() || !mentions(world.monitor(node, "/healthz"), R"("ok")")) {
+    require(world.now() < end, "a server stays unhealthy on its new disk");
+    world.wait(milliseconds(2));
+  }
+  Node& next = world.nodes()[(node.number() + 1 + world.random().below(2)) % 3];
+  next.end(false);
+  world.api("STREAM.LIST");  // needs a meta leader
+  for (const char name : names) {
+    store_messages(world, std::string{name} + ".x", 1);
+  }
+  next.start_later(1000);
+  world.end_faults();
+}
+
 }  // namespace
 
 std::vector<Task> operator_tasks() {
@@ -279,6 +306,7 @@ std::vector<Task> operator_tasks() {
        .nodes = {3},
        .configure = configure_growth},
       {.name = "operations/early_requests", .play = ask_a_starting_server, .nodes = {3}},
+      {.name = "operations/go_on_after_healthz", .play = replace_a_disk_and_go_on, .nodes = {3}},
       {.name = "operations/replace_disk", .play = replace_a_disk, .nodes = {3}},
   };
   for (Task& task : tasks) {
