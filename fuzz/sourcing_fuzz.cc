@@ -15,7 +15,7 @@ namespace {
 
 void check_position(const SourcePosition& position) {
   std::string header;
-  append_source_header(header, position, "subject");
+  append_source_header(header, position, "a.b");
   const auto again = read_source_header(header);
   law(again.has_value() && again->key == position.key && again->sequence == position.sequence &&
           again->identity == position.identity,

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "engine/jetstream/context/short_hash.h"
+#include "engine/jetstream/host/state/source_positions.h"
 #include "tests/engine/has.h"
 #include "tests/engine/jetstream/restartable_stage.h"
 
@@ -37,6 +38,18 @@ class Sources : public testing::Test {
   const std::string other = R"({"name":"S","external":{"api":"$JS.far.API"}})";
   RestartableStage stage;
 };
+
+TEST(SourceHeader, gives_the_position_back_whatever_the_transform) {
+  for (const std::string destinations :
+       {"o.>", "o.{{partition(3, 1)}}", "{{ wildcard(1) }}.x\f{{ wildcard(1) }}", "o.{{x"}) {
+    std::string header;
+    append_source_header(header, {"S a.* " + destinations, 7, "id"}, "a.b}}");
+    const SourcePosition position = read_source_header(header).value_or(SourcePosition());
+    EXPECT_EQ(position.key, "S a.* " + destinations);
+    EXPECT_EQ(position.sequence, 7U);
+    EXPECT_EQ(position.identity, "id");
+  }
+}
 
 TEST_F(Sources, a_second_source_of_the_same_name_renames_no_consumer) {
   stage->add_stream("S", R"(,"retention":"interest")");

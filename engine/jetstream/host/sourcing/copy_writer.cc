@@ -83,7 +83,10 @@ void CopyWriter::save_position() {
   }
   const SourcePosition logged = replica_.state().source_positions().find(position_.key);
   const bool needs_identity = is_mirror_ || wanted.sequence > 0;
-  if (logged.sequence != wanted.sequence ||
+  // Servers of 0.2.0 cannot read such a key from a message's header.
+  const bool has_spaces = !is_mirror_ && std::ranges::count(position_.key, ' ') > 2;
+  const bool has_advanced = std::exchange(saved_sequence_, wanted.sequence) != wanted.sequence;
+  if (logged.sequence != wanted.sequence || (has_spaces && has_advanced) ||
       (needs_identity && logged.identity != wanted.identity)) {
     replica_.writer().submit(wanted);
   }

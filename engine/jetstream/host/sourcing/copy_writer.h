@@ -48,6 +48,7 @@ class CopyWriter {
   const SourceConfig& source_;
   const bool is_mirror_;
   SourcePosition position_;
+  std::uint64_t saved_sequence_ = position_.sequence;
   std::uint64_t start_sequence_;
   // The mirror's origin is another stream now, so the mirror compares the sequences that it has.
   bool is_comparing_ = false;

@@ -16,6 +16,23 @@ bool is_note(std::string_view key) {
          key.starts_with(start_note);
 }
 
+// The end of the first word. A function such as `{{ partition(3, 1) }}` may contain spaces.
+std::size_t end_of_destinations(std::string_view text) {
+  std::size_t at = 0;
+  for (;; ++at) {
+    if (text.substr(at).starts_with("{{")) {
+      const std::string_view token = text.substr(at, text.find_first_of(".\f", at) - at);
+      if (const std::size_t close = token.find("}}"); close != std::string_view::npos) {
+        at += close;
+      }
+    }
+    at = text.find_first_of(" .\f", at);
+    if (at == std::string_view::npos || text[at] == ' ') {
+      return at;
+    }
+  }
+}
+
 }  // namespace
 
 void SourcePosition::write(PackWriter& writer) const {
@@ -56,7 +73,7 @@ void append_source_header(std::string& text, const SourcePosition& position,
 std::optional<SourcePosition> read_source_header(std::string_view value) {
   std::array<std::string_view, 6> words;
   for (std::string_view& word : words) {
-    word = value.substr(0, value.find(' '));
+    word = value.substr(0, &word == &words[3] ? end_of_destinations(value) : value.find(' '));
     value.remove_prefix(std::min(value.size(), word.size() + 1));
   }
   const std::optional<std::uint64_t> sequence = parse_unsigned(words[1]);
