@@ -47,9 +47,9 @@ const std::vector<std::regex>& expressions() {
   static const std::vector<std::regex> all = [] {
     std::vector<std::regex> made;
     for (const Form& form : forms) {
-      constexpr const char* blanks = "[ \\t\\n\\f\\r]*";
-      made.emplace_back(std::string("\\{\\{") + blanks + form.name + blanks + "\\(([^\\n]*)\\)" +
-                        blanks + "\\}\\}");
+      const std::string blanks = "[ \\t\\n\\f\\r]*";
+      made.emplace_back("\\{\\{" + blanks + form.name + blanks + "\\(([^\\n]*)\\)" + blanks +
+                        "\\}\\}");
     }
     return made;
   }();

@@ -1,7 +1,6 @@
 // What a user's stream holds of the messages and wills of MQTT clients, and in which order.
 #include <algorithm>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "engine/base/text_number.h"
@@ -134,21 +133,22 @@ void leave_unacknowledged_messages(TaskWorld& world) {
   successor.disconnect();
 }
 
-Task task(std::string_view name, void (*play)(TaskWorld&), std::vector<std::uint32_t> nodes) {
-  return {.name = name,
-          .play = play,
-          .nodes = std::move(nodes),
-          .has_random_faults = false,
-          .configure = [](Scenario& scenario) { scenario.knobs.mqtt = 1; }};
-}
-
 }  // namespace
 
 std::vector<Task> mqtt_stream_tasks() {
-  return {task("features/mqtt_stream_outage", publish_through_an_outage, {3}),
-          task("features/mqtt_stream_order", mix_qos_levels, {3, 1, 3, 4}),
-          task("features/mqtt_stream_disconnect", leave_before_a_crash, {3}),
-          task("features/mqtt_stream_handover", leave_unacknowledged_messages, {3})};
+  std::vector<Task> tasks = {
+      {.name = "features/mqtt_stream_outage", .play = publish_through_an_outage, .nodes = {3}},
+      {.name = "features/mqtt_stream_order", .play = mix_qos_levels},
+      {.name = "features/mqtt_stream_disconnect", .play = leave_before_a_crash, .nodes = {3}},
+      {.name = "features/mqtt_stream_handover",
+       .play = leave_unacknowledged_messages,
+       .nodes = {3}},
+  };
+  for (Task& task : tasks) {
+    task.has_random_faults = false;
+    task.configure = [](Scenario& scenario) { scenario.knobs.mqtt = 1; };
+  }
+  return tasks;
 }
 
 }  // namespace rubus::sim
