@@ -22,7 +22,9 @@ Numbers read_stream(TaskWorld& world) {
       answer = world.request("$JS.API.DIRECT.GET.queue", "{\"seq\":" + number_text(sequence) + "}");
       return !answer.payload().empty();
     });
-    numbers.push_back(token_number(answer.payload(), 0));
+    if (mentions(answer.raw, "Nats-Subject: queue.a")) {
+      numbers.push_back(token_number(answer.payload(), 0));
+    }
   }
   return numbers;
 }
@@ -57,6 +59,10 @@ void mix_qos_levels(TaskWorld& world) {
   world.create_stream("queue");
   Numbers sent;
   for (int run = 0; run < 20; ++run) {
+    // A burst from another client makes the stream queue publishes.
+    for (int left = run % 10 == 5 ? 30 : 0; left > 0; --left) {
+      world.send({"queue.b", {}, {}, std::string(30'000, 'x')});
+    }
     MqttMessage message{"queue/a", 0, static_cast<std::uint32_t>(draw(world, 3)), one_in(world, 4)};
     for (std::int64_t left = 1 + draw(world, one_in(world, 4) ? 40 : 3); left > 0; --left) {
       message.number = sent.emplace_back(sent.size() + 1);
@@ -71,18 +77,25 @@ void mix_qos_levels(TaskWorld& world) {
   bridge.disconnect();
 }
 
-// The stream's leader hangs while the device sends its last messages to another server. Returns the
-// third server.
-Node& publish_to_a_hung_leader(TaskWorld& world, MqttDevice& device) {
+// The stream's leader hangs, or its only replica restarts, while the device sends its last messages
+// to another server. Returns the third server.
+Node& publish_to_an_absent_leader(TaskWorld& world, MqttDevice& device) {
   device.connect();
   device.leave();
-  world.create_stream("queue");
-  const std::uint32_t leader = (world.leader_of("$MQTT_state") + 1) % 3;
-  move_leader(world, "queue", leader);
+  const bool is_replicated = one_in(world, 2);
+  world.api("STREAM.CREATE.queue",
+            R"({"name":"queue","subjects":["queue.>"],"allow_direct":true,"num_replicas":)" +
+                std::string(is_replicated ? "3}" : "1}"));
+  const std::uint32_t leader = world.leader_of("queue");
+  move_leader(world, "$MQTT_state", (leader + 1) % 3);
   const std::uint32_t side = one_in(world, 2) ? 1 : 2;
   device.server = &world.nodes()[(leader + side) % 3];
   device.publish(1);
-  world.inject({FaultKind::freeze, {leader}, {}, 200'000 + draw(world, 5'000'000), 0});
+  world.inject({is_replicated ? FaultKind::freeze : FaultKind::crash,
+                {leader},
+                {},
+                200'000 + draw(world, 5'000'000),
+                0});
   for (std::uint64_t number = 2; number <= 4; ++number) {
     device.send({"queue/a", number, static_cast<std::uint32_t>(1 + draw(world, 2)), false});
     world.wait(milliseconds(draw(world, 100)));
@@ -94,7 +107,7 @@ Node& publish_to_a_hung_leader(TaskWorld& world, MqttDevice& device) {
 void leave_before_a_crash(TaskWorld& world) {
   constexpr std::uint64_t will = 9;
   MqttDevice device(world, {.id = "device", .is_persistent = false, .will = {"queue/a", will, 1}});
-  publish_to_a_hung_leader(world, device);
+  publish_to_an_absent_leader(world, device);
   device.leave();
   world.wait(milliseconds(800));
   world.inject({FaultKind::crash, {device.server->number()}, {}, 100'000, 0});
@@ -114,7 +127,7 @@ void leave_unacknowledged_messages(TaskWorld& world) {
     settings.will = {"queue/a", returns ? 8 : final_number, 1, one_in(world, 2)};
   }
   MqttDevice device(world, settings);
-  successor.server = &publish_to_a_hung_leader(world, device);
+  successor.server = &publish_to_an_absent_leader(world, device);
   if (!returns || (has_will && one_in(world, 2))) {
     device.disconnect();
   }
@@ -138,7 +151,7 @@ void leave_unacknowledged_messages(TaskWorld& world) {
 std::vector<Task> mqtt_stream_tasks() {
   std::vector<Task> tasks = {
       {.name = "features/mqtt_stream_outage", .play = publish_through_an_outage, .nodes = {3}},
-      {.name = "features/mqtt_stream_order", .play = mix_qos_levels},
+      {.name = "features/mqtt_stream_order", .play = mix_qos_levels, .store_mib = 16},
       {.name = "features/mqtt_stream_disconnect", .play = leave_before_a_crash, .nodes = {3}},
       {.name = "features/mqtt_stream_handover",
        .play = leave_unacknowledged_messages,
