@@ -64,6 +64,9 @@ struct GatewayContext {
 
   SortedMap<std::string_view, Link*> awaited = {};  // closed links whose wills wait for a return
 
+  // How many links have unanswered stream writes, by the hash of their client id.
+  SortedMap<std::uint64_t, std::uint32_t> stream_writers = {};
+
   Duration clock_offset{step.wall.nanoseconds - step.now.nanoseconds};
 
   // What the gateway's clock read that long ago.
@@ -73,9 +76,10 @@ struct GatewayContext {
   }
   bool may_acknowledge_from_memory() const { return step.options->mqtt.acknowledge_from_memory; }
 
-  bool is_full() const {
-    return pending_memory.bytes() > step.memory.cap(shares::transfer, std::uint64_t{8} << 20U);
+  std::uint64_t pending_bytes_max() const {
+    return step.memory.cap(shares::transfer, std::uint64_t{8} << 20U);
   }
+  bool is_full() const { return pending_memory.bytes() > pending_bytes_max(); }
 };
 
 }  // namespace rubus::mqtt_state

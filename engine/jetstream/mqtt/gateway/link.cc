@@ -18,7 +18,7 @@ constexpr Duration poll_interval = milliseconds(10);
 constexpr Duration slow_subscriber_delay = milliseconds(100);
 // Less than the time for which the coordinator lets a successor wait.
 constexpr Duration takeover_grace = seconds(1);
-constexpr std::uint64_t link_bytes = 736;
+constexpr std::uint64_t link_bytes = 744;
 constexpr std::string_view replaced_reason = "another connection uses the same client identifier";
 
 }  // namespace
@@ -41,7 +41,7 @@ Link::Link(GatewayContext& context, ConnectionNumber number, const mqtt::Session
                                    std::max<std::int64_t>(request.receive_maximum, 1)))),
       client_id_(request.client_id),
       memory_(context.step.memory, MemoryUse::clients),
-      replies_(context, number, client_, request.is_version_5) {
+      replies_(context, number, client_, request) {
   memory_.set(link_bytes + 2 * (client_id_.size() + connecting_->request.will.size()));
   subscriptions_.set_listening(!request.clean_start);  // the session may have QoS 0 subscriptions
   wake_at(context_.step.now);
@@ -182,6 +182,8 @@ void Link::open(bool is_present, const std::vector<StateSubscription>& subscript
   if (const auto old = context_.awaited.find(client_id_); old != context_.awaited.end()) {
     old->second->replace(mqtt::SessionEnd::discard_will);
   }
+  replies_.note_predecessor();
+  update_publishing();
   subscriptions_.open(is_persistent_, subscriptions);
   client_->on_session_opened(is_present, is_persistent_, subscriptions);
 }
@@ -410,7 +412,7 @@ void Link::on_local_command(const PendingCommand& pending, const Action& action)
 void Link::update_publishing() {
   pending_publishes_ = local_publishes_ + (is_local() ? 0 : submitted_publishes_);
   is_direct_ = pending_publishes_ == 0 &&
-               (is_local() || !(may_overtake_queue_ || replies_.awaits_streams()));
+               (is_local() || !(may_overtake_queue_ || replies_.may_overtake_streams()));
 }
 
 void Link::publish_locally(const StateMessage& message, std::uint16_t packet_id) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "engine/base/checksum.h"
 #include "engine/jetstream/catalogue/meta_group.h"
 #include "engine/jetstream/mqtt/stream_intake.h"
 
@@ -10,32 +11,48 @@ namespace rubus::mqtt_state {
 namespace {
 
 constexpr Duration stalls_after = seconds(1);
-constexpr std::uint64_t stalled_bytes_max = std::uint64_t{64} << 10U;
 
 }  // namespace
+
+LinkReplies::LinkReplies(GatewayContext& context, ConnectionNumber number,
+                         mqtt::SessionClient* const& client, const mqtt::SessionRequest& request)
+    : context_(context),
+      number_(number),
+      client_(client),
+      client_hash_(hash_of(request.client_id)),
+      is_version_5_(request.is_version_5) {}
+
+void LinkReplies::write(const StateMessage& message, const Outcome& outcome,
+                        StreamWrites::Ticket ticket) {
+  if (stream_writes_++ == 0) {
+    ++context_.stream_writers[client_hash_];
+  }
+  context_.stream_writes.add(message, outcome, ticket,
+                             message.qos > 0 && repeats_refused_messages());
+}
 
 void LinkReplies::add_after_store(Reply reply, const StateMessage& message,
                                   const Outcome& outcome) {
   if (message.qos == 0) {
     stalls_at_ = qos_0_bytes_ == 0 ? context_.step.now + stalls_after : stalls_at_;
     qos_0_bytes_ += reply.bytes;
-    ++stream_writes_;
-    context_.stream_writes.add(message, outcome, {number_, 0, reply.bytes}, false);
+    write(message, outcome, {number_, 0, reply.bytes});
     return;
   }
   reply.awaits_stream = !has_stream_gap_;
   if (reply.awaits_stream) {
-    ++stream_writes_;
-    context_.stream_writes.add(message, outcome, {number_, first_ + replies_.size(), 0},
-                               repeats_refused_messages());
+    write(message, outcome, {number_, first_ + replies_.size(), 0});
   }
   add(std::move(reply));
 }
 
 bool LinkReplies::on_stored(StreamWrites::Ticket ticket, StateResult result,
                             std::string_view reason) {
-  if (--stream_writes_ == 0 && is_abandoned_) {
+  if (--stream_writes_ == 0) {
     context_.stream_writes.forget(number_);
+    if (--context_.stream_writers[client_hash_] == 0) {
+      context_.stream_writers.erase(client_hash_);
+    }
   }
   if (ticket.qos_0_bytes > 0) {
     qos_0_bytes_ -= ticket.qos_0_bytes;
@@ -55,11 +72,11 @@ bool LinkReplies::on_stored(StreamWrites::Ticket ticket, StateResult result,
 }
 
 std::string_view LinkReplies::stream_to_follow(const StateMessage& message) const {
-  if (is_stalled() && (qos_0_bytes_ >= stalled_bytes_max || context_.is_full())) {
+  if (is_stalled() && context_.pending_memory.bytes() > context_.pending_bytes_max() / 2) {
     return {};
   }
   // A reply subject asks for the stream's own answer.
-  if (stream_writes_ == 0 || has_stream_gap_ || !message.reply.empty() ||
+  if (!may_overtake_streams() || has_stream_gap_ || !message.reply.empty() ||
       !StreamIntake::supports(message.headers)) {
     return {};
   }

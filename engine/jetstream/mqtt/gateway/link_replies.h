@@ -23,8 +23,7 @@ class LinkReplies {
   };
 
   LinkReplies(GatewayContext& context, ConnectionNumber number, mqtt::SessionClient* const& client,
-              bool is_version_5)
-      : context_(context), number_(number), client_(client), is_version_5_(is_version_5) {}
+              const mqtt::SessionRequest& request);
 
   // MQTT 3 has no negative acknowledgement, so a refusal closes the connection.
   bool repeats_refused_messages() const { return !is_version_5_ || client_ == nullptr; }
@@ -35,6 +34,13 @@ class LinkReplies {
   // False if the connection must close: the outcome is unknown, and an error code would be final.
   bool on_stored(StreamWrites::Ticket ticket, StateResult result, std::string_view reason);
   bool awaits_streams() const { return stream_writes_ > 0 && !is_abandoned_; }
+  // Call when the session opens: the client's previous connection may still have stream writes.
+  void note_predecessor() { has_predecessor_ = context_.stream_writers.contains(client_hash_); }
+  // True if QoS 0 messages must pass stream_to_follow().
+  bool may_overtake_streams() const {
+    return stream_writes_ > 0 ||
+           (has_predecessor_ && context_.stream_writers.contains(client_hash_));
+  }
   // The bytes of QoS 0 messages for a stream that does not answer. They must not stop the reading.
   std::uint64_t stalled_bytes() const { return is_stalled() ? qos_0_bytes_ : 0; }
   // The stream in which this QoS 0 message would overtake earlier ones; empty if there is none.
@@ -52,6 +58,7 @@ class LinkReplies {
   std::uint64_t on_released() { return send_first(); }
 
  private:
+  void write(const StateMessage& message, const Outcome& outcome, StreamWrites::Ticket ticket);
   bool is_stalled() const { return qos_0_bytes_ > 0 && context_.step.now >= stalls_at_; }
   bool is_first_due() const;
   bool must_release_first() const;
@@ -60,6 +67,7 @@ class LinkReplies {
   GatewayContext& context_;
   const ConnectionNumber number_;
   mqtt::SessionClient* const& client_;
+  const std::uint64_t client_hash_;
   SlimDeque<Reply> replies_;
   std::uint64_t first_ = 0;  // the number of the first reply
   Instant abandon_at_ = Instant::never();
@@ -69,6 +77,7 @@ class LinkReplies {
   const bool is_version_5_;
   bool has_stream_gap_ = false;  // a message may be missing, so later ones must not be stored
   bool is_abandoned_ = false;
+  bool has_predecessor_ = false;
 };
 
 }  // namespace rubus::mqtt_state
