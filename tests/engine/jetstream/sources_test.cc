@@ -43,7 +43,7 @@ TEST(SourceHeader, gives_the_position_back_whatever_the_transform) {
   for (const std::string destinations :
        {"o.>", "o.{{partition(3, 1)}}", "{{ wildcard(1) }}.x\f{{ wildcard(1) }}", "o.{{x"}) {
     std::string header;
-    append_source_header(header, {"S a.* " + destinations, 7, "id"}, "a.b}}");
+    append_source_header(header, {"S a.* " + destinations, 7, "id"}, "a}}");
     const SourcePosition position = read_source_header(header).value_or(SourcePosition());
     EXPECT_EQ(position.key, "S a.* " + destinations);
     EXPECT_EQ(position.sequence, 7U);

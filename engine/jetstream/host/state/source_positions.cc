@@ -22,7 +22,8 @@ std::size_t end_of_destinations(std::string_view text) {
   for (;; ++at) {
     if (text.substr(at).starts_with("{{")) {
       const std::string_view token = text.substr(at, text.find_first_of(".\f", at) - at);
-      if (const std::size_t close = token.find("}}"); close != std::string_view::npos) {
+      const std::size_t close = token.find("}}", token.find(')', token.find('(')));
+      if (close != std::string_view::npos) {
         at += close;
       }
     }
