@@ -278,6 +278,11 @@ void replace_a_disk_and_go_on(TaskWorld& world) {
   node.lose_files();
   node.start_later(500'000);
   world.wait(milliseconds(500));
+  if (one_in(world, 2)) {
+    world.wait(milliseconds(draw(world, 600)));
+    node.end(false);
+    node.start_later(1000);
+  }
   const Instant end = world.now() + seconds(60);
   while (!node.is_listening() || !mentions(world.monitor(node, "/healthz"), R"("ok")")) {
     require(world.now() < end, "a server stays unhealthy on its new disk");
@@ -291,6 +296,27 @@ void replace_a_disk_and_go_on(TaskWorld& world) {
   }
   next.start_later(1000);
   world.end_faults();
+}
+
+// A stream with one replica fills its server, which then restarts and must not get leaders back.
+void restart_a_full_server(TaskWorld& world) {
+  const std::string names = "ABCDEF";
+  for (const char name : names) {
+    world.create_stream({name});
+  }
+  world.api("STREAM.CREATE.O", R"({"name":"O","subjects":["O.>"]})");
+  Node& full = world.nodes()[world.leader_of("O")];
+  for (std::size_t bytes = 50'000; bytes >= 500; bytes /= 10) {
+    while (world.publish({{"O.x", bytes}}).refused == 0) {
+    }
+  }
+  full.end(false);
+  full.start_later(8'000'000);
+  world.wait(seconds(40));
+  for (const char name : names) {
+    const PublishCounts counts = world.publish({{std::string{name} + ".x", 5000}});
+    require(counts.stored == 1, "a stream refuses a message: " + counts.failure);
+  }
 }
 
 }  // namespace
@@ -307,6 +333,7 @@ std::vector<Task> operator_tasks() {
        .configure = configure_growth},
       {.name = "operations/early_requests", .play = ask_a_starting_server, .nodes = {3}},
       {.name = "operations/go_on_after_healthz", .play = replace_a_disk_and_go_on, .nodes = {3}},
+      {.name = "operations/restart_full_server", .play = restart_a_full_server, .nodes = {3}},
       {.name = "operations/replace_disk", .play = replace_a_disk, .nodes = {3}},
   };
   for (Task& task : tasks) {

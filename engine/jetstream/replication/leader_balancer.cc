@@ -20,6 +20,19 @@ bool receives_snapshot(const GroupTable& groups, MemberId peer) {
   return found;
 }
 
+// Only a leader applies max_file_store, so such a peer would refuse what this server accepts. Its
+// limit is assumed to be the same.
+bool is_near_storage_limit(const JetStreamContext& context, const NodeReport& report) {
+  std::uint64_t stored = 0;
+  for (const auto& [name, usage] : report.accounts) {
+    stored += context.accounts.find(name) == nullptr ? 0 : usage.stored.file;  // not its tiers
+  }
+  const std::int64_t limit = context.step.options->jetstream.max_file_bytes;
+  const auto margin = static_cast<std::uint64_t>(limit / 16);
+  return limit > 0 && stored + margin > static_cast<std::uint64_t>(limit) &&
+         stored > context.stored.file + margin;
+}
+
 }  // namespace
 
 // The delay keeps leaders off a server that restarts again at once.
@@ -52,7 +65,8 @@ void LeaderBalancer::run_round() {
   for (const auto& [member, peer] : reports_.peers()) {
     const NodeReport& report = peer.report;
     if (report.answer == 0 || report.leaders >= own || own - report.leaders < 2 ||
-        report.is_stopping || keeper.certain().find(member) == nullptr ||
+        report.is_stopping || is_near_storage_limit(context_, report) ||
+        keeper.certain().find(member) == nullptr ||
         std::ranges::find(avoided, member) != avoided.end()) {
       continue;
     }
