@@ -205,10 +205,33 @@ bool is_kept_here(const Replication& shared, const CatalogueStream& stream) {
   return std::find(stream.members.begin(), stream.members.end(), self) != stream.members.end();
 }
 
+// Such as the former identity of a server with a new disk. A removed server that still runs is not.
+bool has_lost_voter(const CatalogueKeeper& keeper, const Membership& membership) {
+  return std::ranges::any_of(membership.voters, [&keeper](MemberId voter) {
+    return keeper.certain().find(voter) == nullptr && !keeper.is_connected(voter);
+  });
+}
+
+// Until a new replica votes in place of a lost one, the stream cannot lose another server.
+bool is_replacing_voter(const CatalogueKeeper& keeper, const Membership& membership,
+                        const CatalogueStream& stream) {
+  return has_lost_voter(keeper, membership) &&
+         (!membership.is_voter(keeper.self()) || membership.voters.size() > stream.members.size());
+}
+
+// In operator mode an account may be resolved later.
+bool lacks_account(const MonitorFacts& facts, const std::string& account) {
+  return !facts.context.options->authorization.operators.is_enabled() &&
+         facts.jetstream.streams().find_account(account) == nullptr;
+}
+
 // What this server lacks of a stream that it is to keep; empty: nothing. One that was made since
 // the start may take a moment.
 std::string trouble_of(const MonitorFacts& facts, GroupId id, const CatalogueStream& stream) {
   const RaftGroup* const group = facts.jetstream.replication()->groups().find(id);
+  if (lacks_account(facts, stream.account)) {
+    return "its account is not configured on this server";
+  }
   // After a boot in the past, old streams seem to be created in the future.
   if (stream.created > facts.context.started &&
       stream.created < facts.context.wall + replica_patience &&
@@ -223,16 +246,13 @@ std::string trouble_of(const MonitorFacts& facts, GroupId id, const CatalogueStr
       host != nullptr && host->state().is_loading()) {
     return with_details(health_reasons::recovering, "; wait for it to finish");
   }
-  // Until it has replaced its former self as a voter, the stream cannot lose another server.
-  if (facts.jetstream.replication()->catalogue().began_empty() &&
-      (!group->membership().is_voter(facts.jetstream.replication()->catalogue().self()) ||
-       group->membership().voters.size() > stream.members.size())) {
-    return std::string(health_reasons::membership_change);
-  }
   const Instant well_at = facts.jetstream.replication()->groups().kept_up_at(id);
   if (group->role() == RaftRole::leader ||
       (well_at != Instant() && facts.context.now - well_at < replica_patience)) {
-    return {};
+    return is_replacing_voter(facts.jetstream.replication()->catalogue(), group->membership(),
+                              stream)
+               ? std::string(health_reasons::membership_change)
+               : std::string();
   }
   if (group->leader().value == 0) {
     return with_details(health_reasons::no_stream_leader,
@@ -255,9 +275,16 @@ bool check_next_replica(const MonitorFacts& facts, const Asked& asked, Walks& wa
   const Replication& shared = *facts.jetstream.replication();
   const std::string& name = stream->config.name;
   const RaftGroup* const group = shared.groups().find(id);
+  // A rollout of a file without the account would take the stream's replicas one by one.
+  const auto serves_account = [stream](const auto& peer) {
+    return peer.second.report.accounts.contains(stream->account);
+  };
+  const bool is_misconfigured = lacks_account(facts, stream->account) &&
+                                std::ranges::any_of(shared.reports().peers(), serves_account);
   if (!is_wanted(asked.account, stream->account) || !is_wanted(asked.stream, name) ||
       !is_kept_here(shared, *stream) ||
-      (walks.skips_leaderless && (group == nullptr || group->leader().value == 0))) {
+      (walks.skips_leaderless && !is_misconfigured &&
+       (group == nullptr || group->leader().value == 0))) {
     return true;
   }
   if (const std::string trouble = trouble_of(facts, id, *stream); !trouble.empty()) {
@@ -286,9 +313,8 @@ bool awaits_assignments(const MonitorFacts& facts, const Replication& shared) {
   };
   const Membership& membership = keeper.group().membership();
   return !is_known(keeper.self()) || keeper.has_former_self() ||
-         (keeper.began_empty() && (!membership.is_voter(keeper.self()) ||
-                                   !std::ranges::all_of(membership.voters, is_known) ||
-                                   std::ranges::any_of(catalogue.streams(), may_come_here)));
+         !membership.is_voter(keeper.self()) || has_lost_voter(keeper, membership) ||
+         std::ranges::any_of(catalogue.streams(), may_come_here);
 }
 
 // Whether the next server may be restarted: if this one was given a configuration with which the

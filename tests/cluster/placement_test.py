@@ -3,6 +3,7 @@
 import collections
 import json
 import pathlib
+import re
 import shutil
 import signal
 
@@ -189,6 +190,20 @@ class Placement(StreamCase):
         after = leaders(lambda led: led.total() == 12 and not led[None] and
                         led["n2"] - led["n3"] < 2)
         self.assertEqual(after, {"n1": 8, "n2": 2, "n3": 2})
+
+    def test_a_rollout_stops_at_a_file_without_the_account_of_a_replica(self):
+        nodes = self.start()
+        self.create(self.client, "S")
+        self.publish(self.client, "s.x", "kept")
+        nodes[2].kill()
+        file = pathlib.Path(nodes[2].file)
+        file.write_text(file.read_text().replace("APP {", "OTHER {"))
+        nodes[2].start()
+        sp.wait_until(lambda: "account is not configured" in str(nodes[2].rollout()[1]), "a reason")
+        # After 10 s the check skips streams that have no leader.
+        sp.wait_until(lambda: not re.fullmatch(
+            r"(\d|10)s", nodes[2].server.get_json("/varz")["uptime"]), "11 s of uptime")
+        self.assertEqual(nodes[2].rollout()[0], 503)
 
     def test_three_replicas_with_a_server_down(self):
         nodes = self.start()

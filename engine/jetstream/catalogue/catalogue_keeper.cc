@@ -28,7 +28,6 @@ void CatalogueKeeper::restore(std::span<const CheckpointPart> checkpoint) {
 
 void CatalogueKeeper::begin() {
   if (groups_.find(catalogue_group) == nullptr) {
-    began_empty_ = true;
     const LogId log = log_of(catalogue_group);
     context_.step.store->list.emplace_back(OpenLog{log, false});
     groups_.add(catalogue_group, log).begin();

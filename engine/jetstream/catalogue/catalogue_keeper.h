@@ -65,9 +65,8 @@ class CatalogueKeeper {
   bool is_moving_in() const;
   // True if the metadata still has this server's name under the identity of a lost store.
   bool has_former_self() const;
-  bool began_empty() const { return began_empty_; }  // the store had no metadata log
-  std::vector<MemberId> present() const;             // nodes that can be reached, with this one
-  SortedMap<MemberId, StorageRoom> rooms() const;    // of these
+  std::vector<MemberId> present() const;           // nodes that can be reached, with this one
+  SortedMap<MemberId, StorageRoom> rooms() const;  // of these
   std::vector<MemberId> avoided() const;
   // Also before a new cluster has set its level, unless an older server keeps it from rising.
   bool expects_streams() const {
@@ -182,7 +181,6 @@ class CatalogueKeeper {
   std::deque<Proposed> proposed_;
   bool is_leading_ = false;
   bool expects_streams_ = false;
-  bool began_empty_ = false;
   MemberId leader_;
   SavedCatalogue saved_;
   CatalogueDecoder restored_;
