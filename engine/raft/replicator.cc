@@ -305,7 +305,9 @@ void Replicator::send_snapshot(MemberId to, LogPosition at, std::uint64_t offset
     follower->snapshot = log_.checkpoint();  // the older one is gone
     follower->offset = 0;
   }
-  if (at == follower->snapshot.at && offset == follower->offset) {
+  // A first piece is sent in any case: the follower may have confirmed the last one and then lost
+  // the snapshot in a crash. Its reply tells where it is.
+  if (at == follower->snapshot.at && (offset == follower->offset || offset == 0)) {
     follower->sent = context_.now;
     follower->note_size(bytes.size(), context_);
     state_.send(to, SnapshotPiece{follower->snapshot, offset, is_last, std::move(bytes)});
