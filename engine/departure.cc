@@ -8,6 +8,8 @@ namespace {
 
 // Longer than a stream may take to drain before its transfer.
 constexpr Duration hand_over_time_max = seconds(4);
+// Ends the wait of a server that has lost its quorum, as when all servers stop together.
+constexpr Duration drain_time_max = seconds(2);
 
 // All but siblings, and but the links over which logs are handed over.
 bool leaves_with_clients(const PeerLink& link) {
@@ -54,11 +56,32 @@ void Departure::enter_lame_duck_mode() {
 void Departure::begin() {
   is_under_way_ = true;
   context_.output->stop_listening = true;
-  if (jetstream_.hand_over()) {
-    shut_down_by_ = context_.now + hand_over_time_max;
-  } else {
+  shut_down_by_ = context_.now + hand_over_time_max;
+  if (prepare_shutdown()) {
     shut_down();
   }
+}
+
+// Returns true when nothing is left to wait for.
+bool Departure::prepare_shutdown() {
+  if (drain_by_ == Instant::never()) {
+    if (jetstream_.hand_over()) {
+      return false;
+    }
+    connections_.for_each_client([](ClientConnection& session) {
+      if (session.protocol() == ClientProtocol::mqtt) {
+        session.close(CloseReason::server_shutdown, true);
+      }
+    });
+  }
+  return drain_mqtt();
+}
+
+// Returns true when the commands of the closed clients have committed, or the time is up.
+bool Departure::drain_mqtt() {
+  drain_by_ = std::min(drain_by_, context_.now + drain_time_max);
+  is_draining_ = context_.now < drain_by_ && mqtt_state_.has_pending_commands();
+  return !is_draining_;
 }
 
 bool Departure::go_on() {
@@ -66,16 +89,19 @@ bool Departure::go_on() {
       (context_.now >= hand_over_by_ || !jetstream_.hand_over())) {
     hand_over_by_ = Instant::never();
   }
-  if (shut_down_by_ == Instant::never() ||
-      (context_.now < shut_down_by_ && jetstream_.hand_over())) {
+  if (shut_down_by_ == Instant::never()) {
     return false;
   }
-  shut_down();
+  if (context_.now >= shut_down_by_ || prepare_shutdown()) {
+    shut_down();
+  }
   return true;
 }
 
 void Departure::shut_down() {
   shut_down_by_ = hand_over_by_ = Instant::never();
+  drain_by_ = context_.now;
+  is_draining_ = false;
   jetstream_.shut_down();
   system_.on_shutdown();
   system_.flush();
@@ -108,7 +134,7 @@ bool Departure::lets_in(ConnectionKind kind) {
 // In lame duck mode routes stay while clients do, so that these miss nothing.
 void Departure::close_links_last() {
   if (!is_under_way_ || shut_down_by_ != Instant::never() || has_clients() ||
-      hand_over_by_ != Instant::never()) {
+      hand_over_by_ != Instant::never() || !drain_mqtt()) {
     return;
   }
   close_peers();
@@ -138,7 +164,7 @@ void Departure::close_member_links() {
 }
 
 void Departure::finish() {
-  if (!is_under_way_ || connections_.open() > 0 || is_finished_) {
+  if (!is_under_way_ || connections_.open() > 0 || is_draining_ || is_finished_) {
     return;
   }
   is_finished_ = true;

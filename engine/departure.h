@@ -4,11 +4,15 @@
 // notices that it is gone. Then clients leave, then routes and leaf nodes, so that clients miss
 // nothing; last the links over which logs are handed over. Siblings (other shards of this process)
 // close with the process.
+//
+// MQTT clients cannot repeat a DISCONNECT or a retained QoS 0 message, because neither has an
+// acknowledgement. The server therefore commits what it has read from them before it leaves.
 #pragma once
 
 #include <algorithm>
 #include "engine/connections/connections.h"
 #include "engine/jetstream/jetstream.h"
+#include "engine/jetstream/mqtt/state_service.h"
 #include "engine/links/member_links.h"
 #include "engine/peer/leaf_table.h"
 #include "engine/peer/peer_table.h"
@@ -21,25 +25,28 @@ class Departure {
  public:
   Departure(StepContext& context, Connections& connections, PeerTable& peer_table,
             LeafTable& leaf_table, const MemberLinks& member_links, JetStream& jetstream,
-            SystemServices& system)
+            const mqtt_state::StateService& mqtt_state, SystemServices& system)
       : context_(context),
         connections_(connections),
         peer_table_(peer_table),
         leaf_table_(leaf_table),
         member_links_(member_links),
         jetstream_(jetstream),
+        mqtt_state_(mqtt_state),
         system_(system) {}
 
   bool is_under_way() const { return is_under_way_; }
   // Whether such a link may stay that another server or shard opens now.
   bool lets_in(ConnectionKind kind);
-  Instant wake_at() const { return std::min(shut_down_by_, hand_over_by_); }
+  Instant wake_at() const {
+    return is_draining_ ? context_.now + milliseconds(1) : std::min(shut_down_by_, hand_over_by_);
+  }
 
   void enter_lame_duck_mode();
   void begin();
 
-  // Before the rounds of a step end: whoever hands over has something to say in them. True: it is
-  // done, and everybody was told to go.
+  // Before the rounds of a step end: whoever hands over has something to say in them. True:
+  // connections may have been closed.
   bool go_on();
   // At the end of a step, before its bytes leave.
   void close_links_last();
@@ -47,6 +54,8 @@ class Departure {
   void finish();
 
  private:
+  bool prepare_shutdown();
+  bool drain_mqtt();
   void shut_down();
   bool has_clients();
   void close_peers();
@@ -58,10 +67,13 @@ class Departure {
   LeafTable& leaf_table_;
   const MemberLinks& member_links_;
   JetStream& jetstream_;
+  const mqtt_state::StateService& mqtt_state_;
   SystemServices& system_;
   bool is_under_way_ = false;
   Instant shut_down_by_ = Instant::never();  // others come to lead streams before
   Instant hand_over_by_ = Instant::never();  // in lame duck mode, peers stay connected until then
+  Instant drain_by_ = Instant::never();      // set once the MQTT clients are closed
+  bool is_draining_ = false;
   bool is_finished_ = false;
 };
 

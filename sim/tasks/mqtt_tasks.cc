@@ -180,6 +180,30 @@ void abandon_a_connection(TaskWorld& world) {
   home.disconnect();
 }
 
+// A sensor retains its readings at QoS 0 and disconnects. Its server has read all of that when it
+// is told to stop.
+void leave_before_a_stop(TaskWorld& world) {
+  MqttDevice sensor(world, with_status("sensor", "home/sensor"));
+  Node& server = world.nodes()[world.random().below(world.nodes().size())];
+  sensor.server = &server;
+  sensor.report("home/sensor", online, 1);
+  world.wait(seconds(3));
+  for (const Node& node : world.nodes()) {
+    world.inject({FaultKind::hang, {node.number()}, {}, 150'000 + draw(world, 300'000), 0});
+  }
+  for (std::uint64_t reading = 1; reading <= 3; ++reading) {
+    sensor.send({"home/reading", reading, 0, true});
+    world.wait(milliseconds(20));
+  }
+  sensor.leave();
+  world.wait(milliseconds(50));
+  const FaultKind kind = one_in(world, 2) ? FaultKind::stop : FaultKind::lame_duck;
+  world.inject({kind, {server.number()}, {}, 100'000, 0});
+  world.wait(seconds(20));
+  world.end_faults();
+  require_values(world, {{"home/reading", 3}, {"home/sensor", online}});
+}
+
 void use_mqtt(Scenario& scenario) { scenario.knobs.mqtt = 1; }
 
 void limit_the_queue(Scenario& scenario) {
@@ -203,6 +227,10 @@ std::vector<Task> mqtt_tasks() {
        .configure = limit_and_discard_new},
       {.name = "features/mqtt_power_cut",
        .play = cut_the_power,
+       .has_random_faults = false,
+       .configure = use_mqtt},
+      {.name = "features/mqtt_stop",
+       .play = leave_before_a_stop,
        .has_random_faults = false,
        .configure = use_mqtt},
       {.name = "features/mqtt_abandoned",

@@ -257,6 +257,11 @@ void StateService::dispatch(std::string_view bytes) {
   }
 }
 
+bool StateService::has_pending_commands() const {
+  return std::ranges::any_of(gateways_,
+                             [](const auto& each) { return each.second->has_pending_commands(); });
+}
+
 Instant StateService::wake_at() const {
   if (bus_ == nullptr) {
     return Instant::never();

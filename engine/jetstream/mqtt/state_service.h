@@ -36,6 +36,8 @@ class StateService final : public mqtt::SessionLinks {
   // Returns false if MQTT is not in use.
   bool run();
   Instant wake_at() const;
+  // True while a gateway that can commit holds something that its clients have sent.
+  bool has_pending_commands() const;
   // False if the session does not exist, or `host` cannot change it now.
   bool remove_session(const StreamHost& host, std::string_view client_id);
   void count_interest(const Account& account) const;

@@ -47,6 +47,13 @@ bool Gateway::is_idle() const {
          context_.unstored.size() == 0 && !context_.uplink.owes_acknowledgement();
 }
 
+// A closed link submits its will from a timer.
+bool Gateway::has_pending_commands() const {
+  return !context_.is_degraded &&
+         (context_.pending_memory.bytes() > 0 || !context_.commands.empty() ||
+          (!context_.timers.empty() && context_.timers.begin()->first <= context_.step.now));
+}
+
 // Below level 3 MQTT cannot run at all, so this server has not learned the level yet.
 void Gateway::set_feature_level(FeatureLevel level) {
   context_.is_ordered = context_.is_ordered || level >= feature::ordered_mqtt;

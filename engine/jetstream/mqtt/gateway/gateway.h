@@ -14,6 +14,7 @@ class Gateway {
 
   mqtt::SessionLink& open(const mqtt::SessionRequest& request, mqtt::SessionClient& client);
   bool is_idle() const;
+  bool has_pending_commands() const;
   bool is_degraded() const { return context_.is_degraded; }
   std::size_t unstored_retained() const { return context_.unstored.size(); }
   // Not called while this server's store is closed.
