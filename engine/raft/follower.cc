@@ -142,7 +142,11 @@ std::optional<SnapshotArrived> Follower::on(SnapshotPiece& piece) {
     owes_reply_ = true;
     return std::nullopt;
   }
-  if (incoming_.snapshot.at != at) {
+  // A leader that has lost its place in the transfer can only start again. A complete snapshot that
+  // is still here was rejected, and would be rejected again.
+  const bool is_restarted =
+      piece.offset == 0 && incoming_.offset > piece.bytes.size() && !incoming_.is_complete;
+  if (incoming_.snapshot.at != at || is_restarted) {
     incoming_ = {std::move(piece.snapshot)};
   }
   const bool lacks_space = state_.context.space_left == SpaceLeft::none ||

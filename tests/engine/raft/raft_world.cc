@@ -347,8 +347,11 @@ void RaftWorld::on(Member& member, const SnapshotWanted& news) {
   const std::string& state = kept.parts.at(state_key);
   // Only the newest checkpoint is there; who wanted an older one begins anew.
   const bool is_newest = kept.checkpoint == news.at.index;
-  const std::size_t offset =
-      is_newest ? std::min<std::size_t>(news.offset, state.size()) : std::size_t{0};
+  // Like a stream, it can only repeat its last piece, send the next one, or start again.
+  std::uint64_t& offset = member.sent_offsets[news.to];
+  const bool can_continue = is_newest && news.offset < state.size() &&
+                            (news.offset == offset || news.offset == offset + piece_bytes);
+  offset = can_continue ? news.offset : 0;
   const LogPosition at = member.group->log().at(kept.checkpoint);
   const std::string piece = state.substr(offset, piece_bytes);
   member.group->send_snapshot(news.to, at, offset, Slice::copy_of(pool_, piece),

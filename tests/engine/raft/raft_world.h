@@ -45,9 +45,10 @@ struct Member {
   std::optional<HeldEntries> held;     // while its store is closed
   std::optional<Flight> repair_reply;  // the last, of which a late copy arrives in the next run
   bool lost_memory = false;            // it stopped with its marker set, and has been stale since
-  std::map<std::uint64_t, std::uint64_t> states;  // hash of the application by index
-  std::string incoming;                           // of a snapshot
-  std::map<std::uint64_t, bool> reads;            // answers by ticket
+  std::map<std::uint64_t, std::uint64_t> states;   // hash of the application by index
+  std::string incoming;                            // of a snapshot
+  std::map<MemberId, std::uint64_t> sent_offsets;  // of the last snapshot piece, by follower
+  std::map<std::uint64_t, bool> reads;             // answers by ticket
 
   bool is_up() const { return group != nullptr; }
 };
