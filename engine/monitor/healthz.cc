@@ -42,6 +42,7 @@ using Problems = std::vector<Problem>;
 struct Walks {
   std::optional<GroupId> replica;  // the one that was checked last
   bool skips_leaderless = false;
+  bool checks_placement = false;
   std::optional<StreamWalk> consumers;
 };
 
@@ -230,7 +231,7 @@ bool lacks_account(const MonitorFacts& facts, const std::string& account) {
 std::string trouble_of(const MonitorFacts& facts, GroupId id, const CatalogueStream& stream) {
   const RaftGroup* const group = facts.jetstream.replication()->groups().find(id);
   if (lacks_account(facts, stream.account)) {
-    return "its account is not configured on this server";
+    return std::string(health_reasons::account_missing);
   }
   // After a boot in the past, old streams seem to be created in the future.
   if (stream.created > facts.context.started &&
@@ -264,6 +265,19 @@ std::string trouble_of(const MonitorFacts& facts, GroupId id, const CatalogueStr
              : number_text(group->lag()) + " " + std::string(health_reasons::replica_lagging);
 }
 
+// True if the stream lacks a replica, which the meta leader may still assign to this server.
+bool may_be_assigned(const MonitorFacts& facts, GroupId id, const CatalogueStream& stream) {
+  const Replication& shared = *facts.jetstream.replication();
+  const Catalogue& catalogue = shared.catalogue().certain();
+  const auto is_known = [&catalogue](MemberId member) { return catalogue.find(member) != nullptr; };
+  if (std::ranges::count_if(stream.members, is_known) >= stream.config.replicas ||
+      is_kept_here(shared, stream) || has_lost_quorum(catalogue, id, stream)) {
+    return false;
+  }
+  StreamWanted wanted = current_assignment(id, stream);
+  return !place_replicas(facts.jetstream.context(), wanted).has_value();
+}
+
 // Of the streams that this server keeps together with others. False: that was all.
 bool check_next_replica(const MonitorFacts& facts, const Asked& asked, Walks& walks,
                         Problems& problems) {
@@ -271,6 +285,9 @@ bool check_next_replica(const MonitorFacts& facts, const Asked& asked, Walks& wa
   const CatalogueStream* const stream = next_assignment(facts.jetstream, id);
   if (stream == nullptr || problems.size() >= problems_max) {
     return false;
+  }
+  if (walks.checks_placement && problems.empty() && may_be_assigned(facts, id, *stream)) {
+    problems.push_back({503, "JETSTREAM", std::string(health_reasons::membership_change)});
   }
   const Replication& shared = *facts.jetstream.replication();
   const std::string& name = stream->config.name;
@@ -296,25 +313,11 @@ bool check_next_replica(const MonitorFacts& facts, const Asked& asked, Walks& wa
   return true;
 }
 
-// True while this server joins, or replaces its former self, and the metadata does not yet name all
-// the replicas that it will hold. Until then it has none to check.
-bool awaits_assignments(const MonitorFacts& facts, const Replication& shared) {
-  const CatalogueKeeper& keeper = shared.catalogue();
-  const Catalogue& catalogue = keeper.certain();
-  const auto is_known = [&catalogue](MemberId member) { return catalogue.find(member) != nullptr; };
-  const auto may_come_here = [&](const auto& each) {
-    const CatalogueStream& stream = each.second;
-    if (std::ranges::count_if(stream.members, is_known) >= stream.config.replicas ||
-        is_kept_here(shared, stream) || has_lost_quorum(catalogue, each.first, stream)) {
-      return false;
-    }
-    StreamWanted wanted = current_assignment(each.first, stream);
-    return !place_replicas(facts.jetstream.context(), wanted).has_value();
-  };
+// True while this server joins, or replaces its former self.
+bool is_joining(const CatalogueKeeper& keeper) {
   const Membership& membership = keeper.group().membership();
-  return !is_known(keeper.self()) || keeper.has_former_self() ||
-         !membership.is_voter(keeper.self()) || has_lost_voter(keeper, membership) ||
-         std::ranges::any_of(catalogue.streams(), may_come_here);
+  return keeper.certain().find(keeper.self()) == nullptr || keeper.has_former_self() ||
+         !membership.is_voter(keeper.self()) || has_lost_voter(keeper, membership);
 }
 
 // Whether the next server may be restarted: if this one was given a configuration with which the
@@ -442,10 +445,11 @@ Problems find_problems(const MonitorFacts& facts, const Asked& asked, Walks& wal
   check_store(facts, asked, problems);
   if (asked.scope == Scope::everything) {
     if (const Replication* const shared = facts.jetstream.replication();
-        problems.empty() && shared != nullptr && awaits_assignments(facts, *shared)) {
+        problems.empty() && shared != nullptr && is_joining(shared->catalogue())) {
       problems.push_back({503, "JETSTREAM", std::string(health_reasons::membership_change)});
     }
     walks.replica = GroupId();
+    walks.checks_placement = true;
     walks.consumers.emplace(
         facts.jetstream,
         asked.account.empty() ? accounts_with_streams(facts.jetstream) : std::vector{asked.account},
