@@ -113,12 +113,13 @@ void BatchSearch::on_removed(std::uint64_t sequence, std::string_view subject) {
     selected_.clear();
     return;
   }
-  const bool was_counted =
-      counting_.has_surplus(sequence) ||
-      (sequence >= first_ && sequence < counted_end_ && !counting_.lacks(sequence));
-  if (was_counted && filter_.matches(subject)) {
-    ensure(matches_ > 0, "a match that is removed was counted");
-    --matches_;
+  // A later pass may add a whole span, and with it matches that an earlier pass has counted.
+  const bool is_in_range = sequence >= first_ && sequence < counted_end_;
+  const std::uint64_t times_counted = (counting_.has_surplus(sequence) ? 1U : 0U) +
+                                      (is_in_range && !counting_.lacks(sequence) ? 1U : 0U);
+  if (times_counted > 0 && filter_.matches(subject)) {
+    ensure(matches_ >= times_counted, "a match that is removed was counted");
+    matches_ -= times_counted;
   }
   selected_.remove(sequence, sequence);
 }
