@@ -178,8 +178,11 @@ void write_one(PackWriter& writer, const NodeEvacuated& command) {
 }
 
 // A lost server moves all its streams, and memory may not hold more copies of large configurations.
-std::string if_short(std::string_view config) {
-  return std::string(config.size() <= 1024 ? config : std::string_view());
+void keep_placement(const StreamConfig& config, StreamMove& move) {
+  move.config.name = config.name;
+  move.config.has_placement = config.has_placement;
+  move.config.placement = config.placement;
+  move.stored_config = stored_text(move.config);
 }
 
 }  // namespace
@@ -337,9 +340,11 @@ GroupId Catalogue::apply_one(std::uint64_t index, const StreamWanted& command) {
   stream_index_.remove(group, stream);
   if (feature_level_ >= feature::stream_moves && !stream.members.empty() &&
       stream.members != command.members) {
-    const auto [move, is_new] = moves_.try_emplace(
-        group, StreamMove{0, stream.members, stream.config, if_short(stored_text(stream.config))});
-    memory_bytes_ += is_new ? catalogue_config_bytes(stream.config) : 0;
+    const auto [move, is_new] = moves_.try_emplace(group, StreamMove{0, stream.members, {}});
+    if (is_new) {
+      keep_placement(stream.config, move->second);
+      memory_bytes_ += catalogue_config_bytes(move->second.config);
+    }
     move->second.assigned_at = index;
   }
   stream.account = command.account;
@@ -442,7 +447,7 @@ void Catalogue::write_sections(PackWriter& writer) const {
     writer.number(group.value);
     writer.number(move.assigned_at);
     write_members(writer, move.members);
-    writer.text(move.stored_config.empty() ? stored_text(move.config) : move.stored_config);
+    writer.text(move.stored_config);
   }
   for (const auto& [member, node] : nodes_) {
     if (!node.evacuated_process.empty()) {
@@ -469,9 +474,9 @@ bool Catalogue::read_section(PackReader& reader) {
       StreamMove& move = moves_[GroupId{reader.number()}];
       move.assigned_at = reader.number();
       move.members = read_members(reader);
-      const std::string_view text = reader.text();
-      move.stored_config = if_short(text);
-      const bool is_config = read_stored(text, move.config);
+      StreamConfig config;
+      const bool is_config = read_stored(reader.text(), config);
+      keep_placement(config, move);
       memory_bytes_ += is_config ? catalogue_config_bytes(move.config) : 0;
       return is_config && !move.members.empty();
     }

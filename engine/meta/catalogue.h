@@ -124,8 +124,8 @@ struct CatalogueNode {
 struct StreamMove {
   std::uint64_t assigned_at = 0;
   std::vector<MemberId> members;
-  StreamConfig config;
-  std::string stored_config = {};  // `config` encoded for checkpoints; empty if it is large
+  StreamConfig config;             // only its placement is used
+  std::string stored_config = {};  // `config` encoded for checkpoints
 };
 
 struct CatalogueStream {

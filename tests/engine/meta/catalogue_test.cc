@@ -227,6 +227,25 @@ TEST(Catalogue, a_move_ends_only_with_its_latest_assignment) {
   EXPECT_FALSE(catalogue.is_moving_off({1}));
 }
 
+TEST(Catalogue, a_move_keeps_the_placement_and_no_second_configuration) {
+  Catalogue catalogue = three_nodes();
+  catalogue.apply(4, FeatureLevelRaised{2});
+  StreamWanted command = wanted("S", {{1}});
+  command.config.metadata["large"] = std::string(50'000, 'x');
+  command.config.has_placement = true;
+  command.config.placement.tags = {"ssd"};
+  command.group = catalogue.apply(5, command);
+  command.members = {{2}};
+  command.config.placement.tags = {"disk"};
+  catalogue.apply(6, command);
+  const std::string bytes = written(catalogue);
+  EXPECT_LT(bytes.size(), 55'000U);
+  PackReader reader(bytes);
+  ASSERT_TRUE(catalogue.read(reader));
+  EXPECT_EQ(catalogue.find_move(command.group)->config.placement.tags,
+            std::vector<std::string>{"ssd"});
+}
+
 TEST(Catalogue, a_minority_of_the_replicas_may_be_offline) {
   using Members = std::vector<MemberId>;
   PlacementRequest request{3, {}, {}};
