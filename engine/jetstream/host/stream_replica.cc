@@ -25,14 +25,17 @@ bool StreamReplica::depends_on_removal(const PublishCommand& publish) const {
                      stream().bytes() + stream().size_of(message))) {
     return true;
   }
+  const StreamSubject* const subject = config.max_messages_per_subject > 0
+                                           ? stream().messages().subjects().find(publish.subject)
+                                           : nullptr;
+  const bool is_subject_full =
+      subject != nullptr &&
+      std::cmp_greater_equal(subject->messages, config.max_messages_per_subject);
+  if (is_subject_full && stream().trims().counts_for_keep(publish.subject)) {
+    return true;  // the purge would keep an older message in place of the one that this replaces
+  }
   if (!has_overdue_messages()) {
-    const StreamSubject* const subject = config.discard_new_per_subject
-                                             ? stream().messages().subjects().find(publish.subject)
-                                             : nullptr;
-    const bool is_subject_full =
-        subject != nullptr &&
-        std::cmp_greater_equal(subject->messages, config.max_messages_per_subject);
-    return (config.allow_counters || is_subject_full) &&
+    return (config.allow_counters || (is_subject_full && config.discard_new_per_subject)) &&
            stream().trims().find(Trim::Kind::purge) != nullptr;
   }
   const PublishHeaders headers =

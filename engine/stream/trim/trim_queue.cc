@@ -39,6 +39,13 @@ bool TrimQueue::empties(const StreamSubject& subject) const {
   });
 }
 
+bool TrimQueue::counts_for_keep(std::string_view subject) const {
+  return std::ranges::any_of(trims_, [subject](const Trim& trim) {
+    const PurgeCommand& command = trim.command;
+    return command.keep > 0 && (!command.has_filter() || subject_matches(command.filter, subject));
+  });
+}
+
 const Trim* TrimQueue::find_purge_of_last(const SubjectTable& subjects,
                                           std::span<const std::string> patterns,
                                           bool is_bounded) const {

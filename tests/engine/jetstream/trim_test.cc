@@ -306,6 +306,16 @@ TEST_F(Trimming, AFullSubjectRefusesNothingWhileAPurgeMakesSpace) {
   expect_messages(9001);
 }
 
+TEST_F(Trimming, APurgeKeepsNoOlderMessageInPlaceOfOneThatIsReplaced) {
+  fill(R"(,"max_msgs_per_subject":3000)");
+  const std::string purge =
+      publish("$JS.API.STREAM.PURGE.S", "inbox.api", R"({"filter":"s.*","keep":11998})");
+  // The oldest message of s.3 is among those that are kept.
+  const std::string text = run_in_removal(purge + publish("s.3", "inbox.sensor", "x"));
+  EXPECT_TRUE(has(text, R"("seq":12001)") && has(text, R"("purged":2})")) << text;
+  expect_messages(11998);
+}
+
 TEST_F(Trimming, ASealAndABackupWaitForAPurge) {
   const std::string purge =
       publish("$JS.API.STREAM.PURGE.S", "nobody", R"({"filter":"s.*","keep":5})");
