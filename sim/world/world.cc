@@ -409,6 +409,8 @@ void World::notice_the_vanished() {
     happen();
   }
   rest({});
+  run_until(stage_.now + milliseconds(1));  // a closed session is freed in slices
+  rest({});
 }
 
 void World::judge() {
