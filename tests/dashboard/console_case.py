@@ -78,9 +78,14 @@ class ConsoleCase(unittest.TestCase):
                               deadline_s=3 * sp.DEADLINE_S)
 
     def plots(self, label):
-        self.browser.wait_for(label, "const plot = document.querySelector('.graph'); return "
-                              "plot?.ariaBusy == 'false' && plot.ariaLabel == arguments[0]",
-                              f"Plot of {label} points", deadline_s=6 * sp.DEADLINE_S)
+        shown = ("const plot = document.querySelector('.graph'); "
+                 "return plot?.ariaBusy == 'false' && plot.ariaLabel")
+        try:
+            self.browser.wait_for(label, shown + " == arguments[0]", f"Plot of {label} points",
+                                  deadline_s=6 * sp.DEADLINE_S)
+        except AssertionError as error:
+            error.add_note(f"the finished plot: {self.browser.run(shown)}")
+            raise
 
     def row(self, name):
         """The text of the table row that has a link or cell with this text."""
