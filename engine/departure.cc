@@ -1,6 +1,8 @@
 #include "engine/departure.h"
 
 #include <algorithm>
+#include <string>
+#include <utility>
 
 namespace rubus {
 
@@ -18,6 +20,10 @@ bool leaves_with_clients(const PeerLink& link) {
 
 }  // namespace
 
+void Departure::begin_hand_over() {
+  hand_over_by_ = jetstream_.hand_over() ? context_.now + hand_over_time_max : Instant::never();
+}
+
 void Departure::enter_lame_duck_mode() {
   if (context_.lame_duck) {
     return;
@@ -27,8 +33,14 @@ void Departure::enter_lame_duck_mode() {
   context_.output->stop_listening = true;
   context_.log(LogLevel::info, "Entering lame duck mode, stop accepting new clients");
   system_.on_lame_duck();
-  hand_over_by_ = jetstream_.hand_over() ? context_.now + hand_over_time_max : Instant::never();
+  begin_hand_over();
   const Options& options = *context_.options;
+  for (const std::string& own : options.identity.connect_urls) {
+    std::erase(context_.connect_urls, own);
+  }
+  for (const std::string& own : options.websocket.connect_urls) {
+    std::erase(context_.websocket_urls, own);
+  }
   const std::uint64_t open = context_.counters.connections;
   // Clients leave one by one over what is left of the duration, at most a second apart.
   const Duration rest{std::max<std::int64_t>(
@@ -101,7 +113,7 @@ bool Departure::go_on() {
 void Departure::shut_down() {
   shut_down_by_ = hand_over_by_ = Instant::never();
   drain_by_ = context_.now;
-  is_draining_ = false;
+  is_draining_ = may_lead_again_ = false;
   jetstream_.shut_down();
   system_.on_shutdown();
   system_.flush();
@@ -133,8 +145,17 @@ bool Departure::lets_in(ConnectionKind kind) {
 
 // In lame duck mode routes stay while clients do, so that these miss nothing.
 void Departure::close_links_last() {
-  if (!is_under_way_ || shut_down_by_ != Instant::never() || has_clients() ||
-      hand_over_by_ != Instant::never() || !drain_mqtt()) {
+  if (!is_under_way_ || shut_down_by_ != Instant::never()) {
+    return;
+  }
+  if (has_clients()) {
+    may_lead_again_ = hand_over_by_ == Instant::never() && drain_by_ == Instant::never();
+    return;
+  }
+  if (std::exchange(may_lead_again_, false)) {
+    begin_hand_over();
+  }
+  if (hand_over_by_ != Instant::never() || !drain_mqtt()) {
     return;
   }
   close_peers();

@@ -54,6 +54,7 @@ class Departure {
   void finish();
 
  private:
+  void begin_hand_over();
   bool prepare_shutdown();
   bool drain_mqtt();
   void shut_down();
@@ -74,6 +75,7 @@ class Departure {
   Instant hand_over_by_ = Instant::never();  // in lame duck mode, peers stay connected until then
   Instant drain_by_ = Instant::never();      // set once the MQTT clients are closed
   bool is_draining_ = false;
+  bool may_lead_again_ = false;  // clients have kept it in lame duck mode after its hand-over
   bool is_finished_ = false;
 };
 

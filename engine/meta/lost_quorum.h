@@ -20,8 +20,8 @@ inline bool has_lost_quorum(const Catalogue& metadata, GroupId group,
     return is_known(member) || metadata.is_dismissed(member, {});
   };
   const StreamMove* const move = metadata.find_move(group);
-  return lacks_majority(stream.members, is_known) ||
-         (move != nullptr && lacks_majority(move->members, can_hand_over));
+  return move != nullptr ? lacks_majority(move->members, can_hand_over)
+                         : lacks_majority(stream.members, is_known);
 }
 
 }  // namespace rubus

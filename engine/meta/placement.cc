@@ -93,8 +93,8 @@ std::vector<MemberId> place(const Catalogue& catalogue, const std::vector<Member
   // Of those that keep it already the leader stays who it is.
   if (request.kept.empty()) {
     std::sort(candidates.begin(), candidates.end(), [](const Candidate& a, const Candidate& b) {
-      return std::tuple(!a.is_present, a.led, a.member) <
-             std::tuple(!b.is_present, b.led, b.member);
+      return std::tuple(!a.is_present, a.is_avoided, a.led, a.member) <
+             std::tuple(!b.is_present, b.is_avoided, b.led, b.member);
     });
   } else {
     std::sort(candidates.begin(), candidates.end(), [&](const Candidate& a, const Candidate& b) {

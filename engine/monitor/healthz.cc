@@ -221,17 +221,28 @@ bool is_replacing_voter(const CatalogueKeeper& keeper, const Membership& members
 }
 
 // In operator mode an account may be resolved later.
-bool lacks_account(const MonitorFacts& facts, const std::string& account) {
+bool lacks_account(const MonitorFacts& facts, GroupId id, const CatalogueStream& stream) {
+  const StreamTable& streams = facts.jetstream.streams();
+  const MemberId self = facts.jetstream.replication()->catalogue().self();
+  const LogId log = log_of(id, stream.departures_of(self));
+  for (const LogId each : {log, stream.adopted_log}) {
+    if (const auto lost = streams.lost().find(each); lost != streams.lost().end() &&
+                                                     lost->second.lacked_account &&
+                                                     lost->second.account == stream.account) {
+      return true;
+    }
+  }
   return !facts.context.options->authorization.operators.is_enabled() &&
-         facts.jetstream.streams().find_account(account) == nullptr;
+         streams.find_account(stream.account) == nullptr;
 }
 
 // What this server lacks of a stream that it is to keep; empty: nothing. One that was made since
 // the start may take a moment.
 std::string trouble_of(const MonitorFacts& facts, GroupId id, const CatalogueStream& stream) {
   const RaftGroup* const group = facts.jetstream.replication()->groups().find(id);
-  if (lacks_account(facts, stream.account)) {
-    return std::string(health_reasons::account_missing);
+  if (lacks_account(facts, id, stream)) {
+    return with_details(health_reasons::account_missing,
+                        ", or was not at its start; restart it with the account");
   }
   // After a boot in the past, old streams seem to be created in the future.
   if (stream.created > facts.context.started &&
@@ -296,7 +307,7 @@ bool check_next_replica(const MonitorFacts& facts, const Asked& asked, Walks& wa
   const auto serves_account = [stream](const auto& peer) {
     return peer.second.report.accounts.contains(stream->account);
   };
-  const bool is_misconfigured = lacks_account(facts, stream->account) &&
+  const bool is_misconfigured = lacks_account(facts, id, *stream) &&
                                 std::ranges::any_of(shared.reports().peers(), serves_account);
   if (!is_wanted(asked.account, stream->account) || !is_wanted(asked.stream, name) ||
       !is_kept_here(shared, *stream) ||

@@ -130,6 +130,9 @@ GroupTable::Row* GroupTable::row_of(LogId log) {
 // ---- a step -------------------------------------------------------------------------------------
 
 void GroupTable::begin_step(Instant now, StoreWishes& store) {
+  if (now > context_.now + context_.settings.election_timeout && pulses_.speaks()) {
+    ++pauses_;
+  }
   context_.now = now;
   context_.store = &store;
   outbox_.clear();

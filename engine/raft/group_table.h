@@ -81,6 +81,12 @@ class GroupTable {
   void set_without_space(SortedSet<MemberId> members) {
     context_.without_space = std::move(members);
   }
+  void set_stopping_members(SortedSet<MemberId> members) {
+    context_.stopping_members = std::move(members);
+  }
+  bool is_stopping(MemberId member) const { return context_.stopping_members.contains(member); }
+  // How often this process did not run for an election timeout while it led a group.
+  std::uint64_t pauses() const { return pauses_; }
   bool lacks_space(MemberId member) const { return context_.without_space.contains(member); }
   void set_store_behind(bool is_behind) { context_.is_store_behind = is_behind; }
   void set_memory_short(bool is_short) { context_.is_memory_short = is_short; }
@@ -163,7 +169,8 @@ class GroupTable {
   SortedSet<MemberId> disconnected_;
   MemberId flushing_for_;  // the last peer whose entries ask for a flush in this step
   HeldReply held_;
-  Instant pulse_at_;                 // at the latest
+  Instant pulse_at_;  // at the latest
+  std::uint64_t pauses_ = 0;
   Instant timeouts_deferred_until_;  // zero: they are not deferred
   Instant campaigns_since_;
   std::size_t campaigns_ = 0;

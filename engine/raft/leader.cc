@@ -66,12 +66,16 @@ ChangeVerdict Leader::change(MembershipStep step, MemberId member) {
     memory.suspend();
     return ChangeVerdict::change_is_open;
   }
-  pacer_.stop_holding();
-  log_.append_applied({{state_.term(), log_.last_index() + 1}, 0, {}, {}}, own_entry_bytes(&next),
-                      true, false);
-  memory.require_disks();
+  append_own_entry(&next);
   update_members();
   return ChangeVerdict::accepted;
+}
+
+void Leader::append_own_entry(const Membership* membership) {
+  pacer_.stop_holding();
+  log_.append_applied({{state_.term(), log_.last_index() + 1}, 0, {}, {}},
+                      own_entry_bytes(membership), true, false);
+  memory.require_disks();
 }
 
 void Leader::update_members() {
@@ -82,11 +86,14 @@ void Leader::update_members() {
 }
 
 MemberId Leader::find_transferee(MemberId preferred) const {
+  const auto rank = [this](const FollowerProgress& each) {
+    return std::pair(!context_.stopping_members.contains(each.id), each.match);
+  };
   const FollowerProgress* best = nullptr;
   for (const FollowerProgress& each : replicator.followers()) {
     if (log_.membership().is_voter(each.id) && each.is_counted && each.is_reachable(context_) &&
         (preferred.value == 0 || each.id == preferred) &&
-        (best == nullptr || each.match > best->match)) {
+        (best == nullptr || rank(each) > rank(*best))) {
       best = &each;
     }
   }

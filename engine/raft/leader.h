@@ -25,9 +25,12 @@ class Leader {
   std::uint64_t propose(std::string_view text, Slice body, std::uint64_t sequence, bool is_urgent);
   std::uint64_t uncommitted_bytes() const { return older_bytes_ + newer_bytes_; }
   ChangeVerdict change(MembershipStep step, MemberId member);
+  // Without a membership, the entry changes nothing.
+  void append_own_entry(const Membership* membership);
   void request_heartbeat() { wants_heartbeat_ = true; }
 
-  // `preferred`, or else the most current voter. 0: none is reachable.
+  // `preferred`, or else the most current voter, if possible one that is not stopping. 0: none is
+  // reachable.
   MemberId find_transferee(MemberId preferred) const;
   bool start_transfer(MemberId preferred);
   MemberId transferee() const { return transferee_; }

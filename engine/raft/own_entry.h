@@ -1,5 +1,5 @@
 // The entries that a group writes for itself: a byte 0, then their kind. Never renumbered.
-//   1: a leader begins    2: a membership, from here on in force
+//   1: a leader begins, or probes    2: a membership, from here on in force
 #pragma once
 
 #include <optional>

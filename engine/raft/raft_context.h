@@ -72,6 +72,7 @@ class RaftContext {
   SpaceLeft space_left = SpaceLeft::for_replication;
   // Members that are full or unreachable, this one included. Empty while none is full.
   SortedSet<MemberId> without_space;
+  SortedSet<MemberId> stopping_members;  // in lame duck mode or shutting down, this one included
   SortedMap<MemberId, Instant> answers;
   std::uint64_t last_pulse = 0;  // its number
   SortedMap<MemberId, std::uint64_t> answered_pulses;

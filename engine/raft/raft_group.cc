@@ -63,6 +63,26 @@ void RaftGroup::become_follower(MemberId leader) {
   election_.cancel();
 }
 
+LogPosition RaftGroup::append_probe() {
+  ensure(is_leading(), "only a leader appends a probe");
+  leader_->append_own_entry(nullptr);
+  return log().last();
+}
+
+bool RaftGroup::has_synced(MemberId member, std::uint64_t index) const {
+  if (member == context_.self) {
+    return log().durable() >= index;
+  }
+  return std::ranges::any_of(followers(), [&](const FollowerProgress& each) {
+    return each.id == member && each.is_counted && each.match >= index && is_there(each);
+  });
+}
+
+bool RaftGroup::has_synced_majority(std::span<const MemberId> members, std::uint64_t index) const {
+  const auto has_index = [&](MemberId member) { return has_synced(member, index); };
+  return 2 * std::ranges::count_if(members, has_index) > std::ssize(members);
+}
+
 void RaftGroup::campaign(bool is_transfer) {
   if (!is_transfer && leader().value != 0) {
     const auto kind = election_.is_leader_disconnected() ? RaftEventKind::leader_disconnected

@@ -68,6 +68,8 @@ class RaftGroup {
   ChangeVerdict change(MembershipStep step, MemberId member) {
     return is_leading() ? leader_->change(step, member) : ChangeVerdict::not_leading;
   }
+  // Appends an entry that changes nothing, to learn whose disk works. is_leading() is true.
+  LogPosition append_probe();
   // To the one that is furthest, if `to` is nobody. False: there is nobody.
   bool hand_over(MemberId to) { return leader_ && leader_->start_transfer(to); }
   // Whether hand_over() would find somebody.
@@ -155,6 +157,9 @@ class RaftGroup {
   // Of a leader: when the follower last showed that it lives.
   Instant heard_at(const FollowerProgress& follower) const { return follower.heard_at(context_); }
   bool is_there(const FollowerProgress& follower) const { return follower.is_reachable(context_); }
+  // Of a leader: the member is reachable, and has the log up to `index` on its disk.
+  bool has_synced(MemberId member, std::uint64_t index) const;
+  bool has_synced_majority(std::span<const MemberId> members, std::uint64_t index) const;
   bool is_flushing_lazily(const FollowerProgress& follower) const {
     return follower.is_flushing_lazily(context_);
   }

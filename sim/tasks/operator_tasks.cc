@@ -319,6 +319,46 @@ void restart_a_full_server(TaskWorld& world) {
   }
 }
 
+// ---- scaling ------------------------------------------------------------------------------------
+
+std::string config_with_replicas(char name, std::int64_t replicas) {
+  return R"({"name":")" + std::string{name} + R"(","subjects":[")" + name +
+         R"(.>"],"allow_direct":true,"num_replicas":)" + number_text(replicas) + "}";
+}
+
+// One server has a hung disk or has just gone silent, and may return with a new disk. No stream may
+// come to depend on it.
+void scale_down_beside_a_failure(TaskWorld& world) {
+  const std::string names = "ABCDEF";
+  for (const char name : names) {
+    world.create_stream({name});
+    store_messages(world, std::string{name} + ".x", 3);
+  }
+  Node& failed = world.nodes()[1 + world.random().below(2)];  // the client uses node 0
+  const FaultKind kind = one_in(world, 3) ? FaultKind::freeze : FaultKind::hang;
+  world.inject({kind, {failed.number()}, {}, 40'000'000, 0});
+  for (const char name : names) {
+    world.api("STREAM.UPDATE." + std::string{name}, config_with_replicas(name, 1 + draw(world, 2)));
+  }
+  world.wait(seconds(5));
+  for (const char name : names) {
+    const PublishCounts counts = world.publish({{std::string{name} + ".x", 100}});
+    require(counts.stored == 1, "a stream stops when it is scaled down: " + counts.failure);
+  }
+  if (one_in(world, 2)) {
+    failed.end(false);
+    failed.lose_files();
+    failed.start_later(500'000);
+  }
+  world.end_faults();
+  for (const char name : names) {
+    world.eventually(seconds(20), "a scaling does not finish", [&] {
+      return !mentions(world.api("STREAM.INFO." + std::string{name}), "desired");
+    });
+    world.verify({name});
+  }
+}
+
 }  // namespace
 
 std::vector<Task> operator_tasks() {
@@ -334,6 +374,7 @@ std::vector<Task> operator_tasks() {
       {.name = "operations/early_requests", .play = ask_a_starting_server, .nodes = {3}},
       {.name = "operations/go_on_after_healthz", .play = replace_a_disk_and_go_on, .nodes = {3}},
       {.name = "operations/restart_full_server", .play = restart_a_full_server, .nodes = {3}},
+      {.name = "operations/scale_down", .play = scale_down_beside_a_failure, .nodes = {3}},
       {.name = "operations/replace_disk", .play = replace_a_disk, .nodes = {3}},
   };
   for (Task& task : tasks) {

@@ -183,6 +183,7 @@ class ClientUrls(ClusterCase):
         nodes[2].server.signal(signal.SIGUSR2)
         self.wait_urls(watcher, nodes[:2])
         sp.wait_until(lambda: guest.sync().info.get("ldm"), "the guest to be told")
+        self.wait_urls(guest, nodes[:2])
         guest.sub("still.served")
         wait_interest(guest, watcher)
         watcher.pub("still.served", "yes")

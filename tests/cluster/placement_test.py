@@ -33,6 +33,12 @@ class Placement(StreamCase):
         answer = self.ask(client, request, json.dumps(body) if body else "")
         return answer.get("error", {}).get("err_code", 0)
 
+    def reload(self, node, old, new):
+        file, position = pathlib.Path(node.file), node.server.mark()
+        file.write_text(file.read_text().replace(old, new))
+        node.server.signal(signal.SIGHUP)
+        node.server.wait_for("Reloaded server configuration", after=position)
+
     def stream_on_each_node(self, **config):
         homes = {self.create(self.client, name, 1, **config)["cluster"]["leader"]: name
                  for name in "ABC"}
@@ -204,6 +210,34 @@ class Placement(StreamCase):
         sp.wait_until(lambda: not re.fullmatch(
             r"(\d|10)s", nodes[2].server.get_json("/varz")["uptime"]), "11 s of uptime")
         self.assertEqual(nodes[2].rollout()[0], 503)
+        self.reload(nodes[2], "OTHER {", "APP {")  # which does not recover the replica
+        self.assertIn("restart it with the account", str(nodes[2].rollout()[1]))
+        self.assertEqual(self.call(self.client, "STREAM.DELETE.S"), 0)
+        sp.wait_until(lambda: sp.http_get(nodes[2].monitor_port, "/healthz")[0] == 200, "health")
+
+    def test_a_leader_that_loses_the_account_hands_over(self):
+        nodes = self.start()
+        self.create(self.client, "S")
+        leader = self.leader(self.client, "S")
+        client = next(node for node in nodes if node is not leader).connect()
+        self.reload(leader, "jetstream { max_file: 1000000 },", "")
+        sp.wait_until(lambda: leader.name != self.ask(client, "STREAM.INFO.S").get(
+            "cluster", {}).get("leader", leader.name), "another leader")
+        self.publish(client, "s.x", "stored")
+
+    def test_a_server_in_lame_duck_mode_gets_nothing_new(self):
+        nodes = self.start(top=ACCOUNTS + 'lame_duck_grace_period: "100s"\n')
+        self.create(self.client, "S")
+        duck, last_client = nodes[2], nodes[2].connect().sync()
+        duck.server.signal(signal.SIGUSR2)
+        duck.server.wait_for("Entering lame duck mode")
+        self.ask(self.client, "INFO")  # collects a report from every server
+        for name in "ABCD":
+            self.assertNotEqual(self.create(self.client, name, 1)["cluster"]["leader"], duck.name)
+            self.call(self.client, "STREAM.LEADER.STEPDOWN.S")
+            self.publish(self.client, "s.x", "stored")
+            self.assertIsNot(self.leader(self.client, "S"), duck)
+        last_client.sync()
 
     def test_three_replicas_with_a_server_down(self):
         nodes = self.start()

@@ -27,8 +27,8 @@ std::string awaited_by(const JetStreamContext& context, GroupId group,
   if (stream.config.storage == StorageKind::file ? has_lost_quorum(catalogue, group, stream)
                                                  : std::ranges::none_of(stream.members, is_known)) {
     return "replicas that cannot return, because their servers were removed or lost their stores; "
-           "delete the stream, then restore a backup or use 'rubus stream copy NAME --from-store "
-           "DIR'";
+           "copy the store of any remaining replica to DIR, delete the stream, then restore a "
+           "backup or use 'rubus stream copy NAME --from-store DIR'";
   }
   const std::vector<MemberId> present = context.metadata->present();
   std::vector<MemberId> members = stream.members;

@@ -8,8 +8,6 @@
 #include "engine/jetstream/catalogue/feature_gate.h"
 #include "engine/jetstream/catalogue/node_frames.h"
 #include "engine/jetstream/catalogue/stored_group.h"
-#include "engine/jetstream/context/round_share.h"
-#include "engine/meta/config_memory.h"
 #include "engine/meta/lost_quorum.h"
 #include "engine/text/quoted.h"
 
@@ -143,7 +141,7 @@ bool CatalogueKeeper::on_greeting(MemberId from, std::string_view text) {
   }
   learn_cluster_id(from, *greeting);
   greetings_[from] = *std::move(greeting);
-  whole_at_ = 0;
+  replacer_.on_metadata_replaced();
   if (refuses(from)) {
     if (context_.step.now >= next_refusal_log_) {
       next_refusal_log_ = context_.step.now + seconds(30);
@@ -224,7 +222,7 @@ SortedMap<MemberId, StorageRoom> CatalogueKeeper::rooms() const {
 std::vector<MemberId> CatalogueKeeper::avoided() const {
   std::vector<MemberId> members;
   for (const auto& [member, node] : latest_.nodes()) {
-    if (groups_.lacks_space(member) ||
+    if (groups_.lacks_space(member) || groups_.is_stopping(member) ||
         (!node.evacuated_process.empty() && node.evacuated_process == process_of(member))) {
       members.push_back(member);
     }
@@ -274,12 +272,12 @@ bool CatalogueKeeper::is_current() const {
 }
 
 // By what is certain: a leader that nobody follows any more may have written off the others.
+// After a restart, nothing beyond the checkpoint is certain until a leader has been elected.
 std::size_t CatalogueKeeper::reached_voters() const {
-  const std::vector<MemberId>& voters = group().membership().voters;
   return static_cast<std::size_t>(
-      std::count_if(voters.begin(), voters.end(), [this](MemberId member) {
+      std::ranges::count_if(group().membership().voters, [this](MemberId member) {
         const CatalogueNode* const node = certain_.find(member);
-        return node != nullptr && is_here(node->server_name);
+        return node != nullptr ? is_here(node->server_name) : !name_of(member).empty();
       }));
 }
 
@@ -403,7 +401,7 @@ std::vector<CatalogueKeeper::Change> CatalogueKeeper::on(const CommitAdvanced& n
 void CatalogueKeeper::on(const LeaderChanged& news) {
   is_leading_ = news.is_ours;
   leader_ = news.leader;
-  whole_at_ = 0;
+  replacer_.on_metadata_replaced();
   const std::string_view name = name_of(leader_);
   if (leader_.value != 0) {
     context_.step.log(LogLevel::info, "JetStream cluster leader: " + std::string(name));
@@ -415,7 +413,7 @@ void CatalogueKeeper::on(const LeaderChanged& news) {
 void CatalogueKeeper::undo() {
   proposed_.clear();
   latest_ = certain_;
-  whole_at_ = 0;
+  replacer_.on_metadata_replaced();
   groups_.use(catalogue_group)->apply_from(certain_.applied());
 }
 
@@ -454,7 +452,7 @@ bool CatalogueKeeper::install(CatalogueDecoder snapshot, std::uint64_t index) {
   proposed_.clear();
   certain_ = std::move(decoded->catalogue);
   latest_ = decoded->copy.has_value() ? std::move(*decoded->copy) : Catalogue(certain_);
-  whole_at_ = 0;
+  replacer_.on_metadata_replaced();
   store_saved();
   return true;
 }
@@ -471,7 +469,7 @@ void CatalogueKeeper::look() {
     RaftGroup& group = *groups_.use(catalogue_group);
     take_in(group);
     let_go(group);
-    replace_gone();
+    replacer_.begin_if_due();
   }
 }
 
@@ -521,12 +519,14 @@ void CatalogueKeeper::take_in(RaftGroup& group) {
 // Who is neither here nor known, and who was dismissed.
 void CatalogueKeeper::let_go(RaftGroup& group) {
   const Membership members = group.membership();
-  const std::vector<MemberId> here = present();
   for (const std::vector<MemberId>& some : {members.learners, members.voters}) {
     for (const MemberId member : some) {
-      const bool is_here = std::binary_search(here.begin(), here.end(), member);
+      std::vector<MemberId> others = members.voters;
+      std::erase(others, member);
+      const bool is_here = std::ranges::binary_search(present(), member);
       if (latest_.find(member) == nullptr &&
           (!is_here || (is_dismissed(member) && !latest_.is_moving_off(member))) &&
+          group.has_synced_majority(others, latest_.applied()) &&
           group.change(MembershipStep::remove, member) == ChangeVerdict::accepted) {
         return;
       }
@@ -548,51 +548,9 @@ void CatalogueKeeper::forget_replaced() {
   }
 }
 
-// Streams that a lost node kept go to another one, if anybody still has them.
-void CatalogueKeeper::replace_gone() {
-  const bool is_due = latest_.applied() != whole_at_ || context_.step.now >= retry_placement_at_;
-  if (is_due && !placed_up_to_.has_value()) {
-    placed_up_to_ = GroupId();
-    whole_at_ = latest_.applied();
-    retry_placement_at_ = Instant::never();
-  }
-}
-
 // Waits until the earlier commands have committed, so that no server gets a large batch to apply.
 bool CatalogueKeeper::continue_placement() {
-  if (!placed_up_to_.has_value() || !proposed_.empty() || !leads()) {
-    return false;
-  }
-  for (RoundShare share(context_); placed_up_to_.has_value() && share.has_time();) {
-    const auto next = latest_.streams().upper_bound(*placed_up_to_);
-    placed_up_to_ = next == latest_.streams().end() ? std::nullopt : std::optional(next->first);
-    if (placed_up_to_.has_value()) {
-      replace_replicas(next->first);
-    }
-  }
-  return true;
-}
-
-void CatalogueKeeper::replace_replicas(GroupId id) {
-  const CatalogueStream& stream = *latest_.find(id);
-  const auto is_known = [this](MemberId member) { return latest_.find(member) != nullptr; };
-  const std::int64_t left = std::ranges::count_if(stream.members, is_known);
-  const bool stays = left == 0 || left >= stream.config.replicas;
-  context_.step.work.charge(stays ? 8 : assignment_work(stream.config));
-  if (stays) {
-    return;
-  }
-  retry_placement_at_ = context_.step.now + seconds(5);
-  StreamWanted wanted = current_assignment(id, stream);
-  if (const std::optional<ApiError> error = place_replicas(context_, wanted); !error.has_value()) {
-    propose(wanted);
-  } else if (std::cmp_greater_equal(latest_.nodes().size(), wanted.config.replicas) &&
-             context_.step.now >= next_placement_log_) {
-    next_placement_log_ = context_.step.now + seconds(30);
-    const std::string name = in_quotes(wanted.account + " > " + wanted.config.name);
-    context_.step.log(LogLevel::warning, "JetStream cannot restore the replicas of stream " + name +
-                                             ": " + error->description);
-  }
+  return proposed_.empty() && leads() && replacer_.continue_pass();
 }
 
 }  // namespace rubus

@@ -20,6 +20,7 @@
 #include "engine/jetstream/catalogue/bootstrap.h"
 #include "engine/jetstream/catalogue/greeting.h"
 #include "engine/jetstream/catalogue/meta_group.h"
+#include "engine/jetstream/catalogue/replica_replacer.h"
 #include "engine/jetstream/context/jetstream_context.h"
 #include "engine/links/member_links.h"
 #include "engine/meta/catalogue.h"
@@ -162,8 +163,6 @@ class CatalogueKeeper {
   void take_in(RaftGroup& group);
   void let_go(RaftGroup& group);
   void forget_replaced();
-  void replace_gone();
-  void replace_replicas(GroupId id);
   void raise_feature_level();
   void learn_cluster_id(MemberId from, const Greeting& greeting);
   bool is_foreign(const Greeting& greeting) const {
@@ -185,16 +184,13 @@ class CatalogueKeeper {
   SavedCatalogue saved_;
   CatalogueDecoder restored_;
   std::uint64_t saved_at_ = 0;
-  std::uint64_t whole_at_ = 0;           // entry of latest_ at which no replica could be added
-  std::optional<GroupId> placed_up_to_;  // set during a pass over the streams
   SortedMap<MemberId, Greeting> greetings_;
   std::string halt_reason_;
   std::int64_t cluster_id_ = 0;
-  Instant retry_placement_at_ = Instant::never();  // a server may have memory by then
-  Instant next_placement_log_;
   Instant next_refusal_log_;  // a refused peer reconnects again and again
   MemberId chosen_;           // who is to begin
   Greeting told_;             // as others know it
+  ReplicaReplacer replacer_{context_};
   Bootstrap bootstrap_{context_.step};
 };
 

@@ -58,7 +58,7 @@ class MetaGroup {
 
   std::vector<MemberId> present() const;           // connected servers and this one
   SortedMap<MemberId, StorageRoom> rooms() const;  // their capacities
-  std::vector<MemberId> avoided() const;           // evacuated, or with a full disk
+  std::vector<MemberId> avoided() const;           // evacuated, stopping, or with a full disk
 
   // Requires leads(). Invalidates pointers into both catalogues.
   void propose(const CatalogueCommand& command);

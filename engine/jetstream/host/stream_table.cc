@@ -107,6 +107,7 @@ std::unique_ptr<StreamHost> StreamTable::build(LogId log, std::string_view ident
   AccountStreams* const streams = account_for_stream(identity->account);
   if (streams == nullptr) {
     lose(log, "account '" + identity->account + "' is not configured", identity_bytes);
+    lost_[log].lacked_account = true;
     return nullptr;
   }
   return std::make_unique<StreamHost>(context_, *streams, ++made_, log, std::move(identity->config),

@@ -42,8 +42,11 @@ class StreamTable {
     std::string why;
     std::string account;  // empty, like the name: nobody can tell whose it is
     std::string name;
-    bool is_oversized = false;  // intact, but it does not fit the memory budget
-    bool holds_name = false;    // see reserve_lost_names()
+    bool is_oversized = false;    // intact, but it does not fit the memory budget
+    bool holds_name = false;      // see reserve_lost_names()
+    bool lacked_account = false;  // a reload that adds the account does not recover it
+
+    bool is_intact() const { return is_oversized || lacked_account; }
   };
 
   explicit StreamTable(JetStreamContext& context) : context_(context) {}

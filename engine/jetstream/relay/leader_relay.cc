@@ -413,10 +413,14 @@ bool LeaderRelay::has_quorum(const Target& target) const {
   if (stream == nullptr) {
     return catalogue_.has_quorum();
   }
-  const auto reached = std::ranges::count_if(stream->members, [this](MemberId member) {
+  const auto is_reached = [this](MemberId member) {
     return member == catalogue_.self() || catalogue_.is_connected(member);
-  });
-  return static_cast<std::size_t>(reached) > stream->members.size() / 2;
+  };
+  const auto has_majority = [&is_reached](const std::vector<MemberId>& members) {
+    return 2 * std::ranges::count_if(members, is_reached) > std::ssize(members);
+  };
+  const StreamMove* const move = catalogue_.certain().find_move(target.group);
+  return has_majority(stream->members) || (move != nullptr && has_majority(move->members));
 }
 
 bool LeaderRelay::end_round() {

@@ -65,8 +65,7 @@ void LeaderBalancer::run_round() {
   for (const auto& [member, peer] : reports_.peers()) {
     const NodeReport& report = peer.report;
     if (report.answer == 0 || report.leaders >= own || own - report.leaders < 2 ||
-        report.is_stopping || is_near_storage_limit(context_, report) ||
-        keeper.certain().find(member) == nullptr ||
+        is_near_storage_limit(context_, report) || keeper.certain().find(member) == nullptr ||
         std::ranges::find(avoided, member) != avoided.end()) {
       continue;
     }

@@ -87,6 +87,9 @@ void Reconciler::carry_out(const std::vector<CatalogueKeeper::Change>& changes) 
     }
     reassigned_.insert(change.group);
     relay_.on_assignment(change.group);
+    if (const auto known = tasks_.find(change.group); known != tasks_.end()) {
+      known->second.removal.reset();
+    }
     if (const auto* const unwanted = std::get_if<StreamUnwanted>(&change.command);
         unwanted != nullptr && catalogue_.leads()) {
       announce_deletion(context_, streams_, *unwanted, change.deleted_name, nullptr);
@@ -119,7 +122,7 @@ void Reconciler::settle_streams() {
       reassigned_.insert(group);
     }
     for (const auto& [log, lost] : streams_.lost()) {
-      if (lost.is_oversized && is_shared(log)) {
+      if (lost.is_intact() && is_shared(log)) {
         reassigned_.insert(group_of(log));
       }
     }
@@ -194,7 +197,7 @@ void Reconciler::settle_stream(GroupId id) {
   if (group == nullptr) {
     if (stream == nullptr && id.value <= catalogue.applied()) {
       streams_.delete_lost_if([id](LogId log, const StreamTable::Lost& lost) {
-        return lost.is_oversized && is_shared(log) && group_of(log) == id;
+        return lost.is_intact() && is_shared(log) && group_of(log) == id;
       });
     }
     return;
@@ -342,8 +345,7 @@ void Reconciler::reconcile_led_streams() {
   }
 }
 
-// One member at a time, and first those who come: a stream never has fewer copies than it had. Of
-// those who go, first one that is offline: the others have to agree without it.
+// One member at a time, and first those who come: a stream never has fewer copies than it had.
 void Reconciler::settle_members(RaftGroup& group, const CatalogueStream& wanted) {
   const Membership now = group.membership();
   // An offline server stays a learner until it returns, so it comes last.
@@ -356,12 +358,7 @@ void Reconciler::settle_members(RaftGroup& group, const CatalogueStream& wanted)
       }
     }
   }
-  std::vector<MemberId> needless;
-  for (const std::vector<MemberId>& members : {now.learners, now.voters}) {
-    std::copy_if(members.begin(), members.end(), std::back_inserter(needless),
-                 [&wanted](MemberId member) { return !is_among(wanted.members, member); });
-  }
-  if (needless.empty()) {
+  if (now.voters.size() + now.learners.size() == wanted.members.size()) {
     const StreamMove* const move = catalogue_.certain().find_move(group.id());
     if (move == nullptr) {
       tasks_[group.id()].is_unsettled = false;
@@ -370,16 +367,18 @@ void Reconciler::settle_members(RaftGroup& group, const CatalogueStream& wanted)
     }
     return;
   }
-  const auto away = std::find_if(needless.begin(), needless.end(), [this](MemberId member) {
-    return member != groups_.self() && !catalogue_.is_connected(member);
-  });
-  // This server goes last. Its successor removes it, so that the stream is drained first.
-  const MemberId next = away != needless.end()               ? *away
-                        : needless.front() == groups_.self() ? needless.back()
-                                                             : needless.front();
-  if (next != groups_.self() || !relay_.is_active() ||
-      !(group.is_changing_members() || transfers_.start(group.id(), {}))) {
-    group.change(MembershipStep::remove, next);
+  MemberRemoval& removal = tasks_[group.id()].removal;
+  const std::optional<MemberRemoval::Choice> next = removal.choose(group, wanted.members);
+  if (!next.has_value() || group.is_changing_members()) {
+    return;
+  }
+  // A leader is removed by its successor, so that the stream is drained first.
+  if (next->member == groups_.self() && relay_.is_active() &&
+      transfers_.start(group.id(), next->successor)) {
+    return;
+  }
+  if (group.change(MembershipStep::remove, next->member) == ChangeVerdict::accepted) {
+    removal.reset();
   }
 }
 

@@ -14,6 +14,7 @@
 #include "engine/jetstream/relay/relay_service.h"
 #include "engine/jetstream/replication/leader_transfers.h"
 #include "engine/jetstream/replication/local_replicas.h"
+#include "engine/jetstream/replication/member_removal.h"
 #include "engine/jetstream/replication/metadata_barrier.h"
 
 namespace rubus {
@@ -41,6 +42,7 @@ class Reconciler {
   struct Task {
     // Due from whichever server leads the stream once it matches its assignment.
     std::vector<AssignmentReply> replies;
+    MemberRemoval removal;
     std::uint64_t barrier = 0;   // to pass before the leader changes the stream's configuration
     bool is_unsettled = false;   // the stream or its members may differ from the assignment
     bool is_unassigned = false;  // kept here until the group has removed this server

@@ -165,6 +165,7 @@ bool ReportExchange::on_report(MemberId from, std::string_view frame) {
   }
   known = *std::move(report);
   offering_until_.erase(from);
+  note_stopping_members();
   sum_usage();
   finish_refreshes();
   return true;
@@ -177,7 +178,27 @@ void ReportExchange::on_left(MemberId member) {
     offering_until_[member] = context_.step.now + restart_time;
   }
   peers_.erase(member);
+  note_stopping_members();
   sum_usage();
+}
+
+void ReportExchange::set_stopping() {
+  if (!std::exchange(is_stopping_, true)) {
+    note_stopping_members();
+  }
+}
+
+void ReportExchange::note_stopping_members() {
+  SortedSet<MemberId> members;
+  for (const auto& [member, peer] : peers_) {
+    if (peer.report.is_stopping) {
+      members.insert(member);
+    }
+  }
+  if (is_stopping_) {
+    members.insert(context_.groups->self());
+  }
+  context_.groups->set_stopping_members(std::move(members));
 }
 
 void ReportExchange::sum_usage() {

@@ -31,7 +31,7 @@ class ReportExchange {
 
   // Called periodically, and when a peer has announced its feature level.
   void update(bool offers_streams);
-  void set_stopping() { is_stopping_ = true; }
+  void set_stopping();
   // False: the frame is malformed.
   bool on_report(MemberId from, std::string_view frame);
   void on_left(MemberId member);
@@ -58,6 +58,7 @@ class ReportExchange {
   void answer(MemberId receiver, const NodeReport& question);
   void ask();
   void sum_usage();
+  void note_stopping_members();
   void finish_refreshes();
 
   JetStreamContext& context_;
