@@ -194,6 +194,22 @@ void change_leaders_as_planned(TaskWorld& world) {
   traffic.check_stored_copies();
 }
 
+// An idle client keeps a server in lame duck mode, and it becomes a leader again.
+void lead_in_lame_duck_mode(TaskWorld& world) {
+  Node& duck = world.nodes()[1 + world.random().below(2)];
+  world.create_stream("S", stream_settings(false));
+  Wire& idle = connect_workload(world.stage(), duck, ConnectionKind::client);
+  Traffic traffic(world, duck.number(), false);
+  world.inject({FaultKind::lame_duck, {duck.number()}, {}, 300'000, 0});
+  traffic.run(milliseconds(300), dense);
+  world.ask("$JS.API.STREAM.LEADER.STEPDOWN.S", preferring(duck.number()));
+  traffic.run(milliseconds(300), dense);
+  world.stage().network.close_socket(idle, 0);
+  traffic.run(milliseconds(200), dense);
+  traffic.run(seconds(2), sparse);
+  traffic.finish();
+}
+
 void crash_the_leader(TaskWorld& world) {
   world.create_stream("S", stream_settings(false));
   const std::uint32_t first = world.leader_of("S");
@@ -289,6 +305,43 @@ void read_from_a_deposed_leader(TaskWorld& world) {
   last.close();
   reader.close();
   writer.close();
+}
+
+// The leader pauses beyond ack_wait while a pull waits, and its successor confirms the ack.
+void pause_beyond_the_ack_wait(TaskWorld& world) {
+  world.create_stream("S");
+  const std::uint32_t old = world.leader_of("S");
+  world.api("CONSUMER.CREATE.S.C",
+            R"({"stream_name":"S","config":{"durable_name":"C","ack_policy":"explicit",)"
+            R"("ack_wait":5000000000}})");
+  store_messages(world, "S.job", 1);
+  const std::string next = "$JS.API.CONSUMER.MSG.NEXT.S.C";
+  const std::string ack_subject = world.request(next, "1").reply;
+  LoadConnection first(world.stage(), world.nodes()[(old + 1) % 3], "first", "first");
+  LoadConnection second(world.stage(), world.nodes()[world.random().below(3)], "second", "second");
+  second.allow_disconnect();
+  second.publish(next, "second", "1");
+  second.flush();
+  slow_a_route(world, milliseconds(400), 100'000);
+  world.wait(milliseconds(200 + draw(world, 100)));
+  world.inject({FaultKind::freeze, {old}, {}, 5'500'000, 0});
+  // It reads its old replies, and its timers fire, before it hears of its successor.
+  world.wait(milliseconds(200));
+  world.inject({FaultKind::partition, {old}, {}, 5'300'000 + draw(world, 300'000), 0});
+  world.wait(seconds(3));
+  first.publish(ack_subject, "first", "+ACK");
+  first.flush();
+  world.wait(seconds(1));
+  bool is_confirmed = false;
+  first.read([&](const Frame& frame) { is_confirmed = frame.body_size == 0; });
+  require(is_confirmed, "the next leader confirms no ack");
+  second.read([](const Frame& /*repeated_before_the_ack*/) {});
+  world.wait(seconds(5));
+  second.read([](const Frame& frame) {
+    require(frame.reply.empty(), "an acknowledged message is delivered: " + frame.reply);
+  });
+  first.close();
+  second.close();
 }
 
 // Publishes that were queued at an isolated leader must not be stored when it leads again.
@@ -472,6 +525,11 @@ std::vector<Task> leader_tasks() {
            .nodes = {3, 3, 3, 4, 4},
            .has_random_faults = false,
            .configure = vary_shards},
+          {.name = "leaders/lame_duck",
+           .play = lead_in_lame_duck_mode,
+           .nodes = {3},
+           .has_random_faults = false,
+           .configure = [](Scenario& scenario) { scenario.knobs.lame_duck_ms = 9000; }},
           {.name = "leaders/cancelled",
            .play = cancel_pulls_without_a_leader,
            .nodes = {3},
@@ -479,6 +537,10 @@ std::vector<Task> leader_tasks() {
            .configure = import_the_api},
           {.name = "leaders/deposed",
            .play = read_from_a_deposed_leader,
+           .nodes = {3},
+           .has_random_faults = false},
+          {.name = "leaders/paused",
+           .play = pause_beyond_the_ack_wait,
            .nodes = {3},
            .has_random_faults = false},
           {.name = "leaders/missing",

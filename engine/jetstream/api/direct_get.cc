@@ -187,8 +187,9 @@ class DirectGet : public std::enable_shared_from_this<DirectGet> {
       replica.flush_lazy_entries();
       index = home.log().last();
     }
-    const std::uint64_t ticket =
-        home.leads() && !home.log().hears_quorum() ? replica.replies().request_read_index() : 0;
+    const std::uint64_t ticket = home.leads() && replica.replies().may_be_deposed()
+                                     ? replica.replies().request_read_index()
+                                     : 0;
     const auto step = [self = weak_from_this().lock(), &home, index, ticket,
                        term = home.log().term(), until = context_.step.now + confirmation_timeout] {
       const bool is_deposed = ticket != 0 && !(home.log().is_leader() && home.log().term() == term);

@@ -26,6 +26,20 @@ std::uint64_t PendingReplies::request_read_index() {
   return last_ticket_;
 }
 
+// After a pause, the followers' replies prove nothing: they may have waited in a socket, and the
+// reply to a pulse names no term.
+bool PendingReplies::may_be_deposed() {
+  if (!log_.has_followers()) {
+    return false;
+  }
+  const std::uint64_t pauses = context_.groups->pauses();
+  if (std::exchange(known_pauses_, pauses) != pauses ||
+      (pause_ticket_ > granted_ticket_ && pause_ticket_ <= failed_ticket_)) {
+    pause_ticket_ = request_read_index();
+  }
+  return pause_ticket_ > granted_ticket_ || !log_.hears_quorum();
+}
+
 // A reader that takes nothing keeps its gets here, and no pause would help.
 bool PendingReplies::add_get(WaitingStep get) {
   const MemoryBudget& memory = context_.step.memory;

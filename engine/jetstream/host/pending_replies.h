@@ -40,6 +40,8 @@ class PendingReplies {
   // Leadership is confirmed as of now once granted_read_index() has reached the result.
   std::uint64_t request_read_index();
   std::uint64_t granted_read_index() const { return granted_ticket_; }
+  // For a leader that acts without ReadIndex. True if it may have a successor; it must ask again.
+  bool may_be_deposed();
 
   void on_commit();
   void on_read_index(ReadTicket ticket, bool is_granted);
@@ -62,7 +64,9 @@ class PendingReplies {
   std::uint64_t last_ticket_ = 0;
   std::uint64_t failed_ticket_ = 0;
   std::uint64_t granted_ticket_ = 0;
-  bool has_ticket_ = false;  // the replies of one round share a ReadIndex request
+  std::uint64_t known_pauses_ = 0;
+  std::uint64_t pause_ticket_ = 0;  // requested after the last of them
+  bool has_ticket_ = false;         // the replies of one round share a ReadIndex request
 };
 
 }  // namespace rubus

@@ -34,6 +34,7 @@ bool begins_burst(const MessageFilter& filter, std::uint64_t sequence) {
 
 void MessageFeed::begin_round() {
   is_delayed_ = false;
+  may_be_deposed_ = home_.replies().may_be_deposed();
   first_values_.check_limits();
   if (!consumer_.config().settings.order_by.empty() && order_ == nullptr) {
     order_ = std::make_unique<OrderedDelivery>(context_, home_, consumer_);
@@ -145,6 +146,10 @@ void MessageFeed::record_delivery(const NextMessage& next) {
 }
 
 bool MessageFeed::find_next(Ready& ready, PullQueue* pulls) {
+  if (may_be_deposed_) [[unlikely]] {  // a successor may have confirmed the next message's ack
+    retry_after(milliseconds(20));
+    return false;
+  }
   // A consumer that has had none in this step gets one, so that a replay starves no other.
   if (context_.handed_out >= JetStreamContext::handed_out_max * (sent_at_ == now() ? 1 : 2)) {
     retry_after({});

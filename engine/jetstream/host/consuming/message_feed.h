@@ -92,7 +92,8 @@ class MessageFeed {
   std::size_t charged_pending_ = 0;       // the most pending messages since the last census
   Instant overdue_since_ = Instant::never();
   Instant congested_since_ = Instant::never();
-  Instant sent_at_;          // of the last delivery
+  Instant sent_at_;  // of the last delivery
+  bool may_be_deposed_ = false;
   bool is_delayed_ = false;  // the last round stopped although messages are available
 };
 

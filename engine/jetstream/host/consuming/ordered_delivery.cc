@@ -137,9 +137,7 @@ bool OrderedDelivery::may_hold_back() const {
 
 NextChoice OrderedDelivery::choose() {
   NextChoice choice{.is_delayed = true};
-  if (!home_.log().hears_quorum()) {  // another leader may have moved on
-    home_.wake_at(context_.step.now + milliseconds(50));
-  } else if (complete_keys() && !keys_.is_all_blocked()) {
+  if (complete_keys() && !keys_.is_all_blocked()) {
     choice = choose_due_or_next();
   }
   is_waiting_ = !choice.message.has_value();
