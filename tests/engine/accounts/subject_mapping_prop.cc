@@ -21,8 +21,9 @@ rc::Gen<std::string> token() {
 }
 
 rc::Gen<std::vector<std::string>> tokens() {
-  return rc::gen::suchThat(rc::gen::container<std::vector<std::string>>(token()),
-                           [](const auto& all) { return !all.empty() && all.size() < 8; });
+  return rc::gen::mapcat(rc::gen::inRange<std::size_t>(1, 8), [](std::size_t count) {
+    return rc::gen::container<std::vector<std::string>>(count, token());
+  });
 }
 
 std::string joined(const std::vector<std::string>& parts) {
