@@ -93,6 +93,26 @@ class Race {
     }
   }
 
+  // The keys change all the time, so a count needs several passes and loses its newest matches.
+  void run_batches_beside_busy_keys() {
+    for (int turn = 0; turn < 150; ++turn) {
+      if (open_.size() < 6) {
+        OpenRead open{{}, finished_};
+        open.read.kind = Kind::batch;
+        open.read.divisor = groups;
+        open.read.from = 1 + below(world_, history_.last_sequence());
+        open.read.batch = 1 + below(world_, keys_);
+        const std::string reply = "read." + number_text(++reads_);
+        reader_.publish(direct_get, reply, request_of(open.read));
+        open_.emplace(reply, open);
+      }
+      for (std::uint64_t left = below(world_, 30); left > 0; --left) {
+        put(below(world_, keys_));
+      }
+      exchange(microseconds(draw(world_, 3000)));
+    }
+  }
+
   void finish() {
     const Instant until = world_.now() + seconds(20);
     while (!open_.empty() || answered_ < history_.state()) {
@@ -298,6 +318,16 @@ void one_moment(TaskWorld& world) {
   wait_for_followers(world);
 }
 
+void busy_batches(TaskWorld& world) {
+  world.create_stream("S", R"(,"max_msgs_per_subject":1)");
+  BucketHistory history(1);
+  Race race(world, history, 30 + below(world, 60), 10);
+  race.put(0);
+  race.run_batches_beside_busy_keys();
+  race.finish();
+  wait_for_followers(world);
+}
+
 // Every replica keeps the replaced values, so the next leader continues with them.
 void watcher_outlives_leader(TaskWorld& world) {
   constexpr std::uint64_t keys = 40;
@@ -433,6 +463,7 @@ std::vector<Task> read_tasks() {
       {.name = "reads/one_moment", .play = one_moment, .nodes = {1, 3}},
       {.name = "reads/watcher_outlives_leader", .play = watcher_outlives_leader, .nodes = {3}},
       {.name = "reads/expired_at_start", .play = expired_at_start, .nodes = {1, 3}},
+      {.name = "reads/busy_batches", .play = busy_batches, .nodes = {1}},
       {.name = "reads/lost_removal", .play = lost_removal, .nodes = {3}},
       {.name = "reads/slow_reader", .play = slow_reader, .nodes = {1, 3}},
   };
