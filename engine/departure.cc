@@ -58,7 +58,8 @@ void Departure::enter_lame_duck_mode() {
   peer_table_.announce_lame_duck();
   connections_.for_each_peer([&options](auto& peer) {
     if (leaves_with_clients(peer.link()) && !peer.is_closing()) {
-      peer.link().wire.arm(TimerKind::lame_duck, options.lame_duck_duration);
+      peer.link().wire.arm(TimerKind::lame_duck,
+                           options.lame_duck_duration + hand_over_time_max + drain_time_max);
     }
   });
 }
@@ -77,7 +78,7 @@ void Departure::begin() {
 // Returns true when nothing is left to wait for.
 bool Departure::prepare_shutdown() {
   if (drain_by_ == Instant::never()) {
-    if (jetstream_.hand_over()) {
+    if (context_.now < shut_down_by_ && jetstream_.hand_over()) {
       return false;
     }
     connections_.for_each_client([](ClientConnection& session) {
@@ -104,7 +105,7 @@ bool Departure::go_on() {
   if (shut_down_by_ == Instant::never()) {
     return false;
   }
-  if (context_.now >= shut_down_by_ || prepare_shutdown()) {
+  if (prepare_shutdown()) {
     shut_down();
   }
   return true;

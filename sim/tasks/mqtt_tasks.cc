@@ -189,7 +189,7 @@ void leave_before_a_stop(TaskWorld& world) {
   sensor.report("home/sensor", online, 1);
   world.wait(seconds(3));
   for (const Node& node : world.nodes()) {
-    world.inject({FaultKind::hang, {node.number()}, {}, 150'000 + draw(world, 300'000), 0});
+    world.inject({FaultKind::hang, {node.number()}, {}, 150'000 + draw(world, 600'000), 0});
   }
   for (std::uint64_t reading = 1; reading <= 3; ++reading) {
     sensor.send({"home/reading", reading, 0, true});
