@@ -313,12 +313,14 @@ void pause_beyond_the_ack_wait(TaskWorld& world) {
   const std::uint32_t old = world.leader_of("S");
   world.api("CONSUMER.CREATE.S.C",
             R"({"stream_name":"S","config":{"durable_name":"C","ack_policy":"explicit",)"
-            R"("ack_wait":5000000000}})");
+            R"("ack_wait":5000000000,"max_deliver":)" +
+                number_text(1 + draw(world, 2)) + "}}");
   store_messages(world, "S.job", 1);
   const std::string next = "$JS.API.CONSUMER.MSG.NEXT.S.C";
   const std::string ack_subject = world.request(next, "1").reply;
   LoadConnection first(world.stage(), world.nodes()[(old + 1) % 3], "first", "first");
-  LoadConnection second(world.stage(), world.nodes()[world.random().below(3)], "second", "second");
+  LoadConnection second(world.stage(), world.nodes()[world.random().below(3)], "second",
+                        "second,$JS.EVENT.ADVISORY.CONSUMER.MAX_DELIVERIES.>");
   second.allow_disconnect();
   second.publish(next, "second", "1");
   second.flush();
@@ -339,6 +341,7 @@ void pause_beyond_the_ack_wait(TaskWorld& world) {
   world.wait(seconds(5));
   second.read([](const Frame& frame) {
     require(frame.reply.empty(), "an acknowledged message is delivered: " + frame.reply);
+    require(frame.subject == "second", "an acknowledged message is announced as exhausted");
   });
   first.close();
   second.close();

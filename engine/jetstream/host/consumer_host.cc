@@ -56,7 +56,7 @@ void ConsumerHost::note_activity() {
 }
 
 void ConsumerHost::ask(std::string_view body, std::string_view reply) {
-  if (home_.serves()) {
+  if (home_.serves() && !home_.replies().may_be_deposed()) {
     consumer_->pending().collect_due(now());
   }
   pulls_.add(body, reply);
@@ -264,7 +264,9 @@ bool ConsumerHost::on_timer() {
   if (is_shut_down_) {
     return true;
   }
-  consumer_->pending().collect_due(now());
+  if (!home_.replies().may_be_deposed()) {  // or a successor may have confirmed their acks
+    consumer_->pending().collect_due(now());
+  }
   pulls_.on_timer();
   push_.on_timer();
   if (pulls_.pin_expires() <= now()) {
@@ -347,7 +349,10 @@ void ConsumerHost::pump() {
   if (!is_idle()) {
     agenda_.activate(consumer_->number());
   }
-  const Instant due = next_due();
+  Instant due = next_due();
+  if (due <= now() && home_.replies().may_be_deposed()) {
+    due = now() + milliseconds(20);
+  }
   agenda_.activate_at(consumer_->number(), due);
   home_.wake_at(due);
 }
