@@ -117,13 +117,6 @@ void JetStream::set_up_accounts() {
     if (was_enabled) {
       streams_.report_if_unreachable(streams);
     }
-    if (was_enabled && !streams.is_enabled) {  // the other servers may still serve the account
-      for (const auto& [stream, host] : streams.by_name) {
-        if (host->leads() && host->log().may_fail_over()) {
-          context_.wanted_leader_transfers.insert(host->log().group_id());
-        }
-      }
-    }
     if (!streams.is_listening) {
       listen(streams);
     }

@@ -178,11 +178,12 @@ void write_one(PackWriter& writer, const NodeEvacuated& command) {
 }
 
 // A lost server moves all its streams, and memory may not hold more copies of large configurations.
-void keep_placement(const StreamConfig& config, StreamMove& move) {
+const StreamConfig& keep_placement(const StreamConfig& config, StreamMove& move) {
   move.config.name = config.name;
   move.config.has_placement = config.has_placement;
   move.config.placement = config.placement;
   move.stored_config = stored_text(move.config);
+  return move.config;
 }
 
 }  // namespace
@@ -341,10 +342,8 @@ GroupId Catalogue::apply_one(std::uint64_t index, const StreamWanted& command) {
   if (feature_level_ >= feature::stream_moves && !stream.members.empty() &&
       stream.members != command.members) {
     const auto [move, is_new] = moves_.try_emplace(group, StreamMove{0, stream.members, {}});
-    if (is_new) {
-      keep_placement(stream.config, move->second);
-      memory_bytes_ += catalogue_config_bytes(move->second.config);
-    }
+    memory_bytes_ +=
+        is_new ? catalogue_config_bytes(keep_placement(stream.config, move->second)) : 0;
     move->second.assigned_at = index;
   }
   stream.account = command.account;
@@ -476,8 +475,7 @@ bool Catalogue::read_section(PackReader& reader) {
       move.members = read_members(reader);
       StreamConfig config;
       const bool is_config = read_stored(reader.text(), config);
-      keep_placement(config, move);
-      memory_bytes_ += is_config ? catalogue_config_bytes(move.config) : 0;
+      memory_bytes_ += is_config ? catalogue_config_bytes(keep_placement(config, move)) : 0;
       return is_config && !move.members.empty();
     }
     case CatalogueSection::evacuated_node:

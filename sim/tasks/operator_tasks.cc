@@ -319,11 +319,30 @@ void restart_a_full_server(TaskWorld& world) {
   }
 }
 
-// ---- scaling ------------------------------------------------------------------------------------
+// ---- hung disks ---------------------------------------------------------------------------------
 
 std::string config_with_replicas(char name, std::int64_t replicas) {
   return R"({"name":")" + std::string{name} + R"(","subjects":[")" + name +
          R"(.>"],"allow_direct":true,"num_replicas":)" + number_text(replicas) + "}";
+}
+
+// Only the leader's disk hangs, and for longer than the publisher is prepared to wait.
+void hang_the_leaders_disk(TaskWorld& world) {
+  world.create_stream("A",
+                      one_in(world, 3) ? R"(,"metadata":{"rubus.durability":"replicated"})" : "");
+  wait_for_replicas(world, "A");
+  world.inject({FaultKind::hang, {world.leader_of("A")}, {}, 60'000'000, 0});
+  const Instant resumes_by = world.now() + seconds(10);
+  const std::vector<Publish> batch(60, {"A.x", 500});
+  for (int rounds_after = 0; rounds_after < 5; world.wait(milliseconds(100 + draw(world, 400)))) {
+    const bool is_due = world.now() >= resumes_by;
+    const PublishCounts counts = world.publish(batch);
+    require(!is_due || counts.stored == batch.size(),
+            "a stream waits for its leader's disk: " + counts.failure);
+    rounds_after += is_due ? 1 : 0;
+  }
+  world.end_faults();
+  world.verify("A");
 }
 
 // One server has a hung disk or has just gone silent, and may return with a new disk. No stream may
@@ -345,6 +364,7 @@ void scale_down_beside_a_failure(TaskWorld& world) {
     const PublishCounts counts = world.publish({{std::string{name} + ".x", 100}});
     require(counts.stored == 1, "a stream stops when it is scaled down: " + counts.failure);
   }
+  require(!mentions(world.api("STREAM.LIST"), R"("missing":[)"), "a list omits a working stream");
   if (one_in(world, 2)) {
     failed.end(false);
     failed.lose_files();
@@ -374,6 +394,7 @@ std::vector<Task> operator_tasks() {
       {.name = "operations/early_requests", .play = ask_a_starting_server, .nodes = {3}},
       {.name = "operations/go_on_after_healthz", .play = replace_a_disk_and_go_on, .nodes = {3}},
       {.name = "operations/restart_full_server", .play = restart_a_full_server, .nodes = {3}},
+      {.name = "operations/hung_leader", .play = hang_the_leaders_disk, .nodes = {3}},
       {.name = "operations/scale_down", .play = scale_down_beside_a_failure, .nodes = {3}},
       {.name = "operations/replace_disk", .play = replace_a_disk, .nodes = {3}},
   };

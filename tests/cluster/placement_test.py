@@ -221,9 +221,14 @@ class Placement(StreamCase):
         leader = self.leader(self.client, "S")
         client = next(node for node in nodes if node is not leader).connect()
         self.reload(leader, "jetstream { max_file: 1000000 },", "")
-        sp.wait_until(lambda: leader.name != self.ask(client, "STREAM.INFO.S").get(
-            "cluster", {}).get("leader", leader.name), "another leader")
-        self.publish(client, "s.x", "stored")
+        for is_first in (True, False):
+            if not is_first:
+                position = leader.server.mark()
+                self.call(client, "STREAM.LEADER.STEPDOWN.S", placement={"preferred": leader.name})
+                leader.server.wait_for("new stream leader", after=position)
+            sp.wait_until(lambda: leader.name != self.ask(client, "STREAM.INFO.S").get(
+                "cluster", {}).get("leader", leader.name), "another leader")
+            self.publish(client, "s.x", "stored")
 
     def test_a_server_in_lame_duck_mode_gets_nothing_new(self):
         nodes = self.start(top=ACCOUNTS + 'lame_duck_grace_period: "100s"\n')
@@ -231,6 +236,7 @@ class Placement(StreamCase):
         duck, last_client = nodes[2], nodes[2].connect().sync()
         duck.server.signal(signal.SIGUSR2)
         duck.server.wait_for("Entering lame duck mode")
+        sp.wait_until(lambda: self.leader(self.client, "S") is not duck, "its hand-over")
         self.ask(self.client, "INFO")  # collects a report from every server
         for name in "ABCD":
             self.assertNotEqual(self.create(self.client, name, 1)["cluster"]["leader"], duck.name)

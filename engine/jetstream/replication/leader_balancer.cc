@@ -82,6 +82,7 @@ void LeaderBalancer::run_round() {
 std::uint64_t LeaderBalancer::transfer_to(MemberId peer, std::uint64_t count,
                                           SortedSet<GroupId>& given) {
   constexpr std::uint64_t lag_max = 256;  // entries; publishers wait while the peer catches up
+  const NodeReport& report = reports_.peers().find(peer)->second.report;
   std::uint64_t begun = 0;
   std::as_const(*context_.groups).for_each([&](const RaftGroup& group) {
     const auto follower = std::ranges::find(group.followers(), peer, &FollowerProgress::id);
@@ -89,8 +90,11 @@ std::uint64_t LeaderBalancer::transfer_to(MemberId peer, std::uint64_t count,
         given.contains(group.id()) || context_.growth.is_oversized_on(peer, group.id())) {
       return;
     }
-    uneven_at_ = std::max(uneven_at_, context_.step.now);
     const CatalogueStream* const stream = context_.catalogue->certain().find(group.id());
+    if (stream != nullptr && follower->match > 0 && !report.accounts.contains(stream->account)) {
+      return;
+    }
+    uneven_at_ = std::max(uneven_at_, context_.step.now);
     if (stream != nullptr && stream->config.is_restoring) {
       return;  // a leader change would end the restore
     }

@@ -372,9 +372,10 @@ void Reconciler::settle_members(RaftGroup& group, const CatalogueStream& wanted)
   if (!next.has_value() || group.is_changing_members()) {
     return;
   }
+  const MemberId successor = groups_.is_stopping(next->successor) ? MemberId() : next->successor;
   // A leader is removed by its successor, so that the stream is drained first.
   if (next->member == groups_.self() && relay_.is_active() &&
-      transfers_.start(group.id(), next->successor)) {
+      transfers_.start(group.id(), successor)) {
     return;
   }
   if (group.change(MembershipStep::remove, next->member) == ChangeVerdict::accepted) {

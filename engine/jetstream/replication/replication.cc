@@ -19,6 +19,24 @@ namespace {
 // every 100 ms. It wakes the server only if there is none between these two times.
 constexpr Duration look_interval_min = milliseconds(90);
 constexpr Duration look_interval_max = milliseconds(120);
+
+// A reload has taken JetStream from an account here, but a peer may still serve it.
+void transfer_disabled_accounts(const StreamTable& streams, const ReportExchange& reports,
+                                LeaderTransfers& transfers) {
+  for (const auto& [name, account] : streams.accounts()) {
+    for (const auto& [member, peer] : reports.peers()) {
+      if (!streams.is_unreachable(*account) || peer.report.is_stopping ||
+          !peer.report.accounts.contains(name)) {
+        continue;
+      }
+      for (const auto& [stream, host] : account->by_name) {
+        if (host->leads() && host->log().has_followers()) {
+          transfers.start(host->log().group_id(), member);
+        }
+      }
+    }
+  }
+}
 constexpr std::uint64_t work_per_leader_change = 200;  // mostly its log line and history event
 
 bool has_stream_subject(const Catalogue& catalogue, std::string_view account,
@@ -364,6 +382,8 @@ void Replication::look() {
   exchange_reports();
   memory_reporter_.update();
   balancer_.update();
+  transfer_disabled_accounts(streams_, reports_, transfers_);
+  hung_leaders_.update();
   quorum_watch_.update();
   stop_if_removed();
   roll_call_.look();

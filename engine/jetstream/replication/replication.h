@@ -15,6 +15,7 @@
 #include "engine/jetstream/relay/relay_service.h"
 #include "engine/jetstream/replication/cluster_advisories.h"
 #include "engine/jetstream/replication/cluster_space.h"
+#include "engine/jetstream/replication/hung_leaders.h"
 #include "engine/jetstream/replication/leader_balancer.h"
 #include "engine/jetstream/replication/leader_transfers.h"
 #include "engine/jetstream/replication/limit_questions.h"
@@ -144,6 +145,7 @@ class Replication {
   Instant stop_at_ = Instant::never();  // set once this server knows that it was removed
   RelayService relay_{context_, streams_, groups_, catalogue_, links_};
   LeaderTransfers transfers_{context_, streams_, groups_, relay_};
+  HungLeaders hung_leaders_{context_, transfers_};
   LocalReplicas replicas_{context_, streams_, groups_, links_, catalogue_, replica_callbacks()};
   Reconciler reconciler_{context_, streams_, links_, catalogue_, replicas_, relay_, transfers_};
   bool is_begun_ = false;

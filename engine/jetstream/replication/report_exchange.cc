@@ -62,6 +62,8 @@ std::uint64_t ReportExchange::count_leaders() const {
   return count;
 }
 
+// An account without JetStream here is left out, so that peers give this server none of its
+// leaders.
 NodeReport ReportExchange::report_for(MemberId receiver) const {
   const Catalogue& catalogue = context_.catalogue->certain();
   NodeReport report;
@@ -70,7 +72,8 @@ NodeReport ReportExchange::report_for(MemberId receiver) const {
   report.is_receiver_removed = catalogue.is_dismissed(receiver, NodeGone::every_process) &&
                                !catalogue.is_moving_off(receiver);
   for (const auto& [name, account] : streams_.accounts()) {
-    if (!account->by_name.empty() || account->requests > 0) {
+    if ((!account->by_name.empty() || account->requests > 0) &&
+        !streams_.is_unreachable(*account)) {
       report.accounts[name] = {account->stored, 0, account->requests, account->refusals};
       for (const JetstreamTier& tier : account->tiers) {
         report.accounts[tier_report_name(name, tier)].stored =
@@ -185,6 +188,7 @@ void ReportExchange::on_left(MemberId member) {
 void ReportExchange::set_stopping() {
   if (!std::exchange(is_stopping_, true)) {
     note_stopping_members();
+    update(offers_streams_);
   }
 }
 

@@ -47,7 +47,11 @@ void RollCall::begin(ApiCall& call, RollPage page, const Catalogue& catalogue) {
       continue;
     }
     bool is_asked = false;
-    for (const MemberId member : stream->members) {
+    SortedSet<MemberId> members(stream->members.begin(), stream->members.end());
+    if (const StreamMove* const move = catalogue.find_move(entry.group)) {
+      members.insert(move->members.begin(), move->members.end());  // one of them may still lead
+    }
+    for (const MemberId member : members) {
       if (links_.find(member) != nullptr) {
         is_asked = true;
         send(member, NodeFrame::list_question, {ticket, entry.group, {}});
