@@ -231,7 +231,7 @@ TEST(Catalogue, a_move_keeps_the_placement_and_no_second_configuration) {
   Catalogue catalogue = three_nodes();
   catalogue.apply(4, FeatureLevelRaised{2});
   StreamWanted command = wanted("S", {{1}});
-  command.config.metadata["large"] = std::string(50'000, 'x');
+  command.config.metadata.emplace_back("large", std::string(50'000, 'x'));
   command.config.has_placement = true;
   command.config.placement.tags = {"ssd"};
   command.group = catalogue.apply(5, command);
