@@ -56,6 +56,12 @@ class Traffic {
     }
   }
 
+  // The clients stand still meanwhile, and a transfer would wait for their open batches.
+  std::uint32_t ask_for_leader() {
+    std::ranges::for_each(clients_, &StrictClient::end_batch);
+    return world_.leader_of("S");
+  }
+
   void excuse_for(Duration time) {
     for (StrictClient& client : clients_) {
       client.excuse_until(world_.now() + time);
@@ -161,10 +167,10 @@ void scale_to(TaskWorld& world, Traffic& traffic, std::uint64_t replicas) {
 }
 
 void move_off_leader(TaskWorld& world, Traffic& traffic) {
-  const std::uint32_t node = world.leader_of("S");
+  const std::uint32_t node = traffic.ask_for_leader();
   world.ask("$JS.API.STREAM.PEER.EVACUATE.S", R"({"peer":"node)" + number_text(node) + "\"}");
   traffic.run(milliseconds(700), dense);
-  require(world.leader_of("S") != node, "the stream has not moved");
+  require(traffic.ask_for_leader() != node, "the stream has not moved");
 }
 
 void change_leaders_as_planned(TaskWorld& world) {

@@ -147,12 +147,17 @@ void StrictClient::excuse_until(Instant until) {
   }
 }
 
-void StrictClient::finish() {
-  is_finishing_ = true;
-  pull();
+void StrictClient::end_batch() {
   while (batch_messages_ % batch_size != 0) {
     continue_batch();
   }
+  connection_.flush();
+}
+
+void StrictClient::finish() {
+  is_finishing_ = true;
+  pull();
+  end_batch();
   publish(true);
   request(subject_for("late"), "1");
   connection_.flush();

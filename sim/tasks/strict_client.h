@@ -28,6 +28,7 @@ class StrictClient {
                bool expects_crash);
 
   void send_something();
+  void end_batch();
   void read();
   // What is unanswered now, or is sent before `until`, may have reached a leader that dies.
   void excuse_until(Instant until);
