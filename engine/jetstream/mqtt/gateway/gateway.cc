@@ -115,6 +115,7 @@ void Gateway::on_event(Event& event) {
   } else if (std::holds_alternative<WantsClock>(event.notice)) {
     context_.uplink.send_clock();
   } else if (std::holds_alternative<Missed>(event.notice)) {
+    may_be_unregistered_ = context_.is_degraded;
     for (const auto& [number, each] : links_) {
       each->on_missed();
     }
@@ -199,7 +200,8 @@ void Gateway::set_degraded(bool is_now) {
     context_.step.log(LogLevel::info, account + " commits again");
     // The coordinator did not know that this gateway had subscribers, and has served the others.
     if (context_.has_peers &&
-        (told_wants_all_ == false || context_.clients.size() == context_.unregistered)) {
+        (std::exchange(may_be_unregistered_, false) || told_wants_all_ == false ||
+         context_.clients.size() == context_.unregistered)) {
       for (const auto& [number, link] : links_) {
         link->on_missed();
       }

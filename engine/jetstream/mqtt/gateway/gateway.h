@@ -48,6 +48,8 @@ class Gateway {
   SortedMap<ConnectionNumber, std::unique_ptr<Link>> links_;
   ConnectionNumber links_made_ = 0;
   bool may_degrade_ = true;
+  // A Missed came during an outage: the coordinator may have ended all registered connections.
+  bool may_be_unregistered_ = false;
   std::optional<bool> told_wants_all_;  // the last Listen on this channel
   Instant notice_at_;
   Instant lazy_batch_at_;  // lazy commands alone wait until then
