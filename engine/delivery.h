@@ -38,13 +38,14 @@ struct FanOutState {
     bool allows_trace = false;
   };
 
-  std::uint64_t asked = 0;               // receivers, in this step
-  std::uint64_t check_at = 0;            // of `asked`: when load and memory are looked at again
-  std::uint64_t stamp = 0;               // counts fan-outs that reach a link
-  std::vector<PeerLink*> links;          // that get the message
-  std::vector<std::string_view> queues;  // those that a peer lists, sorted if they are many
-  std::vector<Imported> imported;        // for leaf nodes
-  std::vector<Subscription*> expired;    // had their last message
+  std::uint64_t asked = 0;                  // receivers, in this step
+  std::uint64_t check_at = 0;               // of `asked`: when load and memory are looked at again
+  std::uint64_t stamp = 0;                  // counts fan-outs that reach a link
+  std::vector<PeerLink*> links;             // that get the message
+  std::vector<std::string_view> queues;     // those that a peer lists, sorted if they are many
+  std::vector<const QueueMatch*> unserved;  // those of them that have no receiver here
+  std::vector<Imported> imported;           // for leaf nodes
+  std::vector<Subscription*> expired;       // had their last message
   std::vector<ClientConnection*> unfinished;  // see Delivery::finish_later()
 };
 
@@ -69,6 +70,9 @@ class Delivery {
   // What a peer brought, which may be such a message.
   bool pass_on(Account& account, const MessageSource& source, const PublishCommand& publish,
                const MatchResult& wanted);
+  // The same for a copy that only the listed queue groups get.
+  void pass_on_rerouted(Account& account, const MessageSource& source,
+                        const PublishCommand& publish);
   // Hands a message of LeaderScope::only to this server's JetStream. Whether that took it.
   bool call_leader(const MessageSource& source, const PublishCommand& publish,
                    const MatchResult& wanted);

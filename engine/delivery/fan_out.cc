@@ -7,6 +7,7 @@
 #include "engine/delivery.h"
 #include "engine/delivery/hub_groups.h"
 #include "engine/delivery/imported_origin.h"
+#include "engine/delivery/queue_reroute.h"
 #include "engine/delivery/route_backlog.h"
 #include "engine/delivery/traced_delivery.h"
 #include "engine/mqtt/session.h"
@@ -306,7 +307,7 @@ bool offer_queue(const FanOut& fan, const QueueMatch& queue) {
   RandomStream& choice = fan.step.queue_choice;
   const std::size_t members = queue.members.size();
   if (queue.remotes.empty() && queue.imported.empty()) [[likely]] {
-    const std::size_t first = members == 1 ? 0 : static_cast<std::size_t>(choice.below(members));
+    const std::size_t first = members <= 1 ? 0 : static_cast<std::size_t>(choice.below(members));
     return offer_one(fan, queue.members, first);
   }
   const std::uint64_t remote = weight_of(fan, queue, Choice::equal);
@@ -355,7 +356,11 @@ bool offer_queues(const FanOut& fan, const MatchResult& wanted) {
     if (is_detour_queue(queue.name)) [[unlikely]] {
       served += offer_detour(fan, queue) ? 1 : 0;
     } else if (!is_observer_queue(queue.name)) [[likely]] {
-      served += offer_queue(fan, queue) || fall_back_to_detour(fan, queue) ? 1 : 0;
+      if (offer_queue(fan, queue) || fall_back_to_detour(fan, queue)) {
+        ++served;
+      } else if (fan.source.peer != nullptr) {
+        fan.state.unserved.push_back(&queue);
+      }
     } else if (is_shown_to_observers(fan.publish)) {
       offer_queue(fan, queue);
     }
@@ -550,6 +555,10 @@ bool Delivery::fan_out_as(Account& account, const MessageSource& source,
     }
     taken = offer_queues(fan, wanted) || taken;
     send_over_links(fan, leader);
+    for (const QueueMatch* const queue : fan.state.unserved) {
+      taken = reroute_for_queue(step_, account, source, publish, *queue) || taken;
+    }
+    fan.state.unserved.clear();
     if (is_timed_reply(publish.subject)) [[unlikely]] {
       latency->on_remote_response(account, source, publish.subject);
     }

@@ -96,8 +96,11 @@ std::string origin_line(MessageOrigin origin, std::string_view sender) {
   return line.append(sender.empty() ? "" : " ").append(sender).append("\r\n");
 }
 
-std::string path_line(const VisitedPlace* path, bool are_imports_done) {
+std::string path_line(const VisitedPlace* path, bool are_imports_done, std::uint8_t reroutes) {
   std::string line = are_imports_done ? "PATH done" : "PATH due";
+  if (reroutes > 0) {
+    line = "PATH " + number_text(reroutes);
+  }
   for (std::size_t count = 0; path != nullptr && count < path_length_max; ++count) {
     append_number(line.append(" "), path->id);
     path = path->before;

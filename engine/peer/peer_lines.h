@@ -52,9 +52,9 @@ struct PeerMessageHead {
 // A connection starts with initial_link_origin, so the line can only lower a message's authority.
 std::string origin_line(MessageOrigin origin, std::string_view sender);
 
-// "PATH due|done[ <place>]…", newest place first: holds for the messages that follow, like ORIGIN.
+// "PATH due|done|<reroutes>[ <place>]…", newest place first: holds for the messages that follow.
 // A connection starts with "PATH due". The line can only keep a message from going somewhere.
-std::string path_line(const VisitedPlace* path, bool are_imports_done);
+std::string path_line(const VisitedPlace* path, bool are_imports_done, std::uint8_t reroutes);
 
 std::size_t message_head_size_max(const PeerMessageHead& head);
 char* write_message_head(char* at, const PeerLineForm& form, const PeerMessageHead& head);

@@ -300,6 +300,7 @@ MessageSource PeerLink::source_of(const PeerMessage& message) {
     source.origin = message.origin.empty() ? 0 : context_.links.find_origin(message.origin);
     source.imported_streams =
         parser.are_imports_done() ? ImportedStreams::done : ImportedStreams::due;
+    source.reroutes = parser.reroutes();
     return source;
   }
   source.origin = role.origin;
@@ -377,10 +378,15 @@ void PeerLink::on_message(const PeerMessage& message) {
   if (kind_ == ConnectionKind::route) {
     ++to.route_traffic.in_messages;
     to.route_traffic.in_bytes += publish.total_size;
-    if (context_.delivery.is_for_relay(to, source, publish)) [[unlikely]] {
+    if (source.reroutes == 0 && context_.delivery.is_for_relay(to, source, publish)) [[unlikely]] {
       last_route_.entry = nullptr;
       return;
     }
+  }
+  if (source.reroutes > 0) [[unlikely]] {
+    last_route_.entry = nullptr;
+    context_.delivery.pass_on_rerouted(to, source, publish);
+    return;
   }
   if (publish.has_headers &&
       (may_request_trace(publish, to.trace_destination) || !trace_handoff.empty()) &&

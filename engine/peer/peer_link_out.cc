@@ -83,8 +83,8 @@ void PeerLink::send_origin(const PublishCommand& publish, const MessageSource& s
 void PeerLink::send_path(const MessageSource& source) {
   const bool are_imports_done =
       kind_ == ConnectionKind::route && source.imported_streams == ImportedStreams::done;
-  std::string line = path_line(source.path, are_imports_done);
-  if (source.path == nullptr && !are_imports_done) {
+  std::string line = path_line(source.path, are_imports_done, source.reroutes);
+  if (source.path == nullptr && !are_imports_done && source.reroutes == 0) {
     if (!std::exchange(sent_path_, {}).empty()) {
       wire.send(line);
     }
@@ -111,7 +111,7 @@ void PeerLink::forward(Account& from, const PublishCommand& publish, const Messa
     send_origin(publish, source);
   }
   if ((source.path != nullptr || source.imported_streams == ImportedStreams::done ||
-       !sent_path_.empty()) &&
+       source.reroutes > 0 || !sent_path_.empty()) &&
       role.reads_paths) [[unlikely]] {
     send_path(source);
   }

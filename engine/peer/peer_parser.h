@@ -75,6 +75,7 @@ class PeerParser {
   // What the last PATH line said, which is no result either.
   const VisitedPlace* path() const { return path_.empty() ? nullptr : path_.data(); }
   bool are_imports_done() const { return are_imports_done_; }
+  std::uint8_t reroutes() const { return reroutes_; }
 
   bool has_input() const { return at_ < input_.size(); }
   // What was fed and not used up, for whoever reads on from here.
@@ -163,6 +164,7 @@ class PeerParser {
   std::string sender_;
   std::vector<VisitedPlace> path_;
   bool are_imports_done_ = false;
+  std::uint8_t reroutes_ = 0;
 
   PayloadAssembly payload_;
 };

@@ -130,10 +130,14 @@ PeerResult PeerParser::parse_origin(std::string_view argument) {
 }
 
 PeerResult PeerParser::parse_path(std::string_view argument) {
-  if (!split(argument) || words_.size() > 1 + path_length_max ||
-      (words_[0] != "due" && words_[0] != "done")) {
+  if (!split(argument) || words_.size() > 1 + path_length_max) {
     return end(PeerResult::argument_error);
   }
+  const std::uint64_t reroutes = parse_unsigned(words_[0]).value_or(0);
+  if (reroutes > reroutes_max || (reroutes == 0 && words_[0] != "due" && words_[0] != "done")) {
+    return end(PeerResult::argument_error);
+  }
+  reroutes_ = static_cast<std::uint8_t>(reroutes);
   are_imports_done_ = words_[0] == "done";
   path_.resize(words_.size() - 1);
   for (std::size_t at = 0; at < path_.size(); ++at) {

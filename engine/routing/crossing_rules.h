@@ -22,6 +22,9 @@ struct LinkRole {
 // `is_imported`: a stream import brings the message into the account of a leaf connection. The
 // cluster that published it has not seen it in that account.
 inline bool may_cross(const MessageSource& source, const LinkRole& to, bool is_imported) {
+  if (source.reroutes > 0 && (to.kind == ConnectionKind::leaf || !to.reads_paths)) [[unlikely]] {
+    return false;  // its other subscribers would get the message twice
+  }
   if (to.kind == ConnectionKind::sibling) {
     return source.kind != ConnectionKind::sibling;
   }

@@ -21,6 +21,9 @@ struct VisitedPlace {
 // of this length. Links carry no more places than this.
 constexpr std::size_t path_length_max = 32;
 
+// How often a message is passed on for a queue group whose members decline it (ADR 162).
+constexpr std::uint8_t reroutes_max = 4;
+
 // A server outside a cluster goes by its own name.
 inline std::uint64_t subject_space_id(std::string_view cluster, std::string_view account) {
   return hash_of(account, hash_of(cluster));

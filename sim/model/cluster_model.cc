@@ -373,7 +373,8 @@ void ClusterModel::check_order(Interest& interest, const Message& message) {
   const std::uint64_t generation = calm_.generation(source.node, interest.session->node);
   auto& [number, newest_generation] =
       interest.newest[{source.wire, message.operation.step.subject}];
-  if (number > message.number && newest_generation == generation) {
+  if (number > message.number && newest_generation == generation &&
+      !may_be_rerouted(message, interest.queue)) {
     violate(*interest.session, message.operation.id + " came out of order");
   }
   if (message.number > number) {
@@ -502,7 +503,8 @@ void ClusterModel::judge_group(Message& message, const std::string& queue,
                    is_steady(target, message.at, message.at + flight_) &&
                    !is_filtered(target.user, message.operation.step.subject);
   }
-  if (sure == 0 || (!are_all_sure && !are_all_here)) {
+  if (sure == 0 ||
+      (!are_all_sure && !are_all_here && !is_rerouted_if_declined(message, members, end))) {
     return;
   }
   ++counts_.group_owed;
@@ -510,6 +512,43 @@ void ClusterModel::judge_group(Message& message, const std::string& queue,
     violate(source, message.operation.id + " on " + message.operation.step.subject +
                         " reached nobody of queue group " + queue);
   }
+}
+
+// A member may have been chosen that did not take it, so it may arrive behind later messages.
+bool ClusterModel::may_be_rerouted(const Message& message, const std::string& queue) const {
+  return !queue.empty() && std::ranges::any_of(interests_, [&](const Interest& member) {
+    return member.queue == queue && is_match(member.subject, message.operation.step.subject) &&
+           !is_surely_gone(message, member) &&
+           (!concerns(message, member) || !is_sure(message, member, Instant::never()));
+  });
+}
+
+// One member comes, unsubscribes or is denied the subject, and all their servers reach each other.
+bool ClusterModel::is_rerouted_if_declined(const Message& message,
+                                           const std::vector<const Interest*>& members,
+                                           Instant end) const {
+  const Instant last = message.at + flight_;
+  std::size_t declining = 0;
+  std::vector<std::uint32_t> nodes = {message.session->node};
+  for (const Interest* member : members) {
+    const Session& target = *member->session;
+    nodes.push_back(target.node);
+    if (is_surely_gone(message, *member)) {
+      continue;
+    }
+    if (!target.wish.echo || target.is_speaking_badly || !is_steady(target, message.at, last)) {
+      return false;
+    }
+    const bool takes_it = member->since + settle_ <= message.at && concerns(message, *member) &&
+                          is_sure(message, *member, end);
+    declining += takes_it ? 0 : 1;
+  }
+  const auto reaches_all = [&](std::uint32_t from) {
+    return std::ranges::all_of(nodes, [&](std::uint32_t to) {
+      return relation(from, to) == Relation::joined && calm_.is_calm(from, to, message.at, last);
+    });
+  };
+  return declining == 1 && std::ranges::all_of(nodes, reaches_all);
 }
 
 void ClusterModel::judge_silence(Message& message, bool is_somebody_sure, bool is_somebody_possible,

@@ -127,6 +127,9 @@ class ClusterModel {
   void judge_message(Message& message, Instant end);
   void judge_group(Message& message, const std::string& queue,
                    const std::vector<const Interest*>& members, Instant end);
+  bool may_be_rerouted(const Message& message, const std::string& queue) const;
+  bool is_rerouted_if_declined(const Message& message, const std::vector<const Interest*>& members,
+                               Instant end) const;
   void judge_silence(Message& message, bool is_somebody_sure, bool is_somebody_possible,
                      Instant end);
   bool concerns(const Message& message, const Interest& interest) const;

@@ -232,6 +232,15 @@ class Queues(Traffic):
         self.assertGreater(shares[1], 200, shares)
         self.assertGreater(shares[2], 200, shares)
 
+    def test_messages_on_their_way_to_a_member_that_leaves_go_to_another(self):
+        (_, leaving), (_, staying) = self.members(0, 1, 1)
+        leaving.send("UNSUB q 1\r\n")  # it leaves after the first message of the burst
+        leaving.sync()
+        self.a.send("".join(f"PUB {self.subject} 3\r\n{number:03}\r\n" for number in range(200)))
+        got = payloads(deliveries(leaving, self.a))
+        got += payloads(deliveries(staying, self.a, leaving))
+        self.assertEqual(sorted(got), [b"%03d" % number for number in range(200)])
+
     def test_members_of_the_own_node_and_of_others_share_by_number(self):
         shares = self.shares(self.members(1, 3, 0), self.a, 800)
         self.assertGreater(shares[0], 100, shares)
