@@ -41,7 +41,8 @@ inline constexpr FeatureLevel table_blocks = 5;     // TTLs and the like in part
 inline constexpr FeatureLevel limit_questions = 5;  // NodeFrame::limits_question, limits_answer
 // The meta leader passes a request on to the leader of its stream.
 inline constexpr FeatureLevel second_hop = 5;
-inline constexpr FeatureLevel purged_pages = 5;  // index_keys::purged_below
+inline constexpr FeatureLevel pair_survivors = 5;  // one of two replicas restarts its stream
+inline constexpr FeatureLevel purged_pages = 5;    // index_keys::purged_below
 // Checkpoints that keep large consumer and MQTT tables in chains of parts.
 inline constexpr FeatureLevel part_chains = 5;
 inline constexpr FeatureLevel mqtt_sessions = 3;  // EntryKind::mqtt and its checkpoint part
@@ -65,7 +66,7 @@ inline constexpr FeatureLevel consumer_handover = 5;
 inline constexpr FeatureLevel kept_first_values = 5;
 // OrderedPublish, Live and SyncRound, and the log changes that go with them.
 inline constexpr FeatureLevel ordered_mqtt = 4;
-// TimedRequest, WantsClock and DateWill, and the log changes WillDated and GatewayHeard.
+// TimedRequest, WantsClock, DateWill and Unstored, and the log changes WillDated and GatewayHeard.
 inline constexpr FeatureLevel dated_mqtt = 5;
 inline constexpr FeatureLevel shifted_message_ids = 5;  // EntryKind::message_ids_shifted
 }  // namespace feature

@@ -9,6 +9,16 @@
 
 namespace rubus {
 
+// One of two replicas of a file stream is left and still assigned. It goes on alone (ADR 163).
+inline bool has_pair_survivor(const Catalogue& metadata, const CatalogueStream& stream,
+                              const std::vector<MemberId>& members) {
+  const auto is_known = [&metadata](MemberId member) { return metadata.find(member) != nullptr; };
+  return metadata.feature_level() >= feature::pair_survivors && members.size() == 2 &&
+         stream.config.storage == StorageKind::file &&
+         is_known(members[0]) != is_known(members[1]) &&
+         std::ranges::count(stream.members, members[is_known(members[0]) ? 0 : 1]) > 0;
+}
+
 inline bool has_lost_quorum(const Catalogue& metadata, GroupId group,
                             const CatalogueStream& stream) {
   const auto lacks_majority = [](const std::vector<MemberId>& members, const auto& is_left) {
@@ -20,6 +30,9 @@ inline bool has_lost_quorum(const Catalogue& metadata, GroupId group,
     return is_known(member) || metadata.is_dismissed(member, {});
   };
   const StreamMove* const move = metadata.find_move(group);
+  if (has_pair_survivor(metadata, stream, move != nullptr ? move->members : stream.members)) {
+    return false;
+  }
   return move != nullptr ? lacks_majority(move->members, can_hand_over)
                          : lacks_majority(stream.members, is_known);
 }

@@ -143,6 +143,9 @@ bool RaftGroup::vote_by_decision(std::uint64_t term, MemberId candidate) {
 // The members that lost their logs count for a commit only after their repair.
 void RaftGroup::lead_by_decision(const Membership& members) {
   ensure(durable_vote() == context_.self, "a term has one leader");
+  if (has_failed_) {
+    return;
+  }
   state_.set_whole(true);
   state_.log.append(own_entry(context_, {term(), log().last().index + 1}, &members));
   become_leader(false);

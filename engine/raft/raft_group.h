@@ -78,7 +78,7 @@ class RaftGroup {
   // For a group that cannot elect a leader because too many members lost their logs. Votes even if
   // this log is not whole. Returns false if the term is past or already has a vote.
   bool vote_by_decision(std::uint64_t term, MemberId candidate);
-  // Every member must have voted for this one in its term, and none may have a more current log.
+  // No other member may be able to lead this term, and this log must have all that is to be kept.
   void lead_by_decision(const Membership& members);
   // Answered by ReadAnswered.
   void read(ReadTicket ticket);

@@ -379,6 +379,34 @@ void scale_down_beside_a_failure(TaskWorld& world) {
   }
 }
 
+// Streams of two replicas lose one disk after another, beside crashes.
+void replace_disks_of_pairs(TaskWorld& world) {
+  constexpr std::string_view names = "ABC";
+  for (const char name : names) {
+    world.api("STREAM.CREATE." + std::string{name}, config_with_replicas(name, 2));
+    store_messages(world, std::string{name} + ".x", 1 + world.random().below(100));
+  }
+  for (int loss = 0; loss < 2; ++loss) {
+    Node& lost = world.nodes()[world.random().below(world.nodes().size())];
+    lost.end(false);
+    lost.lose_files();
+    lost.start_later(one_in(world, 2) ? 1000 : draw(world, 3'000'000));
+    world.wait(milliseconds(draw(world, 4000)));
+    crash_any(world);
+    for (const char name : names) {
+      store_messages(world, std::string{name} + ".x", 5);
+    }
+    world.end_faults();
+    for (const char name : names) {
+      world.eventually(seconds(20), "a stream does not regain its second replica", [&] {
+        const std::string info = world.api("STREAM.INFO." + std::string{name});
+        return !mentions(info, "desired") && mentions(info, R"("current":true)");
+      });
+      world.verify({name});
+    }
+  }
+}
+
 }  // namespace
 
 std::vector<Task> operator_tasks() {
@@ -396,6 +424,7 @@ std::vector<Task> operator_tasks() {
       {.name = "operations/restart_full_server", .play = restart_a_full_server, .nodes = {3}},
       {.name = "operations/hung_leader", .play = hang_the_leaders_disk, .nodes = {3}},
       {.name = "operations/scale_down", .play = scale_down_beside_a_failure, .nodes = {3}},
+      {.name = "operations/pairs", .play = replace_disks_of_pairs, .nodes = {3, 4}},
       {.name = "operations/replace_disk", .play = replace_a_disk, .nodes = {3}},
   };
   for (Task& task : tasks) {

@@ -39,7 +39,8 @@ std::string awaited_by(const JetStreamContext& context, GroupId group,
     const auto is_left = [&](MemberId member) {
       return is_known(member) || std::ranges::count(present, member) > 0;
     };
-    if (std::cmp_less_equal(2 * std::ranges::count_if(move->members, is_left),
+    if (!has_pair_survivor(catalogue, stream, move->members) &&
+        std::cmp_less_equal(2 * std::ranges::count_if(move->members, is_left),
                             move->members.size())) {
       return "a removed server that has not handed over its replica; start that server, or delete "
              "the stream";

@@ -294,15 +294,20 @@ void Reconciler::give_up(GroupId group) {
   context_.step.store->list.emplace_back(DropLog{log});
 }
 
-// Of a stream that this node leads.
+// Of a stream that this node leads, or is left with.
 void Reconciler::bring_in_line(GroupId id) {
   if (!has_current_metadata()) {
     return;
   }
   const CatalogueStream* const wanted = catalogue_.certain().find(id);
   const RaftGroup* const known = groups_.find(id);
+  if (survivors_.must_watch(id) && survivors_.recover(id, tasks_[id].survivor_term)) {
+    return;
+  }
   if (wanted == nullptr || known->role() != RaftRole::leader) {
-    tasks_[id].is_unsettled = false;
+    const StreamMove* const move = catalogue_.certain().find_move(id);
+    tasks_[id].is_unsettled =
+        move != nullptr && move->members.size() == 2;  // it may lose the other
     return;
   }
   if (!known->is_leading() || !replicas_.is_leading(id)) {

@@ -16,6 +16,7 @@
 #include "engine/jetstream/replication/local_replicas.h"
 #include "engine/jetstream/replication/member_removal.h"
 #include "engine/jetstream/replication/metadata_barrier.h"
+#include "engine/jetstream/replication/pair_survivors.h"
 
 namespace rubus {
 
@@ -43,6 +44,7 @@ class Reconciler {
     // Due from whichever server leads the stream once it matches its assignment.
     std::vector<AssignmentReply> replies;
     MemberRemoval removal;
+    std::uint64_t survivor_term = 0;  // for PairSurvivors
     std::uint64_t barrier = 0;   // to pass before the leader changes the stream's configuration
     bool is_unsettled = false;   // the stream or its members may differ from the assignment
     bool is_unassigned = false;  // kept here until the group has removed this server
@@ -68,6 +70,7 @@ class Reconciler {
   RelayService& relay_;
   LeaderTransfers& transfers_;
   MetadataBarrier barrier_{context_};
+  PairSurvivors survivors_{context_};
   SortedMap<GroupId, Task> tasks_;  // without a local group, one holds nothing but replies
   MemoryCharge reply_memory_{context_.step.memory, MemoryUse::queues};
   SortedSet<GroupId> reassigned_;  // their local replica may have to begin or end

@@ -1,0 +1,69 @@
+#include "engine/jetstream/replication/pair_survivors.h"
+
+#include <algorithm>
+
+#include "engine/jetstream/catalogue/catalogue_keeper.h"
+#include "engine/meta/lost_quorum.h"
+#include "engine/text/quoted.h"
+
+namespace rubus {
+
+bool PairSurvivors::must_watch(GroupId id) const {
+  const Catalogue& catalogue = context_.catalogue->certain();
+  const StreamMove* const move = catalogue.find_move(id);
+  return move != nullptr && has_pair_survivor(catalogue, *catalogue.find(id), move->members);
+}
+
+// A removed server that still runs hands over by itself.
+bool PairSurvivors::is_lost(MemberId member) const {
+  return member != context_.groups->self() &&
+         context_.catalogue->certain().find(member) == nullptr &&
+         !context_.catalogue->is_connected(member);
+}
+
+// The other replica could commit without this one only after promoting a learner, or after an
+// assignment that left this server out.
+bool PairSurvivors::has_every_commit(const RaftGroup& group, const CatalogueStream& stream) const {
+  const std::uint64_t returns = stream.departures_of(context_.groups->self());
+  return group.is_whole() && !group.is_stale() && group.membership().learners.empty() &&
+         (returns == 0 ||
+          (returns <= returns_max && group.log_id() == log_of(group.id(), returns)));
+}
+
+bool PairSurvivors::recover(GroupId id, std::uint64_t& voted_term) {
+  const Catalogue& catalogue = context_.catalogue->certain();
+  const CatalogueStream& stream = *catalogue.find(id);
+  const RaftGroup& group = *context_.groups->find(id);
+  const std::vector<MemberId>& voters = group.membership().voters;
+  const MemberId self = context_.groups->self();
+  if (!std::ranges::is_permutation(voters, catalogue.find_move(id)->members) ||
+      !group.membership().is_voter(self) ||
+      std::ranges::none_of(voters, [this](MemberId member) { return is_lost(member); })) {
+    return false;
+  }
+  if (!has_every_commit(group, stream)) {
+    if (context_.step.now >= next_warning_) {
+      next_warning_ = context_.step.now + seconds(60);
+      warn(stream,
+           "stays offline: its other replica is lost, and this one may lack messages; copy this "
+           "store, delete the stream, then use 'rubus stream copy NAME --from-store DIR'");
+    }
+  } else if (group.role() == RaftRole::leader) {
+    // It steps down at its next quorum check.
+  } else if (voted_term == 0 || group.term() != voted_term) {
+    const bool has_voted = context_.groups->use(id)->vote_by_decision(group.term() + 1, self);
+    voted_term = has_voted ? group.term() : 0;
+  } else if (group.durable_vote() == self) {
+    warn(stream, "continues from this server's replica because its other replica is lost");
+    voted_term = 0;
+    context_.groups->use(id)->lead_by_decision({{self}, {}});
+  }
+  return true;
+}
+
+void PairSurvivors::warn(const CatalogueStream& stream, std::string_view text) const {
+  const std::string name = in_quotes(stream.account + " > " + stream.config.name);
+  context_.step.log(LogLevel::warning, ("JetStream stream " + name + " ").append(text));
+}
+
+}  // namespace rubus

@@ -1,0 +1,34 @@
+// PairSurvivors: restarts a file stream of two replicas when the other one cannot return.
+//
+// Both voters hold every committed entry, so the survivor loses nothing by leading alone. The
+// Reconciler then adds the new replica as usual. See ADR 163.
+#pragma once
+
+#include <cstdint>
+
+#include "engine/jetstream/context/jetstream_context.h"
+#include "engine/meta/catalogue.h"
+#include "engine/raft/raft_group.h"
+
+namespace rubus {
+
+class PairSurvivors {
+ public:
+  explicit PairSurvivors(JetStreamContext& context) : context_(context) {}
+
+  // Whether the stream is moving away from two replicas, one of them on a server that has left.
+  bool must_watch(GroupId id) const;
+  // Call periodically while must_watch(), with current metadata. True while the group cannot
+  // commit. `voted_term` starts at 0 and belongs to the group.
+  bool recover(GroupId id, std::uint64_t& voted_term);
+
+ private:
+  bool is_lost(MemberId member) const;
+  bool has_every_commit(const RaftGroup& group, const CatalogueStream& stream) const;
+  void warn(const CatalogueStream& stream, std::string_view text) const;
+
+  JetStreamContext& context_;
+  Instant next_warning_;
+};
+
+}  // namespace rubus
