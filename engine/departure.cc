@@ -190,6 +190,7 @@ void Departure::finish() {
     return;
   }
   is_finished_ = true;
+  retiring_.finish();
   context_.output->finished = true;
   peer_table_.stop();
   leaf_table_.stop();

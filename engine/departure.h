@@ -16,6 +16,7 @@
 #include "engine/links/member_links.h"
 #include "engine/peer/leaf_table.h"
 #include "engine/peer/peer_table.h"
+#include "engine/session/retiring_subscriptions.h"
 #include "engine/step_context.h"
 #include "engine/system/system_services.h"
 
@@ -25,7 +26,8 @@ class Departure {
  public:
   Departure(StepContext& context, Connections& connections, PeerTable& peer_table,
             LeafTable& leaf_table, const MemberLinks& member_links, JetStream& jetstream,
-            const mqtt_state::StateService& mqtt_state, SystemServices& system)
+            const mqtt_state::StateService& mqtt_state, SystemServices& system,
+            RetiringSubscriptions& retiring)
       : context_(context),
         connections_(connections),
         peer_table_(peer_table),
@@ -33,7 +35,8 @@ class Departure {
         member_links_(member_links),
         jetstream_(jetstream),
         mqtt_state_(mqtt_state),
-        system_(system) {}
+        system_(system),
+        retiring_(retiring) {}
 
   bool is_under_way() const { return is_under_way_; }
   // Whether such a link may stay that another server or shard opens now.
@@ -70,6 +73,7 @@ class Departure {
   JetStream& jetstream_;
   const mqtt_state::StateService& mqtt_state_;
   SystemServices& system_;
+  RetiringSubscriptions& retiring_;
   bool is_under_way_ = false;
   Instant shut_down_by_ = Instant::never();  // others come to lead streams before
   Instant hand_over_by_ = Instant::never();  // in lame duck mode, peers stay connected until then

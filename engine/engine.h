@@ -131,8 +131,8 @@ class Engine {
                                        }};
   MonitorDesk desk_{context_, accounts_, jetstream_, connections_, peer_table_};
   SystemServices system_{context_, accounts_, delivery_, desk_, connections_};
-  Departure departure_{context_,      connections_, peer_table_, leaf_table_,
-                       member_links_, jetstream_,   mqtt_state_, system_};
+  Departure departure_{context_,   connections_, peer_table_, leaf_table_,       member_links_,
+                       jetstream_, mqtt_state_,  system_,     sessions_.retiring};
   std::unique_ptr<Observer> observer_;
   MemoryCharge store_memory_{context_.memory, MemoryUse::streams};
   bool has_begun_ = false;
