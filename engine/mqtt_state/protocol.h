@@ -237,9 +237,14 @@ struct Missed {};
 
 // The gateway may send TimedRequest and DateWill from now on.
 struct WantsClock {};
+// Follows the Live event of a retained message that waits in one gateway's memory for disk space.
+struct Unstored {
+  std::string_view subject;
+  static auto fields(auto& v) { return std::tie(v.subject); }
+};
 
 using Notice = std::variant<Welcome, Outcome, BatchEnded, Deliver, SendPubrel, FetchProgress,
-                            Paused, Evicted, Live, Watermark, Missed, WantsClock>;
+                            Paused, Evicted, Live, Watermark, Missed, WantsClock, Unstored>;
 struct Event {
   ConnectionNumber connection = 0;
   Notice notice;

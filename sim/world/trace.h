@@ -14,7 +14,7 @@ class Trace {
  public:
   // Nothing is kept, and nothing should be put into words, while it is off.
   bool is_on = true;
-  std::size_t lines_max = 4000;
+  std::size_t lines_max = 40'000;
 
   void add(Instant at, std::uint64_t step, std::string_view what);
   // The last `lines_max` lines, behind as many of the earlier log lines and faults.

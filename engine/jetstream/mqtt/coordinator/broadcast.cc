@@ -42,7 +42,7 @@ void Broadcast::flush() {
   const bool is_logged = log_.has_urgent_changes() && log_.host.log().may_fail_over();
   std::string all;
   std::string for_all;
-  for (auto& [live, is_for_all] : added_) {
+  for (auto& [live, is_for_all, unstored_subject] : added_) {
     if (is_logged) {
       position_ = std::max(position_ + 1, log_.host.log().last() << position_shift);
       live.position = position_;
@@ -50,6 +50,9 @@ void Broadcast::flush() {
     }
     const std::size_t begin = all.size();
     Encoder(all).put(Event{0, Live{std::move(live), false}});
+    if (!unstored_subject.empty()) {
+      Encoder(all).put(Event{0, Unstored{unstored_subject}});
+    }
     for_all.append(all, is_for_all ? begin : all.size());
   }
   added_.clear();

@@ -11,11 +11,17 @@ namespace rubus::mqtt_state {
 
 class Broadcast {
  public:
+  struct Copy {
+    LiveMessage live;
+    bool is_for_all = false;
+    std::string unstored_subject;  // empty, or for an Unstored notice
+  };
+
   Broadcast(StateLog& log, Bus& bus, const Channels& channels);
 
   // `is_for_all`: also for the gateways that have asked for less; see Listen.
   bool has_audience(bool is_for_all) const;
-  void add(LiveMessage live, bool is_for_all) { added_.emplace_back(std::move(live), is_for_all); }
+  void add(Copy copy) { added_.push_back(std::move(copy)); }
   // Emits what was added as one round. Call before the entry ends.
   void flush();
   Watermark watermark() const { return {position_, log_.host.stream().messages().end()}; }
@@ -46,7 +52,7 @@ class Broadcast {
   StateLog& log_;
   Bus& bus_;
   const Channels& channels_;
-  std::vector<std::pair<LiveMessage, bool>> added_;
+  std::vector<Copy> added_;
   std::uint64_t round_ = 1;  // the first one has what earlier leaders logged
   std::uint64_t position_ = 0;
   SlimDeque<LoggedRound> logged_;

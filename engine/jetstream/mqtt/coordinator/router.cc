@@ -77,7 +77,9 @@ void Router::broadcast(const StateMessage& message, Verdict verdict, LiveMessage
     live.message = encode(without_publisher_mark(message, headers));
     live.is_routed = is_routed(verdict);
     live.queued_for = std::exchange(queued_for_, {});
-    broadcast_.add(std::move(live), is_for_all);
+    const bool is_unstored = message.retain && kind == Kind::publish &&
+                             verdict == Verdict::no_storage && log_.is_dated();
+    broadcast_.add({std::move(live), is_for_all, std::string(is_unstored ? message.subject : "")});
   }
 }
 

@@ -109,6 +109,8 @@ void Gateway::on_event(Event& event) {
     const Link* const own = publisher.gateway == context_.id ? find(publisher.connection) : nullptr;
     context_.live.on_live(*live, own == nullptr ? nullptr : own->client());
     context_.uplink.acknowledge();
+  } else if (const auto* const unstored = std::get_if<Unstored>(&event.notice)) {
+    context_.live.note_unordered(unstored->subject);
   } else if (const auto* const watermark = std::get_if<Watermark>(&event.notice)) {
     context_.is_ordered = may_degrade_ = true;
     context_.live.on_watermark(*watermark);

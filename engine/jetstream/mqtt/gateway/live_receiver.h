@@ -25,7 +25,7 @@ class LiveReceiver {
   bool is_delivering() const { return is_delivering_; }
   bool is_queued_for(ConnectionNumber connection) const { return queued_for_.contains(connection); }
 
-  // A subscriber got a retained message that the coordinator has not ordered.
+  // A subscriber got a retained message that the coordinator has not ordered, or not stored.
   void note_unordered(std::string_view subject);
   // Some server still has retained messages to store.
   void postpone_refresh();
