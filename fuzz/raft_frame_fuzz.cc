@@ -121,7 +121,7 @@ class Node {
                           true);
     } else if (const auto* const arrived = std::get_if<SnapshotArrived>(&news)) {
       RaftGroup& group = *table_.use(arrived->group);
-      if (arrived->is_last && group.install_snapshot()) {
+      if (arrived->is_last && group.install_snapshot(arrived->at)) {
         std::string state;
         group.write_state(state, arrived->at.index);
         wishes_.list.emplace_back(SaveCheckpoint{group.log_id(), arrived->at.index, {{1, state}}});

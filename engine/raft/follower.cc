@@ -167,8 +167,8 @@ void Follower::request_next_piece() {
   }
 }
 
-bool Follower::install_snapshot() {
-  if (!incoming_.is_complete || !is_receiving_snapshot()) {
+bool Follower::install_snapshot(LogPosition at) {
+  if (!awaits_install(at)) {
     return false;
   }
   log_.install(std::exchange(incoming_, {}).snapshot);

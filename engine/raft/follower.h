@@ -19,7 +19,10 @@ class Follower {
   // Returns the piece if the application should store it.
   std::optional<SnapshotArrived> on(SnapshotPiece& piece);
   void request_next_piece();
-  bool install_snapshot();
+  bool awaits_install(LogPosition at) const {
+    return incoming_.is_complete && incoming_.snapshot.at == at && is_receiving_snapshot();
+  }
+  bool install_snapshot(LogPosition at);
   void expect_snapshot_messages() { incoming_.has_messages = true; }
   void acknowledge();
   // Call after entries have been applied.

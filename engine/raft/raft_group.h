@@ -123,7 +123,9 @@ class RaftGroup {
   void send_snapshot(MemberId to, LogPosition at, std::uint64_t offset, Slice bytes, bool is_last);
   // The last piece has arrived and makes sense: right behind this comes the SaveCheckpoint. False:
   // it is not needed any more.
-  bool install_snapshot() { return follower_.install_snapshot(); }
+  bool install_snapshot(LogPosition at) { return follower_.install_snapshot(at); }
+  // False if entries or another snapshot have overtaken it in the same step.
+  bool awaits_install(LogPosition at) const { return follower_.awaits_install(at); }
   // The remaining pieces bring messages, so they wait while the disk has no space for any.
   void expect_snapshot_messages() { follower_.expect_snapshot_messages(); }
   // Call when the store is no longer behind.

@@ -437,12 +437,12 @@ void CatalogueKeeper::store_saved() {
 }
 
 // What is still encoded takes the place of latest_, for a server that is short of memory.
-bool CatalogueKeeper::install(CatalogueDecoder snapshot, std::uint64_t index) {
+bool CatalogueKeeper::install(CatalogueDecoder snapshot, LogPosition at) {
   latest_ = {};
   std::optional<CatalogueDecoder::Result> decoded = snapshot.finish();
-  if (!decoded.has_value() || decoded->catalogue.applied() != index ||
+  if (!decoded.has_value() || decoded->catalogue.applied() != at.index ||
       !require_level(decoded->catalogue.feature_level()) ||
-      !groups_.use(catalogue_group)->install_snapshot()) {
+      !groups_.use(catalogue_group)->install_snapshot(at)) {
     decoded.reset();
     latest_ = certain_;
     std::ranges::for_each(proposed_, [&](auto& each) { latest_.apply(each.index, each.command); });

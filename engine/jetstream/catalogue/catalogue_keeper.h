@@ -122,7 +122,7 @@ class CatalogueKeeper {
   }
   // What the log no longer holds, for a member that needs it; and at the other end.
   const SavedCatalogue& saved() const { return saved_; }
-  bool install(CatalogueDecoder snapshot, std::uint64_t index);
+  bool install(CatalogueDecoder snapshot, LogPosition at);
 
   void on_joined(const MemberNode& node) { greet(node.id); }
   void on_left(const MemberNode& node) { greetings_.erase(node.id); }

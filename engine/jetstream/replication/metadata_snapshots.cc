@@ -58,7 +58,8 @@ bool MetadataSnapshots::receive(const SnapshotArrived& arrived) {
   }
   CatalogueDecoder complete = std::move(decoder_);
   discard();
-  if (is_too_long || !catalogue_.install(std::move(complete), arrived.at.index)) {
+  if (is_too_long || (catalogue_.group().awaits_install(arrived.at) &&
+                      !catalogue_.install(std::move(complete), arrived.at))) {
     step_.log(LogLevel::error,
               "JetStream meta group: rejected an invalid snapshot from the leader; check that all "
               "servers run compatible versions");

@@ -259,7 +259,7 @@ bool SnapshotReceiver::take_messages(GroupId group, Transfer& transfer, const Sl
 }
 
 void SnapshotReceiver::install(GroupId group, Transfer& transfer) {
-  if (transfer.stream == nullptr || !groups_.use(group)->install_snapshot()) {
+  if (transfer.stream == nullptr || !groups_.use(group)->install_snapshot(transfer.at)) {
     return;
   }
   const LogId log = groups_.log_of(group);

@@ -50,6 +50,8 @@ Climate::Climate(std::uint64_t seed) {
     at_least(fault, 2);
     weights_.at(static_cast<std::size_t>(fault)) *= has_changes ? 1 : 0;
   }
+  batch_us = static_cast<std::int64_t>(one_of(std::array<std::uint64_t, 4>{0, 0, 1, 20'001})) - 1;
+  has_small_snapshots = random.below(3) == 0;
 }
 
 Fault Climate::draw(RandomStream& random) const {

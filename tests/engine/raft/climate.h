@@ -50,6 +50,9 @@ struct Climate {
   bool wires_keep = false;  // what comes to a cut wire arrives when it is whole again
   std::uint64_t disk_us = 5'000;
   bool reads_are_late = false;
+  // A member takes all that has arrived in this time, or during its pause, in one step.
+  std::int64_t batch_us = -1;  // negative: one message a step
+  bool has_small_snapshots = false;
   std::uint64_t between_ms = 500;  // faults
   bool has_changes = false;        // of members
   bool has_damage = false;

@@ -18,7 +18,6 @@ constexpr std::uint64_t state_key = 0;
 constexpr std::uint64_t group_key = 1;
 // A state is padded, so that it takes several pieces to send it.
 constexpr std::size_t state_bytes = 250;
-constexpr std::size_t piece_bytes = 100;
 constexpr int rounds_at_most = 10'000;  // of a step
 
 std::string state_text(std::uint64_t index, std::uint64_t state) {
@@ -234,15 +233,20 @@ bool RaftWorld::take_news(Member& member) {
   return !all.empty();
 }
 
-void RaftWorld::deliver(Flight flight) {
-  Member& to = member(flight.letter.to.value);
-  if (to.is_up()) {
-    // This world has no GroupTable, so a beat's reply stands for that of a pulse.
-    if (std::holds_alternative<BeatReply>(flight.letter.message.body)) {
-      to.context->answered_pulses[flight.from] = ++to.context->last_pulse;
-    }
-    step(to, [&flight](RaftGroup& each) { each.on_message(flight.from, flight.letter.message); });
+void RaftWorld::deliver(std::span<Flight> batch) {
+  Member& to = member(batch.front().letter.to.value);
+  if (!to.is_up()) {
+    return;
   }
+  step(to, [&](RaftGroup& group) {
+    for (Flight& flight : batch) {
+      // This world has no GroupTable, so a beat's reply stands for that of a pulse.
+      if (std::holds_alternative<BeatReply>(flight.letter.message.body)) {
+        to.context->answered_pulses[flight.from] = ++to.context->last_pulse;
+      }
+      group.on_message(flight.from, flight.letter.message);
+    }
+  });
 }
 
 void RaftWorld::bring(LateRead late) {
@@ -367,7 +371,7 @@ void RaftWorld::on(Member& member, SnapshotArrived& news) {
     return;
   }
   member.incoming.append(news.bytes.view());
-  if (!news.is_last || !member.group->install_snapshot()) {
+  if (!news.is_last || !member.group->install_snapshot(news.at)) {
     return;
   }
   const auto [index, state] = read_state(member.incoming);

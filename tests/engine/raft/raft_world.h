@@ -11,6 +11,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -73,7 +74,9 @@ class RaftWorld {
 
   // One step of a member, with everything that follows from it at once.
   void step(Member& member, const std::function<void(RaftGroup&)>& deed);
-  void deliver(Flight flight);
+  void deliver(Flight flight) { deliver(std::span(&flight, 1)); }
+  // In one step. All have the same receiver.
+  void deliver(std::span<Flight> batch);
   void flush(Member& member, std::size_t writes);
   // With `is_outage` only its store closes, and it keeps what it holds.
   void crash(Member& member, std::size_t survivors, bool is_outage = false);
@@ -89,8 +92,9 @@ class RaftWorld {
   }
 
   Instant now{seconds(1000).nanoseconds};
-  std::vector<Flight> flights;  // new letters come at the end
-  bool reads_are_late = false;  // then somebody else brings them, with bring()
+  std::vector<Flight> flights;    // new letters come at the end
+  std::size_t piece_bytes = 100;  // of a snapshot
+  bool reads_are_late = false;    // then somebody else brings them, with bring()
   std::vector<LateRead> late_reads;
   void bring(LateRead late);
   RaftJudge judge;

@@ -90,6 +90,7 @@ class Simulation {
   std::map<std::uint64_t, Instant> disk_free_at_;
   std::map<std::uint64_t, Instant> asleep_until_;
   std::map<std::uint64_t, Instant> lazy_until_;
+  std::map<std::uint64_t, std::vector<Flight>> batches_;
   std::set<std::uint64_t> writing_;
   std::set<std::uint64_t> wanted_;  // as voters; none: whoever they are
   const Instant calm_at_ = world_.now + faults_last;
@@ -110,6 +111,7 @@ Simulation::Simulation(const Plan& plan)
       world_(plan.seed, draw_settings(plan.seed)),
       wires_(plan.seed, climate_) {
   world_.judge.allows_memory_commits = climate_.commits_from_memory;
+  world_.piece_bytes *= climate_.has_small_snapshots ? 3 : 1;
   world_.reads_are_late = climate_.reads_are_late;
   if (plan_.has_trace) {
     world_.trace = [this](const std::string& line) {
@@ -135,8 +137,13 @@ void Simulation::arrive(Flight flight) {
   if (to.is_up() && !is_awake(to)) {
     at(asleep_until_[to.id.value],
        [this, flight = std::move(flight)]() mutable { arrive(std::move(flight)); });
-  } else {
+  } else if (climate_.batch_us < 0 || is_calm_) {
     world_.deliver(std::move(flight));
+  } else if (auto& batch = batches_[to.id.value]; batch.push_back(flight), batch.size() == 1) {
+    at(world_.now + microseconds(climate_.batch_us), [this, &batch] {
+      world_.deliver(batch);
+      batch.clear();
+    });
   }
 }
 
