@@ -71,13 +71,13 @@ LeaderChoice choose_without_notices(const CatalogueKeeper& catalogue, const Stre
   }
   const StreamHost* const host = streams.find_account(account.name())
                                      ->find(stream_of_operation(api_operation_of(publish.subject)));
-  const bool has_leader =
-      host == nullptr ? catalogue.leader() != MemberId() : host->log().has_leader();
+  const bool is_led_elsewhere = host == nullptr ? catalogue.leader() != MemberId()
+                                                : host->log().has_leader() && !host->leads();
   const bool is_recovering = catalogue.self() == MemberId();  // so it knows of no leader
   const bool has_route = std::ranges::any_of(wanted.peers, [](const Subscription* each) {
     return each->peer->kind() == ConnectionKind::route;
   });
-  return has_route && (has_leader || is_recovering)
+  return has_route && (is_led_elsewhere || is_recovering)
              ? LeaderChoice()
              : LeaderChoice{LeaderChoice::Kind::local, LeaderScope::here};
 }

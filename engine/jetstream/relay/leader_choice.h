@@ -29,7 +29,7 @@ bool is_wanted_by(const PeerLink& link, const MessageSource& source, std::string
 // on one of `subjects`, because its stream's subjects or leader may have just changed.
 LeaderChoice choose_by_interest(const MessageSource& source, const PublishCommand& publish,
                                 const MatchResult& wanted, std::span<const std::string> subjects);
-// Below feature::leader_relay every server hears a request, unless this one is going to refuse it.
+// Below feature::leader_relay every server hears a request, unless this one serves or refuses it.
 LeaderChoice choose_without_notices(const CatalogueKeeper& catalogue, const StreamTable& streams,
                                     const Account& account, const MessageSource& source,
                                     const PublishCommand& publish, const MatchResult& wanted);
