@@ -299,6 +299,9 @@ bool RaftWorld::propose(Member& member, std::string_view text) {
 
 void RaftWorld::on(Member& member, EntriesCommitted& news) {
   ensure(!news.entries.empty(), "news of entries names one");
+  if (news.entries.back().at.index <= member.group->checkpoint().at.index) {
+    return;  // as in the server: a snapshot of the same round has replaced them
+  }
   for (const RaftEntry& entry : news.entries) {
     apply(member, entry.at.index, std::string(entry.text.view()) + std::string(entry.body.view()));
   }
