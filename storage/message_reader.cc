@@ -29,16 +29,18 @@ bool MessageReader::on(const DiskDone& done, Ledger& ledger, std::vector<StoreEv
   if (found == waiting_.end()) {
     return false;
   }
-  Waiting waiting = std::move(found->second);
+  std::vector<Waiting> all = std::move(found->second);
   waiting_.erase(found);
-  if (done.status == DiskStatus::done) {
-    waiting.fetched.bytes = done.bytes;
-  }
-  const Log* const log = ledger.find(waiting.wish.log.value);
-  if (log == nullptr) {
-    events.push_back(MessagesRead{waiting.wish.ticket, waiting.wish.log, {}, 0});
-  } else {
-    go_on(waiting, *log, events);
+  for (Waiting& waiting : all) {
+    if (done.status == DiskStatus::done) {
+      waiting.fetched.bytes = done.bytes;
+    }
+    const Log* const log = ledger.find(waiting.wish.log.value);
+    if (log == nullptr) {
+      events.push_back(MessagesRead{waiting.wish.ticket, waiting.wish.log, {}, 0});
+    } else {
+      go_on(waiting, *log, events);
+    }
   }
   return true;
 }
@@ -87,6 +89,13 @@ void MessageReader::go_on(Waiting& waiting, const Log& log, std::vector<StoreEve
     }
     wish.first = run->second.last + 1;
   }
+  // A few small messages must not keep a large read in memory.
+  std::vector<StoredMessage>& messages = answer.event.messages;
+  if (answer.bytes + messages.size() * BlockPool::class_bytes_min < fetched.bytes.size() / 16) {
+    for (StoredMessage& each : messages) {
+      each.bytes = Slice::copy_of(pool_, each.bytes.view());
+    }
+  }
   events.push_back(std::move(answer.event));
 }
 
@@ -104,10 +113,7 @@ bool MessageReader::probe(Waiting& waiting, const MessageIndex::Runs::const_iter
   if (run->second.place >= journal_.tape().begin()) {
     bytes = journal_.tape().find(run->second.place).part(plan->offset, plan->bytes);
   } else if (waiting.fetched.asked == 0) {
-    waiting.fetched = {place, plan->bytes, {}};
-    const DiskTicket ticket =
-        disk_.read({DiskFileKind::segment, place.segment}, place.offset, plan->bytes);
-    waiting_.insert({ticket.value, std::move(waiting)});
+    wait_for(waiting, place, plan->bytes);
     return true;
   } else if (waiting.fetched.place == place && waiting.fetched.asked == plan->bytes) {
     bytes = waiting.fetched.bytes;  // the run has not moved meanwhile
@@ -140,9 +146,23 @@ void MessageReader::fetch(Waiting& waiting, const Log& log,
     }
     bytes = std::max(bytes, next.place.offset + next.bytes - begin.offset);
   }
-  const DiskTicket ticket = disk_.read({DiskFileKind::segment, begin.segment}, begin.offset, bytes);
-  waiting.fetched = {begin, bytes, {}};
-  waiting_.insert({ticket.value, std::move(waiting)});
+  wait_for(waiting, begin, bytes);
+}
+
+// Requests for scattered messages of one run share a read, which can be far larger than they are.
+void MessageReader::wait_for(Waiting& waiting, Place place, std::uint32_t bytes) {
+  constexpr std::size_t compared_max = 16;
+  waiting.fetched = {place, bytes, {}};
+  auto other = waiting_.rbegin();
+  for (std::size_t count = 0; other != waiting_.rend() && count < compared_max; ++other, ++count) {
+    if (const Fetched& same = other->second.front().fetched;
+        same.place == place && same.asked == bytes) {
+      other->second.push_back(std::move(waiting));
+      return;
+    }
+  }
+  const DiskTicket ticket = disk_.read({DiskFileKind::segment, place.segment}, place.offset, bytes);
+  waiting_[ticket.value].push_back(std::move(waiting));
 }
 
 // False: the answer is complete.

@@ -48,6 +48,7 @@ class MessageReader {
   bool probe(Waiting& waiting, const MessageIndex::Runs::const_iterator& run,
              std::vector<StoreEvent>& events);
   void fetch(Waiting& waiting, const Log& log, MessageIndex::Runs::const_iterator run);
+  void wait_for(Waiting& waiting, Place place, std::uint32_t bytes);
   bool take(const Slice& bytes, const Run& run, const ReadMessages& wish, const Log& log,
             Answer& answer);
   bool take_pack(const RecordWalk& walk, std::uint64_t first, std::uint64_t last,
@@ -58,7 +59,7 @@ class MessageReader {
   DiskRequests& disk_;
   RecordRepair repair_;
   ProbeSpread probe_spread_;
-  SortedMap<std::uint64_t, Waiting> waiting_;  // by ticket
+  SortedMap<std::uint64_t, std::vector<Waiting>> waiting_;  // by ticket
   // The pack that was read last: who reads messages one by one asks for it again.
   Place expanded_at_;  // segment 0: none
   Slice expanded_;
