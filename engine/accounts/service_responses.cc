@@ -191,7 +191,7 @@ bool ServiceResponses::on_response(const MessageSource& source, const PublishCom
   if (found == nullptr) {
     return false;
   }
-  const bool is_empty = publish.total_size == 0;
+  const bool is_empty = publish.total_size == 0 && !is_acknowledgement(publish.reply);
   const bool is_last = found->terms->type == ResponseType::singleton || is_empty;
   const bool is_trace = found->terms->exported == trace_response_name;
   if (!is_trace) {
