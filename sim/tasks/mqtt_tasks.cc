@@ -114,6 +114,27 @@ void cut_the_power(TaskWorld& world) {
   }
 }
 
+// A server dies with a retained message that subscribers have received, but no disk had space for.
+void lose_an_unstored_value(TaskWorld& world) {
+  MqttDevice door(world, {.id = "door", .is_persistent = false});
+  MqttDevice home(world, {.id = "home", .is_persistent = false, .filter = "home/door"});
+  const std::uint64_t first = world.random().below(3);
+  door.server = &world.nodes()[first];
+  home.server = &world.nodes()[(first + 1) % 3];
+  home.subscribe();
+  door.report("home/door", 1, 1);
+  world.inject({FaultKind::full, {0, 1, 2}, {}, 200'000 + draw(world, 1'000'000), 0});
+  for (std::uint64_t value = 2, end = 5 + world.random().below(20); value < end; ++value) {
+    door.report("home/door", value, 0);
+    keep_connected(world, {&door, &home}, milliseconds(100));
+  }
+  world.inject({FaultKind::crash, {door.server->number()}, {}, 1'000'000, 0});
+  door.disconnect();
+  keep_connected(world, {&home}, seconds(15));
+  require_values(world, home.values);
+  home.disconnect();
+}
+
 // The servers' clocks disagree, and one is cut off for a few seconds. The later of two reports
 // wins on either side, and no will of a living device is published.
 void lose_the_routes(TaskWorld& world) {
@@ -235,6 +256,11 @@ std::vector<Task> mqtt_tasks() {
        .configure = use_mqtt},
       {.name = "features/mqtt_abandoned",
        .play = abandon_a_connection,
+       .nodes = {3},
+       .has_random_faults = false,
+       .configure = use_mqtt},
+      {.name = "features/mqtt_unstored",
+       .play = lose_an_unstored_value,
        .nodes = {3},
        .has_random_faults = false,
        .configure = use_mqtt},

@@ -17,6 +17,12 @@ constexpr std::uint64_t device_offline = 1;
 constexpr std::uint64_t device_online = 2;
 constexpr std::size_t publish_window = 8;
 
+bool fills_a_disk(const Scenario& scenario) {
+  return std::ranges::any_of(scenario.steps, [](const ScenarioStep& each) {
+    return each.kind == StepKind::fault && each.fault.kind == FaultKind::full;
+  });
+}
+
 }  // namespace
 
 MqttWorkload::MqttWorkload(Stage& stage, Nodes& nodes)
@@ -130,11 +136,8 @@ void MqttWorkload::on_step(std::uint32_t /*node*/, const ShardStep& step) {
   const auto reports_refusal = [](const LogLine& line) {
     return line.text.ends_with("an MQTT will goes to connected subscribers only");
   };
-  const auto fills_disk = [](const ScenarioStep& each) {
-    return each.kind == StepKind::fault && each.fault.kind == FaultKind::full;
-  };
   if (std::none_of(step.output.logs.begin(), step.output.logs.end(), reports_refusal) ||
-      std::ranges::none_of(stage_.scenario.steps, fills_disk)) {
+      !fills_a_disk(stage_.scenario)) {
     return;
   }
   for (const Actor& actor : actors_) {
@@ -228,6 +231,12 @@ void MqttWorkload::begin_next_phase() {
   }
 }
 
+// An MQTT 5 client would send the refused message again, behind later ones that were accepted.
+bool MqttWorkload::may_miss_a_refusal(const Actor& actor) const {
+  return actor.role == Role::publisher && actor.client.settings().is_version_5 &&
+         actor.client.in_flight() > 0 && fills_a_disk(stage_.scenario);
+}
+
 void MqttWorkload::act(Actor& actor) {
   if (actor.wire == nullptr) {
     connect(actor);
@@ -246,7 +255,8 @@ void MqttWorkload::act(Actor& actor) {
                      (actor.role == Role::watcher && !client.settings().is_persistent);
   const bool is_active = phase_ == Phase::publishing && !stays;
   // Exchanges in progress are the moments at which a lost connection matters most.
-  if (is_active && random_.below(ticks_per_reconnect_) < (client.unsent().empty() ? 1U : 5U)) {
+  if (is_active && random_.below(ticks_per_reconnect_) < (client.unsent().empty() ? 1U : 5U) &&
+      !may_miss_a_refusal(actor)) {
     disconnect(actor, random_.below(2) == 0);
     return;
   }

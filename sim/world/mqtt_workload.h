@@ -60,6 +60,7 @@ class MqttWorkload : public PollingWorkload {
   void tick();
   std::string unfinished() const;
   void begin_next_phase();
+  bool may_miss_a_refusal(const Actor& actor) const;
   void act(Actor& actor);
   void connect(Actor& actor);
   void disconnect(Actor& actor, bool closes_socket);
