@@ -58,8 +58,8 @@ class Test:
 
     @property
     def attempts(self) -> int:
-        """The threads of nats-server race now and then, which says nothing about Rubus."""
-        return 3 if "control" in self.labels else 1
+        """Downloads time out and the threads of nats-server race. Neither concerns Rubus."""
+        return 3 if self.is_setup or "control" in self.labels else 1
 
 
 def registered_tests(build: Path, selection: list[str]) -> Iterator[Test]:

@@ -52,6 +52,11 @@ class Verdicts(RunnerCase):
         self.assertIn("the reason", output)
         self.assertFalse((self.build / "ran").exists())
 
+    def test_a_failed_download_is_repeated(self):
+        self.add("setup", "rmdir tried || ! mkdir tried", "FIXTURES_SETUP tools")
+        self.add("user", "true", "FIXTURES_REQUIRED tools")
+        self.assertEqual(self.run_all()[1].splitlines()[-1], "2 passed, 0 failed, 0 skipped")
+
     def test_a_fixture_may_install_the_program_of_a_test(self):
         self.add("setup", "cp /bin/true {build}/installed", "FIXTURES_SETUP tools")
         with (self.build / "CTestTestfile.cmake").open("a") as file:
