@@ -53,6 +53,7 @@ struct StepContext {
   WorkBudget work;
   SliceQueue slices{work};
   FlowControl* flow = nullptr;                // owned by the engine
+  bool is_disk_hung = false;                  // as DiskWatch found it after the last step
   const Observer* observer = nullptr;         // owned by the engine
   mqtt::Workspace* mqtt_workspace = nullptr;  // owned by the engine
   WallTime started;

@@ -41,8 +41,9 @@ inline constexpr FeatureLevel table_blocks = 5;     // TTLs and the like in part
 inline constexpr FeatureLevel limit_questions = 5;  // NodeFrame::limits_question, limits_answer
 // The meta leader passes a request on to the leader of its stream.
 inline constexpr FeatureLevel second_hop = 5;
-inline constexpr FeatureLevel pair_survivors = 5;  // one of two replicas restarts its stream
-inline constexpr FeatureLevel purged_pages = 5;    // index_keys::purged_below
+inline constexpr FeatureLevel pair_survivors = 5;   // one of two replicas restarts its stream
+inline constexpr FeatureLevel served_accounts = 5;  // node reports list no others
+inline constexpr FeatureLevel purged_pages = 5;     // index_keys::purged_below
 // Checkpoints that keep large consumer and MQTT tables in chains of parts.
 inline constexpr FeatureLevel part_chains = 5;
 inline constexpr FeatureLevel mqtt_sessions = 3;  // EntryKind::mqtt and its checkpoint part

@@ -236,10 +236,32 @@ bool lacks_account(const MonitorFacts& facts, GroupId id, const CatalogueStream&
          streams.find_account(stream.account) == nullptr;
 }
 
+// An account may be deleted everywhere, or one server may have missed that, so the majority
+// decides.
+bool lacks_jwt(const MonitorFacts& facts, const CatalogueStream& stream) {
+  if (!facts.context.options->authorization.operators.is_enabled()) {
+    return false;
+  }
+  const AccountStreams* const account = facts.jetstream.streams().find_account(stream.account);
+  const Replication& shared = *facts.jetstream.replication();
+  const auto serves_it = [&](const auto& peer) {
+    return std::ranges::count(stream.members, peer.first) > 0 &&
+           peer.second.report.accounts.contains(stream.account);
+  };
+  // An earlier release also reports the accounts that it does not serve.
+  return account != nullptr && !account->is_enabled &&
+         shared.catalogue().certain().feature_level() >= feature::served_accounts &&
+         2 * std::ranges::count_if(shared.reports().peers(), serves_it) >
+             std::ssize(stream.members);
+}
+
 // What this server lacks of a stream that it is to keep; empty: nothing. One that was made since
 // the start may take a moment.
 std::string trouble_of(const MonitorFacts& facts, GroupId id, const CatalogueStream& stream) {
   const RaftGroup* const group = facts.jetstream.replication()->groups().find(id);
+  if (lacks_jwt(facts, stream)) {
+    return with_details(health_reasons::account_missing, "; push or preload a newly issued JWT");
+  }
   if (lacks_account(facts, id, stream)) {
     return with_details(health_reasons::account_missing,
                         ", or was not at its start; restart it with the account");

@@ -38,7 +38,7 @@ class Observer {
   void poll(Events& events);
   void commit(Events& events, bool writes_to_disk);
 
-  const StepContext& context_;
+  StepContext& context_;
   const JetStream& jetstream_;
   EventClock clock_;
   EventRing history_;

@@ -345,6 +345,29 @@ void hang_the_leaders_disk(TaskWorld& world) {
   world.verify("A");
 }
 
+// Nothing is written to the stream, and a follower may need entries from the leader's disk.
+void hang_a_quiet_leaders_disk(TaskWorld& world) {
+  world.create_stream("A");
+  wait_for_replicas(world, "A");
+  move_leader(world, "A", 1);  // the client uses node 0
+  if (one_in(world, 2)) {
+    world.inject({FaultKind::crash, {2}, {}, 5'000'000, 0});
+  }
+  store_messages(world, "A.x", 200);
+  world.wait(seconds(2));
+  world.inject({FaultKind::hang, {1}, {}, 60'000'000, 0});
+  world.ask("$JS.API.STREAM.CREATE.B", config_with_replicas('B', 1));  // every disk writes that
+  world.wait(seconds(10));
+  require(world.leader_of("A") != 1, "a server whose disk hangs keeps a quiet stream");
+  for (const char name : std::string_view("CDEF")) {
+    const Frame answer =
+        world.request("$JS.API.STREAM.CREATE." + std::string{name}, config_with_replicas(name, 1));
+    require(mentions(answer.payload(), "state"), "a server whose disk hangs gets a new stream");
+  }
+  world.end_faults();
+  world.verify("A");
+}
+
 // One server has a hung disk or has just gone silent, and may return with a new disk. No stream may
 // come to depend on it.
 void scale_down_beside_a_failure(TaskWorld& world) {
@@ -423,6 +446,7 @@ std::vector<Task> operator_tasks() {
       {.name = "operations/go_on_after_healthz", .play = replace_a_disk_and_go_on, .nodes = {3}},
       {.name = "operations/restart_full_server", .play = restart_a_full_server, .nodes = {3}},
       {.name = "operations/hung_leader", .play = hang_the_leaders_disk, .nodes = {3}},
+      {.name = "operations/hung_reads", .play = hang_a_quiet_leaders_disk, .nodes = {3}},
       {.name = "operations/scale_down", .play = scale_down_beside_a_failure, .nodes = {3}},
       {.name = "operations/pairs", .play = replace_disks_of_pairs, .nodes = {3, 4}},
       {.name = "operations/replace_disk", .play = replace_a_disk, .nodes = {3}},

@@ -71,6 +71,27 @@ class Resolvers(ClusterCase):
         self.assertEqual(self.login(self.account).ask("A", "x")["seq"], 5)
         self.assertEqual([self.routes(each) for each in servers], routes)
 
+    def test_a_server_without_an_account_gives_up_its_leaders_and_is_unhealthy(self):
+        self.only_rubus()
+        self.preloads[self.account.public] = self.issue(self.account, limits=STORAGE)
+
+        def start(name):
+            return self.serve(self.cluster(name) + self.jetstream(name), "MEMORY", name)
+
+        servers = [start(name) for name in "abc"]
+        self.wait_healthy(servers)
+        client = self.login(self.account, servers[0])
+        client.ask("$JS.API.STREAM.CREATE.A", {"name": "A", "num_replicas": 3})
+        servers[2].kill()
+        del self.preloads[self.account.public]
+        lacking = start("c")
+        sp.wait_until(lambda: "newly issued JWT" in str(lacking.get("/healthz")), "a reason")
+        sp.wait_until(lambda: client.ask("$JS.API.STREAM.LEADER.STEPDOWN.A", {
+            "placement": {"preferred": "c"}}).get("success"), "a transfer")
+        lacking.wait_for("new stream leader")
+        sp.wait_until(lambda: "seq" in client.ask("A", "x"), "another leader")
+        self.wait_healthy(servers[:2])
+
     def test_a_returning_server_catches_up_and_revives_no_deleted_account(self):
         self.only_rubus()
         a, b = (self.serve(self.cluster(name), name=name) for name in "ab")

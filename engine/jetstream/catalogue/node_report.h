@@ -27,7 +27,7 @@ struct NodeReport {
   std::uint64_t answer = 0;
   bool wants_streams = false;   // in that reply
   bool offers_streams = false;  // from its time as a standalone server
-  bool is_stopping = false;
+  bool is_stopping = false;     // or its disk hangs: it gets leaders and replicas last
   bool is_receiver_removed = false;
   SortedMap<std::string, AccountUsage> accounts;  // only an answer counts consumers
   // Only in an answer:

@@ -6,26 +6,53 @@ namespace rubus {
 
 void HungLeaders::update() {
   constexpr std::uint32_t checks_until_probe = 2;
-  constexpr std::uint32_t checks_until_transfer = 4;
-  constexpr std::uint64_t bytes_per_group = 48;
-  if (context_.step.now < check_at_) {
-    return;
+  constexpr std::size_t probes_max = 64;  // in one step
+  if (context_.step.now >= check_at_) {
+    check_at_ = context_.step.now + seconds(1);
+    find_suspects();
   }
-  check_at_ = context_.step.now + seconds(1);
-  SortedMap<GroupId, Trailing> before = std::exchange(trailing_, {});
+  const std::uint32_t checks_until_transfer = context_.step.is_disk_hung ? 2 : 4;
+  std::size_t probes = 0;
+  for (auto& [id, suspect] : suspects_) {
+    const RaftGroup* const group = context_.groups->find(id);
+    if (suspect.checks < checks_until_probe || group == nullptr || !group->is_leading()) {
+      continue;
+    }
+    if (suspect.probe.term != group->term()) {
+      suspect.probe = context_.groups->use(id)->append_probe();  // which also forces a flush
+      ++probes;
+    } else if (suspect.checks >= checks_until_transfer) {
+      transfer(*group, suspect.probe.index);
+    }
+    if (probes == probes_max) {
+      break;
+    }
+  }
+}
+
+void HungLeaders::find_suspects() {
+  constexpr std::uint64_t bytes_per_group = 64;
+  const bool is_disk_hung = context_.step.is_disk_hung;
+  SortedMap<GroupId, Suspect> before = std::exchange(suspects_, {});
   std::as_const(*context_.groups).for_each([&](const RaftGroup& group) {
-    if (group.is_leading() && group.trails_quorum()) {
-      const Trailing last = before[group.id()];
+    if (group.is_leading() && !group.followers().empty() &&
+        (is_disk_hung || group.trails_quorum())) {
+      const Suspect last = before[group.id()];
       const std::uint64_t durable = group.log().durable();
-      trailing_[group.id()] = {durable, last.durable == durable ? last.checks + 1 : 1};
+      suspects_[group.id()] = is_disk_hung || last.durable == durable
+                                  ? Suspect{durable, last.checks + 1, last.probe}
+                                  : Suspect{durable, 1, {}};
     }
   });
-  memory_.set(trailing_.size() * bytes_per_group);
-  for (const auto& [id, trailing] : trailing_) {
-    if (trailing.checks == checks_until_probe) {
-      context_.groups->use(id)->append_probe();  // the entries may only be waiting for a flush
-    } else if (trailing.checks >= checks_until_transfer) {
-      transfers_.start(id, {});
+  memory_.set(suspects_.size() * bytes_per_group);
+}
+
+void HungLeaders::transfer(const RaftGroup& group, std::uint64_t probe) {
+  for (const FollowerProgress& each : group.followers()) {
+    const bool works = group.has_synced(each.id, probe) && !context_.groups->is_stopping(each.id);
+    if (works && (context_.step.is_disk_hung || group.log().durable() < probe) &&
+        transfers_.start(group.id(), each.id)) {
+      return;
     }
   }
 }

@@ -1,7 +1,8 @@
 // HungLeaders: transfers the groups that this server leads while only its own disk hangs.
 //
-// Followers commit at most one batch ahead of their leader's disk, and the leader goes on sending
-// heartbeats, so no election would end the stall. If all disks hang, the leader trails no quorum.
+// Reads, commits and followers that catch up all wait for the leader's disk. The leader goes on
+// sending heartbeats, so no election would end the stall. If all disks hang, no follower syncs its
+// probe.
 #pragma once
 
 #include <cstdint>
@@ -20,14 +21,18 @@ class HungLeaders {
   void update();
 
  private:
-  struct Trailing {
+  struct Suspect {
     std::uint64_t durable = 0;
     std::uint32_t checks = 0;  // in a row, at that index; a pause of the process counts as one
+    LogPosition probe;
   };
+
+  void find_suspects();
+  void transfer(const RaftGroup& group, std::uint64_t probe);
 
   JetStreamContext& context_;
   LeaderTransfers& transfers_;
-  SortedMap<GroupId, Trailing> trailing_;
+  SortedMap<GroupId, Suspect> suspects_;
   MemoryCharge memory_{context_.step.memory, MemoryUse::queues};
   Instant check_at_;
 };

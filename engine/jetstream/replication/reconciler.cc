@@ -353,10 +353,11 @@ void Reconciler::reconcile_led_streams() {
 // One member at a time, and first those who come: a stream never has fewer copies than it had.
 void Reconciler::settle_members(RaftGroup& group, const CatalogueStream& wanted) {
   const Membership now = group.membership();
-  // An offline server stays a learner until it returns, so it comes last.
-  for (const bool is_online : {true, false}) {
+  // A server that is offline or whose disk hangs stays a learner meanwhile, so it comes last.
+  for (const bool is_working : {true, false}) {
     for (const MemberId member : wanted.members) {
-      if (!now.is_voter(member) && catalogue_.is_connected(member) == is_online) {
+      if (!now.is_voter(member) &&
+          (catalogue_.is_connected(member) && !groups_.is_stopping(member)) == is_working) {
         group.change(now.is_learner(member) ? MembershipStep::promote : MembershipStep::add_learner,
                      member);
         return;

@@ -20,13 +20,12 @@ namespace {
 constexpr Duration look_interval_min = milliseconds(90);
 constexpr Duration look_interval_max = milliseconds(120);
 
-// A reload has taken JetStream from an account here, but a peer may still serve it.
+// An account has no JetStream here, by a reload or for lack of its JWT, but a peer serves it.
 void transfer_disabled_accounts(const StreamTable& streams, const ReportExchange& reports,
                                 LeaderTransfers& transfers) {
   for (const auto& [name, account] : streams.accounts()) {
     for (const auto& [member, peer] : reports.peers()) {
-      if (!streams.is_unreachable(*account) || peer.report.is_stopping ||
-          !peer.report.accounts.contains(name)) {
+      if (account->is_enabled || peer.report.is_stopping || !peer.report.accounts.contains(name)) {
         continue;
       }
       for (const auto& [stream, host] : account->by_name) {

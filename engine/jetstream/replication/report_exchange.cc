@@ -68,12 +68,11 @@ NodeReport ReportExchange::report_for(MemberId receiver) const {
   const Catalogue& catalogue = context_.catalogue->certain();
   NodeReport report;
   report.offers_streams = offers_streams_;
-  report.is_stopping = is_stopping_;
+  report.is_stopping = is_stopping_ || is_disk_hung_;
   report.is_receiver_removed = catalogue.is_dismissed(receiver, NodeGone::every_process) &&
                                !catalogue.is_moving_off(receiver);
   for (const auto& [name, account] : streams_.accounts()) {
-    if ((!account->by_name.empty() || account->requests > 0) &&
-        !streams_.is_unreachable(*account)) {
+    if ((!account->by_name.empty() || account->requests > 0) && account->is_enabled) {
       report.accounts[name] = {account->stored, 0, account->requests, account->refusals};
       for (const JetstreamTier& tier : account->tiers) {
         report.accounts[tier_report_name(name, tier)].stored =
@@ -87,6 +86,9 @@ NodeReport ReportExchange::report_for(MemberId receiver) const {
 void ReportExchange::update(bool offers_streams) {
   constexpr Duration repeat_interval = seconds(5);
   offers_streams_ = offers_streams;
+  if (std::exchange(is_disk_hung_, context_.step.is_disk_hung) != context_.step.is_disk_hung) {
+    note_stopping_members();
+  }
   for (const auto& [member, session] : links_.all()) {
     if (!understands_reports(member)) {
       continue;
@@ -199,7 +201,7 @@ void ReportExchange::note_stopping_members() {
       members.insert(member);
     }
   }
-  if (is_stopping_) {
+  if (is_stopping_ || is_disk_hung_) {
     members.insert(context_.groups->self());
   }
   context_.groups->set_stopping_members(std::move(members));

@@ -70,6 +70,7 @@ class ReportExchange {
   std::uint64_t questions_ = 0;
   bool offers_streams_ = false;
   bool is_stopping_ = false;
+  bool is_disk_hung_ = false;
   mutable bool wants_streams_ = false;
 };
 
