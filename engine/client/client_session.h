@@ -65,6 +65,8 @@ class ClientSession : public ClientConnection {
   std::size_t subscriptions() const { return by_sid_.size(); }
   ConnectionRecord record() const;
   bool wants_echo() const { return connect_.echo; }
+  // It has published to a queue group elsewhere, so a rerouted message may be its own.
+  bool may_get_own_message = false;
   void log(LogLevel level, std::string_view text) const;
 
   void resume();

@@ -278,6 +278,11 @@ bool offer_remote(const FanOut& fan, const QueueMatch& queue, Choice wanted, std
     if (place < remote->weight) {
       choose_link(fan, *remote->peer);
       remote->peer->add_queue(queue.name);
+      if (ClientConnection* const from = fan.source.client;
+          from != nullptr && from->protocol() == ClientProtocol::nats &&
+          !is_observer_queue(queue.name)) {
+        static_cast<ClientSession*>(from)->may_get_own_message = true;
+      }
       count_if_output(fan, *remote);
       fan.step.reached.mark(Reached::queue_served_remotely);
       return true;

@@ -16,10 +16,12 @@ bool has_capacity(const StepContext& step, const PeerLink& link) {
          std::cmp_less(link.wire.outbound().size(), step.options->limits.max_pending / 2);
 }
 
-// It might be the publisher.
 bool refuses_echo(const Subscription* member) {
-  return member->session != nullptr && member->session->protocol() == ClientProtocol::nats &&
-         !static_cast<const ClientSession*>(member->session)->wants_echo();
+  if (member->session == nullptr || member->session->protocol() != ClientProtocol::nats) {
+    return false;
+  }
+  const auto& client = static_cast<const ClientSession&>(*member->session);
+  return client.may_get_own_message && !client.wants_echo();
 }
 
 }  // namespace

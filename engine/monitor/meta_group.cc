@@ -51,12 +51,13 @@ std::string_view meta_cluster_name(const JetStream& jetstream) {
                                             : jetstream.context().step.cluster_name;
 }
 
-std::uint64_t streams_without_majority(const JetStreamContext& context) {
-  if (context.catalogue == nullptr) {
+std::uint64_t streams_without_majority(const JetStream& jetstream) {
+  const Replication* const shared = jetstream.replication();
+  if (shared == nullptr) {
     return 0;
   }
-  const Catalogue& metadata = context.catalogue->certain();
-  std::uint64_t count = 0;
+  const Catalogue& metadata = shared->catalogue().certain();
+  std::uint64_t count = shared->survivors().offline_count();
   for (const auto& [group, stream] : metadata.streams()) {
     count += has_lost_quorum(metadata, group, stream) ? 1U : 0U;
   }

@@ -261,10 +261,10 @@ void JetStreamMetrics::add_server(MetricsText& metrics, const MonitorFacts& fact
   metrics.add("rubus_jetstream_disk_full", MetricKind::gauge,
               "1 if the disk is full and publishes are refused.", labels,
               std::uint64_t{store.is_disk_full ? 1U : 0U});
-  metrics.add(
-      "rubus_jetstream_lost_streams", MetricKind::gauge,
-      "Streams that could not be recovered from disk or from other replicas.", labels,
-      std::uint64_t{facts.jetstream.streams().lost().size()} + streams_without_majority(store));
+  metrics.add("rubus_jetstream_lost_streams", MetricKind::gauge,
+              "Streams that could not be recovered from disk or from other replicas.", labels,
+              std::uint64_t{facts.jetstream.streams().lost().size()} +
+                  streams_without_majority(facts.jetstream));
 }
 
 bool JetStreamMetrics::add_next(MetricsText& metrics) {

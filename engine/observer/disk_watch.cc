@@ -50,6 +50,7 @@ void DiskWatch::on_done(const DiskDone& done, Instant now) {
     fsyncs_.last = latency;
     fsyncs_.longest = std::max(fsyncs_.longest, latency);
   }
+  progress_at_ = found == pending_.begin() ? now : progress_at_;
   pending_.erase(found);
 }
 

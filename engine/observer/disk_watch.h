@@ -1,6 +1,7 @@
 // DiskWatch: times disk operations from request to completion, and reports slow and failed ones.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <vector>
 
@@ -30,6 +31,8 @@ class DiskWatch {
   Duration waiting_for(Instant now) const { return now - std::min(now, waiting_since()); }
   // When the disk counts as hung unless an operation finishes; never() if none is under way.
   Instant hung_at() const;
+  // The same, unless the disk is working through a long queue.
+  Instant stuck_at() const { return std::max(hung_at(), progress_at_ + seconds(3)); }
   // The age of the oldest unfinished operation if the disk hangs, and otherwise 0.
   Duration hung_for(Instant now) const;
   bool has_open_episode() const { return slow_.is_open() || failed_.is_open(); }
@@ -42,6 +45,7 @@ class DiskWatch {
   };
 
   std::vector<Pending> pending_;  // oldest first
+  Instant progress_at_;           // when the oldest of them last finished
   FsyncStats fsyncs_;
   Episode slow_{EventKind::slow_io};
   Episode failed_{EventKind::failed_io};

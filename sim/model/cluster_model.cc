@@ -536,7 +536,8 @@ bool ClusterModel::is_rerouted_if_declined(const Message& message,
     if (is_surely_gone(message, *member)) {
       continue;
     }
-    if (!target.wish.echo || target.is_speaking_badly || !is_steady(target, message.at, last)) {
+    if ((!target.wish.echo && target.published > 0) || target.is_speaking_badly ||
+        !is_steady(target, message.at, last)) {
       return false;
     }
     const bool takes_it = member->since + settle_ <= message.at && concerns(message, *member) &&

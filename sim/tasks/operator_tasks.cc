@@ -350,6 +350,16 @@ void hang_a_quiet_leaders_disk(TaskWorld& world) {
   world.create_stream("A");
   wait_for_replicas(world, "A");
   move_leader(world, "A", 1);  // the client uses node 0
+  if (one_in(world, 3)) {      // the one follower that is left cannot be elected
+    world.inject({FaultKind::crash, {2}, {}, 60'000'000, 0});
+    world.wait(seconds(3));
+    world.inject({FaultKind::hang, {1}, {}, 30'000'000, 0});
+    world.ask("A.x", "waits");
+    world.wait(seconds(15));
+    require(!mentions(world.monitor(world.nodes()[0], "/healthz"), "leader"),
+            "a leader leaves its hung disk although no other can be elected");
+    return world.end_faults();
+  }
   if (one_in(world, 2)) {
     world.inject({FaultKind::crash, {2}, {}, 5'000'000, 0});
   }
@@ -413,6 +423,10 @@ void replace_disks_of_pairs(TaskWorld& world) {
     Node& lost = world.nodes()[world.random().below(world.nodes().size())];
     lost.end(false);
     lost.lose_files();
+    if (loss == 1 &&
+        one_in(world, 2)) {  // a surviving leader adds a learner, but cannot commit that
+      world.ask("$JS.API.STREAM.UPDATE.A", config_with_replicas('A', 3));
+    }
     lost.start_later(one_in(world, 2) ? 1000 : draw(world, 3'000'000));
     world.wait(milliseconds(draw(world, 4000)));
     crash_any(world);

@@ -96,8 +96,20 @@ class Healing(StreamCase):
                       "the startup probes to pass", 40)
         return node
 
-    def test_a_stream_that_lost_one_of_two_replicas_is_reported(self):
-        self.lose_replica("PAIR", 2)
+    def test_a_stream_that_lost_one_of_two_replicas_survives_the_other_after_a_probe(self):
+        self.create(self.client, "PAIR", replicas=2)
+        self.publish(self.client, "pair.x", "kept")
+        client = self.client
+        for sequence in (2, 3):
+            node = self.leader(client, "PAIR")
+            node.kill()
+            segments(node)[0].unlink()
+            node.launch().server.wait_ready()
+            sp.wait_until(lambda node=node: node.rollout()[0] == 200, "the startup probe", 40)
+            client = node.connect()
+            self.leader(client, "PAIR")
+            self.publish(client, "pair.x", "more")
+            self.assertEqual(self.ask(client, "STREAM.INFO.PAIR")["state"]["messages"], sequence)
 
     def test_a_stream_whose_only_replica_is_quarantined_is_reported(self):
         node = self.lose_replica("ONLY", 1)

@@ -139,6 +139,27 @@ class StreamCase(ClusterCase):
 
 
 class Streams(StreamCase):
+    def test_an_empty_message_does_not_end_a_pull_through_an_import(self):
+        nodes = self.stream_mesh(top="""no_auth_user: a, accounts {
+          A {jetstream: on, users: [{user: a, password: a}]
+             exports: [{service: "$JS.API.>", response_type: stream}]}
+          B {users: [{user: b, password: b}]
+             imports: [{service: {account: A, subject: "$JS.API.>"}}]}}
+        """)
+        if not all(node.is_rubus for node in nodes):
+            self.skipTest("nats-server ends the pull")
+        client = nodes[0].connect()
+        self.create(client)
+        for payload in ("1", "", "3"):
+            self.publish(client, "s.x", payload)
+        for node in nodes:
+            self.ask(client, f"CONSUMER.CREATE.S.{node.name}", json.dumps(
+                {"stream_name": "S", "config": {"name": node.name, "ack_policy": "explicit"}}))
+            worker = node.connect("b")
+            worker.sub(node.name)
+            worker.pub(f"$JS.API.CONSUMER.MSG.NEXT.S.{node.name}", "3", reply=node.name)
+            self.assertEqual([worker.message().payload for _ in range(3)], [b"1", b"", b"3"])
+
     def test_followers_stay_healthy_while_a_push_consumer_has_a_backlog(self):
         nodes = self.stream_mesh()
         client = nodes[0].connect()

@@ -233,6 +233,8 @@ class Queues(Traffic):
         self.assertGreater(shares[2], 200, shares)
 
     def test_messages_on_their_way_to_a_member_that_leaves_go_to_another(self):
+        if len({node.binary for node in self.nodes}) > 1:
+            self.skipTest("nats-server would give a rerouted copy to plain subscribers too")
         (_, leaving), (_, staying) = self.members(0, 1, 1)
         leaving.send("UNSUB q 1\r\n")  # it leaves after the first message of the burst
         leaving.sync()

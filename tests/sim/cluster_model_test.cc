@@ -201,7 +201,7 @@ TEST(ClusterModel, a_group_without_its_message_is_missed) {
   expect_says(meeting, "reached nobody of queue group q");
 }
 
-TEST(ClusterModel, a_remote_member_that_leaves_excuses_but_a_local_one_does_not) {
+TEST(ClusterModel, a_member_that_leaves_excuses_no_loss) {
   for (const std::uint32_t node : {0U, 1U}) {
     Meeting meeting;
     meeting.connect(0, 0);
@@ -211,7 +211,7 @@ TEST(ClusterModel, a_remote_member_that_leaves_excuses_but_a_local_one_does_not)
     meeting.subscribe(100, 2, "a", "1", "q");
     meeting.publish(5'000, 0, "a", "m0-1;");
     meeting.unsubscribe(5'001, 2, "1");
-    EXPECT_EQ(meeting.judged().empty(), node == 1) << "member on node " << node;
+    EXPECT_FALSE(meeting.judged().empty()) << "member on node " << node;
   }
 }
 

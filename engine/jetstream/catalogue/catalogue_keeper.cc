@@ -299,6 +299,10 @@ bool CatalogueKeeper::is_moving_in() const {
     if (has_lost_quorum(certain_, each.first, each.second)) {
       return false;  // no wait brings it back
     }
+    if (const StreamMove* const move = certain_.find_move(each.first);
+        move != nullptr && has_pair_survivor(certain_, each.second, move->members)) {
+      return true;  // it has one copy, wherever the second is going
+    }
     const std::vector<MemberId>& members = each.second.members;
     const RaftGroup* const here = groups_.find(each.first);
     if (here != nullptr && (!here->membership().learners.empty() ||

@@ -1,6 +1,7 @@
 #include "engine/jetstream/replication/hung_leaders.h"
 
 #include <utility>
+#include <vector>
 
 namespace rubus {
 
@@ -10,8 +11,10 @@ void HungLeaders::update() {
   if (context_.step.now >= check_at_) {
     check_at_ = context_.step.now + seconds(1);
     find_suspects();
+    ++hung_checks_;
   }
-  const std::uint32_t checks_until_transfer = context_.step.is_disk_hung ? 2 : 4;
+  hung_checks_ = context_.step.is_disk_hung ? hung_checks_ : 0;
+  const std::uint32_t checks_until_transfer = stays_hung() ? 2 : 4;
   std::size_t probes = 0;
   for (auto& [id, suspect] : suspects_) {
     const RaftGroup* const group = context_.groups->find(id);
@@ -47,13 +50,24 @@ void HungLeaders::find_suspects() {
   memory_.set(suspects_.size() * bytes_per_group);
 }
 
+// This server cannot store a vote, so the followers must be a majority by themselves.
 void HungLeaders::transfer(const RaftGroup& group, std::uint64_t probe) {
+  std::size_t votes = 0;
+  std::vector<MemberId> candidates;
   for (const FollowerProgress& each : group.followers()) {
-    const bool works = group.has_synced(each.id, probe) && !context_.groups->is_stopping(each.id);
-    if (works && (context_.step.is_disk_hung || group.log().durable() < probe) &&
-        transfers_.start(group.id(), each.id)) {
-      return;
+    if (!group.membership().is_voter(each.id) || context_.groups->is_stopping(each.id)) {
+      continue;
     }
+    if (group.has_synced(each.id, probe)) {
+      candidates.push_back(each.id);
+      ++votes;
+    } else if (each.is_counted && group.is_there(each) && each.match + 1 < probe) {
+      ++votes;  // it may be waiting for entries from this server's disk
+    }
+  }
+  if (!candidates.empty() && 2 * votes > group.membership().voters.size() &&
+      (stays_hung() || group.log().durable() < probe)) {
+    transfers_.start(group.id(), candidates[turns_++ % candidates.size()]);
   }
 }
 

@@ -27,6 +27,7 @@ class HungLeaders {
     LogPosition probe;
   };
 
+  bool stays_hung() const { return hung_checks_ >= 2; }
   void find_suspects();
   void transfer(const RaftGroup& group, std::uint64_t probe);
 
@@ -35,6 +36,8 @@ class HungLeaders {
   SortedMap<GroupId, Suspect> suspects_;
   MemoryCharge memory_{context_.step.memory, MemoryUse::queues};
   Instant check_at_;
+  std::uint64_t hung_checks_ = 0;  // without a break
+  std::size_t turns_ = 0;          // spreads the groups over the followers
 };
 
 }  // namespace rubus

@@ -22,10 +22,14 @@ bool PairSurvivors::is_lost(MemberId member) const {
 }
 
 // The other replica could commit without this one only after promoting a learner, or after an
-// assignment that left this server out.
-bool PairSurvivors::has_every_commit(const RaftGroup& group, const CatalogueStream& stream) const {
+// assignment that left this server out. It has promoted none if this server was the last leader.
+bool PairSurvivors::has_every_commit(const RaftGroup& group, const CatalogueStream& stream,
+                                     std::uint64_t voted_term) const {
+  const bool has_led_last = group.vote() == context_.groups->self() &&
+                            (group.term() == group.log().last().term || group.term() == voted_term);
   const std::uint64_t returns = stream.departures_of(context_.groups->self());
-  return group.is_whole() && !group.is_stale() && group.membership().learners.empty() &&
+  return group.is_whole() && !group.is_stale() &&
+         (has_led_last || group.membership().learners.empty()) &&
          (returns == 0 ||
           (returns <= returns_max && group.log_id() == log_of(group.id(), returns)));
 }
@@ -36,12 +40,14 @@ bool PairSurvivors::recover(GroupId id, std::uint64_t& voted_term) {
   const RaftGroup& group = *context_.groups->find(id);
   const std::vector<MemberId>& voters = group.membership().voters;
   const MemberId self = context_.groups->self();
+  offline_.erase(id);
   if (!std::ranges::is_permutation(voters, catalogue.find_move(id)->members) ||
       !group.membership().is_voter(self) ||
       std::ranges::none_of(voters, [this](MemberId member) { return is_lost(member); })) {
     return false;
   }
-  if (!has_every_commit(group, stream)) {
+  if (!has_every_commit(group, stream, voted_term)) {
+    offline_.insert(id);
     if (context_.step.now >= next_warning_) {
       next_warning_ = context_.step.now + seconds(60);
       warn(stream,

@@ -21,13 +21,18 @@ class PairSurvivors {
   // Call periodically while must_watch(), with current metadata. True while the group cannot
   // commit. `voted_term` starts at 0 and belongs to the group.
   bool recover(GroupId id, std::uint64_t& voted_term);
+  void forget(GroupId id) { offline_.erase(id); }
+  // The streams whose survivor is here, but may lack messages.
+  std::size_t offline_count() const { return offline_.size(); }
 
  private:
   bool is_lost(MemberId member) const;
-  bool has_every_commit(const RaftGroup& group, const CatalogueStream& stream) const;
+  bool has_every_commit(const RaftGroup& group, const CatalogueStream& stream,
+                        std::uint64_t voted_term) const;
   void warn(const CatalogueStream& stream, std::string_view text) const;
 
   JetStreamContext& context_;
+  SortedSet<GroupId> offline_;
   Instant next_warning_;
 };
 

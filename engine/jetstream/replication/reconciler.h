@@ -31,7 +31,11 @@ class Reconciler {
   void on(const MembershipCommitted& news);
   void on_loaded(GroupId group) { reassigned_.insert(group); }
   void on_leading(GroupId group);
-  void on_leaving(GroupId group) { tasks_.erase(group); }
+  void on_leaving(GroupId group) {
+    tasks_.erase(group);
+    survivors_.forget(group);
+  }
+  const PairSurvivors& survivors() const { return survivors_; }
   bool on_dismissal(std::string_view text);
   void tell_former_members();
   // Call periodically.

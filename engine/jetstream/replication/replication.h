@@ -46,6 +46,7 @@ class Replication {
   const CatalogueKeeper& catalogue() const { return catalogue_; }
   ReportExchange& reports() { return reports_; }
   const ReportExchange& reports() const { return reports_; }
+  const PairSurvivors& survivors() const { return reconciler_.survivors(); }
   const StreamAdoption& adoption() const { return replicas_.adoption; }
   RollCall& roll_call() { return roll_call_; }
   MetadataTasks& metadata_tasks() { return metadata_tasks_; }

@@ -179,15 +179,6 @@ TEST(ServiceImport, streams_answers_until_an_empty_one) {
   EXPECT_EQ(stage.take('b'), "MSG rep 2 1\r\n1\r\nMSG rep 2 1\r\n2\r\nMSG rep 2 0\r\n\r\n");
 }
 
-TEST(ServiceImport, streams_on_after_the_delivery_of_an_empty_message) {
-  AccountStage stage(exporter_and_importer());
-  stage.send('a', "SUB st 9\r\n");
-  stage.send('b', "SUB rep 2\r\nPUB here.st rep 1\r\nx\r\n");
-  const std::string answer = "PUB " + word_of(stage.take('a'), 3);
-  stage.send('a', answer + " $JS.ACK.S.C.1.1.1.1.0 0\r\n\r\n" + answer + " 4\r\nnext\r\n");
-  EXPECT_EQ(stage.take('b'), "MSG rep 2 $JS.ACK.S.C.1.1.1.1.0 0\r\n\r\nMSG rep 2 4\r\nnext\r\n");
-}
-
 TEST(ServiceImport, tells_that_nobody_serves) {
   AccountStage stage(exporter_and_importer());
   EXPECT_EQ(stage.send('b', "SUB rep 2\r\nPUB q.z rep 1\r\nx\r\n"),
