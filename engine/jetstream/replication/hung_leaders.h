@@ -21,23 +21,14 @@ class HungLeaders {
   void update();
 
  private:
-  struct Suspect {
-    std::uint64_t durable = 0;
-    std::uint32_t checks = 0;  // in a row, at that index; a pause of the process counts as one
-    LogPosition probe;
-  };
-
-  bool stays_hung() const { return hung_checks_ >= 2; }
-  void find_suspects();
   void transfer(const RaftGroup& group, std::uint64_t probe);
 
   JetStreamContext& context_;
   LeaderTransfers& transfers_;
-  SortedMap<GroupId, Suspect> suspects_;
+  Instant begin_at_ = Instant::never();
+  SortedMap<GroupId, LogPosition> probes_;
   MemoryCharge memory_{context_.step.memory, MemoryUse::queues};
-  Instant check_at_;
-  std::uint64_t hung_checks_ = 0;  // without a break
-  std::size_t turns_ = 0;          // spreads the groups over the followers
+  std::size_t turns_ = 0;  // spreads the groups over the followers
 };
 
 }  // namespace rubus
