@@ -186,11 +186,11 @@ void Departure::close_member_links() {
 }
 
 void Departure::finish() {
-  if (!is_under_way_ || connections_.open() > 0 || is_draining_ || is_finished_) {
+  if (!is_under_way_ || connections_.open() > 0 || !retiring_.empty() || is_draining_ ||
+      is_finished_) {
     return;
   }
   is_finished_ = true;
-  retiring_.finish();
   context_.output->finished = true;
   peer_table_.stop();
   leaf_table_.stop();

@@ -27,7 +27,7 @@ class Departure {
   Departure(StepContext& context, Connections& connections, PeerTable& peer_table,
             LeafTable& leaf_table, const MemberLinks& member_links, JetStream& jetstream,
             const mqtt_state::StateService& mqtt_state, SystemServices& system,
-            RetiringSubscriptions& retiring)
+            const RetiringSubscriptions& retiring)
       : context_(context),
         connections_(connections),
         peer_table_(peer_table),
@@ -73,7 +73,7 @@ class Departure {
   JetStream& jetstream_;
   const mqtt_state::StateService& mqtt_state_;
   SystemServices& system_;
-  RetiringSubscriptions& retiring_;
+  const RetiringSubscriptions& retiring_;
   bool is_under_way_ = false;
   Instant shut_down_by_ = Instant::never();  // others come to lead streams before
   Instant hand_over_by_ = Instant::never();  // in lame duck mode, peers stay connected until then

@@ -48,6 +48,7 @@ class RetiringSubscriptions {
   void make_room();
   // Removes all that are left, in this step.
   void finish();
+  bool empty() const { return retiring_.empty(); }
 
   std::function<void(ClientNumber, std::vector<SubscriptionRecord>)> on_copied;
 
