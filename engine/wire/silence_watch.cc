@@ -23,6 +23,7 @@ void SilenceWatch::start(bool judges) {
 
 void SilenceWatch::ping() {
   last_ping_ = sent_ + wire_.outbound().size();
+  last_ping_at_ = step_.now;
   if (unanswered_++ == 0) {
     awaited_ = last_ping_;
     waiting_since_ = step_.now;
@@ -41,7 +42,7 @@ void SilenceWatch::on_heard() {
 
 void SilenceWatch::on_pong() {
   if (unanswered_ == 1) {
-    const bool is_prompt = judges_ && step_.now < ping_at_ - watch_ping_interval + watch_pause_max;
+    const bool is_prompt = judges_ && step_.now < last_ping_at_ + watch_pause_max;
     carried_ = is_prompt ? last_ping_ - confirmed_ : 0;
     confirmed_ = last_ping_;
   }

@@ -47,6 +47,7 @@ class SilenceWatch {
   Wire& wire_;
   const Intake& intake_;
   Instant ping_at_ = Instant::never();
+  Instant last_ping_at_;
   Instant waiting_since_;  // the oldest unanswered PING, or the last input after it
   Instant hurried_until_ = Instant::never();
   std::uint32_t unanswered_ = 0;
