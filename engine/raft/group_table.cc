@@ -130,8 +130,10 @@ GroupTable::Row* GroupTable::row_of(LogId log) {
 // ---- a step -------------------------------------------------------------------------------------
 
 void GroupTable::begin_step(Instant now, StoreWishes& store) {
-  if (now > context_.now + context_.settings.election_timeout && pulses_.speaks()) {
-    ++pauses_;
+  if (now > context_.now + context_.settings.election_timeout) {
+    pauses_ += pulses_.speaks() ? 1U : 0U;
+    paused_at_ = context_.now;
+    resumed_at_ = now;
   }
   context_.now = now;
   context_.store = &store;

@@ -87,6 +87,10 @@ class GroupTable {
   bool is_stopping(MemberId member) const { return context_.stopping_members.contains(member); }
   // How often this process did not run for an election timeout while it led a group.
   std::uint64_t pauses() const { return pauses_; }
+  // Since when this step's input may have waited: now, unless the process has just been paused.
+  Instant unread_since(Instant now) const {
+    return now < resumed_at_ + seconds(1) ? paused_at_ : now;
+  }
   bool lacks_space(MemberId member) const { return context_.without_space.contains(member); }
   void set_store_behind(bool is_behind) { context_.is_store_behind = is_behind; }
   void set_memory_short(bool is_short) { context_.is_memory_short = is_short; }
@@ -171,6 +175,8 @@ class GroupTable {
   HeldReply held_;
   Instant pulse_at_;  // at the latest
   std::uint64_t pauses_ = 0;
+  Instant paused_at_;  // of the last pause, also without a leadership
+  Instant resumed_at_;
   Instant timeouts_deferred_until_;  // zero: they are not deferred
   Instant campaigns_since_;
   std::size_t campaigns_ = 0;

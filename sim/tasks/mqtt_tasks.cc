@@ -225,6 +225,29 @@ void leave_before_a_stop(TaskWorld& world) {
   require_values(world, {{"home/reading", 3}, {"home/sensor", online}});
 }
 
+// A bridge leaves a paused server, and returns to another one with a new client id. A plug reports
+// once more and dies.
+void leave_a_paused_server(TaskWorld& world) {
+  Node& paused = world.nodes()[world.random().below(3)];
+  MqttDevice plug(world, with_status("plug", "home/plug"));
+  MqttDevice old_bridge(world, with_status("bridge-1", "home/bridge"));
+  MqttDevice bridge(world, with_status("bridge-2", "home/bridge"));
+  plug.server = old_bridge.server = &paused;
+  bridge.server = &world.nodes()[(paused.number() + 1) % 3];
+  plug.report("home/plug", online, 1);
+  old_bridge.report("home/bridge", online, 1);
+  world.inject({FaultKind::freeze, {paused.number()}, {}, 2'500'000 + draw(world, 6'000'000), 0});
+  world.wait(milliseconds(500));
+  plug.send({"home/plug", online, one_in(world, 2) ? 0U : 1U, true});
+  plug.disconnect();
+  old_bridge.stay_connected();
+  old_bridge.disconnect();
+  bridge.report("home/bridge", online, 1);
+  keep_connected(world, {&bridge}, seconds(30));
+  require_values(world, {{"home/plug", offline}, {"home/bridge", online}});
+  bridge.disconnect();
+}
+
 void use_mqtt(Scenario& scenario) { scenario.knobs.mqtt = 1; }
 
 void limit_the_queue(Scenario& scenario) {
@@ -256,6 +279,11 @@ std::vector<Task> mqtt_tasks() {
        .configure = use_mqtt},
       {.name = "features/mqtt_abandoned",
        .play = abandon_a_connection,
+       .nodes = {3},
+       .has_random_faults = false,
+       .configure = use_mqtt},
+      {.name = "features/mqtt_paused",
+       .play = leave_a_paused_server,
        .nodes = {3},
        .has_random_faults = false,
        .configure = use_mqtt},

@@ -18,7 +18,7 @@ constexpr Duration poll_interval = milliseconds(10);
 constexpr Duration slow_subscriber_delay = milliseconds(100);
 // Less than the time for which the coordinator lets a successor wait.
 constexpr Duration takeover_grace = seconds(1);
-constexpr std::uint64_t link_bytes = 744;
+constexpr std::uint64_t link_bytes = 752;
 constexpr std::string_view replaced_reason = "another connection uses the same client identifier";
 
 }  // namespace
@@ -429,6 +429,7 @@ void Link::publish_locally(const StateMessage& message, std::uint16_t packet_id)
 }
 
 void Link::publish(const StateMessage& message, std::uint16_t packet_id) {
+  will_.on_publish(message);
   if (message.qos == 0 ? is_local() || local_publishes_ > 0 : acknowledges_from_memory()) {
     publish_locally(message, packet_id);
     return;

@@ -1,8 +1,10 @@
 #include "engine/jetstream/mqtt/gateway/link_will.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "engine/jetstream/mqtt/gateway/provisional.h"
+#include "engine/raft/group_table.h"
 
 namespace rubus::mqtt_state {
 
@@ -29,11 +31,18 @@ void LinkWill::take_watermark() {
   }
 }
 
+// While this process was paused, the client may have left and reported to another server.
+Duration LinkWill::unnoticed_for() const {
+  const Instant now = context_.step.now;
+  const GroupTable* const groups = context_.jetstream.groups;
+  return groups == nullptr ? Duration() : now - std::max(groups->unread_since(now), status_at_);
+}
+
 void LinkWill::close(const Closure& closure) {
   using mqtt::SessionEnd;
   const bool is_kept =
       closure.is_opened && !encoded_.empty() && closure.end != SessionEnd::discard_will;
-  time_ = context_.clock(closure.silence);
+  time_ = context_.clock(std::max(closure.silence, unnoticed_for()));
   is_registered_ = closure.is_registered;
   is_postponed_ = is_kept && closure.end == SessionEnd::await_return;
   due_at_ = is_postponed_ ? context_.step.now + return_within : Instant();

@@ -31,6 +31,11 @@ class LinkWill {
 
   const std::string& encoded() const { return encoded_; }  // empty: there is none
   bool is_for(std::string_view subject) const { return will_.retain && will_.subject == subject; }
+  void on_publish(const StateMessage& message) {
+    if (message.retain && is_for(message.subject)) {
+      status_at_ = context_.step.now;
+    }
+  }
   // The coordinator has decided on the client's own retained message for that subject. Call
   // take_watermark() after the frame, which ends with the watermark behind that message.
   void on_status_stored() { awaits_watermark_ = true; }
@@ -51,6 +56,7 @@ class LinkWill {
   }
 
  private:
+  Duration unnoticed_for() const;
   bool is_overtaken() const;
 
   GatewayContext& context_;
@@ -66,6 +72,7 @@ class LinkWill {
   bool is_postponed_ = false;
   std::uint64_t seen_sequence_ = 0;  // the client's own status lies below it
   GatewayTime time_ = 0;
+  Instant status_at_ = context_.step.now;  // of the CONNECT, or the client's own last status
   Instant due_at_;
   std::optional<Disconnect> disconnect_;  // not submitted yet
 };
