@@ -88,7 +88,8 @@ std::optional<AckSubject> read_ack_subject(std::string_view subject) {
                     number(4).value_or(0),
                     static_cast<std::uint32_t>(number(2).value_or(0)),
                     token(5),
-                    token(6)};
+                    token(6),
+                    text_between(ends[1] + 1, before[0] + 1)};
 }
 
 const AckSubject* AckSubjectReader::read(std::string_view subject) {
@@ -142,6 +143,7 @@ const AckSubject* AckSubjectReader::read(std::string_view subject) {
     };
     last_.stream = in_prefix(found->stream);
     last_.consumer = in_prefix(found->consumer);
+    last_.scope = in_prefix(found->scope);
   }
   return &last_;
 }

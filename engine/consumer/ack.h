@@ -23,6 +23,7 @@ struct AckSubject {
   std::uint32_t deliveries = 0;
   std::string_view time = {};
   std::string_view pending = {};
+  std::string_view scope = {};  // "<domain>.<account hash>." in the new form
 };
 
 // Nothing: no message is named like that.

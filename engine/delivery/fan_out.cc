@@ -540,9 +540,10 @@ bool Delivery::fan_out_as(Account& account, const MessageSource& source,
                                               const MatchResult& wanted) {
   const FanOut fan{step_, state_, account, source, publish, shown, wanted, *this};
   state_.asked += wanted.plain.size();
-  const LeaderChoice leader = wanted.services.empty() || leaders == nullptr
-                                  ? LeaderChoice()
-                                  : leaders->choose(account, source, publish, wanted);
+  const LeaderChoice leader =
+      leaders == nullptr || (wanted.services.empty() && !publish.subject.starts_with("$JS."))
+          ? LeaderChoice()
+          : leaders->choose(account, source, publish, wanted);
   bool taken = offer_plain(fan, wanted);
   if (!wanted.peers.empty() || !wanted.queues.empty()) {
     state_.asked += wanted.peers.size() + wanted.queues.size();

@@ -139,8 +139,7 @@ void JetStream::listen(AccountStreams& streams) {
   };
   with_logs([&hear](const auto& logs) {
     for (const std::string_view subject : logs.api_subjects) {
-      const Ear other = subject.starts_with("$JS.ACK.") ? Ear::acknowledgement : Ear::flow;
-      hear(subject.starts_with(api_prefix) ? Ear::api : other, subject);
+      hear(Ear::api, subject);
     }
   });
   if (const std::string& domain = context_.step.options->jetstream.domain; !domain.empty()) {
@@ -494,7 +493,12 @@ void JetStream::wait_with(StreamHost& home, AccountStreams& streams, const Publi
 
 bool JetStream::on_acknowledgement(AccountStreams& streams, const PublishCommand& publish) {
   const AckSubject* const subject = ack_subjects_.read(publish.subject);
-  StreamHost* const home = subject != nullptr ? streams.find(subject->stream) : nullptr;
+  // Another scope belongs to another domain or account, or names a consumer that the sender's
+  // permissions allow in front of one that they do not.
+  if (subject == nullptr || (!subject->scope.empty() && subject->scope != streams.ack_scope)) {
+    return false;
+  }
+  StreamHost* const home = streams.find(subject->stream);
   if (home != nullptr && !home->leads()) {
     return true;
   }

@@ -19,8 +19,7 @@ namespace rubus {
 
 class Standalone {
  public:
-  static constexpr auto api_subjects =
-      std::to_array<std::string_view>({"$JS.API.>", "$JS.ACK.>", "$JS.FC.>"});
+  static constexpr auto api_subjects = std::to_array<std::string_view>({"$JS.API.>"});
   static std::span<const ApiEndpoint> summary_endpoints();
 
   Standalone(JetStreamContext& context, StreamTable& streams)

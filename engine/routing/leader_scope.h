@@ -15,9 +15,11 @@ enum class LeaderScope : std::uint8_t {
   elsewhere,  // for subscribers only: it is held, or went to another server
   here,       // this server acts on it or refuses it; no other one answers
   only,       // like `here`, and subscribers already had it
+  delegated,  // like `here`, but the sender knows no leader: this server passes it on, once
 };
 
 // "LEADER <word>" on a route holds for the messages that follow. A route starts with `any`.
-constexpr std::array<std::string_view, 4> leader_scope_words = {"any", "elsewhere", "here", "only"};
+constexpr std::array<std::string_view, 5> leader_scope_words = {"any", "elsewhere", "here", "only",
+                                                                "delegated"};
 
 }  // namespace rubus

@@ -14,7 +14,7 @@ namespace rubus::fuzz {
 void run_target(std::string_view input) {
   const auto fields = [](const AckSubject& ack) {
     return std::tie(ack.stream, ack.consumer, ack.sequence, ack.consumer_sequence, ack.deliveries,
-                    ack.time, ack.pending);
+                    ack.time, ack.pending, ack.scope);
   };
   AckSubjectReader reader;
   while (!input.empty()) {

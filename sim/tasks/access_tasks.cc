@@ -32,6 +32,7 @@ constexpr auto guest_requests = std::to_array<GuestRequest>({
     {"$JS.API.STREAM.INFO.J", ""},
     {"$JS.API.DIRECT.GET.J", R"({"seq":1})"},
     {"$JS.ACK.J.C.1.1.1.1.0", ""},
+    {"$JS.ACK.J.C.V.C.1.1.1.1.0", "+NXT"},  // J.C stands where a domain and an account may
     {"J.x", ""},
     {"help", ""},
 });

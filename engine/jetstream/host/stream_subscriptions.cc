@@ -32,11 +32,13 @@ void StreamSubscriptions::subscribe(const StreamConfig& config, std::uint32_t st
       add(ServiceKind::stream, stream_number, subject);
     }
   }
-  if (may_fail_over) {  // in a cluster, per-message requests go to the leader only
-    for_each_request_subject(config.name, ack_scope, [this](Ear kind, const std::string& subject) {
+  // A standalone server hears its whole API anyway. A wildcard for acks would draw those of every
+  // other domain across its leaf connections.
+  for_each_request_subject(config.name, ack_scope, [&](Ear kind, const std::string& subject) {
+    if (may_fail_over || kind != Ear::api) {
       add(ServiceKind::jetstream, static_cast<std::uint32_t>(kind), subject);
-    });
-  }
+    }
+  });
 }
 
 void StreamSubscriptions::stand_in(const Service& for_messages, const Service& for_requests,

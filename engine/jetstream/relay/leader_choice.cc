@@ -13,6 +13,34 @@
 
 namespace rubus {
 
+namespace {
+
+// Two successive leaders could both execute a broadcast. The choice is random because the other
+// server may lack its store too. Null while an earlier release listens.
+PeerLink* choose_delegate(RandomStream& random, const MessageSource& source,
+                          std::string_view subject, const MatchResult& wanted) {
+  PeerLink* chosen = nullptr;
+  std::uint64_t candidates = 0;
+  for (const Subscription* const each : wanted.peers) {
+    PeerLink& link = *each->peer;
+    // As in Replication::api_subjects, and unlike a client that watches the API.
+    const bool is_jetstream = each->origin == 0 && each->subject().ends_with(".>") &&
+                              each->subject() != "$JS.API.>" &&
+                              !api_operation_of(each->subject()).empty();
+    if (link.kind() != ConnectionKind::route || !is_jetstream ||
+        !link.may_take(source, *each, subject)) {
+      continue;
+    }
+    if (!link.role.reads_paths) {
+      return nullptr;
+    }
+    chosen = random.below(++candidates) == 0 ? &link : chosen;
+  }
+  return chosen;
+}
+
+}  // namespace
+
 bool is_wanted_by(const PeerLink& link, const MessageSource& source, std::string_view subject,
                   const MatchResult& wanted) {
   return std::ranges::any_of(wanted.peers, [&](const Subscription* each) {
@@ -63,17 +91,25 @@ LeaderChoice choose_by_interest(const MessageSource& source, const PublishComman
 }
 
 LeaderChoice choose_without_notices(const CatalogueKeeper& catalogue, const StreamTable& streams,
-                                    const Account& account, const MessageSource& source,
-                                    const PublishCommand& publish, const MatchResult& wanted) {
-  if (!enters_cluster_here(source) || !is_relayed(account, source, publish) ||
-      !is_api_request(publish, wanted)) {
+                                    RandomStream& random, const Account& account,
+                                    const MessageSource& source, const PublishCommand& publish,
+                                    const MatchResult& wanted) {
+  if (!enters_cluster_here(source) || !is_relayed(account, source, publish)) {
+    return {};
+  }
+  const bool is_recovering = catalogue.self() == MemberId();  // so it knows of no leader
+  if (is_recovering && is_logged_request(publish.subject)) {
+    if (PeerLink* const delegate = choose_delegate(random, source, publish.subject, wanted)) {
+      return {LeaderChoice::Kind::remote, LeaderScope::delegated, delegate};
+    }
+  }
+  if (!is_api_request(publish, wanted)) {
     return {};
   }
   const StreamHost* const host = streams.find_account(account.name())
                                      ->find(stream_of_operation(api_operation_of(publish.subject)));
   const bool is_led_elsewhere = host == nullptr ? catalogue.leader() != MemberId()
                                                 : host->log().has_leader() && !host->leads();
-  const bool is_recovering = catalogue.self() == MemberId();  // so it knows of no leader
   const bool has_route = std::ranges::any_of(wanted.peers, [](const Subscription* each) {
     return each->peer->kind() == ConnectionKind::route;
   });

@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "engine/base/random.h"
 #include "engine/base/time.h"
 #include "engine/routing/leader_router.h"
 
@@ -30,8 +31,10 @@ bool is_wanted_by(const PeerLink& link, const MessageSource& source, std::string
 LeaderChoice choose_by_interest(const MessageSource& source, const PublishCommand& publish,
                                 const MatchResult& wanted, std::span<const std::string> subjects);
 // Below feature::leader_relay every server hears a request, unless this one serves or refuses it.
+// A server without its store delegates a purge or deletion to one of them.
 LeaderChoice choose_without_notices(const CatalogueKeeper& catalogue, const StreamTable& streams,
-                                    const Account& account, const MessageSource& source,
-                                    const PublishCommand& publish, const MatchResult& wanted);
+                                    RandomStream& random, const Account& account,
+                                    const MessageSource& source, const PublishCommand& publish,
+                                    const MatchResult& wanted);
 
 }  // namespace rubus

@@ -109,10 +109,11 @@ LeaderRelay::Target* LeaderRelay::target_of_request(const Account& account,
 LeaderChoice LeaderRelay::choose(Account& account, const MessageSource& source,
                                  const PublishCommand& publish, const MatchResult& wanted) {
   if (!enters_cluster_here(source)) {
-    const bool is_for_meta_leader = source.scope == LeaderScope::here && catalogue_.leads() &&
-                                    is_relayed(account, source, publish) &&
-                                    is_api_request(publish, wanted);
-    return is_for_meta_leader ? pass_on(account, source, publish) : LeaderChoice();
+    const bool has_second_hop = (source.scope == LeaderScope::delegated ||
+                                 (source.scope == LeaderScope::here && catalogue_.leads())) &&
+                                is_relayed(account, source, publish) &&
+                                is_api_request(publish, wanted);
+    return has_second_hop ? pass_on(account, source, publish) : LeaderChoice();
   }
   const bool is_request = is_jetstream_request(publish.subject);
   Target* const target = is_relayed(account, source, publish)
@@ -145,7 +146,8 @@ LeaderChoice LeaderRelay::choose(Account& account, const MessageSource& source,
 LeaderChoice LeaderRelay::pass_on(Account& account, const MessageSource& source,
                                   const PublishCommand& publish) {
   Target* const target = target_of_request(account, publish.subject);
-  if (target == nullptr || target->group == catalogue_group ||
+  if (target == nullptr || target->state == State::unavailable ||
+      (target->group == catalogue_group && catalogue_.leads()) ||
       (target->has_leader && target->link == nullptr)) {
     return {};
   }
@@ -210,7 +212,8 @@ bool LeaderRelay::track_if_pull(const Target& target, Account& account,
                                 const PublishCommand& publish) {
   const std::optional<PullText> text = read_pull_text(publish);
   WaitingPull pull;
-  if (!text.has_value() || !read_pull_request(text->request, pull.request).empty()) {
+  if (!text.has_value() || !read_pull_request(text->request, pull.request).empty() ||
+      (!text->ack_scope.empty() && text->ack_scope != streams_.find_account(account)->ack_scope)) {
     return true;
   }
   pull.reply = reply_address_of(publish);

@@ -19,9 +19,9 @@ RelayService::RelayService(JetStreamContext& context, const StreamTable& streams
       announcer_(context, streams, groups, catalogue, relay_) {
   router_.choose = [this, &streams](Account& account, const MessageSource& source,
                                     const PublishCommand& publish, const MatchResult& wanted) {
-    return is_active_
-               ? relay_.choose(account, source, publish, wanted)
-               : choose_without_notices(catalogue_, streams, account, source, publish, wanted);
+    return is_active_ ? relay_.choose(account, source, publish, wanted)
+                      : choose_without_notices(catalogue_, streams, context_.step.queue_choice,
+                                               account, source, publish, wanted);
   };
   router_.on_routed_answer = [this](const Account& account, const PublishCommand& publish) {
     relay_.on_routed_answer(account, publish);

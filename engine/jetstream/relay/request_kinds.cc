@@ -60,8 +60,9 @@ std::optional<PullText> read_pull_text(const PublishCommand& publish) {
     const Ack ack = read_ack(payload);
     const std::optional<AckSubject> subject =
         ack.kind == AckKind::next ? read_ack_subject(publish.subject) : std::nullopt;
-    return subject.has_value() ? std::optional(PullText{subject->consumer, ack.detail})
-                               : std::nullopt;
+    return subject.has_value()
+               ? std::optional(PullText{subject->consumer, ack.detail, subject->scope})
+               : std::nullopt;
   }
   const std::string_view operation = api_operation_of(publish.subject);
   const std::size_t dot = operation.find('.', next_operation.size());

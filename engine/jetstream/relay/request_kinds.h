@@ -21,6 +21,7 @@ inline bool expects_answer(const PublishCommand& publish) {
 struct PullText {
   std::string_view consumer;
   std::string_view request;
+  std::string_view ack_scope = {};
 };
 // For CONSUMER.MSG.NEXT and +NXT.
 std::optional<PullText> read_pull_text(const PublishCommand& publish);

@@ -46,6 +46,8 @@ void expect_tokens_in(const AckSubject* found, const std::vector<std::string_vie
   EXPECT_EQ(found->consumer_sequence, parse_unsigned(tokens[first + 4]).value_or(0));
   EXPECT_EQ(found->time, tokens[first + 5]);
   EXPECT_EQ(found->pending, tokens[first + 6]);
+  EXPECT_EQ(found->scope,
+            first == 2 ? "" : std::string(tokens[2]) + "." + std::string(tokens[3]) + ".");
 }
 
 void expect_ack_subject_of(const std::vector<std::string_view>& tokens, AckSubjectReader& reader) {
