@@ -71,6 +71,11 @@ Refusal complete_bounds(ConsumerConfig& config, bool is_pedantic) {
   return std::nullopt;
 }
 
+// A mirror or source cannot choose its settings, and its consumer must outlast an outage.
+ConsumerLimits limits_on(const ConsumerConfig& config, const StreamConfig& stream) {
+  return config.feeds_stream() ? ConsumerLimits() : stream.consumer_limits;
+}
+
 Refusal complete_from_stream(ConsumerConfig& config, const ConsumerLimits& limits,
                              bool is_pedantic) {
   if (config.max_ack_pending == 0) {
@@ -108,7 +113,8 @@ Refusal complete_defaults(ConsumerConfig& config, const StreamConfig& stream,
     }
     config.ack_wait = config.backoff.front();
   }
-  if (Refusal refusal = complete_from_stream(config, stream.consumer_limits, rules.is_pedantic)) {
+  if (Refusal refusal =
+          complete_from_stream(config, limits_on(config, stream), rules.is_pedantic)) {
     return refusal;
   }
   if (has_acks && config.max_ack_pending == 0) {
@@ -232,13 +238,14 @@ Refusal check_delivery(const ConsumerConfig& config, const StreamConfig& stream,
 
 Refusal check_limits(const ConsumerConfig& config, const StreamConfig& stream,
                      const ConsumerRules& rules) {
-  for (const std::int64_t limit : {rules.max_ack_pending, stream.consumer_limits.max_ack_pending}) {
+  const ConsumerLimits limits = limits_on(config, stream);
+  for (const std::int64_t limit : {rules.max_ack_pending, limits.max_ack_pending}) {
     if (limit > 0 && config.max_ack_pending > limit) {
       return api_errors::max_ack_pending_exceeded.with(
           number_text(static_cast<std::uint64_t>(limit)));
     }
   }
-  const Duration longest = stream.consumer_limits.inactive_threshold;
+  const Duration longest = limits.inactive_threshold;
   if (longest > Duration{} && config.inactive_threshold > longest) {
     return api_errors::inactive_threshold_exceeded.with(go_duration_text(longest));
   }

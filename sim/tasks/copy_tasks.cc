@@ -45,9 +45,14 @@ std::string ask_edge(TaskWorld& world, const std::string& subject, const std::st
 
 void configure_edge(TaskWorld& world, const std::string& verb, const std::string& name,
                     const std::string& retention) {
+  // These must not apply to the consumer of a source.
+  const std::string limits =
+      world.stage().scenario.seed % 3 == 0
+          ? R"(,"consumer_limits":{"inactive_threshold":1000000000,"max_ack_pending":5})"
+          : "";
   ask_edge(world, "$JS.API.STREAM." + verb + "." + name,
            R"({"name":")" + name + R"(","subjects":[")" + name + R"(.>"],"retention":")" +
-               retention + "\"}");
+               retention + '"' + limits + "}");
 }
 
 std::string edge_source(const std::string& name) {
@@ -164,10 +169,7 @@ void catch_up_over_a_slow_route(TaskWorld& world) {
 std::uint64_t elections_won(TaskWorld& world) {
   std::uint64_t count = 0;
   for (Node& node : world.nodes()) {
-    const std::string page = world.monitor(node, "/metrics");
-    const std::size_t sample = page.find("\nrubus_raft_elections_won_total{");
-    require(sample != std::string::npos, "a node reports no elections");
-    count += std::stoull(page.substr(page.find("} ", sample) + 2));
+    count += world.metric(node, "rubus_raft_elections_won_total");
   }
   return count;
 }
@@ -194,6 +196,29 @@ void replicate_large_frames(TaskWorld& world) {
   require(elections_won(world) == elections, "a large frame causes an election");
 }
 
+std::ptrdiff_t leaf_connections(TaskWorld& world) {
+  return std::ranges::count(world.stage().network.wires(), ConnectionKind::leaf,
+                            [](const auto& wire) { return wire->kind; });
+}
+
+// The link stays full for many PINGs, and the hub has little to say meanwhile.
+void catch_up_over_a_leaf_link(TaskWorld& world) {
+  constexpr std::int64_t bytes = 30'000;
+  constexpr std::int64_t count = 400;
+  configure_edge(world, "CREATE", "S", "limits");
+  world.wait(seconds(1));
+  for (std::int64_t stored = 0; stored < count; stored += 20) {
+    store_large_messages(world, 20, bytes);
+  }
+  const std::int64_t rate = 50'000 + draw(world, 200'000);
+  set_rate_of_last_node(world, rate);
+  const auto connections = leaf_connections(world);
+  configure_hub(world, "CREATE", R"("sources":[)" + edge_source("S") + "]");
+  world.wait(seconds(count * bytes / rate));
+  require(leaf_connections(world) == connections, "a full leaf connection is closed");
+  wait_for_copies(world, count, seconds(30));
+}
+
 // Each message and each chunk takes longer than any timeout for silence.
 void copy_over_a_slow_leaf_link(TaskWorld& world) {
   constexpr std::size_t bytes = 400'000;
@@ -201,11 +226,7 @@ void copy_over_a_slow_leaf_link(TaskWorld& world) {
   world.wait(seconds(1));
   store_large_messages(world, 2, bytes);
   set_rate_of_last_node(world, slow_bytes_per_second);
-  const auto leaf_connections = [&world] {
-    return std::ranges::count(world.stage().network.wires(), ConnectionKind::leaf,
-                              [](const auto& wire) { return wire->kind; });
-  };
-  const auto connections = leaf_connections();
+  const auto connections = leaf_connections(world);
   configure_hub(world, "CREATE",
                 one_in(world, 2) ? R"("mirror":)" + edge_source("S")
                                  : R"("sources":[)" + edge_source("S") + "]");
@@ -215,7 +236,8 @@ void copy_over_a_slow_leaf_link(TaskWorld& world) {
   restore_backup(world, "$JS.leaf.API.", backup, bytes);
   store_large_messages(world, 1, 10);
   wait_for_copies(world, 3, seconds(15));
-  require(leaf_connections() == connections, "a leaf connection that makes progress is closed");
+  require(leaf_connections(world) == connections,
+          "a leaf connection that makes progress is closed");
 }
 
 // ---- backups ------------------------------------------------------------------------------------
@@ -315,6 +337,11 @@ void add_edge(Scenario& scenario) {
   scenario.nodes.back().routes.clear();
 }
 
+void add_quiet_edge(Scenario& scenario) {
+  add_edge(scenario);
+  scenario.knobs.peer_ping_ms = 120'000;
+}
+
 }  // namespace
 
 std::vector<Task> copy_tasks() {
@@ -330,6 +357,13 @@ std::vector<Task> copy_tasks() {
            .memory_mib = 128,
            .has_random_faults = false,
            .configure = add_edge},
+          {.name = "copies/long_catch_up",
+           .play = catch_up_over_a_leaf_link,
+           .nodes = {2},
+           .store_mib = 32,
+           .memory_mib = 128,
+           .has_random_faults = false,
+           .configure = add_quiet_edge},
           {.name = "copies/slow_route",
            .play = catch_up_over_a_slow_route,
            .nodes = {3},

@@ -2,6 +2,7 @@
 
 import base64
 import json
+import shutil
 
 from cluster_case import main, sp
 from streams_test import StreamCase
@@ -200,6 +201,42 @@ class Domains(CopyCase):
         self.create(self.there, "S", 1)
         self.fill(self.there, "s.a", "c")
         self.expect(self.here, "T", "abc")
+
+    def test_a_source_follows_an_origin_that_lost_its_last_messages(self):
+        if not (self.leaf.is_rubus and self.hub.is_rubus):
+            self.skipTest("nats-server skips the reused sequences")
+        store = self.workspace.file(self.hub.name)
+
+        def publish_and_expect(payloads, copies):
+            for name in "SQ":
+                self.fill(self.there, f"{name.lower()}.a", payloads)
+            for name in "SQ":
+                self.expect(self.here, f"T{name}", copies)
+
+        for name, retention in (("S", "limits"), ("Q", "workqueue")):
+            self.create(self.there, name, 1, retention=retention)
+            self.copy(self.here, f"T{name}", sources=[self.origin(name)])
+        publish_and_expect("a", "a")
+        shutil.copytree(store, f"{store}.image")
+        publish_and_expect("bcd", "abcd")
+        self.hub.kill()
+        shutil.rmtree(store)
+        shutil.move(f"{store}.image", store)
+        self.there = self.hub.start().connect()
+        publish_and_expect("ef", "abcdef")
+
+    def test_a_server_asks_only_for_the_acks_of_its_streams(self):
+        self.create(self.here, "S", 1)
+        self.ask(self.here, "CONSUMER.CREATE.S.C", json.dumps({"stream_name": "S", "config": {
+            "durable_name": "C", "ack_policy": "explicit"}}))
+
+        def ack_interest():
+            page = json.loads(sp.http_get(self.hub.monitor_port, "/leafz?subs=1")[2])
+            return [each for each in page["leafs"][0]["subscriptions_list"]
+                    if each.startswith(("$JS.ACK.", "$JS.FC."))]
+
+        sp.wait_until(ack_interest, "the leaf node's interest")
+        self.assertEqual([each for each in ack_interest() if ".S." not in each], [])
 
     def test_added_headers_do_not_break_the_leaf_connection(self):
         if not self.hub.is_rubus:

@@ -118,11 +118,19 @@ std::optional<ApiError> check_identity(const ApiCall& call, const StreamHost& ho
     return std::nullopt;
   }
   const std::string actual = stream_identity_text(host.stream().created());
-  if (expected == actual) {
+  // A power cut or an old image can take messages that a source has copied, and new ones then
+  // reuse their sequences.
+  const std::uint64_t copied =
+      parse_unsigned(header_value(call.headers, copied_sequence_header)).value_or(0);
+  if (expected == actual && copied <= host.stream().last_sequence()) {
     return std::nullopt;
   }
-  const std::uint64_t restored =
-      host.state().source_positions().find(std::string(ancestor_note).append(expected)).sequence;
+  const std::uint64_t restored = expected == actual
+                                     ? host.inherited_sequence()
+                                     : host.state()
+                                           .source_positions()
+                                           .find(std::string(ancestor_note).append(expected))
+                                           .sequence;
   return stream_identity_mismatch.with(
       restored == 0 ? actual : actual + std::string(restored_origin_mark) + number_text(restored));
 }

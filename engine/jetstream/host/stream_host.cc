@@ -58,6 +58,7 @@ void StreamHost::lead() {
   ensure(!is_busy(), "a replica has applied its log before it leads");
   replica_.role_ = StreamRole::leader;
   led_since_ = context_.step.wall;
+  inherited_sequence_ = stream().last_sequence();
   end_replay();
   replica_.commits_.catch_up();
   note_overdue_messages();

@@ -165,6 +165,13 @@ void TaskWorld::eventually(Duration limit, const std::string& what,
   }
 }
 
+std::uint64_t TaskWorld::metric(Node& node, const std::string& name) {
+  const std::string page = monitor(node, "/metrics");
+  const std::size_t sample = page.find("\n" + name + "{");
+  require(sample != std::string::npos, "a node does not report " + name);
+  return std::stoull(page.substr(page.find("} ", sample) + 2));
+}
+
 std::string TaskWorld::monitor(Node& node, const std::string& path) {
   const auto body = std::make_shared<std::string>();
   errands_.probe(node, path, [body](const MonitorReply& reply) { *body = reply.body; });

@@ -66,6 +66,8 @@ class TaskWorld {
   void end_faults();
   // The body of a monitoring response; empty if none came.
   std::string monitor(Node& node, const std::string& path);
+  // The first sample of a metric, which must exist.
+  std::uint64_t metric(Node& node, const std::string& name);
 
   // The first answer; its subject is empty if none came.
   Frame request(const std::string& subject, const std::string& body, std::uint32_t client = 0);

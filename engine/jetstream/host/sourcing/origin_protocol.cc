@@ -68,6 +68,10 @@ OriginRequest consumer_request(const SourceConfig& source, const OriginConsumer&
   }
   if (!position.identity.empty()) {
     request.headers = set_header(request.headers, stream_identity_header, position.identity);
+    if (!consumer.is_for_mirror) {
+      request.headers =
+          set_header(request.headers, copied_sequence_header, number_text(position.sequence));
+    }
   }
   request.subject = origin_api_subject(source, "CREATE");
   JsonWriter json(request.body, JsonStyle::compact);

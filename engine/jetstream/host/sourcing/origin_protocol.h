@@ -23,6 +23,8 @@ std::string stream_identity_text(WallTime created);
 // In that refusal, before a sequence: the origin was restored from the earlier stream, and has the
 // same messages up to there.
 inline constexpr std::string_view restored_origin_mark = ", restored up to sequence ";
+// The last sequence that a source has copied. An origin that has lost it answers with that refusal.
+inline constexpr std::string_view copied_sequence_header = "Rubus-Copied-Sequence";
 // Safe to put into a header.
 bool is_valid_identity(std::string_view identity);
 
@@ -35,7 +37,8 @@ struct OriginConsumer {
   std::string name;
   std::string deliver_subject;
   Metadata metadata;
-  bool is_legacy = false;  // the origin is below API level 4
+  bool is_legacy = false;      // the origin is below API level 4
+  bool is_for_mirror = false;  // which cannot store a sequence again
 };
 std::string origin_api_subject(const SourceConfig& source, std::string_view operation);
 // Creates the consumer so that it starts after `position`, or resets the user's own.

@@ -147,7 +147,8 @@ void SourceLink::request() {
                                 {{label + "acc", replica_.account().name()},
                                  {label + "domain", context_.step.options->jetstream.domain},
                                  {label + "stream", replica_.stream().config().name}},
-                                is_legacy_};
+                                is_legacy_,
+                                writer_.is_mirror()};
   SourceConfig source = source_;
   source.start_sequence = writer_.start_sequence();
   const OriginRequest message = consumer_request(source, consumer, writer_.position());
