@@ -43,6 +43,7 @@ inline constexpr FeatureLevel limit_questions = 5;  // NodeFrame::limits_questio
 inline constexpr FeatureLevel second_hop = 5;
 inline constexpr FeatureLevel pair_survivors = 5;   // one of two replicas restarts its stream
 inline constexpr FeatureLevel served_accounts = 5;  // node reports list no others
+inline constexpr FeatureLevel peer_counts = 5;      // NodeReport::peers
 inline constexpr FeatureLevel purged_pages = 5;     // index_keys::purged_below
 // Checkpoints that keep large consumer and MQTT tables in chains of parts.
 inline constexpr FeatureLevel part_chains = 5;

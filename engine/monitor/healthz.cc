@@ -385,7 +385,7 @@ void check_rollout(const MonitorFacts& facts, Walks& walks, Problems& problems) 
     if (!may_be_alone) {
       problems.push_back({503, "JETSTREAM", std::string(health_reasons::joining)});
     }
-  } else if (shared->catalogue().is_moving_in() || shared->adoption().is_offering()) {
+  } else if (shared->catalogue().is_moving_in(may_be_alone) || shared->adoption().is_offering()) {
     problems.push_back({503, "JETSTREAM", std::string(health_reasons::membership_change)});
   } else {
     walks.replica = GroupId();

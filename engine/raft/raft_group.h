@@ -147,6 +147,11 @@ class RaftGroup {
   std::span<const FollowerProgress> followers() const {
     return leader_ ? leader_->replicator.followers() : std::span<const FollowerProgress>();
   }
+  // The newest membership that is known to be committed. A change begins only after the last one.
+  const Membership& committed_membership() const {
+    const MembershipLog& all = state_.log.memberships();
+    return is_changing_members() ? all.at(all.last_index() - 1) : membership();
+  }
   bool is_changing_members() const { return state_.log.is_changing_members(); }
   bool is_whole() const { return state_.is_whole(); }
   // Whether this member can store a new message, and a quorum has the disk space to commit it.

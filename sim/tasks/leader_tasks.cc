@@ -320,7 +320,7 @@ void pause_beyond_the_ack_wait(TaskWorld& world) {
   world.api("CONSUMER.CREATE.S.C",
             R"({"stream_name":"S","config":{"durable_name":"C","ack_policy":"explicit",)"
             R"("ack_wait":5000000000,"max_deliver":)" +
-                number_text(1 + draw(world, 2)) + "}}");
+                std::to_string(1 + draw(world, 2)) + "}}");
   store_messages(world, "S.job", 1);
   const std::string next = "$JS.API.CONSUMER.MSG.NEXT.S.C";
   const std::string ack_subject = world.request(next, "1").reply;

@@ -130,9 +130,9 @@ void require_charged(TaskWorld& world, const std::string& what, const std::funct
   const auto after = measure();
   const std::int64_t charged = after.first - before.first;
   const std::int64_t allocated = after.second - before.second;
-  require(
-      allocated <= charged + charged / 8,
-      what + " take " + number_text(allocated) + " bytes, but are charged " + number_text(charged));
+  require(allocated <= charged + charged / 8, what + " take " + std::to_string(allocated) +
+                                                  " bytes, but are charged " +
+                                                  std::to_string(charged));
 }
 
 void require_within_budget(TaskWorld& world) {

@@ -323,7 +323,7 @@ void restart_a_full_server(TaskWorld& world) {
 
 std::string config_with_replicas(char name, std::int64_t replicas) {
   return R"({"name":")" + std::string{name} + R"(","subjects":[")" + name +
-         R"(.>"],"allow_direct":true,"num_replicas":)" + number_text(replicas) + "}";
+         R"(.>"],"allow_direct":true,"num_replicas":)" + std::to_string(replicas) + "}";
 }
 
 // Only the leader's disk hangs, and for longer than the publisher is prepared to wait.
@@ -444,6 +444,71 @@ void replace_disks_of_pairs(TaskWorld& world) {
   }
 }
 
+// On its way from one replica to three, a stream has two voters while the third server is down.
+void replace_a_disk_while_scaling_up(TaskWorld& world) {
+  world.api("STREAM.CREATE.A", config_with_replicas('A', 1));
+  store_messages(world, "A.x", 20);
+  const std::uint32_t leader = world.leader_of("A");
+  Node& late = world.nodes()[(leader + 1) % 3];
+  late.end(false);
+  world.wait(seconds(3));
+  world.api("STREAM.UPDATE.A", config_with_replicas('A', 3));
+  world.wait(seconds(3));
+  store_messages(world, "A.x", 20);
+  Node& lost = world.nodes()[(leader + 2) % 3];
+  world.eventually(seconds(12), "an absent learner holds up a rollout", [&] {
+    return mentions(world.monitor(lost, "/healthz?js-caught-up-only=true"), R"("ok")");
+  });
+  lost.end(false);
+  lost.lose_files();
+  world.wait(seconds(2));
+  if (one_in(world, 2)) {
+    world.inject({FaultKind::crash, {leader}, {}, 100'000, 0});
+  }
+  late.start_later(1000);
+  lost.start_later(1000 + draw(world, 2'000'000));
+  store_messages(world, "A.x", 5);
+  wait_for_replicas(world, "A");
+  world.verify("A");
+}
+
+// The survivor cannot know whether the lost leader had promoted the third server.
+void lose_the_leader_of_a_growing_pair(TaskWorld& world) {
+  world.api("STREAM.CREATE.A", config_with_replicas('A', 2));
+  store_messages(world, "A.x", 20);
+  Node& leader = world.nodes()[world.leader_of("A")];
+  const std::string info = world.api("STREAM.INFO.A");
+  const std::uint32_t step =
+      mentions(info, R"("name":"node)" + number_text((leader.number() + 1) % 3)) ? 1 : 2;
+  Node& survivor = world.nodes()[(leader.number() + step) % 3];
+  Node& late = world.nodes()[(leader.number() + 3 - step) % 3];
+  survivor.end(false);
+  world.wait(seconds(6));
+  world.api("STREAM.NAMES");  // until the client has a server
+  const Frame answer = world.request("$JS.API.STREAM.PEER.REMOVE.A",
+                                     R"({"peer":"node)" + number_text(survivor.number()) + "\"}");
+  require(mentions(answer.payload(), "server cluster peer-remove"),
+          "a pair accepts a move that it cannot make: " + std::string(answer.payload()));
+  survivor.start_later(1000);
+  world.end_faults();
+  move_leader(world, "A", leader.number());
+  late.end(false);
+  world.wait(seconds(3));
+  world.api("STREAM.UPDATE.A", config_with_replicas('A', 3));
+  world.wait(seconds(1));
+  leader.end(false);
+  leader.lose_files();
+  leader.start_later(1000);
+  late.start_later(1000);
+  world.wait(seconds(10));
+  require(world.metric(survivor, "rubus_jetstream_lost_streams") == 1,
+          "the survivor does not report its stream");
+  world.api("STREAM.DELETE.A");
+  world.end_faults();
+  require(world.metric(survivor, "rubus_jetstream_lost_streams") == 0,
+          "a deleted stream counts as lost");
+}
+
 }  // namespace
 
 std::vector<Task> operator_tasks() {
@@ -463,6 +528,10 @@ std::vector<Task> operator_tasks() {
       {.name = "operations/hung_reads", .play = hang_a_quiet_leaders_disk, .nodes = {3}},
       {.name = "operations/scale_down", .play = scale_down_beside_a_failure, .nodes = {3}},
       {.name = "operations/pairs", .play = replace_disks_of_pairs, .nodes = {3, 4}},
+      {.name = "operations/scale_up", .play = replace_a_disk_while_scaling_up, .nodes = {3}},
+      {.name = "operations/unsure_survivor",
+       .play = lose_the_leader_of_a_growing_pair,
+       .nodes = {3}},
       {.name = "operations/replace_disk", .play = replace_a_disk, .nodes = {3}},
   };
   for (Task& task : tasks) {

@@ -144,6 +144,50 @@ void pause_a_server(TaskWorld& world) {
   receiver.close();
 }
 
+// Two servers lose each other, but no election follows, because both still reach a majority.
+void cut_one_link(TaskWorld& world) {
+  world.create_stream("S");
+  wait_for_replicas(world, "S");
+  const std::uint32_t leader = world.leader_of("S");
+  const std::size_t nodes = world.nodes().size();
+  const auto other =
+      static_cast<std::uint32_t>((leader + 1 + world.random().below(nodes - 1)) % nodes);
+  PacedPublishers publishers(world, no_absent_node);
+  world.inject({FaultKind::clog, {leader, other}, {}, 25'000'000, 0});
+  publishers.run(seconds(10), milliseconds(100));
+  world.create_stream("T");
+  publishers.require_pauses_within(milliseconds(500), seconds(10), "the loss of one link");
+  world.end_faults();
+}
+
+// Node 2 has no store, and its request reaches node 1 only when that has succeeded node 0.
+void remove_through_a_failed_store(TaskWorld& world) {
+  world.create_stream("S");
+  wait_for_replicas(world, "S");
+  move_leader(world, "S", 0);
+  world.inject({FaultKind::outage, {2}, {}, 20'000'000, 0});
+  store_messages(world, "S.a", 3);
+  world.wait(seconds(5));
+  LoadConnection client(world.stage(), world.nodes()[2], "asker", "asker.*");
+  world.wait(milliseconds(100));
+  for (const std::string operation : {"PURGE", "DELETE"}) {
+    world.inject({FaultKind::clog, {1, 2}, {}, 1'000'000, 0});
+    client.publish("$JS.API.STREAM." + operation + ".S", "asker." + operation, {});
+    client.flush();
+    world.wait(milliseconds(100));
+    world.ask("$JS.API.STREAM.LEADER.STEPDOWN.S", {});
+    world.wait(seconds(3));
+    std::uint64_t answers = 0;
+    client.read([&answers](const Frame& frame) {
+      require(mentions(frame.payload(), "success"), std::string(frame.payload()));
+      ++answers;
+    });
+    require(answers == 1, number_text(answers) + " answers to one " + operation);
+  }
+  client.close();
+  world.end_faults();
+}
+
 }  // namespace
 
 std::vector<Task> outage_tasks() {
@@ -153,6 +197,8 @@ std::vector<Task> outage_tasks() {
       {.name = "outages/silence", .play = time_a_silence, .nodes = {3}},
       {.name = "outages/switch", .play = restart_the_switch, .nodes = {3, 3, 4}},
       {.name = "outages/busy", .play = pause_a_server, .nodes = {3, 3, 4}},
+      {.name = "outages/link", .play = cut_one_link, .nodes = {3, 3, 5}},
+      {.name = "outages/store", .play = remove_through_a_failed_store, .nodes = {3}},
   };
   for (Task& task : tasks) {
     task.has_random_faults = false;

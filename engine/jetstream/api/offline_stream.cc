@@ -23,12 +23,15 @@ std::string awaited_by(const JetStreamContext& context, GroupId group,
                        const CatalogueStream& stream) {
   const Catalogue& catalogue = context.metadata->latest();
   const auto is_known = [&catalogue](MemberId member) { return catalogue.find(member) != nullptr; };
+  const std::string rebuild =
+      "copy the store of any remaining replica to DIR, delete the stream, then restore a "
+      "backup or use 'rubus stream copy NAME --from-store DIR'";
   // A memory stream starts again from any replica that is left.
   if (stream.config.storage == StorageKind::file ? has_lost_quorum(catalogue, group, stream)
                                                  : std::ranges::none_of(stream.members, is_known)) {
-    return "replicas that cannot return, because their servers were removed or lost their stores; "
-           "copy the store of any remaining replica to DIR, delete the stream, then restore a "
-           "backup or use 'rubus stream copy NAME --from-store DIR'";
+    return "replicas that cannot return, because their servers were removed or lost their "
+           "stores; " +
+           rebuild;
   }
   const std::vector<MemberId> present = context.metadata->present();
   std::vector<MemberId> members = stream.members;
@@ -42,8 +45,9 @@ std::string awaited_by(const JetStreamContext& context, GroupId group,
     if (!has_pair_survivor(catalogue, stream, move->members) &&
         std::cmp_less_equal(2 * std::ranges::count_if(move->members, is_left),
                             move->members.size())) {
-      return "a removed server that has not handed over its replica; start that server, or delete "
-             "the stream";
+      return "a removed server that has not handed over its replica; start it with its old store, "
+             "or " +
+             rebuild;
     }
   }
   std::string awaited;

@@ -287,7 +287,7 @@ bool CatalogueKeeper::has_former_self() const {
   });
 }
 
-bool CatalogueKeeper::is_moving_in() const {
+bool CatalogueKeeper::is_moving_in(bool skips_stalled) const {
   const CatalogueNode* const own = certain_.find(self());
   const std::vector<MemberId>& voters = group().membership().voters;
   const auto is_known = [this](MemberId member) { return certain_.find(member) != nullptr; };
@@ -295,6 +295,7 @@ bool CatalogueKeeper::is_moving_in() const {
       !std::all_of(voters.begin(), voters.end(), is_known)) {
     return true;  // a former self that still votes makes each loss count twice
   }
+  const auto is_absent = [&](MemberId member) { return is_known(member) && !is_connected(member); };
   const auto is_changing = [&](const auto& each) {
     if (has_lost_quorum(certain_, each.first, each.second)) {
       return false;  // no wait brings it back
@@ -305,6 +306,10 @@ bool CatalogueKeeper::is_moving_in() const {
     }
     const std::vector<MemberId>& members = each.second.members;
     const RaftGroup* const here = groups_.find(each.first);
+    if (skips_stalled && here != nullptr && here->membership().is_voter(self()) &&
+        std::ranges::any_of(here->membership().learners, is_absent)) {
+      return false;
+    }
     if (here != nullptr && (!here->membership().learners.empty() ||
                             here->membership().voters.size() != members.size())) {
       return true;

@@ -63,7 +63,8 @@ class CatalogueKeeper {
   bool has_all() const { return reached_voters() == group().membership().voters.size(); }
   // The loss of one more server may cost more than that server: this one is no full member yet, its
   // former self still is, or a stream changes its members.
-  bool is_moving_in() const;
+  // With `skips_stalled`, a change that waits for an absent server does not count.
+  bool is_moving_in(bool skips_stalled) const;
   // True if the metadata still has this server's name under the identity of a lost store.
   bool has_former_self() const;
   std::vector<MemberId> present() const;           // nodes that can be reached, with this one

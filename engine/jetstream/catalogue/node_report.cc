@@ -32,6 +32,9 @@ std::string node_report_frame(const NodeReport& report) {
     }
     writer.signed_number(stream.last_time.nanoseconds);
   }
+  if (report.peers != 0) {
+    writer.number(report.peers);
+  }
   return frame;
 }
 
@@ -61,6 +64,7 @@ std::optional<NodeReport> read_node_report(std::string_view frame) {
               reader.number(),
               {reader.signed_number()}};
   }
+  report.peers = reader.rest().empty() ? 0 : reader.number();
   return reader.is_done() ? std::optional(std::move(report)) : std::nullopt;
 }
 

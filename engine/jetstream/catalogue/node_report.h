@@ -27,8 +27,9 @@ struct NodeReport {
   std::uint64_t answer = 0;
   bool wants_streams = false;   // in that reply
   bool offers_streams = false;  // from its time as a standalone server
-  bool is_stopping = false;     // or its disk hangs: it gets leaders and replicas last
+  bool is_stopping = false;     // or impaired: it gets leaders and replicas last
   bool is_receiver_removed = false;
+  std::uint64_t peers = 0;  // that the sender is connected to; 0: not reported
   SortedMap<std::string, AccountUsage> accounts;  // only an answer counts consumers
   // Only in an answer:
   std::uint64_t leaders = 0;  // of streams with several replicas

@@ -49,11 +49,14 @@ void ReplicaReplacer::replace_replicas(GroupId id) {
     return;
   }
   retry_at_ = context_.step.now + seconds(5);
+  // Otherwise a server with a new disk is about to join.
+  const auto is_removed = [&latest](MemberId member) { return latest.is_dismissed(member, {}); };
+  const bool may_last = std::cmp_greater_equal(latest.nodes().size(), stream.config.replicas) ||
+                        std::ranges::any_of(stream.members, is_removed);
   StreamWanted wanted = current_assignment(id, stream);
   if (const std::optional<ApiError> error = place_replicas(context_, wanted); !error.has_value()) {
     context_.metadata->propose(wanted);
-  } else if (std::cmp_greater_equal(latest.nodes().size(), wanted.config.replicas) &&
-             context_.step.now >= next_log_) {
+  } else if (may_last && context_.step.now >= next_log_) {
     next_log_ = context_.step.now + seconds(30);
     const std::string name = in_quotes(wanted.account + " > " + wanted.config.name);
     context_.step.log(LogLevel::warning, "JetStream cannot restore the replicas of stream " + name +

@@ -9,6 +9,8 @@ namespace rubus {
 
 namespace {
 
+constexpr std::uint64_t transfers_per_round = 256;
+
 // Such a peer's disk is busy, so that its vote for itself can take seconds to become durable.
 bool receives_snapshot(const GroupTable& groups, MemberId peer) {
   bool found = false;
@@ -45,6 +47,10 @@ void LeaderBalancer::on_peer_joined() {
 
 void LeaderBalancer::update() {
   const Instant now = context_.step.now;
+  if (reports_.is_cut_off() && now >= next_retreat_) {
+    next_retreat_ = now + seconds(1);
+    transfer_to_connected_peers();
+  }
   if (now < next_round_) {
     return;
   }
@@ -56,17 +62,29 @@ void LeaderBalancer::update() {
   }
 }
 
-void LeaderBalancer::run_round() {
-  constexpr std::uint64_t transfers_per_round = 256;
+bool LeaderBalancer::may_take_leaders(MemberId member, const NodeReport& report) const {
   const CatalogueKeeper& keeper = *context_.catalogue;
-  const std::vector<MemberId> avoided = keeper.avoided();
+  return !is_near_storage_limit(context_, report) && keeper.certain().find(member) != nullptr &&
+         std::ranges::count(keeper.avoided(), member) == 0;
+}
+
+void LeaderBalancer::transfer_to_connected_peers() {
+  SortedSet<GroupId> given;
+  for (const auto& [member, peer] : reports_.peers()) {
+    if (reports_.reaches_more(peer.report) && may_take_leaders(member, peer.report)) {
+      transfer_(catalogue_group, member);
+      transfer_to(member, transfers_per_round, given);
+    }
+  }
+}
+
+void LeaderBalancer::run_round() {
   std::uint64_t own = reports_.count_leaders();
   SortedSet<GroupId> given;
   for (const auto& [member, peer] : reports_.peers()) {
     const NodeReport& report = peer.report;
     if (report.answer == 0 || report.leaders >= own || own - report.leaders < 2 ||
-        is_near_storage_limit(context_, report) || keeper.certain().find(member) == nullptr ||
-        std::ranges::find(avoided, member) != avoided.end()) {
+        !may_take_leaders(member, report)) {
       continue;
     }
     if (receives_snapshot(*context_.groups, member)) {

@@ -2,6 +2,9 @@
 //
 // Each server gives leaderships to peers that have at least two fewer. It stops once they are even,
 // so a leader that an operator chooses later stays until the next restart.
+//
+// A message crosses one route only. So a server that has lost a peer gives all its leaderships to
+// servers that still reach that peer (ADR 164).
 #pragma once
 
 #include <cstdint>
@@ -24,6 +27,8 @@ class LeaderBalancer {
   void update();
 
  private:
+  bool may_take_leaders(MemberId member, const NodeReport& report) const;
+  void transfer_to_connected_peers();
   void run_round();
   // Returns how many transfers began.
   std::uint64_t transfer_to(MemberId peer, std::uint64_t count, SortedSet<GroupId>& given);
@@ -34,6 +39,7 @@ class LeaderBalancer {
   Instant next_round_ = Instant::never();
   Instant uneven_at_;  // when a round last found work
   Instant give_up_at_;
+  Instant next_retreat_;  // while this server is cut off
 };
 
 }  // namespace rubus

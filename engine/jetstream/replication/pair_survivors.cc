@@ -11,7 +11,12 @@ namespace rubus {
 bool PairSurvivors::must_watch(GroupId id) const {
   const Catalogue& catalogue = context_.catalogue->certain();
   const StreamMove* const move = catalogue.find_move(id);
-  return move != nullptr && has_pair_survivor(catalogue, *catalogue.find(id), move->members);
+  if (move == nullptr || catalogue.feature_level() < feature::pair_survivors) {
+    return false;
+  }
+  const CatalogueStream& stream = *catalogue.find(id);
+  return stream.config.storage == StorageKind::file &&
+         std::min(move->members.size(), stream.members.size()) <= 2;
 }
 
 // A removed server that still runs hands over by itself.
@@ -22,16 +27,23 @@ bool PairSurvivors::is_lost(MemberId member) const {
 }
 
 // The other replica could commit without this one only after promoting a learner, or after an
-// assignment that left this server out. It has promoted none if this server was the last leader.
+// assignment that left this server out. It has done neither if this server was the last leader.
+// The membership before an uncommitted change may also have a majority without this server.
 bool PairSurvivors::has_every_commit(const RaftGroup& group, const CatalogueStream& stream,
                                      std::uint64_t voted_term) const {
   const bool has_led_last = group.vote() == context_.groups->self() &&
                             (group.term() == group.log().last().term || group.term() == voted_term);
   const std::uint64_t returns = stream.departures_of(context_.groups->self());
-  return group.is_whole() && !group.is_stale() &&
-         (has_led_last || group.membership().learners.empty()) &&
-         (returns == 0 ||
-          (returns <= returns_max && group.log_id() == log_of(group.id(), returns)));
+  const bool has_stayed_assigned =
+      returns == 0 || (returns <= returns_max && group.log_id() == log_of(group.id(), returns));
+  const std::vector<MemberId>& voters = group.membership().voters;
+  const Membership& committed = group.committed_membership();
+  const bool is_in_every_majority =
+      (committed.voters.size() <= 2 && committed.is_voter(context_.groups->self())) ||
+      std::ranges::is_permutation(voters,
+                                  context_.catalogue->certain().find_move(group.id())->members);
+  return is_in_every_majority && group.is_whole() && !group.is_stale() &&
+         (has_led_last || (group.membership().learners.empty() && has_stayed_assigned));
 }
 
 bool PairSurvivors::recover(GroupId id, std::uint64_t& voted_term) {
@@ -40,14 +52,15 @@ bool PairSurvivors::recover(GroupId id, std::uint64_t& voted_term) {
   const RaftGroup& group = *context_.groups->find(id);
   const std::vector<MemberId>& voters = group.membership().voters;
   const MemberId self = context_.groups->self();
-  offline_.erase(id);
-  if (!std::ranges::is_permutation(voters, catalogue.find_move(id)->members) ||
+  if (voters.size() != 2 || (group.leader() != MemberId() && group.leader() != self) ||
       !group.membership().is_voter(self) ||
       std::ranges::none_of(voters, [this](MemberId member) { return is_lost(member); })) {
     return false;
   }
   if (!has_every_commit(group, stream, voted_term)) {
-    offline_.insert(id);
+    if (!has_lost_quorum(catalogue, id, stream)) {  // or every server counts it already
+      offline_.insert(id);
+    }
     if (context_.step.now >= next_warning_) {
       next_warning_ = context_.step.now + seconds(60);
       warn(stream,

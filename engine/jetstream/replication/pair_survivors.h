@@ -1,4 +1,4 @@
-// PairSurvivors: restarts a file stream of two replicas when the other one cannot return.
+// PairSurvivors: restarts a file stream of two voters when the other one cannot return.
 //
 // Both voters hold every committed entry, so the survivor loses nothing by leading alone. The
 // Reconciler then adds the new replica as usual. See ADR 163.
@@ -16,7 +16,7 @@ class PairSurvivors {
  public:
   explicit PairSurvivors(JetStreamContext& context) : context_(context) {}
 
-  // Whether the stream is moving away from two replicas, one of them on a server that has left.
+  // Whether the stream is in a move during which it may have two voters.
   bool must_watch(GroupId id) const;
   // Call periodically while must_watch(), with current metadata. True while the group cannot
   // commit. `voted_term` starts at 0 and belongs to the group.

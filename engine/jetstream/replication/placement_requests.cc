@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "engine/base/text_number.h"
+#include "engine/jetstream/api/offline_stream.h"
 #include "engine/jetstream/api/stream_lifecycle.h"
 #include "engine/jetstream/catalogue/feature_gate.h"
 #include "engine/jetstream/context/round_share.h"
@@ -76,6 +77,15 @@ void replace_peer(ApiCall& call) {
   const MemberId peer = metadata->latest().find_node(request.peer);
   if (!holds_replica(wanted->members, peer)) {
     call.refuse(api_errors::peer_not_member);
+    return;
+  }
+  // It could not carry out the move, and the survivor must stay assigned (ADR 163).
+  if (wanted->members.size() == 2 && call.context.is_unavailable(wanted->group) &&
+      metadata->latest().find_move(wanted->group) == nullptr) {
+    ApiError refusal = no_leader_error(call.context, wanted->group);
+    refusal.description +=
+        "; start a missing server, or remove it with 'nats server cluster peer-remove'";
+    call.refuse(refusal);
     return;
   }
   // A stream that waits for this server goes on without it, and gets a replica when one can be had.

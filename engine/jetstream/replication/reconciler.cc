@@ -301,13 +301,12 @@ void Reconciler::bring_in_line(GroupId id) {
   }
   const CatalogueStream* const wanted = catalogue_.certain().find(id);
   const RaftGroup* const known = groups_.find(id);
+  survivors_.forget(id);
   if (survivors_.must_watch(id) && survivors_.recover(id, tasks_[id].survivor_term)) {
     return;
   }
   if (wanted == nullptr || known->role() != RaftRole::leader) {
-    const StreamMove* const move = catalogue_.certain().find_move(id);
-    tasks_[id].is_unsettled =
-        move != nullptr && move->members.size() == 2;  // it may lose the other
+    tasks_[id].is_unsettled = survivors_.must_watch(id);
     return;
   }
   if (!known->is_leading() || !replicas_.is_leading(id)) {

@@ -72,6 +72,7 @@ Replication::Replication(JetStreamContext& context, StreamTable& streams, Member
   context_.metadata = &meta_group_;
   context_.groups = &groups_;
   links_.on_joined = [this](const MemberNode& node) {
+    reports_.on_joined(node.id);
     catalogue_.on_joined(node);
     balancer_.on_peer_joined();
   };

@@ -68,7 +68,8 @@ NodeReport ReportExchange::report_for(MemberId receiver) const {
   const Catalogue& catalogue = context_.catalogue->certain();
   NodeReport report;
   report.offers_streams = offers_streams_;
-  report.is_stopping = is_stopping_ || is_disk_hung_;
+  report.is_stopping = is_stopping_ || is_impaired_;
+  report.peers = catalogue.feature_level() >= feature::peer_counts ? peers_.size() : 0;
   report.is_receiver_removed = catalogue.is_dismissed(receiver, NodeGone::every_process) &&
                                !catalogue.is_moving_off(receiver);
   for (const auto& [name, account] : streams_.accounts()) {
@@ -86,7 +87,13 @@ NodeReport ReportExchange::report_for(MemberId receiver) const {
 void ReportExchange::update(bool offers_streams) {
   constexpr Duration repeat_interval = seconds(5);
   offers_streams_ = offers_streams;
-  if (std::exchange(is_disk_hung_, context_.step.is_disk_hung) != context_.step.is_disk_hung) {
+  // Servers notice a failed or returning peer up to about 2 s apart.
+  const auto is_better = [this](const auto& each) { return reaches_more(each.second.report); };
+  cut_off_at_ = std::ranges::any_of(peers_, is_better)
+                    ? std::min(cut_off_at_, context_.step.now + seconds(4))
+                    : Instant::never();
+  const bool is_impaired = context_.step.is_disk_hung || is_cut_off();
+  if (std::exchange(is_impaired_, is_impaired) != is_impaired) {
     note_stopping_members();
   }
   for (const auto& [member, session] : links_.all()) {
@@ -176,6 +183,14 @@ bool ReportExchange::on_report(MemberId from, std::string_view frame) {
   return true;
 }
 
+// A meta leader announces itself when it is greeted, and held requests then reach it on the route.
+// It must know of the offer by then.
+void ReportExchange::on_joined(MemberId member) {
+  if (offers_streams_ && feature_level(context_) >= feature::node_reports) {
+    send_node_frame(links_, context_.step.pool, member, node_report_frame(report_for(member)));
+  }
+}
+
 // The usage of an offline server no longer counts: a purge could not reduce it.
 void ReportExchange::on_left(MemberId member) {
   constexpr Duration restart_time = seconds(10);
@@ -201,7 +216,7 @@ void ReportExchange::note_stopping_members() {
       members.insert(member);
     }
   }
-  if (is_stopping_ || is_disk_hung_) {
+  if (is_stopping_ || is_impaired_) {
     members.insert(context_.groups->self());
   }
   context_.groups->set_stopping_members(std::move(members));

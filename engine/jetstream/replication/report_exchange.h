@@ -34,6 +34,8 @@ class ReportExchange {
   void set_stopping();
   // False: the frame is malformed.
   bool on_report(MemberId from, std::string_view frame);
+  // Call before greeting `member`.
+  void on_joined(MemberId member);
   void on_left(MemberId member);
   // Calls `then` once every connected peer has reported again, or after half a second.
   void refresh(std::function<void()> then);
@@ -45,6 +47,9 @@ class ReportExchange {
   // Also for a while after such a peer has left, so that its restart causes no name conflict.
   bool has_offering_peer() const;
   std::uint64_t count_leaders() const;
+  bool reaches_more(const NodeReport& report) const { return report.peers > peers_.size(); }
+  // For some seconds, a peer has reached more servers than this one does.
+  bool is_cut_off() const { return context_.step.now >= cut_off_at_; }
 
  private:
   struct Refresh {
@@ -70,7 +75,8 @@ class ReportExchange {
   std::uint64_t questions_ = 0;
   bool offers_streams_ = false;
   bool is_stopping_ = false;
-  bool is_disk_hung_ = false;
+  bool is_impaired_ = false;  // its disk hangs, or is_cut_off()
+  Instant cut_off_at_ = Instant::never();
   mutable bool wants_streams_ = false;
 };
 

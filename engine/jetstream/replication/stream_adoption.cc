@@ -85,7 +85,7 @@ bool StreamAdoption::has_required_level() {
 // The newest log first: of two with one name, the standalone server served that one.
 void StreamAdoption::offer() {
   constexpr std::size_t offers_at_once = 64;
-  wait_until_ = std::min(wait_until_, context_.step.now + seconds(10));
+  ++idle_offers_;
   if (pending_.empty() || !has_required_level() ||
       context_.metadata->certain().find(context_.groups->self()) == nullptr) {
     return;
@@ -134,7 +134,7 @@ std::vector<GroupId> StreamAdoption::attach_adopted() {
     if (id != GroupId() && context_.groups->find(id) == nullptr) {
       attach(id, each.first, each.second);
       attached.push_back(id);
-      wait_until_ = Instant::never();
+      idle_offers_ = 0;
     }
     return id != GroupId();
   };

@@ -40,10 +40,13 @@ class StreamAdoption {
   std::vector<GroupId> attach_adopted();
 
   // The cluster should wait for this server's streams. Ends if the offers make no progress.
-  bool is_offering() const { return !pending_.empty() && context_.step.now < wait_until_; }
+  // Time without a meta leader does not count.
+  bool is_offering() const { return !pending_.empty() && idle_offers_ < idle_offers_max; }
   const std::vector<Conflict>& conflicts() const { return conflicts_; }
 
  private:
+  static constexpr std::uint64_t idle_offers_max = 100;  // about 10 s
+
   struct Pending {
     StreamAdopted command;
     std::uint64_t checkpoint = 0;  // covers the whole log
@@ -61,7 +64,7 @@ class StreamAdoption {
   SortedMap<LogId, Pending> pending_;
   SortedMap<LogId, Pending> conflicting_;
   std::vector<Conflict> conflicts_;
-  Instant wait_until_ = Instant::never();
+  std::uint64_t idle_offers_ = 0;  // since the last adoption
   bool has_reported_level_ = false;
 };
 
