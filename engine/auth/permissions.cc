@@ -46,6 +46,17 @@ PermissionSet::PermissionSet(const Permissions& permissions, DollarSubjects doll
       subscribe_(permissions.subscribe_allow, permissions.subscribe_deny, dollar_subjects),
       responses_(permissions.responses) {}
 
+bool PermissionSet::lists_permit(std::string_view subject) const {
+  if (own_domain_prefix_.empty() || !subject.starts_with(own_domain_prefix_)) {
+    return publish_.permits_message(subject, {});
+  }
+  // $KV and $OBJ subjects under the prefix stand for themselves.
+  const std::string_view rest = subject.substr(own_domain_prefix_.size());
+  const std::string plain = std::string(rest.starts_with('$') ? "" : "$JS.API.").append(rest);
+  return (publish_.permits_message(subject, {}) || publish_.permits_message(plain, {})) &&
+         !publish_.denies_message(subject, {}) && !publish_.denies_message(plain, {});
+}
+
 bool PermissionSet::may_publish(std::string_view subject) {
   if (denies_reserved_only_ && !subject.starts_with('$')) [[likely]] {
     return true;
@@ -53,7 +64,7 @@ bool PermissionSet::may_publish(std::string_view subject) {
   if (const bool* known = verdicts_.find(subject); known != nullptr) {
     return *known;
   }
-  const bool allowed = !publishes_only_responses_ && publish_.permits_message(subject, {}) &&
+  const bool allowed = !publishes_only_responses_ && lists_permit(subject) &&
                        (acl_ == nullptr || acl_->may_write(subject));
   if (verdicts_.size() >= cached_verdicts_max) {
     verdicts_.clear();

@@ -12,6 +12,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "engine/auth/subject_rules.h"
@@ -34,6 +35,9 @@ class PermissionSet {
                          DollarSubjects dollar_subjects = DollarSubjects::match_wildcards,
                          std::unique_ptr<TopicAcl> acl = nullptr);
 
+  // For a client, before the first question: the lists then treat "$JS.API.X" and X under this
+  // prefix as one subject. Either spelling allows the latter, and either denies it.
+  void set_own_domain(std::string api_prefix) { own_domain_prefix_ = std::move(api_prefix); }
   const TopicAcl* acl() const { return acl_.get(); }
   std::uint64_t acl_bytes() const { return acl_ == nullptr ? 0 : acl_->memory_bytes(); }
 
@@ -77,6 +81,7 @@ class PermissionSet {
     bool is_restricted = true;
   };
 
+  bool lists_permit(std::string_view subject) const;
   bool is_expired(const Reply& reply, Instant now) const;
   bool is_reply_table_full(const MemoryBudget& memory) const;
   void prune_replies(Instant now, const MemoryBudget& memory);
@@ -88,6 +93,7 @@ class PermissionSet {
   bool denies_reserved_only_ = false;
   bool is_mqtt_ = false;
   std::unique_ptr<TopicAcl> acl_;
+  std::string own_domain_prefix_;
   SubjectRules publish_;
   SubjectRules subscribe_;
   std::optional<ResponsePermission> responses_;

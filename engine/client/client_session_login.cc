@@ -3,6 +3,7 @@
 #include "engine/base/text_number.h"
 #include "engine/client/client_session.h"
 #include "engine/client/server_info.h"
+#include "engine/routing/origin_rules.h"
 #include "engine/text/address_text.h"
 #include "engine/text/quoted.h"
 
@@ -152,6 +153,9 @@ void ClientSession::bind(const User* user) {
   permissions_ = user != nullptr && user->permissions.has_value()
                      ? std::make_unique<PermissionSet>(*user->permissions)
                      : nullptr;
+  if (permissions_ != nullptr) {
+    permissions_->set_own_domain(own_domain_prefix(*context_.step.options));
+  }
   last_route_ = {};
 }
 

@@ -17,7 +17,8 @@ struct ClientIdentity {
 };
 
 // Null if the client may do everything.
-std::unique_ptr<PermissionSet> client_permissions(const MosquittoAccess& access,
+std::unique_ptr<PermissionSet> client_permissions(const Options& options,
+                                                  const MosquittoAccess& access,
                                                   const ClientIdentity& client);
 
 }  // namespace rubus::mqtt

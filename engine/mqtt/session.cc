@@ -443,7 +443,8 @@ bool Session::reserve_memory(std::uint64_t bytes, std::string_view what) {
 
 void Session::apply_permissions() {
   release_memory(permissions_ == nullptr ? 0 : permissions_->acl_bytes());
-  permissions_ = client_permissions(listener().mosquitto, {user(), username_, client_id_, tls()});
+  permissions_ = client_permissions(*context_.step.options, listener().mosquitto,
+                                    {user(), username_, client_id_, tls()});
   memory_.add(permissions_ == nullptr ? 0 : permissions_->acl_bytes());
 }
 

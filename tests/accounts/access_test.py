@@ -92,6 +92,8 @@ accounts {{
   A {{ {shared}
     users: [{{user: a, password: a}}
       {user("guest", f"publish: {may(GRANTED + OWN)}, subscribe: '_INBOX.>'")}
+      {user("reader",
+            "publish: {allow: ['$JS.API.>', '*.*.*.*.PURGE.*'], deny: '$JS.API.*.PURGE.*'}")}
       {user("helper", "subscribe: ['help.*'], allow_responses: true")}]
     exports: [{services(GRANTED)}], imports: [{from_c}] }}
   B {{ {shared}
@@ -288,6 +290,13 @@ leafnodes {{ listen: "127.0.0.1:{node.ports['leaf']}" }}
                 told = [json.loads(value)["acc"] for name, _, value in lines
                         if name.strip().lower() == b"nats-request-info"]
                 self.assertEqual(told, expected, header)
+
+    def test_permissions_for_the_api_apply_under_the_own_domain(self):
+        reader = self.guest_node.connect("reader")
+        self.assertIsNotNone(self.request(reader, "$JS.hub.API.STREAM.INFO.JOBS",
+                                          wait_s=sp.DEADLINE_S))
+        reader.publish("$JS.hub.API.STREAM.PURGE.NONE", b"")
+        self.wait_log(self.nodes, "Publish Violation .*STREAM.PURGE.NONE")
 
     def test_the_log_names_who_purged_and_deleted_a_stream(self):
         owner = self.owners["c"]
