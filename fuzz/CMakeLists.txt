@@ -3,7 +3,7 @@
 # committed corpus as a test with any compiler.
 set(fuzz_targets schedule_counter_fuzz
   mqtt_state_fuzz index_fuzz
-  saved_sessions_fuzz generation_fuzz
+  saved_sessions_fuzz generation_fuzz distinguished_name_fuzz
   incident_fuzz scenario_fuzz archive_fuzz nats_store_fuzz sourcing_fuzz
   client_parser_fuzz header_block_fuzz jetstream_fuzz json_fuzz leaf_protocol_fuzz mqtt_fuzz
   nkey_fuzz peer_inputs_fuzz peer_json_fuzz raft_frame_fuzz route_protocol_fuzz server_words_fuzz

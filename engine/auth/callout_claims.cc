@@ -39,7 +39,7 @@ void write_callout_client(JsonWriter& json, const CalloutClient& client) {
   json.text_if_set("jwt", has_jwt_password ? given.password : given.jwt);
   json.text_if_set("nkey", given.nkey);
   json.text_if_set("sig", given.signature);
-  json.text_if_set("auth_token", given.token);
+  json.text_if_set("auth_token", is_mqtt && given.token.empty() ? given.password : given.token);
   json.text_if_set("user", given.username);
   json.text_if_set("pass", given.password);
   json.text_if_set("name", client.description.name);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "engine/auth/distinguished_name.h"
 #include "engine/auth/mosquitto_users.h"
 #include "engine/auth/nkey.h"
 
@@ -63,7 +64,7 @@ const User* find_by_nkey(const Authorization& authorization, std::string_view nk
   return nullptr;
 }
 
-// verify_and_map: e-mail names first, then DNS names, then the subject.
+// verify_and_map: e-mail names first, then DNS names and URIs, then the subject.
 const User* find_by_certificate(const Authorization& authorization, const TlsFacts* tls) {
   if (tls == nullptr) {
     return nullptr;
@@ -75,7 +76,14 @@ const User* find_by_certificate(const Authorization& authorization, const TlsFac
       }
     }
   }
-  return find_by_name(authorization, tls->subject);
+  if (const User* user = find_by_name(authorization, tls->subject); user != nullptr) {
+    return user;
+  }
+  const std::vector<std::string> attributes = name_attributes(tls->subject);
+  const auto found = std::ranges::find_if(authorization.users, [&](const User& user) {
+    return !attributes.empty() && user.nkey.empty() && name_attributes(user.name) == attributes;
+  });
+  return found == authorization.users.end() ? nullptr : &*found;
 }
 
 // "$2a$11$" of the first bcrypt hash that is configured; empty: there is none.

@@ -98,14 +98,14 @@ struct ConnectionClosed {
 };
 
 struct TlsFacts {
-  std::string version;              // "1.3"
-  std::string cipher;               // "TLS_AES_128_GCM_SHA256"
-  std::vector<std::string> emails;  // subject alternative names of the client certificate
-  std::vector<std::string> dns_names;
-  std::string subject;                           // RFC 2253
-  std::string subject_short;                     // as monitoring shows it
-  std::string spki_sha256;                       // hex
-  std::string cert_sha256;                       // hex
+  std::string version;                 // "1.3"
+  std::string cipher;                  // "TLS_AES_128_GCM_SHA256"
+  std::vector<std::string> emails;     // subject alternative names of the client certificate
+  std::vector<std::string> dns_names;  // followed by its URIs
+  std::string subject;                 // RFC 2253
+  std::string subject_short;           // as monitoring shows it
+  std::string spki_sha256;             // hex
+  std::string cert_sha256;             // hex
   std::vector<std::string> verified_chain = {};  // PEM, the client certificate first
   std::string common_name = {};
 };

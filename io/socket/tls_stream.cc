@@ -112,16 +112,21 @@ std::string subject_text(X509* certificate) {
 void add_alternative_names(X509* certificate, TlsFacts& facts) {
   auto* const names = static_cast<GENERAL_NAMES*>(
       X509_get_ext_d2i(certificate, NID_subject_alt_name, nullptr, nullptr));
+  std::vector<std::string> uris;
   for (int i = 0; i < sk_GENERAL_NAME_num(names); ++i) {
     const GENERAL_NAME* const name = sk_GENERAL_NAME_value(names, i);
-    if (name->type != GEN_EMAIL && name->type != GEN_DNS) {
+    if (name->type != GEN_EMAIL && name->type != GEN_DNS && name->type != GEN_URI) {
       continue;
     }
     const ASN1_IA5STRING* const value = name->d.ia5;
     const std::string text(reinterpret_cast<const char*>(ASN1_STRING_get0_data(value)),
                            static_cast<std::size_t>(ASN1_STRING_length(value)));
-    (name->type == GEN_EMAIL ? facts.emails : facts.dns_names).push_back(text);
+    (name->type == GEN_EMAIL ? facts.emails
+     : name->type == GEN_DNS ? facts.dns_names
+                             : uris)
+        .push_back(text);
   }
+  facts.dns_names.insert(facts.dns_names.end(), uris.begin(), uris.end());
   GENERAL_NAMES_free(names);
 }
 

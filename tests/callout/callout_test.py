@@ -229,6 +229,7 @@ class Configured(CalloutCase):
                 seen = self.answer(grant)
                 self.assertEqual((seen["client_info"]["type"], seen["client_info"]["mqtt_id"],
                                   seen["connect_opts"]["pass"]), ("mqtt", "id", "p"))
+                self.assertEqual(seen["connect_opts"]["auth_token"], "p")
                 self.assertEqual(device.recv(4), bytes([32, 2, 0, 0 if allowed == "MQTT" else 5]))
 
     def test_a_leaf_node(self):

@@ -10,6 +10,7 @@ import os
 import subprocess
 
 CLIENT_EMAIL = "client@interop.test"
+CLIENT_URI = "spiffe://interop.test/client"
 Made = collections.namedtuple(
     "Made", "ca ca_key server_cert server_key client_cert client_key other_ca")
 
@@ -55,5 +56,5 @@ def make(directory):
         "extendedKeyUsage=serverAuth\nsubjectAltName=DNS:localhost,IP:127.0.0.1,IP:::1\n")
     client_cert, client_key = sign(
         directory, "client", ca, ca_key,
-        f"extendedKeyUsage=clientAuth\nsubjectAltName=email:{CLIENT_EMAIL}\n")
+        f"extendedKeyUsage=clientAuth\nsubjectAltName=email:{CLIENT_EMAIL},URI:{CLIENT_URI}\n")
     return Made(ca, ca_key, server_cert, server_key, client_cert, client_key, other_ca)

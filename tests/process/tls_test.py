@@ -151,6 +151,19 @@ class Tls(ProcessCase):
         self.assertEqual(client.line_but_ping(),
                          "-ERR 'Permissions Violation for Publish to \"no\"'")
 
+    def test_a_user_is_named_by_a_uri_or_by_the_subject_in_any_order(self):
+        for name, is_admitted in ((certificates.CLIENT_URI, True), ("O=Interop, cn=client", True),
+                                  ("CN=client", False), ("CN=Client,O=Interop", False),
+                                  (r"CN=client\,O=Interop", False)):
+            server, _ = self.start_with(self.verifying(", verify_and_map: true")
+                                        + f"authorization {{ users: [ {{ user: '{name}' }} ] }}\n")
+            client = self.open(server)
+            self.info(client)
+            self.secure(client, self.context(with_certificate=True))
+            client.send(HELLO)
+            self.assertEqual(client.line_but_ping(),
+                             "PONG" if is_admitted else "-ERR 'Authorization Violation'", name)
+
     def test_a_certificate_of_nobody_is_refused(self):
         server, _ = self.start_with(
             self.verifying(", verify_and_map: true")
