@@ -74,6 +74,7 @@ void StreamCheck::on_said(const Wire& wire, const ClientOperation& what, Instant
 void StreamCheck::on_node_gone(std::uint32_t /*node*/, Instant /*now*/) {
   is_serving_ = is_refusing_ = false;
   early_.clear();
+  reads_.clear();
   heard_.on_node_gone();
 }
 
@@ -85,9 +86,16 @@ void StreamCheck::on_step(std::uint32_t /*node*/, const ShardStep& step) {
     violations.push_back(heard_.violation);
   }
   follow_clock(step.batch);
+  const bool was_closed = is_refusing_ && !is_serving_;
   read_logs(step);
   for (const Overheard::Operation& what : heard_.told) {
-    if (what.is_pong || what.step.kind != StepKind::publish) {
+    // In the step that reopens the store, a request may come first.
+    const auto is_refusal = [&what](const Frame& frame) {
+      return frame.subject == what.step.reply &&
+             (status_of(frame) == 503 || json_number(frame.payload(), "err_code") == 10008);
+    };
+    if (what.is_pong || what.step.kind != StepKind::publish ||
+        (was_closed && std::ranges::any_of(heard_.said, is_refusal))) {
       continue;
     }
     if (is_serving_) {
@@ -104,6 +112,20 @@ void StreamCheck::on_step(std::uint32_t /*node*/, const ShardStep& step) {
   for (const Frame& frame : heard_.said) {
     if (frame.kind == FrameKind::message && !read_delivery(frame.reply)) {
       take_status(frame, step.batch.now);
+    }
+  }
+  follow_reads(step);
+}
+
+void StreamCheck::follow_reads(const ShardStep& step) {
+  for (const Input& input : step.batch.inputs) {
+    if (const auto* const done = std::get_if<DiskDone>(&input)) {
+      reads_.erase(done->ticket);
+    }
+  }
+  for (const DiskOp& operation : step.output.disk) {
+    if (operation.action == DiskAction::read) {
+      reads_.insert(operation.ticket);
     }
   }
 }
@@ -420,8 +442,8 @@ void StreamCheck::take_status(const Frame& frame, Instant now) {
                           frame.raw.find("Request Timeout") != std::string::npos;
   Stream* const stream = find(pull.stream);
   const ConsumerModel* const consumer = find(pull.stream, pull.consumer);
-  const bool is_brief = status == 408 && now - pull.asked < grace;  // the disk may be slower
-  if ((status != 404 && status != 408) || is_brief || !is_nothing || consumer == nullptr ||
+  const bool awaits_disk = status == 408 && (now - pull.asked < grace || !reads_.empty());
+  if ((status != 404 && status != 408) || awaits_disk || !is_nothing || consumer == nullptr ||
       stream->is_renewed || stream->worlds.certain() == nullptr ||
       stream->worlds.has_removals_under_way()) {
     return;

@@ -53,6 +53,7 @@ class StreamCheck : public Check {
 
   void read_logs(const ShardStep& step);
   void follow_clock(const InputBatch& batch);
+  void follow_reads(const ShardStep& step);
   void follow_queues(const ShardStep& step);
   void begin_again(const InputBatch& batch);
   void note_closed(const ShardStep& step);
@@ -77,6 +78,7 @@ class StreamCheck : public Check {
   std::map<std::string, Delivery> confirms_;  // by inbox: acknowledgements that want an answer
   std::map<std::string, std::pair<std::string, std::string>> makes_;  // of consumers, likewise
   std::vector<Overheard::Operation> early_;  // requests that wait until it serves
+  std::set<DiskTicket> reads_;               // that the disk has not finished
   Duration clock_offset_;                    // of the wall clock from the monotonic one
   bool is_serving_ = false;
   bool is_refusing_ = false;  // after an outage, requests no longer wait for the store

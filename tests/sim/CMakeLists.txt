@@ -126,6 +126,8 @@ rubus_seed_test(publish_after_deletion 367000669 --streams --nodes 3)
 rubus_seed_test(request_during_deletion 365000404 --streams --nodes 3)
 rubus_seed_test(reordered_around_deletion 365000793 --streams)
 rubus_seed_test(deletion_overtakes_a_publish 365000406 --streams)
+rubus_seed_test(pull_expires_on_a_hung_disk 380004074 --streams)
+rubus_seed_test(publish_as_the_store_reopens 292 --streams)
 rubus_seed_test(small_store_on_a_slow_disk 366000341 --mqtt)
 rubus_seed_test(floods_on_a_slow_cpu 367000030 --load)
 # A core flood towards a throttled server must not close the route.

@@ -206,10 +206,18 @@ void purge_oversized(ApiCall& call, const OversizedStream& oversized) {
 }
 
 // Later publishes wait for a removal: they could be removed by it, or refused for lack of it.
+// So do later removals, whose index pages may arrive first.
 void remove_in_order(ApiCall& call, StreamHost& home, ApiCall::Step remove) {
-  call.continue_with(home,
-                     [hold = home.admission().hold_later_publishes(), step = std::move(remove)](
-                         ApiCall& now, StreamHost& host) { return step(now, host); });
+  call.continue_with(home, [hold = home.admission().begin_removal(), step = std::move(remove)](
+                               ApiCall& now, StreamHost& host) {
+    if (!host.admission().is_next_removal(hold) || !step(now, host)) {
+      return false;
+    }
+    if (host.admission().has_several_removals()) {
+      host.request_index_work();  // gives the next one a turn
+    }
+    return true;
+  });
 }
 
 void purge(ApiCall& call) {

@@ -129,6 +129,21 @@ PublishAdmission::Hold PublishAdmission::hold_later_publishes() {
   return hold;
 }
 
+PublishAdmission::Hold PublishAdmission::begin_removal() {
+  std::erase_if(removals_, [](const Hold::weak_type& each) { return each.expired(); });
+  Hold hold = hold_later_publishes();
+  const auto position = [](const Hold::weak_type& each) { return *each.lock(); };
+  removals_.emplace(std::ranges::upper_bound(removals_, *hold, {}, position), hold);
+  return hold;
+}
+
+bool PublishAdmission::is_next_removal(const Hold& hold) const {
+  const auto first =
+      std::ranges::find_if(removals_, [](const Hold::weak_type& each) { return !each.expired(); });
+  ensure(first != removals_.end(), "a removal is listed until it ends");
+  return first->lock() == hold;
+}
+
 [[gnu::always_inline]] inline bool PublishAdmission::is_held() const {
   return !holds_.empty() && std::ranges::any_of(holds_, [this](const Hold::weak_type& each) {
     const Hold hold = each.lock();

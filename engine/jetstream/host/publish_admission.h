@@ -70,6 +70,10 @@ class PublishAdmission {
   // after it stay queued for as long as a copy of the result exists.
   using Hold = std::shared_ptr<const std::uint64_t>;
   Hold hold_later_publishes();
+  // The same for a removal that begins. It may act once no earlier one is left.
+  Hold begin_removal();
+  bool is_next_removal(const Hold& hold) const;
+  bool has_several_removals() const { return removals_.size() > 1; }  // some may have ended
   void drain_queue();
   void on_timer();
   void on_leadership_lost();
@@ -111,7 +115,8 @@ class PublishAdmission {
   MessageIdQuota& id_quota_;
   WaitQueue<KeptMessage> queue_;
   SlimDeque<std::uint64_t> marks_;
-  std::vector<Hold::weak_type> holds_;  // each a position in the queue
+  std::vector<Hold::weak_type> holds_;     // each a position in the queue
+  std::vector<Hold::weak_type> removals_;  // by position, then by arrival
   CommitWindow window_;
   AtomicBatches atomic_batches_;
   FastBatches fast_batches_;
