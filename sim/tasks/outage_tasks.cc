@@ -158,6 +158,8 @@ void cut_one_link(TaskWorld& world) {
   world.create_stream("T");
   publishers.require_pauses_within(milliseconds(500), seconds(10), "the loss of one link");
   world.end_faults();
+  world.eventually(seconds(20), "the leaders do not spread again",
+                   [&] { return nodes > 3 || world.leader_of("S") != world.leader_of("T"); });
 }
 
 // Node 2 has no store, and its request reaches node 1 only when that has succeeded node 0.

@@ -47,6 +47,13 @@ void LeaderBalancer::on_peer_joined() {
 
 void LeaderBalancer::update() {
   const Instant now = context_.step.now;
+  std::uint64_t links = 0;
+  for (const auto& [member, peer] : reports_.peers()) {
+    links += peer.report.peers;
+  }
+  if (links > std::exchange(peer_links_, links)) {  // also if two others have found each other
+    on_peer_joined();
+  }
   if (reports_.is_cut_off() && now >= next_retreat_) {
     next_retreat_ = now + seconds(1);
     transfer_to_connected_peers();
@@ -109,7 +116,9 @@ std::uint64_t LeaderBalancer::transfer_to(MemberId peer, std::uint64_t count,
       return;
     }
     const CatalogueStream* const stream = context_.catalogue->certain().find(group.id());
-    if (stream != nullptr && follower->match > 0 && !report.accounts.contains(stream->account)) {
+    if (stream != nullptr &&
+        (std::ranges::count(stream->members, peer) == 0 ||
+         (follower->match > 0 && !report.accounts.contains(stream->account)))) {
       return;
     }
     uneven_at_ = std::max(uneven_at_, context_.step.now);

@@ -39,7 +39,8 @@ class LeaderBalancer {
   Instant next_round_ = Instant::never();
   Instant uneven_at_;  // when a round last found work
   Instant give_up_at_;
-  Instant next_retreat_;  // while this server is cut off
+  std::uint64_t peer_links_ = 0;  // as the peers report them
+  Instant next_retreat_;          // while this server is cut off
 };
 
 }  // namespace rubus

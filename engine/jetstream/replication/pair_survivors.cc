@@ -26,24 +26,26 @@ bool PairSurvivors::is_lost(MemberId member) const {
          !context_.catalogue->is_connected(member);
 }
 
-// The other replica could commit without this one only after promoting a learner, or after an
-// assignment that left this server out. It has done neither if this server was the last leader.
-// The membership before an uncommitted change may also have a majority without this server.
+// The other replica could commit without this one only after promoting a learner, after an
+// assignment that left this server out, or under a larger membership whose successor is not
+// committed. It has promoted no learner if this server was the last leader.
 bool PairSurvivors::has_every_commit(const RaftGroup& group, const CatalogueStream& stream,
                                      std::uint64_t voted_term) const {
-  const bool has_led_last = group.vote() == context_.groups->self() &&
-                            (group.term() == group.log().last().term || group.term() == voted_term);
-  const std::uint64_t returns = stream.departures_of(context_.groups->self());
-  const bool has_stayed_assigned =
-      returns == 0 || (returns <= returns_max && group.log_id() == log_of(group.id(), returns));
-  const std::vector<MemberId>& voters = group.membership().voters;
+  const MemberId self = context_.groups->self();
+  const std::vector<MemberId>& before =
+      context_.catalogue->certain().find_move(group.id())->members;
   const Membership& committed = group.committed_membership();
   const bool is_in_every_majority =
-      (committed.voters.size() <= 2 && committed.is_voter(context_.groups->self())) ||
-      std::ranges::is_permutation(voters,
-                                  context_.catalogue->certain().find_move(group.id())->members);
-  return is_in_every_majority && group.is_whole() && !group.is_stale() &&
-         (has_led_last || (group.membership().learners.empty() && has_stayed_assigned));
+      committed.voters.size() <= 2 &&
+      (committed.is_voter(self) || std::ranges::is_permutation(group.membership().voters, before));
+  // Among three voters, a candidate may have lost the term in which it voted for itself.
+  const bool has_led_last = before.size() <= 2 && group.vote() == self &&
+                            (group.term() == group.log().last().term || group.term() == voted_term);
+  const std::uint64_t returns = stream.departures_of(self);
+  const bool has_stayed_assigned =
+      returns == 0 || (returns <= returns_max && group.log_id() == log_of(group.id(), returns));
+  return is_in_every_majority && has_stayed_assigned && group.is_whole() && !group.is_stale() &&
+         (has_led_last || group.membership().learners.empty());
 }
 
 bool PairSurvivors::recover(GroupId id, std::uint64_t& voted_term) {
