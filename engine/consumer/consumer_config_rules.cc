@@ -73,7 +73,9 @@ Refusal complete_bounds(ConsumerConfig& config, bool is_pedantic) {
 
 // A mirror or source cannot choose its settings, and its consumer must outlast an outage.
 ConsumerLimits limits_on(const ConsumerConfig& config, const StreamConfig& stream) {
-  return config.feeds_stream() ? ConsumerLimits() : stream.consumer_limits;
+  const bool is_copy =
+      config.is_direct || (config.is_sourcing && config.ack_policy == AckPolicy::flow_control);
+  return is_copy ? ConsumerLimits() : stream.consumer_limits;
 }
 
 Refusal complete_from_stream(ConsumerConfig& config, const ConsumerLimits& limits,

@@ -223,7 +223,10 @@ class Domains(CopyCase):
         shutil.rmtree(store)
         shutil.move(f"{store}.image", store)
         self.there = self.hub.start().connect()
-        publish_and_expect("ef", "abcdef")
+        self.fill(self.there, "s.a", "ef")
+        self.fill(self.there, "q.a", "efghi")  # beyond the source's position
+        self.expect(self.here, "TS", "abcdef")
+        self.expect(self.here, "TQ", "abcdefghi")
 
     def test_a_server_asks_only_for_the_acks_of_its_streams(self):
         self.create(self.here, "S", 1)

@@ -16,7 +16,9 @@ void for_each_request_subject(const std::string& name, const std::string& ack_sc
   add(Ear::api, "$JS.API.CONSUMER.MSG.NEXT." + name + ".>");
   add(Ear::api, "$JS.API.DIRECT.GET." + name);
   add(Ear::api, "$JS.API.DIRECT.GET." + name + ".>");
-  add(Ear::acknowledgement, "$JS.ACK." + name + ".>");
+  // A stream with the name of the domain must not match the scoped acks of the others.
+  add(Ear::acknowledgement,
+      "$JS.ACK." + name + (ack_scope.starts_with(name + ".") ? ".*.*.*.*.*.*" : ".>"));
   if (!ack_scope.empty()) {
     add(Ear::acknowledgement, "$JS.ACK." + ack_scope + name + ".>");
   }

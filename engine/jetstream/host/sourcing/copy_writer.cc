@@ -112,15 +112,18 @@ std::optional<ApiError> CopyWriter::store(const QueuedCopy& copy) {
   }
   end_comparison();
   const std::uint64_t before = copied();
-  if (copy.sequence <= before || copy.sequence < start_sequence_) {
-    return std::nullopt;
+  // The origin has lost messages. A work queue would remove their successors if they were skipped.
+  const bool is_reused = !is_mirror_ && has_stored_ && copy.message.time > newest_time_;
+  if ((copy.sequence > before || is_reused) && copy.sequence >= start_sequence_) {
+    position_.sequence = copy.sequence;
+    if (std::optional<ApiError> error = admit_and_store(copy)) {
+      position_.sequence = before;
+      return error;
+    }
+    has_stored_ = true;
   }
-  position_.sequence = copy.sequence;
-  std::optional<ApiError> error = admit_and_store(copy);
-  if (error.has_value()) {
-    position_.sequence = before;
-  }
-  return error;
+  newest_time_ = std::max(newest_time_, copy.message.time);
+  return std::nullopt;
 }
 
 std::string_view CopyWriter::transform(std::string_view subject) {

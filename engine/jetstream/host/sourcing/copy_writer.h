@@ -50,6 +50,8 @@ class CopyWriter {
   SourcePosition position_;
   std::uint64_t saved_sequence_ = position_.sequence;
   std::uint64_t start_sequence_;
+  WallTime newest_time_;  // at the origin, of the messages stored or skipped since this was made
+  bool has_stored_ = false;
   // The mirror's origin is another stream now, so the mirror compares the sequences that it has.
   bool is_comparing_ = false;
   std::vector<SubjectRewriter> rewriters_;  // one per transform
