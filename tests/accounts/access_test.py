@@ -295,7 +295,7 @@ leafnodes {{ listen: "127.0.0.1:{node.ports['leaf']}" }}
         reader = self.guest_node.connect("reader")
         self.assertIsNotNone(self.request(reader, "$JS.hub.API.STREAM.INFO.JOBS",
                                           wait_s=sp.DEADLINE_S))
-        reader.publish("$JS.hub.API.STREAM.PURGE.NONE", b"")
+        reader.send("PUB $JS.hub.API.STREAM.PURGE.NONE 0\r\n\r\n")
         self.wait_log(self.nodes, "Publish Violation .*STREAM.PURGE.NONE")
 
     def test_the_log_names_who_purged_and_deleted_a_stream(self):
