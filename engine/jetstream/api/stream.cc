@@ -126,11 +126,13 @@ class Purge {
       }
       messages_before_ = messages.messages() + unindexed_;
       home.writer().submit(PurgedEntry{command_});
+      end_before_ = messages.end();
     }
     if (home.is_busy()) {
       return false;
     }
-    answer(call, home, *messages_before_ - messages.messages());
+    // Publishes that were queued before the request are stored before this continues.
+    answer(call, home, *messages_before_ + (messages.end() - end_before_) - messages.messages());
     return true;
   }
 
@@ -174,6 +176,7 @@ class Purge {
   std::uint64_t unindexed_;
   std::uint64_t kept_from_ = ~std::uint64_t{0};
   std::optional<std::uint64_t> messages_before_;
+  std::uint64_t end_before_ = 0;
 };
 
 std::optional<ApiError> check_purge(const Stream& stream, const PurgeRequest& request) {
