@@ -54,7 +54,8 @@ bool PermissionSet::lists_permit(std::string_view subject) const {
   const std::string_view rest = subject.substr(own_domain_prefix_.size());
   const std::string plain = std::string(rest.starts_with('$') ? "" : "$JS.API.").append(rest);
   return (publish_.permits_message(subject, {}) || publish_.permits_message(plain, {})) &&
-         !publish_.denies_message(subject, {}) && !publish_.denies_message(plain, {});
+         !publish_.denies_message(subject, {}) && !publish_.denies_message(plain, {}) &&
+         (acl_ == nullptr || acl_->may_write(plain));
 }
 
 bool PermissionSet::may_publish(std::string_view subject) {

@@ -73,8 +73,8 @@ Refusal complete_bounds(ConsumerConfig& config, bool is_pedantic) {
 
 // A mirror or source cannot choose its settings, and its consumer must outlast an outage.
 ConsumerLimits limits_on(const ConsumerConfig& config, const StreamConfig& stream) {
-  const bool is_copy =
-      config.is_direct || (config.is_sourcing && config.ack_policy == AckPolicy::flow_control);
+  const bool is_copy = (config.is_direct && config.ack_policy == AckPolicy::none) ||
+                       (config.is_sourcing && config.ack_policy == AckPolicy::flow_control);
   return is_copy ? ConsumerLimits() : stream.consumer_limits;
 }
 

@@ -416,9 +416,12 @@ void scale_down_beside_a_failure(TaskWorld& world) {
 void replace_disks_of_pairs(TaskWorld& world) {
   constexpr std::string_view names = "ABC";
   for (const char name : names) {
-    world.api("STREAM.CREATE." + std::string{name}, config_with_replicas(name, 2));
+    world.api("STREAM.CREATE." + std::string{name},
+              config_with_replicas(name, name == 'C' ? 3 : 2));
     store_messages(world, std::string{name} + ".x", 1 + world.random().below(100));
   }
+  world.api("STREAM.UPDATE.C", config_with_replicas('C', 2));
+  world.wait(seconds(3));
   for (int loss = 0; loss < 2; ++loss) {
     Node& lost = world.nodes()[world.random().below(world.nodes().size())];
     lost.end(false);

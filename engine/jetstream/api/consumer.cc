@@ -119,11 +119,11 @@ std::optional<ApiError> check_identity(const ApiCall& call, const StreamHost& ho
   }
   const std::string actual = stream_identity_text(host.stream().created());
   // A power cut or an old image can take messages that a source has copied, and new ones then
-  // reuse their sequences. A copy of another stream gets the same messages again.
+  // reuse their sequences. A mirror gets the same messages again.
   const std::uint64_t copied =
       parse_unsigned(header_value(call.headers, copied_sequence_header)).value_or(0);
   if (expected == actual &&
-      (copied <= host.stream().last_sequence() || !host.stream().config().origins().empty())) {
+      (copied <= host.stream().last_sequence() || host.stream().config().mirror.has_value())) {
     return std::nullopt;
   }
   const std::uint64_t restored = expected == actual

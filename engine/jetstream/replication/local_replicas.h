@@ -63,6 +63,7 @@ class LocalReplicas {
   void leave(GroupId group);
   // Every group that has changed saves a checkpoint as soon as it can.
   void request_checkpoints();
+  void request_checkpoint(GroupId id) { checkpoints_due_.insert(id); }
   // Both return true if groups may have news.
   bool save_checkpoints();
   bool resume_waiting();

@@ -54,6 +54,11 @@ void Reconciler::on(const MembershipCommitted& news) {
   if (group.is_leading()) {
     tasks_[news.group].is_unsettled = true;
   }
+  // A survivor must know of this commit after a restart too (ADR 163).
+  if (news.group != catalogue_group && group.membership().voters.size() == 2 &&
+      !group.is_former()) {
+    replicas_.request_checkpoint(news.group);
+  }
   if (group.is_former()) {
     reassigned_.insert(news.group);
   }
