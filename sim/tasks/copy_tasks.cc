@@ -10,6 +10,7 @@
 #include "sim/client/stream_words.h"
 #include "sim/tasks/backup_steps.h"
 #include "sim/tasks/task.h"
+#include "sim/world/load_connection.h"
 #include "sim/world/requester.h"
 
 namespace rubus::sim {
@@ -201,22 +202,24 @@ std::ptrdiff_t leaf_connections(TaskWorld& world) {
                             [](const auto& wire) { return wire->kind; });
 }
 
-// The link stays full for many PINGs, and the hub has little to say meanwhile.
-void catch_up_over_a_leaf_link(TaskWorld& world) {
-  constexpr std::int64_t bytes = 30'000;
-  constexpr std::int64_t count = 400;
-  configure_edge(world, "CREATE", "S", "limits");
-  world.wait(seconds(1));
-  for (std::int64_t stored = 0; stored < count; stored += 20) {
-    store_large_messages(world, 20, bytes);
-  }
-  const std::int64_t rate = 50'000 + draw(world, 200'000);
-  set_rate_of_last_node(world, rate);
+// Each PING waits behind a backlog of five seconds or more, and the hub says nothing else.
+void keep_a_leaf_link_full(TaskWorld& world) {
+  LoadConnection sender(world.stage(), world.nodes()[last_node(world)], "sender", "unused");
+  LoadConnection receiver(world.stage(), world.nodes()[0], "receiver", "core");
+  world.wait(seconds(2));
+  set_rate_of_last_node(world, slow_bytes_per_second);
   const auto connections = leaf_connections(world);
-  configure_hub(world, "CREATE", R"("sources":[)" + edge_source("S") + "]");
-  world.wait(seconds(count * bytes / rate));
+  const std::int64_t burst = 50 + draw(world, 20);
+  for (std::int64_t sent = 0; sent < 1000; ++sent) {
+    sender.publish("core", {}, std::string(slow_bytes_per_second / 10, 'x'));
+    sender.flush();
+    world.wait(milliseconds(sent < burst ? 1 : 98));
+    receiver.read([](const Frame& /*frame*/) {});
+  }
   require(leaf_connections(world) == connections, "a full leaf connection is closed");
-  wait_for_copies(world, count, seconds(30));
+  set_rate_of_last_node(world, 0);
+  sender.close();
+  receiver.close();
 }
 
 // Each message and each chunk takes longer than any timeout for silence.
@@ -357,10 +360,9 @@ std::vector<Task> copy_tasks() {
            .memory_mib = 128,
            .has_random_faults = false,
            .configure = add_edge},
-          {.name = "copies/long_catch_up",
-           .play = catch_up_over_a_leaf_link,
+          {.name = "copies/long_backlog",
+           .play = keep_a_leaf_link_full,
            .nodes = {2},
-           .store_mib = 32,
            .memory_mib = 128,
            .has_random_faults = false,
            .configure = add_quiet_edge},
