@@ -343,6 +343,7 @@ void ClusterModel::on_message(Session& session, const Frame& frame, Instant /*no
   counts_.across += source.node != session.node ? 1 : 0;
   check_form(session, message, frame);
   if (interest->is_ambiguous) {
+    message.groups.try_emplace(interest->queue, 0);  // this may be the group's copy
     return;
   }
   if (++message.taken[interest] > 1) {
