@@ -315,7 +315,7 @@ void Store::finish_step(Instant now, std::vector<DiskOp>& disk) {
     }
     journal_.finish_step(now);
     scribe_.finish_step();
-    superblocks_.finish_step(now, journal_, ledger_);
+    superblocks_.finish_step(now, journal_, ledger_, space_.removal_batch_bytes());
   }
   space_.finish_step(now, is_ready_);
   disk_.take(disk);

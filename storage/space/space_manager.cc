@@ -242,6 +242,17 @@ SpacePressure SpaceManager::pressure() const {
   return pressure;
 }
 
+// Replacing a superblock costs a network volume more than removing a segment does. But the copies
+// of compaction must not reach the margin while their sources wait.
+std::uint64_t SpaceManager::removal_batch_bytes() const {
+  std::uint64_t bytes = ledger_.segments().file_bytes() / 16;
+  if (!is_full()) {
+    const std::uint64_t capacity = capacity_.bytes();
+    bytes = std::min(bytes, minus_or_zero(available(capacity), margin(capacity)));
+  }
+  return std::max<std::uint64_t>(settings_.segment_bytes / 2, bytes);
+}
+
 // Grows with the square of the way from two margins to one. Control entries on a full disk pass.
 Duration SpaceManager::delay() const {
   const std::uint64_t least = margin(capacity_.bytes());

@@ -42,6 +42,8 @@ class SpaceManager {
   SpacePressure pressure() const;
   // How long an acknowledgement should wait for running compaction.
   Duration delay() const;
+  // How many bytes of unused segments may wait to be removed together.
+  std::uint64_t removal_batch_bytes() const;
 
  private:
   SpaceChanged next_state() const;

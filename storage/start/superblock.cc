@@ -84,7 +84,8 @@ void SuperblockPair::open(std::uint64_t generation, bool has_first, bool has_sec
   exists_[1] = has_second;
 }
 
-void SuperblockPair::finish_step(Instant now, const Journal& journal, Ledger& ledger) {
+void SuperblockPair::finish_step(Instant now, const Journal& journal, Ledger& ledger,
+                                 std::uint64_t batch_bytes) {
   now_ = now;
   if (journal.has_failed()) {
     due_at_ = Instant::never();
@@ -99,9 +100,6 @@ void SuperblockPair::finish_step(Instant now, const Journal& journal, Ledger& le
   }
   look_at_unused(journal, ledger);
   const StoreSettings& settings = journal.settings();
-  // Replacing a superblock costs a network volume more than removing a segment does.
-  const std::uint64_t batch_bytes =
-      std::max<std::uint64_t>(settings.segment_bytes / 2, ledger.segments().file_bytes() / 16);
   const bool can_wait = settings.append_only && waiting_bytes_ < batch_bytes && !journal.is_full();
   if (!is_written() || (!can_wait && (has_waiting_ || journal.durable_end().segment != segment_))) {
     due_at_ = now;

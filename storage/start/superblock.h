@@ -50,7 +50,7 @@ class SuperblockPair {
   void open(std::uint64_t generation, bool has_first, bool has_second);
   bool is_written() const { return generation_ > opened_; }  // since then
 
-  void finish_step(Instant now, const Journal& journal, Ledger& ledger);
+  void finish_step(Instant now, const Journal& journal, Ledger& ledger, std::uint64_t batch_bytes);
   Instant wake_at() const {
     return writing_.value == 0 ? std::max(due_at_, retry_at_) : Instant::never();
   }
