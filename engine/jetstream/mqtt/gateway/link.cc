@@ -536,7 +536,7 @@ void Link::send_replies() {
   if (const std::uint64_t bytes = replies_.send_due(); bytes > 0) {
     discharge(bytes);
   }
-  if (const std::optional<std::uint16_t> packet_id = replies_.take_id_to_release()) {
+  while (const std::optional<std::uint16_t> packet_id = replies_.take_id_to_release()) {
     submit_release(*packet_id, true);
   }
   wake_at(replies_.wake_at());

@@ -88,15 +88,13 @@ void LinkReplies::abandon_streams_at(Instant at) {
   abandon_at_ = is_abandoned_ ? abandon_at_ : std::min(abandon_at_, at);
 }
 
-bool LinkReplies::is_first_due() const {
-  return !replies_.empty() && !replies_.front().awaits_stream &&
-         context_.step.now >= replies_.front().due;
+bool LinkReplies::is_due(const Reply& reply) const {
+  return !reply.awaits_stream && context_.step.now >= reply.due;
 }
 
-bool LinkReplies::must_release_first() const {
-  const Reply& first = replies_.front();
-  return client_ != nullptr && is_version_5_ && first.qos == 2 &&
-         first.result != StateResult::success;
+bool LinkReplies::must_release(const Reply& reply) const {
+  return client_ != nullptr && is_version_5_ && reply.qos == 2 &&
+         reply.result != StateResult::success;
 }
 
 std::uint64_t LinkReplies::send_due() {
@@ -108,7 +106,7 @@ std::uint64_t LinkReplies::send_due() {
     }
   }
   std::uint64_t bytes = 0;
-  while (is_first_due() && !must_release_first()) {
+  while (!replies_.empty() && is_due(replies_.front()) && !must_release(replies_.front())) {
     bytes += send_first();
   }
   return bytes;
@@ -121,11 +119,25 @@ Instant LinkReplies::wake_at() const {
 }
 
 std::optional<std::uint16_t> LinkReplies::take_id_to_release() {
-  if (!is_first_due() || !must_release_first()) {
-    return std::nullopt;
+  next_to_release_ = std::max(next_to_release_, first_);
+  while (next_to_release_ < first_ + replies_.size()) {
+    Reply& reply = replies_[static_cast<std::size_t>(next_to_release_ - first_)];
+    if (!is_due(reply)) {
+      break;
+    }
+    ++next_to_release_;
+    if (must_release(reply)) {
+      reply.due = Instant::never();
+      return reply.packet_id;
+    }
   }
-  replies_.front().due = Instant::never();
-  return replies_.front().packet_id;
+  return std::nullopt;
+}
+
+std::uint64_t LinkReplies::on_released() {
+  ensure(!replies_.empty() && replies_.front().due == Instant::never(),
+         "releases end in the order of their replies");
+  return send_first();
 }
 
 std::uint64_t LinkReplies::send_first() {

@@ -53,15 +53,16 @@ class LinkReplies {
   std::uint64_t send_due();
   Instant wake_at() const;
   // No PUBREL follows a refused QoS 2 message, and the client may reuse its packet id at once on
-  // any server. The reply therefore waits until the caller has released that id.
+  // any server. The reply therefore waits until the caller has released that id. It releases all
+  // due ones together, or later messages would be accepted long before their refusals are sent.
   std::optional<std::uint16_t> take_id_to_release();
-  std::uint64_t on_released() { return send_first(); }
+  std::uint64_t on_released();
 
  private:
   void write(const StateMessage& message, const Outcome& outcome, StreamWrites::Ticket ticket);
   bool is_stalled() const { return qos_0_bytes_ > 0 && context_.step.now >= stalls_at_; }
-  bool is_first_due() const;
-  bool must_release_first() const;
+  bool is_due(const Reply& reply) const;
+  bool must_release(const Reply& reply) const;
   std::uint64_t send_first();
 
   GatewayContext& context_;
@@ -69,7 +70,8 @@ class LinkReplies {
   mqtt::SessionClient* const& client_;
   const std::uint64_t client_hash_;
   SlimDeque<Reply> replies_;
-  std::uint64_t first_ = 0;  // the number of the first reply
+  std::uint64_t first_ = 0;            // the number of the first reply
+  std::uint64_t next_to_release_ = 0;  // take_id_to_release() has seen the replies before this
   Instant abandon_at_ = Instant::never();
   Instant stalls_at_;
   std::uint64_t qos_0_bytes_ = 0;
