@@ -512,6 +512,49 @@ void lose_the_leader_of_a_growing_pair(TaskWorld& world) {
           "a deleted stream counts as lost");
 }
 
+// The leader appends the removal of a third voter and fails. The other two commit without it, and
+// one of them is lost. The former leader then sees a pair, but must not continue alone.
+void cancel_the_growth_of_a_pair(TaskWorld& world) {
+  world.api("STREAM.CREATE.A", config_with_replicas('A', 2));
+  store_messages(world, "A.x", 20);
+  const auto name = [](std::uint32_t node) { return "\"node" + number_text(node) + "\""; };
+  const std::uint32_t leader = world.leader_of("A");
+  const std::string info = world.api("STREAM.INFO.A");
+  std::vector<std::uint32_t> others{0, 1, 2, 3, 4};
+  std::erase(others, leader);
+  std::ranges::stable_partition(others, [&](auto node) { return mentions(info, name(node)); });
+  const std::uint32_t second = others[0];
+  const std::uint32_t third = others[1];
+  world.nodes()[others[2]].end(false);
+  world.nodes()[others[3]].end(false);
+  world.wait(seconds(3));
+  world.api("STREAM.UPDATE.A", config_with_replicas('A', 4));
+  world.wait(seconds(3));
+  move_leader(world, "A", leader);
+  world.inject({FaultKind::slow, {leader, second}, {}, 3'000'000, 60'000});
+  world.inject({FaultKind::slow, {leader, third}, {}, 3'000'000, 60'000});
+  world.ask("$JS.API.STREAM.CANCEL_MOVE.A", {});
+  for (const Instant end = world.now() + seconds(3);
+       mentions(world.monitor(world.nodes()[leader], "/raftz?acc=$G"), name(third));) {
+    require(world.now() < end, "a cancelled move keeps its third voter");
+  }
+  world.inject({FaultKind::half_open, {leader, second}, {}, 1'000'000, 0});
+  world.inject({FaultKind::half_open, {leader, third}, {}, 1'000'000, 0});
+  world.wait(milliseconds(300));
+  world.nodes()[leader].end(false);
+  world.nodes()[others[2]].start_later(1000);
+  world.nodes()[others[3]].start_later(1000);
+  world.wait(seconds(7));
+  world.publish(std::vector<Publish>(10, {"A.x", 10}));
+  world.inject({FaultKind::wipe, {second}, {}, 1000, 0});
+  world.wait(seconds(5));
+  world.inject({FaultKind::crash, {third}, {}, 8'000'000, 0});
+  world.nodes()[leader].start_later(1000);
+  world.wait(seconds(20));
+  world.end_faults();
+  world.verify("A");
+}
+
 }  // namespace
 
 std::vector<Task> operator_tasks() {
@@ -535,6 +578,7 @@ std::vector<Task> operator_tasks() {
       {.name = "operations/unsure_survivor",
        .play = lose_the_leader_of_a_growing_pair,
        .nodes = {3}},
+      {.name = "operations/cancelled_growth", .play = cancel_the_growth_of_a_pair, .nodes = {5}},
       {.name = "operations/replace_disk", .play = replace_a_disk, .nodes = {3}},
   };
   for (Task& task : tasks) {

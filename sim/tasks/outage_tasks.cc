@@ -190,6 +190,32 @@ void remove_through_a_failed_store(TaskWorld& world) {
   world.end_faults();
 }
 
+// The only replica of a stream returns after the stream was deleted.
+void return_with_a_deleted_stream(TaskWorld& world) {
+  world.api("STREAM.CREATE.S", R"({"name":"S","subjects":["S.>"],"num_replicas":1})");
+  store_messages(world, "S.a", 3);
+  Node& host = world.nodes()[world.leader_of("S")];
+  host.end(false);
+  world.wait(seconds(3));
+  world.api("STREAM.DELETE.S");
+  world.inject({FaultKind::partition, {host.number()}, {}, 1000 + draw(world, 800'000), 0});
+  host.start();
+  while (!host.is_listening()) {
+    world.wait(milliseconds(1));
+  }
+  LoadConnection client(world.stage(), host, "early", "early.*");
+  for (std::uint64_t number = 0; number < 400; ++number) {
+    client.publish("S.a", "early." + number_text(number), number_text(number));
+    client.flush();
+    world.wait(milliseconds(10));
+    client.read([](const Frame& frame) {
+      require(number_in(frame.payload(), "seq") == 0, "a deleted stream acknowledges a message");
+    });
+  }
+  client.close();
+  world.end_faults();
+}
+
 }  // namespace
 
 std::vector<Task> outage_tasks() {
@@ -200,6 +226,7 @@ std::vector<Task> outage_tasks() {
       {.name = "outages/switch", .play = restart_the_switch, .nodes = {3, 3, 4}},
       {.name = "outages/busy", .play = pause_a_server, .nodes = {3, 3, 4}},
       {.name = "outages/link", .play = cut_one_link, .nodes = {3, 3, 5}},
+      {.name = "outages/deleted", .play = return_with_a_deleted_stream, .nodes = {3}},
       {.name = "outages/store", .play = remove_through_a_failed_store, .nodes = {3}},
   };
   for (Task& task : tasks) {

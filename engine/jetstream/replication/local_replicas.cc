@@ -188,7 +188,11 @@ void LocalReplicas::leave(GroupId group) {
   checkpoints_due_.erase(group);
 }
 
-bool LocalReplicas::is_applying_backlog(GroupId id) const {
+bool LocalReplicas::must_delay_election(GroupId id) const {
+  if (context_.step.now < sole_voters_lead_at_ &&
+      groups_.find(id)->membership().voters.size() == 1) {
+    return true;
+  }
   const StreamHost* const host = home_of(id);
   return host != nullptr && host->is_busy() && !host->state().wants_index_pages();
 }
@@ -201,7 +205,7 @@ bool LocalReplicas::accept_elections() {
   for (RoundShare share(context_); skips_left > 0 && !elected_.empty() && share.has_time();) {
     const auto next = elected_.upper_bound(last_elected_);
     last_elected_ = next == elected_.end() ? *elected_.begin() : *next;
-    if (is_applying_backlog(last_elected_)) {
+    if (must_delay_election(last_elected_)) {
       --skips_left;
     } else {
       context_.step.work.charge(work_per_record);
@@ -364,7 +368,7 @@ void LocalReplicas::on(LeaderChanged& news) {
     }
     return;
   }
-  if (context_.step.work.is_spent() || is_applying_backlog(news.group)) {
+  if (context_.step.work.is_spent() || must_delay_election(news.group)) {
     elected_.insert(news.group);  // a server that stops hands over all its groups at once
     return;
   }

@@ -57,6 +57,10 @@ class LocalReplicas {
   // The stream is lost, oversized or served again. This server leaves the group of a lost one.
   void on_stream_changed(LogId log);
 
+  // An only voter needs no election, so after a start it could serve a stream that was deleted
+  // meanwhile. It leads from this time on.
+  void delay_sole_voters(Instant until) { sole_voters_lead_at_ = until; }
+
   // Gives some of the groups that are behind their turn to apply entries.
   void begin_step();
   void make_again(GroupId group);
@@ -96,7 +100,7 @@ class LocalReplicas {
   void pace(GroupId id);
   bool postpone_creation(const EntriesCommitted& news);
   void apply(GroupId group, const RaftEntry& entry);
-  bool is_applying_backlog(GroupId id) const;
+  bool must_delay_election(GroupId id) const;
   bool accept_elections();
   void accept_election(GroupId id);
   void begin_leading(GroupId id);
@@ -114,10 +118,11 @@ class LocalReplicas {
   CheckpointPacer pacer_{context_.step};
   SortedMap<GroupId, Record> records_;
   SortedSet<GroupId> waiting_;          // includes every group whose record is_waiting()
-  SortedSet<GroupId> elected_;          // they wait only for CPU time
+  SortedSet<GroupId> elected_;          // they wait for CPU time, or must_delay_election()
   SortedSet<GroupId> checkpoints_due_;  // of local groups
   SlimDeque<GroupId> postponed_;        // in the order of their turns; some may have left
   GroupId last_elected_;                // where the visit of `elected_` has stopped
+  Instant sole_voters_lead_at_;
   Instant check_at_;
   GroupId next_checked_;
 

@@ -151,6 +151,9 @@ void Reconciler::settle_due() {
       bring_in_line(group);
     }
   });
+  if (reassigned_.empty()) {
+    replicas_.delay_sole_voters(context_.step.now);
+  }
   share.drain(to_align_, work_per_stream / 2, [this](GroupId group) {
     if (groups_.find(group) != nullptr) {
       bring_in_line(group);

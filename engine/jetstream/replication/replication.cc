@@ -122,6 +122,8 @@ void Replication::begin(const StoreReady& ready) {
       groups_.remove(group_of(each.log));
     }
   }
+  constexpr Duration metadata_wait_max = seconds(3);
+  replicas_.delay_sole_voters(context_.step.now + metadata_wait_max);
   groups_.name_self({ready.identity});
   groups_.begin_step(context_.step.now, *context_.step.store);
   groups_.for_each([](RaftGroup& group) { group.begin(); });
