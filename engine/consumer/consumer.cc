@@ -472,6 +472,12 @@ std::uint64_t first_unacknowledged(const Consumer& consumer) {
   return below_unfinished(consumer, position.stream) + 1;
 }
 
+bool would_reset_skip_dead_letters(const Consumer& consumer) {
+  const DeadLetters& dead = consumer.dead_letters();
+  return !dead.empty() && dead.first() < first_unacknowledged(consumer) &&
+         !(consumer.config().settings.dead_letter.empty() && consumer.leaving().empty());
+}
+
 SequencePair reported_ack_floor(const Consumer& consumer) {
   SequencePair floor = consumer.ack_floor();
   floor.stream = below_unfinished(consumer, floor.stream);

@@ -180,6 +180,8 @@ class Consumer {
 SequencePair reported_ack_floor(const Consumer& consumer);
 // Where a reset without a sequence starts.
 std::uint64_t first_unacknowledged(const Consumer& consumer);
+// True if that lies beyond messages that wait for a dead-letter stream.
+bool would_reset_skip_dead_letters(const Consumer& consumer);
 std::size_t count_redelivered(const Consumer& consumer);
 ConsumerPosition saved_position(const Consumer& consumer);
 

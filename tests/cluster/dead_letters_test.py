@@ -116,6 +116,42 @@ class Settings(LetterCase):
         self.moved(1)
         self.assertEqual(self.letters(), ["a1"])
 
+    def test_a_letter_above_max_bytes_waits_and_evicts_nothing(self):
+        self.ask(self.client, "STREAM.DELETE.D")
+        self.create(self.client, "D", self.replicas, max_bytes=1000)
+        self.consumer(dead_letter="d.x")
+        self.terminate("small")
+        large = "a" * 900
+        self.store(large)
+        self.answer(self.expect(large)[large], "+TERM")
+        self.info(lambda info: "maximum bytes" in info["rubus"].get("dead_letter_error", ""))
+        self.assertEqual(self.letters(), ["small"])
+
+    def test_a_late_nak_leaves_the_message_with_its_next_worker(self):
+        self.consumer(dead_letter="d.x", order_by="subject", config={"max_deliver": 2})
+        self.store("a1", "a2")
+        first = self.expect("a1")["a1"]
+        self.answer(first, "-NAK")
+        second = self.expect("a1")["a1"]
+        self.answer(first, "-NAK")
+        self.expect()
+        self.answer(second)
+        self.expect("a2")
+        self.assertEqual(self.ask(self.client, "STREAM.INFO.D")["state"]["messages"], 0)
+
+    def test_a_plain_reset_discards_no_waiting_letter(self):
+        self.recreate(retention="interest")
+        self.consumer(dead_letter="nowhere")
+        self.store("a1")
+        self.answer(self.expect("a1")["a1"], "+TERM")
+        self.consumer()
+        self.info(lambda info: info["num_ack_pending"] == 0)
+        self.assertIn("dead letters wait",
+                      self.ask(self.client, "CONSUMER.RESET.S.C")["error"]["description"])
+        self.consumer(dead_letter="d.x")
+        self.moved(1)
+        self.assertEqual(self.ask(self.client, "CONSUMER.RESET.S.C")["reset_seq"], 2)
+
     def test_only_the_target_confirms_a_dead_letter(self):
         self.ask(self.client, "STREAM.UPDATE.D", json.dumps({
             "name": "D", "subjects": ["d.>"], "num_replicas": self.replicas, "max_bytes": 200,

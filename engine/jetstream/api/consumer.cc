@@ -398,6 +398,11 @@ void reset(ApiCall& call) {
        call.refuses(check_level_pending(call.context, feature::selecting_resets)))) {
     return;
   }
+  if (sequence == 0 && would_reset_skip_dead_letters(host->state())) {
+    call.refuse(api_errors::invalid_reset.with(
+        "dead letters wait for a target; name a sequence to repeat or discard them"));
+    return;
+  }
   sequence = sequence == 0 ? first_unacknowledged(host->state()) : sequence;
   host->reset(sequence);
   answer_when_counted(call, *home, *host, InfoForm::info, sequence);

@@ -276,7 +276,7 @@ void PublishAdmission::process(const PublishCommand& publish) {
                                                                     const Slice* source) {
   const std::string_view reply = stream_.config().no_ack ? std::string_view() : publish.reply;
   const bool is_letter = reply.starts_with(confirmation_mark);
-  if (const auto error = is_letter ? check_dead_letter(host_, message.subject) : std::nullopt) {
+  if (const auto error = is_letter ? check_dead_letter(host_, message) : std::nullopt) {
     replies_.refuse(reply, *error);
     return;
   }

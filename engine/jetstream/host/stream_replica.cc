@@ -107,13 +107,17 @@ void StreamReplica::run_waiters() {
 }
 
 // A confirmation lets the sender drop its message.
-std::optional<ApiError> check_dead_letter(StreamReplica& target, std::string_view subject) {
+std::optional<ApiError> check_dead_letter(StreamReplica& target, const MessageView& letter) {
   const StreamConfig& config = target.stream().config();
   if (is_held_for_backup(target.account(), config.name)) {
     return api_errors::store_failed.with("a backup or restore is in progress");
   }
-  if (config.retention == Retention::interest && !target.state().consumers().wants(subject)) {
+  if (config.retention == Retention::interest &&
+      !target.state().consumers().wants(letter.subject)) {
     return api_errors::store_failed.with("no consumer of this interest stream would keep it");
+  }
+  if (config.max_bytes > 0 && std::cmp_greater(target.stream().size_of(letter), config.max_bytes)) {
+    return api_errors::store_failed.with("maximum bytes exceeded");
   }
   return std::nullopt;
 }

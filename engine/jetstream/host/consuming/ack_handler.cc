@@ -22,6 +22,17 @@ std::optional<WallTime> acknowledged_time(const AckSubject& subject) {
              : std::nullopt;
 }
 
+// Another worker may hold the message by now. A NAK would take it away, and free its key.
+bool is_overtaken_nak(const Consumer& consumer, const AckSubject& subject) {
+  if (consumer.config().settings == ConsumerSettings() || !acknowledged_time(subject).has_value()) {
+    return false;
+  }
+  const PendingMessage current =
+      consumer.pending().find(*subject.sequence).value_or(PendingMessage());
+  return subject.deliveries < current.deliveries ||
+         subject.consumer_sequence < current.consumer_sequence;
+}
+
 }  // namespace
 
 void AckHandler::record(const ConsumerEvent& event) {
@@ -110,7 +121,7 @@ bool AckHandler::on_ack(const AckSubject& subject, const Ack& ack) {
       acknowledge(subject);
       break;
     case AckKind::refused:
-      if (is_active()) {
+      if (is_active() && !is_overtaken_nak(consumer_, subject)) {
         record({ConsumerEvent::Kind::nak, sequence, ack.delay.nanoseconds});
         home_.advisories().nak(consumer_, *message);
         leave_after_last_delivery(sequence);
