@@ -200,6 +200,7 @@ class ShardLoop {
   void flush_again();
   void close(TcpSocket& socket, CloseCause cause);
   void note_gone(ConnectionKind kind);
+  void close_after_failed_write(TcpSocket& socket);
   void close_overdue(Instant now);
   void forget_idle_memory(Instant now);
   void set_wake_time(Instant wake_at);

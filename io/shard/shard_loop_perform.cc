@@ -155,6 +155,19 @@ void ShardLoop::close_after_flush(TcpSocket& socket) {
   }
 }
 
+// A client that closes with unread input resets the connection, but its last messages have arrived.
+void ShardLoop::close_after_failed_write(TcpSocket& socket) {
+  const bool is_client =
+      socket.kind == ConnectionKind::client || socket.kind == ConnectionKind::mqtt;
+  if (is_client && !std::exchange(socket.state.closing, true) && socket.has_unread_bytes()) {
+    socket.state.paused = false;
+    read(socket);
+  }
+  if (!socket.is_closed()) {
+    close(socket, CloseCause::write_error);
+  }
+}
+
 void ShardLoop::close_overdue(Instant now) {
   refused_.close_due(now);
   while (!lingering_.empty()) {
@@ -228,7 +241,7 @@ bool ShardLoop::write_plain(TcpSocket& socket, const Waiting& waiting) {
   }
   const Transfer transfer = socket.send({waiting.pieces.data(), waiting.pieces_count});
   if (transfer.status == TransferStatus::failed) {
-    close(socket, CloseCause::write_error);
+    close_after_failed_write(socket);
     return false;
   }
   note_sent(socket, transfer.bytes);

@@ -276,7 +276,7 @@ bool ShardLoop::send_ciphertext(TcpSocket& socket) {
     const iovec piece{const_cast<char*>(bytes.data()), bytes.size()};
     const Transfer transfer = socket.send({&piece, 1});
     if (transfer.status == TransferStatus::failed) {
-      close(socket, CloseCause::write_error);
+      close_after_failed_write(socket);
       return false;
     }
     socket.tls->consume_outgoing(transfer.bytes);

@@ -3,6 +3,7 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/epoll.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -93,6 +94,11 @@ Transfer TcpSocket::receive(char* place, std::size_t bytes_max) {
       return {TransferStatus::failed, 0};
     }
   }
+}
+
+bool TcpSocket::has_unread_bytes() const {
+  int bytes = 0;
+  return ::ioctl(descriptor_, FIONREAD, &bytes) == 0 && bytes > 0;
 }
 
 Transfer TcpSocket::send(std::span<const iovec> pieces) {

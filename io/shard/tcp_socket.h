@@ -64,6 +64,7 @@ class TcpSocket final : Poller::Watcher {
   ConnectionId connection() const { return connection_; }
 
   Transfer receive(char* place, std::size_t bytes_max);
+  bool has_unread_bytes() const;
   Transfer send(std::span<const iovec> pieces);
   // Call once `kind` is set, before the first transfer.
   void bound_buffers(SocketAllowance& allowance);
