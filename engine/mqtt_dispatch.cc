@@ -42,6 +42,7 @@ void SessionClient::on_send_pubrel(std::uint16_t packet_id) {
   static_cast<Session*>(this)->on_send_pubrel(packet_id);
 }
 
+void SessionClient::on_link_progress() { static_cast<Session*>(this)->wake(); }
 void SessionClient::on_link_drained() { static_cast<Session*>(this)->on_link_drained(); }
 
 bool SessionClient::wants_deliveries() const {
@@ -60,6 +61,9 @@ void SessionLink::release(std::uint16_t packet_id) {
   static_cast<mqtt_state::Link*>(this)->release(packet_id);
 }
 
+bool SessionLink::is_fetching(std::string_view topic) const {
+  return static_cast<const mqtt_state::Link*>(this)->is_fetching(topic);
+}
 bool SessionLink::is_congested() { return static_cast<mqtt_state::Link*>(this)->is_congested(); }
 
 void SessionLink::subscribe(const StateSubscription& subscription, bool sends_retained) {

@@ -52,6 +52,10 @@ void read_protocol(FieldReader& reader, Connect& connect) {
     connect.limits.version = version;
     connect.is_bridge = byte >= 0x80 && version != Version::v5;
   }
+  if (connect.is_bridge) {
+    // By default Mosquitto acknowledges and drops QoS 2 messages beyond this many in flight.
+    connect.limits.receive_maximum = 20;
+  }
 }
 
 void read_connect_properties(FieldReader& reader, Connect& connect) {

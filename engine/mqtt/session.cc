@@ -92,7 +92,7 @@ void Session::run(bool is_last) {
   if (!is_packet_deferred_) {
     framer_.release();
   } else if (!is_closing()) {
-    wire_.arm(TimerKind::handshake, seconds(1));  // a refused QoS 0 message has no callback
+    wire_.arm(TimerKind::handshake, SessionLink::fetch_wait_max);
   }
   settle_intake(is_waiting(), framer_.missing_bytes());
 }

@@ -1,7 +1,9 @@
 """Devices that are slow, log in all at once, or keep a persistent session through an outage."""
 
+import signal
 import socket
 import ssl
+import struct
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
@@ -34,6 +36,35 @@ def only_version_3_1_may_set_qos_bits_in_connect(t):
     old = t.encode.connect("id", protocol="MQIsdp", level=3)
     equal(t.open().send(b"\x12" + old[1:]).expect(p.CONNACK).code, 0)
     equal(t.open().send(b"\x12" + t.encode.connect("id")[1:]).closed(), [])
+
+
+@case(v5=None)
+def bridge_gets_twenty_messages_at_a_time(t):
+    t.start()
+    bridge = t.persistent(level=0x84).subscribe("t", 2)
+    t.connect().publish_all([("t", str(each)) for each in range(30)], qos=2)
+    held = [bridge.held() for _ in range(20)]
+    bridge.quiet().complete(held[0])
+    bridge.held(text="20")
+
+
+@case(v5=None)
+def last_reading_before_a_reset_counts(t):
+    node, *others = t.start(3)
+    watcher = t.connect(node=node).subscribe("device/#", 0)
+    device = t.connect(node=node, will=p.Will("device/status")).subscribe("command", 0)
+    for other in others:
+        other.server.signal(signal.SIGSTOP)
+    # The server stops reading at the SUBSCRIBE, until the publish commits.
+    device.send(p.frame(p.PINGREQ), t.encode.publish("config", "x", 1, retain=True),
+                t.encode.subscribe([("more", 0)])).expect(p.PINGRESP)
+    device.send(t.encode.publish("device/reading", "21"), t.encode.disconnect())
+    device.connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+    device.drop()
+    watcher.send(t.encode.publish("command")).ping()
+    for other in others:
+        other.server.signal(signal.SIGCONT)
+    watcher.receives("21").quiet()
 
 
 @case5()

@@ -135,7 +135,7 @@ void Link::on_notice(const Notice& notice) {
   } else if (const auto* const pubrel = std::get_if<SendPubrel>(&notice)) {
     queue_.send_pubrel(pubrel->position);
   } else if (const auto* const progress = std::get_if<FetchProgress>(&notice)) {
-    subscriptions_.fetches().on_progress(*progress);
+    subscriptions_.on_fetch_progress(*progress);
   } else if (std::holds_alternative<Paused>(notice)) {
     is_paused_ = true;
     resume_if_wanted();
@@ -413,6 +413,9 @@ void Link::update_publishing() {
   pending_publishes_ = local_publishes_ + (is_local() ? 0 : submitted_publishes_);
   is_direct_ = pending_publishes_ == 0 &&
                (is_local() || !(may_overtake_queue_ || replies_.may_overtake_streams()));
+  if (pending_publishes_ == 0 && client_ != nullptr) {
+    client_->on_link_progress();
+  }
 }
 
 void Link::publish_locally(const StateMessage& message, std::uint16_t packet_id) {
