@@ -33,6 +33,26 @@ boost::json::array local_origins(const boost::json::object& config, std::string_
   return origins;
 }
 
+// A source with other filters or transforms starts anew.
+bool restarts_source(const ConfigChange& change, const boost::json::object& source) {
+  const auto selection = [](boost::json::object each) {
+    each.erase("opt_start_seq");
+    each.erase("opt_start_time");
+    return each;
+  };
+  const boost::json::array after = local_origins(change.after, "sources");
+  bool replaces_one = false;
+  for (const boost::json::value& old : local_origins(change.before, "sources")) {
+    if (selection(old.get_object()) == source) {
+      return false;
+    }
+    replaces_one =
+        replaces_one || (string_of(old.get_object(), "name") == string_of(source, "name") &&
+                         std::ranges::count(after, old) == 0);
+  }
+  return replaces_one && selection(source) == source;
+}
+
 // A full stream that has rejected new messages so far would start to remove old ones.
 void add_discard_losses(DataLosses& losses, AccountSession& session, const ConfigChange& change,
                         std::uint64_t messages, std::uint64_t bytes) {
@@ -129,6 +149,15 @@ DataLosses origin_losses(const ConfigChange& change,
     // A copy consumes a work queue, and holds the messages of an interest stream.
     add_missing(field, change.after, change.before, "workqueue");
     add_missing(field, change.before, change.after, "interest");
+  }
+  for (const boost::json::value& source : local_origins(change.after, "sources")) {
+    const std::string name(string_of(source.get_object(), "name"));
+    const ExistingStream* const origin =
+        restarts_source(change, source.get_object()) ? find(name) : nullptr;
+    if (origin != nullptr && string_of(origin->config, "retention") == "limits") {
+      add_loss(losses, "sources", "without opt_start_seq can repeat up to",
+               number_of(origin->state, "messages"), "messages of " + name);
+    }
   }
   return losses;
 }

@@ -29,6 +29,23 @@ std::string_view exceeded_limit(const boost::json::object& consumer,
   return {};
 }
 
+// On a work queue, narrower filters free subjects for wider ones and for new consumers. On an
+// interest stream, those keep the messages that the narrower ones give up.
+std::multimap<int, const Declaration*> order_consumers(const ConfigChange& stream,
+                                                       const ConsumerConfigs& existing) {
+  std::multimap<int, const Declaration*> ordered;
+  for (const Declaration& entry : stream.entry.consumers) {
+    int gain = 2;
+    if (const auto found = existing.find(entry.name); found != existing.end()) {
+      const boost::json::object after = overlaid(found->second, entry.config);
+      gain = (covers_filters(after, found->second) ? 1 : 0) -
+             (covers_filters(found->second, after) ? 1 : 0);
+    }
+    ordered.emplace(string_of(stream.after, "retention") == "workqueue" ? gain : -gain, &entry);
+  }
+  return ordered;
+}
+
 class ChangePlanner {
  public:
   ChangePlanner(AccountSession& session, const std::vector<Declaration>& streams)
@@ -238,11 +255,29 @@ class ChangePlanner {
     }
   }
 
+  // An interest stream acknowledges and drops what arrives before its consumer.
+  void plan_consumers_before_input(const ConfigChange& change) {
+    const std::string_view input = change.differs("subjects") ? "subjects" : "sources";
+    if (string_of(change.before, "retention") != "interest" || change.differs("retention") ||
+        !change.differs(input)) {
+      return;
+    }
+    const std::size_t earlier = plan_.requests.size();
+    plan_consumers(change);
+    for (const std::string_view field : {"consumer_limits", "max_consumers"}) {
+      if (plan_.requests.size() > earlier && change.differs(field)) {
+        refuse(change, input,
+               "needs its consumers first; change " + std::string(field) + " in an earlier run");
+      }
+    }
+  }
+
   void update_stream(const ConfigChange& change) {
     const Declaration& entry = change.entry;
     if (change.before.empty() || !visited_.insert(entry.name).second || change.lines().empty()) {
       return;
     }
+    plan_consumers_before_input(change);
     claim_subjects(change);
     updated_.insert(entry.name);
     // A mirror takes mirror_direct from its origin as that is at the time of the request.
@@ -306,10 +341,15 @@ class ChangePlanner {
     if (truth_of(change.after, "mirror_direct") && !change.after.contains("mirror")) {
       refuse(change, "mirror_direct", "needs a mirror");
     }
-    boost::json::object unsealed = change.after;  // servers create no sealed stream
-    unsealed.erase("sealed");
+    boost::json::object first = change.after;
+    first.erase("sealed");  // servers create no sealed stream
+    if (string_of(first, "retention") == "interest" && !entry.consumers.empty() &&
+        !truth_of(change.after, "sealed")) {
+      first["retention"] = "limits";  // until its consumers exist
+      last_updates_.push_back({"STREAM.UPDATE." + entry.name, change.after, ""});
+    }
     const std::string notes = guard_origins(change);
-    plan_.requests.push_back({"STREAM.CREATE." + entry.name, unsealed,
+    plan_.requests.push_back({"STREAM.CREATE." + entry.name, first,
                               "create " + entry.label + "\n" + change.lines() + notes});
     if (truth_of(change.after, "sealed")) {
       plan_.requests.push_back({"STREAM.UPDATE." + entry.name, change.after, ""});
@@ -317,20 +357,17 @@ class ChangePlanner {
   }
 
   void plan_consumers(const ConfigChange& stream) {
+    if (!with_consumers_.insert(stream.entry.name).second) {
+      return;
+    }
     const ExistingStream missing;
     const ExistingStream& existing =
         stream.before.empty() ? missing : existing_.at(stream.entry.name);
     ConsumerConfigs configs = existing.consumers;
     std::vector<std::string> changed;
-    // On a work queue, an update frees subjects for a new consumer. On an interest stream, a new
-    // consumer keeps the messages that an update gives up.
-    const bool updates_first = string_of(stream.after, "retention") == "workqueue";
-    for (const bool exists : {updates_first, !updates_first}) {
-      for (const Declaration& entry : stream.entry.consumers) {
-        if (existing.consumers.contains(entry.name) == exists &&
-            plan_consumer(stream, existing, entry, configs[entry.name])) {
-          changed.push_back(entry.name);
-        }
+    for (const auto& [rank, entry] : order_consumers(stream, existing.consumers)) {
+      if (plan_consumer(stream, existing, *entry, configs[entry->name])) {
+        changed.push_back(entry->name);
       }
     }
     for (const auto& [name, config] : configs) {
@@ -418,7 +455,8 @@ class ChangePlanner {
   ExistingStreams existing_;
   std::map<std::string, ConfigChange> changes_;  // of every declared stream
   std::set<std::string> visited_;
-  std::set<std::string> updated_;  // visited, and no longer waiting for subjects
+  std::set<std::string> updated_;         // visited, and no longer waiting for subjects
+  std::set<std::string> with_consumers_;  // whose consumers are planned
   std::vector<PlannedRequest> last_updates_;
   ApplyPlan plan_;
 };

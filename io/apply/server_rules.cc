@@ -1,10 +1,12 @@
 #include "io/apply/server_rules.h"
 
+#include <algorithm>
 #include <deque>
 #include <optional>
 #include <vector>
 
 #include "engine/consumer/consumer_config_rules.h"
+#include "engine/routing/subject.h"
 #include "engine/stream/stream_config_json.h"
 #include "engine/stream/stream_config_rules.h"
 #include "io/client/json_view.h"
@@ -29,7 +31,23 @@ std::optional<ApiError> read_consumer(const boost::json::object& config, Consume
   return read_consumer_request(serialize(body), false, request);
 }
 
+std::vector<std::string> consumer_filters(const boost::json::object& config) {
+  ConsumerRequest request;
+  if (read_consumer(config, request).has_value() || request.config.filter_subjects.empty()) {
+    return {request.config.filter_subject.empty() ? ">" : request.config.filter_subject};
+  }
+  return request.config.filter_subjects;
+}
+
 }  // namespace
+
+bool covers_filters(const boost::json::object& consumer, const boost::json::object& other) {
+  const std::vector<std::string> own = consumer_filters(consumer);
+  return std::ranges::all_of(consumer_filters(other), [&own](const std::string& inner) {
+    return std::ranges::any_of(own,
+                               [&inner](const auto& outer) { return is_subset(inner, outer); });
+  });
+}
 
 Prediction predict_stream(const boost::json::object& config) {
   StreamRequest request;

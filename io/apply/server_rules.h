@@ -21,6 +21,9 @@ std::string work_queue_problem(const std::string& name,
                                const std::map<std::string, boost::json::object>& consumers,
                                const boost::json::object& stream);
 
+// True if the consumer's filters match every subject that those of `other` match.
+bool covers_filters(const boost::json::object& consumer, const boost::json::object& other);
+
 // True if some subject of one stream overlaps with a subject of the other.
 bool have_common_subjects(const boost::json::object& stream, const boost::json::object& other);
 

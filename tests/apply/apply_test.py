@@ -312,6 +312,32 @@ class OneNode(unittest.TestCase):
         self.assertEqual((state["config"]["retention"], state["state"]["messages"]),
                          ("interest", 1))
 
+    def test_an_interest_stream_gets_its_consumers_before_its_messages(self):
+        self.start()
+        self.fill()
+        self.apply("{name: OLD, retention: interest}")
+        entry = "retention: interest, sources: [{name: R}], consumers: [{name: c}]"
+        text = f"streams: [{{name: OLD, {entry}}}, {{name: NEW, {entry}}}, name: X, name: Y]"
+        self.apply(text)
+        self.apply(text, "--dry-run")
+        sp.wait_until(lambda: {self.info(name)["state"]["messages"] for name in ("OLD", "NEW")}
+                      == {4}, "all messages in both streams")
+        self.assertIn("can repeat up to 4", self.apply(
+            "{name: ALL, sources: [{name: R, filter_subject: r.a}]}", code=3))
+        self.apply("{name: ALL, sources: [{name: R, filter_subject: r.a, opt_start_seq: 5}]}")
+
+    def test_a_subject_moves_between_consumers(self):
+        self.launch()
+        for kind in ("workqueue", "interest"):
+            for first, second in (("ab", "c"), ("a", "bc"), ("ab", "c")):
+                self.apply(json.dumps({
+                    "name": kind, "subjects": [f"{kind}.*"], "retention": kind, "consumers": [
+                        {"name": name, "filter_subjects": [f"{kind}.{each}" for each in letters],
+                         "allow_data_loss": True} for name, letters in (("x", first), ("y", second))
+                    ]}))
+                self.rubus("request", f"{kind}.b", "x")
+            self.assertEqual(self.info(kind)["state"]["messages"], 3)
+
     def test_omitted_values_are_listed(self):
         self.start()
         for text in (self.file, self.rubus("declarations")):
