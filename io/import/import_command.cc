@@ -155,7 +155,9 @@ class Importer {
     }
     bool has_uploaded = false;
     client_.retry([&] {
-      if (!is_on_target(client_, stream.asset)) {
+      if (is_on_target(client_, stream.asset)) {
+        require_consumers(client_, stream);
+      } else {
         has_uploaded = true;
         upload_stream(client_, stream, source(name), options_.overrides,
                       progress_printer("importing " + name));

@@ -48,6 +48,21 @@ bool is_on_target(ImportClient& client, const archive::Asset& stream) {
   return info.error == 0;
 }
 
+void require_consumers(ImportClient& client, const StreamReplica& plan) {
+  for (const ConsumerReplica& each : plan.consumers) {
+    const archive::Asset& consumer = each.saved.asset;
+    const boost::json::object config = object_in(consumer.config).value_or(boost::json::object());
+    if (!string_of(config, "durable_name").empty() &&
+        number_of(config, "inactive_threshold") == 0 &&
+        client.request("$JS.API.CONSUMER.INFO." + plan.asset.name + "." + consumer.name, {},
+                       api_errors::consumer_not_found.error_code)
+                .error != 0) {
+      throw ImportError("it was imported, but lacks a consumer; create that, or pass --skip " +
+                        plan.asset.name + "/" + consumer.name);
+    }
+  }
+}
+
 void upload_stream(ImportClient& client, const StreamReplica& plan, const SourceStream& source,
                    const ConfigOverrides& overrides, const SourceStream::Progress& progress) {
   const std::string subject = request_restore(client, plan, overrides);

@@ -17,6 +17,9 @@ struct ConfigOverrides {
 // stream with the same name.
 bool is_on_target(ImportClient& client, const archive::Asset& stream);
 
+// Throws if the target lacks a consumer that cannot have expired.
+void require_consumers(ImportClient& client, const StreamReplica& plan);
+
 // One attempt. `plan` has the configuration and the consumers; `source` has the messages.
 void upload_stream(ImportClient& client, const StreamReplica& plan, const SourceStream& source,
                    const ConfigOverrides& overrides, const SourceStream::Progress& progress);

@@ -47,6 +47,16 @@ class Imports(BackupCase):
         self.assertEqual(self.must(client, "STREAM.INFO.EVENTS")["created"], created)
         self.assert_events_continue(client)
 
+    def test_a_second_run_reports_a_consumer_that_was_left_out(self):
+        old, = self.servers(PEER)
+        new, = self.servers(rubus(), store="limits {max_ack_pending: 10}")
+        self.add_stream(old.connect(), "S")
+        self.add_consumer(old.connect(), "S", "wide", max_ack_pending=5000)
+        old.server.stop()
+        self.run_import(old, new, code=1)
+        self.assertIn("--skip S/wide", self.run_import(old, new, code=1))
+        self.run_import(old, new, "--skip", "S/wide")
+
     def test_source_positions_are_imported(self):
         if peer_needs_tar():
             self.skipTest("nats-server saves source positions from 2.15 on")
