@@ -41,6 +41,9 @@ void run_target(std::string_view input) {
   if (const auto response = read_origin_response({}, input)) {
     check_position({"S > >", response->skipped, response->identity});
   }
+  const std::string earlier = with_earlier_origin(input, {"", 1, "id"});
+  law(earlier.size() < 2048 && earlier.find_first_of("\r\n") == std::string::npos,
+      "earlier origins fit a header");
   PublishCommand publish;
   publish.subject = "subject";
   publish.reply = input;

@@ -122,18 +122,23 @@ std::optional<ApiError> check_identity(const ApiCall& call, const StreamHost& ho
   // reuse their sequences. A mirror gets the same messages again.
   const std::uint64_t copied =
       parse_unsigned(header_value(call.headers, copied_sequence_header)).value_or(0);
-  if (expected == actual &&
-      (copied <= host.stream().last_sequence() || host.stream().config().mirror.has_value())) {
-    return std::nullopt;
+  const auto refusal = [&actual](std::string_view mark, std::uint64_t sequence) {
+    return stream_identity_mismatch.with(
+        sequence == 0 ? actual : actual + std::string(mark) + number_text(sequence));
+  };
+  if (expected == actual) {
+    const bool is_whole =
+        copied <= host.stream().last_sequence() || host.stream().config().mirror.has_value();
+    return is_whole ? std::nullopt
+                    : std::optional(refusal(restored_origin_mark, host.inherited_sequence()));
   }
-  const std::uint64_t restored = expected == actual
-                                     ? host.inherited_sequence()
-                                     : host.state()
-                                           .source_positions()
-                                           .find(std::string(ancestor_note).append(expected))
-                                           .sequence;
-  return stream_identity_mismatch.with(
-      restored == 0 ? actual : actual + std::string(restored_origin_mark) + number_text(restored));
+  const SourcePositions& notes = host.state().source_positions();
+  if (const std::uint64_t shared =
+          notes.find(std::string(ancestor_note).append(expected)).sequence) {
+    return refusal(restored_origin_mark, shared);
+  }
+  return refusal(copied_earlier_mark,
+                 find_copied_earlier(header_value(call.headers, earlier_origins_header), notes));
 }
 
 // Answers once the consumer knows how many messages are pending.

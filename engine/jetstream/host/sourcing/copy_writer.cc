@@ -53,20 +53,33 @@ void CopyWriter::begin(std::uint64_t skipped, const std::string& identity) {
 
 // begin() logs the position together with the new identity. Until then the log keeps the old one,
 // so that another leader gets the same refusal.
-void CopyWriter::restart(std::uint64_t restored) {
+void CopyWriter::restart(std::uint64_t restored, std::uint64_t copied_earlier) {
   const std::uint64_t before = copied();
-  position_.sequence = std::min(before, restored);
+  if (!is_mirror_ && before > 0) {
+    replica_.writer().submit(SourcePosition{std::string(earlier_note) + position_.key, 1,
+                                            with_earlier_origin(earlier_origins(), position_)});
+  }
+  position_.sequence =
+      copied_earlier > 0 && !is_mirror_ ? copied_earlier : std::min(before, restored);
   position_.identity.clear();
   is_comparing_ = is_mirror_ && position_.sequence < replica_.stream().last_sequence();
   if (!is_mirror_ && before >= start_sequence_ && position_.sequence + 1 < start_sequence_) {
     replica_.writer().submit(SourcePosition{
         std::string(start_note) + position_.key, std::exchange(start_sequence_, 0), {}});
   }
-  step_.log(LogLevel::warning, "JetStream stream '" + replica_.account().name() + " > " +
-                                   replica_.stream().config().name + "': source '" + source_.name +
-                                   (restored == 0 ? "' was recreated and is copied from its start"
-                                                  : "' was restored and is copied after sequence " +
-                                                        number_text(position_.sequence)));
+  step_.log(LogLevel::warning,
+            "JetStream stream '" + replica_.account().name() + " > " +
+                replica_.stream().config().name + "': source '" + source_.name +
+                (restored + copied_earlier == 0 ? "' was recreated and is copied from its start"
+                                                : "' was restored and is copied after sequence " +
+                                                      number_text(position_.sequence)));
+}
+
+std::string CopyWriter::earlier_origins() const {
+  return replica_.state()
+      .source_positions()
+      .find(std::string(earlier_note) + position_.key)
+      .identity;
 }
 
 void CopyWriter::end_comparison() {

@@ -25,8 +25,10 @@ class CopyWriter {
   std::uint64_t start_sequence() const { return start_sequence_; }
   // The origin's consumer starts after `skipped`.
   void begin(std::uint64_t skipped, const std::string& identity);
-  // The origin is another stream now, which has the same messages up to `restored`.
-  void restart(std::uint64_t restored);
+  // The origin is another stream now, which has the same messages up to `restored`, and those of an
+  // earlier one up to `copied_earlier`.
+  void restart(std::uint64_t restored, std::uint64_t copied_earlier = 0);
+  std::string earlier_origins() const;
   // True if this is a mirror that has used the copy's sequence for another message.
   bool is_ahead_of(const QueuedCopy& copy) const;
   // After an error nothing has changed, and the message can be offered again.

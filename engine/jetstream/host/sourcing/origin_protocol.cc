@@ -42,7 +42,50 @@ void write_start(JsonWriter& json, const SourceConfig& source, std::uint64_t cop
 // Leaves room for the sequences that follow.
 bool is_copyable_sequence(std::uint64_t sequence) { return sequence < 2 * chosen_sequence_max; }
 
+std::vector<SourcePosition> read_earlier_origins(std::string_view text) {
+  constexpr std::size_t origins_max = 16;
+  std::vector<SourcePosition> origins;
+  while (!text.empty() && origins.size() < origins_max) {
+    const std::string_view item = text.substr(0, text.find(','));
+    text.remove_prefix(std::min(text.size(), item.size() + 1));
+    const std::size_t colon = item.find(':');
+    if (colon == std::string_view::npos || !is_valid_identity(item.substr(0, colon))) {
+      break;
+    }
+    origins.push_back({{},
+                       parse_unsigned(item.substr(colon + 1)).value_or(0),
+                       std::string(item.substr(0, colon))});
+  }
+  return origins;
+}
+
+std::uint64_t sequence_after(std::string_view mark, std::string_view text) {
+  const std::size_t at = text.find(mark);
+  const std::uint64_t sequence =
+      at == std::string_view::npos ? 0 : parse_unsigned(text.substr(at + mark.size())).value_or(0);
+  return is_copyable_sequence(sequence) ? sequence : 0;
+}
+
 }  // namespace
+
+std::string with_earlier_origin(std::string_view earlier, const SourcePosition& latest) {
+  std::string text = latest.identity + ":" + number_text(latest.sequence) + ",";
+  for (const SourcePosition& each : read_earlier_origins(earlier)) {
+    if (each.identity != latest.identity) {
+      text.append(each.identity).append(":").append(number_text(each.sequence)).append(",");
+    }
+  }
+  return text;
+}
+
+std::uint64_t find_copied_earlier(std::string_view earlier, const SourcePositions& notes) {
+  std::uint64_t copied = 0;
+  for (const SourcePosition& each : read_earlier_origins(earlier)) {
+    const std::uint64_t shared = notes.find(std::string(ancestor_note) + each.identity).sequence;
+    copied = std::max(copied, std::min(each.sequence, shared));
+  }
+  return copied;
+}
 
 std::string stream_identity_text(WallTime created) { return short_hash(go_time_text(created)); }
 
@@ -71,6 +114,10 @@ OriginRequest consumer_request(const SourceConfig& source, const OriginConsumer&
     if (!consumer.is_for_mirror) {
       request.headers =
           set_header(request.headers, copied_sequence_header, number_text(position.sequence));
+    }
+    if (!consumer.earlier_origins.empty()) {
+      request.headers =
+          set_header(request.headers, earlier_origins_header, consumer.earlier_origins);
     }
   }
   request.subject = origin_api_subject(source, "CREATE");
@@ -137,11 +184,8 @@ std::optional<OriginResponse> read_origin_response(std::string_view headers,
       !is_valid_identity(response.identity)) {
     return std::nullopt;
   }
-  if (const std::size_t at = error.description.find(restored_origin_mark);
-      at != std::string::npos) {
-    response.restored =
-        parse_unsigned(error.description.substr(at + restored_origin_mark.size())).value_or(0);
-  }
+  response.restored = sequence_after(restored_origin_mark, error.description);
+  response.copied_earlier = sequence_after(copied_earlier_mark, error.description);
   response.heartbeat = std::clamp(response.heartbeat, seconds(1), seconds(3600));
   if (has_error) {
     error.description.resize(std::min<std::size_t>(error.description.size(), 512));

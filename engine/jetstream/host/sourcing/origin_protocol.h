@@ -25,6 +25,14 @@ std::string stream_identity_text(WallTime created);
 inline constexpr std::string_view restored_origin_mark = ", restored up to sequence ";
 // The last sequence that a source has copied. An origin that has lost it answers with that refusal.
 inline constexpr std::string_view copied_sequence_header = "Rubus-Copied-Sequence";
+// "IDENTITY:SEQUENCE," for each of the last streams of that name that a source has copied.
+inline constexpr std::string_view earlier_origins_header = "Rubus-Earlier-Origins";
+std::string with_earlier_origin(std::string_view earlier, const SourcePosition& latest);
+// In that refusal, before a sequence: the source has copied the origin's messages up to there from
+// one of those.
+inline constexpr std::string_view copied_earlier_mark = ", copied up to sequence ";
+// That sequence, from the notes of the origin; 0 if it was restored from none of them.
+std::uint64_t find_copied_earlier(std::string_view earlier, const SourcePositions& notes);
 // Safe to put into a header.
 bool is_valid_identity(std::string_view identity);
 
@@ -39,6 +47,7 @@ struct OriginConsumer {
   Metadata metadata;
   bool is_legacy = false;      // the origin is below API level 4
   bool is_for_mirror = false;  // which cannot store a sequence again
+  std::string earlier_origins = {};
 };
 std::string origin_api_subject(const SourceConfig& source, std::string_view operation);
 // Creates the consumer so that it starts after `position`, or resets the user's own.
@@ -51,7 +60,8 @@ OriginRequest probe_request(std::string subject);
 struct OriginResponse {
   std::optional<ApiError> error;
   std::string identity;
-  std::uint64_t restored = 0;  // see restored_origin_mark
+  std::uint64_t restored = 0;        // see restored_origin_mark
+  std::uint64_t copied_earlier = 0;  // see copied_earlier_mark
   bool acks_by_flow_control = false;
   Duration heartbeat;
   std::uint64_t skipped = 0;  // the consumer starts after this sequence

@@ -148,7 +148,8 @@ void SourceLink::request() {
                                  {label + "domain", context_.step.options->jetstream.domain},
                                  {label + "stream", replica_.stream().config().name}},
                                 is_legacy_,
-                                writer_.is_mirror()};
+                                writer_.is_mirror(),
+                                writer_.earlier_origins()};
   SourceConfig source = source_;
   source.start_sequence = writer_.start_sequence();
   const OriginRequest message = consumer_request(source, consumer, writer_.position());
@@ -168,7 +169,7 @@ void SourceLink::request() {
 void SourceLink::on_response(const OriginResponse& response) {
   const int code = response.error.has_value() ? response.error->error_code : 0;
   if (code == stream_identity_mismatch.error_code && !writer_.position().identity.empty()) {
-    writer_.restart(response.restored);
+    writer_.restart(response.restored, response.copied_earlier);
     disconnect();
   } else if (!is_legacy_ && (code == api_errors::api_level_required.error_code ||
                              code == api_errors::invalid_json.error_code)) {

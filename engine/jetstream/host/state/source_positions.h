@@ -35,6 +35,9 @@ inline constexpr std::string_view consumer_note = "consumer.";
 inline constexpr std::string_view ancestor_note = "ancestor.";
 // Before a source's key: the opt_start_seq `sequence` was meant for an origin that is gone.
 inline constexpr std::string_view start_note = "start.";
+// Before a source's key: `identity` is the value of its earlier_origins_header. Unlike other notes,
+// it gives way with the positions of removed sources.
+inline constexpr std::string_view earlier_note = "earlier.";
 // A mirror's origin has `identity`. From `sequence` on, the mirror's messages may be those of an
 // earlier origin. This one is present with sequence 0 too, which means none. See ADR 109.
 inline constexpr std::string_view mirror_note = "mirror.";
