@@ -125,6 +125,7 @@ add_library(rubus_io STATIC
   backup/generation.cc
   backup/job_step.cc
   backup/lineage.cc
+  backup/origin_holds.cc
   backup/restore_command.cc
   backup/restore_run.cc
   backup/retention.cc

@@ -2,6 +2,8 @@
 
 #include <fcntl.h>
 
+#include <algorithm>
+
 #include "io/backup/backup_checksum.h"
 #include "io/backup/backup_error.h"
 #include "io/backup/backup_file.h"
@@ -27,6 +29,8 @@ void ArchiveCheck::add(std::string_view bytes) {
     if (record.has_value() && record->kind == archive::Record::Kind::message) {
       last_sequence_ = record->message.sequence;
       last_time_ = record->message.time;
+      largest_payload_ =
+          std::max(largest_payload_, record->message.data.size() - record->message.header_size);
     }
   }
   if (!reader_.error().empty()) {
@@ -41,8 +45,8 @@ void ArchiveCheck::finish() {
   }
 }
 
-void verify_saved_stream(const std::filesystem::path& folder, const SavedStream& stream,
-                         bool decodes) {
+std::size_t verify_saved_stream(const std::filesystem::path& folder, const SavedStream& stream,
+                                bool decodes) {
   constexpr std::size_t piece_size = std::size_t{128} << 10U;
   BackupChecksum checksum;
   checksum.add(read_backup_file(folder / saved_metadata_name));
@@ -63,6 +67,7 @@ void verify_saved_stream(const std::filesystem::path& folder, const SavedStream&
   if (checksum.text() != stream.checksum) {
     throw BackupError("the files in " + folder.string() + " do not match their checksum");
   }
+  return check.largest_payload();
 }
 
 }  // namespace rubus::io

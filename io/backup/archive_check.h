@@ -26,18 +26,20 @@ class ArchiveCheck {
   bool is_tar() const { return reader_.is_tar(); }
   std::uint64_t messages() const { return messages_; }
   std::uint64_t last_sequence() const { return last_sequence_; }  // of a message; 0: none
+  std::size_t largest_payload() const { return largest_payload_; }
   WallTime last_time() const { return last_time_; }
 
  private:
   archive::ArchiveReader reader_{std::size_t{1} << 30U};
   std::uint64_t messages_ = 0;  // a tar archive includes deleted ones
   std::uint64_t last_sequence_ = 0;
+  std::size_t largest_payload_ = 0;
   WallTime last_time_;
 };
 
 // Reads the files and throws unless they have the stream's checksum. With `decodes`, the archive
-// must also pass an ArchiveCheck.
-void verify_saved_stream(const std::filesystem::path& folder, const SavedStream& stream,
-                         bool decodes);
+// must also pass an ArchiveCheck, and the result is its largest payload.
+std::size_t verify_saved_stream(const std::filesystem::path& folder, const SavedStream& stream,
+                                bool decodes);
 
 }  // namespace rubus::io

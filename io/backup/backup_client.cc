@@ -152,6 +152,16 @@ bool BackupClient::hold_redrives() {
   return holds_redrives_;
 }
 
+void BackupClient::check_restore_permissions(const std::string& name) const {
+  ServerConnection trial(login_);
+  trial.publish("$JS.API.STREAM.RESTORE." + name, "not a request", {});
+  trial.publish("$JS.SNAPSHOT.RESTORE." + name + ".trial", {}, {});
+  trial.sync();
+  if (trial.is_unwanted()) {
+    throw BackupError("the existing stream is unchanged: " + trial.trouble());
+  }
+}
+
 bool BackupClient::hold_streams(const std::vector<std::string>& names) {
   ServerConnection trial(login_);  // a permission violation would end the connection
   std::uint64_t number = 0;

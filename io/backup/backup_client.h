@@ -47,6 +47,8 @@ class BackupClient {
   // connected. False if the user may not ask for that.
   bool hold_streams(const std::vector<std::string>& names);
   void release_stream(const std::string& name);
+  // Throws if the user may not restore this stream. Changes nothing.
+  void check_restore_permissions(const std::string& name) const;
   // Changes with every new connection.
   std::uint64_t connection_number() const { return connection_number_; }
 

@@ -8,6 +8,7 @@
 
 #include "io/backup/archive_check.h"
 #include "io/backup/backup_error.h"
+#include "io/backup/origin_holds.h"
 #include "io/backup/stream_survey.h"
 #include "io/backup/transfer_progress.h"
 #include "io/client/client_command.h"
@@ -61,7 +62,18 @@ class RestoreRun {
     refuse_conflicts();
     read_links();
     hold_replaced_streams();
-    remove_linked_streams();
+    try {
+      remove_linked_streams();
+      restore_all();
+    } catch (const BackupError&) {
+      origin_holds_.release_all();
+      throw;
+    }
+    origin_holds_.release_all();
+  }
+
+ private:
+  void restore_all() {
     for_each_saved(streams_, [this](const SavedStream& stream) {
       if (is_left_alone(stream.name)) {
         return "exists, not restored";
@@ -80,7 +92,6 @@ class RestoreRun {
     });
   }
 
- private:
   struct Archived {
     StreamLinks links;
     std::uint64_t last_sequence = 0;
@@ -89,6 +100,9 @@ class RestoreRun {
   bool exists(const std::string& name) const {
     return std::ranges::binary_search(existing_, name, {}, &ListedStream::name);
   }
+  const std::vector<std::string>& existing_origins(const std::string& name) const {
+    return std::ranges::lower_bound(existing_, name, {}, &ListedStream::name)->origins;
+  }
   bool is_left_alone(const std::string& name) const {
     return choice_.only_missing && is_in_the_way(name);
   }
@@ -96,11 +110,15 @@ class RestoreRun {
     return exists(name) && !unused_.contains(name);
   }
 
-  bool has_never_held_a_message(const std::string& name) {
+  bool has_never_held_a_message(const SavedStream& saved) {
     StreamAnswer info;
-    client_.retry([&](int /*attempt*/) { info = client_.request("STREAM.INFO." + name, {}); });
+    client_.retry(
+        [&](int /*attempt*/) { info = client_.request("STREAM.INFO." + saved.name, {}); });
     const boost::json::object& state = object_of(info.value, "state");
-    const std::uint64_t first = number_of(object_of(info.value, "config"), "first_seq");
+    const boost::json::object& config = object_of(info.value, "config");
+    // A new mirror skips to its origin's first sequence, but stays behind its archive.
+    const std::uint64_t first =
+        config.contains("mirror") ? saved.last_sequence : number_of(config, "first_seq");
     return number_of(state, "messages") == 0 &&
            number_of(state, "last_seq") < std::max<std::uint64_t>(first, 1);
   }
@@ -114,7 +132,7 @@ class RestoreRun {
         continue;
       }
       try {
-        if (has_never_held_a_message(stream.name)) {
+        if (has_never_held_a_message(stream)) {
           unused_.insert(stream.name);
         }
       } catch (const BackupError& error) {
@@ -197,21 +215,35 @@ class RestoreRun {
 
   // It would start to copy as soon as its origin is restored, and so no longer be unused.
   bool is_unused_copy(const std::string& name) const {
-    return unused_.contains(name) &&
-           !std::ranges::lower_bound(existing_, name, {}, &ListedStream::name)->origins.empty();
+    return unused_.contains(name) && !existing_origins(name).empty();
   }
 
   bool copies_any(const std::string& existing, const std::set<std::string>& names) const {
-    return std::ranges::any_of(
-        std::ranges::lower_bound(existing_, existing, {}, &ListedStream::name)->origins,
-        [&names](const std::string& origin) { return names.contains(origin); });
+    return std::ranges::any_of(existing_origins(existing), [&names](const std::string& origin) {
+      return names.contains(origin);
+    });
+  }
+
+  // The existing stream could not be put back after these refusals either.
+  void check_replacement(const SavedStream& stream) {
+    const std::size_t payload = verify_saved_stream(directory_.path_of(stream), stream, true);
+    if (client_.is_rubus() && payload > client_.connection().server().max_payload) {
+      throw BackupError("the existing stream is unchanged, because an archived message of " +
+                        number_text(payload) + " bytes exceeds max_payload");
+    }
+    client_.check_restore_permissions(stream.name);
   }
 
   ReplacedStream& prepare_replacement(const SavedStream& stream) {
     if (!replaced_.contains(stream.name)) {
-      verify_saved_stream(directory_.path_of(stream), stream, true);
-      if (unused_.contains(stream.name) && !has_never_held_a_message(stream.name)) {
+      check_replacement(stream);
+      if (unused_.contains(stream.name) && !has_never_held_a_message(stream)) {
         throw BackupError("it has received messages meanwhile; use --overwrite to replace it");
+      }
+      for (const std::string& origin : existing_origins(stream.name)) {
+        if (!archived_.contains(origin)) {
+          origin_holds_.add(origin, stream.name);
+        }
       }
     }
     const std::filesystem::path parent =
@@ -292,6 +324,7 @@ class RestoreRun {
   std::map<std::string, Archived> archived_;  // the streams that will be restored
   std::map<std::string, ReplacedStream> replaced_;
   std::set<std::string> unused_;  // they exist, but never held a message
+  OriginHolds origin_holds_{client_};
   bool is_reachable_ = true;
 };
 

@@ -32,7 +32,7 @@ class Consistency(GenerationsCase):
 
         def before_send(data):
             try:
-                if f"$JS.API.STREAM.{request}.".encode() in data:
+                if re.search(rf"API.STREAM.{request}.\S+ _INBOX".encode(), data):
                     action()
             except AssertionError as error:
                 errors.append(error)

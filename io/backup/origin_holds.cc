@@ -1,0 +1,75 @@
+#include "io/backup/origin_holds.h"
+
+#include "engine/stream/api_error.h"
+#include "io/backup/backup_error.h"
+#include "io/client/client_command.h"
+#include "io/client/json_view.h"
+
+namespace rubus::io {
+
+namespace {
+
+constexpr const char* hold_consumer = "rubus-restore";
+
+}  // namespace
+
+void OriginHolds::add(const std::string& origin, const std::string& copy) {
+  StreamAnswer info;
+  client_.retry([&](int /*attempt*/) {
+    info = client_.request("STREAM.INFO." + origin, {}, api_errors::stream_not_found.error_code);
+  });
+  if (string_of(object_of(info.value, "config"), "retention") != "interest") {
+    return;
+  }
+  const boost::json::object config{{"durable_name", hold_consumer}, {"ack_policy", "explicit"}};
+  const std::string body =
+      serialize(boost::json::object{{"stream_name", origin}, {"config", config}});
+  try {
+    client_.retry([&](int /*attempt*/) {
+      client_.request("CONSUMER.CREATE." + origin + "." + hold_consumer, body);
+    });
+    copies_[origin].insert(copy);
+  } catch (const BackupError& error) {
+    if (number_of(object_of(info.value, "state"), "messages") > 0) {
+      throw BackupError(
+          "the existing stream is unchanged, because no consumer can hold the messages of its "
+          "origin " +
+          origin + ": " + error.what());
+    }
+  }
+}
+
+void OriginHolds::require_connected(const std::string& origin, const std::string& copy) {
+  const StreamAnswer info = client_.request("STREAM.INFO." + copy, {});
+  const auto check = [&](const boost::json::object& link) {
+    const boost::json::value* const active = link.if_contains("active");
+    if (string_of(link, "name") == origin && !link.contains("external") &&
+        (active == nullptr || *active == -1)) {
+      throw TransientBackupError(copy + " has not connected to " + origin + " yet");
+    }
+  };
+  check(object_of(info.value, "mirror"));
+  each_object(info.value, "sources", check);
+}
+
+void OriginHolds::release_all() {
+  for (const auto& held : copies_) {
+    const std::string& origin = held.first;
+    try {
+      client_.retry([&](int /*attempt*/) {
+        for (const std::string& copy : held.second) {
+          require_connected(origin, copy);
+        }
+        client_.request("CONSUMER.DELETE." + origin + "." + hold_consumer, {},
+                        api_errors::consumer_not_found.error_code);
+      });
+    } catch (const BackupError& error) {
+      remark("restore", visible_text(origin + ": the consumer " + hold_consumer +
+                                     " keeps all its messages; delete that once its copies work: " +
+                                     error.what()));
+    }
+  }
+  copies_.clear();
+}
+
+}  // namespace rubus::io

@@ -1,0 +1,29 @@
+// OriginHolds: consumers that keep the messages of interest streams while their copy is replaced.
+// Deleting the copy deletes its own consumers there.
+#pragma once
+
+#include <map>
+#include <set>
+#include <string>
+
+#include "io/backup/backup_client.h"
+
+namespace rubus::io {
+
+class OriginHolds {
+ public:
+  explicit OriginHolds(BackupClient& client) : client_(client) {}
+
+  // Does nothing unless `origin` has interest retention. Throws if its messages cannot be held.
+  void add(const std::string& origin, const std::string& copy);
+  // Waits until the copies have connected. Reports the holds that must stay.
+  void release_all();
+
+ private:
+  void require_connected(const std::string& origin, const std::string& copy);
+
+  BackupClient& client_;
+  std::map<std::string, std::set<std::string>> copies_;  // by origin
+};
+
+}  // namespace rubus::io

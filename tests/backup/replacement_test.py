@@ -1,0 +1,79 @@
+"""Replacing a stream harms neither it, if that fails, nor the streams that it is linked with."""
+
+from backup_case import main, rubus
+from generations_test import GenerationsCase
+
+
+class Replacements(GenerationsCase):
+    def start(self, **options):
+        self.server, = self.servers(rubus(), **options)
+        self.client = self.server.connect()
+
+    def wait_for(self, name, **state):
+        return self.ask(self.client, f"STREAM.INFO.{name}",
+                        until=lambda info: state.items() <= info.get("state", {}).items())
+
+    def test_an_interest_origin_keeps_its_backlog(self):
+        self.start()
+        self.add_stream(self.client, "O", retention="interest")
+        self.add_stream(self.client, "C", sources=[{"name": "O"}], max_msgs=1, discard="new")
+        self.wait_for("O", consumer_count=1)
+        for _ in range(5):
+            self.put(self.client, "O.a")
+        config = self.wait_for("C", messages=1)["config"]
+        self.run_tool("backup", self.server)
+        self.run_tool("restore", self.server, "--stream=C", "--overwrite", "--replicas=3", status=1)
+        self.run_tool("restore", self.server, "--stream=C", "--overwrite")
+        self.must(self.client, "STREAM.UPDATE.C", config | {"max_msgs": -1})
+        self.wait_for("C", messages=5)
+        self.wait_for("O", messages=0, consumer_count=1)
+
+    def test_a_source_knows_an_origin_that_was_recreated_before_its_restore(self):
+        self.start()
+        self.add_stream(self.client, "O")
+        self.add_stream(self.client, "C", sources=[{"name": "O"}])
+        self.put(self.client, "O.saved")
+        self.wait_for("C", messages=1)
+        self.run_tool("backup", self.server)
+        self.must(self.client, "STREAM.DELETE.O")
+        self.add_stream(self.client, "O")
+        self.put(self.client, "O.between")
+        self.wait_for("C", messages=2)
+        self.run_tool("restore", self.server, "--stream=O", "--overwrite")
+        self.put(self.client, "O.after")
+        self.assertEqual(self.wait_for("C", num_subjects=3)["state"]["messages"], 3)
+
+    def test_a_declared_mirror_that_has_only_skipped_is_replaced(self):
+        def declare():
+            self.start()
+            self.add_stream(self.client, "O", first_seq=100)
+            self.add_stream(self.client, "M", subjects=[], mirror={"name": "O"})
+            self.wait_for("M", last_seq=99)
+        declare()
+        self.put(self.client, "O.a")
+        self.wait_for("M", messages=1)
+        self.must(self.client, "STREAM.PURGE.O")
+        self.run_tool("backup", self.server)
+        declare()
+        self.run_tool("restore", self.server)
+        self.wait_for("M", messages=1)
+
+    def test_a_stream_that_could_not_be_put_back_is_not_deleted(self):
+        self.start()
+        self.add_stream(self.client, "S")
+        self.put(self.client, "S.a", "x" * 9000)
+        self.run_tool("backup", self.server)
+        user = ('no_auth_user: u, authorization {{users: [{{user: u, password: p, '
+                'permissions {{publish {{deny: "{}.RESTORE.>"}}}}}}]}}')
+        for top in (user.format("$JS.API.STREAM"), user.format("$JS.SNAPSHOT"),
+                    "max_payload: 8000"):
+            self.start(top=top)
+            self.add_stream(self.client, "S")
+            self.put(self.client, "S.a")
+            self.assertIn("is unchanged",
+                          self.run_tool("restore", self.server, "--overwrite", status=1))
+            self.wait_for("S", messages=1)
+
+
+if __name__ == "__main__":
+    main()
