@@ -61,9 +61,6 @@ void SessionLink::release(std::uint16_t packet_id) {
   static_cast<mqtt_state::Link*>(this)->release(packet_id);
 }
 
-bool SessionLink::is_fetching(std::string_view topic) const {
-  return static_cast<const mqtt_state::Link*>(this)->is_fetching(topic);
-}
 bool SessionLink::is_congested() { return static_cast<mqtt_state::Link*>(this)->is_congested(); }
 
 void SessionLink::subscribe(const StateSubscription& subscription, bool sends_retained) {

@@ -91,8 +91,6 @@ void Session::run(bool is_last) {
   }
   if (!is_packet_deferred_) {
     framer_.release();
-  } else if (!is_closing()) {
-    wire_.arm(TimerKind::handshake, SessionLink::fetch_wait_max);
   }
   settle_intake(is_waiting(), framer_.missing_bytes());
 }
@@ -482,7 +480,7 @@ void Session::on_timer(const Timer& timer) {
   if (is_closing()) {
     return;
   }
-  if (timer.kind == TimerKind::stall || timer.kind == TimerKind::handshake) {
+  if (timer.kind == TimerKind::stall) {
     run();
   } else if (timer.kind == TimerKind::ping) {
     on_keep_alive_timer();

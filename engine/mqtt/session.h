@@ -15,7 +15,6 @@
 
 #include "engine/auth/permissions.h"
 #include "engine/login/login.h"
-#include "engine/mqtt/field_reader.h"
 #include "engine/mqtt/filter_requests.h"
 #include "engine/mqtt/handshake.h"
 #include "engine/mqtt/live_delivery.h"
@@ -126,14 +125,9 @@ class Session final : public ClientConnection, private SessionClient {
            is_link_congested_ || publisher_.is_congested() || requests_.is_congested() ||
            (is_packet_deferred_ && must_defer_packet());
   }
-  // A change of subscriptions must not overtake the client's earlier messages, and its retained
-  // message must not replace one that it has asked for.
+  // A change of subscriptions must not overtake the client's earlier messages.
   bool must_defer_packet() const {
     const PacketType type = framer_.packet().type();
-    if (type == PacketType::publish) {
-      return (framer_.packet().flags() & 1U) != 0 && link_ != nullptr &&
-             link_->is_fetching(FieldReader(framer_.packet().body).binary());
-    }
     return (type == PacketType::subscribe || type == PacketType::unsubscribe) && link_ != nullptr &&
            link_->has_pending_publishes();
   }

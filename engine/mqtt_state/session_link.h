@@ -106,7 +106,7 @@ class SessionClient {
   void on_send_pubrel(std::uint16_t packet_id);
   // SessionLink::is_congested() returned true earlier: read again.
   void on_link_drained();
-  // SessionLink::has_pending_publishes() or is_fetching() may have become false.
+  // SessionLink::has_pending_publishes() is false.
   void on_link_progress();
   // False while the client has a backlog. Retained and queued messages then wait.
   bool wants_deliveries() const;
@@ -137,9 +137,6 @@ class SessionLink {
     return is_direct_;
   }
   bool has_pending_publishes() const { return pending_publishes_ != 0; }
-  // True, for at most fetch_wait_max, if a subscription may yet get this topic's retained message.
-  bool is_fetching(std::string_view topic) const;
-  static constexpr Duration fetch_wait_max = seconds(1);
   void release(std::uint16_t packet_id);  // PUBREL
   // Ask after publish(), release(), subscribe() and unsubscribe(). If true, stop reading until
   // on_link_drained().

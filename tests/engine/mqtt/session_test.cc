@@ -99,12 +99,10 @@ TEST(MqttSession, an_open_server_waits_thirty_seconds_for_connect) {
   EXPECT_TRUE(broker.is_closed(client));
 }
 
-TEST(MqttSession, retained_messages_and_subscriptions_take_turns_without_a_pause) {
+TEST(MqttSession, a_subscription_follows_a_retained_message_without_a_pause) {
   Broker broker;
-  const int client = broker.join("a");
-  const auto retained = [](std::string_view payload) { return '\x31' + publish("t", payload).substr(1); };
-  EXPECT_EQ(broker.ask(client, retained("on") + subscribe("t") + retained("")),
-            suback(0) + retained("on") + publish("t", ""));
+  const std::string retained = '\x31' + publish("t", "on").substr(1);
+  EXPECT_EQ(broker.ask(broker.join("a"), retained + subscribe("t")), suback(0) + retained);
 }
 
 TEST(MqttSession, subscription_changes_do_not_overtake_earlier_messages) {

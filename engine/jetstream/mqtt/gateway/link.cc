@@ -135,7 +135,7 @@ void Link::on_notice(const Notice& notice) {
   } else if (const auto* const pubrel = std::get_if<SendPubrel>(&notice)) {
     queue_.send_pubrel(pubrel->position);
   } else if (const auto* const progress = std::get_if<FetchProgress>(&notice)) {
-    subscriptions_.on_fetch_progress(*progress);
+    subscriptions_.fetches().on_progress(*progress);
   } else if (std::holds_alternative<Paused>(notice)) {
     is_paused_ = true;
     resume_if_wanted();

@@ -22,9 +22,6 @@ class Link final : public mqtt::SessionLink {
   void publish(const StateMessage& message, std::uint16_t packet_id);
   void release(std::uint16_t packet_id);
   bool is_congested();
-  bool is_fetching(std::string_view topic) const {
-    return !is_local() && subscriptions_.is_fetching(topic);
-  }
   void subscribe(const StateSubscription& subscription, bool sends_retained) {
     subscriptions_.subscribe(subscription, sends_retained, is_local());
   }

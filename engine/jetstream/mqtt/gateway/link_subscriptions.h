@@ -25,11 +25,6 @@ class LinkSubscriptions {
   // Whether some of its messages come from the queue of a persistent session.
   bool has_queue() const { return has_queue_; }
   RetainedFetches& fetches() { return fetches_; }
-  bool is_fetching(std::string_view topic) const { return fetches_.may_soon_send(topic); }
-  void on_fetch_progress(const FetchProgress& progress) {
-    fetches_.on_progress(progress);
-    client_->on_link_progress();
-  }
 
   void open(bool is_persistent, const std::vector<StateSubscription>& stored);
   void subscribe(const StateSubscription& subscription, bool sends_retained, bool is_local);

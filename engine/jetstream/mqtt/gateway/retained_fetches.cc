@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "engine/base/checksum.h"
-#include "engine/mqtt_state/session_link.h"
 
 namespace rubus::mqtt_state {
 
@@ -21,7 +20,6 @@ bool RetainedFetches::is_full() const {
 }
 
 const FetchRetained& RetainedFetches::add(const StateSubscription& subscription) {
-  busy_since_ = fetches_.empty() ? step_.now : busy_since_;
   fetches_.push_back({++made_, subscription, 0});
   index_.emplace(hash_of(subscription.filter, step_.table_seed), made_);
   memory_.add(fetches_.back().memory_bytes());
@@ -53,22 +51,6 @@ void RetainedFetches::on_progress(const FetchProgress& progress) {
   if (fetches_.empty()) {
     forget_live_retained();
   }
-}
-
-// The time limit ends a wait for a fetch that needs the client's unread acknowledgements.
-bool RetainedFetches::may_soon_send(std::string_view topic) const {
-  constexpr std::size_t compared_max = 64;
-  if (fetches_.empty() || step_.now >= busy_since_ + mqtt::SessionLink::fetch_wait_max) {
-    return false;
-  }
-  return topic.empty() || fetches_.size() > compared_max ||
-         std::ranges::any_of(fetches_, [topic](const FetchRetained& each) {
-           const std::string_view filter = each.subscription.filter;
-           const std::size_t wildcard = filter.find_first_of("+#");
-           return wildcard == std::string_view::npos
-                      ? topic == filter
-                      : wildcard == 0 || topic.starts_with(filter.substr(0, wildcard - 1));
-         });
 }
 
 void RetainedFetches::forget_live_retained() {

@@ -17,8 +17,6 @@ class RetainedFetches {
   const FetchRetained& add(const StateSubscription& subscription);
   void cancel(std::string_view filter);
   void on_progress(const FetchProgress& progress);
-  // By the part of each filter before its first wildcard. An empty topic stands for any.
-  bool may_soon_send(std::string_view topic) const;
 
   // A live copy that came over a route can overtake the retained message that it replaces.
   void on_live_retained(std::string_view subject, std::string_view payload);
@@ -29,7 +27,6 @@ class RetainedFetches {
 
   StepContext& step_;
   std::uint64_t made_ = 0;
-  Instant busy_since_;
   SlimDeque<FetchRetained> fetches_;
   SortedSet<std::pair<std::uint64_t, std::uint64_t>> index_;  // hash of the filter, number
   // While fetches are unfinished, by hash of the subject: the last fetch before a live retained
