@@ -187,6 +187,10 @@ void keep_many_consumers(TaskWorld& world) {
   for (std::uint64_t number = 0; number < consumers; number += 1 + consumers / 20) {
     require_pending(cluster, name(number), pending_each);
   }
+  cluster.begin("a burst that every consumer counts");
+  cluster.store(2 * consumers, [](std::uint64_t /*number*/) {
+    return AgedCluster::Message{"A.job", ""};
+  });
   cluster.begin("the deletion of the stream");
   cluster.api("STREAM.DELETE.A");
   cluster.cause_checkpoints();

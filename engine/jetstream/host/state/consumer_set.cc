@@ -154,18 +154,21 @@ void ConsumerSet::remove(const Consumer& consumer) {
   by_number_.erase(number);
 }
 
-void ConsumerSet::on_stored(std::uint64_t sequence, const StreamSubject& subject) {
+std::uint64_t ConsumerSet::on_stored(std::uint64_t sequence, const StreamSubject& subject) {
   bool is_needed = false;
-  for (const std::uint32_t number : by_filter_.find(subject.name())) {
+  const auto& matching = by_filter_.find(subject.name());
+  for (const std::uint32_t number : matching) {
     is_needed = find(number)->unread().on_stored(sequence, subject) || is_needed;
     mark_active(number);
   }
   suspects_all_ = suspects_all_ || !is_needed;
+  return work_of(matching.size());
 }
 
-void ConsumerSet::on_removed(const Stream::Removed& removed, std::string_view subject,
-                             bool is_erased, const std::shared_ptr<ReadPins>& pins) {
-  for (const std::uint32_t number : by_filter_.find(subject)) {
+std::uint64_t ConsumerSet::on_removed(const Stream::Removed& removed, std::string_view subject,
+                                      bool is_erased, const std::shared_ptr<ReadPins>& pins) {
+  const auto& matching = by_filter_.find(subject);
+  for (const std::uint32_t number : matching) {
     Consumer* const consumer = find(number);
     mark_active(number);
     if (!is_erased && consumer->unread().keep_if_first_value(removed.sequence)) [[unlikely]] {
@@ -180,6 +183,7 @@ void ConsumerSet::on_removed(const Stream::Removed& removed, std::string_view su
       consumer->pending().given_up().clear();
     }
   }
+  return work_of(matching.size());
 }
 
 void ConsumerSet::on_emptied(std::uint64_t next_sequence) {

@@ -33,6 +33,8 @@ class ConsumerSet {
 
   const ByName& by_name() const { return by_name_; }
   bool empty() const { return by_name_.empty(); }
+  static constexpr std::size_t few = 16;
+  bool has_many() const { return by_name_.size() > few; }
   const Counts& counts() const { return counts_; }
   bool feeds_streams() const { return counts_.limited < by_name_.size(); }
   Consumer* find(std::string_view name) const;
@@ -58,10 +60,11 @@ class ConsumerSet {
   void add(std::unique_ptr<Consumer> state);
   void configure(Consumer& consumer, const ConsumerConfig& config);
   void remove(const Consumer& consumer);
-  void on_stored(std::uint64_t sequence, const StreamSubject& subject);
+  // Both return the work that they took beyond that of a few consumers; see WorkBudget.
+  std::uint64_t on_stored(std::uint64_t sequence, const StreamSubject& subject);
   // Unless the message is erased, pins it for the watchers that have yet to deliver it.
-  void on_removed(const Stream::Removed& removed, std::string_view subject, bool is_erased,
-                  const std::shared_ptr<ReadPins>& pins);
+  std::uint64_t on_removed(const Stream::Removed& removed, std::string_view subject, bool is_erased,
+                           const std::shared_ptr<ReadPins>& pins);
   void on_emptied(std::uint64_t next_sequence);
   // Call when a watcher may have finished with its replaced first values.
   void update_pin(const Consumer& consumer) {
@@ -83,6 +86,7 @@ class ConsumerSet {
   void mark_active(std::uint32_t number) { agenda_.activate(number); }
 
  private:
+  static std::uint64_t work_of(std::size_t visits) { return visits > few ? 3 * visits : 0; }
   void index(const Consumer& consumer);
   void unindex(const Consumer& consumer);
 

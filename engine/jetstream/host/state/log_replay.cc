@@ -62,8 +62,9 @@ bool LogReplay::replay(const StoredEntry& entry) {
 }
 
 bool LogReplay::submit(const StoredEntry& entry) {
-  if (!state_.is_busy() && (!context_.step.work.is_spent() || !is_costly(entry) ||
-                            state_.stream().messages().pages().may_work())) {
+  if (!state_.is_busy() &&
+      (!context_.step.work.is_spent() || !(is_costly(entry) || state_.consumers().has_many()) ||
+       state_.stream().messages().pages().may_work())) {
     if (const bool is_applied = dispatch(entry); !std::exchange(must_wait_, false)) {
       return is_applied;
     }

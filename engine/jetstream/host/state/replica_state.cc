@@ -55,7 +55,7 @@ bool ReplicaState::execute(const MessageEntry& entry) {
   }
   const MessageTable& messages = stream_.messages();
   if (messages.has(sequence)) {
-    consumers_.on_stored(sequence, messages.newest_subject());
+    messages.searches().charge(consumers_.on_stored(sequence, messages.newest_subject()));
   } else {
     // The message alone exceeds the stream's limits, so consumers never count it.
     std::erase_if(stream_.removed(), [sequence](const Stream::Removed& removed) {
@@ -361,7 +361,8 @@ void ReplicaState::propagate_removals(bool needs_commit) {
   for (const Stream::Removed& removed : stream_.removed()) {
     const StreamSubject& subject = stream_.messages().subjects().at(removed.subject);
     const bool is_erased = !released_.erased.empty() && released_.erased.back() == removed.sequence;
-    consumers_.on_removed(removed, subject.name(), is_erased, read_pins_);
+    stream_.messages().searches().charge(
+        consumers_.on_removed(removed, subject.name(), is_erased, read_pins_));
     if (read_pins_ != nullptr) {
       read_pins_->on_removed(removed.sequence, subject.name());
     }
