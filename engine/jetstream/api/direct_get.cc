@@ -4,6 +4,7 @@
 #include <memory>
 
 #include "engine/base/text_number.h"
+#include "engine/jetstream/api/get_pacer.h"
 #include "engine/jetstream/api/last_messages.h"
 #include "engine/jetstream/api/message_search.h"
 #include "engine/jetstream/host/stream_host.h"
@@ -226,13 +227,15 @@ class DirectGet : public std::enable_shared_from_this<DirectGet> {
   void read_when_ready(StreamHost& home) {
     const auto step = [self = weak_from_this().lock(), &home] { return self->try_read(home); };
     if (!step() && !home.replica().replies().add_get({step, memory_bytes()})) {
-      end_early();
+      !is_batch() && context_.may_read() ? read(home) : end_early();
     }
   }
 
   // Nothing reports that a client has read, so it polls: less often the longer that takes.
   bool try_read(StreamHost& home) {
-    if (context_.may_read() && !(is_batch() && is_reader_behind())) {
+    const bool is_paced = !is_batch() && GetPacer::is_needed(size_bound_);
+    if (is_paced ? pacer_.try_begin(home, reply_, size_bound_)
+                 : context_.may_read() && !(is_batch() && is_reader_behind())) {
       read(home);
       return true;
     }
@@ -241,7 +244,9 @@ class DirectGet : public std::enable_shared_from_this<DirectGet> {
       end_early();
       return true;
     }
-    home.replica().wake_at(context_.step.now + std::min(waited / 8, milliseconds(100)));
+    if (!is_paced) {
+      home.replica().wake_at(context_.step.now + std::min(waited / 8, milliseconds(100)));
+    }
     return false;
   }
 
@@ -274,6 +279,7 @@ class DirectGet : public std::enable_shared_from_this<DirectGet> {
   }
 
   void on_read(const MessagesRead& piece) {
+    pacer_.release();
     StreamHost* const home = streams_.find(stream_);
     if (home == nullptr || home->number() != host_number_) {
       say("503");  // the replica was deleted, moved or rebuilt, and its pins with it
@@ -387,6 +393,7 @@ class DirectGet : public std::enable_shared_from_this<DirectGet> {
   std::unique_ptr<BatchSearch> batch_;  // until it has selected
   std::unique_ptr<LastMessages> list_;  // likewise
   ReadPin pin_;
+  GetPacer pacer_{context_};
   Route route_;
   Instant progress_at_;
   std::uint32_t size_bound_ = 0;  // of the first message

@@ -6,6 +6,7 @@
 #include "engine/base/text_number.h"
 #include "engine/jetstream/api/asset_info.h"
 #include "engine/jetstream/api/call.h"
+#include "engine/jetstream/api/get_pacer.h"
 #include "engine/jetstream/api/message_search.h"
 #include "engine/jetstream/api/requests.h"
 #include "engine/jetstream/api/stream_details.h"
@@ -274,7 +275,9 @@ void write_message(JsonWriter& json, std::uint64_t sequence, const MessageView& 
   if (message.header_size > 0 && !without_headers) {
     json.text("hdrs", base64_text(message.headers()));
   }
-  json.text_if_set("data", base64_text(message.payload()));
+  if (!message.payload().empty()) {  // base64 needs no escapes
+    json.literal("data", '"' + base64_text(message.payload()) + '"');
+  }
   json.text("time", go_time_text(message.time));
   json.end_object();
 }
@@ -282,8 +285,8 @@ void write_message(JsonWriter& json, std::uint64_t sequence, const MessageView& 
 // One request. It pins the message that it finds until the store has read it.
 class MessageGet : public std::enable_shared_from_this<MessageGet> {
  public:
-  MessageGet(StreamHost& home, MessageGetRequest request)
-      : search_(std::move(request)), pin_(home.replica().read_pins()) {}
+  MessageGet(JetStreamContext& context, StreamHost& home, MessageGetRequest request)
+      : search_(std::move(request)), pin_(home.replica().read_pins()), pacer_(context) {}
 
   void begin(ApiCall& call, StreamHost& home) {
     call.continue_with(home, [self = weak_from_this().lock()](ApiCall& now, StreamHost& host) {
@@ -291,20 +294,41 @@ class MessageGet : public std::enable_shared_from_this<MessageGet> {
       if (sequence == 0) {
         now.refuse(api_errors::no_message_found);
       } else if (sequence.has_value()) {
-        self->read(now, host, *sequence);
+        self->read_when_ready(now, host, *sequence);
       }
       return sequence.has_value();
     });
   }
 
  private:
-  // The message may not be committed yet: it is read now, and the answer waits.
-  void read(ApiCall& call, StreamHost& home, std::uint64_t sequence) {
-    constexpr std::uint32_t bytes_per_work = 128;
+  void read_when_ready(ApiCall& call, StreamHost& home, std::uint64_t sequence) {
     const std::uint32_t size = home.stream().messages().size_bound(sequence);
+    pin_.hold(sequence);
+    if (GetPacer::is_needed(size) && !pacer_.try_begin(home, call.reply, size)) {
+      const auto step = [self = weak_from_this().lock(), later = call.keep(), &home, size,
+                         until = call.context.step.now + seconds(30)] {
+        if (!home.leads() || later->context.step.now >= until) {
+          later->refuse(api_errors::cluster_not_available);
+        } else if (self->pacer_.try_begin(home, later->reply, size)) {
+          self->read(*later, home, size);
+        } else {
+          return false;
+        }
+        return true;
+      };
+      if (home.replica().replies().add_get({step, sizeof *this + call.size()})) {
+        return;
+      }
+    }
+    read(call, home, size);
+  }
+
+  // The message may not be committed yet: it is read now, and the answer waits.
+  void read(ApiCall& call, StreamHost& home, std::uint32_t size) {
+    constexpr std::uint32_t bytes_per_work = 128;
+    const std::uint64_t sequence = pin_.sequences().last();
     // What is read lies in memory until it is answered: not much of it comes of one step.
     call.context.step.work.charge(size / bytes_per_work);
-    pin_.hold(sequence);
     call.context.read(
         home.log_id(), sequence, sequence, 1,
         [self = weak_from_this().lock(), later = call.keep(),
@@ -322,6 +346,7 @@ class MessageGet : public std::enable_shared_from_this<MessageGet> {
   void on_read(ApiCall& call, StreamHost& home, const MessagesRead& result) {
     const std::uint64_t sequence = pin_.sequences().last();
     pin_.reset();
+    pacer_.release();
     const std::optional<MessageView> message =
         result.messages.empty() ? std::nullopt : read_message(result.messages.front().bytes.view());
     if (message.has_value() && result.messages.front().sequence == sequence) {
@@ -339,12 +364,13 @@ class MessageGet : public std::enable_shared_from_this<MessageGet> {
 
   MessageSearch search_;
   ReadPin pin_;
+  GetPacer pacer_;
 };
 
 void get_message(ApiCall& call) {
   MessageGetRequest request;
   if (StreamHost* const home = call.read_for_stream(request)) {
-    std::make_shared<MessageGet>(*home, std::move(request))->begin(call, *home);
+    std::make_shared<MessageGet>(call.context, *home, std::move(request))->begin(call, *home);
   }
 }
 

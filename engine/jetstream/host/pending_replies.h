@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <memory>
 #include <string_view>
 
 #include "engine/jetstream/context/wait_queue.h"
@@ -12,6 +13,12 @@
 #include "engine/jetstream/host/stream_scheduler.h"
 
 namespace rubus {
+
+// Of one stream; see GetPacer.
+struct LargeGets {
+  std::uint64_t reading_bytes = 0;
+  Instant begun_at;  // the last one
+};
 
 class PendingReplies {
  public:
@@ -36,6 +43,12 @@ class PendingReplies {
   // if too much waits already.
   [[nodiscard]] bool add_get(WaitingStep get);
   void continue_gets();
+  const std::shared_ptr<LargeGets>& large_gets() {
+    if (large_gets_ == nullptr) {
+      large_gets_ = std::make_shared<LargeGets>();
+    }
+    return large_gets_;
+  }
 
   // Leadership is confirmed as of now once granted_read_index() has reached the result.
   std::uint64_t request_read_index();
@@ -60,6 +73,7 @@ class PendingReplies {
   StreamScheduler& scheduler_;
   HeldAnswers held_;
   WaitQueue<WaitingStep> gets_{context_, std::nullopt};
+  std::shared_ptr<LargeGets> large_gets_;
   std::uint64_t sent_index_ = 0;  // no follower has a later entry of this leader
   std::uint64_t last_ticket_ = 0;
   std::uint64_t failed_ticket_ = 0;

@@ -73,6 +73,29 @@ TEST_F(Budget, stalled_subscribers_are_closed_and_a_reading_one_misses_nothing) 
   EXPECT_EQ(varz("disconnects"), 5U);
 }
 
+TEST_F(Budget, a_burst_of_large_gets_waits_for_its_reader) {
+  stage.add_stream("L", R"(,"allow_direct":true)");
+  stage.answer("L.x", std::string(100'000, 'x'));
+  for (const std::string kind : {"DIRECT", "STREAM.MSG"}) {
+    const int reader = shard.connect(R"({"verbose":false,"headers":true})");
+    std::string requests = "SUB " + kind + " 1\r\n";
+    for (int i = 0; i < 200; ++i) {
+      requests.append("PUB $JS.API.")
+          .append(kind)
+          .append(".GET.L ")
+          .append(kind)
+          .append(" 9\r\n{\"seq\":1}\r\n");
+    }
+    shard.stop_reading(reader);
+    shard.send_only(reader, requests);
+    shard.advance(seconds(2));
+    ASSERT_FALSE(shard.is_closed(reader));
+    shard.resume_reading(reader);
+    shard.advance(seconds(2));
+    EXPECT_GT(shard.take(reader).size(), 200U * (kind == "DIRECT" ? 100'000 : 133'333));
+  }
+}
+
 TEST_F(Budget, a_monitoring_response_gets_an_eighth) {
   for (int i = 0; i < 600; ++i) {
     const std::string number = std::to_string(i);
