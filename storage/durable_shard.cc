@@ -133,6 +133,7 @@ std::size_t DurableShard::gather(ConnectionId connection, std::span<ByteView> vi
 }
 
 bool DurableShard::is_memory_short() const { return engine_->memory().is_loaded(); }
+std::uint64_t DurableShard::state_bytes() const { return engine_->memory().state(); }
 
 // The store's part includes the checksum chain over every journal write.
 std::uint64_t DurableShard::digest() const {

@@ -45,6 +45,7 @@ class DurableShard {
 
   BlockPool& blocks() { return blocks_; }
   bool is_memory_short() const;
+  std::uint64_t state_bytes() const;
   // Why the streams that exist rule out a reload with these options.
   std::optional<std::string> reload_refusal(const Options& fresh) const;
 

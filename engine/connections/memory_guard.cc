@@ -16,6 +16,10 @@ struct Backlog {
   ConnectionId connection;
 };
 
+bool is_larger(const Backlog& a, const Backlog& b) {
+  return a.bytes != b.bytes ? a.bytes > b.bytes : a.connection < b.connection;
+}
+
 // The first shard also runs JetStream and the routes: it gets half, and all share the other half.
 std::uint64_t budget_of_shard(const Options& options) {
   if (options.memory_budget == 0) {
@@ -55,6 +59,38 @@ void MemoryGuard::end_step() {
       memory.state() - step_.counters.memory_clients + memory.used(MemoryUse::index_cache);
 }
 
+// A route's subscriptions cannot be refused. Servers that admit theirs at the same time, or while
+// they are apart, can together exceed what each would admit.
+bool MemoryGuard::close_largest_subscribers() {
+  const MemoryBudget& memory = step_.memory;
+  if (step_.now < search_subscribers_at_ ||
+      (memory.used(MemoryUse::clients) <= memory.limit() / 16 * 13 &&
+       memory.state() <= memory.limit() / 16 * 15)) {
+    return false;
+  }
+  search_subscribers_at_ = step_.now + seconds(1);  // subscriptions are released in slices
+  std::vector<Backlog> largest;
+  connections_.for_each_client([&](const ClientConnection& client) {
+    if (!client.is_closing() && client.charged_bytes() > memory.limit() / 64) {
+      largest.push_back({client.charged_bytes(), client.id()});
+    }
+  });
+  std::ranges::sort(largest, is_larger);
+  std::uint64_t state = memory.state();
+  for (auto at = largest.begin(); at != largest.end() && state > memory.limit() / 4 * 3; ++at) {
+    state -= at->bytes;
+    ++step_.counters.memory_disconnects;
+    connections_.with(
+        at->connection,
+        [](ClientConnection& client) {
+          client.close_with_error("maximum subscriptions exceeded",
+                                  CloseReason::maximum_subscriptions);
+        },
+        [](auto& /*peer*/) {});
+  }
+  return !largest.empty();
+}
+
 bool MemoryGuard::close_largest() {
   if (step_.now < search_at_) {
     return false;
@@ -87,9 +123,7 @@ bool MemoryGuard::close_largest() {
     search_at_ = step_.now + milliseconds(memory.is_exceeded() ? 1 : 10);
     return false;
   }
-  std::sort(backlogs.begin(), backlogs.end(), [](const Backlog& a, const Backlog& b) {
-    return a.bytes != b.bytes ? a.bytes > b.bytes : a.connection < b.connection;
-  });
+  std::ranges::sort(backlogs, is_larger);
   const std::uint64_t excess = std::min(memory.used() - memory.limit() / 4 * 3, total - tolerated);
   std::uint64_t freed = 0;
   for (auto worst = backlogs.begin(); freed < excess; ++worst) {

@@ -1,5 +1,5 @@
 // MemoryGuard: keeps a shard within its memory budget when slowing the senders is not enough, by
-// closing the connections with the largest backlog. See ADR 27.
+// closing the connections with the largest backlog, or the most subscriptions. See ADR 27.
 #pragma once
 
 #include "engine/accounts/accounts.h"
@@ -16,12 +16,17 @@ class MemoryGuard {
   // Sets this shard's part of the budget, and the cache sizes that follow from it.
   void on_options();
   // True if it closed connections.
-  bool enforce() { return step_.memory.is_tight() && close_largest(); }
+  bool enforce() {
+    return (step_.memory.is_tight() && close_largest()) ||
+           (step_.memory.used(MemoryUse::clients) > step_.memory.limit() / 4 &&
+            close_largest_subscribers());
+  }
   // Copies the budget's use into the counters that monitoring adds up over all shards.
   void end_step();
 
  private:
   bool close_largest();
+  bool close_largest_subscribers();
 
   StepContext& step_;
   Accounts& accounts_;
@@ -29,6 +34,7 @@ class MemoryGuard {
   MemoryCharge caches_{step_.memory, MemoryUse::clients};
   Instant count_caches_at_;
   Instant search_at_;
+  Instant search_subscribers_at_;
 };
 
 }  // namespace rubus

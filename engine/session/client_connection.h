@@ -48,6 +48,7 @@ class ClientConnection {
   void remove_subscription(Subscription* subscription);
   const User* user() const;
   std::size_t subscriptions() const;
+  std::uint64_t charged_bytes() const { return memory_.bytes(); }
   ConnectionRecord record() const;
   std::uint64_t backlog_bytes() const;
   void log(LogLevel level, std::string_view text) const;

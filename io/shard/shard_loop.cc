@@ -525,7 +525,10 @@ void ShardLoop::forget_idle_memory(Instant now) {
     return;
   }
   tidy_at_ = now + interval;
-  if (shard_.blocks().forget_idle() >= worth_it) {
+  const std::uint64_t state = shard_.state_bytes();
+  state_peak_ = std::max(state_peak_, state);
+  if (shard_.blocks().forget_idle() >= worth_it || state_peak_ - state >= 8 * worth_it) {
+    state_peak_ = state;
     forget_start_pages();
   }
 }

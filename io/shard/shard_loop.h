@@ -241,6 +241,7 @@ class ShardLoop {
   FlushQueue flushes_;
   std::deque<Lingering> lingering_;  // closing after flush, oldest first
   Block* read_block_ = nullptr;      // the next default-sized read goes here
+  std::uint64_t state_peak_ = 0;     // since memory was last returned
   Instant tidy_at_;                  // when idle memory is looked for again
   std::uint64_t turn_ = 1;
   RefusedSockets refused_;

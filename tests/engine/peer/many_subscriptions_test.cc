@@ -238,5 +238,26 @@ TEST_F(ManySubscriptions, RetireBeforeAReloadBeginsToCountInterest) {
   EXPECT_EQ(shard.take(leaf).find(" s."), std::string::npos);
 }
 
+TEST_F(ManySubscriptions, a_route_that_exceeds_the_budget_closes_the_largest_subscriber) {
+  Options small = options();
+  small.memory_budget = std::size_t{8} << 20U;
+  ShardHarness shard(small);
+  const std::string name(1000, 'x');
+  const int modest = shard.connect();
+  const int large = shard.connect();
+  shard.send(modest, "SUB a 1\r\n");
+  shard.send_only(large, lines("SUB " + name + ".# #\r\n"));
+  shard.advance(seconds(1));
+  const int route = shard.open_peer(ConnectionKind::route, {});
+  shard.send(route, connect_line("NA"));
+  shard.send_only(route, info_line("NA", "NA"));
+  shard.advance(seconds(1));
+  ASSERT_FALSE(shard.is_closed(large));
+  shard.send_only(route, lines("RS+ $G " + name + ".r#\r\n"));
+  shard.advance(seconds(1));
+  EXPECT_TRUE(shard.is_closed(large));
+  EXPECT_FALSE(shard.is_closed(modest) || shard.is_closed(route));
+}
+
 }  // namespace
 }  // namespace rubus::test
