@@ -29,6 +29,18 @@ std::string_view exceeded_limit(const boost::json::object& consumer,
   return {};
 }
 
+bool gains_item(const ConfigChange& change, std::string_view list) {
+  const auto items = [&](const boost::json::object& config) {
+    const boost::json::value value =
+        canonical_value(*find_field(change.fields, list), config.if_contains(list));
+    return value.is_array() ? value.get_array() : boost::json::array();
+  };
+  const boost::json::array before = items(change.before);
+  return std::ranges::any_of(items(change.after), [&before](const boost::json::value& each) {
+    return std::ranges::count(before, each) == 0;
+  });
+}
+
 // On a work queue, narrower filters free subjects for wider ones and for new consumers. On an
 // interest stream, those keep the messages that the narrower ones give up.
 std::multimap<int, const Declaration*> order_consumers(const ConfigChange& stream,
@@ -257,14 +269,14 @@ class ChangePlanner {
 
   // An interest stream acknowledges and drops what arrives before its consumer.
   void plan_consumers_before_input(const ConfigChange& change) {
-    const std::string_view input = change.differs("subjects") ? "subjects" : "sources";
+    const std::string_view input = gains_item(change, "subjects") ? "subjects" : "sources";
     if (string_of(change.before, "retention") != "interest" || change.differs("retention") ||
-        !change.differs(input)) {
+        !gains_item(change, input)) {
       return;
     }
     const std::size_t earlier = plan_.requests.size();
     plan_consumers(change);
-    for (const std::string_view field : {"consumer_limits", "max_consumers"}) {
+    for (const std::string_view field : {"consumer_limits", "max_consumers", "num_replicas"}) {
       if (plan_.requests.size() > earlier && change.differs(field)) {
         refuse(change, input,
                "needs its consumers first; change " + std::string(field) + " in an earlier run");
@@ -343,15 +355,18 @@ class ChangePlanner {
     }
     boost::json::object first = change.after;
     first.erase("sealed");  // servers create no sealed stream
-    if (string_of(first, "retention") == "interest" && !entry.consumers.empty() &&
-        !truth_of(change.after, "sealed")) {
-      first["retention"] = "limits";  // until its consumers exist
-      last_updates_.push_back({"STREAM.UPDATE." + entry.name, change.after, ""});
+    const bool awaits_consumers = string_of(first, "retention") == "interest" &&
+                                  !entry.consumers.empty() && !truth_of(change.after, "sealed");
+    if (awaits_consumers) {
+      first["retention"] = "limits";
     }
     const std::string notes = guard_origins(change);
     plan_.requests.push_back({"STREAM.CREATE." + entry.name, first,
                               "create " + entry.label + "\n" + change.lines() + notes});
-    if (truth_of(change.after, "sealed")) {
+    if (awaits_consumers) {
+      plan_consumers(change);
+    }
+    if (awaits_consumers || truth_of(change.after, "sealed")) {
       plan_.requests.push_back({"STREAM.UPDATE." + entry.name, change.after, ""});
     }
   }
