@@ -15,9 +15,15 @@ constexpr const char* hold_consumer = "rubus-restore";
 
 void OriginHolds::add(const std::string& origin, const std::string& copy) {
   StreamAnswer info;
-  client_.retry([&](int /*attempt*/) {
-    info = client_.request("STREAM.INFO." + origin, {}, api_errors::stream_not_found.error_code);
-  });
+  try {
+    client_.retry([&](int /*attempt*/) {
+      info = client_.request("STREAM.INFO." + origin, {}, api_errors::stream_not_found.error_code);
+    });
+  } catch (const BackupError& error) {
+    remark("restore",
+           visible_text(origin + ": if it has interest retention, it may drop messages that " +
+                        copy + " lacks: " + error.what()));
+  }
   if (string_of(object_of(info.value, "config"), "retention") != "interest") {
     return;
   }
@@ -28,7 +34,7 @@ void OriginHolds::add(const std::string& origin, const std::string& copy) {
     client_.retry([&](int /*attempt*/) {
       client_.request("CONSUMER.CREATE." + origin + "." + hold_consumer, body);
     });
-    copies_[origin].insert(copy);
+    adopt(origin, copy);
   } catch (const BackupError& error) {
     if (number_of(object_of(info.value, "state"), "messages") > 0) {
       throw BackupError(
@@ -57,6 +63,12 @@ void OriginHolds::release_all() {
     const std::string& origin = held.first;
     try {
       client_.retry([&](int /*attempt*/) {
+        if (client_
+                .request("CONSUMER.INFO." + origin + "." + hold_consumer, {},
+                         api_errors::consumer_not_found.error_code)
+                .error != 0) {
+          return;
+        }
         for (const std::string& copy : held.second) {
           require_connected(origin, copy);
         }
@@ -64,9 +76,10 @@ void OriginHolds::release_all() {
                         api_errors::consumer_not_found.error_code);
       });
     } catch (const BackupError& error) {
-      remark("restore", visible_text(origin + ": the consumer " + hold_consumer +
-                                     " keeps all its messages; delete that once its copies work: " +
-                                     error.what()));
+      remark("restore",
+             visible_text(
+                 origin + ": the consumer " + hold_consumer +
+                 " may keep all its messages; delete that once its copies work: " + error.what()));
     }
   }
   copies_.clear();

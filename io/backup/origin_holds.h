@@ -16,6 +16,8 @@ class OriginHolds {
 
   // Does nothing unless `origin` has interest retention. Throws if its messages cannot be held.
   void add(const std::string& origin, const std::string& copy);
+  // For a hold that a killed run may have left.
+  void adopt(const std::string& origin, const std::string& copy) { copies_[origin].insert(copy); }
   // Waits until the copies have connected. Reports the holds that must stay.
   void release_all();
 

@@ -241,9 +241,7 @@ class RestoreRun {
         throw BackupError("it has received messages meanwhile; use --overwrite to replace it");
       }
       for (const std::string& origin : existing_origins(stream.name)) {
-        if (!archived_.contains(origin)) {
-          origin_holds_.add(origin, stream.name);
-        }
+        origin_holds_.add(origin, stream.name);
       }
     }
     const std::filesystem::path parent =
@@ -281,6 +279,11 @@ class RestoreRun {
     ReplacedStream* const replaced = exists(stream.name) ? &prepare_replacement(stream) : nullptr;
     if (replaced == nullptr) {
       verify_saved_stream(folder, stream, false);
+      for (const std::string& origin : archived_[stream.name].links.origins) {
+        if (exists(origin)) {
+          origin_holds_.adopt(origin, stream.name);
+        }
+      }
     } else if (has_staying_mirror(stream.name)) {
       replaced->remove();  // so that the mirror stops advancing
     }

@@ -25,7 +25,8 @@ void restore_positions(StreamHost& host, const std::vector<archive::SourceState>
   constexpr std::size_t suffix_slack = 4096;  // a suffix is usually the key
   SortedSet<std::string> configured;
   for (const SourceConfig& source : host.stream().config().sources) {
-    for (const std::string_view prefix : {std::string_view(), consumer_note, start_note}) {
+    for (const std::string_view prefix :
+         {std::string_view(), consumer_note, start_note, earlier_note}) {
       configured.insert(std::string(prefix) + source_key(source));
     }
   }
@@ -40,7 +41,8 @@ void restore_positions(StreamHost& host, const std::vector<archive::SourceState>
             SourcePosition{key, std::min(sequence, host.stream().last_sequence()), {}});
       }
     } else if (configured.contains(key) &&
-               (key.starts_with(consumer_note) || is_valid_identity(identity))) {
+               (key.starts_with(consumer_note) || key.starts_with(earlier_note) ||
+                is_valid_identity(identity))) {
       host.writer().submit(
           SourcePosition{key, sequence, identity.substr(0, key.size() + suffix_slack)});
     }

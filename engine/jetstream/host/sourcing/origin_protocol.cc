@@ -115,7 +115,9 @@ OriginRequest consumer_request(const SourceConfig& source, const OriginConsumer&
       request.headers =
           set_header(request.headers, copied_sequence_header, number_text(position.sequence));
     }
-    if (!consumer.earlier_origins.empty()) {
+    // A backup can hold any text there.
+    if (!consumer.earlier_origins.empty() &&
+        consumer.earlier_origins.find_first_of("\r\n") == std::string::npos) {
       request.headers =
           set_header(request.headers, earlier_origins_header, consumer.earlier_origins);
     }
