@@ -16,10 +16,17 @@ std::size_t cost_of(const BatchMember& member) {
   return sizeof(BatchMember) + member.subject.size() + member.body.size();
 }
 
+std::string_view abandonment_reason(const ApiError& error) {
+  if (error.error_code == api_errors::api_level_required.error_code) {
+    return "unsupported";
+  }
+  return error.error_code == api_errors::atomic_too_large.error_code ? "large" : "incomplete";
+}
+
 }  // namespace
 
-std::optional<ApiError> AtomicBatches::admit(const PublishHeaders& headers,
-                                             std::uint64_t sequence) const {
+std::optional<ApiError> AtomicBatches::admit(const PublishHeaders& headers, std::uint64_t sequence,
+                                             std::uint64_t bytes) const {
   const JetstreamLimits& limits = context_.step.options->jetstream.limits;
   const auto found = batches_.find(headers.batch_id);
   const std::size_t before = found == batches_.end() ? 0 : found->second->members.size();
@@ -41,7 +48,10 @@ std::optional<ApiError> AtomicBatches::admit(const PublishHeaders& headers,
   if (!commit.empty() && commit != "1" && commit != "eob") {
     return api_errors::atomic_commit_invalid;
   }
-  const bool is_heavy = context_.kept_bytes > context_.step.memory.cap(shares::backlog, bytes_max);
+  // Small batches have a reserve, so that one large batch does not stop all others.
+  const std::uint64_t share = context_.step.memory.cap(shares::backlog, bytes_max);
+  const bool is_small = bytes + (before == 0 ? 0 : found->second->bytes) <= share / 32;
+  const bool is_heavy = context_.kept_bytes > share + (is_small ? share / 4 : 0);
   const std::uint64_t size = commit == "eob" && sequence > 0 ? sequence - 1 : sequence;
   if (size > static_cast<std::uint64_t>(limits.max_batch_size) || (before > 0 && is_heavy)) {
     return api_errors::atomic_too_large.with(
@@ -62,10 +72,10 @@ std::optional<ApiError> AtomicBatches::add(const MessageView& message,
                                            const PublishHeaders& headers) {
   const std::uint64_t sequence = parse_unsigned(headers.batch_sequence).value_or(0);
   auto found = batches_.find(headers.batch_id);
-  if (std::optional<ApiError> error = admit(headers, sequence)) {
+  if (std::optional<ApiError> error =
+          admit(headers, sequence, message.subject.size() + message.body.size())) {
     if (found != batches_.end()) {
-      const bool is_large = error->error_code == api_errors::atomic_too_large.error_code;
-      drop(found, is_large ? "large" : "incomplete");
+      drop(found, abandonment_reason(*error));
     } else if (sequence == 1 && error->error_code == api_errors::atomic_incomplete.error_code) {
       advisories_.batch_abandoned(headers.batch_id, "incomplete");
     }
@@ -81,6 +91,7 @@ std::optional<ApiError> AtomicBatches::add(const MessageView& message,
     end_with_last(batch);
   } else {
     batch.members.emplace_back(message, std::string(message.body), message.header_size);
+    batch.bytes += cost_of(batch.members.back());
     context_.kept_bytes += cost_of(batch.members.back());
   }
   return std::nullopt;

@@ -45,11 +45,13 @@ class AtomicBatches {
  private:
   struct Batch {
     std::deque<BatchMember> members;
+    std::uint64_t bytes = 0;
     Instant until;
   };
   using Batches = SortedMap<std::string, std::unique_ptr<Batch>>;
 
-  std::optional<ApiError> admit(const PublishHeaders& headers, std::uint64_t sequence) const;
+  std::optional<ApiError> admit(const PublishHeaders& headers, std::uint64_t sequence,
+                                std::uint64_t bytes) const;
   void end_with_last(Batch& batch);
   // Returns the one behind it.
   Batches::iterator drop(Batches::iterator batch, std::string_view reason);

@@ -28,6 +28,9 @@ std::size_t count_republishes(std::string_view headers) {
 
 void Republisher::add(JetStreamContext& context, const Account& account, const Stream& stream,
                       const MessageView& message, std::uint64_t sequence) {
+  if (sequence == stream.last_sequence() + 1) {
+    deferred_.clear();
+  }
   const StreamConfig& config = stream.config();
   const std::string_view subject =
       rewriter_.rewrite(*config.republish, message.subject, context.tokens);
@@ -55,7 +58,10 @@ void Republisher::add(JetStreamContext& context, const Account& account, const S
   headers.append("Nats-Subject: ").append(message.subject).append("\r\n");
   append_header(headers, "Nats-Sequence", sequence);
   headers.append("Nats-Time-Stamp: ").append(go_time_text(message.time)).append("\r\n");
-  append_header(headers, "Nats-Last-Sequence", known == nullptr ? 0 : known->last);
+  const std::uint64_t applied = known == nullptr ? 0 : known->last;
+  const auto deferred = deferred_.find(message.subject);
+  append_header(headers, "Nats-Last-Sequence",
+                deferred == deferred_.end() ? applied : deferred->second);
   if (config.republish_headers_only) {
     append_header(headers, "Nats-Msg-Size", message.payload().size());
   }

@@ -16,6 +16,10 @@ class Republisher {
   // Call before the stream stores the message.
   void add(JetStreamContext& context, const Account& account, const Stream& stream,
            const MessageView& message, std::uint64_t sequence);
+  // Call after add() if the stream applies the message later.
+  void note_deferred(std::string_view subject, std::uint64_t sequence) {
+    deferred_[std::string(subject)] = sequence;
+  }
   void on_commit(JetStreamContext& context, Account& account, std::uint64_t sequence);
   std::uint64_t bytes() const { return held_.bytes(); }
   bool empty() const { return held_.empty(); }
@@ -23,7 +27,8 @@ class Republisher {
 
  private:
   SubjectRewriter rewriter_;
-  HeldAnswers held_;  // by sequence: packed headers, then the payload
+  HeldAnswers held_;                                // by sequence: packed headers, then the payload
+  SortedMap<std::string, std::uint64_t> deferred_;  // the last sequence of each subject
   std::uint64_t sent_ = 0;
   bool has_warned_ = false;
 };

@@ -187,6 +187,10 @@ void StreamWriter::skip_to(std::uint64_t next) {
   std::string bytes;
   write_message_start(bytes, message.time, message.subject, message.header_size);
   defer(bytes.append(message.body), sequence);
+  if (const StreamConfig& config = state_.stream().config();
+      config.republish.has_value() && !config.is_restoring) {
+    republisher_.note_deferred(message.subject, sequence);
+  }
   state_.backlog().note_sequence(sequence);
 }
 

@@ -129,6 +129,18 @@ TEST(Bounds, members_of_unfinished_batches_are_counted_with_their_subjects) {
   EXPECT_TRUE(has(answer, "atomic publish batch is too large")) << answer;
 }
 
+TEST(Bounds, a_large_open_batch_does_not_stop_small_ones) {
+  StreamsStage stage;
+  stage.add_stream("S", R"(,"allow_atomic":true)");
+  const int publisher = connect(stage);
+  for (int number = 1; number <= 34; ++number) {
+    ASSERT_FALSE(has(stage.shard.send(publisher, member("S.x", "large", number, "",
+                                                        std::string(1'000'000, 'x'))),
+                     "error"));
+  }
+  EXPECT_TRUE(has(commit(stage, "S.y", 2, "x"), R"("count":2)"));
+}
+
 TEST(Bounds, messages_grow_old_after_a_restart_though_nobody_touches_their_stream) {
   std::shared_ptr<SimDisk> disk;
   {

@@ -299,6 +299,19 @@ TEST_F(Trimming, ABatchAndARetryAreConfirmedWhenTheirRollupIsDone) {
   expect_messages(2);
 }
 
+TEST_F(Trimming, ARepublishedMessageNamesItsPredecessorBehindARollup) {
+  fill(R"(,"allow_atomic":true,"republish":{"src":"s.new","dest":"copy"})");
+  const int reader = stage->shard.connect(R"({"verbose":false,"headers":true})");
+  stage->shard.send(reader, "SUB copy 1\r\n");
+  const std::string member = "Nats-Batch-Id: b\r\nNats-Batch-Sequence: ";
+  run(publish("s.1", "inbox.b", "x", member + "1\r\nNats-Rollup: sub") +
+      publish("s.2", "inbox.b", "x", member + "2\r\nNats-Rollup: sub") +
+      publish("s.new", "inbox.b", "x", member + "3") +
+      publish("s.new", "inbox.b", "x", member + "4\r\nNats-Batch-Commit: 1"));
+  const std::string copies = stage->shard.take(reader);
+  EXPECT_TRUE(has(copies, "Nats-Last-Sequence: 12003")) << copies;
+}
+
 TEST_F(Trimming, AFullSubjectRefusesNothingWhileAPurgeMakesSpace) {
   fill(R"(,"max_msgs_per_subject":3000,"discard":"new","discard_new_per_subject":true)");
   const std::string purge = publish("$JS.API.STREAM.PURGE.S", "inbox.api", R"({"filter":"s.1"})");
