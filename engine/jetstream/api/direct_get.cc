@@ -224,18 +224,21 @@ class DirectGet : public std::enable_shared_from_this<DirectGet> {
   // ---- read and send
   // ------------------------------------------------------------------------------
 
+  bool is_paced() const { return !is_batch() && GetPacer::is_needed(size_bound_); }
+
   void read_when_ready(StreamHost& home) {
     const auto step = [self = weak_from_this().lock(), &home] { return self->try_read(home); };
-    if (!step() && !home.replica().replies().add_get({step, memory_bytes()})) {
+    PendingReplies& replies = home.replica().replies();
+    if (!step() && !(is_paced() ? replies.add_large_get({step, memory_bytes(), refusal()})
+                                : replies.add_get({step, memory_bytes()}))) {
       !is_batch() && context_.may_read() ? read(home) : end_early();
     }
   }
 
   // Nothing reports that a client has read, so it polls: less often the longer that takes.
   bool try_read(StreamHost& home) {
-    const bool is_paced = !is_batch() && GetPacer::is_needed(size_bound_);
-    if (is_paced ? pacer_.try_begin(home, reply_, size_bound_)
-                 : context_.may_read() && !(is_batch() && is_reader_behind())) {
+    if (is_paced() ? pacer_.try_begin(home, reply_, size_bound_)
+                   : context_.may_read() && !(is_batch() && is_reader_behind())) {
       read(home);
       return true;
     }
@@ -244,7 +247,7 @@ class DirectGet : public std::enable_shared_from_this<DirectGet> {
       end_early();
       return true;
     }
-    if (!is_paced) {
+    if (!is_paced()) {
       home.replica().wake_at(context_.step.now + std::min(waited / 8, milliseconds(100)));
     }
     return false;

@@ -26,14 +26,26 @@ class GetPacer {
     const std::shared_ptr<LargeGets>& gets = replies.large_gets();
     const std::uint64_t window = context_.step.memory.cap(shares::window) / 2;
     const Duration idle = now - gets->begun_at;
+    const auto reader = [&]() -> const MatchResult& {
+      return route_.find_requester(context_.accounts, home.streams().account, reply);
+    };
+    // A memory stream no longer counts a removed payload that a waiting get pins.
+    const bool pins_too_much =
+        home.log().is_in_memory() && home.state().read_pins()->withheld().count() * size > window;
     // A megabyte per second passes anyway, because other traffic may keep the reader behind.
     const bool may_begin =
-        idle >= microseconds(size) || (gets->reading_bytes + replies.bytes() < window &&
-                                       !context_.delivery.is_filling(route_.find_requester(
-                                           context_.accounts, home.streams().account, reply)));
+        pins_too_much || idle >= microseconds(size) ||
+        (gets->reading_bytes + replies.bytes() < window && !context_.delivery.is_filling(reader()));
     if (!may_begin || !context_.may_read()) {
-      home.replica().wake_at(now + std::clamp(idle / 4, milliseconds(1), milliseconds(100)));
+      // A turn visits every waiting get.
+      const Duration pause =
+          microseconds(5 * static_cast<std::int64_t>(replies.waiting_large_gets()));
+      gets->turn_at = std::min(gets->turn_at, now + pause + std::min(idle / 4, milliseconds(100)));
+      home.replica().wake_at(gets->turn_at);
       return false;
+    }
+    if (reply.starts_with("_R_.")) {
+      Delivery::count_output(reader(), size);  // the import forwards it under another subject
     }
     gets->begun_at = now;
     gets->reading_bytes += size;

@@ -305,10 +305,12 @@ class MessageGet : public std::enable_shared_from_this<MessageGet> {
     const std::uint32_t size = home.stream().messages().size_bound(sequence);
     pin_.hold(sequence);
     if (GetPacer::is_needed(size) && !pacer_.try_begin(home, call.reply, size)) {
-      const auto step = [self = weak_from_this().lock(), later = call.keep(), &home, size,
+      const std::shared_ptr<ApiCall> later = call.keep();
+      const auto refuse = [later] { later->refuse(api_errors::cluster_not_available); };
+      const auto step = [self = weak_from_this().lock(), later, refuse, &home, size,
                          until = call.context.step.now + seconds(30)] {
         if (!home.leads() || later->context.step.now >= until) {
-          later->refuse(api_errors::cluster_not_available);
+          refuse();
         } else if (self->pacer_.try_begin(home, later->reply, size)) {
           self->read(*later, home, size);
         } else {
@@ -316,7 +318,7 @@ class MessageGet : public std::enable_shared_from_this<MessageGet> {
         }
         return true;
       };
-      if (home.replica().replies().add_get({step, sizeof *this + call.size()})) {
+      if (home.replica().replies().add_large_get({step, sizeof *this + call.size(), refuse})) {
         return;
       }
     }

@@ -50,6 +50,34 @@ bool PendingReplies::add_get(WaitingStep get) {
   return true;
 }
 
+bool PendingReplies::add_large_get(WaitingStep get) {
+  const MemoryBudget& memory = context_.step.memory;
+  if (paced_gets_.bytes() > memory.cap(shares::transfer) || memory.is_exceeded()) {
+    return false;
+  }
+  paced_gets_.push(std::move(get));
+  return true;
+}
+
+void PendingReplies::refuse_large_gets() {
+  while (!paced_gets_.empty()) {
+    paced_gets_.pop().on_deleted();
+  }
+}
+
+void PendingReplies::on_timer() {
+  continue_gets();
+  if (paced_gets_.empty()) {
+    return;
+  }
+  if (context_.step.now < large_gets_->turn_at) {
+    scheduler_.wake_at(large_gets_->turn_at);
+    return;
+  }
+  large_gets_->turn_at = Instant::never();
+  paced_gets_.run([] { return true; });
+}
+
 void PendingReplies::continue_gets() {
   if (!gets_.empty()) {
     gets_.run([] { return true; });

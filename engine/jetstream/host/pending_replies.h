@@ -17,7 +17,8 @@ namespace rubus {
 // Of one stream; see GetPacer.
 struct LargeGets {
   std::uint64_t reading_bytes = 0;
-  Instant begun_at;  // the last one
+  Instant begun_at;                    // the last one
+  Instant turn_at = Instant::never();  // of those that wait
 };
 
 class PendingReplies {
@@ -42,7 +43,11 @@ class PendingReplies {
   // Gives `get` a turn after each commit, ReadIndex result and timer of the stream. Returns false
   // if too much waits already.
   [[nodiscard]] bool add_get(WaitingStep get);
-  void continue_gets();
+  // The same for a get that GetPacer has delayed, which only the timer continues.
+  [[nodiscard]] bool add_large_get(WaitingStep get);
+  std::size_t waiting_large_gets() const { return paced_gets_.size(); }
+  void refuse_large_gets();
+  void on_timer();
   const std::shared_ptr<LargeGets>& large_gets() {
     if (large_gets_ == nullptr) {
       large_gets_ = std::make_shared<LargeGets>();
@@ -65,6 +70,7 @@ class PendingReplies {
 
  private:
   void add_without_entry(std::string_view reply, std::string_view text);
+  void continue_gets();
   void release();
 
   JetStreamContext& context_;
@@ -73,6 +79,7 @@ class PendingReplies {
   StreamScheduler& scheduler_;
   HeldAnswers held_;
   WaitQueue<WaitingStep> gets_{context_, std::nullopt};
+  WaitQueue<WaitingStep> paced_gets_{context_, std::nullopt};
   std::shared_ptr<LargeGets> large_gets_;
   std::uint64_t sent_index_ = 0;  // no follower has a later entry of this leader
   std::uint64_t last_ticket_ = 0;

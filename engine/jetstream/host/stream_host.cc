@@ -169,6 +169,7 @@ void StreamHost::stop_serving() {
 }
 
 void StreamHost::dismiss_waiters(bool is_deleted) {
+  replica_.replies().refuse_large_gets();
   for (WaitQueue<WaitingStep>* const queue : {&replica_.trim_waiters_, &replica_.waiters_}) {
     while (is_deleted && !queue->empty()) {
       queue->pop().on_deleted();
@@ -274,7 +275,7 @@ void StreamHost::on_durable(std::uint64_t index) {
 
 void StreamHost::on_timer() {
   replica_.scheduler_.on_timer();
-  replica_.replies().continue_gets();
+  replica_.replies().on_timer();
   if (replica_.has_overdue_messages() && leads()) {
     request_index_work();  // a leadership transfer may have interrupted their removal
   }
