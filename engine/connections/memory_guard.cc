@@ -63,22 +63,27 @@ void MemoryGuard::end_step() {
 // they are apart, can together exceed what each would admit.
 bool MemoryGuard::close_largest_subscribers() {
   const MemoryBudget& memory = step_.memory;
-  if (step_.now < search_subscribers_at_ ||
+  if (step_.options->shard.index != 0 || step_.now < search_subscribers_at_ ||
       (memory.used(MemoryUse::clients) <= memory.limit() / 16 * 13 &&
        memory.state() <= memory.limit() / 16 * 15)) {
     return false;
   }
   search_subscribers_at_ = step_.now + seconds(1);  // subscriptions are released in slices
+  constexpr std::size_t subscriptions_min = 100;
   std::vector<Backlog> largest;
+  std::uint64_t local = 0;
   connections_.for_each_client([&](const ClientConnection& client) {
-    if (!client.is_closing() && client.charged_bytes() > memory.limit() / 64) {
+    if (!client.is_closing() && client.subscriptions() >= subscriptions_min) {
       largest.push_back({client.charged_bytes(), client.id()});
+      local += client.charged_bytes();
     }
   });
+  // Each server frees its own part of the excess, and one with a small part frees nothing.
+  const std::uint64_t eighths = 8 * local / memory.used(MemoryUse::clients);
+  std::uint64_t excess = (memory.state() - memory.limit() / 4 * 3) / 8 * eighths;
   std::ranges::sort(largest, is_larger);
-  std::uint64_t state = memory.state();
-  for (auto at = largest.begin(); at != largest.end() && state > memory.limit() / 4 * 3; ++at) {
-    state -= at->bytes;
+  for (auto at = largest.begin(); at != largest.end() && excess > 0; ++at) {
+    excess -= std::min(excess, at->bytes);
     ++step_.counters.memory_disconnects;
     connections_.with(
         at->connection,
@@ -88,7 +93,7 @@ bool MemoryGuard::close_largest_subscribers() {
         },
         [](auto& /*peer*/) {});
   }
-  return !largest.empty();
+  return eighths > 0;
 }
 
 bool MemoryGuard::close_largest() {
