@@ -81,6 +81,12 @@ class ClientParser {
   // Bytes kept between reads, for the memory bound.
   // Frees the blocks of the last publish before a pause; its views become invalid.
   void release_message();
+  // The last call. A closed session stays until its subscriptions are removed.
+  void discard_input() {
+    payload_.drop();
+    input_ = {};
+    at_ = 0;
+  }
   std::size_t kept_bytes() const { return lines_.kept_bytes() + payload_.kept_bytes(); }
 
   template <class V>

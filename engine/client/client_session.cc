@@ -212,6 +212,7 @@ void ClientSession::on_gone(CloseCause cause) {
   } else if (!is_closing()) {
     close(close_reason_of(cause), false);
   }
+  parser_.discard_input();
   wire_.clear();
 }
 
