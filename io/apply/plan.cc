@@ -276,8 +276,14 @@ class ChangePlanner {
     }
     const std::size_t earlier = plan_.requests.size();
     plan_consumers(change);
+    const bool needs_replicas =
+        std::ranges::any_of(change.entry.consumers, [&](const Declaration& each) {
+          return number_of(each.config, "num_replicas") > 0 &&
+                 number_of(each.config, "num_replicas") != number_of(change.before, "num_replicas");
+        });
     for (const std::string_view field : {"consumer_limits", "max_consumers", "num_replicas"}) {
-      if (plan_.requests.size() > earlier && change.differs(field)) {
+      if (plan_.requests.size() > earlier && change.differs(field) &&
+          (needs_replicas || field != "num_replicas")) {
         refuse(change, input,
                "needs its consumers first; change " + std::string(field) + " in an earlier run");
       }

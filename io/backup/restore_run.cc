@@ -100,8 +100,8 @@ class RestoreRun {
   bool exists(const std::string& name) const {
     return std::ranges::binary_search(existing_, name, {}, &ListedStream::name);
   }
-  const std::vector<std::string>& existing_origins(const std::string& name) const {
-    return std::ranges::lower_bound(existing_, name, {}, &ListedStream::name)->origins;
+  const ListedStream& listed(const std::string& name) const {
+    return *std::ranges::lower_bound(existing_, name, {}, &ListedStream::name);
   }
   bool is_left_alone(const std::string& name) const {
     return choice_.only_missing && is_in_the_way(name);
@@ -215,11 +215,11 @@ class RestoreRun {
 
   // It would start to copy as soon as its origin is restored, and so no longer be unused.
   bool is_unused_copy(const std::string& name) const {
-    return unused_.contains(name) && !existing_origins(name).empty();
+    return unused_.contains(name) && !listed(name).origins.empty();
   }
 
   bool copies_any(const std::string& existing, const std::set<std::string>& names) const {
-    return std::ranges::any_of(existing_origins(existing), [&names](const std::string& origin) {
+    return std::ranges::any_of(listed(existing).origins, [&names](const std::string& origin) {
       return names.contains(origin);
     });
   }
@@ -240,7 +240,7 @@ class RestoreRun {
       if (unused_.contains(stream.name) && !has_never_held_a_message(stream)) {
         throw BackupError("it has received messages meanwhile; use --overwrite to replace it");
       }
-      for (const std::string& origin : existing_origins(stream.name)) {
+      for (const std::string& origin : listed(stream.name).origins) {
         origin_holds_.add(origin, stream.name);
       }
     }
@@ -280,7 +280,7 @@ class RestoreRun {
     if (replaced == nullptr) {
       verify_saved_stream(folder, stream, false);
       for (const std::string& origin : archived_[stream.name].links.origins) {
-        if (exists(origin)) {
+        if (exists(origin) && listed(origin).removes_consumed) {
           origin_holds_.adopt(origin, stream.name);
         }
       }

@@ -18,8 +18,9 @@ using StreamsByName = std::map<std::string, ListedStream>;
 ListedStream listed_stream(const boost::json::object& info) {
   const boost::json::object& config = object_of(info, "config");
   const StreamLinks links = links_of_config(config);
-  return {links.name, number_of(config, "num_replicas"), links.mirrored(),
-          number_of(object_of(info, "state"), "last_seq"), links.origins};
+  return {links.name,       number_of(config, "num_replicas"),
+          links.mirrored(), number_of(object_of(info, "state"), "last_seq"),
+          links.origins,    links.removes_consumed};
 }
 
 StreamsByName request_stream_list(BackupClient& client) {

@@ -17,6 +17,7 @@ struct ListedStream {
   std::string mirrored;  // the stream of this account that it mirrors, if any
   std::uint64_t last_sequence = 0;
   std::vector<std::string> origins;
+  bool removes_consumed = false;
 };
 
 // All streams, also offline ones, by name.
