@@ -522,7 +522,8 @@ void cancel_the_growth_of_a_pair(TaskWorld& world) {
   const std::string info = world.api("STREAM.INFO.A");
   std::vector<std::uint32_t> others{0, 1, 2, 3, 4};
   std::erase(others, leader);
-  std::ranges::stable_partition(others, [&](auto node) { return mentions(info, name(node)); });
+  std::stable_partition(others.begin(), others.end(),
+                        [&](auto node) { return mentions(info, name(node)); });
   const std::uint32_t second = others[0];
   const std::uint32_t third = others[1];
   world.nodes()[others[2]].end(false);
