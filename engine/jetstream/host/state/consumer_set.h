@@ -86,7 +86,7 @@ class ConsumerSet {
   void mark_active(std::uint32_t number) { agenda_.activate(number); }
 
  private:
-  static std::uint64_t work_of(std::size_t visits) { return visits > few ? 3 * visits : 0; }
+  static std::uint64_t work_of(std::size_t visits) { return visits > few ? 8 * visits : 0; }
   void index(const Consumer& consumer);
   void unindex(const Consumer& consumer);
 
