@@ -87,6 +87,7 @@ void Gateway::on_frame(const Frame& frame) {
     Decoder events(frame.events);
     for (Event event; events.next(event);) {
       on_event(event);
+      check_registration();
     }
   }
 }
@@ -167,6 +168,7 @@ void Gateway::run() {
   context_.stream_writes.run();
   complete_local();
   reconcile();
+  check_registration();
   if (context_.step.now >= batch_at()) {
     begin_batch();
   }
@@ -200,10 +202,10 @@ void Gateway::set_degraded(bool is_now) {
     }
   } else {
     context_.step.log(LogLevel::info, account + " commits again");
+    has_only_unregistered_ = context_.clients.size() == context_.unregistered;
     // The coordinator did not know that this gateway had subscribers, and has served the others.
-    if (context_.has_peers &&
-        (std::exchange(may_be_unregistered_, false) || told_wants_all_ == false ||
-         context_.clients.size() == context_.unregistered)) {
+    if (context_.has_peers && (std::exchange(may_be_unregistered_, false) ||
+                               told_wants_all_ == false || has_only_unregistered_)) {
       for (const auto& [number, link] : links_) {
         link->on_missed();
       }
@@ -211,6 +213,20 @@ void Gateway::set_degraded(bool is_now) {
   }
   for (const auto& [number, link] : links_) {
     link->on_mode_changed();
+  }
+}
+
+// The coordinator sends no live copies here once the last connection that it knows has left,
+// although others may await their adoption.
+void Gateway::check_registration() {
+  if (context_.unregistered == 0 || context_.is_degraded || !context_.has_peers) {
+    return;
+  }
+  const bool is_unknown = context_.clients.size() == context_.unregistered;
+  if (!std::exchange(has_only_unregistered_, is_unknown) && is_unknown) {
+    for (const auto& [number, link] : links_) {
+      link->on_missed();
+    }
   }
 }
 

@@ -35,6 +35,7 @@ class Gateway {
   void fire_timers();
   Instant batch_at() const;
   bool is_ready(PendingCommand& command);
+  void check_registration();
   void begin_batch();
   void submit(const Command& command, bool is_first);
   void set_degraded(bool is_now);
@@ -50,6 +51,7 @@ class Gateway {
   bool may_degrade_ = true;
   // A Missed came during an outage: the coordinator may have ended all registered connections.
   bool may_be_unregistered_ = false;
+  bool has_only_unregistered_ = false;  // and they were told
   std::optional<bool> told_wants_all_;  // the last Listen on this channel
   Instant notice_at_;
   Instant lazy_batch_at_;  // lazy commands alone wait until then
