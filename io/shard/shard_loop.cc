@@ -521,12 +521,12 @@ void ShardLoop::turn() {
 void ShardLoop::forget_idle_memory(Instant now) {
   constexpr Duration interval = seconds(10);
   constexpr std::size_t worth_it = std::size_t{1} << 20U;
+  const std::uint64_t state = shard_.state_bytes();
+  state_peak_ = std::max(state_peak_, state);
   if (now < tidy_at_) {
     return;
   }
   tidy_at_ = now + interval;
-  const std::uint64_t state = shard_.state_bytes();
-  state_peak_ = std::max(state_peak_, state);
   if (shard_.blocks().forget_idle() >= worth_it || state_peak_ - state >= 8 * worth_it) {
     state_peak_ = state;
     forget_start_pages();

@@ -44,9 +44,6 @@ class GetPacer {
       home.replica().wake_at(gets->turn_at);
       return false;
     }
-    if (reply.starts_with("_R_.")) {
-      Delivery::count_output(reader(), size);  // the import forwards it under another subject
-    }
     gets->begun_at = now;
     gets->reading_bytes += size;
     gets_ = gets;
