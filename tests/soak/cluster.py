@@ -112,7 +112,8 @@ class Cluster:
         ) or re.findall(r"JetStream cluster new stream leader for '([^']*)'", output)  # nats-server
         return collections.Counter({
             "OOM kills": sum(pod.group.oom_kills() for pod in self.pods),
-            "corruption reports": output.count("is corrupt"),  # no phase damages a file
+            # No phase damages a file.
+            "corruption reports": len(re.findall(r"is corrupt|: corrupt", output)),
             "crashes": sum(pod.crashes for pod in self.pods),
             "liveness kills": sum(pod.liveness_kills for pod in self.pods),
             "leader changes": len(elections) - len(set(elections)) - self.restores})
