@@ -30,6 +30,15 @@ void report_stream(const std::string& stream, const std::string& text) {
   print(visible_text(stream + ": " + text) + "\n");
 }
 
+void warn_of_larger_replicas(const StreamPlan& plan) {
+  for (const auto& [peer, messages] : plan.larger_replicas) {
+    remark("import", visible_text("warning: " + plan.stream.asset.name + ": " + peer + " has " +
+                                  std::to_string(messages) + " messages, but the chosen replica " +
+                                  std::to_string(plan.stream.state.messages) +
+                                  "; keep that store unless they were deleted or consumed"));
+  }
+}
+
 SourceStream::Progress progress_printer(const std::string& activity) {
   return [activity, printed = now_monotonic()](std::uint64_t done, std::uint64_t total) mutable {
     if (now_monotonic() - printed >= seconds(2)) {
@@ -64,6 +73,7 @@ class Importer {
       } else if (name.starts_with("$MQTT_")) {
         report_stream(name, "skipped: MQTT sessions and retained messages do not carry over");
       } else if (plan.peer == options_.name) {
+        warn_of_larger_replicas(plan);
         failures += try_import(plan.stream) ? 0U : 1U;
       } else if (failures == 0) {
         wait_for_peer(plan);

@@ -36,10 +36,12 @@ struct Candidate {
   const Replica* replica;
 };
 
-// Among equally long logs, the replica with fewer messages has applied more deletions.
+auto completeness(const StreamReplica& stream) {
+  return std::tuple(stream.last_stored, stream.damage.empty(), ~stream.warnings);
+}
+
 auto rank(const StreamReplica& stream) {
-  return std::tuple(stream.last_stored, stream.damage.empty(), ~stream.warnings,
-                    ~stream.state.messages, stream.configured);
+  return std::tuple(completeness(stream), stream.state.messages, stream.configured);
 }
 
 auto rank(const ConsumerReplica& consumer) {
@@ -74,6 +76,18 @@ std::vector<Candidate<Replica>> ranked(const std::vector<Candidate<Replica>>& al
     return std::pair(rank(*a.replica), *b.peer) > std::pair(rank(*b.replica), *a.peer);
   });
   return current;
+}
+
+// A replica with fewer messages has applied more deletions, or has lost messages. Only a majority
+// of the replicas shows a deletion. `replicas` is ranked.
+Candidate<StreamReplica> choose_messages(const std::vector<Candidate<StreamReplica>>& replicas) {
+  const auto best = completeness(*replicas.front().replica);
+  const auto equals = std::ranges::count_if(
+      replicas, [&best](const auto& each) { return completeness(*each.replica) == best; });
+  const std::uint64_t median =
+      replicas.at(static_cast<std::size_t>(equals - 1) / 2).replica->state.messages;
+  return *std::ranges::find_if(
+      replicas, [median](const auto& each) { return each.replica->state.messages == median; });
 }
 
 }  // namespace
@@ -145,7 +159,13 @@ std::vector<StreamPlan> choose_replicas(const std::map<std::string, Inventory>& 
         consumers[consumer.saved.asset.name].push_back({peer, &consumer});
       }
     }
-    StreamPlan plan{*replicas.front().peer, *replicas.front().replica};
+    const Candidate<StreamReplica> chosen = choose_messages(replicas);
+    StreamPlan plan{*chosen.peer, *chosen.replica, {}};
+    for (const auto& [peer, replica] : replicas) {
+      if (replica->state.messages > plan.stream.state.messages) {
+        plan.larger_replicas[*peer] = replica->state.messages;
+      }
+    }
     plan.stream.consumers.clear();
     for (const auto& consumer : consumers) {
       plan.stream.consumers.push_back(*ranked(consumer.second).front().replica);

@@ -38,6 +38,7 @@ std::optional<Inventory> decode_inventory(std::string_view bytes);
 struct StreamPlan {
   std::string peer;      // whose messages are imported
   StreamReplica stream;  // with the most current replica of each consumer
+  std::map<std::string, std::uint64_t> larger_replicas;  // their message counts, by peer
 };
 
 // Sorted by stream name.

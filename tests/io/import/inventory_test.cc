@@ -41,12 +41,21 @@ TEST(ReplicaChoice, ADamagedReplicaYieldsOnlyToOneThatIsAsCurrent) {
   EXPECT_EQ(choice_of(damaged, stream_at(8, 80)).stream.damage, "checksum");
 }
 
-TEST(ReplicaChoice, DeletionsCountButMissingBlocksDoNot) {
+TEST(ReplicaChoice, OnlyAMajorityShowsADeletion) {
   StreamReplica smaller = stream_at(9, 90);
   smaller.state.messages = 4;
-  EXPECT_EQ(choice_of(stream_at(9, 90), smaller).peer, "b");
+  const StreamReplica whole = stream_at(9, 90);
+  const auto beside = [&](const StreamReplica& third) {
+    return choose_replicas({{"a", {smaller}}, {"b", {whole}}, {"c", {third}}}).at(0);
+  };
+  EXPECT_EQ(choice_of(smaller, whole).peer, "b");
+  EXPECT_EQ(beside(whole).peer, "b");
+  EXPECT_TRUE(beside(whole).larger_replicas.empty());
+  EXPECT_EQ(beside(stream_at(3, 30)).peer, "b");
+  EXPECT_EQ(beside(smaller).peer, "a");
+  EXPECT_EQ(beside(smaller).larger_replicas.at("b"), 9U);
   smaller.warnings = 1;
-  EXPECT_EQ(choice_of(smaller, stream_at(9, 90)).peer, "b");
+  EXPECT_EQ(beside(smaller).peer, "b");
 }
 
 TEST(ReplicaChoice, ARecreatedAssetWinsButANewReplicaDoesNot) {
