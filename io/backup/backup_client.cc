@@ -156,10 +156,14 @@ void BackupClient::check_restore_permissions(const std::string& name) const {
   ServerConnection trial(login_);
   trial.publish("$JS.API.STREAM.RESTORE." + name, "not a request", {});
   trial.publish("$JS.SNAPSHOT.RESTORE." + name + ".trial", {}, {});
-  trial.sync();
-  if (trial.is_unwanted()) {
-    throw BackupError("the existing stream is unchanged: " + trial.trouble());
+  if (trial.sync().has_value()) {
+    return;
   }
+  const std::string problem = "the existing stream is unchanged: " + trial.trouble();
+  if (trial.is_unwanted()) {
+    throw BackupError(problem);
+  }
+  throw TransientBackupError(problem);
 }
 
 bool BackupClient::hold_streams(const std::vector<std::string>& names) {

@@ -1,6 +1,7 @@
 #include "io/backup/origin_holds.h"
 
 #include "engine/stream/api_error.h"
+#include "io/backup/backup_checksum.h"
 #include "io/backup/backup_error.h"
 #include "io/client/client_command.h"
 #include "io/client/json_view.h"
@@ -9,7 +10,12 @@ namespace rubus::io {
 
 namespace {
 
-constexpr const char* hold_consumer = "rubus-restore";
+// One for each copy, so that a restore does not release the hold of another.
+std::string hold_consumer_of(const std::string& copy) {
+  BackupChecksum checksum;
+  checksum.add(copy);
+  return "rubus-restore-" + (copy.size() <= 200 ? copy : checksum.text());
+}
 
 }  // namespace
 
@@ -27,6 +33,7 @@ void OriginHolds::add(const std::string& origin, const std::string& copy) {
   if (string_of(object_of(info.value, "config"), "retention") != "interest") {
     return;
   }
+  const std::string hold_consumer = hold_consumer_of(copy);
   const boost::json::object config{{"durable_name", hold_consumer}, {"ack_policy", "explicit"}};
   const std::string body =
       serialize(boost::json::object{{"stream_name", origin}, {"config", config}});
@@ -59,8 +66,9 @@ void OriginHolds::require_connected(const std::string& origin, const std::string
 }
 
 void OriginHolds::release_all() {
-  for (const auto& held : copies_) {
+  for (const auto& held : holds_) {
     const std::string& origin = held.first;
+    const std::string hold_consumer = hold_consumer_of(held.second);
     try {
       client_.retry([&](int /*attempt*/) {
         if (client_
@@ -69,9 +77,7 @@ void OriginHolds::release_all() {
                 .error != 0) {
           return;
         }
-        for (const std::string& copy : held.second) {
-          require_connected(origin, copy);
-        }
+        require_connected(origin, held.second);
         client_.request("CONSUMER.DELETE." + origin + "." + hold_consumer, {},
                         api_errors::consumer_not_found.error_code);
       });
@@ -79,10 +85,10 @@ void OriginHolds::release_all() {
       remark("restore",
              visible_text(
                  origin + ": the consumer " + hold_consumer +
-                 " may keep all its messages; delete that once its copies work: " + error.what()));
+                 " may keep all its messages; delete that once the copy works: " + error.what()));
     }
   }
-  copies_.clear();
+  holds_.clear();
 }
 
 }  // namespace rubus::io

@@ -2,9 +2,9 @@
 // Deleting the copy deletes its own consumers there.
 #pragma once
 
-#include <map>
 #include <set>
 #include <string>
+#include <utility>
 
 #include "io/backup/backup_client.h"
 
@@ -17,7 +17,7 @@ class OriginHolds {
   // Does nothing unless `origin` has interest retention. Throws if its messages cannot be held.
   void add(const std::string& origin, const std::string& copy);
   // For a hold that a killed run may have left.
-  void adopt(const std::string& origin, const std::string& copy) { copies_[origin].insert(copy); }
+  void adopt(const std::string& origin, const std::string& copy) { holds_.emplace(origin, copy); }
   // Waits until the copies have connected. Reports the holds that must stay.
   void release_all();
 
@@ -25,7 +25,7 @@ class OriginHolds {
   void require_connected(const std::string& origin, const std::string& copy);
 
   BackupClient& client_;
-  std::map<std::string, std::set<std::string>> copies_;  // by origin
+  std::set<std::pair<std::string, std::string>> holds_;  // origin and copy
 };
 
 }  // namespace rubus::io

@@ -231,7 +231,7 @@ class RestoreRun {
       throw BackupError("the existing stream is unchanged, because an archived message of " +
                         number_text(payload) + " bytes exceeds max_payload");
     }
-    client_.check_restore_permissions(stream.name);
+    client_.retry([&](int /*attempt*/) { client_.check_restore_permissions(stream.name); });
   }
 
   ReplacedStream& prepare_replacement(const SavedStream& stream) {

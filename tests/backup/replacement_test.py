@@ -24,11 +24,13 @@ class Replacements(GenerationsCase):
         self.run_tool("backup", self.server)
         self.run_tool("restore", self.server, "--stream=C", "--overwrite", "--replicas=3", status=1)
         self.run_tool("restore", self.server, "--stream=C", "--overwrite")
-        self.add_consumer(self.client, "O", "rubus-restore")  # as after a killed run
+        for copy in ("C", "D"):  # as after killed runs
+            self.add_consumer(self.client, "O", f"rubus-restore-{copy}")
         self.must(self.client, "STREAM.DELETE.C")
         self.run_tool("restore", self.server, "--stream=C", "--overwrite")
         self.must(self.client, "STREAM.UPDATE.C", config | {"max_msgs": -1})
         self.wait_for("C", messages=5)
+        self.must(self.client, "CONSUMER.DELETE.O.rubus-restore-D")
         self.wait_for("O", messages=0, consumer_count=1)
 
     def test_a_source_knows_an_origin_that_was_recreated_before_its_restore(self):
