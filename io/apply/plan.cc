@@ -17,6 +17,17 @@ namespace {
 
 using ConsumerConfigs = std::map<std::string, boost::json::object>;
 
+// The metadata of a new interest stream that has limits retention until its consumers exist.
+constexpr std::string_view unfinished_key = "rubus-apply-unfinished";
+
+bool is_unfinished(const boost::json::object& stream) {
+  return object_of(stream, "metadata").contains(unfinished_key);
+}
+
+void mark_unfinished(boost::json::object& stream) {
+  stream = overlaid(std::move(stream), {{"metadata", {{unfinished_key, "retention"}}}});
+}
+
 // The first of the stream's consumer_limits that the consumer exceeds; empty if none.
 std::string_view exceeded_limit(const boost::json::object& consumer,
                                 const boost::json::object& stream) {
@@ -222,6 +233,7 @@ class ChangePlanner {
       }
       return;
     }
+    change.after.at("metadata").as_object().erase(unfinished_key);
     const bool is_sealed = truth_of(change.after, "sealed");
     if (is_sealed) {
       impose_seal(change);
@@ -315,14 +327,19 @@ class ChangePlanner {
       }
     }
     const ExistingStream& stream = existing_.at(entry.name);
-    std::string notes = guard(change, stream_losses(session_, change, stream));
-    notes += guard_origins(change);
+    DataLosses losses = stream_losses(session_, change, stream);
     // Interest retention keeps only what the consumers need, and consumers must fit new limits.
     ConfigChange first = change;
     if (change.differs("retention") && string_of(change.after, "retention") == "interest" &&
         !entry.consumers.empty()) {
       first.after["retention"] = string_of(change.before, "retention");
+      if (is_unfinished(change.before)) {
+        mark_unfinished(first.after);
+        std::erase_if(losses, [](const DataLoss& each) { return each.field == "retention"; });
+      }
     }
+    std::string notes = guard(change, losses);
+    notes += guard_origins(change);
     if (change.differs("consumer_limits") &&
         std::ranges::any_of(stream.consumers, [&change](const auto& each) {
           return !exceeded_limit(each.second, change.after).empty();
@@ -365,6 +382,7 @@ class ChangePlanner {
                                   !entry.consumers.empty() && !truth_of(change.after, "sealed");
     if (awaits_consumers) {
       first["retention"] = "limits";
+      mark_unfinished(first);
     }
     const std::string notes = guard_origins(change);
     plan_.requests.push_back({"STREAM.CREATE." + entry.name, first,

@@ -326,6 +326,15 @@ class OneNode(unittest.TestCase):
             "{name: ALL, sources: [{name: R, filter_subject: r.a}]}", code=3))
         self.apply("{name: ALL, sources: [{name: R, filter_subject: r.a, opt_start_seq: 5}]}")
 
+    def test_an_unfinished_interest_stream_is_finished_without_a_loss(self):
+        self.launch()
+        text = "{name: I, retention: interest, consumers: [{name: c}]}"
+        self.apply(text.replace("name: c", "name: c, metadata: {rubus.order_by: x}"), code=1)
+        self.rubus("request", "I", "x")
+        self.apply(text)
+        self.assertEqual(self.apply(text), "Nothing differs.\n")
+        self.assertEqual(self.info("I")["state"]["messages"], 1)
+
     def test_a_subject_moves_between_consumers(self):
         self.launch()
         for kind in ("workqueue", "interest"):
@@ -435,6 +444,7 @@ class OneNode(unittest.TestCase):
 class NatsServer(OneNode):
     binary = str(TOOLS / "nats-server")
     test_dead_letters = None
+    test_an_unfinished_interest_stream_is_finished_without_a_loss = None
 
 
 class ThreeNodes(OneNode):
