@@ -149,6 +149,9 @@ class Plane:
     def define(self, product):
         """Installs the custom resource definitions of "flux" or "prometheus"."""
         self.kubectl("apply", "--server-side", "-f", os.path.join(chart.TOOLS, "crds", product))
+        # `kubectl wait` fails at once for a definition that has no condition yet.
+        sp.wait_until(lambda: all(each["status"].get("conditions") for each in json.loads(
+            self.kubectl("get", "crd", "-o", "json"))["items"]), "the definitions' conditions")
         self.kubectl("wait", "--for=condition=Established", "crd", "--all")
 
     def describe(self):
