@@ -490,4 +490,15 @@ int required_level(const ConsumerConfig& config) {
   return config.pause_until.has_value() || config.priority_policy != PriorityPolicy::none ? 1 : 0;
 }
 
+std::optional<ConsumerConfig> scaled_with(const ConsumerConfig& config,
+                                          const StreamConfig& stream) {
+  if (config.replicas == 0 || config.replicas == stream.replicas ||
+      (config.replicas < stream.replicas && stream.retention == Retention::limits)) {
+    return std::nullopt;
+  }
+  ConsumerConfig scaled = config;
+  scaled.replicas = static_cast<std::int32_t>(stream.replicas);
+  return scaled;
+}
+
 }  // namespace rubus

@@ -52,4 +52,8 @@ std::optional<ApiError> check_beside(const ConsumerConfig& config, const StreamC
 // Level of the API that the configuration asks for.
 int required_level(const ConsumerConfig& config);
 
+// The configuration with the stream's replica count, if a change of the stream has made its own
+// invalid.
+std::optional<ConsumerConfig> scaled_with(const ConsumerConfig& config, const StreamConfig& stream);
+
 }  // namespace rubus

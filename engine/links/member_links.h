@@ -44,6 +44,8 @@ class MemberLinks {
   // Ids of the JetStream servers that `routes` names, with this one, sorted; empty: they do not
   // tell (a name with several addresses, somebody who was never reached).
   const std::vector<std::string>& named_servers() const { return named_servers_; }
+  // The name of a server that has this one's member ID, while a third member is in reach.
+  const std::string& twin() const { return twin_; }
   // Null: there is no link to it.
   const MemberNode* find(MemberId member) const;
   // Where frames for it are put; null: no link, or more waits there than should.
@@ -64,12 +66,14 @@ class MemberLinks {
   // Who is to have a link may have changed; looked at behind the present input.
   void reconsider() { is_unsettled_ = true; }
   void name_servers(std::vector<std::string> ids) { named_servers_ = std::move(ids); }
+  void set_twin(std::string name) { twin_ = std::move(name); }
   bool take_unsettled() { return std::exchange(is_unsettled_, false); }
 
  private:
   MemberId self_;
   bool is_unsettled_ = false;
   std::vector<std::string> named_servers_;
+  std::string twin_;
   Sessions sessions_;
 };
 

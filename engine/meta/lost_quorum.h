@@ -19,15 +19,17 @@ inline bool has_pair_survivor(const Catalogue& metadata, const CatalogueStream& 
          std::ranges::count(stream.members, members[is_known(members[0]) ? 0 : 1]) > 0;
 }
 
-inline bool has_lost_quorum(const Catalogue& metadata, GroupId group,
-                            const CatalogueStream& stream) {
+// With `present`, removed servers count only if they are among those.
+inline bool has_lost_quorum(const Catalogue& metadata, GroupId group, const CatalogueStream& stream,
+                            const std::vector<MemberId>* present = nullptr) {
   const auto lacks_majority = [](const std::vector<MemberId>& members, const auto& is_left) {
     return 2 * static_cast<std::size_t>(std::ranges::count_if(members, is_left)) <= members.size();
   };
   const auto is_known = [&metadata](MemberId member) { return metadata.find(member) != nullptr; };
   // A move needs a majority of the previous members. A removed server stays until it has ended.
   const auto can_hand_over = [&](MemberId member) {
-    return is_known(member) || metadata.is_dismissed(member, {});
+    return is_known(member) || (metadata.is_dismissed(member, {}) &&
+                                (present == nullptr || std::ranges::count(*present, member) > 0));
   };
   const StreamMove* const move = metadata.find_move(group);
   if (has_pair_survivor(metadata, stream, move != nullptr ? move->members : stream.members)) {

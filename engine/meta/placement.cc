@@ -65,7 +65,9 @@ std::vector<MemberId> place(const Catalogue& catalogue, const std::vector<Member
     const bool is_present = has(present, member);
     const bool may_be_added =
         (is_present || has(request.offline, member)) && !has(request.full, member);
-    if ((is_kept || may_be_added) && has_tags(node, request.tags)) {
+    const std::vector<std::string>& tags =
+        is_kept && request.tags_of_kept.has_value() ? *request.tags_of_kept : request.tags;
+    if ((is_kept || may_be_added) && has_tags(node, tags)) {
       const MemberLoad load = catalogue.stream_index().load(member);
       candidates.push_back({member, is_kept, is_present, load.streams, load.led,
                             has(request.avoided, member), member == request.leader});

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstddef>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -24,7 +25,8 @@ struct PlacementRequest {
   std::string unique_tag = {};
   // Servers that may get a replica if the reachable ones are too few but form a majority.
   std::vector<MemberId> offline = {};
-  MemberId leader = {};  // the last of `kept` to go
+  MemberId leader = {};                                       // the last of `kept` to go
+  std::optional<std::vector<std::string>> tags_of_kept = {};  // if they need fewer than `tags`
 };
 
 bool has_tags(const CatalogueNode& node, const std::vector<std::string>& tags);

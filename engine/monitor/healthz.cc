@@ -308,7 +308,7 @@ bool may_be_assigned(const MonitorFacts& facts, GroupId id, const CatalogueStrea
     return false;
   }
   StreamWanted wanted = current_assignment(id, stream);
-  return !place_replicas(facts.jetstream.context(), wanted).has_value();
+  return !place_replacements(facts.jetstream.context(), wanted).has_value();
 }
 
 // Of the streams that this server keeps together with others. False: that was all.

@@ -57,9 +57,10 @@ std::uint64_t streams_without_majority(const JetStream& jetstream) {
     return 0;
   }
   const Catalogue& metadata = shared->catalogue().certain();
+  const std::vector<MemberId> present = shared->catalogue().present();
   std::uint64_t count = shared->survivors().offline_count();
   for (const auto& [group, stream] : metadata.streams()) {
-    count += has_lost_quorum(metadata, group, stream) ? 1U : 0U;
+    count += has_lost_quorum(metadata, group, stream, &present) ? 1U : 0U;
   }
   return count;
 }

@@ -14,6 +14,7 @@ void MemberTable::settle() {
     introduce();
   }
   links_.name_servers(routes_.named_servers());
+  links_.set_twin(find_own_twin());
   forget_lost_routes();
   Instant next = Instant::never();
   for (const auto& [server_id, route] : routes_.members()) {
@@ -129,6 +130,18 @@ RouteSession* MemberTable::route_beside(DialTicket dial) const {
 RouteSession* MemberTable::route_to(std::string_view server_id) const {
   const auto found = routes_.members().find(server_id);
   return found == routes_.members().end() ? nullptr : found->second;
+}
+
+std::string MemberTable::find_own_twin() const {
+  std::string name;
+  bool has_third = false;
+  for (const auto& [server_id, route] : routes_.members()) {
+    if (const RouteInfo& info = route->info(); info.member != MemberId()) {
+      name = info.member == introduced_ ? info.server_name : name;
+      has_third = has_third || info.member != introduced_;
+    }
+  }
+  return has_third ? name : std::string();
 }
 
 std::string MemberTable::twin_trouble(const MemberNode& node) const {

@@ -71,6 +71,7 @@ class MemberTable {
   void forget_lost_routes();
   void dial(const RouteSession& route, Attempt& attempt);
   void arm(Instant at);
+  std::string find_own_twin() const;
   std::string twin_trouble(const MemberNode& node) const;
   Attempt* attempt_of(DialTicket dial);
 

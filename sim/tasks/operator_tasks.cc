@@ -1,99 +1,13 @@
-// What operators do: restore a backup, remove a server, replace a disk. Each task times its own
-// crashes.
+// What operators do: remove a server, replace a disk. Each task times its own crashes.
 #include <string>
 #include <vector>
 
-#include "engine/archive/archive_writer.h"
 #include "engine/base/text_number.h"
 #include "sim/tasks/task.h"
 #include "sim/world/load_connection.h"
 
 namespace rubus::sim {
 namespace {
-
-void crash_any(TaskWorld& world) {
-  Node& node = world.nodes()[world.random().below(world.nodes().size())];
-  if (node.is_up()) {
-    node.end(draw(world, 2) == 0);
-    node.start_later(draw(world, 3'000'000));
-  }
-}
-
-// ---- restore ------------------------------------------------------------------------------------
-
-constexpr std::uint64_t archived_messages = 60;
-
-std::string archived_payload(std::uint64_t sequence) {
-  return RandomStream(sequence, "payload").token(300);
-}
-
-std::string make_archive(archive::Format format) {
-  archive::ArchiveWriter writer(format, {"A", {}, R"({"name":"A"})"},
-                                {archived_messages, 0, 3, 500, {}, 1});
-  writer.add(archive::SavedConsumer{{"C", {}, R"({"durable_name":"C","ack_policy":"explicit"})"},
-                                    {{2, 6}, {2, 6}, {}, {}}});
-  for (std::uint64_t sequence = 3; sequence <= 3 * archived_messages; sequence += 3) {
-    writer.add(archive::Message{sequence, {1000}, "A.x", archived_payload(sequence)});
-  }
-  writer.finish();
-  return std::string(writer.output());
-}
-
-// Sends all but the final empty chunk, and returns the subject for it; empty after a failure.
-std::string upload(TaskWorld& world, const std::string& bytes, bool crashes) {
-  constexpr std::size_t chunk = 4096;
-  const std::string reply(
-      world
-          .request(
-              "$JS.API.STREAM.RESTORE.A",
-              R"({"config":{"name":"A","subjects":["A.>"],"allow_direct":true,"num_replicas":3}})")
-          .payload());
-  const std::size_t start = reply.find("$JS.SNAPSHOT");
-  if (start == std::string::npos) {
-    return {};
-  }
-  std::string subject = reply.substr(start, reply.find('"', start) - start);
-  for (std::size_t at = 0; at < bytes.size(); at += chunk) {
-    if (crashes && draw(world, 8) == 0) {
-      crash_any(world);
-    }
-    const Frame ack = world.request(subject, bytes.substr(at, chunk));
-    if (ack.subject.empty() || ack.body_size > 0) {
-      return {};
-    }
-  }
-  return subject;
-}
-
-// The stream appears whole or not at all, and a failed restore can be repeated.
-void restore_with_crashes(TaskWorld& world) {
-  const std::string bytes =
-      make_archive(draw(world, 2) == 0 ? archive::Format::tar : archive::Format::natsarc);
-  if (const std::string subject = upload(world, bytes, true); !subject.empty()) {
-    world.ask(subject, {});
-    world.wait(microseconds(draw(world, 100U << world.random().below(10))));
-    draw(world, 3) == 0 ? world.restart_all() : crash_any(world);
-  }
-  world.eventually(seconds(90), "the restore cannot be repeated", [&] {
-    if (mentions(world.request("$JS.API.STREAM.INFO.A", {}).payload(), R"("state")")) {
-      return true;
-    }
-    const std::string subject = upload(world, bytes, false);
-    return !subject.empty() && mentions(world.request(subject, {}).payload(), R"("state")");
-  });
-  world.wait(seconds(3));
-  world.restart_all();
-  wait_for_replicas(world, "A");
-  require(number_in(world.api("STREAM.INFO.A"), "messages") == archived_messages,
-          "the restored stream is incomplete");
-  require(number_in(world.api("CONSUMER.INFO.A.C"), "num_pending") == archived_messages - 2,
-          "the consumer lost its position");
-  for (std::uint64_t sequence = 3; sequence <= 3 * archived_messages; sequence += 3) {
-    const Frame got =
-        world.request("$JS.API.DIRECT.GET.A", "{\"seq\":" + number_text(sequence) + "}");
-    require(got.payload() == archived_payload(sequence), "a restored message differs");
-  }
-}
 
 // ---- membership ---------------------------------------------------------------------------------
 
@@ -447,6 +361,45 @@ void replace_disks_of_pairs(TaskWorld& world) {
   }
 }
 
+// Four servers are left for five replicas. Each new disk must still get the stream.
+void replace_disks_after_a_removal(TaskWorld& world) {
+  world.api("STREAM.CREATE.A", config_with_replicas('A', 5));
+  store_messages(world, "A.x", 20);
+  world.nodes()[4].end(false);
+  remove_from_cluster(world, world.nodes()[4]);
+  world.wait(seconds(3));
+  for (std::uint32_t number = 0; number < 4; ++number) {
+    Node& node = world.nodes()[number];
+    node.end(false);
+    node.lose_files();
+    node.start_later(1 + draw(world, 3'000'000));
+    world.eventually(seconds(60), "a server stays unhealthy on its new disk", [&] {
+      return node.is_listening() && mentions(world.monitor(node, "/healthz"), R"("ok")");
+    });
+    store_messages(world, "A.x", 5);
+  }
+  world.verify("A");
+}
+
+void remove_two_dead_replicas(TaskWorld& world) {
+  world.create_stream("A");
+  wait_for_replicas(world, "A");
+  Node& leader = world.nodes()[world.leader_of("A")];
+  const std::string info = world.api("STREAM.INFO.A");
+  std::vector<Node*> followers;
+  for (std::uint32_t number = 0; number < world.nodes().size(); ++number) {
+    if (number != leader.number() && mentions(info, "\"node" + number_text(number) + "\"")) {
+      followers.emplace_back(&world.nodes()[number])->end(false);
+    }
+  }
+  for (const Node* const node : followers) {
+    world.wait(milliseconds(draw(world, 5000)));
+    remove_from_cluster(world, *node);
+  }
+  world.eventually(seconds(10), "no metric counts the lost stream",
+                   [&] { return world.metric(leader, "rubus_jetstream_lost_streams") == 1; });
+}
+
 // On its way from one replica to three, a stream has two voters while the third server is down.
 void replace_a_disk_while_scaling_up(TaskWorld& world) {
   world.api("STREAM.CREATE.A", config_with_replicas('A', 1));
@@ -560,7 +513,8 @@ void cancel_the_growth_of_a_pair(TaskWorld& world) {
 
 std::vector<Task> operator_tasks() {
   std::vector<Task> tasks = {
-      {.name = "operations/restore", .play = restore_with_crashes, .nodes = {3}},
+      {.name = "operations/too_few_servers", .play = replace_disks_after_a_removal, .nodes = {5}},
+      {.name = "operations/remove_majority", .play = remove_two_dead_replicas, .nodes = {5}},
       {.name = "operations/remove_server", .play = remove_a_server, .nodes = {4}},
       {.name = "operations/remove_in_minority", .play = remove_without_a_quorum, .nodes = {3}},
       {.name = "operations/remove_only_replica", .play = remove_the_only_replica, .nodes = {3}},

@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/archive/archive_writer.h"
 #include "engine/base/text_number.h"
 #include "sim/client/stream_words.h"
 #include "sim/tasks/backup_steps.h"
@@ -313,10 +314,90 @@ void repeat_sequences(TaskWorld& world) {
   }
 }
 
+// ---- crashes during a restore -------------------------------------------------------------------
+
+constexpr std::uint64_t archived_messages = 60;
+
+std::string archived_payload(std::uint64_t sequence) {
+  return RandomStream(sequence, "payload").token(300);
+}
+
+std::string make_archive(archive::Format format) {
+  archive::ArchiveWriter writer(format, {"A", {}, R"({"name":"A"})"},
+                                {archived_messages, 0, 3, 500, {}, 1});
+  writer.add(archive::SavedConsumer{{"C", {}, R"({"durable_name":"C","ack_policy":"explicit"})"},
+                                    {{2, 6}, {2, 6}, {}, {}}});
+  for (std::uint64_t sequence = 3; sequence <= 3 * archived_messages; sequence += 3) {
+    writer.add(archive::Message{sequence, {1000}, "A.x", archived_payload(sequence)});
+  }
+  writer.finish();
+  return std::string(writer.output());
+}
+
+// Sends all but the final empty chunk, and returns the subject for it; empty after a failure.
+std::string upload(TaskWorld& world, const std::string& bytes, bool crashes) {
+  constexpr std::size_t chunk = 4096;
+  const std::string reply(
+      world
+          .request(
+              "$JS.API.STREAM.RESTORE.A",
+              R"({"config":{"name":"A","subjects":["A.>"],"allow_direct":true,"num_replicas":3}})")
+          .payload());
+  const std::size_t start = reply.find("$JS.SNAPSHOT");
+  if (start == std::string::npos) {
+    return {};
+  }
+  std::string subject = reply.substr(start, reply.find('"', start) - start);
+  for (std::size_t at = 0; at < bytes.size(); at += chunk) {
+    if (crashes && draw(world, 8) == 0) {
+      crash_any(world);
+    }
+    const Frame ack = world.request(subject, bytes.substr(at, chunk));
+    if (ack.subject.empty() || ack.body_size > 0) {
+      return {};
+    }
+  }
+  return subject;
+}
+
+// The stream appears whole or not at all, and a failed restore can be repeated.
+void restore_with_crashes(TaskWorld& world) {
+  const std::string bytes =
+      make_archive(draw(world, 2) == 0 ? archive::Format::tar : archive::Format::natsarc);
+  if (const std::string subject = upload(world, bytes, true); !subject.empty()) {
+    world.ask(subject, {});
+    world.wait(microseconds(draw(world, 100U << world.random().below(10))));
+    draw(world, 3) == 0 ? world.restart_all() : crash_any(world);
+  }
+  world.eventually(seconds(90), "the restore cannot be repeated", [&] {
+    if (mentions(world.request("$JS.API.STREAM.INFO.A", {}).payload(), R"("state")")) {
+      return true;
+    }
+    const std::string subject = upload(world, bytes, false);
+    return !subject.empty() && mentions(world.request(subject, {}).payload(), R"("state")");
+  });
+  world.wait(seconds(3));
+  world.restart_all();
+  wait_for_replicas(world, "A");
+  require(number_in(world.api("STREAM.INFO.A"), "messages") == archived_messages,
+          "the restored stream is incomplete");
+  require(number_in(world.api("CONSUMER.INFO.A.C"), "num_pending") == archived_messages - 2,
+          "the consumer lost its position");
+  for (std::uint64_t sequence = 3; sequence <= 3 * archived_messages; sequence += 3) {
+    const Frame got =
+        world.request("$JS.API.DIRECT.GET.A", "{\"seq\":" + number_text(sequence) + "}");
+    require(got.payload() == archived_payload(sequence), "a restored message differs");
+  }
+}
+
 }  // namespace
 
 std::vector<Task> restore_tasks() {
-  return {{.name = "restores/account", .play = restore_busy_account},
+  return {{.name = "operations/restore",
+           .play = restore_with_crashes,
+           .nodes = {3},
+           .has_random_faults = false},
+          {.name = "restores/account", .play = restore_busy_account},
           {.name = "restores/sequences", .play = repeat_sequences, .has_random_faults = false}};
 }
 

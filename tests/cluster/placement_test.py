@@ -143,6 +143,57 @@ class Placement(StreamCase):
         third.start()
         self.wait_whole(self.client)
 
+    def test_a_pair_on_tagged_servers(self):
+        first, second, third = self.start()
+        self.create(self.client, "S", 2, placement={"tags": ["!n:2"]})
+        self.publish(self.client, "s.x", "kept")
+        config = self.create(self.client, "M", 2, placement={"tags": ["!n:2"]})["config"]
+        self.assertEqual(self.call(self.client, "STREAM.UPDATE.M", **config | {"placement": {}}), 0)
+        self.assertEqual(self.call(self.system, "ACCOUNT.STREAM.MOVE.APP.M", server=second.name,
+                                   tags=["n:2"]), 0)
+        self.wait_streams(second, 1)
+        second.kill()
+        self.ask(self.system, "SERVER.REMOVE", json.dumps({"peer": third.name}),
+                 until=lambda answer: "cluster would lose its quorum" in str(answer))
+        self.assertEqual(self.call(self.system, "SERVER.REMOVE", peer=second.name), 0)
+        first.server.wait_for("continues from this server's replica")
+        self.assertEqual(self.read_all(self.client), {1: "kept"})
+
+    def test_a_cancelled_scaling_is_checked_and_consumers_follow_a_finished_one(self):
+        self.start()
+        config = self.create(self.client, max_bytes=300_000)["config"]
+        self.assertEqual(self.call(self.client, "CONSUMER.CREATE.S.C", stream_name="S",
+                                   config={"durable_name": "C", "num_replicas": 3}), 0)
+        for change, code in (
+                ({"num_replicas": 1, "max_bytes": 900_000}, 10047),
+                ({"num_replicas": 3, "metadata": {"rubus.durability": "replicated"}}, 10052)):
+            body = json.dumps(config | change)
+            client = self.nodes[0].connect().sub("cancelled", "cancelled")
+            client.send(f"PUB $JS.API.STREAM.UPDATE.S {len(body)}\r\n{body}\r\n"
+                        "PUB $JS.API.STREAM.CANCEL_MOVE.S cancelled 0\r\n\r\n")
+            self.assertEqual(json.loads(client.message().payload)["error"]["err_code"], code)
+            count = change["num_replicas"]
+            self.ask(self.client, "STREAM.INFO.S", until=lambda answer, count=count: (
+                "desired" not in str(answer) and f"'num_replicas': {count}" in str(answer)))
+            consumer = self.ask(self.client, "CONSUMER.INFO.S.C")["config"]
+            self.assertEqual(consumer["num_replicas"], 1)
+            self.assertEqual(self.call(self.client, "CONSUMER.CREATE.S.C", stream_name="S",
+                                       config=consumer, action="create"), 0)
+
+    def test_a_server_on_a_copied_store_stops(self):
+        _, original, copy = self.start()
+        self.create(self.client, "S", 1, placement={"tags": ["n:1"]})
+        original.kill()
+        copy.kill()
+        shutil.rmtree(copy.store)
+        shutil.copytree(original.store, copy.store)
+        original.start()
+        self.publish(self.client, "s.x", "kept")
+        copy.start().server.wait_for("JetStream stopped: .* runs on a copy of this store")
+        original.kill()
+        original.start()
+        self.assertEqual(self.read_all(self.client), {1: "kept"})
+
     def test_placement_respects_unique_tags_and_capacity(self):
         first, _, _ = self.start('unique_tag: "zone:", max_file_store: 500000',
                                  ACCOUNTS.replace("1000000", "-1"))

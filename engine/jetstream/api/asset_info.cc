@@ -5,6 +5,7 @@
 #include "engine/base/digest.h"
 #include "engine/base/text_number.h"
 #include "engine/consumer/consumer_config_json.h"
+#include "engine/consumer/consumer_config_rules.h"
 #include "engine/jetstream/catalogue/catalogue_keeper.h"
 #include "engine/jetstream/catalogue/replicas.h"
 #include "engine/jetstream/host/consuming/dead_letter_mover.h"
@@ -250,7 +251,8 @@ void write_consumer_info(JsonWriter& json, const JetStreamContext& context, cons
   json.text("name", state.name());
   json.text("created", go_time_text(state.created()));
   if (form != InfoForm::state) {
-    write_consumer_config(json, "config", state.config(),
+    const auto scaled = scaled_with(state.config(), home.stream().config());
+    write_consumer_config(json, "config", scaled.has_value() ? *scaled : state.config(),
                           form == InfoForm::list ? nullptr : &server);
   }
   write_sequences(json, "delivered", state.delivered());

@@ -164,7 +164,8 @@ void answer_when_counted(ApiCall& call, StreamHost& home, const ConsumerHost& co
 
 void change(ApiCall& call, StreamHost& home, ConsumerHost& host, ConsumerRequest& request) {
   ConsumerConfig& wanted = request.config;
-  const ConsumerConfig& now = host.state().config();
+  const auto scaled = scaled_with(host.state().config(), home.stream().config());
+  const ConsumerConfig& now = scaled.has_value() ? *scaled : host.state().config();
   if (call.refuses(check_update(now, wanted, request.action, host.is_bound())) ||
       call.refuses(
           check_beside(wanted, home.stream().config(), others_of(home, host.state().name())))) {

@@ -267,12 +267,7 @@ void update_stream(ApiCall& call) {
   }
   const StreamConfig before = std::exchange(wanted->config, std::move(request.config));
   const StreamConfig& config = wanted->config;
-  const bool changes_tier = !call.streams.tiers.empty() && config.replicas != before.replicas;
-  const bool reserves_more =
-      changes_tier || config.max_bytes > before.max_bytes || config.replicas > before.replicas;
-  if ((changes_tier && call.refuses(check_tier(call, config))) ||
-      call.refuses(check_config_memory(call, &before, config)) ||
-      (reserves_more && call.refuses(check_reservation(call, *wanted))) ||
+  if (call.refuses(check_growth(call, before, *wanted)) ||
       call.refuses(
           check_subject_overlap(call.context, metadata->latest(), wanted->account, config))) {
     return;
@@ -444,6 +439,21 @@ std::optional<std::vector<GroupId>> select_streams(ApiCall& call, StreamListRequ
     select(group, *catalogue.find(group));
   }
   return groups;
+}
+
+std::optional<ApiError> check_growth(const ApiCall& call, const StreamConfig& before,
+                                     const StreamWanted& wanted) {
+  const StreamConfig& config = wanted.config;
+  const bool changes_tier = !call.streams.tiers.empty() && config.replicas != before.replicas;
+  if (auto error = changes_tier ? check_tier(call, config) : std::nullopt) {
+    return error;
+  }
+  if (auto error = check_config_memory(call, &before, config)) {
+    return error;
+  }
+  const bool reserves_more =
+      changes_tier || config.max_bytes > before.max_bytes || config.replicas > before.replicas;
+  return reserves_more ? check_reservation(call, wanted) : std::nullopt;
 }
 
 void propose_assignment(ApiCall& call, StreamWanted wanted, StreamAnswer answer) {

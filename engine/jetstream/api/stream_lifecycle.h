@@ -23,6 +23,10 @@ std::optional<StreamWanted> find_assignment(ApiCall& call, std::string_view acco
 // The committed streams that a STREAM.NAMES or STREAM.LIST request selects, by name.
 std::optional<std::vector<GroupId>> select_streams(ApiCall& call, StreamListRequest& request);
 
+// Whether the account and the servers have capacity for a changed stream.
+std::optional<ApiError> check_growth(const ApiCall& call, const StreamConfig& before,
+                                     const StreamWanted& wanted);
+
 // The stream's leader gives `answer` to the call once the assignment has taken effect.
 void propose_assignment(ApiCall& call, StreamWanted wanted, StreamAnswer answer);
 

@@ -100,13 +100,15 @@ StreamWanted current_assignment(GroupId group, const CatalogueStream& stream) {
 namespace {
 
 std::optional<ApiError> place_on(const JetStreamContext& context, StreamWanted& wanted,
-                                 MemberId excluded, std::vector<MemberId> offline) {
+                                 MemberId excluded, std::vector<MemberId> offline,
+                                 const std::vector<std::string>& tags) {
   const MetaGroup& metadata = *context.metadata;
   const Placement& placement = wanted.config.placement;
   PlacementRequest request;
   request.replicas = static_cast<std::size_t>(wanted.config.replicas);
   request.kept = wanted.members;
-  request.tags = placement.tags;
+  request.tags_of_kept = request.tags = placement.tags;
+  request.tags.insert(request.tags.end(), tags.begin(), tags.end());
   // An offline server's capacity is unknown, and is taken to be this one's.
   SortedMap<MemberId, StorageRoom> rooms = metadata.rooms();
   const JetstreamOptions& options = context.step.options->jetstream;
@@ -153,8 +155,9 @@ std::optional<ApiError> place_on(const JetStreamContext& context, StreamWanted& 
 }  // namespace
 
 std::optional<ApiError> place_replicas(const JetStreamContext& context, StreamWanted& wanted,
-                                       MemberId excluded) {
-  return place_on(context, wanted, excluded, {});
+                                       MemberId excluded,
+                                       const std::vector<std::string>& tags_of_added) {
+  return place_on(context, wanted, excluded, {}, tags_of_added);
 }
 
 std::optional<ApiError> place_requested_replicas(const JetStreamContext& context,
@@ -166,7 +169,7 @@ std::optional<ApiError> place_requested_replicas(const JetStreamContext& context
       offline.push_back(member);
     }
   }
-  return place_on(context, wanted, {}, std::move(offline));
+  return place_on(context, wanted, {}, std::move(offline), {});
 }
 
 std::optional<ApiError> check_subject_overlap(JetStreamContext& context, const Catalogue& catalogue,

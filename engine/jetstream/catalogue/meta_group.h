@@ -86,7 +86,8 @@ StreamWanted current_assignment(GroupId group, const CatalogueStream& stream);
 // Changes `wanted.members` as little as possible to meet its configuration, within the servers'
 // capacities and without `excluded`. On an error the members stay as they are.
 std::optional<ApiError> place_replicas(const JetStreamContext& context, StreamWanted& wanted,
-                                       MemberId excluded = {});
+                                       MemberId excluded = {},
+                                       const std::vector<std::string>& tags_of_added = {});
 // The same for a client that creates or scales a stream: a minority of the replicas may go to
 // servers that are offline. A move to such a server could not finish.
 std::optional<ApiError> place_requested_replicas(const JetStreamContext& context,

@@ -12,6 +12,43 @@
 
 namespace rubus {
 
+namespace {
+
+// Otherwise a server with a new disk is about to join.
+bool may_stay_short(const Catalogue& latest, const CatalogueStream& stream) {
+  const auto is_removed = [&latest](MemberId member) { return latest.is_dismissed(member, {}); };
+  return std::cmp_greater_equal(latest.nodes().size(), stream.config.replicas) ||
+         std::cmp_less(stream.members.size(), stream.config.replicas) ||
+         std::ranges::any_of(stream.members, is_removed);
+}
+
+}  // namespace
+
+std::optional<ApiError> place_replacements(const JetStreamContext& context, StreamWanted& wanted) {
+  const Catalogue& latest = context.metadata->latest();
+  const CatalogueStream* const stream = latest.find(wanted.group);
+  std::optional<ApiError> error = place_replicas(context, wanted);
+  if (!error.has_value() || stream == nullptr || !may_stay_short(latest, *stream)) {
+    return error;
+  }
+  StreamWanted fewer = wanted;
+  const auto is_lost = [&latest](MemberId member) { return latest.find(member) == nullptr; };
+  if (std::erase_if(fewer.members, is_lost) == 0 || fewer.members.empty()) {
+    return error;
+  }
+  bool is_placed = false;
+  while (!is_placed && std::cmp_greater(--fewer.config.replicas, fewer.members.size())) {
+    is_placed = !place_replicas(context, fewer).has_value();
+  }
+  // The survivor of a pair goes on only in a move.
+  if (is_placed || (latest.find_move(wanted.group) == nullptr &&
+                    has_pair_survivor(latest, *stream, wanted.members))) {
+    wanted.members = std::move(fewer.members);
+    return std::nullopt;
+  }
+  return error;
+}
+
 void ReplicaReplacer::begin_if_due() {
   const Catalogue& latest = context_.metadata->latest();
   const bool is_due = latest.applied() != checked_index_ || context_.step.now >= retry_at_;
@@ -49,14 +86,11 @@ void ReplicaReplacer::replace_replicas(GroupId id) {
     return;
   }
   retry_at_ = context_.step.now + seconds(5);
-  // Otherwise a server with a new disk is about to join.
-  const auto is_removed = [&latest](MemberId member) { return latest.is_dismissed(member, {}); };
-  const bool may_last = std::cmp_greater_equal(latest.nodes().size(), stream.config.replicas) ||
-                        std::ranges::any_of(stream.members, is_removed);
   StreamWanted wanted = current_assignment(id, stream);
-  if (const std::optional<ApiError> error = place_replicas(context_, wanted); !error.has_value()) {
+  if (const std::optional<ApiError> error = place_replacements(context_, wanted);
+      !error.has_value()) {
     context_.metadata->propose(wanted);
-  } else if (may_last && context_.step.now >= next_log_) {
+  } else if (may_stay_short(latest, stream) && context_.step.now >= next_log_) {
     next_log_ = context_.step.now + seconds(30);
     const std::string name = in_quotes(wanted.account + " > " + wanted.config.name);
     context_.step.log(LogLevel::warning, "JetStream cannot restore the replicas of stream " + name +

@@ -4,9 +4,13 @@
 #include <cstdint>
 #include <optional>
 
+#include "engine/jetstream/catalogue/meta_group.h"
 #include "engine/jetstream/context/jetstream_context.h"
 
 namespace rubus {
+
+// Replaces the lost members. If the servers are too few, it replaces as many as it can.
+std::optional<ApiError> place_replacements(const JetStreamContext& context, StreamWanted& wanted);
 
 class ReplicaReplacer {
  public:

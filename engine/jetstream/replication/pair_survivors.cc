@@ -60,7 +60,8 @@ bool PairSurvivors::recover(GroupId id, std::uint64_t& voted_term) {
     return false;
   }
   if (!has_every_commit(group, stream, voted_term)) {
-    if (!has_lost_quorum(catalogue, id, stream)) {  // or every server counts it already
+    const std::vector<MemberId> present = context_.catalogue->present();
+    if (!has_lost_quorum(catalogue, id, stream, &present)) {  // or every server counts it already
       offline_.insert(id);
     }
     if (context_.step.now >= next_warning_) {

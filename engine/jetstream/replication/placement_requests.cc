@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "engine/base/text_number.h"
+#include "engine/jetstream/api/extension_settings.h"
 #include "engine/jetstream/api/offline_stream.h"
 #include "engine/jetstream/api/stream_lifecycle.h"
 #include "engine/jetstream/catalogue/feature_gate.h"
@@ -151,15 +152,12 @@ void move_stream(ApiCall& call) {
   const StepContext& step = call.context.step;
   const MemberId source = request.server.empty() ? wanted->members.front()
                                                  : metadata->latest().find_node(request.server);
-  StreamWanted tagged = *wanted;
-  std::ranges::copy(request.tags, std::back_inserter(tagged.config.placement.tags));
   if (source == MemberId() || (!request.cluster.empty() && request.cluster != step.cluster_name) ||
       (!request.domain.empty() && request.domain != step.options->jetstream.domain)) {
     call.refuse(api_errors::server_not_member);
   } else if (!holds_replica(wanted->members, source)) {
     call.refuse(api_errors::peer_not_member);
-  } else if (!call.refuses(place_replicas(call.context, tagged, source))) {
-    wanted->members = std::move(tagged.members);
+  } else if (!call.refuses(place_replicas(call.context, *wanted, source, request.tags))) {
     propose_assignment(call, *std::move(wanted), StreamAnswer::updated);
   }
 }
@@ -182,10 +180,18 @@ void cancel_move_of(ApiCall& call, std::string_view account, std::string_view na
     call.refuse(api_errors::server_not_member);
     return;
   }
+  const StreamConfig before = wanted->config;
   wanted->members = move->members;
   wanted->config.replicas = static_cast<decltype(StreamConfig::replicas)>(move->members.size());
   wanted->config.has_placement = move->config.has_placement;
   wanted->config.placement = move->config.placement;
+  // The system user may exceed the limits of an account.
+  if (wanted->config.replicas != before.replicas &&
+      ((account == call.streams.account.name() &&
+        call.refuses(check_growth(call, before, *wanted))) ||
+       call.refuses(resolve_settings(call.context, account, &before, wanted->config)))) {
+    return;
+  }
   propose_assignment(call, *std::move(wanted), StreamAnswer::move_cancelled);
 }
 
@@ -206,6 +212,34 @@ MemberId find_requested_server(ApiCall& call) {
     call.refuse(api_errors::server_not_member);
   }
   return member;
+}
+
+// Whether most of `members` are online without `leaving`. Removed servers count as failed.
+bool keeps_majority(const MetaGroup& metadata, const std::vector<MemberId>& members,
+                    MemberId leaving) {
+  const auto stays = [&](MemberId each) {
+    return each != leaving && holds_replica(members, each) &&
+           metadata.latest().find(each) != nullptr;
+  };
+  return 2 * std::ranges::count_if(metadata.present(), stays) > std::ssize(members);
+}
+
+std::optional<ApiError> check_removal(const MetaGroup& metadata, MemberId member) {
+  std::vector<MemberId> others;
+  for (const auto& node : metadata.latest().nodes()) {
+    others.push_back(node.first);
+  }
+  if (std::erase(others, member) == 0) {
+    return api_errors::server_not_member;
+  }
+  if (others.empty()) {
+    return ApiErrorKind{400, 10003, "the last server of a cluster cannot be removed"};
+  }
+  if (holds_replica(metadata.present(), member) && !keeps_majority(metadata, others, member)) {
+    return ApiErrorKind{
+        400, 10003, "the cluster would lose its quorum: start or remove its offline servers first"};
+  }
+  return std::nullopt;
 }
 
 // Why replicas stay on a server that they are to leave.
@@ -259,11 +293,7 @@ class Evacuation {
     }
     error->description = "stream " + in_quotes(wanted.account + " > " + wanted.config.name) +
                          " cannot leave this server: " + error->description;
-    // Removed servers that could not be replaced still count as voters.
-    const auto stays = [&](MemberId each) {
-      return each != member_ && context.metadata->latest().find(each) != nullptr;
-    };
-    if (2 * std::ranges::count_if(wanted.members, stays) <= std::ssize(wanted.members)) {
+    if (!keeps_majority(*context.metadata, wanted.members, member_)) {
       left_.needed = error;
     }
     left_.any = left_.needed.has_value() ? left_.needed : error;
@@ -311,13 +341,8 @@ void evacuate_server(ApiCall& call) {
 
 // Another request may have removed a server during the evacuation.
 void finish_removal(ApiCall& call, MemberId member, const Leftovers& left) {
-  CatalogueKeeper& keeper = call.replication->use_catalogue();
-  if (keeper.latest().find(member) == nullptr) {
-    call.refuse(api_errors::server_not_member);
-  } else if (keeper.latest().nodes().size() == 1) {
-    call.refuse(ApiErrorKind{400, 10003, "the last server of a cluster cannot be removed"});
-  } else if (!call.refuses(left.needed)) {
-    keeper.dismiss(member);
+  if (!call.refuses(check_removal(*call.context.metadata, member)) && !call.refuses(left.needed)) {
+    call.replication->use_catalogue().dismiss(member);
     answer_when_committed(
         call, [member](const Catalogue& committed) { return committed.find(member) == nullptr; });
   }
@@ -326,11 +351,11 @@ void finish_removal(ApiCall& call, MemberId member, const Leftovers& left) {
 void remove_server(ApiCall& call) {
   const MemberId member =
       call.find_metadata() == nullptr ? MemberId() : find_requested_server(call);
-  if (member == MemberId() || refuses_another_task(call)) {
+  if (member == MemberId() || refuses_another_task(call) ||
+      call.refuses(check_removal(*call.context.metadata, member))) {
     return;
   }
-  const CatalogueKeeper& keeper = call.replication->catalogue();
-  if (keeper.latest().nodes().size() == 1 || !holds_replica(keeper.present(), member)) {
+  if (!holds_replica(call.context.metadata->present(), member)) {
     finish_removal(call, member, {});
   } else {
     call.replication->metadata_tasks().add(Evacuation(call, member, finish_removal));

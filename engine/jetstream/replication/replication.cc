@@ -9,6 +9,7 @@
 #include "engine/jetstream/catalogue/metadata_pace.h"
 #include "engine/jetstream/catalogue/node_frames.h"
 #include "engine/jetstream/host/stream_table.h"
+#include "engine/text/quoted.h"
 #include "engine/wire/flow_control.h"
 
 namespace rubus {
@@ -375,6 +376,20 @@ void Replication::stop_if_removed() {
   }
 }
 
+// The peers refuse the later of two servers with one store. It would take the other's place, with
+// old data, as soon as that one restarts.
+void Replication::stop_if_copy() {
+  constexpr Duration link_wait_max = seconds(3);
+  const bool is_refused = !links_.twin().empty() && catalogue_.present().size() == 1;
+  copy_stops_at_ =
+      is_refused ? std::min(copy_stops_at_, context_.step.now + link_wait_max) : Instant::never();
+  if (context_.step.now >= copy_stops_at_) {
+    catalogue_.halt("server " + in_quotes(links_.twin()) +
+                    " runs on a copy of this store, or on its original; start one of the two with "
+                    "an empty store directory");
+  }
+}
+
 void Replication::look() {
   catalogue_.look();
   if (catalogue_.is_out()) {
@@ -388,6 +403,7 @@ void Replication::look() {
   hung_leaders_.update();
   quorum_watch_.update();
   stop_if_removed();
+  stop_if_copy();
   roll_call_.look();
   limit_questions_.expire();
   repair_.look();

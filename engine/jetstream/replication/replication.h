@@ -124,6 +124,7 @@ class Replication {
   void exchange_reports();
   void note_offers();
   void stop_if_removed();
+  void stop_if_copy();
   LocalReplicas::Callbacks replica_callbacks();
 
   JetStreamContext& context_;
@@ -143,6 +144,7 @@ class Replication {
                              return transfers_.offer(group, to);
                            }};
   QuorumWatch quorum_watch_{context_, streams_};
+  Instant copy_stops_at_ = Instant::never();
   Instant stop_at_ = Instant::never();  // set once this server knows that it was removed
   RelayService relay_{context_, streams_, groups_, catalogue_, links_};
   LeaderTransfers transfers_{context_, streams_, groups_, relay_};

@@ -53,6 +53,14 @@ std::uint64_t token_number(std::string_view subject, std::size_t index) {
   return parse_unsigned(subject.substr(0, subject.find('.'))).value_or(0);
 }
 
+void crash_any(TaskWorld& world) {
+  Node& node = world.nodes()[world.random().below(world.nodes().size())];
+  if (node.is_up()) {
+    node.end(draw(world, 2) == 0);
+    node.start_later(draw(world, 3'000'000));
+  }
+}
+
 void move_leader(TaskWorld& world, const std::string& stream, std::uint32_t node) {
   world.eventually(seconds(30), "a replica does not catch up and take over", [&] {
     world.request("$JS.API.STREAM.LEADER.STEPDOWN." + stream,

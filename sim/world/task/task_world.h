@@ -119,6 +119,8 @@ std::int64_t draw(TaskWorld& world, std::uint64_t end);
 inline bool one_in(TaskWorld& world, std::uint64_t count) { return draw(world, count) == 0; }
 // The number in one token of a subject, counted from 0.
 std::uint64_t token_number(std::string_view subject, std::size_t index);
+// Crashes a random node, if it is up, for up to three seconds.
+void crash_any(TaskWorld& world);
 // Repeats a step-down until `node` leads the stream.
 void move_leader(TaskWorld& world, const std::string& stream, std::uint32_t node);
 // Waits for three current replicas, none of them on the server `without`, and compares them.
