@@ -456,12 +456,39 @@ void slow_reader(TaskWorld& world) {
   }
 }
 
+// nats.js ends a listing at the first heartbeat. The first leader stops at its flow control window.
+void listing_outlives_leader(TaskWorld& world) {
+  constexpr std::size_t keys = 60;
+  world.create_stream("S");
+  for (std::size_t key = 0; key < keys; ++key) {
+    require(world.publish({{"S." + number_text(key), 50'000}}).stored == 1, "a put fails");
+  }
+  world.subscribe("listing");
+  world.api("CONSUMER.CREATE.S.L",
+            R"({"stream_name":"S","config":{"name":"L","deliver_subject":"listing",)"
+            R"("ack_policy":"none","flow_control":true,"idle_heartbeat":5000000000}})");
+  world.wait(milliseconds(draw(world, 300)));
+  world.api("STREAM.LEADER.STEPDOWN.S");
+  std::size_t received = 0;
+  world.eventually(seconds(20), "no heartbeat follows the listing", [&] {
+    return std::ranges::any_of(world.take_received(), [&](const Frame& frame) {
+      received += status_of(frame) == 0 ? 1U : 0U;
+      if (mentions(frame.raw, "100 FlowControl")) {
+        world.send({frame.reply, {}, {}, {}});
+      }
+      return mentions(frame.raw, "100 Idle Heartbeat");
+    });
+  });
+  require(received == keys, "a heartbeat ends the listing after " + number_text(received));
+}
+
 }  // namespace
 
 std::vector<Task> read_tasks() {
   std::vector<Task> tasks = {
       {.name = "reads/one_moment", .play = one_moment, .nodes = {1, 3}},
       {.name = "reads/watcher_outlives_leader", .play = watcher_outlives_leader, .nodes = {3}},
+      {.name = "reads/listing", .play = listing_outlives_leader, .nodes = {3}},
       {.name = "reads/expired_at_start", .play = expired_at_start, .nodes = {1, 3}},
       {.name = "reads/busy_batches", .play = busy_batches, .nodes = {1}},
       {.name = "reads/lost_removal", .play = lost_removal, .nodes = {3}},

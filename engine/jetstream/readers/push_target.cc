@@ -111,12 +111,20 @@ void PushTarget::restart_heartbeat() {
   next_heartbeat_ = interval > Duration() ? context_.step.now + interval : Instant::never();
 }
 
+bool PushTarget::is_listing() const {
+  const ConsumerConfig& config = consumer_.config();
+  return config.ack_policy == AckPolicy::none && !config.feeds_stream() && config.rate_limit == 0 &&
+         config.replay_policy == ReplayPolicy::instant &&
+         config.pause_until.value_or(WallTime()) <= context_.step.wall &&
+         (consumer_.left() > 0 || consumer_.unread().is_counting());
+}
+
 void PushTarget::on_timer() {
   if (context_.step.now < next_heartbeat_) {
     return;
   }
   restart_heartbeat();
-  if (!is_bound()) {
+  if (!is_bound() || (is_listing() && is_window_open())) {
     return;
   }
   send_status({}, heartbeat_block(consumer_, flow_.reply));

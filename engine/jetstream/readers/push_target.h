@@ -43,7 +43,7 @@ class PushTarget {
   void restart_heartbeat();
   // Before another leader starts the interval again.
   void send_heartbeat_early() {
-    if (next_heartbeat_ != Instant::never()) {
+    if (next_heartbeat_ != Instant::never() && !is_listing()) {
       next_heartbeat_ = context_.step.now;
       on_timer();
     }
@@ -62,6 +62,8 @@ class PushTarget {
   bool acks_by_flow_control() const {
     return consumer_.config().ack_policy == AckPolicy::flow_control;
   }
+  // nats.js takes a heartbeat for the end of a bucket's keys or history.
+  bool is_listing() const;
   const MatchResult& without_own_stream(const MatchResult& all);
   void send_status(std::string_view reply, const std::string& headers);
   void request_flow_reply();
