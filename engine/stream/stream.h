@@ -106,6 +106,9 @@ class Stream {
            config_.discard == Discard::new_messages || is_too_large(message);
   }
   PublishVerdict judge(const MessageView& message, const PublishHeaders& headers) const;
+  // Only the limits of `discard: new`.
+  std::optional<ApiError> judge_room(const MessageView& message,
+                                     const PublishHeaders& headers) const;
   // The first checks of judge(), which also apply to each message of a batch as it arrives.
   std::optional<ApiError> check_seal_and_size(const MessageView& message) const;
   // Of messages that are stored together: what is wrong with one of them.
@@ -213,8 +216,6 @@ class Stream {
   std::optional<ApiError> judge_expectations(const MessageView& message,
                                              const PublishHeaders& headers) const;
   std::optional<ApiError> judge_form(const PublishHeaders& headers) const;
-  std::optional<ApiError> judge_room(const MessageView& message,
-                                     const PublishHeaders& headers) const;
   std::uint64_t last_sequence_on(std::string_view pattern) const;
   bool load_oldest_of_subjects(const MessageView& message, const PublishHeaders& headers) const;
   bool take(std::uint64_t sequence);

@@ -100,6 +100,43 @@ void delete_in_a_purge(TaskWorld& world) {
   require(mentions(answer, "stream not found"), "the purge is answered: " + answer);
 }
 
+// The first purge leaves fewer messages than the second keeps.
+void keep_behind_a_purge(TaskWorld& world) {
+  const std::string answer = answer_of_purge(world, [&world] {
+    world.ask("$JS.API.STREAM.PURGE.A",
+              R"({"keep":)" + number_text(messages_in(world) - 1000) + "}");
+  });
+  require(number_in(answer, "purged") == slow_purge_messages - kept_messages,
+          "the purge is answered: " + answer);
+}
+
+// Keys expire faster than the links carry their markers, which exceed max_msg_size. Either the
+// markers fill the log, or the leader crashes among them.
+void expire_with_markers(TaskWorld& world) {
+  const bool crashes = world.stage().scenario.seed % 4 != 0;
+  const std::string settings = R"(,"subject_delete_marker_ttl":3600000000000,"max_msg_size":32)";
+  world.create_stream("A", settings);
+  publish_many(world, long_subjects("A", UINT64_MAX, 3000), crashes ? 2000 : 8000);
+  const std::uint64_t keys = messages_in(world);
+  Node& leader = world.nodes()[world.leader_of("A")];
+  for (std::uint32_t node = 0; node < 3; ++node) {
+    world.stage().network.set_rate(node, (node + 1) % 3, 1'000'000);
+  }
+  world.wait(seconds(61));
+  world.ask(
+      "$JS.API.STREAM.UPDATE.A",
+      R"({"name":"A","subjects":["A.>"],"num_replicas":3,"max_age":60000000000)" + settings + "}");
+  world.wait(milliseconds(draw(world, 2000)));
+  if (crashes) {
+    leader.end(false);
+    leader.start_later(30'000'000);
+  }
+  world.wait(seconds(45));
+  const std::string info = world.api("STREAM.INFO.A");
+  require(number_in(info, "first_seq") > keys && number_in(info, "messages") == keys,
+          "not every key has its marker: " + info);
+}
+
 }  // namespace
 
 std::vector<Task> trim_tasks() {
@@ -107,6 +144,7 @@ std::vector<Task> trim_tasks() {
       {.name = "trims/interrupted", .play = interrupt_a_removal, .nodes = {3, 3, 1}},
       {.name = "trims/step_down", .play = step_down_in_a_purge, .nodes = {3}},
       {.name = "trims/deleted", .play = delete_in_a_purge, .nodes = {3}},
+      {.name = "trims/keep", .play = keep_behind_a_purge, .nodes = {3}},
   };
   for (Task& task : tasks) {
     task.store_mib = 16;
@@ -115,6 +153,12 @@ std::vector<Task> trim_tasks() {
       task.configure = [](Scenario& scenario) { scenario.knobs.work_per_step = 50; };
     }
   }
+  tasks.push_back({.name = "trims/markers",
+                   .play = expire_with_markers,
+                   .nodes = {3},
+                   .store_mib = 128,
+                   .memory_mib = 256,
+                   .has_random_faults = false});
   return tasks;
 }
 

@@ -10,10 +10,12 @@
 namespace rubus {
 
 void StreamExpiry::expire() {
+  if (is_frozen() || waits_for_commits()) {
+    return;
+  }
   constexpr std::uint64_t work_per_search = 6;
   constexpr std::uint64_t work_per_marker = 100;
-  const std::uint64_t work_each =
-      work_per_search + (stream_.config().delete_marker_ttl > Duration() ? work_per_marker : 0);
+  const std::uint64_t work_each = work_per_search + (writes_markers() ? work_per_marker : 0);
   const std::uint64_t removal_work =
       work_per_removal + (stream_.config().allow_message_ttl ? work_per_ttl : 0);
   const std::uint64_t count_max = std::clamp(step_.work.left() / (work_each + removal_work),
@@ -24,12 +26,20 @@ void StreamExpiry::expire() {
     return;
   }
   stream_.messages().pages().charge(entry.sequences.size() * work_each);
-  const std::vector<std::string> subjects = subjects_to_mark(entry.sequences);
+  // A marker removes its subject's messages, so no crash separates the two. One that needs their
+  // space has to follow.
+  const std::vector<std::string> unmarked = write_markers(subjects_to_mark(entry.sequences));
   replica_.writer().submit(entry, Urgency::lazy);  // if a crash loses it, they expire again
-  write_markers(subjects);
+  for (std::size_t left = write_markers(unmarked).size(); left > 0; --left) {
+    context_.drops.add(replica_.account().name(), stream_.config().name,
+                       "a delete marker does not fit");
+  }
 }
 
 Instant StreamExpiry::next_due() {
+  if (is_frozen()) {
+    return Instant::never();
+  }
   const WallTime wall = clock_.read(stream_, step_.wall, step_.now);
   future_messages_.observe(stream_, wall, step_.now);
   if (!stream_.messages().pages().wanted().empty()) {
@@ -40,14 +50,14 @@ Instant StreamExpiry::next_due() {
     // At most an hour from now, because the wall clock may be set.
     due = std::min(due, step_.now + std::min(*expiry - wall, seconds(3600)));
   }
-  return due;
+  return waits_for_commits() ? std::max(due, step_.now + milliseconds(20)) : due;
 }
 
 // The subjects that lose their last message, unless that is a marker itself.
 std::vector<std::string> StreamExpiry::subjects_to_mark(
     const std::vector<std::uint64_t>& expired) const {
   std::vector<std::string> subjects;
-  if (stream_.config().delete_marker_ttl.nanoseconds <= 0) {
+  if (!writes_markers()) {
     return subjects;
   }
   const MessageTable& messages = stream_.messages();
@@ -62,7 +72,11 @@ std::vector<std::string> StreamExpiry::subjects_to_mark(
   return subjects;
 }
 
-void StreamExpiry::write_markers(const std::vector<std::string>& subjects) {
+std::vector<std::string> StreamExpiry::write_markers(const std::vector<std::string>& subjects) {
+  std::vector<std::string> unmarked;
+  if (subjects.empty()) {
+    return unmarked;
+  }
   std::string body("NATS/1.0\r\nNats-Marker-Reason: MaxAge\r\nNats-TTL: ");
   body.append(go_duration_text(stream_.config().delete_marker_ttl));
   body.append("\r\nNats-Rollup: sub\r\n\r\n\r\n");
@@ -74,20 +88,19 @@ void StreamExpiry::write_markers(const std::vector<std::string>& subjects) {
     marker.header_size = static_cast<std::uint32_t>(body.size() - 2);
     const PublishHeaders headers = read_publish_headers(marker.headers());
     if (admit_marker(marker, headers)) {
-      const std::uint64_t sequence = replica_.writer().store(marker, headers, nullptr);
-      replica_.writer().complete_rollup(sequence, subject, headers.rollup);
+      replica_.writer().store(marker, headers, nullptr);
     } else {
-      context_.drops.add(replica_.account().name(), stream_.config().name,
-                         "a delete marker does not fit");
+      unmarked.push_back(subject);
     }
   }
+  return unmarked;
 }
 
 // A marker takes the place of its subject, so it counts as a small user even in a full bucket.
 bool StreamExpiry::admit_marker(const MessageView& marker, const PublishHeaders& headers) {
   const StreamLog& log = replica_.log();
   const std::uint64_t bytes = growth_of(stream_.config(), stream_.bytes(), stream_.size_of(marker));
-  if (stream_.judge(marker, headers).kind != PublishVerdict::Kind::store || !log.has_room() ||
+  if (stream_.judge_room(marker, headers).has_value() || log.is_out_of_space() ||
       !admission_.has_storage_for(bytes)) {
     return false;
   }

@@ -32,7 +32,15 @@ class StreamExpiry {
 
  private:
   std::vector<std::string> subjects_to_mark(const std::vector<std::uint64_t>& expired) const;
-  void write_markers(const std::vector<std::string>& subjects);
+  // Returns the subjects whose markers do not fit.
+  std::vector<std::string> write_markers(const std::vector<std::string>& subjects);
+  bool writes_markers() const { return stream_.config().delete_marker_ttl > Duration(); }
+  // A sealed stream takes no markers, so it keeps the values, as in nats-server.
+  bool is_frozen() const { return writes_markers() && stream_.config().is_sealed; }
+  bool waits_for_commits() const {
+    return writes_markers() && replica_.log().may_append() && !replica_.log().has_room() &&
+           !replica_.log().is_out_of_space();
+  }
   bool admit_marker(const MessageView& marker, const PublishHeaders& headers);
 
   JetStreamContext& context_;

@@ -191,6 +191,15 @@ TEST_F(StateGrowth, the_keys_of_a_full_bucket_get_their_delete_markers) {
   EXPECT_EQ(stored("S"), keys);
 }
 
+TEST_F(StateGrowth, a_sealed_bucket_keeps_the_keys_that_it_cannot_mark) {
+  const std::string markers = R"(,"subject_delete_marker_ttl":1000000000)";
+  stage->add_stream("S", markers);
+  stage->send("HPUB S.key 25 25\r\nNATS/1.0\r\nNats-TTL: 2\r\n\r\n\r\n");
+  stage->answer("$JS.API.STREAM.UPDATE.S", R"({"name":"S","sealed":true)" + markers + "}");
+  stage.wait(seconds(5));
+  EXPECT_EQ(stored("S"), 1U);
+}
+
 TEST_F(StateGrowth, a_full_bucket_accepts_rollups) {
   const auto roll_up = [this](const std::string& subject, const std::string& headers) {
     const std::string block = "NATS/1.0\r\nKV-Operation: PURGE\r\n" + headers + "\r\n\r\n";
