@@ -20,8 +20,8 @@ CLI_DEADLINE_S = 1200
 class Cluster:
     def __init__(self, sandbox, options):
         self.folder, self.groups, self.options = sandbox.folder, sandbox.groups, options
-        limits = [options.seaweedfs_cpu] if options.disk == "seaweedfs" else []
-        self.volumes = volumes.KINDS[options.disk](sandbox, options.capacity, *limits)
+        extra = [options.seaweedfs_cpu, options.seaweedfs] if options.disk == "seaweedfs" else []
+        self.volumes = volumes.KINDS[options.disk](sandbox, options.capacity, *extra)
         self.volumes.mount_flags = options.mount_flag
         self.pods = [Pod(index, sandbox, self.volumes, options) for index in range(REPLICAS)]
         self.restores = 0  # each repeats the name of a deleted stream

@@ -7,7 +7,7 @@ import shutil
 from pathlib import Path
 
 from harness import MIB, ROOT
-from volumes import KINDS
+from volumes import KINDS, SeaweedVolumes
 
 
 @dataclasses.dataclass(frozen=True)
@@ -52,6 +52,8 @@ def parser_for(command, description, phases):
     add("--cpu", type=at_least(10), default=200, help="millicores per pod (%(default)s)")
     add("--memory", type=at_least(32), default=256, help="MiB per pod (%(default)s)")
     add("--disk", choices=KINDS, default="seaweedfs", help="kind of volume (%(default)s)")
+    add("--seaweedfs", choices=SeaweedVolumes.FOLDERS, default="4.09",
+        help="its release (%(default)s)")
     add("--seaweedfs-cpu", type=at_least(0), default=600, metavar="N",
         help="millicores for all of SeaweedFS; 0 is unlimited (%(default)s)")
     add("--volume", type=at_least(64),

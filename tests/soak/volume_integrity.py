@@ -46,7 +46,8 @@ def write_files(folder, deadline):
 
 def check(options):
     with contextlib.ExitStack() as cleanup:
-        volumes = SeaweedVolumes(Sandbox(cleanup, ROOT / "build/soak"), 5120, 600)
+        volumes = SeaweedVolumes(Sandbox(cleanup, ROOT / "build/soak"), 5120, 600,
+                                 options.seaweedfs)
         volumes.mount_flags = [f"-metadataFlushSeconds={options.flush_seconds}"]
         volumes.attach(volume := volumes.create("files"))
         deadline = time.monotonic() + options.seconds
@@ -63,6 +64,8 @@ def main():
     parser.add_argument("--seconds", type=int, default=180, help="(%(default)s)")
     parser.add_argument("--flush-seconds", type=int, default=1,
                         help="between the mount's metadata flushes; 0: none (%(default)s)")
+    parser.add_argument("--seaweedfs", choices=SeaweedVolumes.FOLDERS, default="4.09",
+                        help="its release (%(default)s)")
     options = parser.parse_args()
     run_isolated(lambda: check(options), Path("/var/tmp"))
 

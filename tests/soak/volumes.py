@@ -82,10 +82,12 @@ class SeaweedVolumes(LocalVolumes):
     """A master, a volume server, a filer, and one mount with a quota for each pod."""
 
     PORTS = {"master": 9333, "volume": 8080, "filer": 8888}
+    FOLDERS = {"4.09": "seaweedfs", "4.53": "seaweedfs-4.53"}  # by release, below TOOLS
     USAGE_LAG_S = 75  # a mount checks its quota about once a minute
 
-    def __init__(self, sandbox, size_mib, millicores):
+    def __init__(self, sandbox, size_mib, millicores, release):
         super().__init__(sandbox, size_mib)
+        self.program = TOOLS / self.FOLDERS[release] / "bin/weed"
         try:
             os.close(os.open("/dev/fuse", os.O_RDWR))
         except OSError as error:
@@ -103,8 +105,7 @@ class SeaweedVolumes(LocalVolumes):
 
     def _spawn(self, name, *arguments):
         self.processes[name] = self.sandbox.spawn(
-            f"seaweedfs-{name}", self.group,
-            [TOOLS / "seaweedfs/bin/weed", "-logtostderr=true", *arguments])
+            f"seaweedfs-{name}", self.group, [self.program, "-logtostderr=true", *arguments])
 
     def _start_service(self, service):
         master, port = f"-master={LOOPBACK}:{self.PORTS['master']}", self.PORTS[service]

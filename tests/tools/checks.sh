@@ -199,6 +199,7 @@ run_in_pods() {  # script of tests/soak, arguments
   setup_build
   setup_control
   setup_soak
+  [[ ! " $* " =~ \ --seaweedfs[\ =]4.53\  ]] || setup_recent_seaweedfs
   [[ " ${*:2} " =~ \ (--server|--help|-h)[\ =] ]] || build release rubus
   with_tools_as_root /usr/bin/python3 "tests/soak/$1" "${@:2}"
 }

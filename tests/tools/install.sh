@@ -247,3 +247,15 @@ setup_soak() {
   micromamba create -y -q -p "$tools/seaweedfs" -c conda-forge --override-channels \
     seaweedfs=4.09 >&2
 }
+
+# Its tags are no Go versions, and `go install` refuses a module that replaces a dependency.
+setup_recent_seaweedfs() {
+  local module=github.com/seaweedfs/seaweedfs@v0.0.0-20261109003541-7506e5f91cd6
+  local program=$tools/seaweedfs-4.53/bin/weed go source
+  [ ! -x "$program" ] || return 0
+  setup_go
+  go=$(find_go)
+  say "go build: SeaweedFS 4.53 (five minutes)"
+  source=$("$go" mod download -json $module | sed -n 's/^.*"Dir": "\(.*\)".*$/\1/p')
+  (cd "$source" && GOFLAGS='' CGO_ENABLED=0 "$go" build -ldflags '-s -w' -o "$program" ./weed)
+}
