@@ -116,7 +116,7 @@ void expire_with_markers(TaskWorld& world) {
   const bool crashes = world.stage().scenario.seed % 4 != 0;
   const std::string settings = R"(,"subject_delete_marker_ttl":3600000000000,"max_msg_size":32)";
   world.create_stream("A", settings);
-  publish_many(world, long_subjects("A", UINT64_MAX, 3000), crashes ? 2000 : 8000);
+  publish_many(world, long_subjects("A", UINT64_MAX, 3000), crashes ? 4000 : 8000);
   const std::uint64_t keys = messages_in(world);
   Node& leader = world.nodes()[world.leader_of("A")];
   for (std::uint32_t node = 0; node < 3; ++node) {
@@ -126,10 +126,10 @@ void expire_with_markers(TaskWorld& world) {
   world.ask(
       "$JS.API.STREAM.UPDATE.A",
       R"({"name":"A","subjects":["A.>"],"num_replicas":3,"max_age":60000000000)" + settings + "}");
-  world.wait(milliseconds(draw(world, 2000)));
+  world.wait(milliseconds(5000 + draw(world, 2000)));  // from then on, Raft splits the slices
   if (crashes) {
     leader.end(false);
-    leader.start_later(30'000'000);
+    leader.start_later(20'000'000);
   }
   world.wait(seconds(45));
   const std::string info = world.api("STREAM.INFO.A");
