@@ -180,6 +180,7 @@ void write_one(PackWriter& writer, const NodeEvacuated& command) {
 // A lost server moves all its streams, and memory may not hold more copies of large configurations.
 const StreamConfig& keep_placement(const StreamConfig& config, StreamMove& move) {
   move.config.name = config.name;
+  move.config.replicas = config.replicas;
   move.config.has_placement = config.has_placement;
   move.config.placement = config.placement;
   move.stored_config = stored_text(move.config);
@@ -354,8 +355,7 @@ GroupId Catalogue::apply_one(std::uint64_t index, const StreamWanted& command) {
   stream.config.is_restoring = is_restoring;     // only RestoreEnded changes it
   memory_bytes_ += catalogue_config_bytes(stream.config);
   for (const MemberId member : stream.members) {
-    if (std::find(command.members.begin(), command.members.end(), member) ==
-        command.members.end()) {
+    if (std::ranges::count(command.members, member) == 0) {
       ++stream.departures[member];
     }
   }

@@ -124,7 +124,7 @@ struct CatalogueNode {
 struct StreamMove {
   std::uint64_t assigned_at = 0;
   std::vector<MemberId> members;
-  StreamConfig config;             // only its placement is used
+  StreamConfig config;             // only its placement and replicas are used
   std::string stored_config = {};  // `config` encoded for checkpoints
 };
 

@@ -278,6 +278,10 @@ std::string write_declarations(const ExistingStreams& streams) {
     }
     std::string& text = sections["streams"];
     boost::json::object fields = stream.config;
+    if (object_of(fields, "metadata").contains(unfinished_key)) {
+      fields.at("metadata").as_object().erase(unfinished_key);
+      fields["retention"] = "interest";
+    }
     if (const boost::json::object& mirror = object_of(stream.config, "mirror");
         mirror.empty() || (!mirror.contains("external") &&
                            streams.contains(std::string(string_of(mirror, "name"))))) {

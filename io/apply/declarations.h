@@ -24,6 +24,9 @@ struct Declaration {
 // Throws DeclarationError.
 std::vector<Declaration> read_declarations(std::string_view text);
 
+// The metadata of a new interest stream that has limits retention until its consumers exist.
+inline constexpr std::string_view unfinished_key = "rubus-apply-unfinished";
+
 struct ExistingStream {
   boost::json::object config;
   boost::json::object state;

@@ -17,9 +17,6 @@ namespace {
 
 using ConsumerConfigs = std::map<std::string, boost::json::object>;
 
-// The metadata of a new interest stream that has limits retention until its consumers exist.
-constexpr std::string_view unfinished_key = "rubus-apply-unfinished";
-
 bool is_unfinished(const boost::json::object& stream) {
   return object_of(stream, "metadata").contains(unfinished_key);
 }

@@ -331,6 +331,7 @@ class OneNode(unittest.TestCase):
         text = "{name: I, retention: interest, consumers: [{name: c}]}"
         self.apply(text.replace("name: c", "name: c, metadata: {rubus.order_by: x}"), code=1)
         self.rubus("request", "I", "x")
+        self.assertRegex(self.rubus("declarations"), 'retention: "?interest')
         self.apply(text)
         self.assertEqual(self.apply(text), "Nothing differs.\n")
         self.assertEqual(self.info("I")["state"]["messages"], 1)

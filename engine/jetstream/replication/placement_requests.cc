@@ -182,7 +182,9 @@ void cancel_move_of(ApiCall& call, std::string_view account, std::string_view na
   }
   const StreamConfig before = wanted->config;
   wanted->members = move->members;
-  wanted->config.replicas = static_cast<decltype(StreamConfig::replicas)>(move->members.size());
+  // The stream may have lacked a replica. The checkpoints of earlier releases always say 1.
+  wanted->config.replicas = std::max(
+      move->config.replicas, static_cast<decltype(StreamConfig::replicas)>(move->members.size()));
   wanted->config.has_placement = move->config.has_placement;
   wanted->config.placement = move->config.placement;
   // The system user may exceed the limits of an account.

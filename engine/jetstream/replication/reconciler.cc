@@ -87,6 +87,13 @@ void Reconciler::carry_out(const std::vector<CatalogueKeeper::Change>& changes) 
     if (const auto* const reseeded = std::get_if<MemoryStreamReseeded>(&change.command)) {
       replicas_.memory.on_decision(*reseeded);
     }
+    if (std::holds_alternative<FeatureLevelRaised>(change.command)) {
+      for (const auto& stream : catalogue_.certain().streams()) {
+        if (survivors_.must_watch(stream.first)) {
+          reassigned_.insert(stream.first);
+        }
+      }
+    }
     if (change.group == GroupId()) {
       continue;
     }

@@ -385,8 +385,8 @@ void Replication::stop_if_copy() {
       is_refused ? std::min(copy_stops_at_, context_.step.now + link_wait_max) : Instant::never();
   if (context_.step.now >= copy_stops_at_) {
     catalogue_.halt("server " + in_quotes(links_.twin()) +
-                    " runs on a copy of this store, or on its original; start one of the two with "
-                    "an empty store directory");
+                    " runs on a copy of this store, or on its original; this store may be the "
+                    "newer one: stop the copy, keep its files, and restart the original");
   }
 }
 

@@ -205,7 +205,8 @@ std::optional<ApiError> CopyWriter::admit_and_store(const QueuedCopy& copy) {
   const std::uint64_t sequence = is_mirror_ ? copy.sequence : stream.last_sequence() + 1;
   const bool is_unchanged = message.body.data() == copy.message.body.data();
   replica_.writer().store_at(sequence, message, headers, is_unchanged ? &copy.bytes : nullptr);
-  if (!checked.rollup.empty()) {
+  if (!checked.rollup.empty() &&
+      (headers.marker_reason.empty() || !has_wildcard(message.subject))) {
     replica_.writer().complete_rollup(sequence, message.subject, checked.rollup);
   }
   return std::nullopt;
