@@ -70,6 +70,7 @@ inline constexpr FeatureLevel kept_first_values = 5;
 inline constexpr FeatureLevel ordered_mqtt = 4;
 // TimedRequest, WantsClock, DateWill and Unstored, and the log changes WillDated and GatewayHeard.
 inline constexpr FeatureLevel dated_mqtt = 5;
+inline constexpr FeatureLevel expiry_lags = 5;          // expiry_note
 inline constexpr FeatureLevel shifted_message_ids = 5;  // EntryKind::message_ids_shifted
 }  // namespace feature
 

@@ -43,7 +43,7 @@ struct Session {
   // Items below this position may have reached the client. Logged only at a disconnect.
   std::uint64_t sent = 0;
   std::uint64_t send_limit = 0;  // a replicated upper bound of `sent`, for the next leader
-  // Not replicated: when the client last kept up, and when this server logged its disconnect.
+  // Not replicated: when the client last kept up, and when it disconnected.
   Instant progress_at;
   Instant offline_since = Instant::never();
 

@@ -261,6 +261,41 @@ void limit_and_discard_new(Scenario& scenario) {
   scenario.knobs.mqtt_discards_new = 1;
 }
 
+// Some servers boot days behind, and NTP corrects them one by one while leaders change. Messages
+// and a session from that time last as long as they should (ADR 167).
+void boot_with_stale_clocks(TaskWorld& world) {
+  constexpr std::int64_t day_us = 86'400'000'000;
+  std::map<std::uint32_t, std::int64_t> errors;
+  for (const Node& node : world.nodes()) {
+    if (!one_in(world, 4)) {
+      errors[node.number()] = day_us + draw(world, day_us);
+      world.inject({FaultKind::clock, {node.number()}, {}, -errors[node.number()], 0});
+    }
+  }
+  world.create_stream("A", R"(,"max_age":120000000000)");
+  store_messages(world, "A.x", 5);
+  MqttDevice subscriber(world, {.id = "subscriber", .filter = "queue/#", .is_version_5 = true});
+  subscriber.subscribe();
+  subscriber.leave();
+  MqttDevice publisher(world, {.id = "publisher"});
+  publisher.publish(1);
+  publisher.leave();
+  world.wait(seconds(1));
+  for (const auto& [node, error] : errors) {
+    crash_any(world);
+    world.wait(seconds(8));
+    world.inject({FaultKind::clock, {node}, {}, error, 0});
+    world.wait(seconds(6));
+  }
+  world.restart_all();
+  world.wait(seconds(8));
+  require(number_in(world.api("STREAM.INFO.A"), "messages") >= 5, "messages expire early");
+  subscriber.listen_for(1);
+  subscriber.leave();
+  world.wait(seconds(125));
+  require(number_in(world.api("STREAM.INFO.A"), "messages") == 0, "messages do not expire");
+}
+
 }  // namespace
 
 std::vector<Task> mqtt_tasks() {
@@ -271,6 +306,11 @@ std::vector<Task> mqtt_tasks() {
        .configure = limit_and_discard_new},
       {.name = "features/mqtt_power_cut",
        .play = cut_the_power,
+       .has_random_faults = false,
+       .configure = use_mqtt},
+      {.name = "features/stale_boot",
+       .play = boot_with_stale_clocks,
+       .nodes = {3, 3, 3, 1},
        .has_random_faults = false,
        .configure = use_mqtt},
       {.name = "features/mqtt_stop",

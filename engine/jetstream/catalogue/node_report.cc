@@ -1,5 +1,6 @@
 #include "engine/jetstream/catalogue/node_report.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "engine/jetstream/catalogue/node_frames.h"
@@ -34,6 +35,10 @@ std::string node_report_frame(const NodeReport& report) {
   }
   if (report.peers != 0) {
     writer.number(report.peers);
+    if (report.clock.has_value()) {
+      writer.signed_number(report.clock->now.nanoseconds);
+      writer.signed_number(report.clock->wall.nanoseconds);
+    }
   }
   return frame;
 }
@@ -65,6 +70,12 @@ std::optional<NodeReport> read_node_report(std::string_view frame) {
               {reader.signed_number()}};
   }
   report.peers = reader.rest().empty() ? 0 : reader.number();
+  if (report.peers != 0 && !reader.rest().empty()) {
+    const auto time = [&reader] {  // sums must not overflow
+      return std::clamp<std::int64_t>(reader.signed_number(), 0, std::int64_t{1} << 62U);
+    };
+    report.clock = ClockReading{{time()}, {time()}};
+  }
   return reader.is_done() ? std::optional(std::move(report)) : std::nullopt;
 }
 

@@ -8,6 +8,7 @@
 
 #include "engine/base/sorted.h"
 #include "engine/jetstream/context/account_streams.h"
+#include "engine/jetstream/context/peer_clocks.h"
 #include "engine/raft/raft_types.h"
 
 namespace rubus {
@@ -29,7 +30,8 @@ struct NodeReport {
   bool offers_streams = false;  // from its time as a standalone server
   bool is_stopping = false;     // or impaired: it gets leaders and replicas last
   bool is_receiver_removed = false;
-  std::uint64_t peers = 0;  // that the sender is connected to; 0: not reported
+  std::uint64_t peers = 0;            // that the sender is connected to; 0: not reported
+  std::optional<ClockReading> clock;  // only with `peers`
   SortedMap<std::string, AccountUsage> accounts;  // only an answer counts consumers
   // Only in an answer:
   std::uint64_t leaders = 0;  // of streams with several replicas

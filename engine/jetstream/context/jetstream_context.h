@@ -18,6 +18,7 @@
 #include "engine/jetstream/context/dropped_messages.h"
 #include "engine/jetstream/context/growth_gate.h"
 #include "engine/jetstream/context/index_context.h"
+#include "engine/jetstream/context/peer_clocks.h"
 #include "engine/jetstream/context/post.h"
 #include "engine/jetstream/context/time_zone_cache.h"
 #include "engine/jetstream/context/unbound_consumers.h"
@@ -66,6 +67,7 @@ struct JetStreamContext {
   DroppedMessages drops{step};
   GrowthGate growth{step.memory};
   TimeZoneCache time_zones{step};
+  PeerClocks peer_clocks = {};
   Disposal disposal{step.slices, step.work};
   IndexContext index{step.memory, step.work};
   SliceQueue::Job another_round{step.slices, [] {}};  // see RoundShare

@@ -2,12 +2,35 @@
 
 #include <algorithm>
 #include <optional>
+#include <utility>
 
+#include "engine/jetstream/catalogue/feature_gate.h"
 #include "engine/jetstream/context/account_room.h"
 #include "engine/jetstream/host/message_growth.h"
 #include "engine/text/go_text.h"
 
 namespace rubus {
+
+void StreamExpiry::on_leading() {
+  const SourcePosition note = replica_.state().source_positions().find(std::string(expiry_note));
+  PackReader times(note.identity);
+  const ExpiryLag logged{
+      {static_cast<std::int64_t>(note.sequence)}, {times.signed_number()}, {times.signed_number()}};
+  clock_.inherit(stream_, logged, context_.peer_clocks.read_differing({step_.now, step_.wall}),
+                 step_.wall, step_.now);
+}
+
+void StreamExpiry::log_lag() {
+  if (const std::optional<ExpiryLag> lag = clock_.take_unlogged(step_.wall, step_.now);
+      lag.has_value() && feature_level(context_) >= feature::expiry_lags) {
+    SourcePosition note{
+        std::string(expiry_note), static_cast<std::uint64_t>(lag->lag.nanoseconds), {}};
+    PackWriter times(note.identity);
+    times.signed_number(lag->from.nanoseconds);
+    times.signed_number(lag->until.nanoseconds);
+    replica_.writer().submit(note);
+  }
+}
 
 void StreamExpiry::expire() {
   if (is_frozen() || waits_for_commits()) {
@@ -21,6 +44,7 @@ void StreamExpiry::expire() {
   const std::uint64_t count_max = std::clamp(step_.work.left() / (work_each + removal_work),
                                              removals_per_slice_min, atomic_removal_max);
   const WallTime wall = clock_.read(stream_, step_.wall, step_.now);
+  log_lag();
   const ExpiredEntry entry{future_messages_.take_expired(stream_, wall, step_.now, count_max)};
   if (entry.sequences.empty()) {
     return;
@@ -28,9 +52,9 @@ void StreamExpiry::expire() {
   stream_.messages().pages().charge(entry.sequences.size() * work_each);
   // A marker removes its subject's messages, so no crash separates the two. One that needs their
   // space has to follow.
-  const std::vector<std::string> unmarked = write_markers(subjects_to_mark(entry.sequences));
+  const std::vector<std::string> unmarked = write_markers(subjects_to_mark(entry.sequences), false);
   replica_.writer().submit(entry, Urgency::lazy);  // if a crash loses it, they expire again
-  for (std::size_t left = write_markers(unmarked).size(); left > 0; --left) {
+  for (std::size_t left = write_markers(unmarked, true).size(); left > 0; --left) {
     context_.drops.add(replica_.account().name(), stream_.config().name,
                        "a delete marker does not fit");
   }
@@ -72,7 +96,8 @@ std::vector<std::string> StreamExpiry::subjects_to_mark(
   return subjects;
 }
 
-std::vector<std::string> StreamExpiry::write_markers(const std::vector<std::string>& subjects) {
+std::vector<std::string> StreamExpiry::write_markers(const std::vector<std::string>& subjects,
+                                                     bool may_evict) {
   std::vector<std::string> unmarked;
   if (subjects.empty()) {
     return unmarked;
@@ -87,7 +112,10 @@ std::vector<std::string> StreamExpiry::write_markers(const std::vector<std::stri
     marker.body = body;
     marker.header_size = static_cast<std::uint32_t>(body.size() - 2);
     const PublishHeaders headers = read_publish_headers(marker.headers());
-    if (admit_marker(marker, headers)) {
+    const std::int64_t bytes_max = stream_.config().max_bytes;
+    if ((may_evict || bytes_max <= 0 ||
+         std::cmp_less_equal(stream_.bytes() + stream_.size_of(marker), bytes_max)) &&
+        admit_marker(marker, headers)) {
       replica_.writer().store(marker, headers, nullptr);
     } else {
       unmarked.push_back(subject);

@@ -20,6 +20,7 @@ class StreamExpiry {
                const PublishAdmission& admission)
       : context_(context), stream_(stream), replica_(replica), admission_(admission) {}
 
+  void on_leading();
   // Removes a bounded number of messages. If more have expired, next_due() is in the past.
   void expire();
   Instant next_due();
@@ -31,9 +32,10 @@ class StreamExpiry {
   }
 
  private:
+  void log_lag();
   std::vector<std::string> subjects_to_mark(const std::vector<std::uint64_t>& expired) const;
   // Returns the subjects whose markers do not fit.
-  std::vector<std::string> write_markers(const std::vector<std::string>& subjects);
+  std::vector<std::string> write_markers(const std::vector<std::string>& subjects, bool may_evict);
   bool writes_markers() const { return stream_.config().delete_marker_ttl > Duration(); }
   // A sealed stream takes no markers, so it keeps the values, as in nats-server.
   bool is_frozen() const { return writes_markers() && stream_.config().is_sealed; }

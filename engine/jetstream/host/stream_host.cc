@@ -61,6 +61,7 @@ void StreamHost::lead() {
   inherited_sequence_ = stream().last_sequence();
   end_replay();
   replica_.commits_.catch_up();
+  expiry_->on_leading();
   note_overdue_messages();
   consumers_.begin_serving();
   listen();

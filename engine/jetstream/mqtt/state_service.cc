@@ -100,7 +100,7 @@ const SessionTable* StateService::find_table(std::string_view account) const {
 void StateService::observe_replicas() {
   for (const auto& [account, times] : store_times_) {
     if (const StreamHost* const host = find_host(account)) {
-      times->observe(*host, context_.step.now);
+      times->observe(*host, context_.step.now, context_.peer_clocks);
     }
   }
 }

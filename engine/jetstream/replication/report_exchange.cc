@@ -96,16 +96,20 @@ void ReportExchange::update(bool offers_streams) {
   if (std::exchange(is_impaired_, is_impaired) != is_impaired) {
     note_stopping_members();
   }
+  const WallTime expected = clock_.wall + (context_.step.now - clock_.now);
+  clock_ = {context_.step.now, context_.step.wall};
+  const bool has_jumped = std::max(expected - clock_.wall, clock_.wall - expected) > clock_step_min;
   for (const auto& [member, session] : links_.all()) {
     if (!understands_reports(member)) {
       continue;
     }
     Peer& peer = peers_[member];
-    const NodeReport report = report_for(member);
+    NodeReport report = report_for(member);
     std::string frame = node_report_frame(report);
-    if (context_.step.now >= peer.repeat_at ||
+    if (context_.step.now >= peer.repeat_at || has_jumped ||
         (frame != peer.sent && !differs_only_in_statistics(frame, peer.sent, report, streams_))) {
-      send_node_frame(links_, context_.step.pool, member, frame);
+      report.clock = clock_;
+      send_node_frame(links_, context_.step.pool, member, node_report_frame(report));
       peer.sent = std::move(frame);
       peer.repeat_at = context_.step.now + repeat_interval;
     }
@@ -164,6 +168,9 @@ bool ReportExchange::on_report(MemberId from, std::string_view frame) {
   if (report->question != 0) {
     answer(from, *report);
   }
+  if (report->clock.has_value()) {
+    context_.peer_clocks.on_report(from, *report->clock, context_.step.now);
+  }
   NodeReport& known = peers_[from].report;
   if (report->answer == 0 || !report->wants_streams) {
     report->streams = std::move(known.streams);
@@ -198,6 +205,7 @@ void ReportExchange::on_left(MemberId member) {
     offering_until_[member] = context_.step.now + restart_time;
   }
   peers_.erase(member);
+  context_.peer_clocks.on_left(member);
   note_stopping_members();
   sum_usage();
 }

@@ -76,6 +76,7 @@ class ReportExchange {
   bool offers_streams_ = false;
   bool is_stopping_ = false;
   bool is_impaired_ = false;  // its disk hangs, or is_cut_off()
+  ClockReading clock_;        // at the last update
   Instant cut_off_at_ = Instant::never();
   mutable bool wants_streams_ = false;
 };

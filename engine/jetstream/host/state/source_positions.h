@@ -41,6 +41,8 @@ inline constexpr std::string_view earlier_note = "earlier.";
 // A mirror's origin has `identity`. From `sequence` on, the mirror's messages may be those of an
 // earlier origin. This one is present with sequence 0 too, which means none. See ADR 109.
 inline constexpr std::string_view mirror_note = "mirror.";
+// An ExpiryLag: `sequence` is the lag in nanoseconds, and `identity` packs its two times.
+inline constexpr std::string_view expiry_note = "expiry.";
 // The header's value: "ORIGIN SEQUENCE FILTERS DESTINATIONS SUBJECT [IDENTITY]".
 void append_source_header(std::string& text, const SourcePosition& position,
                           std::string_view subject);

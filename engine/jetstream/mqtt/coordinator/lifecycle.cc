@@ -23,10 +23,16 @@ Lifecycle::Lifecycle(StateLog& log, Feeds& feeds, Router& router, const Channels
       router_(router),
       channels_(channels),
       inherited_wills_(log.table.fired_wills().size()) {
+  const std::vector<WallTime> peers = log_.context.peer_clocks.read_differing(clock_);
+  const WallTime slowest = peers.empty() ? clock_.wall : std::min(clock_.wall, peers.front());
   for (const auto& [number, session] : log_.table.sessions()) {
     if (session->is_connected()) {
       session->sent = std::min(session->end_position(), session->send_limit);
       session->progress_at = log_.context.step.now;
+    } else if (session->offline_since == Instant::never()) {
+      const WallTime stamp =
+          WallTime() + milliseconds(static_cast<std::int64_t>(session->disconnected_at));
+      session->offline_since = clock_.now - std::max(slowest - stamp, Duration());
     }
   }
 }
@@ -215,7 +221,32 @@ void Lifecycle::fire_will(Session& session, const std::optional<PublishTime>& wi
   log_.change(session, WillCleared());
 }
 
+bool Lifecycle::has_clock_jumped() const {
+  const StepContext& step = log_.context.step;
+  return step.wall - clock_.wall > step.now - clock_.now + clock_step_min;
+}
+
+// Logs them at once, because a later leader would not know of the jump.
+void Lifecycle::correct_offline_times() {
+  StepContext& step = log_.context.step;
+  if (has_clock_jumped()) {
+    next_corrected_ = 0;
+  }
+  clock_ = {step.now, step.wall};
+  while (next_corrected_.has_value() && !step.work.is_spent()) {
+    const auto next = log_.table.sessions().lower_bound(*next_corrected_);
+    if (next == log_.table.sessions().end()) {
+      next_corrected_.reset();
+    } else {
+      next_corrected_ = next->first + 1;
+      step.work.charge(40);
+      correct_offline_time(*next->second);
+    }
+  }
+}
+
 void Lifecycle::expire() {
+  correct_offline_times();
   const SessionTable::Deadlines& deadlines = log_.table.deadlines();
   while (!deadlines.empty() && deadlines.begin()->first <= log_.wall_milliseconds() &&
          !log_.context.step.work.is_spent()) {
@@ -246,6 +277,9 @@ void Lifecycle::publish_wills() {
 Instant Lifecycle::wake_at() const {
   const Instant now = log_.context.step.now;
   if (!will_barriers_.empty() && log_.has_passed(will_barriers_.front())) {
+    return now;
+  }
+  if (next_corrected_.has_value() || has_clock_jumped()) {
     return now;
   }
   if (log_.table.deadlines().empty()) {

@@ -32,6 +32,8 @@ class Lifecycle {
   Instant wake_at() const;
 
  private:
+  bool has_clock_jumped() const;
+  void correct_offline_times();
   bool evict(const Session& session, GatewayId successor, Duration waited);
   void settle(Session& session, const std::optional<PublishTime>& will_time = std::nullopt);
   void fire_will(Session& session, const std::optional<PublishTime>& will_time = std::nullopt);
@@ -46,6 +48,8 @@ class Lifecycle {
   SlimDeque<Barrier> will_barriers_;  // for the first of SessionTable::fired_wills()
   // Wills that an earlier leader fired, and may have published.
   std::size_t inherited_wills_;
+  ClockReading clock_{log_.context.step.now, log_.context.step.wall};  // at the last expire()
+  std::optional<SessionNumber> next_corrected_ = 0;  // after an election or a jump of the clock
 };
 
 }  // namespace rubus::mqtt_state

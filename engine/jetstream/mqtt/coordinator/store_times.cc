@@ -16,7 +16,7 @@ constexpr std::size_t clock_runs_max = 64;
 
 }  // namespace
 
-void StoreTimes::observe(const StreamHost& host, Instant now) {
+void StoreTimes::observe(const StreamHost& host, Instant now, const PeerClocks& clocks) {
   if (host_number_ != host.number()) {
     *this = {};
     host_number_ = host.number();
@@ -34,9 +34,20 @@ void StoreTimes::observe(const StreamHost& host, Instant now) {
     return;
   }
   // A follower sees messages late, so the largest offset is the most exact one.
-  const Duration offset{host.stream().last_time().nanoseconds - now.nanoseconds};
-  if (!runs_.empty() && offset < runs_.back().offset + same_clock_within &&
-      runs_.back().offset < offset + same_clock_within) {
+  Duration offset{host.stream().last_time().nanoseconds - now.nanoseconds};
+  const auto continues_run = [this](Duration other) {
+    return !runs_.empty() && other < runs_.back().offset + same_clock_within &&
+           runs_.back().offset < other + same_clock_within;
+  };
+  // If the leader's clock has not changed, old timestamps show only that this replica has lagged.
+  if (const std::optional<WallTime> leader =
+          host.log().is_leader() ? std::nullopt : clocks.read(host.log().group().leader(), now)) {
+    const Duration reported{leader->nanoseconds - now.nanoseconds};
+    if ((runs_.empty() || continues_run(reported)) && host.stream().last_run_start() < first) {
+      offset = std::max(offset, reported);
+    }
+  }
+  if (continues_run(offset)) {
     runs_.back().offset = std::max(runs_.back().offset, offset);
     return;
   }

@@ -12,15 +12,16 @@
 #include "engine/base/time.h"
 
 namespace rubus {
+class PeerClocks;
 class StreamHost;
-}
+}  // namespace rubus
 
 namespace rubus::mqtt_state {
 
 class StoreTimes {
  public:
   // Call in every step in which the replica may have stored a message.
-  void observe(const StreamHost& host, Instant now);
+  void observe(const StreamHost& host, Instant now, const PeerClocks& clocks);
   // None if this process has not seen the message arrive.
   std::optional<Instant> stored_at(std::uint64_t sequence, WallTime stamp, Instant now) const;
   // The present on the clock that stamped the message; none as above.
