@@ -42,6 +42,8 @@ jobs:
           - {name: bramble, command: ./dev bramble}
           # A hosted runner's disk is too small for three full 5 GiB volumes.
           - {name: soak, command: ./dev soak --minutes 60 --volume 1024}
+          - name: recent-seaweedfs
+            command: ./dev soak --minutes 60 --volume 1024 --seaweedfs 4.53
           - name: outages
             command: >-
               ./dev soak --short --phases filer-outage --minutes 10
