@@ -20,29 +20,51 @@ Duration longest_lifetime(const Stream& stream) {
 }  // namespace
 
 WallTime ExpiryClock::read(const Stream& stream, WallTime wall, Instant now) {
+  // The lag of an earlier boot does not add up, or a board that is off each night would keep ever
+  // more.
+  constexpr Duration boot_time = seconds(600);
   const Duration offset{wall.nanoseconds - now.nanoseconds};
   const Duration jump{offset.nanoseconds - offset_.value_or(offset).nanoseconds};
   offset_ = offset;
   if (jump > clock_jump_min && !stream.messages().empty()) {
-    lag_ = lag_ + jump;
-    lag_until_ = now + longest_lifetime(stream);
+    const Duration earlier = now < inherited_.since + boot_time ? inherited_.length : Duration();
+    own_ = {std::max(own_.length, earlier) + jump, now, now + longest_lifetime(stream)};
+    inherited_.until = inherited_.until - jump;
     is_unlogged_ = true;
-  } else if (jump + clock_jump_min < Duration()) {
-    lag_ = std::max(lag_ + jump, Duration());
   }
-  if (now >= lag_until_) {
-    lag_ = {};
+  for (Lag* const lag : {&own_, &inherited_}) {
+    if (now >= lag->until) {
+      lag->length = {};
+    } else if (jump + clock_jump_min < Duration()) {
+      lag->length = std::max(lag->length + jump, Duration());
+    }
   }
   if (logged_.applies_at(wall)) [[unlikely]] {
-    keep_behind(logged_.lag, now + (logged_.until - wall));
+    inherited_ = {logged_.lag, now - (wall - logged_.from), now + (logged_.until - wall)};
     logged_ = {};
+    if (is_unlogged_ && now < inherited_.since + boot_time) {
+      own_.length = std::max(own_.length, inherited_.length);
+    }
   }
-  return wall - lag_;
+  return wall - std::max(own_.length, inherited_.length);
 }
 
-void ExpiryClock::keep_behind(Duration lag, Instant until) {
-  lag_ = std::max(lag_, lag);
-  lag_until_ = std::max(lag_until_, until);
+Duration ExpiryClock::right_for(Instant now) const {
+  if (!own_.is_active()) {
+    return inherited_.is_active() ? now - inherited_.since : Duration();
+  }
+  return now - (inherited_.is_active() ? std::max(own_.since, inherited_.since) : own_.since);
+}
+
+Instant ExpiryClock::catches_up_at(const Stream& stream, Instant now) const {
+  Instant first = Instant::never();
+  for (const Lag* const lag : {&own_, &inherited_}) {
+    if (lag->is_active()) {
+      const Instant aged = lag->since + stream.config().max_age;
+      first = std::min({first, lag->until, aged > now ? aged : first});
+    }
+  }
+  return first;
 }
 
 void ExpiryClock::inherit(const Stream& stream, const ExpiryLag& logged,
@@ -60,17 +82,17 @@ void ExpiryClock::inherit(const Stream& stream, const ExpiryLag& logged,
   // A clock that is behind the stream logs a token lag, so that its successor looks at it.
   if ((earliest < own || (!peers.empty() && stream.is_ahead_of(wall))) &&
       !stream.messages().empty()) {
-    keep_behind(std::max(wall - earliest, nanoseconds(1)), now + longest_lifetime(stream));
+    own_ = {std::max(wall - earliest, nanoseconds(1)), now, now + longest_lifetime(stream)};
     is_unlogged_ = true;
   }
 }
 
 std::optional<ExpiryLag> ExpiryClock::take_unlogged(WallTime wall, Instant now) {
   constexpr Duration time_max = seconds(std::int64_t{20} * 365 * 86'400);
-  if (!std::exchange(is_unlogged_, false) || lag_ == Duration()) {
+  if (!std::exchange(is_unlogged_, false) || !own_.is_active()) {
     return std::nullopt;
   }
-  return ExpiryLag{lag_, wall, wall + std::min(lag_until_ - now, time_max)};
+  return ExpiryLag{own_.length, wall, wall + std::min(own_.until - now, time_max)};
 }
 
 }  // namespace rubus

@@ -29,8 +29,11 @@ struct ExpiryLag {
 class ExpiryClock {
  public:
   WallTime read(const Stream& stream, WallTime wall, Instant now);
-  // When it catches up with the wall clock; Instant::never() if it is not behind.
-  Instant catches_up_at() const { return lag_ > Duration() ? lag_until_ : Instant::never(); }
+  // When a lag ends, at least for max_age; Instant::never() if there is none.
+  Instant catches_up_at(const Stream& stream, Instant now) const;
+  // How long no timestamp has been doubtful; 0 without a lag. Older messages have at least that
+  // age.
+  Duration right_for(Instant now) const;
   // For a new leader. `peers` are the present on the clocks that differ from its own.
   void inherit(const Stream& stream, const ExpiryLag& logged, std::span<const WallTime> peers,
                WallTime wall, Instant now);
@@ -38,11 +41,17 @@ class ExpiryClock {
   std::optional<ExpiryLag> take_unlogged(WallTime wall, Instant now);
 
  private:
-  void keep_behind(Duration lag, Instant until);
+  struct Lag {
+    Duration length;
+    Instant since;
+    Instant until;
+
+    bool is_active() const { return length > Duration(); }
+  };
 
   std::optional<Duration> offset_;  // of the wall clock from monotonic time, at the last call
-  Duration lag_;
-  Instant lag_until_;
+  Lag own_;
+  Lag inherited_;
   ExpiryLag logged_;
   bool is_unlogged_ = false;
 };

@@ -12,7 +12,8 @@ constexpr std::size_t sightings_max = 64;
 
 }  // namespace
 
-void FutureMessages::observe(const Stream& stream, WallTime wall, Instant now) {
+void FutureMessages::observe(const Stream& stream, WallTime wall, Instant now, Duration lag,
+                             Duration right_for) {
   const MessageTable& messages = stream.messages();
   const std::uint64_t end = stream.is_ahead_of(wall) ? messages.end() : stream.last_run_start();
   if (end <= observed_end_) {
@@ -23,7 +24,8 @@ void FutureMessages::observe(const Stream& stream, WallTime wall, Instant now) {
   }
   sightings_.push_back({end, now});
   for (const auto& [sequence, ttl] : stream.times_to_live(observed_end_, end)) {
-    ttl_due_.emplace(now + ttl, sequence);
+    const Duration age = std::min(wall + lag - messages.time_bound(sequence), right_for);
+    ttl_due_.emplace(now + ttl - std::max(age, Duration()), sequence);
   }
   observed_end_ = end;
   if (ttl_due_.size() > 2 * messages.messages()) {
@@ -34,13 +36,13 @@ void FutureMessages::observe(const Stream& stream, WallTime wall, Instant now) {
 }
 
 std::vector<std::uint64_t> FutureMessages::take_expired(Stream& stream, WallTime wall, Instant now,
-                                                        std::size_t count_max) {
+                                                        std::size_t count_max, Duration age_lead) {
   const Duration max_age = stream.config().max_age;
   std::uint64_t aged_end = 0;
   for (const Sighting& each : sightings_) {
     aged_end = max_age > Duration() && each.at + max_age <= now ? each.end : aged_end;
   }
-  std::vector<std::uint64_t> sequences = stream.expired(wall, count_max, aged_end);
+  std::vector<std::uint64_t> sequences = stream.expired(wall, count_max, aged_end, age_lead);
   while (sequences.size() < count_max && stream.messages().pages().wanted().empty() &&
          !sightings_.empty() && sightings_.front().end <= aged_end) {
     sightings_.pop_front();

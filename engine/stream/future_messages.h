@@ -21,10 +21,11 @@ namespace rubus {
 class FutureMessages {
  public:
   // Starts the wait for messages whose timestamps have become doubtful since the last call.
-  void observe(const Stream& stream, WallTime wall, Instant now);
+  // `wall` is `lag` behind a clock that has been right for `right_for`.
+  void observe(const Stream& stream, WallTime wall, Instant now, Duration lag, Duration right_for);
   // Messages that have expired by either clock, ascending. The caller must remove them.
   std::vector<std::uint64_t> take_expired(Stream& stream, WallTime wall, Instant now,
-                                          std::size_t count_max);
+                                          std::size_t count_max, Duration age_lead);
   // When the next wait ends; Instant::never() if there is none.
   Instant next_due(const Stream& stream) const;
 

@@ -409,10 +409,10 @@ void Stream::advance_runs() {
 }
 
 std::vector<std::uint64_t> Stream::expired(WallTime now, std::size_t count_max,
-                                           std::uint64_t aged_end) {
+                                           std::uint64_t aged_end, Duration age_lead) {
   std::vector<std::uint64_t> sequences;
   if (config_.max_age.nanoseconds > 0) {
-    const WallTime limit = now - config_.max_age;
+    const WallTime limit = now + age_lead - config_.max_age;
     advance_runs();
     for (std::size_t run = 0; run < runs_.size(); ++run) {
       const std::uint64_t end = run + 1 < runs_.size() ? runs_[run + 1].start : messages_.end();
@@ -439,7 +439,7 @@ std::vector<std::uint64_t> Stream::expired(WallTime now, std::size_t count_max,
   return sequences;
 }
 
-std::optional<WallTime> Stream::next_expiry() {
+std::optional<WallTime> Stream::next_expiry(Duration age_lead) {
   std::optional<WallTime> next;
   if (!expiries_.empty()) {
     next = expiries_.begin()->at;
@@ -448,7 +448,7 @@ std::optional<WallTime> Stream::next_expiry() {
     advance_runs();
     for (const Run& run : runs_) {
       if (run.aging < messages_.end()) {
-        const WallTime due = later(messages_.time_bound(run.aging), config_.max_age);
+        const WallTime due = later(messages_.time_bound(run.aging), config_.max_age) - age_lead;
         next = next.has_value() ? std::min(*next, due) : due;
       }
     }

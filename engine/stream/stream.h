@@ -150,9 +150,10 @@ class Stream {
   // Whose time is up: at most `count_max`, oldest first. Messages below `aged_end` have reached
   // max_age whatever their timestamps say. Stops at a page that is not loaded, and requests it.
   std::vector<std::uint64_t> expired(WallTime now, std::size_t count_max,
-                                     std::uint64_t aged_end = 0);
+                                     std::uint64_t aged_end = 0, Duration age_lead = {});
   // When that changes; nothing: never, as things are.
-  std::optional<WallTime> next_expiry();
+  // In both, the clock for max_age is `age_lead` ahead of that for TTLs.
+  std::optional<WallTime> next_expiry(Duration age_lead = {});
 
   // It tells that earlier messages of its subject are gone (only where markers are written).
   bool is_marker(std::uint64_t sequence) const { return markers_.find(sequence) != markers_.end(); }

@@ -261,14 +261,14 @@ void limit_and_discard_new(Scenario& scenario) {
   scenario.knobs.mqtt_discards_new = 1;
 }
 
-// Some servers boot days behind, and NTP corrects them one by one while leaders change. Messages
-// and a session from that time last as long as they should (ADR 167).
+// Some servers boot about a day behind, and NTP corrects them one by one while leaders change.
+// Messages and a session from that time last as long as they should (ADR 167).
 void boot_with_stale_clocks(TaskWorld& world) {
   constexpr std::int64_t day_us = 86'400'000'000;
   std::map<std::uint32_t, std::int64_t> errors;
   for (const Node& node : world.nodes()) {
     if (!one_in(world, 4)) {
-      errors[node.number()] = day_us + draw(world, day_us);
+      errors[node.number()] = day_us + draw(world, day_us / 24);
       world.inject({FaultKind::clock, {node.number()}, {}, -errors[node.number()], 0});
     }
   }

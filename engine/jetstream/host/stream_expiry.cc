@@ -45,7 +45,8 @@ void StreamExpiry::expire() {
                                              removals_per_slice_min, atomic_removal_max);
   const WallTime wall = clock_.read(stream_, step_.wall, step_.now);
   log_lag();
-  const ExpiredEntry entry{future_messages_.take_expired(stream_, wall, step_.now, count_max)};
+  const ExpiredEntry entry{
+      future_messages_.take_expired(stream_, wall, step_.now, count_max, age_lead(wall))};
   if (entry.sequences.empty()) {
     return;
   }
@@ -65,12 +66,14 @@ Instant StreamExpiry::next_due() {
     return Instant::never();
   }
   const WallTime wall = clock_.read(stream_, step_.wall, step_.now);
-  future_messages_.observe(stream_, wall, step_.now);
+  future_messages_.observe(stream_, wall, step_.now, step_.wall - wall,
+                           clock_.right_for(step_.now));
   if (!stream_.messages().pages().wanted().empty()) {
     return Instant::never();  // the stream looks again when the pages arrive
   }
-  Instant due = std::min(future_messages_.next_due(stream_), clock_.catches_up_at());
-  if (const std::optional<WallTime> expiry = stream_.next_expiry()) {
+  Instant due =
+      std::min(future_messages_.next_due(stream_), clock_.catches_up_at(stream_, step_.now));
+  if (const std::optional<WallTime> expiry = stream_.next_expiry(age_lead(wall))) {
     // At most an hour from now, because the wall clock may be set.
     due = std::min(due, step_.now + std::min(*expiry - wall, seconds(3600)));
   }

@@ -33,6 +33,11 @@ class StreamExpiry {
 
  private:
   void log_lag();
+  // A lag can outlast max_age for the sake of a long TTL.
+  Duration age_lead(WallTime lagging) const {
+    return clock_.right_for(step_.now) >= stream_.config().max_age ? step_.wall - lagging
+                                                                   : Duration();
+  }
   std::vector<std::string> subjects_to_mark(const std::vector<std::uint64_t>& expired) const;
   // Returns the subjects whose markers do not fit.
   std::vector<std::string> write_markers(const std::vector<std::string>& subjects, bool may_evict);

@@ -102,6 +102,20 @@ TEST_F(Lifetimes, messages_of_a_stale_boot_outlive_the_jump_of_the_clock) {
   EXPECT_EQ(state("messages"), 0);
 }
 
+TEST_F(Lifetimes, a_logged_lag_keeps_stale_messages_but_delays_no_later_lock) {
+  stage->shard.set_clock_error(year * -1);
+  stage->add_stream("S", R"(,"allow_msg_ttl":true)");
+  put("S.stale", "Nats-TTL: 720h");
+  stage->shard.set_clock_error(seconds(-7));  // a restart returns to the first time
+  stage->shard.advance(seconds(1));
+  put("S.lock", "Nats-TTL: 10");
+  stage->shard.advance(seconds(6));
+  restart();
+  EXPECT_EQ(state("messages"), 2);
+  stage->shard.advance(seconds(5));
+  EXPECT_EQ(state("messages"), 1);
+}
+
 TEST_F(Lifetimes, the_duplicate_window_outlives_the_jump_of_the_clock_and_a_restart) {
   stage->shard.set_clock_error(year * -1);
   stage->add_stream("S", R"(,"duplicate_window":20000000000)");

@@ -14,6 +14,8 @@ namespace {
 // How long a takeover waits for a sign of life from the old gateway, and then for its Disconnect.
 constexpr Duration probe_wait = milliseconds(500);
 constexpr Duration eviction_wait = seconds(3);
+// Boards save their time about once an hour, and boot with it.
+constexpr Duration stale_clocks_differ_by = seconds(3600);
 
 }  // namespace
 
@@ -23,8 +25,8 @@ Lifecycle::Lifecycle(StateLog& log, Feeds& feeds, Router& router, const Channels
       router_(router),
       channels_(channels),
       inherited_wills_(log.table.fired_wills().size()) {
-  const std::vector<WallTime> peers = log_.context.peer_clocks.read_differing(clock_);
-  const WallTime slowest = peers.empty() ? clock_.wall : std::min(clock_.wall, peers.front());
+  std::vector<WallTime> clocks = log_.context.peer_clocks.read_differing(clock_);
+  clocks.insert(std::ranges::lower_bound(clocks, clock_.wall), clock_.wall);
   for (const auto& [number, session] : log_.table.sessions()) {
     if (session->is_connected()) {
       session->sent = std::min(session->end_position(), session->send_limit);
@@ -32,7 +34,10 @@ Lifecycle::Lifecycle(StateLog& log, Feeds& feeds, Router& router, const Channels
     } else if (session->offline_since == Instant::never()) {
       const WallTime stamp =
           WallTime() + milliseconds(static_cast<std::int64_t>(session->disconnected_at));
-      session->offline_since = clock_.now - std::max(slowest - stamp, Duration());
+      const auto slowest = std::ranges::lower_bound(clocks, stamp - stale_clocks_differ_by);
+      if (slowest != clocks.end()) {
+        session->offline_since = clock_.now - std::max(*slowest - stamp, Duration());
+      }
     }
   }
 }
@@ -177,7 +182,8 @@ void Lifecycle::correct_offline_time(Session& session) {
   const std::uint64_t wall = log_.wall_milliseconds();
   const std::uint64_t since =
       wall - std::min(wall, static_cast<std::uint64_t>(offline.nanoseconds / 1'000'000));
-  if (since > session.disconnected_at + 1000) {
+  if (since > session.disconnected_at + 1000 ||
+      (is_set_back_ && since + 1000 < session.disconnected_at)) {
     log_.change(session, SessionDisconnected{since, session.expiry, session.sent});
   }
 }
@@ -223,7 +229,8 @@ void Lifecycle::fire_will(Session& session, const std::optional<PublishTime>& wi
 
 bool Lifecycle::has_clock_jumped() const {
   const StepContext& step = log_.context.step;
-  return step.wall - clock_.wall > step.now - clock_.now + clock_step_min;
+  const WallTime expected = clock_.wall + (step.now - clock_.now);
+  return std::max(step.wall - expected, expected - step.wall) > clock_step_min;
 }
 
 // Logs them at once, because a later leader would not know of the jump.
@@ -231,6 +238,7 @@ void Lifecycle::correct_offline_times() {
   StepContext& step = log_.context.step;
   if (has_clock_jumped()) {
     next_corrected_ = 0;
+    is_set_back_ = step.wall - clock_.wall < step.now - clock_.now;
   }
   clock_ = {step.now, step.wall};
   while (next_corrected_.has_value() && !step.work.is_spent()) {

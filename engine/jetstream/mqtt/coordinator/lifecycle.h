@@ -50,6 +50,8 @@ class Lifecycle {
   std::size_t inherited_wills_;
   ClockReading clock_{log_.context.step.now, log_.context.step.wall};  // at the last expire()
   std::optional<SessionNumber> next_corrected_ = 0;  // after an election or a jump of the clock
+  bool is_set_back_ =
+      false;  // by the last jump; a clock that has booted in the past lowers no time
 };
 
 }  // namespace rubus::mqtt_state
