@@ -65,28 +65,30 @@ void OriginHolds::require_connected(const std::string& origin, const std::string
   each_object(info.value, "sources", check);
 }
 
+void OriginHolds::release(const std::string& origin, const std::string& copy) {
+  const std::string hold_consumer = hold_consumer_of(copy);
+  try {
+    client_.retry([&](int /*attempt*/) {
+      if (client_
+              .request("CONSUMER.INFO." + origin + "." + hold_consumer, {},
+                       api_errors::consumer_not_found.error_code)
+              .error != 0) {
+        return;
+      }
+      require_connected(origin, copy);
+      client_.request("CONSUMER.DELETE." + origin + "." + hold_consumer, {},
+                      api_errors::consumer_not_found.error_code);
+    });
+  } catch (const BackupError& error) {
+    remark("restore", visible_text(origin + ": the consumer " + hold_consumer +
+                                   " may keep all its messages; delete that once the copy works: " +
+                                   error.what()));
+  }
+}
+
 void OriginHolds::release_all() {
-  for (const auto& held : holds_) {
-    const std::string& origin = held.first;
-    const std::string hold_consumer = hold_consumer_of(held.second);
-    try {
-      client_.retry([&](int /*attempt*/) {
-        if (client_
-                .request("CONSUMER.INFO." + origin + "." + hold_consumer, {},
-                         api_errors::consumer_not_found.error_code)
-                .error != 0) {
-          return;
-        }
-        require_connected(origin, held.second);
-        client_.request("CONSUMER.DELETE." + origin + "." + hold_consumer, {},
-                        api_errors::consumer_not_found.error_code);
-      });
-    } catch (const BackupError& error) {
-      remark("restore",
-             visible_text(
-                 origin + ": the consumer " + hold_consumer +
-                 " may keep all its messages; delete that once the copy works: " + error.what()));
-    }
+  for (const auto& [origin, copy] : holds_) {
+    release(origin, copy);
   }
   holds_.clear();
 }

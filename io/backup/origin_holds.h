@@ -22,6 +22,7 @@ class OriginHolds {
   void release_all();
 
  private:
+  void release(const std::string& origin, const std::string& copy);
   void require_connected(const std::string& origin, const std::string& copy);
 
   BackupClient& client_;
