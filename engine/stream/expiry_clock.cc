@@ -20,8 +20,7 @@ Duration longest_lifetime(const Stream& stream) {
 }  // namespace
 
 WallTime ExpiryClock::read(const Stream& stream, WallTime wall, Instant now) {
-  // The lag of an earlier boot does not add up, or a board that is off each night would keep ever
-  // more.
+  // Lags of separate boots do not add up, or a board that is off each night would keep ever more.
   constexpr Duration boot_time = seconds(600);
   const Duration offset{wall.nanoseconds - now.nanoseconds};
   const Duration jump{offset.nanoseconds - offset_.value_or(offset).nanoseconds};
@@ -29,7 +28,7 @@ WallTime ExpiryClock::read(const Stream& stream, WallTime wall, Instant now) {
   if (jump > clock_jump_min && !stream.messages().empty()) {
     const Duration earlier = now < inherited_.since + boot_time ? inherited_.length : Duration();
     own_ = {std::max(own_.length, earlier) + jump, now, now + longest_lifetime(stream)};
-    inherited_.until = inherited_.until - jump;
+    inherited_.until = std::max(inherited_.until - jump, now);
     is_unlogged_ = true;
   }
   for (Lag* const lag : {&own_, &inherited_}) {

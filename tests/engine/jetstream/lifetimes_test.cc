@@ -116,6 +116,20 @@ TEST_F(Lifetimes, a_logged_lag_keeps_stale_messages_but_delays_no_later_lock) {
   EXPECT_EQ(state("messages"), 1);
 }
 
+TEST_F(Lifetimes, the_lags_of_two_boots_do_not_add_up) {
+  constexpr Duration hour = seconds(3600);
+  stage->shard.set_clock_error(hour * -5);
+  stage->add_stream("S", R"(,"max_age":14400000000000)");
+  stage->ask("S.stale", "x");
+  stage->shard.set_clock_error(hour * -2);
+  stage->shard.advance(seconds(1));
+  restart();
+  EXPECT_EQ(state("messages"), 1);
+  stage->shard.set_clock_error(hour * 3);
+  stage->shard.advance(seconds(1));
+  EXPECT_EQ(state("messages"), 0);
+}
+
 TEST_F(Lifetimes, the_duplicate_window_outlives_the_jump_of_the_clock_and_a_restart) {
   stage->shard.set_clock_error(year * -1);
   stage->add_stream("S", R"(,"duplicate_window":20000000000)");

@@ -32,8 +32,9 @@ Lifecycle::Lifecycle(StateLog& log, Feeds& feeds, Router& router, const Channels
       session->sent = std::min(session->end_position(), session->send_limit);
       session->progress_at = log_.context.step.now;
     } else if (session->offline_since == Instant::never()) {
-      const WallTime stamp =
-          WallTime() + milliseconds(static_cast<std::int64_t>(session->disconnected_at));
+      // A restored session can have any time.
+      const std::uint64_t time = std::min(session->disconnected_at, std::uint64_t{1} << 42U);
+      const WallTime stamp = WallTime() + milliseconds(static_cast<std::int64_t>(time));
       const auto slowest = std::ranges::lower_bound(clocks, stamp - stale_clocks_differ_by);
       if (slowest != clocks.end()) {
         session->offline_since = clock_.now - std::max(*slowest - stamp, Duration());
