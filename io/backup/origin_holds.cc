@@ -1,6 +1,7 @@
 #include "io/backup/origin_holds.h"
 
 #include "engine/stream/api_error.h"
+#include "engine/text/go_text.h"
 #include "io/backup/backup_checksum.h"
 #include "io/backup/backup_error.h"
 #include "io/client/client_command.h"
