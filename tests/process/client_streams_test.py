@@ -250,10 +250,8 @@ class Copy(StreamCase):
 
     def test_messages_that_had_the_same_identifier_at_other_times_all_come(self):
         origin, server = self.serve_both()
-        client = self.connect(origin)
         body = json.dumps({"name": "S", "subjects": ["s"], "duplicate_window": 100_000_000})
-        client.send(f"PUB $JS.API.STREAM.CREATE.S answer {len(body)}\r\n{body}\r\n")
-        client.flush()
+        self.ask(origin, "request", "$JS.API.STREAM.CREATE.S", body)
         for count in (1, 2):
             sp.wait_until(lambda: "duplicate" not in self.ask(
                 origin, "request", "s", "tea", "--raw", "-H", "Nats-Msg-Id: 7"), "it is forgotten")
