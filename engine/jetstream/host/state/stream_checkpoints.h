@@ -23,7 +23,7 @@ class StreamCheckpoints {
       : context_(context), account_(account), log_(log), state_(state), consumers_(context, state) {
     // Encoding so many bytes of changes, and twice as many of rows, takes about one step.
     state.consumers().change_limit().bytes =
-        std::max<std::uint64_t>(2048, 4 * context.step.options->work_per_step);
+        std::max<std::uint64_t>(2048, 3 * context.step.options->work_per_step);
   }
 
   bool is_outdated() const { return log_.last() != index_; }
