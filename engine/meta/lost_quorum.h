@@ -39,4 +39,13 @@ inline bool has_lost_quorum(const Catalogue& metadata, GroupId group, const Cata
                          : lacks_majority(stream.members, is_known);
 }
 
+// A memory stream starts again from any replica that is left.
+inline bool is_stream_lost(const Catalogue& metadata, GroupId group, const CatalogueStream& stream,
+                           const std::vector<MemberId>* present = nullptr) {
+  const auto is_known = [&metadata](MemberId member) { return metadata.find(member) != nullptr; };
+  return stream.config.storage == StorageKind::file
+             ? has_lost_quorum(metadata, group, stream, present)
+             : std::ranges::none_of(stream.members, is_known);
+}
+
 }  // namespace rubus

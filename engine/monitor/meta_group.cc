@@ -60,7 +60,7 @@ std::uint64_t streams_without_majority(const JetStream& jetstream) {
   const std::vector<MemberId> present = shared->catalogue().present();
   std::uint64_t count = shared->survivors().offline_count();
   for (const auto& [group, stream] : metadata.streams()) {
-    count += has_lost_quorum(metadata, group, stream, &present) ? 1U : 0U;
+    count += is_stream_lost(metadata, group, stream, &present) ? 1U : 0U;
   }
   return count;
 }

@@ -400,6 +400,22 @@ void remove_two_dead_replicas(TaskWorld& world) {
                    [&] { return world.metric(leader, "rubus_jetstream_lost_streams") == 1; });
 }
 
+// The replicas have nowhere to go, so the removed servers stay assigned.
+void remove_most_replicas_of_a_memory_stream(TaskWorld& world) {
+  world.api("STREAM.CREATE.A", R"({"name":"A","storage":"memory","num_replicas":4})");
+  world.wait(seconds(3));
+  for (const std::uint32_t number : {3U, 2U}) {
+    world.nodes()[number].end(false);
+    world.wait(seconds(5));
+    remove_from_cluster(world, world.nodes()[number]);
+    world.wait(seconds(5));
+  }
+  world.eventually(seconds(20), "the stream does not continue",
+                   [&] { return mentions(world.request("A", "x").payload(), R"("seq":)"); });
+  require(world.metric(world.nodes()[0], "rubus_jetstream_lost_streams") == 0,
+          "a working stream counts as lost");
+}
+
 // On its way from one replica to three, a stream has two voters while the third server is down.
 void replace_a_disk_while_scaling_up(TaskWorld& world) {
   world.api("STREAM.CREATE.A", config_with_replicas('A', 1));
@@ -515,6 +531,9 @@ std::vector<Task> operator_tasks() {
   std::vector<Task> tasks = {
       {.name = "operations/too_few_servers", .play = replace_disks_after_a_removal, .nodes = {5}},
       {.name = "operations/remove_majority", .play = remove_two_dead_replicas, .nodes = {5}},
+      {.name = "operations/memory_minority",
+       .play = remove_most_replicas_of_a_memory_stream,
+       .nodes = {4}},
       {.name = "operations/remove_server", .play = remove_a_server, .nodes = {4}},
       {.name = "operations/remove_in_minority", .play = remove_without_a_quorum, .nodes = {3}},
       {.name = "operations/remove_only_replica", .play = remove_the_only_replica, .nodes = {3}},

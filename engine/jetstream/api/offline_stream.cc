@@ -26,9 +26,7 @@ std::string awaited_by(const JetStreamContext& context, GroupId group,
   const std::string rebuild =
       "copy the store of any remaining replica to DIR, delete the stream, then restore a "
       "backup or use 'rubus stream copy NAME --from-store DIR'";
-  // A memory stream starts again from any replica that is left.
-  if (stream.config.storage == StorageKind::file ? has_lost_quorum(catalogue, group, stream)
-                                                 : std::ranges::none_of(stream.members, is_known)) {
+  if (is_stream_lost(catalogue, group, stream)) {
     return "replicas that cannot return, because their servers were removed or lost their "
            "stores; " +
            rebuild;
