@@ -88,6 +88,8 @@ void Reconciler::carry_out(const std::vector<CatalogueKeeper::Change>& changes) 
       replicas_.memory.on_decision(*reseeded);
     }
     if (std::holds_alternative<FeatureLevelRaised>(change.command)) {
+      // After a crash, streams can elect their leaders before the metadata log is applied again.
+      replicas_.request_checkpoint(catalogue_group);
       for (const auto& stream : catalogue_.certain().streams()) {
         if (survivors_.must_watch(stream.first)) {
           reassigned_.insert(stream.first);
