@@ -125,6 +125,7 @@ void JetStream::begin_serving(const StoreReady& ready) {
   }
   state_ = State::serving;
   context_.serving_since = context_.step.now;
+  context_.peer_clocks.on_store_opened(context_.step.now);
   scrub_.emplace(context_, streams_).begin();
   if (!ready.damage.empty()) {
     context_.step.log(LogLevel::error,
@@ -189,6 +190,9 @@ void JetStream::on(StoreFailed& failed) {
   };
   if (is_outage(failed.fault) && !(state_ == State::store_closed && is_outage(store_fault_))) {
     ++store_outages_;
+  }
+  if (state_ == State::serving) {
+    context_.peer_clocks.on_store_closed({context_.step.now, context_.step.wall});
   }
   state_ = State::store_closed;
   store_fault_ = failed.fault;

@@ -261,6 +261,22 @@ void limit_and_discard_new(Scenario& scenario) {
   scenario.knobs.mqtt_discards_new = 1;
 }
 
+// The servers notice the outage at a publish, or only when a leader logs the jump.
+void correct_clocks_in_an_outage(TaskWorld& world,
+                                 const std::map<std::uint32_t, std::int64_t>& errors) {
+  for (const Node& node : world.nodes()) {
+    world.inject({FaultKind::outage, {node.number()}, {}, 9'000'000 + draw(world, 3'000'000), 0});
+  }
+  if (one_in(world, 2)) {
+    world.ask("A.x", "unstored");
+  }
+  for (const auto& [node, error] : errors) {
+    world.wait(milliseconds(draw(world, 1000)));
+    world.inject({FaultKind::clock, {node}, {}, error, 0});
+  }
+  world.wait(seconds(30));
+}
+
 // Some servers boot about a day behind, and NTP corrects them one by one while leaders change.
 // Messages and a session from that time last as long as they should (ADR 167).
 void boot_with_stale_clocks(TaskWorld& world) {
@@ -281,6 +297,9 @@ void boot_with_stale_clocks(TaskWorld& world) {
   publisher.publish(1);
   publisher.leave();
   world.wait(seconds(1));
+  if (one_in(world, 3)) {
+    correct_clocks_in_an_outage(world, std::exchange(errors, {}));
+  }
   for (const auto& [node, error] : errors) {
     crash_any(world);
     world.wait(seconds(8));

@@ -11,9 +11,18 @@
 
 namespace rubus {
 
+// A smaller change of the wall clock is ordinary skew or drift.
+inline constexpr Duration clock_step_min = seconds(1);
+
 struct ClockReading {
   Instant now;
   WallTime wall;
+
+  // What the wall clock reads at `later` if nothing sets it.
+  WallTime at(Instant later) const { return wall + (later - now); }
+  bool differs_from(ClockReading other, Duration tolerance = clock_step_min) const {
+    return std::max(at(other.now) - other.wall, other.wall - at(other.now)) > tolerance;
+  }
 };
 
 class PeerClocks {
@@ -23,6 +32,9 @@ class PeerClocks {
   void on_report(MemberId member, ClockReading reading, Instant now) {
     erase_if(peers_, [now](const auto& each) { return !each.second.is_recent(now); });
     Peer& peer = peers_[member];
+    if (peer.is_connected && peer.reading.differs_from(reading)) {
+      on_jump({now, peer.reading.at(reading.now)});
+    }
     const Duration drift{(now - peer.heard_at).nanoseconds / 1000};
     const Instant arrival =
         peer.sent_at + std::max(reading.now - peer.reading.now, Duration()) + drift;
@@ -33,6 +45,28 @@ class PeerClocks {
       found->second.is_connected = false;
     }
   }
+
+  // `replaced` is what this server's clock or a peer's would read without the jump.
+  void on_jump(ClockReading replaced) {
+    forget_old_jumps(replaced.now);
+    add_if_new(replaced_, replaced);
+  }
+  // A storage outage keeps leaders from logging a jump, so the clocks from before count as peers.
+  void on_store_closed(ClockReading own) {
+    if (own.now >= former_until_) {
+      former_.clear();
+    }
+    former_until_ = Instant::never();
+    forget_old_jumps(own.now);
+    for (const ClockReading& each : replaced_) {
+      add_if_new(former_, each);
+    }
+    add_if_new(former_, own);
+    for (const auto& peer : peers_) {
+      add_if_new(former_, {own.now, read(peer.first, own.now).value_or(own.wall)});
+    }
+  }
+  void on_store_opened(Instant now) { former_until_ = now + retention; }
 
   std::optional<WallTime> read(MemberId member, Instant now) const {
     const auto found = peers_.find(member);
@@ -47,8 +81,13 @@ class PeerClocks {
     std::vector<WallTime> readings;
     for (const auto& peer : peers_) {
       const WallTime wall = read(peer.first, own.now).value_or(own.wall);
-      if (std::max(wall - own.wall, own.wall - wall) > skew_max) {
+      if (own.differs_from({own.now, wall}, skew_max)) {
         readings.push_back(wall);
+      }
+    }
+    for (const ClockReading& former : former_) {
+      if (own.now < former_until_ && former.differs_from(own, skew_max)) {
+        readings.push_back(former.at(own.now));
       }
     }
     std::ranges::sort(readings);
@@ -56,17 +95,34 @@ class PeerClocks {
   }
 
  private:
+  // Long enough for the elections that follow a failure.
+  static constexpr Duration retention = seconds(60);
+
   struct Peer {
     ClockReading reading;
     Instant sent_at;  // on this server's clock
     Instant heard_at;
     bool is_connected = false;
 
-    // Long enough for the elections that follow its failure.
-    bool is_recent(Instant now) const { return now < heard_at + seconds(60); }
+    bool is_recent(Instant now) const { return now < heard_at + retention; }
   };
 
+  // The write that logs a jump can hang for minutes before it fails.
+  void forget_old_jumps(Instant now) {
+    std::erase_if(replaced_, [now](ClockReading each) { return now >= each.now + seconds(600); });
+  }
+  static void add_if_new(std::vector<ClockReading>& clocks, ClockReading clock) {
+    constexpr std::size_t clocks_max = 16;
+    const auto differs = [clock](ClockReading each) { return each.differs_from(clock); };
+    if (clocks.size() < clocks_max && std::ranges::all_of(clocks, differs)) {
+      clocks.push_back(clock);
+    }
+  }
+
   SortedMap<MemberId, Peer> peers_;
+  std::vector<ClockReading> replaced_;
+  std::vector<ClockReading> former_;  // from before the store closed
+  Instant former_until_;
 };
 
 }  // namespace rubus

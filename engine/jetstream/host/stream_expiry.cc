@@ -21,8 +21,10 @@ void StreamExpiry::on_leading() {
 }
 
 void StreamExpiry::log_lag() {
-  if (const std::optional<ExpiryLag> lag = clock_.take_unlogged(step_.wall, step_.now);
-      lag.has_value() && feature_level(context_) >= feature::expiry_lags) {
+  if (feature_level(context_) < feature::expiry_lags) {
+    return;
+  }
+  if (const std::optional<ExpiryLag> lag = clock_.take_unlogged(step_.wall, step_.now)) {
     SourcePosition note{
         std::string(expiry_note), static_cast<std::uint64_t>(lag->lag.nanoseconds), {}};
     PackWriter times(note.identity);

@@ -378,6 +378,7 @@ void StreamTable::follow_clock(Duration jump) {
   if (jump <= clock_step_min) {
     return;
   }
+  context_.peer_clocks.on_jump({context_.step.now, wall - jump});
   for (const auto& [number, host] : all_) {
     if (!host->leads() || host->is_ended() || !host->log().may_append()) {
       continue;

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "engine/base/ensure.h"
+#include "engine/jetstream/context/peer_clocks.h"
 #include "engine/jetstream/host/progress_log.h"
 #include "engine/jetstream/host/republisher.h"
 #include "engine/jetstream/host/state/replica_state.h"
@@ -19,9 +20,6 @@ namespace rubus {
 
 // A lazy entry does not cause a flush; it reaches the disk with the next one.
 enum class Urgency : std::uint8_t { urgent, lazy };
-
-// A smaller change of the wall clock is ordinary skew or drift.
-inline constexpr Duration clock_step_min = seconds(1);
 
 class StreamWriter {
  public:

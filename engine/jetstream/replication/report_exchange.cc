@@ -96,9 +96,8 @@ void ReportExchange::update(bool offers_streams) {
   if (std::exchange(is_impaired_, is_impaired) != is_impaired) {
     note_stopping_members();
   }
-  const WallTime expected = clock_.wall + (context_.step.now - clock_.now);
+  const bool has_jumped = clock_.differs_from({context_.step.now, context_.step.wall});
   clock_ = {context_.step.now, context_.step.wall};
-  const bool has_jumped = std::max(expected - clock_.wall, clock_.wall - expected) > clock_step_min;
   for (const auto& [member, session] : links_.all()) {
     if (!understands_reports(member)) {
       continue;

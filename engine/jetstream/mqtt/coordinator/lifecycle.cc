@@ -229,9 +229,7 @@ void Lifecycle::fire_will(Session& session, const std::optional<PublishTime>& wi
 }
 
 bool Lifecycle::has_clock_jumped() const {
-  const StepContext& step = log_.context.step;
-  const WallTime expected = clock_.wall + (step.now - clock_.now);
-  return std::max(step.wall - expected, expected - step.wall) > clock_step_min;
+  return clock_.differs_from({log_.context.step.now, log_.context.step.wall});
 }
 
 // Logs them at once, because a later leader would not know of the jump.
@@ -239,7 +237,7 @@ void Lifecycle::correct_offline_times() {
   StepContext& step = log_.context.step;
   if (has_clock_jumped()) {
     next_corrected_ = 0;
-    is_set_back_ = step.wall - clock_.wall < step.now - clock_.now;
+    is_set_back_ = step.wall < clock_.at(step.now);
   }
   clock_ = {step.now, step.wall};
   while (next_corrected_.has_value() && !step.work.is_spent()) {
