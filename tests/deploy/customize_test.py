@@ -192,6 +192,23 @@ class Effects(unittest.TestCase):
         """), "StatefulSet")))
 
 
+class Nulls(unittest.TestCase):
+    def test_a_null_grants_no_access(self):
+        for merge in ("authorization: {token: null}", "authorization: {user: a, password: null}",
+                      "websocket: {authorization: {token: null}}",
+                      "accounts: {A: {users: [{user: a, password: null}]}}",
+                      "accounts: {A: {users: [{user: a, password: a, permissions: null}]}}",
+                      "authorization: {default_permissions: {publish: {allow: null}}}"):
+            with self.subTest(merge), self.assertRaisesRegex(Refused, "would grant access"):
+                render("config: {merge: {" + merge + "}}")
+
+    def test_a_null_removes_a_login_that_another_replaces(self):
+        users = {"users": [{"user": "a", "password": "a"}]}
+        self.assertEqual(
+            render({"config": {"merge": {"authorization": {**users, "token": None}}}}),
+            render({"config": {"merge": {"authorization": users}}}))
+
+
 class WithoutCluster(unittest.TestCase):
     def test_rendering_is_repeatable_and_holds_no_password(self):
         text = template(chart.USER_VALUES)

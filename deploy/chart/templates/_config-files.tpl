@@ -58,7 +58,7 @@
 {{- if not (kindIs "string" $value) }}{{ fail (print $key " must be the name of one file") }}{{ end }}
 {{ $indent }}include {{ trimAll `'"` $value | quote }}
 {{- else }}
-{{ $indent }}{{ regexMatch "^[A-Za-z][A-Za-z0-9_]*$" $key | ternary $key (quote $key) }}
+{{ $indent }}{{ regexMatch "^([A-Za-z][A-Za-z0-9_]*|<<.*>>)$" $key | ternary ($key | trimPrefix "<<" | trimSuffix ">>" | trim) (quote $key) }}
 {{- if not (kindIs "map" $value) }}:{{ end }} {{ include "rubus.value" (dict "value" $value "indent" $indent) }}
 {{- end }}
 {{- end }}

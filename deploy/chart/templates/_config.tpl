@@ -197,6 +197,7 @@ max_memory_store: {{ include "rubus.bytes" .maxSize | default (printf "<< %s >>"
 {{- $config := .rubus.config -}}
 {{- $pattern := printf `(?i)^\.(%s)$` (join "|" .rubus.directives.unsupported) -}}
 {{- include "rubus.checkSupported" (dict "pattern" $pattern "path" "" "value" $config) -}}
+{{- include "rubus.checkNulls" (dict "path" "" "value" $config "hasUsers" (regexMatch `(?i)"users":\[\{` (toJson (pick $config "accounts" "authorization")))) -}}
 {{- range $name, $block := set (pick $config "cluster" "leafnodes" "websocket" "mqtt") "nats" $config -}}
   {{- if and (kindIs "map" $block) (kindIs "map" $block.tls) (not (regexMatch `"cert|\$include` (toJson $block.tls))) -}}
     {{- fail (printf "config.%s.tls.secretName: required with TLS; name the Secret that holds the certificate" $name) -}}
@@ -210,6 +211,30 @@ max_memory_store: {{ include "rubus.bytes" .maxSize | default (printf "<< %s >>"
 {{- end -}}
 {{- if and $config.leafnodes .Values.config.jetstream.enabled (not .Values.config.cluster.enabled) (not .Values.config.merge.cluster) -}}
   {{- include "rubus.notice" (list . (printf "This server is a cluster of one, named %q. Clusters joined by leaf nodes need distinct names: set config.merge.cluster.name." .Values.statefulSet.name)) -}}
+{{- end -}}
+{{- end }}
+
+{{/* A null removes its key, which must not admit anybody: an unset Flux variable becomes one. */}}
+{{- define "rubus.checkNulls" -}}
+{{- $path := lower .path -}}
+{{- $isMap := kindIs "map" .value -}}
+{{- if or $isMap (kindIs "slice" .value) -}}
+  {{- range $key, $value := .value -}}
+    {{- $child := $isMap | ternary (print $.path "." $key) $.path -}}
+    {{- if not (kindIs "invalid" $value) -}}
+      {{- include "rubus.checkNulls" (dict "path" $child "value" $value "hasUsers" $.hasUsers) -}}
+    {{- else if $isMap -}}
+      {{- $set := toJson $.value | lower -}}
+      {{- $opensUser := and (regexMatch `(?i)\.(users|authorization)\.pass(word)?$` $child) (regexMatch `"user(name)?":[^n]` (toJson (omit $.value "users") | lower)) -}}
+      {{- $opensRule := regexMatch `(?i)(\.users\.permissions?|permissions?\.(pub|publish|sub|subscribe|import|export)(\.allow)?)$` $child -}}
+      {{- $opensPort := and (regexMatch `(?i)\.authorization\.(token|user|username|users)$` $child)
+            (not (regexMatch `("(token|user|username|users|nkey)|\$include)":[^n]` $set))
+            (or (not $.hasUsers) (hasPrefix ".cluster." $path)) -}}
+      {{- if or $opensUser $opensRule $opensPort -}}
+        {{- fail (printf "server directive %s: is null, which would grant access; give it a value or remove the key" (trimPrefix "." $child)) -}}
+      {{- end -}}
+    {{- end -}}
+  {{- end -}}
 {{- end -}}
 {{- end }}
 
