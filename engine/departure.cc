@@ -116,8 +116,7 @@ void Departure::shut_down() {
   drain_by_ = context_.now;
   is_draining_ = may_lead_again_ = false;
   jetstream_.shut_down();
-  system_.on_shutdown();
-  system_.flush();
+  announce_shutdown();
   connections_.for_each_client(
       [](ClientConnection& session) { session.close(CloseReason::server_shutdown, true); });
   close_peers();
@@ -159,8 +158,16 @@ void Departure::close_links_last() {
   if (hand_over_by_ != Instant::never() || !drain_mqtt()) {
     return;
   }
+  announce_shutdown();
   close_peers();
   close_member_links();
+}
+
+void Departure::announce_shutdown() {
+  if (!std::exchange(has_announced_, true)) {
+    system_.on_shutdown();
+    system_.flush();
+  }
 }
 
 void Departure::close_peers() {

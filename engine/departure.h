@@ -62,6 +62,7 @@ class Departure {
   bool drain_mqtt();
   void shut_down();
   bool has_clients();
+  void announce_shutdown();
   void close_peers();
   void close_member_links();
 
@@ -80,6 +81,7 @@ class Departure {
   Instant drain_by_ = Instant::never();      // set once the MQTT clients are closed
   bool is_draining_ = false;
   bool may_lead_again_ = false;  // clients have kept it in lame duck mode after its hand-over
+  bool has_announced_ = false;
   bool is_finished_ = false;
 };
 

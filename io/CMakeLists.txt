@@ -71,6 +71,7 @@ add_library(rubus_io STATIC
   history/history_files.cc
   history/history_writer.cc
   shard/callout_jobs.cc
+  shard/closing_sockets.cc
   shard/flight_recorder.cc
   shard/job_pool.cc
   shard/poller.cc

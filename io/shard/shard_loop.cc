@@ -534,10 +534,7 @@ void ShardLoop::forget_idle_memory(Instant now) {
 }
 
 void ShardLoop::set_wake_time(Instant wake_at) {
-  wake_at_ = std::min(wake_at, refused_.next_due());
-  if (!lingering_.empty()) {
-    wake_at_ = std::min(wake_at_, lingering_.front().until);
-  }
+  wake_at_ = std::min({wake_at, refused_.next_due(), closing_.next_due()});
 }
 
 }  // namespace rubus::io

@@ -30,6 +30,7 @@
 #include "engine/seam/output.h"
 #include "io/process/entropy_source.h"
 #include "io/process/process_facts.h"
+#include "io/shard/closing_sockets.h"
 #include "io/shard/flush_queue.h"
 #include "io/shard/poller.h"
 #include "io/shard/refused_sockets.h"
@@ -122,10 +123,6 @@ class ShardLoop {
     std::unique_ptr<TcpSocket> socket;
     std::unique_ptr<Sibling> sibling;
     std::uint32_t generation = 0;
-  };
-  struct Lingering {
-    ConnectionId connection;
-    Instant until;
   };
 
   TcpSocket* find(ConnectionId connection);
@@ -239,10 +236,10 @@ class ShardLoop {
   std::vector<ConnectionId> ready_now_;  // the part of ready_ being worked on
   std::vector<ConnectionId> sent_;       // connections with sent_bytes to report
   FlushQueue flushes_;
-  std::deque<Lingering> lingering_;  // closing after flush, oldest first
-  Block* read_block_ = nullptr;      // the next default-sized read goes here
-  std::uint64_t state_peak_ = 0;     // since memory was last returned
-  Instant tidy_at_;                  // when idle memory is looked for again
+  ClosingSockets closing_;
+  Block* read_block_ = nullptr;   // the next default-sized read goes here
+  std::uint64_t state_peak_ = 0;  // since memory was last returned
+  Instant tidy_at_;               // when idle memory is looked for again
   std::uint64_t turn_ = 1;
   RefusedSockets refused_;
 

@@ -12,9 +12,6 @@ namespace rubus::io {
 
 namespace {
 
-// How long queued bytes of a closing connection may take to leave. A client that does not read its
-// last -ERR does not keep a descriptor for longer.
-constexpr Duration linger_time = seconds(2);
 // So little output holds back no publisher, so the engine need not learn at once that it has left.
 constexpr std::size_t small_write_bytes = 1024;
 constexpr std::size_t small_writes_max = 8;
@@ -29,6 +26,7 @@ void ShardLoop::perform() {
   // Before the log: who reads there that no new client is taken may rely on it.
   if (output_.stop_listening) {
     wishes_.stop_listening();
+    closing_.on_server_stopping();
   }
   for (const LogLine& line : output_.logs) {
     wishes_.log(line);
@@ -150,7 +148,7 @@ void ShardLoop::perform_close(const CloseConnection& wish) {
 void ShardLoop::close_after_flush(TcpSocket& socket) {
   if (!socket.state.closing) {
     socket.state.closing = true;
-    lingering_.push_back({socket.connection(), now_monotonic() + linger_time});
+    closing_.add(socket, now_monotonic());
     flush(socket);
   }
 }
@@ -170,15 +168,11 @@ void ShardLoop::close_after_failed_write(TcpSocket& socket) {
 
 void ShardLoop::close_overdue(Instant now) {
   refused_.close_due(now);
-  while (!lingering_.empty()) {
-    TcpSocket* const socket = find(lingering_.front().connection);
-    if (socket != nullptr) {
-      if (now < lingering_.front().until) {
-        return;
-      }
-      close(*socket, CloseCause::write_error);
-    }
-    lingering_.pop_front();
+  if (closing_.empty()) [[likely]] {
+    return;
+  }
+  while (TcpSocket* const socket = closing_.take_due(now, [this](auto id) { return find(id); })) {
+    close(*socket, socket->has_output_ended() ? CloseCause::peer_closed : CloseCause::write_error);
   }
 }
 
@@ -254,7 +248,7 @@ bool ShardLoop::write_plain(TcpSocket& socket, const Waiting& waiting) {
 
 // Writes what is queued for the connection, as much as the kernel takes at once.
 void ShardLoop::flush(TcpSocket& socket) {
-  if (socket.is_waiting_writable()) {
+  if (socket.is_waiting_writable() || socket.has_output_ended()) {
     return;
   }
   if (socket.websocket != nullptr) {
@@ -300,7 +294,7 @@ void ShardLoop::flush(TcpSocket& socket) {
   }
   if (may_be_more) {
     queue_flush(socket);
-  } else if (socket.state.closing) {
+  } else if (socket.state.closing && closing_.on_flushed(socket)) {
     close(socket, CloseCause::peer_closed);
   }
 }
@@ -331,7 +325,7 @@ void ShardLoop::flush_websocket(TcpSocket& socket) {
       return;
     }
     if (!wire.may_be_more) {
-      if (socket.state.closing) {
+      if (socket.state.closing && closing_.on_flushed(socket)) {
         close(socket, link.error().empty() ? CloseCause::peer_closed : CloseCause::read_error);
       }
       return;

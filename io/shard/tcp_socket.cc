@@ -7,6 +7,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <array>
 #include <cerrno>
 #include <utility>
 
@@ -118,6 +119,7 @@ Transfer TcpSocket::send(std::span<const iovec> pieces) {
   for (;;) {
     const ssize_t sent = ::sendmsg(descriptor_, &message, MSG_NOSIGNAL);
     if (sent >= 0) {
+      written_bytes_ += static_cast<std::size_t>(sent);
       buffers_->on_sent(static_cast<std::size_t>(sent));
       return {TransferStatus::done, static_cast<std::size_t>(sent)};
     }
@@ -148,6 +150,27 @@ int TcpSocket::release() {
   waiting_read_ = waiting_write_ = false;
   poller_.remove(descriptor_);
   return std::exchange(descriptor_, -1);
+}
+
+std::uint64_t TcpSocket::undelivered_bytes() const {
+  int bytes = 0;
+  return ::ioctl(descriptor_, TIOCOUTQ, &bytes) == 0 ? static_cast<std::uint64_t>(bytes) : 0;
+}
+
+void TcpSocket::end_output() {
+  has_output_ended_ = true;
+  ::shutdown(descriptor_, SHUT_WR);
+}
+
+bool TcpSocket::discard_input() const {
+  std::array<char, 16384> unused;  // MSG_TRUNC copies nothing
+  for (int left = 64; left > 0; --left) {
+    const ssize_t got = ::recv(descriptor_, unused.data(), unused.size(), MSG_TRUNC);
+    if (got <= 0) {
+      return got < 0 && (errno == EAGAIN || errno == EINTR);
+    }
+  }
+  return true;
 }
 
 void TcpSocket::discard_if_stuck() {

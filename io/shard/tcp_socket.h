@@ -76,6 +76,14 @@ class TcpSocket final : Poller::Watcher {
   void wait_writable();
   bool is_waiting_writable() const { return waiting_write_; }
 
+  std::uint64_t written_bytes() const { return written_bytes_; }
+  // Of those, the bytes that the peer has not acknowledged. The end of the output counts as one.
+  std::uint64_t undelivered_bytes() const;
+  void end_output();
+  bool has_output_ended() const { return has_output_ended_; }
+  // Returns false once the input has ended or failed.
+  bool discard_input() const;
+
   // After two retransmissions in vain, makes close() discard what the peer has not received.
   void discard_if_stuck();
   void close();
@@ -117,6 +125,8 @@ class TcpSocket final : Poller::Watcher {
   int descriptor_;                        // -1 once closed
   std::optional<SocketBuffers> buffers_;  // while the socket is open
   ConnectionId connection_;
+  std::uint64_t written_bytes_ = 0;
+  bool has_output_ended_ = false;
   bool waiting_read_ = false;
   bool waiting_write_ = false;
   bool is_drained_ = true;  // the Poller will report whatever there is to read
