@@ -9,6 +9,27 @@
 
 namespace rubus {
 
+namespace {
+
+// Other subscriptions can keep a connection's queue long for ever. One that has waited while the
+// whole queue was sent may add `quantum` bytes. `turn_end` is a position in the connection's
+// output; it is 0 unless the subscription waits.
+[[gnu::noinline]] bool has_turn(Subscription& subscription, const Wire& wire, std::size_t quantum) {
+  const auto position = [&wire](std::size_t queued) {
+    return static_cast<std::uint16_t>((wire.sent_total() + queued) / 2048 | 1U);
+  };
+  std::uint16_t& end = subscription.turn_end;
+  const std::size_t queued = wire.outbound().size();
+  if (end == 0) {
+    end = position(queued);
+  } else if (static_cast<std::int16_t>(end - position(0)) < 0) {
+    end = position(queued + quantum);
+  }
+  return static_cast<std::int16_t>(end - position(queued)) > 0;
+}
+
+}  // namespace
+
 bool Delivery::is_filling(const MatchResult& wanted, const MessageSource& source) const {
   const std::size_t most =
       step_.memory.is_loaded()
@@ -17,7 +38,16 @@ bool Delivery::is_filling(const MatchResult& wanted, const MessageSource& source
                                   static_cast<std::size_t>(step_.options->limits.max_pending) / 4);
   const auto is_behind = [&](Subscription* subscription) {
     if (subscription->session != nullptr) {
-      return subscription->session->outbound().size() > most;
+      const Wire& wire = subscription->session->wire();
+      if (wire.outbound().size() <= most) [[likely]] {
+        subscription->turn_end = 0;
+        return false;
+      }
+      // A peer's turn is a whole window.
+      const std::size_t ceiling =
+          std::min(4 * most, static_cast<std::size_t>(step_.options->limits.max_pending) / 2) /
+          (source.peer == nullptr ? 1 : 2);
+      return wire.outbound().size() > ceiling || !has_turn(*subscription, wire, most / 4);
     }
     const bool is_imported = subscription->kind == SubscriptionKind::shadow;
     Subscription& remote = is_imported ? *subscription->shadow->original : *subscription;

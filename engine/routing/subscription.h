@@ -72,7 +72,10 @@ struct Subscription {
   bool is_concealed : 1 = false;   // see Account::set_concealed()
   bool is_for_stream : 1 = false;  // of kind shadow: its original is a stream's or a stand-in
   Focus focus : 3 = Focus::none;
-  std::uint16_t forwarded_units = 0;  // of kind peer: see PublishWindows
+  union {
+    std::uint16_t forwarded_units = 0;  // of kind peer: see PublishWindows
+    std::uint16_t turn_end;             // with a session: see slow_readers.cc
+  };
 
   // Allocate once; destroy() frees. The control line bounds the texts.
   static Subscription* create(ClientConnection* session, std::string_view subject,

@@ -70,6 +70,7 @@ class Wire {
   void on_sent(std::uint64_t count);
   void clear() { outbound_.clear(); }
   const ByteQueue& outbound() const { return outbound_; }
+  std::uint64_t sent_total() const { return sent_total_; }
 
   // For how long the receiver has made no progress on what is queued.
   Duration stalled_for() const {

@@ -218,10 +218,22 @@ PullQueue::Readiness PullQueue::readiness_of(Pull& pull) {
   return context_.delivery.is_filling(*match) ? Readiness::congested : Readiness::ready;
 }
 
+// Any burst congests a reader for a moment, which is no reason to use a standby.
+std::int64_t PullQueue::priority_limit(Pull& pull) const {
+  pull.congested_since = std::min(pull.congested_since, context_.step.now);
+  return is_prioritized() && context_.step.now < pull.congested_since + seconds(1)
+             ? pull.request.priority
+             : INT64_MAX;
+}
+
 PullQueue::Readiness PullQueue::readiness() {
   Readiness best = Readiness::none;
-  for (auto at = pulls_.begin(); at != pulls_.end() && best != Readiness::ready; ++at) {
-    best = std::max(best, readiness_of(**at));
+  std::int64_t limit = INT64_MAX;
+  for (auto at = pulls_.begin();
+       at != pulls_.end() && best != Readiness::ready && (*at)->request.priority <= limit; ++at) {
+    const Readiness own = readiness_of(**at);
+    limit = own == Readiness::congested ? std::min(limit, priority_limit(**at)) : limit;
+    best = std::max(best, own);
   }
   return best;
 }
@@ -237,9 +249,10 @@ std::unique_ptr<PullQueue::Pull> PullQueue::take(std::size_t place) {
 
 PullQueue::Pull* PullQueue::select(std::int64_t bytes) {
   const bool checks_pin = consumer_.config().priority_policy == PriorityPolicy::pinned_client;
+  std::int64_t limit = INT64_MAX;
   for (selected_ = 0; !empty() && (selected_ == 0 || selected_ < size());) {
     Pull& pull = selected();
-    if (!is_eligible(pull.request)) {
+    if (pull.request.priority > limit || !is_eligible(pull.request)) {
       ++selected_;
       continue;
     }
@@ -249,6 +262,7 @@ PullQueue::Pull* PullQueue::select(std::int64_t bytes) {
     } else if (checks_pin && pull.request.pin != pin_.id) {
       finish(*take(selected_), "423 Nats-Wrong-Pin-Id");
     } else if (context_.delivery.is_filling(*match)) {
+      limit = std::min(limit, priority_limit(pull));
       ++selected_;
     } else if (pull.request.max_bytes > 0 && bytes > pull.bytes_left) {
       finish(*take(selected_), "409 Message Size Exceeds MaxBytes");
@@ -268,6 +282,7 @@ void PullQueue::on_delivered(std::int64_t bytes) {
   }
   const bool is_bounded = pull.request.max_bytes > 0;
   --pull.messages_left;
+  pull.congested_since = Instant::never();
   pull.bytes_left -= is_bounded ? bytes : 0;
   if (pull.request.idle_heartbeat > Duration()) {
     pull.next_heartbeat = context_.step.now + pull.request.idle_heartbeat;

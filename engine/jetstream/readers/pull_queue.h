@@ -32,6 +32,7 @@ class PullQueue {
     // The last result of requester(), and the SubjectIndex::changes() for which it holds.
     const MatchResult* present = nullptr;
     std::uint64_t present_at = 0;
+    Instant congested_since = Instant::never();
   };
   // The client that gets all messages under `priority_policy: pinned_client`.
   struct Pin {
@@ -106,6 +107,8 @@ class PullQueue {
   bool is_full();
   bool is_eligible(const PullRequest& request) const;
   Readiness readiness_of(Pull& pull);
+  // For a congested request: the highest priority number that may be served in its place.
+  std::int64_t priority_limit(Pull& pull) const;
   void enqueue(std::unique_ptr<Pull> pull);
   std::unique_ptr<Pull> take(std::size_t place);
   void send_status(std::string_view reply, std::string_view status, std::string_view more = {});
