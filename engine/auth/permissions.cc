@@ -3,9 +3,19 @@
 #include <algorithm>
 
 #include "engine/base/ensure.h"
+#include "engine/routing/audience.h"
 #include "engine/routing/subject.h"
 
 namespace rubus {
+
+namespace {
+
+// An observer shares no work, so it has the permissions of a plain subscription.
+std::string_view permission_queue(std::string_view queue) {
+  return is_observer_queue(queue) ? std::string_view() : queue;
+}
+
+}  // namespace
 
 bool same_permissions(const std::optional<Permissions>& a, const std::optional<Permissions>& b) {
   if (!a.has_value() || !b.has_value()) {
@@ -100,10 +110,11 @@ bool PermissionSet::may_respond(std::string_view subject, Instant now) {
 }
 
 bool PermissionSet::may_subscribe(std::string_view subject, std::string_view queue) const {
-  return subscribe_.permits_subscription(subject, queue);
+  return subscribe_.permits_subscription(subject, permission_queue(queue));
 }
 
 bool PermissionSet::may_receive(std::string_view subject, std::string_view queue) const {
+  queue = permission_queue(queue);
   // As a subscription to this one subject, so that a wide filter gets around no queue entry.
   const bool is_listed = is_mqtt_ && !queue.empty()
                              ? subscribe_.permits_subscription(subject, queue)
@@ -112,23 +123,25 @@ bool PermissionSet::may_receive(std::string_view subject, std::string_view queue
 }
 
 bool PermissionSet::accepts_interest(std::string_view subject, std::string_view queue) {
-  return queue.empty() || !publish_.has_queue_entries()
+  return permission_queue(queue).empty() || !publish_.has_queue_entries()
              ? may_publish(subject)
              : publish_.permits_subscription(subject, queue);
 }
 
 bool PermissionSet::may_forward(std::string_view subject, std::string_view queue) {
-  return queue.empty() || !publish_.has_queue_entries() ? may_publish(subject)
-                                                        : publish_.permits_message(subject, queue);
+  return permission_queue(queue).empty() || !publish_.has_queue_entries()
+             ? may_publish(subject)
+             : publish_.permits_message(subject, queue);
 }
 
 bool PermissionSet::needs_filter(std::string_view subject, std::string_view queue) const {
   return acl_ != nullptr || (is_mqtt_ && !may_subscribe(subject, queue)) ||
-         (has_wildcard(subject) && subscribe_.denies_part_of(subject, queue));
+         (has_wildcard(subject) && subscribe_.denies_part_of(subject, permission_queue(queue)));
 }
 
 bool PermissionSet::is_delivery_denied(std::string_view subject, std::string_view queue) const {
-  return is_mqtt_ ? !may_receive(subject, queue) : subscribe_.denies_message(subject, queue);
+  return is_mqtt_ ? !may_receive(subject, queue)
+                  : subscribe_.denies_message(subject, permission_queue(queue));
 }
 
 void PermissionSet::remember_reply(std::string_view reply, Instant now, MemoryBudget& memory,

@@ -11,6 +11,17 @@ TEST(Permissions, empty_lists_allow_everything) {
   EXPECT_TRUE(set.may_subscribe(">", ""));
 }
 
+TEST(Permissions, an_observer_has_the_permissions_of_a_plain_subscription) {
+  Permissions permissions;
+  permissions.subscribe_allow = {"a.>", "a.> work", "b >"};
+  permissions.subscribe_deny = {"a.x >", "a.secret"};
+  const PermissionSet set(permissions);
+  EXPECT_TRUE(set.may_subscribe("a.>", "_observer_.1"));
+  EXPECT_FALSE(set.may_subscribe("b", "_observer_.1"));
+  EXPECT_FALSE(set.is_delivery_denied("a.x", "_observer_.1"));
+  EXPECT_TRUE(set.is_delivery_denied("a.secret", "_observer_.1"));
+}
+
 TEST(Permissions, deny_overrules_allow) {
   Permissions permissions;
   permissions.publish_allow = {"a.>"};
