@@ -29,9 +29,10 @@ bool read_node_history(JsonReader& reader, NodeHistory& node, std::size_t& unkno
   std::string key;
   bool is_valid = reader.begin_object();
   while (is_valid && reader.next_member(key)) {
-    is_valid = key == "name"     ? reader.read_string(node.name)
-               : key == "events" ? read_event_list(reader, node, unknown)
-                                 : reader.skip_value();
+    is_valid = key == "name"       ? reader.read_string(node.name)
+               : key == "saved_us" ? reader.read_integer(node.saved_us)
+               : key == "events"   ? read_event_list(reader, node, unknown)
+                                   : reader.skip_value();
   }
   return is_valid && !reader.failed() && !node.name.empty();
 }
@@ -83,6 +84,9 @@ std::vector<std::string> Incident::missing_nodes() const {
 std::string node_history_text(const NodeHistory& node) {
   std::string text = R"({"name":)";
   append_json_string(text, node.name);
+  if (node.saved_us != 0) {
+    append_number(text.append(R"(,"saved_us":)"), node.saved_us);
+  }
   text += R"(,"events":[)";
   for (const HistoryEvent& event : node.events) {
     std::string line;

@@ -16,6 +16,7 @@ inline constexpr std::size_t incident_nodes_max = 64;
 struct NodeHistory {
   std::string name;
   std::vector<HistoryEvent> events;  // by sequence
+  std::int64_t saved_us = 0;         // the running server's clock when it was asked; 0 if unknown
 };
 
 struct Incident {

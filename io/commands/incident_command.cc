@@ -53,7 +53,10 @@ std::string fetch_history(ServerConnection& server, const std::string& id, NodeH
                    R"({"history":true,"offset":)" + std::to_string(after) + "}");
     const auto body = reply ? object_in(reply->body) : std::nullopt;
     if (!body) {
-      return "stopped answering";
+      return server.is_well() ? "stopped answering" : "cannot be asked: " + server.trouble();
+    }
+    if (WallTime now; go_parse_time(string_of(object_of(*body, "server"), "time"), now).empty()) {
+      history.saved_us = now.nanoseconds / 1000;
     }
     const std::optional<NodeHistory> page =
         parse_node_history(boost::json::serialize(object_of(*body, "data")), unknown);

@@ -77,8 +77,9 @@ std::string add_incident(const std::string& path, std::string_view text, RunHist
     std::cerr << "rubus-sim: " << path << ": skipped " << unknown << " events of unknown kinds\n";
   }
   for (const NodeHistory& node : incident->nodes) {
-    std::vector<HistoryEvent>& events = history.incident.node(node.name).events;
-    events.insert(events.end(), node.events.begin(), node.events.end());
+    NodeHistory& joined = history.incident.node(node.name);
+    joined.events.insert(joined.events.end(), node.events.begin(), node.events.end());
+    joined.saved_us = std::max(joined.saved_us, node.saved_us);
   }
   return {};
 }

@@ -93,6 +93,7 @@ NarrativeLines narrate_streams(const Timeline& timeline) {
     if (line.tag == "stall") {
       line.text += (line.streams.size() > 1 ? " for up to " : " for ") +
                    rounded_duration_text(line.span.length()) +
+                   (line.span.to >= timeline.end ? ", until the end" : "") +
                    concurrent_faults(timeline, line.span);
     }
   }

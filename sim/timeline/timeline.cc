@@ -30,6 +30,23 @@ void name_streams(std::vector<TimedEvent>& events) {
   }
 }
 
+// A server that waits for a quorum records nothing, so the history lasts until it was saved.
+std::int64_t find_end(const std::vector<TimedEvent>& events, const Incident& incident) {
+  constexpr std::int64_t silence_max_us = second_us * 86'400 * 3650;
+  std::map<std::size_t, const TimedEvent*> last_events;
+  for (const TimedEvent& each : events) {
+    last_events[each.node] = &each;
+  }
+  std::int64_t end = events.back().at;
+  for (const auto& [node, last] : last_events) {
+    const std::int64_t wall = last->event.wall_us;
+    if (const std::int64_t saved = incident.nodes[node].saved_us; wall >= 0 && saved > wall) {
+      end = std::max(end, last->at + std::min(saved - wall, silence_max_us));
+    }
+  }
+  return end;
+}
+
 }  // namespace
 
 std::optional<std::size_t> Timeline::find_node(const std::string& name) const {
@@ -62,7 +79,7 @@ Timeline build_timeline(RunHistory history) {
   if (history.is_simulated) {
     timeline.window = {history.start, std::max(history.start, history.end)};
   } else if (!timeline.events.empty()) {
-    timeline.window = {timeline.events.front().at, timeline.events.back().at};
+    timeline.window = {timeline.events.front().at, find_end(timeline.events, incident)};
   }
   timeline.end = timeline.window.to;
   timeline.history = std::move(history);

@@ -67,6 +67,18 @@ void expect_failover(const Timeline& timeline) {
   }
 }
 
+TEST(Timeline, an_outage_lasts_until_the_incident_is_saved) {
+  Failover failover({0, 3600 * second_us, 0});
+  failover.add(1, 20'000, EventKind::stepped_down, 1, 3);
+  failover.history.incident.node("b").saved_us = true_start + 3660 * second_us;
+  std::size_t unknown = 0;
+  std::string error;
+  failover.history.incident =
+      parse_incident(incident_text(failover.history.incident), unknown, error).value_or(Incident());
+  const std::string text = narrative_text(build_timeline(failover.history));
+  EXPECT_NE(text.find("S: no leader for 40s, until the end"), std::string::npos) << text;
+}
+
 TEST(Timeline, the_majority_corrects_one_wrong_clock) {
   for (std::size_t node = 0; node < 3; ++node) {
     for (const std::int64_t error : {-true_start, -3 * second_us, 3600 * second_us}) {
