@@ -71,8 +71,9 @@ ConnectionKey key_of(const ConnectionRecord& record, ConnectionOrder order, Wall
   const bool is_closed = record.stop.nanoseconds != 0;
   switch (order) {
     case ConnectionOrder::cid:
-    case ConnectionOrder::start:
       return {};
+    case ConnectionOrder::start:
+      return {record.start.nanoseconds, {}};
     case ConnectionOrder::subs:
       return {downwards(record.subscriptions), {}};
     case ConnectionOrder::pending:
@@ -139,7 +140,7 @@ std::optional<ConnectionPlace> ConnectionScan::next(const MonitorFacts& facts) {
 
 ConnectionKey connection_key(const ListedConnection& connection, ConnectionOrder order,
                              WallTime now) {
-  if (order == ConnectionOrder::cid || order == ConnectionOrder::start) {
+  if (order == ConnectionOrder::cid) {
     return {};
   }
   return connection.record != nullptr ? key_of(*connection.record, order, now)

@@ -60,7 +60,8 @@ void SystemServices::ask_later(Request request) {
   const auto known = asked_.find(request.asker);
   const std::size_t before = known == asked_.end() ? 0 : known->second.bytes;
   if (before + size > asked_bytes_max ||
-      (known != asked_.end() && known->second.requests.size() >= asked_max)) {
+      (known != asked_.end() && known->second.requests.size() >= asked_max &&
+       request.asker != account_name_)) {
     ++dropped_;
     return;
   }

@@ -118,7 +118,11 @@ bool SystemServices::is_wanted(std::string_view subject) const {
   }
   MatchResult wanted;
   system_account()->index().match(subject, wanted);
-  return !wanted.plain.empty() || !wanted.queues.empty() || !wanted.peers.empty();
+  const auto is_import = [](const Subscription* each) {
+    return each->service->kind == ServiceKind::service_import;
+  };
+  return !wanted.plain.empty() || !wanted.queues.empty() || !wanted.peers.empty() ||
+         std::ranges::any_of(wanted.services, is_import);
 }
 
 void SystemServices::publish(std::string subject, std::string payload) {

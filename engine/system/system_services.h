@@ -102,7 +102,8 @@ class SystemServices {
     SystemOptions options;
 
     std::size_t size() const {
-      return subject.size() + reply.size() + account.size() + options.query.size() +
+      constexpr std::size_t overhead = 512;
+      return overhead + subject.size() + reply.size() + account.size() + options.query.size() +
              options.subject.size() + options.queue.size();
     }
   };
