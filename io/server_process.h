@@ -62,7 +62,6 @@ class ServerProcess {
   bool open_streams();
   void choose_journal_mode();
   void print_streams();
-  std::optional<std::string> reservation_error() const;
   JetstreamOptions told_jetstream() const;
 
   // server_process_ports.cc

@@ -55,6 +55,7 @@ Options ServerProcess::told_options() const {
   if (tls_.client != nullptr) {
     monitor.tls_cert_not_after = tls_.client->certificate_end();
   }
+  monitor.certificate_ends = tls_.listener_certificate_ends();
   return options;
 }
 

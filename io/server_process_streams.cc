@@ -4,6 +4,7 @@
 #include <system_error>
 
 #include "engine/jetstream/context/jetstream_context.h"
+#include "io/config/config_start_checks.h"
 #include "io/config/language/config_text.h"
 #include "io/disk/file_system.h"
 #include "io/process/memory_limit.h"
@@ -67,7 +68,7 @@ bool ServerProcess::open_streams() {
   file_room_ = most_of(data_.room_bytes());
   print_streams();
   choose_journal_mode();
-  if (const auto error = reservation_error()) {
+  if (const auto error = reservation_error(config_.engine, told_jetstream())) {
     log_.fatal("Can't start JetStream: Error enabling jetstream on configured accounts: " + *error);
     return false;
   }
@@ -106,30 +107,6 @@ void ServerProcess::print_streams() {
   }
   log_.info("  API Level:       " + std::to_string(JetStreamContext::api_level));
   log_.info("-------------------------------------------");
-}
-
-// A standalone server must hold what all accounts are promised at once. In a cluster an account's
-// limit counts all servers, and more may join.
-std::optional<std::string> ServerProcess::reservation_error() const {
-  if (config_.engine.cluster.enabled) {
-    return std::nullopt;
-  }
-  const JetstreamOptions options = told_jetstream();
-  std::int64_t memory = options.max_memory_bytes;
-  std::int64_t file = options.max_file_bytes;
-  for (const AccountOptions& account : config_.engine.accounts) {
-    if (account.jetstream) {
-      memory -= std::min(std::max<std::int64_t>(account.jetstream->max_memory, 0), memory + 1);
-      file -= std::min(std::max<std::int64_t>(account.jetstream->max_file, 0), file + 1);
-    }
-    if (memory < 0) {
-      return "insufficient memory resources available (10028)";
-    }
-    if (file < 0) {
-      return "insufficient storage resources available (10047)";
-    }
-  }
-  return std::nullopt;
 }
 
 JetstreamOptions ServerProcess::told_jetstream() const {

@@ -55,7 +55,6 @@ void write_peer_tls(JsonWriter& json, const PeerTls& tls) {
 }
 
 void write_cluster(JsonWriter& json, const ClusterOptions& cluster) {
-  json.begin_object("cluster");
   if (cluster.enabled) {
     json.text_if_set("name", cluster.name);
     json.text_if_set("addr", cluster.host);
@@ -65,7 +64,6 @@ void write_cluster(JsonWriter& json, const ClusterOptions& cluster) {
     write_peer_tls(json, cluster.tls);
     json.number("pool_size", std::uint64_t{1});
   }
-  json.end_object();
 }
 
 void write_remote(JsonWriter& json, const LeafRemote& remote) {
@@ -85,7 +83,6 @@ void write_remote(JsonWriter& json, const LeafRemote& remote) {
 }
 
 void write_leaf(JsonWriter& json, const LeafOptions& leaf) {
-  json.begin_object("leaf");
   if (leaf.enabled) {
     json.text_if_set("host", leaf.host);
     json.number_if_set("port", std::uint64_t{leaf.port});
@@ -99,11 +96,9 @@ void write_leaf(JsonWriter& json, const LeafOptions& leaf) {
     }
     json.end_array();
   }
-  json.end_object();
 }
 
 void write_websocket(JsonWriter& json, const WebSocketOptions& websocket) {
-  json.begin_object("websocket");
   if (const ListenerOptions& listener = websocket.listener; listener.enabled) {
     json.text_if_set("host", listener.host);
     json.number_if_set("port", std::uint64_t{listener.port});
@@ -118,11 +113,9 @@ void write_websocket(JsonWriter& json, const WebSocketOptions& websocket) {
     json.texts_if_any("allowed_origins", websocket.allowed_origins);
     json.truth_if_set("compression", websocket.compression);
   }
-  json.end_object();
 }
 
 void write_mqtt(JsonWriter& json, const ListenerOptions& listener, const MqttOptions& settings) {
-  json.begin_object("mqtt");
   if (listener.enabled) {
     json.text_if_set("host", listener.host);
     json.number_if_set("port", std::uint64_t{listener.port});
@@ -140,7 +133,24 @@ void write_mqtt(JsonWriter& json, const ListenerOptions& listener, const MqttOpt
     json.text("discard", settings.discards_new ? "new" : "old");
     json.number("max_retained_messages", settings.max_retained_messages);
   }
-  json.end_object();
+}
+
+void write_listeners(JsonWriter& json, const Options& options) {
+  const auto block = [&](std::string_view name, const auto& write, const auto&... settings) {
+    json.begin_object(name);
+    write(json, settings...);
+    for (const auto& [owner, end] : options.monitor.certificate_ends) {
+      if (owner == name) {
+        json.text("tls_cert_not_after", go_time_text(end));
+      }
+    }
+    json.end_object();
+  };
+  block("cluster", write_cluster, options.cluster);
+  json.empty_object("gateway");
+  block("leaf", write_leaf, options.leaf);
+  block("mqtt", write_mqtt, options.mqtt_listener, options.mqtt);
+  block("websocket", write_websocket, options.websocket);
 }
 
 void write_limits(JsonWriter& json, const MonitorFacts& facts) {
@@ -162,11 +172,7 @@ void write_limits(JsonWriter& json, const MonitorFacts& facts) {
   json.number("max_connect_line", limits.max_control_line);
   json.number("max_payload", limits.max_payload);
   json.number("max_pending", limits.max_pending);
-  write_cluster(json, options.cluster);
-  json.empty_object("gateway");
-  write_leaf(json, options.leaf);
-  write_mqtt(json, options.mqtt_listener, options.mqtt);
-  write_websocket(json, options.websocket);
+  write_listeners(json, options);
   write_jetstream(json, facts.jetstream, options.jetstream, MetaForm::document);
   json.literal("tls_timeout", seconds_text(options.tls.timeout));
   json.number("write_deadline", limits.write_deadline.nanoseconds);

@@ -187,7 +187,7 @@ template <class V, Of<MonitorOptions> S>
 void fields(V& visit, S& value) {
   auto& [http_host, http_port, https_port, http_base_path, config_load_time, config_digest,
          write_timeout, tls_cert_not_after, metrics_prefix, metrics_prefix_jetstream,
-         metrics_server_id, tags, metadata] = value;
+         metrics_server_id, tags, metadata, certificate_ends] = value;
   visit("http_host", http_host);
   visit("http_port", http_port);
   visit("https_port", https_port);
@@ -201,6 +201,7 @@ void fields(V& visit, S& value) {
   visit("metrics_server_id", metrics_server_id);
   visit("tags", tags);
   visit("metadata", metadata);
+  field_since(7, visit, "certificate_ends", certificate_ends);
 }
 
 template <class V, Of<ShardPlace> S>

@@ -412,6 +412,8 @@ struct MonitorOptions {
   std::string metrics_server_id;         // label; empty: the server name
   std::vector<std::string> tags;
   std::vector<std::pair<std::string, std::string>> metadata;
+  // The earliest expiry of a certificate, by block of /varz.
+  std::vector<std::pair<std::string, WallTime>> certificate_ends;
 };
 
 struct Options {

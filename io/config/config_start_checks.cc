@@ -333,6 +333,33 @@ std::optional<std::string> extension_warning(const Options& options) {
              : std::nullopt;
 }
 
+// A standalone server must hold what all accounts are promised at once. In a cluster an account's
+// limit counts all servers, and more may join.
+std::optional<std::string> reservation_error(const Options& options,
+                                             const JetstreamOptions& limits) {
+  if (options.cluster.enabled) {
+    return std::nullopt;
+  }
+  const auto known = [](std::int64_t limit) {
+    return limit < 0 ? INT64_MAX - 1 : std::min(limit, INT64_MAX - 1);
+  };
+  std::int64_t memory = known(limits.max_memory_bytes);
+  std::int64_t file = known(limits.max_file_bytes);
+  for (const AccountOptions& account : options.accounts) {
+    if (account.jetstream) {
+      memory -= std::min(std::max<std::int64_t>(account.jetstream->max_memory, 0), memory + 1);
+      file -= std::min(std::max<std::int64_t>(account.jetstream->max_file, 0), file + 1);
+    }
+    if (memory < 0) {
+      return "insufficient memory resources available (10028)";
+    }
+    if (file < 0) {
+      return "insufficient storage resources available (10047)";
+    }
+  }
+  return std::nullopt;
+}
+
 std::optional<StartRefusal> start_refusal(const ServerConfig& config) {
   if (const std::optional<std::string> error = limits_error(config.engine)) {
     return StartRefusal{*error, false};

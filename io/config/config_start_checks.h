@@ -23,6 +23,9 @@ std::optional<std::string> extension_warning(const Options& options);
 std::optional<std::string> extension_warning(bool has_jetstream, const std::string& domain);
 
 std::optional<StartRefusal> start_refusal(const ServerConfig& config);
+// Set if the accounts reserve more than `limits` allow. A negative limit is not known yet.
+std::optional<std::string> reservation_error(const Options& options,
+                                             const JetstreamOptions& limits);
 
 // Lines for the log, label WRN.
 std::vector<std::string> start_warnings(const ServerConfig& config);

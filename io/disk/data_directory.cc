@@ -116,6 +116,18 @@ std::optional<DataTrouble> DataDirectory::open_to_read(const std::string& path) 
   return unreadable.has_value() ? unreadable : used;
 }
 
+std::optional<DataTrouble> DataDirectory::check_unused(const std::string& path) {
+  if (::access((path + "/.").c_str(), F_OK) != 0 && errno == ENOTDIR) {
+    return DataTrouble{DataTroubleKind::other, "a part of \"" + path + "\" is not a directory"};
+  }
+  for (const std::string& name : names_in(path)) {
+    if (name != made_by_mkfs && name != mark_name) {
+      return foreign(path, name);
+    }
+  }
+  return std::nullopt;
+}
+
 std::optional<DataTrouble> DataDirectory::make_path() {
   fs::path made;
   for (const fs::path& part : fs::path(path_)) {
@@ -137,10 +149,8 @@ std::optional<DataTrouble> DataDirectory::open_mark() {
   const std::string file = path_ + "/" + std::string(mark_name);
   mark_ = ::open(file.c_str(), O_RDWR | O_CLOEXEC);
   if (mark_ < 0 && errno == ENOENT) {
-    for (const std::string& name : names_in(path_)) {
-      if (name != made_by_mkfs && name != mark_name && !has_first_shard(path_)) {
-        return foreign(path_, name);
-      }
+    if (auto used = has_first_shard(path_) ? std::nullopt : check_unused(path_)) {
+      return used;
     }
     mark_ = ::open(file.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0640);
   }

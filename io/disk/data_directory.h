@@ -44,6 +44,9 @@ class DataDirectory {
   // Trouble `in_use`: all the same it can be read, while others write.
   [[nodiscard]] std::optional<DataTrouble> open_to_read(const std::string& path);
 
+  // Why open() could not make a new store at `path`, apart from permissions. Writes nothing.
+  static std::optional<DataTrouble> check_unused(const std::string& path);
+
   std::uint32_t shards() const { return shards_; }
   std::string shard_folder(std::uint32_t index) const;
   // What the file system does not offer, each in a sentence.

@@ -23,7 +23,33 @@ constexpr Duration clocks_apart_most = seconds(1);
 constexpr Duration certificate_soon = seconds(14 * 24 * 3600);
 constexpr std::uint64_t servers_max = 1000;
 
-constexpr std::string_view zones[] = {"VARZ", "ROUTEZ", "JSZ"};
+constexpr std::string_view zones[] = {"VARZ", "ROUTEZ", "JSZ", "HEALTHZ"};
+
+void read_certificates(const json::object& data, ServerReport& report) {
+  for (const std::string_view block : {"", "cluster", "leaf", "mqtt", "websocket"}) {
+    const std::string_view end =
+        string_of(block.empty() ? data : object_of(data, block), "tls_cert_not_after");
+    if (!end.empty()) {
+      go_parse_time(end, report.certificate_ends[std::string(block)]);
+    }
+  }
+}
+
+void read_health(const json::object& data, ServerReport& report) {
+  if (const std::string_view status = string_of(data, "status");
+      !status.empty() && status != "ok") {
+    report.health_error = visible_text(data.contains("error") ? string_of(data, "error") : status);
+  }
+  if (data.contains("config_refused_time")) {
+    report.config_refused_time = visible_text(string_of(data, "config_refused_time"));
+  }
+  const json::object& meta = object_of(data, "meta_cluster");
+  each_object(meta, "replicas", [&](const json::object& peer) {
+    if (truth_of(peer, "offline") && visible_text(string_of(meta, "leader")) == report.name) {
+      report.offline_peers.insert(visible_text(string_of(peer, "name")));
+    }
+  });
+}
 
 // Servers by id, and which zones they have answered.
 class Gathering {
@@ -51,10 +77,8 @@ class Gathering {
     if (report.has_jetstream && truth_of(data, "disabled")) {
       report.is_jetstream_unavailable = true;
     }
-    const std::string_view end = string_of(data, "tls_cert_not_after");
-    if (!end.empty()) {
-      go_parse_time(end, report.certificate_end);
-    }
+    read_certificates(data, report);
+    read_health(data, report);
     each_object(data, "routes", [&report](const json::object& route) {
       report.routes.push_back({visible_text(string_of(route, "remote_id")),
                                visible_text(string_of(route, "remote_name"))});
@@ -177,7 +201,8 @@ Finding judge_mesh(const std::vector<ServerReport>& servers) {
   std::set<std::string> silent;
   for (const ServerReport& from : servers) {
     for (const ServerReport& to : servers) {
-      if (from.id != to.id && from.cluster == to.cluster && !has_route(from, to.id)) {
+      if (from.id != to.id && !from.cluster.empty() && from.cluster == to.cluster &&
+          !has_route(from, to.id)) {
         amiss.push_back(from.name + " has no route to " + to.name);
       }
     }
@@ -191,8 +216,8 @@ Finding judge_mesh(const std::vector<ServerReport>& servers) {
       }
     }
   }
-  return finding_of("routes", amiss, FindingLevel::wrong,
-                    servers.size() > 1 ? "full mesh" : "none (standalone server)");
+  const bool has_routes = !std::ranges::all_of(servers, std::ranges::empty, &ServerReport::routes);
+  return finding_of("routes", amiss, FindingLevel::wrong, has_routes ? "full mesh" : "none");
 }
 
 // Of all pairs the two that are certainly furthest apart; this machine is one of them.
@@ -236,12 +261,13 @@ Finding judge_certificates(const std::vector<ServerReport>& servers, WallTime no
   bool has_any = false;
   bool has_ended = false;
   for (const ServerReport& server : servers) {
-    const WallTime end = server.certificate_end;
-    has_any = has_any || end != WallTime{};
-    if (end != WallTime{} && end < now + certificate_soon) {
-      has_ended = has_ended || end < now;
-      amiss.push_back(server.name + (end < now ? ": expired at " : ": expires at ") +
-                      go_time_text(end));
+    for (const auto& [block, end] : server.certificate_ends) {
+      has_any = true;
+      if (end < now + certificate_soon) {
+        has_ended = has_ended || end < now;
+        amiss.push_back(server.name + (block.empty() ? "" : " (" + block + ")") +
+                        (end < now ? ": expired at " : ": expires at ") + go_time_text(end));
+      }
     }
   }
   return finding_of("certificates", amiss, has_ended ? FindingLevel::wrong : FindingLevel::note,
@@ -293,6 +319,17 @@ std::vector<Finding> judge_cluster(const std::vector<ServerReport>& servers, std
                           server.name + ": still recovering, or stopped; /healthz and the log "
                                         "give the reason"});
     }
+    if (!server.health_error.empty()) {
+      findings.push_back({FindingLevel::wrong, "health", server.name + ": " + server.health_error});
+    }
+    if (!server.config_refused_time.empty()) {
+      findings.push_back({FindingLevel::wrong, "configuration",
+                          server.name + ": refused a reload at " + server.config_refused_time +
+                              " and still uses the previous settings; its log gives the reason"});
+    }
+    for (const std::string& peer : server.offline_peers) {
+      findings.push_back({FindingLevel::wrong, "server " + peer, "offline: start it or remove it"});
+    }
     if (server.disk_hung_seconds > 0) {
       findings.push_back({FindingLevel::wrong, "disk",
                           server.name + ": a disk operation has not finished for " +
@@ -322,8 +359,8 @@ int run_cluster_check(const std::vector<std::string>& arguments) {
   const ClientCommand command{
       "doctor cluster",
       "",
-      "Checks the routes, clocks, names, versions, certificates, disks and streams of all servers "
-      "in a\ncluster. Requires a system account user. Exits with code 1 if a check fails.\n",
+      "Checks the health, routes, clocks, names, versions, certificates, disks and streams of all\n"
+      "servers. Requires a system account user. Exits with code 1 if a check fails.\n",
       {{"", "--servers", "COUNT", "Expected number of servers (default: all known servers)",
         number_into(wanted, 1, servers_max)},
        {"", "--json", "", "As JSON", truth_into(as_json)}},

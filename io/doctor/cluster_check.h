@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -26,7 +27,7 @@ struct ServerReport {
   // How far its clock is ahead of ours: at least and at most, for the answer took some time.
   Duration ahead_least;
   Duration ahead_most;
-  WallTime certificate_end;  // 0: none
+  std::map<std::string, WallTime> certificate_ends;  // by block of /varz; "" for the client port
   struct Neighbour {
     std::string id;
     std::string name;
@@ -40,6 +41,9 @@ struct ServerReport {
   std::vector<std::string> unreachable_streams;  // "ACCOUNT > NAME"
   std::uint64_t disk_hung_seconds = 0;
   std::map<std::string, std::string> waiting_streams = {};  // the same, and what it waits for
+  std::string health_error;
+  std::string config_refused_time;
+  std::set<std::string> offline_peers;  // only from the meta leader
 };
 
 // `wanted`: so many must answer; 0: as many as know each other. Why nobody could be asked in

@@ -66,7 +66,12 @@ Finding check_streams(const ServerConfig& config) {
   DataDirectory data;
   if (const auto trouble = data.open_to_read(config.store_dir);
       trouble && trouble->kind != DataTroubleKind::in_use) {
-    return {FindingLevel::note, "streams", trouble->text};
+    const std::optional<DataTrouble> fatal =
+        data.shards() == 0 ? DataDirectory::check_unused(config.store_dir + "/jetstream") : trouble;
+    // The server may run as another user.
+    return fatal && fatal->kind != DataTroubleKind::not_writable
+               ? Finding{FindingLevel::wrong, "streams", fatal->text}
+               : Finding{FindingLevel::note, "streams", trouble->text};
   }
   std::map<LogId, StreamIdentity> streams;
   if (std::string trouble = read_identities(data.shard_folder(0), streams); !trouble.empty()) {
@@ -120,7 +125,13 @@ std::vector<Finding> check_config(const std::string& file) {
     findings.push_back(
         {extension_level(jetstream.enabled, jetstream.domain), "leaf nodes", *std::move(warning)});
   }
+  for (const ConfigWarning& warning : config.warnings) {
+    findings.push_back({FindingLevel::note, "warning", visible_text(warning.text)});
+  }
   if (jetstream.enabled) {
+    if (std::optional<std::string> error = reservation_error(config.engine, jetstream)) {
+      findings.push_back({FindingLevel::wrong, "account limits", *std::move(error)});
+    }
     findings.push_back(config.store_dir.empty()
                            ? Finding{FindingLevel::note, "streams", "the file names no store_dir"}
                            : check_streams(config));

@@ -7,6 +7,8 @@
 #include <array>
 #include <ctime>
 #include <filesystem>
+#include <functional>
+#include <map>
 
 namespace rubus::io {
 
@@ -230,6 +232,22 @@ WallTime TlsContext::certificate_end() const {
     return {};
   }
   return {static_cast<std::int64_t>(::timegm(&end)) * 1'000'000'000};
+}
+
+std::vector<std::pair<std::string, WallTime>> TlsContexts::listener_certificate_ends() const {
+  std::map<std::string, WallTime> ends;
+  const auto add = [&ends](const char* block, const std::shared_ptr<const TlsContext>& context) {
+    if (const WallTime end = context ? context->certificate_end() : WallTime(); end != WallTime()) {
+      WallTime& earliest = ends.emplace(block, end).first->second;
+      earliest = std::min(earliest, end);
+    }
+  };
+  add("cluster", route);
+  add("websocket", websocket);
+  add("leaf", leaf);
+  std::ranges::for_each(dialed_leaf, std::bind_front(add, "leaf"));
+  std::ranges::for_each(mqtt, std::bind_front(add, "mqtt"));
+  return {ends.begin(), ends.end()};
 }
 
 std::string pattern_of(const std::string& host) {

@@ -71,6 +71,9 @@ struct TlsContexts {
   std::vector<std::shared_ptr<const TlsContext>> mqtt;  // by listener
   std::shared_ptr<const TlsContext> dialed_route;
   std::vector<std::shared_ptr<const TlsContext>> dialed_leaf;  // by LeafOptions.remotes
+
+  // See MonitorOptions::certificate_ends.
+  std::vector<std::pair<std::string, WallTime>> listener_certificate_ends() const;
 };
 
 // The newest entry of OpenSSL's error queue in words; the queue is empty afterwards.

@@ -105,6 +105,7 @@ class WaitingStream(StreamCase):
                                  f"127.0.0.1:{present[0].client_port}"],
                                 capture_output=True, text=True, check=False)
         self.assertRegex(doctor.stdout, r"A > S\W+waits for server 'n3'")
+        self.assertRegex(doctor.stdout, r"server n3 +offline")
         self.assertEqual(doctor.returncode, 1)
 
         self.assertTrue(self.ask(client, "STREAM.PEER.REMOVE.S", '{"peer":"n3"}')["success"])

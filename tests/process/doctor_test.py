@@ -84,8 +84,8 @@ class Cluster(ClientCase):
         mock = self.connect(server, {"user": "sys", "pass": "sys"})
         mock.send("SUB $SYS.REQ.SERVER.PING.JSZ 1\r\n")
         mock.flush()
-        for answers, reason in (([{}, {}], "a request timed out"),
-                                ([{}, {}, {"error": {"description": "busy"}}], "busy")):
+        for answers, reason in (([{}, {}, {}], "a request timed out"),
+                                ([{}, {}, {}, {"error": {"description": "busy"}}], "busy")):
             doctor = self.launch("doctor", "cluster", "--servers=2", "--timeout=5s", "-s",
                                  self.url(server, "sys:sys@"), binary=tool(),
                                  env=clean_environment())

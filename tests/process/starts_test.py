@@ -9,6 +9,7 @@ import os
 import signal
 from pathlib import Path
 
+import certificates
 import process_case
 import server_process as sp
 from process_case import ProcessCase
@@ -98,6 +99,27 @@ class Stores(StartCase):
         self.assertEqual((code, findings["JetStream"]["level"]), (1, "wrong"))
         self.assertIn("one: still recovering, or stopped", findings["JetStream"]["text"])
 
+    def test_doctor_fails_a_server_without_a_quorum_or_its_new_configuration(self):
+        config = self.store() + ACCOUNTS + f"""server_name: one
+            cluster {{ name: c, listen: "127.0.0.1:{sp.free_port()}", jetstream_peers: 3 }}"""
+        server, file = self.start_with(config)
+        self.rewrite(file, config + "\nunknown: 1")
+        server.signal(signal.SIGHUP)
+        sp.wait_until(lambda: "configuration" in self.doctor_cluster(server)[1], "the refusal")
+        code, findings = self.doctor_cluster(server)
+        self.assertEqual((code, findings["health"]["level"]), (1, "wrong"))
+
+    def test_doctor_fails_a_file_with_which_the_server_cannot_start(self):
+        def problems(text):
+            findings = self.doctor("config", self.workspace.file("checked.conf", text))[1]
+            return [name for name, each in findings.items() if each["level"] == "wrong"]
+        accounts = "accounts { A { jetstream { max_file: 2G } } }"
+        self.assertEqual(problems(self.store() + accounts), [])
+        self.assertEqual(problems(self.store("max_file: 1G") + accounts), ["account limits"])
+        file = self.workspace.file("store/jetstream/$G/streams/S/meta.inf", "{}")
+        self.assertEqual(problems(self.store()), ["streams"])
+        self.assertEqual(problems(f'jetstream {{ store_dir: "{file}" }}'), ["streams"])
+
     def test_streams_that_new_accounts_hide_are_named_and_can_be_moved(self):
         server, file = self.start_with(self.store())
         self.create(self.connect(server), "OLD")
@@ -123,6 +145,33 @@ class Stores(StartCase):
         self.assertEqual(info["state"]["messages"], 1)
         self.ask(self.connect(server, {"user": "sys", "pass": "x"}), "$JS.API.ACCOUNT.PURGE.$G")
         self.assertEqual(self.doctor_cluster(server)[0], 0)
+
+
+class SystemAccount(StartCase):
+    def test_doctor_sees_the_certificate_of_each_listener(self):
+        made = certificates.make(self.workspace.path)
+        for block in ("cluster", "leafnodes", "mqtt", "websocket"):
+            server, _ = self.start_with(
+                self.store(f"enabled: {block == 'mqtt'}") + ACCOUNTS + f"""server_name: one
+                {block} {{ listen: "127.0.0.1:{sp.free_port()}"
+                  tls {{ cert_file: "{made.server_cert}", key_file: "{made.server_key}" }} }}""")
+            self.assertRegex(self.doctor_cluster(server)[1]["certificates"]["text"],
+                             "valid|expires", block)
+            server.stop()
+
+    def test_events_reach_an_imported_service(self):
+        server, _ = self.start_with("""accounts {
+              A { users: [{user: a, password: a}], exports: [{service: t}] }
+              SYS { imports: [{service: {account: A, subject: t}, to: "$SYS.ACCOUNT.A.CONNECT"}] }
+            }
+            system_account: SYS""")
+        watcher = self.connect(server, {"user": "a", "pass": "a"})
+        watcher.flush()
+        watcher.send("SUB t 1\r\n")
+        watcher.flush()
+        self.connect(server, {"user": "a", "pass": "a", "name": "second"})
+        event = json.loads(watcher.read_message(watcher.line_but_ping()).payload)
+        self.assertEqual(event["client"]["name"], "second")
 
 
 class LeafNodes(StartCase):

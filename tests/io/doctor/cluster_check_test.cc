@@ -65,13 +65,22 @@ TEST(ClusterCheck, clocks_are_apart_only_if_they_certainly_are) {
 
 TEST(ClusterCheck, a_certificate_is_named_before_it_ends) {
   std::vector<ServerReport> servers = mesh();
-  servers[2].certificate_end = now + seconds(15 * 24 * 3600);
+  servers[2].certificate_ends[""] = now + seconds(15 * 24 * 3600);
   EXPECT_EQ(fault_of(servers, 3), "");
-  servers[2].certificate_end = now + seconds(3600);
+  servers[2].certificate_ends[""] = now + seconds(3600);
   EXPECT_EQ(fault_of(servers, 3), "certificates: three: expires at 2027-01-15T09:00:00Z");
   EXPECT_TRUE(is_healthy(judge_cluster(servers, 3, now)));
-  servers[2].certificate_end = now - seconds(3600);
+  servers[2].certificate_ends[""] = now - seconds(3600);
   EXPECT_FALSE(is_healthy(judge_cluster(servers, 3, now)));
+}
+
+TEST(ClusterCheck, a_hub_and_its_leaf_need_no_route) {
+  std::vector<ServerReport> servers = mesh();
+  for (ServerReport& server : servers) {
+    server.cluster.clear();
+    server.routes.clear();
+  }
+  EXPECT_EQ(fault_of(servers, 3), "");
 }
 
 TEST(ClusterCheck, a_hung_disk_is_named) {
