@@ -400,9 +400,9 @@ void Engine::open_peer(const ConnectionOpened& opened) {
   if (opened.kind == ConnectionKind::sibling) {
     startup_gate_.on_sibling_opened();
   }
-  if (!departure_.lets_in(opened.kind)) {
+  if (!departure_.lets_in(opened.kind)) {  // after an INFO, nats-server would dial again at once
     connections_.with_peer(opened.connection,
-                           [](auto& peer) { peer.close("Server Shutdown", true); });
+                           [](auto& peer) { peer.close("Server Shutdown", false); });
   }
 }
 
