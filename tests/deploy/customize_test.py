@@ -195,6 +195,8 @@ class Effects(unittest.TestCase):
 class Nulls(unittest.TestCase):
     def test_a_null_grants_no_access(self):
         for merge in ("authorization: {token: null}", "authorization: {user: a, password: null}",
+                      "accounts: {A: {users: null}}", "authorization: {$include: null}",
+                      "accounts: {A: {exports: [{stream: x, accounts: null}]}}",
                       "websocket: {authorization: {token: null}}",
                       "accounts: {A: {users: [{user: a, password: null}]}}",
                       "accounts: {A: {users: [{user: a, password: a, permissions: null}]}}",

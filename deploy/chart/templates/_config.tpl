@@ -197,7 +197,7 @@ max_memory_store: {{ include "rubus.bytes" .maxSize | default (printf "<< %s >>"
 {{- $config := .rubus.config -}}
 {{- $pattern := printf `(?i)^\.(%s)$` (join "|" .rubus.directives.unsupported) -}}
 {{- include "rubus.checkSupported" (dict "pattern" $pattern "path" "" "value" $config) -}}
-{{- include "rubus.checkNulls" (dict "path" "" "value" $config "hasUsers" (regexMatch `(?i)"users":\[\{` (toJson (pick $config "accounts" "authorization")))) -}}
+{{- include "rubus.checkNulls" (dict "path" "" "value" $config "hasUsers" (regexMatch `(?i)"users":\[?[{"]|(\$include|"accounts)":"` (toJson (pick $config "accounts" "authorization")) | and (not $config.no_auth_user))) -}}
 {{- range $name, $block := set (pick $config "cluster" "leafnodes" "websocket" "mqtt") "nats" $config -}}
   {{- if and (kindIs "map" $block) (kindIs "map" $block.tls) (not (regexMatch `"cert|\$include` (toJson $block.tls))) -}}
     {{- fail (printf "config.%s.tls.secretName: required with TLS; name the Secret that holds the certificate" $name) -}}
@@ -226,10 +226,10 @@ max_memory_store: {{ include "rubus.bytes" .maxSize | default (printf "<< %s >>"
     {{- else if $isMap -}}
       {{- $set := toJson $.value | lower -}}
       {{- $opensUser := and (regexMatch `(?i)\.(users|authorization)\.pass(word)?$` $child) (regexMatch `"user(name)?":[^n]` (toJson (omit $.value "users") | lower)) -}}
-      {{- $opensRule := regexMatch `(?i)(\.users\.permissions?|permissions?\.(pub|publish|sub|subscribe|import|export)(\.allow)?)$` $child -}}
-      {{- $opensPort := and (regexMatch `(?i)\.authorization\.(token|user|username|users)$` $child)
+      {{- $opensRule := regexMatch `(?i)(\.users\.(permissions?|\w*connection_types)|\.default_permissions?|\.exports\.accounts|\.(password|acl)_file|permissions?\.(pub|publish|sub|subscribe|import|export)(\.allow|\.deny)?)$` $child -}}
+      {{- $opensPort := and (regexMatch `(?i)\.authorization\.(token|user|username|users|[^.]*\$include)$|^\.accounts\.[^.]+\.users$` $child)
             (not (regexMatch `("(token|user|username|users|nkey)|\$include)":[^n]` $set))
-            (or (not $.hasUsers) (hasPrefix ".cluster." $path)) -}}
+            (or (not $.hasUsers) (regexMatch `^\.(cluster|leaf\w*)\.` $path)) -}}
       {{- if or $opensUser $opensRule $opensPort -}}
         {{- fail (printf "server directive %s: is null, which would grant access; give it a value or remove the key" (trimPrefix "." $child)) -}}
       {{- end -}}
