@@ -11,10 +11,16 @@ namespace rubus {
 
 namespace {
 
+// The largest message must still fit.
+std::size_t turn_ceiling(const Limits& limits, std::size_t usual_limit) {
+  const std::int64_t spare = std::max<std::int64_t>(limits.max_pending - limits.max_payload, 0);
+  return std::min(4 * usual_limit, static_cast<std::size_t>(spare) / 2);
+}
+
 // Other subscriptions can keep a connection's queue long for ever. One that has waited while the
-// whole queue was sent may add `quantum` bytes. `turn_end` is a position in the connection's
-// output; it is 0 unless the subscription waits.
-[[gnu::noinline]] bool has_turn(Subscription& subscription, const Wire& wire, std::size_t quantum) {
+// whole queue was sent gets a share of the space below `ceiling`. Its `turn_end` is a position in
+// the connection's output, and 0 unless it waits.
+[[gnu::noinline]] bool has_turn(Subscription& subscription, const Wire& wire, std::size_t ceiling) {
   const auto position = [&wire](std::size_t queued) {
     return static_cast<std::uint16_t>((wire.sent_total() + queued) / 2048 | 1U);
   };
@@ -22,8 +28,10 @@ namespace {
   const std::size_t queued = wire.outbound().size();
   if (end == 0) {
     end = position(queued);
+  } else if (queued > ceiling) {
+    return false;
   } else if (static_cast<std::int16_t>(end - position(0)) < 0) {
-    end = position(queued + quantum);
+    end = position(queued + 4096 + (ceiling - queued) / 16);
   }
   return static_cast<std::int16_t>(end - position(queued)) > 0;
 }
@@ -44,10 +52,8 @@ bool Delivery::is_filling(const MatchResult& wanted, const MessageSource& source
         return false;
       }
       // A peer's turn is a whole window.
-      const std::size_t ceiling =
-          std::min(4 * most, static_cast<std::size_t>(step_.options->limits.max_pending) / 2) /
-          (source.peer == nullptr ? 1 : 2);
-      return wire.outbound().size() > ceiling || !has_turn(*subscription, wire, most / 4);
+      const std::size_t ceiling = turn_ceiling(step_.options->limits, most);
+      return !has_turn(*subscription, wire, source.peer == nullptr ? ceiling : ceiling / 2);
     }
     const bool is_imported = subscription->kind == SubscriptionKind::shadow;
     Subscription& remote = is_imported ? *subscription->shadow->original : *subscription;

@@ -219,9 +219,12 @@ PullQueue::Readiness PullQueue::readiness_of(Pull& pull) {
 }
 
 // Any burst congests a reader for a moment, which is no reason to use a standby.
-std::int64_t PullQueue::priority_limit(Pull& pull) const {
-  pull.congested_since = std::min(pull.congested_since, context_.step.now);
-  return is_prioritized() && context_.step.now < pull.congested_since + seconds(1)
+std::int64_t PullQueue::priority_limit(const Pull& pull) {
+  if (pull.request.priority < congested_priority_) {
+    congested_priority_ = pull.request.priority;
+    congested_since_ = context_.step.now;
+  }
+  return is_prioritized() && context_.step.now < congested_since_ + seconds(1)
              ? pull.request.priority
              : INT64_MAX;
 }
@@ -282,7 +285,9 @@ void PullQueue::on_delivered(std::int64_t bytes) {
   }
   const bool is_bounded = pull.request.max_bytes > 0;
   --pull.messages_left;
-  pull.congested_since = Instant::never();
+  if (pull.request.priority <= congested_priority_) {
+    congested_priority_ = INT64_MAX;
+  }
   pull.bytes_left -= is_bounded ? bytes : 0;
   if (pull.request.idle_heartbeat > Duration()) {
     pull.next_heartbeat = context_.step.now + pull.request.idle_heartbeat;

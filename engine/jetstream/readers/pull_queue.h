@@ -32,7 +32,6 @@ class PullQueue {
     // The last result of requester(), and the SubjectIndex::changes() for which it holds.
     const MatchResult* present = nullptr;
     std::uint64_t present_at = 0;
-    Instant congested_since = Instant::never();
   };
   // The client that gets all messages under `priority_policy: pinned_client`.
   struct Pin {
@@ -108,7 +107,7 @@ class PullQueue {
   bool is_eligible(const PullRequest& request) const;
   Readiness readiness_of(Pull& pull);
   // For a congested request: the highest priority number that may be served in its place.
-  std::int64_t priority_limit(Pull& pull) const;
+  std::int64_t priority_limit(const Pull& pull);
   void enqueue(std::unique_ptr<Pull> pull);
   std::unique_ptr<Pull> take(std::size_t place);
   void send_status(std::string_view reply, std::string_view status, std::string_view more = {});
@@ -122,6 +121,9 @@ class PullQueue {
   bool has_no_wait_ = false;             // false: no request has no_wait
   Instant next_due_ = Instant::never();  // no timeout or heartbeat is earlier
   Pin pin_;
+  // The best priority that has been congested since its last delivery.
+  std::int64_t congested_priority_ = INT64_MAX;
+  Instant congested_since_;
 };
 
 }  // namespace rubus

@@ -306,6 +306,7 @@ TEST_F(Deliveries, a_standby_waits_out_a_short_congestion) {
   pull(R"({"batch":99,"group":"g","priority":1})", "first");
   const std::string at_once = pull(R"({"batch":3,"group":"g","priority":2})");
   EXPECT_EQ(messages_in(at_once + stage.wait(milliseconds(900))), 0U);
+  pull(R"({"batch":99,"group":"g","priority":1})", "first");
   EXPECT_EQ(messages_in(stage.wait(milliseconds(400))), 3U);
 }
 
