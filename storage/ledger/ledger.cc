@@ -354,7 +354,7 @@ void Ledger::forget_tombstone(Place place) {
 
 void Ledger::bury(Place place, TombstoneScope scope) {
   segments_.use(place.segment, 1, head_bytes);
-  tombstones_.emplace(place, scope);
+  tombstones_.try_emplace(tombstones_.end(), place, scope);  // places mostly ascend
 }
 
 bool Ledger::hides_older_records(Place tombstone) const {
