@@ -181,6 +181,9 @@ class Effects(unittest.TestCase):
             self.assertIn("jetstream_peers: 2", config)
             self.assertNotIn("nats-disk-2", config)
 
+    def test_a_key_in_angle_brackets_is_not_quoted(self):
+        self.assertIn("$ID {", template("config: {merge: {accounts: {<< $ID >>: {}}}}"))
+
     def test_leaf_credentials_are_only_in_secrets(self):
         self.assertNotIn("sesame", str(only(render("""
             config:

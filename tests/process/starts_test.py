@@ -159,6 +159,17 @@ class SystemAccount(StartCase):
                              "valid|expires", block)
             server.stop()
 
+    def test_connections_of_all_shards_are_sorted_by_their_start(self):
+        server, _ = self.start_with(ACCOUNTS + "shards: 2")
+        names = [f"c{number}" for number in range(6)]
+        for name in names:
+            for _ in range(9 if name == "c1" else 0):  # the empty shard's numbers run ahead
+                self.assertTrue(self.connect(server, {"user": "nobody"}).is_closed())
+            client = self.connect(server, {"user": "sys", "pass": "x", "name": name})
+            client.flush()
+        page = self.ask(client, "$SYS.REQ.SERVER.PING.CONNZ", {"sort": "start"})["data"]
+        self.assertEqual([each["name"] for each in page["connections"]], names)
+
     def test_events_reach_an_imported_service(self):
         server, _ = self.start_with("""accounts {
               A { users: [{user: a, password: a}], exports: [{service: t}] }
