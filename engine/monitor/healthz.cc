@@ -157,6 +157,12 @@ std::string why_leaderless(const CatalogueKeeper& catalogue) {
                             ": check that every server has a route to every other");
 }
 
+// A checkpoint from the leader's term looks current, however old it is. A burst leaves a short lag.
+bool is_metadata_far_behind(const Replication& shared) {
+  constexpr std::uint64_t lag_max = 100;
+  return shared.catalogue().group().lag() > lag_max;
+}
+
 void check_store(const MonitorFacts& facts, const Asked& asked, Problems& problems) {
   const JetStream& jetstream = facts.jetstream;
   if (jetstream.context().is_disk_full) {
@@ -169,6 +175,8 @@ void check_store(const MonitorFacts& facts, const Asked& asked, Problems& proble
   if (const Replication* const shared = jetstream.replication();
       shared != nullptr && !shared->catalogue().is_current()) {
     problems.push_back({503, "JETSTREAM", why_leaderless(shared->catalogue())});
+  } else if (shared != nullptr && is_metadata_far_behind(*shared)) {
+    problems.push_back({503, "JETSTREAM", std::string(health_reasons::joining)});
   } else if (shared != nullptr && shared->adoption().is_offering()) {
     problems.push_back({503, "JETSTREAM", std::string(health_reasons::membership_change)});
   }
