@@ -158,8 +158,9 @@ std::string why_leaderless(const CatalogueKeeper& catalogue) {
 }
 
 // A checkpoint from the leader's term looks current, however old it is. A burst leaves a short lag.
-bool is_metadata_far_behind(const Replication& shared) {
-  constexpr std::uint64_t lag_max = 100;
+bool is_metadata_behind(const MonitorFacts& facts, const Replication& shared) {
+  const Duration up = facts.context.now - facts.jetstream.context().serving_since;
+  const std::uint64_t lag_max = up > meeting_max ? 100 : 0;
   return shared.catalogue().group().lag() > lag_max;
 }
 
@@ -175,7 +176,7 @@ void check_store(const MonitorFacts& facts, const Asked& asked, Problems& proble
   if (const Replication* const shared = jetstream.replication();
       shared != nullptr && !shared->catalogue().is_current()) {
     problems.push_back({503, "JETSTREAM", why_leaderless(shared->catalogue())});
-  } else if (shared != nullptr && is_metadata_far_behind(*shared)) {
+  } else if (shared != nullptr && is_metadata_behind(facts, *shared)) {
     problems.push_back({503, "JETSTREAM", std::string(health_reasons::joining)});
   } else if (shared != nullptr && shared->adoption().is_offering()) {
     problems.push_back({503, "JETSTREAM", std::string(health_reasons::membership_change)});
@@ -389,7 +390,7 @@ void check_rollout(const MonitorFacts& facts, Walks& walks, Problems& problems) 
     return;
   }
   const bool may_be_alone = up > meeting_max;
-  if (!shared->catalogue().is_current()) {
+  if (!shared->catalogue().is_current() || is_metadata_behind(facts, *shared)) {
     if (!may_be_alone) {
       problems.push_back({503, "JETSTREAM", std::string(health_reasons::joining)});
     }
