@@ -138,8 +138,16 @@ std::string advice_on(LogId log, const StreamTable::Lost& lost) {
          (may_go ? ", run 'rubus repair DIR' on the stopped server, or delete the stream" : "");
 }
 
+// On a slow link it can lose its leader several times on the way.
+bool is_catching_up(const CatalogueKeeper& catalogue) {
+  return catalogue.group().lag() > 0 && catalogue.has_quorum();
+}
+
 // New directories are the last way out: nobody is sent there who only misses a cable.
 std::string why_leaderless(const CatalogueKeeper& catalogue) {
+  if (catalogue.leader().value != 0 && is_catching_up(catalogue)) {
+    return with_details(health_reasons::joining, " to send what this server has missed");
+  }
   if (!catalogue.bootstrap_problem().empty()) {
     return with_details(health_reasons::no_quorum,
                         " and cannot bootstrap: " + catalogue.bootstrap_problem());
@@ -157,13 +165,6 @@ std::string why_leaderless(const CatalogueKeeper& catalogue) {
                             ": check that every server has a route to every other");
 }
 
-// A checkpoint from the leader's term looks current, however old it is. A burst leaves a short lag.
-bool is_metadata_behind(const MonitorFacts& facts, const Replication& shared) {
-  const Duration up = facts.context.now - facts.jetstream.context().serving_since;
-  const std::uint64_t lag_max = up > meeting_max ? 100 : 0;
-  return shared.catalogue().group().lag() > lag_max;
-}
-
 void check_store(const MonitorFacts& facts, const Asked& asked, Problems& problems) {
   const JetStream& jetstream = facts.jetstream;
   if (jetstream.context().is_disk_full) {
@@ -176,8 +177,6 @@ void check_store(const MonitorFacts& facts, const Asked& asked, Problems& proble
   if (const Replication* const shared = jetstream.replication();
       shared != nullptr && !shared->catalogue().is_current()) {
     problems.push_back({503, "JETSTREAM", why_leaderless(shared->catalogue())});
-  } else if (shared != nullptr && is_metadata_behind(facts, *shared)) {
-    problems.push_back({503, "JETSTREAM", std::string(health_reasons::joining)});
   } else if (shared != nullptr && shared->adoption().is_offering()) {
     problems.push_back({503, "JETSTREAM", std::string(health_reasons::membership_change)});
   }
@@ -390,8 +389,8 @@ void check_rollout(const MonitorFacts& facts, Walks& walks, Problems& problems) 
     return;
   }
   const bool may_be_alone = up > meeting_max;
-  if (!shared->catalogue().is_current() || is_metadata_behind(facts, *shared)) {
-    if (!may_be_alone) {
+  if (!shared->catalogue().is_current()) {
+    if (!may_be_alone || is_catching_up(shared->catalogue())) {
       problems.push_back({503, "JETSTREAM", std::string(health_reasons::joining)});
     }
   } else if (shared->catalogue().is_moving_in(may_be_alone) || shared->adoption().is_offering()) {

@@ -9,6 +9,7 @@ void Follower::follow(MemberId leader) {
   matched_ = acknowledged_ = reported_held_ = 0;
   state_.marker.release();
   owes_reply_ = false;
+  catch_up_end_.reset();
   incoming_ = {};  // the application discards its pieces when it hears of another leader
   repair_.restart();
 }
@@ -31,6 +32,7 @@ void Follower::on(AppendRequest& request) {
   if (!log_.tail().has(before)) {
     const LogPosition hint = log_.tail().last_at_most(before.index, before.term);
     state_.send(leader_, AppendReply{before.index, true, hint, state_.is_whole()});
+    note_gap(request.commit);
     return;
   }
   if (!request.wants_held) {
@@ -116,6 +118,12 @@ void Follower::learn_commit(std::uint64_t index) {
   log_.commit_to(std::min(index, matched_));
   leader_commit_ = index;
   told_at_ = state_.context.now;
+  catch_up_end_ = catch_up_end_.value_or(index);
+}
+
+void Follower::note_gap(std::uint64_t commit) {
+  leader_commit_ = std::max(leader_commit_, commit);
+  catch_up_end_ = std::max(catch_up_end_.value_or(0), leader_commit_);
 }
 
 void Follower::acknowledge() {
@@ -142,6 +150,7 @@ std::optional<SnapshotArrived> Follower::on(SnapshotPiece& piece) {
     owes_reply_ = true;
     return std::nullopt;
   }
+  note_gap(at.index);
   // A leader that has lost its place in the transfer can only start again. A complete snapshot that
   // is still here was rejected, and would be rejected again.
   const bool is_restarted =

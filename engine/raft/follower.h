@@ -37,6 +37,7 @@ class Follower {
   const LogRepair& repair() const { return repair_; }
   bool is_receiving_snapshot() const { return incoming_.snapshot.at.index > log_.committed(); }
   std::uint64_t lag() const { return leader_commit_ - std::min(leader_commit_, log_.applied()); }
+  bool has_caught_up() const { return catch_up_end_ && log_.applied() >= *catch_up_end_; }
   Instant kept_up_at() const { return kept_up_at_; }
   bool is_idle() const {
     return matched_ >= leader_commit_ && lag() == 0 && log_.applied() == log_.committed();
@@ -54,6 +55,7 @@ class Follower {
   std::size_t count_storable(const AppendRequest& request) const;
   void append(std::vector<RaftEntry>& entries);
   void learn_commit(std::uint64_t index);
+  void note_gap(std::uint64_t commit);
 
   RaftState& state_;
   RaftLog& log_ = state_.log;
@@ -64,7 +66,8 @@ class Follower {
   std::uint64_t reported_held_ = 0;
   bool owes_reply_ = false;
   IncomingSnapshot incoming_;
-  std::uint64_t leader_commit_ = 0;  // as a leader last reported it, at told_at_
+  std::uint64_t leader_commit_ = 0;            // as a leader last reported it, at told_at_
+  std::optional<std::uint64_t> catch_up_end_;  // the leader's commit at first contact or a gap
   Instant told_at_;
   Instant kept_up_at_;
 };

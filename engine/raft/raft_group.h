@@ -172,6 +172,8 @@ class RaftGroup {
   }
   // Entries that are certain, as the leader last said, and that the application has not seen.
   std::uint64_t lag() const { return follower_.lag(); }
+  // This member has applied what was committed while it was away.
+  bool has_caught_up() const { return role() == RaftRole::leader || follower_.has_caught_up(); }
   // Of a follower: the last word of a leader after which nothing was lacking, or when it led
   // itself; 0: neither since the start.
   Instant kept_up_at() const { return follower_.kept_up_at(); }

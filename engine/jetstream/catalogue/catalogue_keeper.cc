@@ -266,9 +266,11 @@ void CatalogueKeeper::found_if_complete() {
 // ---- commands -----------------------------------------------------------------------------------
 
 bool CatalogueKeeper::is_current() const {
+  constexpr std::uint64_t lag_max = 100;  // any burst leaves a short lag
   const RaftGroup& own = group();
-  return halt_reason_.empty() && leader_.value != 0 && own.commit() > 0 &&
-         own.applied() >= own.commit() && own.log().term_at(own.commit()) == own.term();
+  return halt_reason_.empty() && leader_.value != 0 && own.commit() > 0 && own.has_caught_up() &&
+         own.lag() <= lag_max && own.applied() >= own.commit() &&
+         own.log().term_at(own.commit()) == own.term();
 }
 
 // By what is certain: a leader that nobody follows any more may have written off the others.

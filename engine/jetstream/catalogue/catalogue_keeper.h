@@ -53,7 +53,7 @@ class CatalogueKeeper {
   const RaftGroup& group() const { return *groups_.find(catalogue_group); }
   bool leads() const { return is_leading_ && group().is_leading(); }
   MemberId leader() const { return leader_; }  // 0: nobody is known to lead
-  // What this node knows is not older than what was certain when the present leader began.
+  // This node has applied what was committed before the leader's term, or while the node was away.
   bool is_current() const;
   // Somebody took this server out of the cluster; below feature level 2, until it restarts.
   bool is_out() const { return is_dismissed(self()); }
