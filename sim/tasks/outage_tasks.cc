@@ -216,6 +216,56 @@ void return_with_a_deleted_stream(TaskWorld& world) {
   world.end_faults();
 }
 
+// A server returns over a slow link. Its checkpoint may be from the meta leader's current term.
+void return_to_new_streams(TaskWorld& world) {
+  Node& node = world.nodes()[world.random().below(3)];
+  node.end(false);
+  world.wait(seconds(3));
+  const std::int64_t streams = 5 + draw(world, 10);
+  for (std::int64_t number = 1; number <= streams; ++number) {
+    const std::string name = "S" + number_text(static_cast<std::uint64_t>(number));
+    world.api("STREAM.CREATE." + name, R"({"name":")" + name + R"(","metadata":{"note":")" +
+                                           std::string(20'000, 'n') + "\"}}");
+  }
+  const std::int64_t bytes_per_second = one_in(world, 2) ? 200'000 : 20'000;
+  for (const std::uint32_t distance : {1U, 2U}) {
+    world.stage().network.set_rate((node.number() + distance) % 3, node.number(), bytes_per_second);
+  }
+  node.start_later(0);
+  const Instant start = world.now();
+  const std::string path = one_in(world, 2) ? "/healthz" : "/healthz?js-caught-up-only=true";
+  while (!node.is_listening() || !mentions(world.monitor(node, path), R"("ok")")) {
+    require(world.now() < start + seconds(90), "a returning server stays unhealthy");
+    world.wait(milliseconds(5));
+  }
+  require(world.now() - start >= milliseconds(20'000'000 * streams / bytes_per_second),
+          path + " passes before the link can have carried the metadata");
+}
+
+// A worker's server loses its routes, and with them a pull request. The stream may keep its leader.
+void pull_through_lost_routes(TaskWorld& world) {
+  world.create_stream("S");
+  world.api("CONSUMER.CREATE.S.C", R"({"stream_name":"S","config":{"durable_name":"C"}})");
+  const auto cut = static_cast<std::uint32_t>(draw(world, 3));
+  LoadConnection worker(world.stage(), world.nodes()[cut], "worker", "worker");
+  LoadConnection sender(world.stage(), world.nodes()[(cut + 1) % 3], "sender", "unused");
+  world.wait(milliseconds(500));
+  world.inject(
+      {one_in(world, 2) ? FaultKind::freeze : FaultKind::partition, {cut}, {}, 12'000'000, 0});
+  worker.publish("$JS.API.CONSUMER.MSG.NEXT.S.C", "worker",
+                 one_in(world, 2) ? "5" : R"({"batch":5,"expires":15000000000})");
+  worker.flush();
+  world.wait(seconds(10));
+  sender.publish("S.a", {}, "job");
+  sender.flush();
+  world.wait(seconds(21));
+  bool is_answered = false;
+  worker.read([&is_answered](const Frame& /*frame*/) { is_answered = true; });
+  require(is_answered, "a pull request gets neither the job nor a status");
+  worker.close();
+  sender.close();
+}
+
 }  // namespace
 
 std::vector<Task> outage_tasks() {
@@ -227,6 +277,8 @@ std::vector<Task> outage_tasks() {
       {.name = "outages/busy", .play = pause_a_server, .nodes = {3, 3, 4}},
       {.name = "outages/link", .play = cut_one_link, .nodes = {3, 3, 5}},
       {.name = "outages/deleted", .play = return_with_a_deleted_stream, .nodes = {3}},
+      {.name = "outages/created", .play = return_to_new_streams, .nodes = {3}},
+      {.name = "outages/pull", .play = pull_through_lost_routes, .nodes = {3}},
       {.name = "outages/store", .play = remove_through_a_failed_store, .nodes = {3}},
   };
   for (Task& task : tasks) {

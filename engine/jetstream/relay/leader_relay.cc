@@ -24,11 +24,6 @@ constexpr std::uint64_t work_per_target = 800;  // mostly for its subscriptions
 constexpr std::uint64_t work_per_check = 16;
 constexpr std::int64_t quorum_check_ns = milliseconds(100).nanoseconds;
 
-std::string reply_address_of(const PublishCommand& publish) {
-  return publish.origin.is_reply_restricted ? restricted_reply_address(publish.reply)
-                                            : std::string(publish.reply);
-}
-
 // Behind an import, a leader on another server cannot tell a requester that has unsubscribed from
 // one that route permissions hide, and would deliver to it.
 bool is_cancelled_pull(Accounts& accounts, const Account& account, const PublishCommand& publish) {
@@ -322,6 +317,8 @@ void LeaderRelay::on_serving(Target& target, PeerLink* from, Tenure tenure) {
       target.replaced = target.tenure;
     }
     pulls_.mark_unsent(target.group);
+  } else if (!target.has_leader) {
+    pulls_.mark_uncertain(target.group);
   }
   if (target.held.empty()) {
     target.give_up_at = context_.step.now + hold_time_max;

@@ -6,6 +6,7 @@
 #include "engine/consumer/ack.h"
 #include "engine/jetstream/host/fast_batches.h"
 #include "engine/routing/origin_rules.h"
+#include "engine/routing/reply_address.h"
 #include "engine/wire/header_read.h"
 
 namespace rubus {
@@ -48,6 +49,11 @@ std::string_view stream_of_operation(std::string_view operation) {
     }
   }
   return {};
+}
+
+std::string reply_address_of(const PublishCommand& publish) {
+  return publish.origin.is_reply_restricted ? restricted_reply_address(publish.reply)
+                                            : std::string(publish.reply);
 }
 
 std::optional<PullText> read_pull_text(const PublishCommand& publish) {

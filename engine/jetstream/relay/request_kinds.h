@@ -18,6 +18,8 @@ inline bool expects_answer(const PublishCommand& publish) {
   return !publish.reply.empty() && !publish.reply.starts_with("$JS.");
 }
 
+std::string reply_address_of(const PublishCommand& publish);
+
 struct PullText {
   std::string_view consumer;
   std::string_view request;

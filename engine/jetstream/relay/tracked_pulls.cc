@@ -83,6 +83,9 @@ void TrackedPulls::on_answer(const Account& account, const PublishCommand& publi
        count < looked_at_max && at != by_inbox_.end() && at->first.first == key_.first;
        ++count, ++at) {
     if (at->second->is_sent) {
+      if (at->second->expires == Instant::never()) {
+        at->second->answer_due = Instant::never();
+      }
       found_.push_back({at->first.second, at->second});
     }
   }
@@ -168,6 +171,15 @@ void TrackedPulls::mark_unsent(GroupId group) {
   });
 }
 
+void TrackedPulls::mark_uncertain(GroupId group) {
+  erase_in_group(group, [this](Pull& pull) {
+    // An early timeout would double a request that the leader still has.
+    const Instant heartbeat = context_.step.now + pull.waiting.request.idle_heartbeat;
+    pull.answer_due = (pull.expires == Instant::never() ? heartbeat : pull.expires) + timeout_grace;
+    return false;
+  });
+}
+
 std::vector<WaitingPull> TrackedPulls::take_unsent(GroupId group) {
   const Instant now = context_.step.now;
   std::vector<WaitingPull> taken;
@@ -215,7 +227,10 @@ void TrackedPulls::sweep(const std::function<bool(GroupId)>& has_leader) {
   for (auto at = pulls_.begin(); at != pulls_.end();) {
     const Pull& pull = *at->second;
     bool is_over = pull.is_sent && !has_requester(pull);
-    if (!is_over && pull.expires <= now) {
+    if (!is_over && pull.is_sent && pull.answer_due <= now) {
+      send_timeout(pull);
+      is_over = true;
+    } else if (!is_over && pull.expires <= now) {
       const bool is_at_leader = pull.is_sent && has_leader(pull.group);
       if (!is_at_leader) {
         send_timeout(pull);

@@ -35,6 +35,8 @@ class TrackedPulls {
   void forget_sent(GroupId group);
   // The leader has gone without returning them.
   void mark_unsent(GroupId group);
+  // The same leader is back on a new route, and may not have them. Those that stay silent time out.
+  void mark_uncertain(GroupId group);
   void forget(GroupId group);
   // Removes the unsent requests, oldest first. Answers those that have expired, and sends a
   // heartbeat for the others, because the next leader starts the interval again.
@@ -50,6 +52,7 @@ class TrackedPulls {
     std::int64_t messages_left = 0;
     std::int64_t bytes_left = 0;
     Instant expires;
+    Instant answer_due = Instant::never();  // see mark_uncertain()
     bool is_sent = false;
 
     bool is_used_up() const {
