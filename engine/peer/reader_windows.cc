@@ -35,7 +35,7 @@ void ReaderWindows::count(Subscription& remote, std::size_t bytes) {
   window.unconfirmed_bytes = static_cast<std::uint32_t>(
       std::min<std::size_t>(window.unconfirmed_bytes + bytes + reader_message_overhead,
                             std::numeric_limits<std::uint32_t>::max()));
-  if (window.probed_bytes == 0 && window.unconfirmed_bytes > window_bytes() / 4) {
+  if (window.probed_bytes == 0 && window.unconfirmed_bytes > window_bytes() / 32) {
     probe(remote);
   }
 }
@@ -51,7 +51,7 @@ bool ReaderWindows::is_full(Subscription& remote) {
 }
 
 void ReaderWindows::probe(Subscription& remote) {
-  if (step_.now < next_retry_) {
+  if (step_.now < next_retry_ && remote.window.unconfirmed_bytes >= window_bytes()) {
     return;
   }
   remote.window.probed_bytes = remote.window.unconfirmed_bytes;
@@ -66,6 +66,8 @@ void ReaderWindows::on_answer(Subscription& remote, const PublishCommand& messag
   if (message.reply == "1") {
     remote.window.unconfirmed_bytes -= probed;
   } else {
+    // The rest of the window would add to those of the connection's other subscriptions.
+    remote.window.unconfirmed_bytes = window_bytes();
     next_retry_ = step_.now + reader_retry_interval;
   }
 }

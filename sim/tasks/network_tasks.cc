@@ -272,6 +272,33 @@ void serve_only_workers(TaskWorld& world) {
   require(observer.take().empty(), "an observer saw a delivery");
 }
 
+// One client pulls the backlog of many consumers, and reads in bursts.
+void share_one_connection(TaskWorld& world) {
+  constexpr std::size_t messages = 50;
+  world.create_stream("S");
+  for (std::size_t count = 0; count < messages; ++count) {
+    require(world.publish({{"S.a", 30'000}}).stored == 1, "a message is not stored");
+  }
+  LoadConnection worker(world.stage(), world.nodes()[world.random().below(3)], "worker", "unused");
+  const std::size_t consumers = 8 + world.random().below(8);
+  for (std::size_t number = 0; number < consumers; ++number) {
+    const std::string name = "C" + number_text(number);
+    world.api("CONSUMER.CREATE.S." + name, R"({"stream_name":"S","config":{"durable_name":")" +
+                                               name + R"(","ack_policy":"none"}})");
+    worker.subscribe("inbox." + name, {});
+    worker.publish("$JS.API.CONSUMER.MSG.NEXT.S." + name, "inbox." + name, number_text(messages));
+  }
+  worker.flush();
+  world.wait(milliseconds(draw(world, 3000)));
+  std::size_t received = 0;
+  for (const Instant end = world.now() + seconds(120); received < consumers * messages;) {
+    require(world.now() < end, "a worker gets only " + number_text(received) + " messages");
+    worker.read([&received](const Frame& /*frame*/) { ++received; });
+    world.wait(milliseconds(1 + draw(world, 20)));
+  }
+  worker.close();
+}
+
 void draw_network(Scenario& scenario) { NetworkPlan(scenario.seed).shape(scenario); }
 
 // The account "guest" gets JetStream at the hub, and a leaf connection from each site.
@@ -304,7 +331,14 @@ std::vector<Task> network_tasks() {
            .store_mib = 32,
            .memory_mib = 128,
            .has_random_faults = false,
-           .configure = draw_network_for_workers}};
+           .configure = draw_network_for_workers},
+          {.name = "networks/one_connection",
+           .play = share_one_connection,
+           .nodes = {3},
+           .store_mib = 32,
+           .memory_mib = 128,
+           .has_random_faults = false,
+           .configure = [](Scenario& scenario) { scenario.knobs.max_pending = 8 << 20; }}};
 }
 
 }  // namespace rubus::sim
