@@ -9,6 +9,7 @@
 #include "engine/accounts/service_step.h"
 #include "engine/base/ensure.h"
 #include "engine/base/text_number.h"
+#include "engine/consumer/pull_request.h"
 #include "engine/delivery.h"
 #include "engine/links/peer_links.h"
 #include "engine/routing/audience.h"
@@ -32,11 +33,18 @@ bool has_problem(const std::vector<ImportProblem>& problems, bool is_service, st
   });
 }
 
-// Such a request waits at a consumer, which has to notice when the requester unsubscribes.
-bool is_pull_request(const PublishCommand& publish) {
-  return publish.subject.starts_with("$JS.API.CONSUMER.MSG.NEXT.") ||
-         (publish.subject.starts_with(acknowledgement_prefix) &&
-          publish.body.substr(publish.header_size).starts_with("+NXT"));
+// The batch size of a pull request, whose API prefix may be a domain's or a further import's. It
+// waits at a consumer, which has to notice when the requester unsubscribes.
+std::optional<std::int64_t> batch_of_pull(const PublishCommand& publish) {
+  std::string_view body =
+      publish.body.substr(publish.header_size, publish.total_size - publish.header_size);
+  if (publish.subject.starts_with(acknowledgement_prefix) && body.starts_with("+NXT")) {
+    body.remove_prefix(4);
+  } else if (publish.subject.find(".CONSUMER.MSG.NEXT.") == std::string_view::npos) {
+    return std::nullopt;
+  }
+  PullRequest request;
+  return read_pull_request(body, request).empty() ? request.batch : 1;
 }
 
 // An observer or a leaf cluster is one receiver, so each way to it is a group of its own. The name
@@ -280,13 +288,14 @@ std::optional<ServiceResponses::Key> AccountImports::redirect_reply(const Reques
   }
   const MessageOrigin origin = message.command().origin;
   ServiceResponses& responses = asked.exporter->responses(accounts_);
-  const ServiceResponses::Key key =
-      responses.expect(importer_, reply, origin.is_reply_restricted, asked.terms);
+  const std::optional<std::int64_t> batch = batch_of_pull(message.command());
+  const ServiceResponses::Key key = responses.expect(importer_, reply, origin.is_reply_restricted,
+                                                     asked.terms, batch.value_or(1));
   message.set_origin({origin.kind, false});
   const Options& options = *accounts_.step.options;
   // The longer subject must still fit a control line.
   const bool names_requester = (options.shard.index != 0 || options.cluster.enabled) &&
-                               is_pull_request(message.command()) && is_valid_literal(reply) &&
+                               batch.has_value() && is_valid_literal(reply) &&
                                reply.size() + 2 * importer_.name().size() <= 512;
   message.set_reply(names_requester ? responses.subject_naming_requester(key)
                                     : responses.subject_of(key));

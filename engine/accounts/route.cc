@@ -7,7 +7,7 @@ namespace rubus {
 
 // A Route serves one reply subject here, so the importer never changes.
 const MatchResult& Route::follow_import(Accounts& accounts, const Account& exporter,
-                                        std::string_view subject) {
+                                        std::string_view subject, int imports_left) {
   const MatchResult& wanted = match_.result();
   std::pair<const Account*, std::string_view> requester;
   const bool is_on_this_shard =
@@ -33,11 +33,16 @@ const MatchResult& Route::follow_import(Accounts& accounts, const Account& expor
     *in_importer_ = Route();
     return in_importer_->match_.result();
   }
-  const MatchResult& receivers = in_importer_->find(*importer, reply);
+  const MatchResult& next = in_importer_->find(*importer, reply);
+  const MatchResult& receivers =
+      imports_left > 1 && reply.starts_with("_R_.")
+          ? in_importer_->follow_import(accounts, *importer, reply, imports_left - 1)
+          : next;
   has_seen_requester_ = has_seen_requester_ || !receivers.empty();
   // A mapping may still lead to a subscriber, and route permissions may hide one.
-  const bool may_be_hidden = !importer->mappings.empty() || (is_routed && !has_seen_requester_);
-  return receivers.empty() && may_be_hidden ? wanted : receivers;
+  const bool may_be_hidden = receivers.empty() && (importer->mappings.concerns(reply) ||
+                                                   (is_routed && !has_seen_requester_));
+  return may_be_hidden ? wanted : receivers;
 }
 
 }  // namespace rubus

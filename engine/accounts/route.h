@@ -30,7 +30,7 @@ class Route {
 
  private:
   const MatchResult& follow_import(Accounts& accounts, const Account& exporter,
-                                   std::string_view subject);
+                                   std::string_view subject, int imports_left = 4);
 
   RecentMatch match_;
   std::unique_ptr<Route> in_importer_;

@@ -109,7 +109,8 @@ std::pair<const Account*, std::string_view> ServiceResponses::requester_named_in
 
 ServiceResponses::Key ServiceResponses::expect(Account& importer, std::string_view reply,
                                                bool is_reply_restricted,
-                                               std::shared_ptr<const ResponseTerms> terms) {
+                                               std::shared_ptr<const ResponseTerms> terms,
+                                               std::int64_t answers) {
   const std::size_t units = units_of(reply);
   while (units_ + units > units_max ||
          (units_ > units_min && !accounts_.step.memory.admits_reply(memory_.bytes()))) {
@@ -117,15 +118,51 @@ ServiceResponses::Key ServiceResponses::expect(Account& importer, std::string_vi
   }
   const Key key = fresh_key();
   const Instant deadline = accounts_.step.now + terms->threshold;
-  pending_.insert(key, Response{&importer, std::string(reply), std::move(terms), deadline, deadline,
-                                is_reply_restricted});
-  Share& share = shares_[importer.name()];
-  share.expiries.insert({deadline, key});
-  share.units += units;
+  Response response{&importer,
+                    std::string(reply),
+                    std::move(terms),
+                    deadline,
+                    deadline,
+                    is_reply_restricted,
+                    std::max<std::int64_t>(answers, 1)};
+  list(key, response);
+  pending_.insert(key, std::move(response));
   units_ += units;
   memory_.set(units_ * unit_bytes);
-  arm(share);
   return key;
+}
+
+ServiceResponses::Share& ServiceResponses::share_of(const Response& response) {
+  return shares_[ShareKey(response.importer->name(), response.answers_due == 0)];
+}
+
+void ServiceResponses::list(Key key, const Response& response) {
+  Share& share = share_of(response);
+  share.expiries.insert({response.listed, key});
+  share.units += units_of(response.reply);
+  arm(share);
+}
+
+void ServiceResponses::unlist(Key key, const Response& response) {
+  Share& share = share_of(response);
+  const std::size_t erased = share.expiries.erase({response.listed, key});
+  ensure(erased == 1, "a response is in the share of its importer");
+  share.units -= units_of(response.reply);
+}
+
+// Any status but a heartbeat ends a pull request.
+void ServiceResponses::count_answer(Key key, Response& response, const PublishCommand& answer) {
+  const std::string_view headers = answer.body.substr(0, answer.header_size);
+  if (response.answers_due == 0 || headers.starts_with("NATS/1.0 100")) {
+    return;
+  }
+  if (response.answers_due > 1 && !headers.starts_with("NATS/1.0 ")) {
+    --response.answers_due;
+    return;
+  }
+  unlist(key, response);
+  response.answers_due = 0;
+  list(key, response);
 }
 
 void ServiceResponses::forget_oldest() {
@@ -157,27 +194,22 @@ void ServiceResponses::forget(Key key) {
   if (found == nullptr) {
     return;
   }
-  const auto share = shares_.find(found->importer->name());
-  ensure(share != shares_.end(), "a response is in the share of its importer");
-  share->second.expiries.erase({found->listed, key});
-  const std::size_t units = units_of(found->reply);
-  share->second.units -= units;
-  units_ -= units;
+  unlist(key, *found);
+  units_ -= units_of(found->reply);
   memory_.set(units_ * unit_bytes);
   pending_.erase(key);
 }
 
 void ServiceResponses::forget_unasked(const Account& importer) {
-  const auto share = shares_.find(importer.name());
-  if (share == shares_.end()) {
-    return;
-  }
   std::vector<Key> unasked;
-  for (const Expiry& each : share->second.expiries) {
-    const Response* const found = pending_.find(each.key);
-    ensure(found != nullptr, "an expiry entry has its response");
-    if (!importer.imports()->asks(exporter_, found->terms->exported)) {
-      unasked.push_back(each.key);
+  for (auto share = shares_.lower_bound(ShareKey(importer.name(), false));
+       share != shares_.end() && share->first.first == importer.name(); ++share) {
+    for (const Expiry& each : share->second.expiries) {
+      const Response* const found = pending_.find(each.key);
+      ensure(found != nullptr, "an expiry entry has its response");
+      if (!importer.imports()->asks(exporter_, found->terms->exported)) {
+        unasked.push_back(each.key);
+      }
     }
   }
   for (const Key key : unasked) {
@@ -196,6 +228,9 @@ bool ServiceResponses::on_response(const MessageSource& source, const PublishCom
   const bool is_trace = found->terms->exported == trace_response_name;
   if (!is_trace) {
     found->deadline = accounts_.step.now + found->terms->threshold;
+  }
+  if (!is_last) {
+    count_answer(*key, *found, publish);
   }
   // Copied: carrying it on may bring new requests into this table.
   const Response response = *found;

@@ -52,9 +52,10 @@ class ServiceResponses {
   ServiceResponses(const ServiceResponses&) = delete;
   ServiceResponses& operator=(const ServiceResponses&) = delete;
 
-  // From now on an answer to subject_of(key) goes to `reply` in `importer`.
+  // From now on an answer to subject_of(key) goes to `reply` in `importer`. After `answers`
+  // messages, a stream of responses has probably ended; see ShareKey.
   Key expect(Account& importer, std::string_view reply, bool is_reply_restricted,
-             std::shared_ptr<const ResponseTerms> terms);
+             std::shared_ptr<const ResponseTerms> terms, std::int64_t answers = 1);
   std::string subject_of(Key key) const;
   // subject_of(key) + ".<importer in hex>.<reply>". For a pull request that may leave this shard or
   // server: the consumer can then watch the requester's inbox.
@@ -89,8 +90,8 @@ class ServiceResponses {
   void visit(V& v) const {
     v("responses", pending_.size());
     v("prefix", std::string_view(prefix_));
-    for (const auto& [importer, share] : shares_) {
-      v("importer", std::string_view(importer));
+    for (const auto& [owner, share] : shares_) {
+      v("importer", std::string_view(owner.first));
       for (const Expiry& each : share.expiries) {
         v("deadline", each.deadline);
         v("key", each.key);
@@ -106,6 +107,7 @@ class ServiceResponses {
     Instant deadline;
     Instant listed;  // where its expiry entry stands
     bool is_reply_restricted = false;
+    std::int64_t answers_due = 1;
   };
   struct Expiry {
     Instant deadline;
@@ -119,6 +121,14 @@ class ServiceResponses {
     std::size_t units = 0;
   };
 
+  // The importer, and whether its requests have been answered. Those stay until the threshold, so
+  // they have a share of their own and leave half of the units to those that wait.
+  using ShareKey = std::pair<std::string, bool>;
+
+  Share& share_of(const Response& response);
+  void list(Key key, const Response& response);
+  void unlist(Key key, const Response& response);
+  void count_answer(Key key, Response& response, const PublishCommand& answer);
   Key fresh_key();
   void forget_oldest();
   // Moves entries of responses that have a later deadline now, until the first is up to date.
@@ -131,8 +141,8 @@ class ServiceResponses {
   std::string prefix_;  // "_R_.xxxxxx."
   Subscription* subscription_ = nullptr;
   LookupMap<Key, Response> pending_;
-  SortedMap<std::string, Share> shares_;  // by importer
-  std::size_t units_ = 0;                 // of all shares
+  SortedMap<ShareKey, Share> shares_;
+  std::size_t units_ = 0;  // of all shares
   MemoryCharge memory_;
   Instant armed_ = Instant::never();
 };

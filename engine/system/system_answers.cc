@@ -198,7 +198,7 @@ bool SystemServices::answer_at_once(const Request& request) {
 bool SystemServices::is_heard(std::string_view account, std::string_view subject,
                               int imports_max) const {
   Account* const home = accounts_.find(account);
-  if (home == nullptr || imports_max == 0 || !home->mappings.empty()) {
+  if (home == nullptr || imports_max == 0 || home->mappings.concerns(subject)) {
     return home != nullptr;
   }
   MatchResult wanted;

@@ -7,6 +7,7 @@ Usage: interest_test.py --servers BINARY [--shards N] [TEST]...
 import json
 import signal
 import threading
+from itertools import product
 
 from bus_client import deliveries, wait_interest
 from cluster_case import main, sp
@@ -23,7 +24,12 @@ accounts {
     {stream: {account: SENSORS, subject: "shed.>"}, prefix: site}
     {stream: {account: SENSORS, subject: pump}, to: site.pump}
     # LATE
-  ] }
+  ], exports: [{service: "$JS.API.>", response_type: stream}] }
+  MAPPED { users: [{user: mapped, password: mapped}], mappings: {unrelated: subject}
+           imports: [{service: {account: ARCHIVE, subject: "$JS.API.>"}, to: "jobs.>"}]
+           exports: [{service: "jobs.>", response_type: stream}] }
+  CHAINED { users: [{user: chained, password: chained}]
+            imports: [{service: {account: MAPPED, subject: "jobs.>"}}] }
 }
 no_auth_user: archive
 """
@@ -132,6 +138,18 @@ class Workers(SharedCluster):
         self.publish(self.owner, "pull.job", "job")
         self.assertNotIn(b"job", [each.payload for each in deliveries(watcher, self.owner)])
         self.assertEqual(self.connect(node).sub("_INBOX.worker.*").message().payload, b"job")
+
+    def test_an_imported_pull_ends_with_its_worker(self):
+        self.create(self.owner, "AWAY")
+        for number, (node, user) in enumerate(product(self.nodes, ("mapped", "chained"))):
+            name = f"C{number}"
+            self.consumer("AWAY", name, deliver_policy="new", inactive_threshold=60 * SECOND)
+            worker = self.connect(node, user).sub(f"_INBOX.{name}")
+            worker.pub(f"jobs.CONSUMER.MSG.NEXT.AWAY.{name}", "5", reply=f"_INBOX.{name}")
+            self.publish(self.owner, "away.job", "first")
+            self.assertEqual(worker.message().payload, b"first")
+            worker.close()
+            self.wait_waiting("AWAY", name, 0)
 
     def test_a_large_batch_is_paced_on_every_server(self):
         self.create(self.owner, "BIG")

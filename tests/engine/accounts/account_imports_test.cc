@@ -308,6 +308,26 @@ TEST(ServiceImport, a_stream_that_goes_on_is_not_the_oldest) {
   EXPECT_EQ(stage.take('b'), "MSG rep 2 2\r\nok\r\n");
 }
 
+TEST(ServiceImport, answered_requests_displace_none_that_waits) {
+  AccountStage stage(exporter_and_importer());
+  stage.send('a', "SUB st 9\r\n");
+  const auto ask = [&stage](const std::string& reply) {
+    stage.send('b', "PUB here.st " + reply + " 1\r\nx\r\n");
+    return "PUB " + word_of(stage.take('a'), 3) + " 2\r\nok\r\n";
+  };
+  stage.send('b', "SUB * 2\r\n");
+  const std::string late_answer = ask("rep");
+  stage.shard.advance(milliseconds(5));
+  const std::string reply(3000, 'z');
+  const std::size_t units = 1 + reply.size() / ServiceResponses::unit_bytes;
+  for (std::size_t count = 0; count < ServiceResponses::units_max / units + 10; ++count) {
+    stage.send('a', ask(reply));
+    stage.take('b');
+  }
+  stage.send('a', late_answer);
+  EXPECT_EQ(stage.take('b'), "MSG rep 2 2\r\nok\r\n");
+}
+
 TEST(ServiceImport, that_the_configuration_does_not_allow_is_left_out_with_a_word_in_the_log) {
   AccountOptions b = account_named("B");
   b.service_imports = {{"A", "q.x", "", false}};
