@@ -220,13 +220,12 @@ PullQueue::Readiness PullQueue::readiness_of(Pull& pull) {
 
 // Any burst congests a reader for a moment, which is no reason to use a standby.
 std::int64_t PullQueue::priority_limit(const Pull& pull) {
-  if (pull.request.priority < congested_priority_) {
-    congested_priority_ = pull.request.priority;
-    congested_since_ = context_.step.now;
+  if (!is_prioritized()) {
+    return INT64_MAX;
   }
-  return is_prioritized() && context_.step.now < congested_since_ + seconds(1)
-             ? pull.request.priority
-             : INT64_MAX;
+  const Instant now = context_.step.now;
+  const Instant since = congested_since_.try_emplace(pull.request.priority, now).first->second;
+  return now < since + seconds(1) ? pull.request.priority : INT64_MAX;
 }
 
 PullQueue::Readiness PullQueue::readiness() {
@@ -285,8 +284,8 @@ void PullQueue::on_delivered(std::int64_t bytes) {
   }
   const bool is_bounded = pull.request.max_bytes > 0;
   --pull.messages_left;
-  if (pull.request.priority <= congested_priority_) {
-    congested_priority_ = INT64_MAX;
+  if (!congested_since_.empty()) [[unlikely]] {
+    congested_since_.erase(pull.request.priority);
   }
   pull.bytes_left -= is_bounded ? bytes : 0;
   if (pull.request.idle_heartbeat > Duration()) {

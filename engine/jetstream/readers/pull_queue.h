@@ -12,6 +12,7 @@
 
 #include "engine/accounts/route.h"
 #include "engine/base/slim_deque.h"
+#include "engine/base/sorted.h"
 #include "engine/consumer/consumer.h"
 #include "engine/consumer/pull_request.h"
 #include "engine/jetstream/context/jetstream_context.h"
@@ -121,9 +122,7 @@ class PullQueue {
   bool has_no_wait_ = false;             // false: no request has no_wait
   Instant next_due_ = Instant::never();  // no timeout or heartbeat is earlier
   Pin pin_;
-  // The best priority that has been congested since its last delivery.
-  std::int64_t congested_priority_ = INT64_MAX;
-  Instant congested_since_;
+  SortedMap<std::int64_t, Instant> congested_since_;  // by priority, until its next delivery
 };
 
 }  // namespace rubus

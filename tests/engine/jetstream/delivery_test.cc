@@ -310,6 +310,21 @@ TEST_F(Deliveries, a_standby_waits_out_a_short_congestion) {
   EXPECT_EQ(messages_in(stage.wait(milliseconds(400))), 3U);
 }
 
+TEST_F(Deliveries, a_hung_worker_does_not_shorten_the_wait_for_the_next_priority) {
+  set_up(0, R"("priority_policy":"prioritized","priority_groups":["g"])");
+  fill(50, 500'000);
+  for (const std::string priority : {"0", "1"}) {
+    stage.wait(seconds(2));
+    const int worker = stage->shard.connect();
+    stage->shard.stop_reading(worker);
+    stage->shard.send_only(worker, "SUB " + priority + " 1\r\n");
+    pull(R"({"batch":99,"group":"g","priority":)" + priority + "}", priority);
+  }
+  const std::string at_once = pull(R"({"batch":3,"group":"g","priority":2})");
+  EXPECT_EQ(messages_in(at_once + stage.wait(milliseconds(900))), 0U);
+  EXPECT_EQ(messages_in(stage.wait(milliseconds(400))), 3U);
+}
+
 TEST_F(Deliveries, no_wait_stays_at_max_ack_pending) {
   set_up(2, R"("max_ack_pending":1)");
   EXPECT_FALSE(has(pull(), "404 No"));
