@@ -143,6 +143,17 @@ class Placement(StreamCase):
         third.start()
         self.wait_whole(self.client)
 
+    def test_a_refused_removal_moves_nothing(self):
+        first = self.start()[0]
+        name = self.stream_on_each_node()[0]
+        self.assertEqual(self.call(self.client, "STREAM.CREATE.TIED", name="TIED",
+                                   placement={"tags": ["n:0"]}), 0)
+        answer = self.ask(self.system, "SERVER.REMOVE", json.dumps({"peer": first.name}))
+        self.assertRegex(answer["error"]["description"], "TIED. cannot leave this server")
+        self.assertEqual(self.call(self.client, f"STREAM.CANCEL_MOVE.{name}"), 10129)
+        self.assertEqual(self.ask(self.client, f"STREAM.INFO.{name}")["cluster"],
+                         {"name": "CL", "leader": first.name})
+
     def test_a_pair_on_tagged_servers(self):
         first, second, third = self.start()
         self.create(self.client, "S", 2, placement={"tags": ["!n:2"]})

@@ -256,8 +256,9 @@ class Evacuation {
  public:
   using Finish = void (*)(ApiCall&, MemberId, const Leftovers&);
 
-  Evacuation(const ApiCall& call, MemberId member, Finish finish)
-      : call_(call.keep()), member_(member), finish_(finish) {}
+  // With `checks_first`, a dry run comes first, and nothing moves if a needed replica would stay.
+  Evacuation(const ApiCall& call, MemberId member, Finish finish, bool checks_first)
+      : call_(call.keep()), member_(member), finish_(finish), is_dry_run_(checks_first) {}
 
   bool operator()() {
     JetStreamContext& context = call_->context;
@@ -269,6 +270,13 @@ class Evacuation {
     for (RoundShare share(context); share.has_time();) {
       const Catalogue::Streams& streams = context.metadata->latest().streams();
       const auto next = streams.upper_bound(last_);
+      if (is_dry_run_ && call_->refuses(left_.needed)) {
+        return true;
+      }
+      if (is_dry_run_ && next == streams.end()) {
+        *this = Evacuation(*call_, member_, finish_, false);
+        continue;
+      }
       if (next == streams.end()) {
         report(context);
         finish_(*call_, member_, left_);
@@ -289,7 +297,9 @@ class Evacuation {
     ++replicas_;
     std::optional<ApiError> error = place_replicas(context, wanted, member_);
     if (!error.has_value()) {
-      context.metadata->propose(wanted);
+      if (!is_dry_run_) {
+        context.metadata->propose(wanted);
+      }
       ++moved_;
       return;
     }
@@ -314,6 +324,7 @@ class Evacuation {
   std::shared_ptr<ApiCall> call_;
   MemberId member_;
   Finish finish_;
+  bool is_dry_run_;
   GroupId last_;  // the stream that was visited last
   std::uint64_t replicas_ = 0;
   std::uint64_t moved_ = 0;
@@ -338,7 +349,7 @@ void evacuate_server(ApiCall& call) {
     return;
   }
   call.replication->use_catalogue().mark_evacuated(member);
-  call.replication->metadata_tasks().add(Evacuation(call, member, finish_evacuation));
+  call.replication->metadata_tasks().add(Evacuation(call, member, finish_evacuation, false));
 }
 
 // Another request may have removed a server during the evacuation.
@@ -360,7 +371,7 @@ void remove_server(ApiCall& call) {
   if (!holds_replica(call.context.metadata->present(), member)) {
     finish_removal(call, member, {});
   } else {
-    call.replication->metadata_tasks().add(Evacuation(call, member, finish_removal));
+    call.replication->metadata_tasks().add(Evacuation(call, member, finish_removal, true));
   }
 }
 
