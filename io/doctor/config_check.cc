@@ -1,6 +1,7 @@
 #include "io/doctor/config_check.h"
 
 #include <algorithm>
+#include <filesystem>
 #include <map>
 #include <optional>
 #include <utility>
@@ -86,6 +87,49 @@ Finding check_streams(const ServerConfig& config) {
   return judge_unreachable_streams(unreachable);
 }
 
+void check_ports(const ServerConfig& config, std::vector<Finding>& findings) {
+  std::vector<std::pair<std::string, ListenAddress>> seen;
+  const auto add = [&](const std::string& name, const std::optional<ListenAddress>& address) {
+    if (!address.has_value() || address->port <= 0) {
+      return;
+    }
+    const auto is_wildcard = [](const std::string& host) {
+      return host.empty() || host == "0.0.0.0";
+    };
+    for (const auto& [other, at] : seen) {
+      if (other != name && at.port == address->port &&
+          (at.host == address->host || is_wildcard(at.host) || is_wildcard(address->host))) {
+        findings.push_back({FindingLevel::wrong, "ports",
+                            std::string(other).append(" and ").append(name) + " both use port " +
+                                std::to_string(at.port)});
+      }
+    }
+    seen.emplace_back(name, *address);
+  };
+  add("clients", config.client);
+  add("http", config.monitor.http);
+  add("https", config.monitor.https);
+  add("prometheus", config.metrics);
+  add("cluster", config.cluster_listen);
+  add("leafnodes", config.leaf_listen);
+  add("websocket", config.websocket.address);
+  // These may share a port on different interfaces.
+  for (std::size_t index = 0; index < config.mqtt_listener_count(); ++index) {
+    add("mqtt", config.mqtt_at(index).address);
+  }
+}
+
+// Only a note, because a service manager or a volume may supply the directory.
+void check_output_files(const ServerConfig& config, std::vector<Finding>& findings) {
+  for (const std::string& file : {config.log.file, config.pid_file}) {
+    const std::filesystem::path folder = std::filesystem::path(file).parent_path();
+    if (std::error_code error; !folder.empty() && !std::filesystem::is_directory(folder, error)) {
+      findings.push_back({FindingLevel::note, "directory",
+                          "the server needs the missing directory of " + visible_text(file)});
+    }
+  }
+}
+
 }  // namespace
 
 Finding judge_unreachable_streams(const std::vector<std::string>& streams) {
@@ -121,6 +165,8 @@ std::vector<Finding> check_config(const std::string& file) {
   const std::optional<StartRefusal> refusal = start_refusal(config);
   findings.push_back(refusal ? Finding{FindingLevel::wrong, "file", refusal->text}
                              : Finding{FindingLevel::well, "file", "valid"});
+  check_ports(config, findings);
+  check_output_files(config, findings);
   if (std::optional<std::string> warning = extension_warning(config.engine)) {
     findings.push_back(
         {extension_level(jetstream.enabled, jetstream.domain), "leaf nodes", *std::move(warning)});

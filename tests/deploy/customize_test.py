@@ -201,6 +201,9 @@ class Nulls(unittest.TestCase):
                       "accounts: {A: {users: null}}", "authorization: {$include: null}",
                       "accounts: {A: {exports: [{stream: x, accounts: null}]}}",
                       "websocket: {authorization: {token: null}}",
+                      "authorization: {token: null, users: []}",
+                      "authorization: {token: null, user: ''}",
+                      "tls: {cert_file: a, key_file: b, verify: null}",
                       "accounts: {A: {users: [{user: a, password: null}]}}",
                       "accounts: {A: {users: [{user: a, password: a, permissions: null}]}}",
                       "authorization: {default_permissions: {publish: {allow: null}}}"):

@@ -116,9 +116,22 @@ class Stores(StartCase):
         accounts = "accounts { A { jetstream { max_file: 2G } } }"
         self.assertEqual(problems(self.store() + accounts), [])
         self.assertEqual(problems(self.store("max_file: 1G") + accounts), ["account limits"])
+        self.assertEqual(problems("port: 4222, http_port: 4222"), ["ports"])
+        self.assertEqual(problems("listen: 127.0.0.1:4222, http: 127.0.0.2:4222"), [])
         file = self.workspace.file("store/jetstream/$G/streams/S/meta.inf", "{}")
         self.assertEqual(problems(self.store()), ["streams"])
         self.assertEqual(problems(f'jetstream {{ store_dir: "{file}" }}'), ["streams"])
+
+    def test_doctor_notes_empty_secrets_and_missing_directories(self):
+        acl = self.workspace.file("acl", "user a\npattern readwrite #\n")
+        for text, note in (('authorization { token: "" }', "is empty"),
+                           ('accounts { A { users: [{user: a, password: ""}] } }', "is empty"),
+                           ('leafnodes { authorization { user: a, password: "" } }', "is empty"),
+                           (f'mqtt {{ port: 1883, acl_file: "{acl}" }}', "to every user"),
+                           ('log_file: "/absent/nats.log"', "missing directory")):
+            with self.subTest(text):
+                file = self.workspace.file("checked.conf", self.store() + text)
+                self.assertIn(note, str(self.doctor("config", file)[1]))
 
     def test_streams_that_new_accounts_hide_are_named_and_can_be_moved(self):
         server, file = self.start_with(self.store())

@@ -226,9 +226,9 @@ max_memory_store: {{ include "rubus.bytes" .maxSize | default (printf "<< %s >>"
     {{- else if $isMap -}}
       {{- $set := toJson $.value | lower -}}
       {{- $opensUser := and (regexMatch `(?i)\.(users|authorization)\.pass(word)?$` $child) (regexMatch `"user(name)?":[^n]` (toJson (omit $.value "users") | lower)) -}}
-      {{- $opensRule := regexMatch `(?i)(\.users\.(permissions?|\w*connection_types)|\.default_permissions?|\.exports\.accounts|\.(password|acl)_file|permissions?\.(pub|publish|sub|subscribe|import|export)(\.allow|\.deny)?)$` $child -}}
+      {{- $opensRule := regexMatch `(?i)(\.users\.(permissions?|\w*connection_types)|\.default_permissions?|\.exports\.accounts|\.tls\.verify(_and_map)?|\.(password|acl)_file|permissions?\.(pub|publish|sub|subscribe|import|export)(\.allow|\.deny)?)$` $child -}}
       {{- $opensPort := and (regexMatch `(?i)\.authorization\.(token|user|username|users|[^.]*\$include)$|^\.accounts\.[^.]+\.users$` $child)
-            (not (regexMatch `("(token|user|username|users|nkey)|\$include)":[^n]` $set))
+            (not (regexMatch `("(token|user|username|users|nkey)|\$include)":([^n"\[]|"[^"]|\[[^\]])` $set))
             (or (not $.hasUsers) (regexMatch `^\.(cluster|leaf\w*)\.` $path)) -}}
       {{- if or $opensUser $opensRule $opensPort -}}
         {{- fail (printf "server directive %s: is null, which would grant access; give it a value or remove the key" (trimPrefix "." $child)) -}}

@@ -185,7 +185,7 @@ void read_proxy_required(const Field& field) {
 
 constexpr Directive<User> user_table[] = {
     {"user username", [](User& user, const Field& field) { field.into(user.name); }},
-    {"password pass", [](User& user, const Field& field) { field.into(user.password); }},
+    {"password pass", [](User& user, const Field& field) { field.into_secret(user.password); }},
     {"nkey", [](User& user, const Field& field) { field.into(user.nkey); }},
     {"permissions permission authorization",
      [](User& user, const Field& field) {
@@ -222,8 +222,9 @@ constexpr Directive<AuthorizationBlock> authorization_table[] = {
     {"user username",
      [](AuthorizationBlock& block, const Field& field) { field.into(block.username); }},
     {"password pass",
-     [](AuthorizationBlock& block, const Field& field) { field.into(block.password); }},
-    {"token", [](AuthorizationBlock& block, const Field& field) { field.into(block.token); }},
+     [](AuthorizationBlock& block, const Field& field) { field.into_secret(block.password); }},
+    {"token",
+     [](AuthorizationBlock& block, const Field& field) { field.into_secret(block.token); }},
     {"timeout",
      [](AuthorizationBlock& block, const Field& field) {
        block.timeout = read_timeout(field, "error parsing authorization config, ");

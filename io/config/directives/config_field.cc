@@ -153,6 +153,13 @@ std::optional<std::vector<std::string>> Field::strings(std::string_view name) co
 
 void Field::into(bool& target) const { assign(boolean(), target); }
 void Field::into(std::string& target) const { assign(text(), target); }
+void Field::into_secret(std::string& target) const {
+  into(target);
+  if (target.empty()) {
+    remark("is empty and protects nothing: check the variable or Secret that should fill it");
+  }
+}
+
 void Field::into(std::int64_t& target) const { assign(integer(), target); }
 void Field::into(Duration& target, std::string_view name) const { assign(duration(name), target); }
 void Field::into_port(std::int32_t& target) const {

@@ -49,6 +49,7 @@ struct Field {
 
   void into(bool& target) const;
   void into(std::string& target) const;
+  void into_secret(std::string& target) const;  // remarks on an empty one
   void into(std::int64_t& target) const;
   void into(Duration& target, std::string_view name) const;
   void into_port(std::int32_t& target) const;

@@ -45,7 +45,7 @@ struct LeafLogin {
 
 constexpr Directive<LeafUser> leaf_user_table[] = {
     {"user username", [](LeafUser& user, const Field& field) { field.into(user.username); }},
-    {"password pass", [](LeafUser& user, const Field& field) { field.into(user.password); }},
+    {"password pass", [](LeafUser& user, const Field& field) { field.into_secret(user.password); }},
     {"account", [](LeafUser& user, const Field& field) { field.into(user.account); }},
     {"proxy_required", [](LeafUser&, const Field& field) { refuse_if_true(field); }},
 };
@@ -66,7 +66,8 @@ void read_leaf_users(LeafLogin& login, const Field& field) {
 
 constexpr Directive<LeafLogin> leaf_login_table[] = {
     {"user username", [](LeafLogin& login, const Field& f) { f.into(login.single.username); }},
-    {"password pass", [](LeafLogin& login, const Field& f) { f.into(login.single.password); }},
+    {"password pass",
+     [](LeafLogin& login, const Field& f) { f.into_secret(login.single.password); }},
     {"nkey",
      [](LeafLogin& login, const Field& field) {
        field.into(login.single.nkey);

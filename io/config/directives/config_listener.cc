@@ -13,8 +13,8 @@ namespace {
 void read_listener_login(ListenerReading& block, const Field& field) {
   static constexpr Directive<ListenerOptions> table[] = {
       {"user username", [](ListenerOptions& o, const Field& f) { f.into(o.username); }},
-      {"password pass", [](ListenerOptions& o, const Field& f) { f.into(o.password); }},
-      {"token", [](ListenerOptions& o, const Field& f) { f.into(o.token); }},
+      {"password pass", [](ListenerOptions& o, const Field& f) { f.into_secret(o.password); }},
+      {"token", [](ListenerOptions& o, const Field& f) { f.into_secret(o.token); }},
       {"timeout",
        [](ListenerOptions& o, const Field& f) {
          o.authentication_timeout =

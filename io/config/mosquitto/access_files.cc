@@ -104,6 +104,9 @@ std::vector<FileProblem> read_acl_file(std::string_view text, MosquittoAccess& a
       rule.user = user;
       access.rules.push_back(std::move(rule));
     } else {
+      if (!user.empty() && rule.filter.find('%') == std::string::npos) {
+        add_problem(problems, {line.number, "a pattern applies to every user; topic is for one"});
+      }
       access.patterns.push_back(std::move(rule));
     }
   }
