@@ -33,12 +33,21 @@ Reason FilterRequests::subscribe(const RequestedFilter& filter, Request& request
     options.no_local = !is_shared;
     options.retain_as_published = true;
   }
-  Change change{std::string(filter.text), {}, request.results.size()};
+  Change change{std::string(filter.text), {}, request.results.size(), ++changes_};
   if (const Filter* const known = filters_.find(filter.text)) {
     change.previous = known->options;
   }
   if (const Reason refusal = filters_.put(filter.text, *parsed, options); is_failure(refusal)) {
     return refusal;
+  }
+  if (session_.is_persistent() && !is_shared) {
+    Filter& changed = *filters_.find(filter.text);
+    changed.last_change = change.number;
+    if (!change.previous.has_value()) {
+      changed.stored = Filter::Stored::not_yet;
+    } else if (change.previous->qos == 0) {
+      changed.stored = Filter::Stored::at_qos_0;
+    }
   }
   const bool wants_retained =
       options.retain_handling == RetainHandling::always ||
@@ -120,6 +129,10 @@ void FilterRequests::answer_finished() {
     for (const Change& change : request.changes) {
       if (is_failure(stored_.front())) {
         undo(change, stored_.front(), request);
+      }
+      if (Filter* const filter = filters_.find(change.filter);
+          filter != nullptr && filter->last_change == change.number) {
+        filter->stored = Filter::Stored::as_asked;
       }
       stored_.pop_front();
     }

@@ -38,6 +38,7 @@ class FilterRequests {
     std::string filter;
     std::optional<FilterOptions> previous;
     std::size_t result_index = 0;
+    std::uint32_t number = 0;
   };
   struct Request {
     PacketType answer = PacketType::reserved;  // reserved: the server's own, without an answer
@@ -60,6 +61,7 @@ class FilterRequests {
   FilterSet& filters_;
   SlimDeque<Request> requests_;
   SlimDeque<Reason> stored_;  // the results of the oldest changes
+  std::uint32_t changes_ = 0;
   std::uint64_t syncs_begun_ = 0;
   std::uint64_t syncs_done_ = 0;
   MemoryCharge memory_{context_.step.memory, MemoryUse::queues};

@@ -25,6 +25,10 @@ class Session;
 
 struct Filter {
   FilterOptions options;
+  // Until the state has the last change, it may not queue what `options` ask for (ADR 169).
+  enum class Stored : std::uint8_t { as_asked, not_yet, at_qos_0 };
+  Stored stored = Stored::as_asked;
+  std::uint32_t last_change = 0;
   bool begins_with_wildcard = false;
   bool awaits_statistics = false;                // see StatisticsFeed
   std::array<Subscription*, 2> subscriptions{};  // the second may be null

@@ -31,7 +31,7 @@ bool LiveDelivery::is_for_others(const Filter& filter, const PublishCommand& pub
 
 bool LiveDelivery::offer(Subscription& subscription, const PublishCommand& publish, bool is_own) {
   const Filter& filter = *subscription.filter;
-  const FilterOptions& options = filter.options;
+  FilterOptions options = filter.options;
   if ((is_own && options.no_local) || is_for_others(filter, publish) ||
       (subscription.filters_denied &&
        session_.permissions()->is_delivery_denied(publish.subject, filter.group()))) {
@@ -42,6 +42,13 @@ bool LiveDelivery::offer(Subscription& subscription, const PublishCommand& publi
       (is_shared ? session_.link().is_delivered_by_state(publish)
                  : !session_.link().takes_live_copy(publish))) {
     return true;
+  }
+  if (filter.stored != Filter::Stored::as_asked && options.qos > 0) [[unlikely]] {
+    if (filter.stored == Filter::Stored::not_yet &&
+        session_.link().is_delivered_by_state(publish)) {
+      return true;
+    }
+    options.qos = 0;
   }
   const bool is_taken = publish.reply.empty() || !subscription.is_observer;
   ++subscription.delivered;

@@ -215,7 +215,7 @@ struct LiveMessage {
   OriginKind origin = OriginKind::request;
   bool is_reply_restricted = true;
   bool is_routed = false;
-  std::vector<ConnectionKey> queued_for;  // get it at QoS 0, behind the rest of their queues
+  std::vector<ConnectionKey> queued_for;  // their filters may have changed since
   static auto fields(auto& v) {
     return std::tie(v.message, v.position, v.publisher, v.serial, v.origin, v.is_reply_restricted,
                     v.is_routed, v.queued_for);

@@ -42,7 +42,8 @@ struct Session {
 
   // Items below this position may have reached the client. Logged only at a disconnect.
   std::uint64_t sent = 0;
-  std::uint64_t send_limit = 0;  // a replicated upper bound of `sent`, for the next leader
+  std::uint64_t send_limit = 0;           // a replicated upper bound of `sent`, for the next leader
+  std::uint64_t sent_before_connect = 0;  // not replicated
   // Not replicated: when the client last kept up, and when it disconnected.
   Instant progress_at;
   Instant offline_since = Instant::never();

@@ -42,6 +42,7 @@ constexpr std::array<Known, 19> known_headers = {{
 PublishHeaders read_publish_headers(std::string_view block) {
   PublishHeaders headers;
   std::uint32_t seen = 0;
+  std::string_view mqtt_id;
   for_each_header(block, [&](std::string_view name, std::string_view value) {
     const auto found = std::lower_bound(
         known_headers.begin(), known_headers.end(), name,
@@ -52,9 +53,15 @@ PublishHeaders read_publish_headers(std::string_view block) {
         seen |= bit;
         headers.*found->place = value;
       }
+    } else if (name == mqtt_id_header) {
+      mqtt_id = value;
     }
     return true;
   });
+  if (!mqtt_id.empty() && headers.message_id.empty()) {
+    headers.message_id = mqtt_id;
+    headers.is_mqtt_id = true;
+  }
   return headers;
 }
 

@@ -31,9 +31,15 @@ struct PublishHeaders {
   std::string_view schedule_next;
   std::string_view scheduler;
   std::string_view stream_source;
+  // message_id is from mqtt_id_header. It is remembered, but only the MQTT intake looks it up: a
+  // client that forwards the header publishes a new message (ADR 169).
+  bool is_mqtt_id = false;
   bool is_in_fast_batch = false;  // which the reply subject says
+
+  std::string_view checked_id() const { return is_mqtt_id ? std::string_view() : message_id; }
 };
 
+inline constexpr std::string_view mqtt_id_header = "Nmqtt-Id";
 inline constexpr PublishHeaders no_publish_headers;
 
 PublishHeaders read_publish_headers(std::string_view block);

@@ -81,7 +81,7 @@ PublishVerdict Stream::judge(const MessageView& message, const PublishHeaders& h
     const bool may_be_retry =
         !error.has_value() || ((config_.replicas > 1 || headers.is_in_fast_batch) &&
                                error->error_code == api_errors::wrong_last_sequence.error_code);
-    if (may_be_retry && !headers.message_id.empty() && config_.duplicate_window.nanoseconds > 0) {
+    if (may_be_retry && !headers.checked_id().empty() && config_.duplicate_window.nanoseconds > 0) {
       const std::uint64_t earlier =
           duplicates_.find(headers.message_id, message.time, config_.duplicate_window);
       if (earlier != 0) {
@@ -112,7 +112,7 @@ std::optional<ApiError> Stream::judge_batch(const std::deque<BatchMember>& membe
     if (!headers.expected_last_message_id.empty()) {
       return api_errors::atomic_header_unsupported.with("Nats-Expected-Last-Msg-Id");
     }
-    if (const std::string_view id = headers.message_id; !id.empty()) {
+    if (const std::string_view id = headers.checked_id(); !id.empty()) {
       const WallTime now = member.view.time;
       if (!ids.insert(id).second || duplicates_.find(id, now, config_.duplicate_window) != 0) {
         return api_errors::atomic_duplicate;

@@ -98,6 +98,13 @@ void MqttClient::on_connection_lost() {
   }
 }
 
+void MqttClient::subscribe(std::string_view filter, std::uint32_t qos) {
+  settings_.filter_qos = qos;
+  is_subscribed_ = false;
+  send(mqtt_subscribe,
+       two_bytes(0xFFFF) + properties() + with_length(std::string(filter)) + one_byte(qos));
+}
+
 void MqttClient::publish(const MqttMessage& message) {
   if (message.qos == 0) {
     send(mqtt_publish | (message.retain ? 1U : 0U),
@@ -178,8 +185,7 @@ void MqttClient::on_connack(std::string_view body, MqttEvents& events) {
   events.has_connected = is_connected_ = true;
   has_session_ = has_session_ || !is_present;
   if (!settings_.filter.empty() && !is_subscribed_) {
-    send(mqtt_subscribe, two_bytes(0xFFFF) + properties() + with_length(settings_.filter) +
-                             one_byte(settings_.filter_qos));
+    subscribe(settings_.filter, settings_.filter_qos);
   }
   for (const Outgoing& outgoing : outgoing_) {
     transmit(outgoing, true);

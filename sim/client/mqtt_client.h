@@ -45,6 +45,7 @@ class MqttClient {
   void connect();
   void on_connection_lost();
   void publish(const MqttMessage& message);
+  void subscribe(std::string_view filter, std::uint32_t qos);
   void ping();
   void disconnect();
   MqttEvents receive(std::string_view bytes);

@@ -24,6 +24,14 @@ class MqttDevice {
               [this] { return client_.is_connected() && client_.is_subscribed(); });
   }
 
+  // Does not wait, and does nothing before the last SUBSCRIBE has its answer.
+  void try_subscribe(const std::string& filter, std::uint32_t qos) {
+    if (client_.is_subscribed()) {
+      client_.subscribe(filter, qos);
+    }
+    poll();
+  }
+
   // Returns when the server has acknowledged or refused the message.
   void publish(std::uint64_t number) {
     run_until("an MQTT client cannot connect", [this] { return client_.is_connected(); });

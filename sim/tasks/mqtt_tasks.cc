@@ -54,6 +54,57 @@ void overflow_a_queue(TaskWorld& world) {
   }
 }
 
+// Under traffic, a persistent session adds overlapping filters and changes their QoS.
+void change_subscriptions(TaskWorld& world) {
+  MqttDevice absent(world, {.id = "absent", .filter = "queue/#"});
+  absent.subscribe();
+  absent.disconnect();
+  MqttDevice subscriber(world, {.id = "subscriber", .filter = "queue/#", .filter_qos = 0});
+  subscriber.subscribe();
+  MqttDevice publisher(world, {.id = "publisher"});
+  constexpr std::uint64_t total = 150;
+  for (std::uint64_t number = 1; number <= total; ++number) {
+    publisher.send({"queue/a", number, 1, false});
+    if (one_in(world, 8)) {
+      subscriber.try_subscribe(one_in(world, 3) ? "queue/+" : "queue/#",
+                               static_cast<std::uint32_t>(draw(world, 2) * (1 + draw(world, 2))));
+    }
+    subscriber.stay_connected();
+    world.wait(microseconds(draw(world, 8000)));
+  }
+  publisher.await_replies();
+  subscriber.listen_until_silence();
+  std::uint64_t last = 0;
+  for (const std::uint64_t number : subscriber.delivered) {
+    require(number == last + 1, "message " + number_text(number) + " follows " + number_text(last));
+    last = number;
+  }
+  require(last == total, "a subscriber gets only " + number_text(last) + " messages");
+  subscriber.disconnect();
+  publisher.disconnect();
+}
+
+// A QoS 0 message waits in the queue behind one of QoS 1. Every server crashes soon after.
+void crash_after_qos_0(TaskWorld& world) {
+  MqttDevice lamp(world, {.id = "lamp", .filter = "queue/#", .filter_qos = 1});
+  lamp.subscribe();
+  MqttDevice button(world, {.id = "button", .is_persistent = false});
+  button.send({"queue/a", 1, 1, false});
+  button.send({"queue/a", 2, 0, false});
+  lamp.listen_for(2);
+  world.wait(milliseconds(draw(world, 30)));
+  for (Node& node : world.nodes()) {
+    node.end(false);
+    node.start_later(100'000);
+  }
+  button.disconnect();
+  lamp.disconnect();
+  world.end_faults();
+  lamp.listen_until_silence();
+  require(std::ranges::count(lamp.delivered, 2U) == 1, "a QoS 0 message arrives twice");
+  lamp.disconnect();
+}
+
 constexpr std::uint64_t offline = 1;
 constexpr std::uint64_t online = 2;
 
@@ -323,6 +374,14 @@ std::vector<Task> mqtt_tasks() {
       {.name = "features/mqtt_queue_new",
        .play = overflow_a_queue,
        .configure = limit_and_discard_new},
+      {.name = "features/mqtt_resubscribe",
+       .play = change_subscriptions,
+       .has_random_faults = false,
+       .configure = use_mqtt},
+      {.name = "features/mqtt_at_most_once",
+       .play = crash_after_qos_0,
+       .has_random_faults = false,
+       .configure = use_mqtt},
       {.name = "features/mqtt_power_cut",
        .play = cut_the_power,
        .has_random_faults = false,

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "engine/base/text_number.h"
+#include "engine/jetstream/catalogue/feature_gate.h"
 #include "engine/jetstream/catalogue/meta_group.h"
 #include "engine/jetstream/host/publish_admission.h"
 #include "engine/mqtt_state/live_copy.h"
@@ -15,14 +16,15 @@ namespace {
 constexpr Duration remembered_for = seconds(30);
 
 // Returns the error, or an empty string.
-std::string store_message(StreamHost& host, const Publish& publish) {
+std::string store_message(StreamHost& host, const Publish& publish, FeatureLevel level) {
   const StateMessage& message = publish.message;
   if (!is_well_formed(message)) {
     return "invalid message";
   }
   std::string body(message.headers);
   if (message.qos == 2 && header_value(body, "Nats-Msg-Id").empty()) {
-    body = set_header(body, "Nats-Msg-Id", "mqtt-" + number_text(publish.token));
+    body = set_header(body, level >= feature::mqtt_ids ? mqtt_id_header : "Nats-Msg-Id",
+                      "mqtt-" + number_text(publish.token));
   }
   MessageView view;
   view.time = host.writer().stamp();
@@ -32,8 +34,9 @@ std::string store_message(StreamHost& host, const Publish& publish) {
   if (!StreamIntake::supports(view.headers())) {
     return "batches and schedules cannot be published over MQTT above QoS 0";
   }
-  const PublishAdmission::Result result =
-      host.admission().store(view, read_publish_headers(view.headers()), nullptr);
+  PublishHeaders headers = read_publish_headers(view.headers());
+  headers.is_mqtt_id = false;  // this may be a retry
+  const PublishAdmission::Result result = host.admission().store(view, headers, nullptr);
   return result.kind == PublishVerdict::Kind::refuse ? result.error.description : std::string();
 }
 
@@ -122,7 +125,7 @@ void StreamIntake::store(StreamHost& host, const Key& key, std::string_view mess
   Decoder decoder(messages);
   // The gateway sends the rest again.
   for (Publish publish; host.log().has_room() && !host.is_busy() && decoder.next(publish);) {
-    batch.errors.push_back(store_message(host, publish));
+    batch.errors.push_back(store_message(host, publish, feature_level(context_)));
   }
   host.replica().flush_lazy_entries();
   batch.index = host.log().last();

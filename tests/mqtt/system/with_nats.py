@@ -173,6 +173,18 @@ def stream_keeps_the_order_across_qos_levels_and_ends_with_the_will(t):
 
 
 @case5()
+def result_with_the_headers_of_a_qos_2_message_is_stored(t):
+    t.start()
+    t.broker.api("STREAM.CREATE.S", {"name": "S", "subjects": ["job", "result"]})
+    t.connect().publish("job", "work", qos=2)
+    headers = base64.b64decode(t.broker.api("STREAM.MSG.GET.S", {"seq": 1})["message"]["hdrs"])
+    worker = t.nats().sub("ack")
+    worker.send(b"HPUB result ack %d %d\r\n%s\r\n" % (len(headers), len(headers), headers))
+    assert b"duplicate" not in worker.message().payload
+    equal(t.broker.api("STREAM.INFO.S")["state"]["messages"], 2)
+
+
+@case5()
 def relayed_message_is_a_new_message(t):
     hub, = t.start(top="leafnodes { listen: '127.0.0.1:-1' }")
     t.broker.api("STREAM.CREATE.S", {"name": "S", "subjects": ["s"]})

@@ -186,7 +186,7 @@ std::optional<ApiError> CopyWriter::admit_and_store(const QueuedCopy& copy) {
       message.header_size == 0 ? PublishHeaders() : read_publish_headers(message.headers());
   // The origin has validated the other headers.
   PublishHeaders checked;
-  checked.message_id = is_mirror_ ? std::string_view() : headers.message_id;
+  checked.message_id = is_mirror_ ? std::string_view() : headers.checked_id();
   checked.rollup = stream.config().allow_rollup ? headers.rollup : std::string_view();
   PublishVerdict verdict = judge_moved(stream, message, checked);
   if (verdict.kind == PublishVerdict::Kind::duplicate) {

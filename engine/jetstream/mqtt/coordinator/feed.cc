@@ -211,7 +211,11 @@ bool Feed::send_items(const RecordLoader* loader) {
       return false;
     }
     mark_sent();
-    if (lookup == Lookup::gone || (lookup == Lookup::expired && !delivery.is_duplicate)) {
+    // QoS 0 is at most once, but a retained value must not be missed.
+    const bool may_repeat_qos_0 =
+        item->qos == 0 && next_ < session_.sent_before_connect && !delivery.message.retain;
+    if (lookup == Lookup::gone || may_repeat_qos_0 ||
+        (lookup == Lookup::expired && !delivery.is_duplicate)) {
       log_.change(session_, Acknowledge{next_, true});
       continue;
     }

@@ -84,6 +84,7 @@ Verdict Lifecycle::connect(GatewayId gateway, ConnectionNumber connection, const
   log_.change(*session, SessionConnected{gateway, connection, log_.host.log().last() + 1,
                                          request.expiry, request.will, request.will_delay});
   session->progress_at = log_.context.step.now;
+  session->sent_before_connect = session->sent;
   return is_present ? Verdict::session_present : Verdict::done;
 }
 

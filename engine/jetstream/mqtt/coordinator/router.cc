@@ -59,9 +59,10 @@ Verdict Router::route(const StateMessage& message, const Source& source) {
     enqueue(target, item);
     const bool may_stay = !session.is_connected() || length >= few_exchanges;
     lasting_growth += may_stay && session.queue.size() > length ? 1U : 0U;
-    if (target.is_behind_queue) {
+    if (session.is_connected() && !target.is_shared) {
       queued_for_.push_back({session.gateway, session.connection});
-    } else if (limits_.is_falling_behind(session)) {
+    }
+    if (!target.is_behind_queue && limits_.is_falling_behind(session)) {
       verdict = Verdict::routed_slowly;
     }
   }
@@ -111,6 +112,7 @@ void Router::find_targets(const StateMessage& message, const Session* publisher)
     if ((*first)->subscription.is_shared) {
       const Match member = choose_member({first, end});
       add_target(message, {&member, 1});
+      targets_.back().is_shared = true;
     } else if (message.qos > 0 &&
                std::any_of(first, end, [](Match each) { return each->subscription.qos > 0; })) {
       add_target(message, {first, end});

@@ -43,6 +43,7 @@ class Router {
     std::vector<std::uint32_t> identifiers;
 
     bool is_behind_queue = false;  // at QoS 0
+    bool is_shared = false;
 
     bool is_queued() const { return session->is_persistent && (qos > 0 || is_behind_queue); }
   };
