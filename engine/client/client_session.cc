@@ -180,8 +180,10 @@ Duration ClientSession::ping_interval() const {
 
 void ClientSession::on_ping_timer() {
   const Limits& limits = context_.step.options->limits;
-  if (is_throttled_) {
+  if (is_throttled_ || phase_ == Phase::checking) {
     wire_.keepalive.on_input(context_.step.now);  // its PONG could not be read
+    wire_.arm_ping(ping_interval());
+    return;
   }
   switch (wire_.keepalive.on_timer(context_.step.now, ping_interval(), limits.ping_max)) {
     case KeepaliveVerdict::wait:

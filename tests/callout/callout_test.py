@@ -277,6 +277,16 @@ class Configured(CalloutCase):
         self.answer()
         self.assertEqual(client.next(), "PONG")
 
+    def test_a_waiting_client_is_not_stale(self):
+        self.only_rubus()
+        self.begin(top='ping_interval: "1s", ping_max: 1, http: "127.0.0.1:-1"')
+        client, request = self.apply(), self.request()
+        self.bus("auth")  # answers no PING, like the service, and is younger than the client
+        sp.wait_until(lambda: self.server.get_json("/varz")["stale_connections"] >= 2, "the pings")
+        request.service = self.bus("auth")
+        request.reply(request.grant())
+        self.assertEqual(client.next(), "PONG")
+
     def test_a_reload_closes_only_the_clients_that_it_no_longer_admits(self):
         self.only_rubus()
         self.begin(callout="allowed_accounts: [APP]")
