@@ -60,9 +60,22 @@ Reason FilterRequests::subscribe(const RequestedFilter& filter, Request& request
 }
 
 Reason FilterRequests::unsubscribe(std::string_view filter, Request& request) {
-  if (!filters_.remove(filter)) {
+  const Filter* const removed = filters_.find(filter);
+  if (removed == nullptr) {
     return Reason::no_subscription_existed;
   }
+  if (removed->options.qos == 0 || removed->stored == Filter::Stored::at_qos_0) {
+    // A new filter may replace it, and then has to take its live copies.
+    for (const Request& earlier : requests_) {
+      for (const Change& change : earlier.changes) {
+        Filter* const added = filters_.find(change.filter);
+        if (added != nullptr && added->stored == Filter::Stored::not_yet) {
+          added->stored = Filter::Stored::at_qos_0;
+        }
+      }
+    }
+  }
+  filters_.remove(filter);
   session_.link().unsubscribe(filter);
   request.changes.emplace_back();
   return Reason::success;

@@ -121,3 +121,15 @@ def esphome_and_zigbee2mqtt_work_on_the_last_server(t):
     t.broker.start()
     lamp.message(text="kept")
     t.connect(node=first).subscribe(t / "bridge").message(text="online")
+
+
+@case5()
+def filter_that_replaces_one_of_qos_0_misses_nothing(t):
+    t.start()
+    t.persistent("other").subscribe("t/x")
+    client = t.persistent().subscribe("t/#", 0)
+    # In one write, so that the filters change before the message is routed.
+    client.send(t.encode.publish("t/x", "during", 1), t.encode.subscribe([("t/x", 1)]),
+                t.encode.unsubscribe(["t/#"]))
+    t.connect().publish("t/x", "after")
+    equal(sorted(client.message().text for _ in range(2)), ["after", "during"])
