@@ -145,7 +145,7 @@ bool is_catching_up(const CatalogueKeeper& catalogue) {
 
 // New directories are the last way out: nobody is sent there who only misses a cable.
 std::string why_leaderless(const CatalogueKeeper& catalogue) {
-  if (catalogue.leader().value != 0 && is_catching_up(catalogue)) {
+  if (is_catching_up(catalogue)) {
     return with_details(health_reasons::joining, " to send what this server has missed");
   }
   if (!catalogue.bootstrap_problem().empty()) {
