@@ -15,6 +15,7 @@ namespace {
 constexpr std::string_view reader_probe_subject = "$NRG.FLOW.READER.ASK";
 constexpr std::string_view reader_answer_subject = "$NRG.FLOW.READER.READY";  // 1 or 0
 constexpr Duration reader_retry_interval = milliseconds(2);
+constexpr Duration reader_caution_time = milliseconds(250);
 // For the protocol line and the subject, so that empty messages count too.
 constexpr std::size_t reader_message_overhead = 64;
 
@@ -41,7 +42,11 @@ void ReaderWindows::count(Subscription& remote, std::size_t bytes) {
 }
 
 bool ReaderWindows::is_full(Subscription& remote) {
-  if (remote.window.unconfirmed_bytes < window_bytes()) {
+  // A reader that has just refused may have many more subscriptions.
+  const bool has_slow_reader =
+      next_retry_ != Instant() && step_.now < next_retry_ + reader_caution_time;
+  if (remote.window.unconfirmed_bytes <
+      (has_slow_reader ? (window_bytes() + 7) / 8 : window_bytes())) {
     return false;
   }
   if (remote.window.probed_bytes == 0) {
