@@ -125,11 +125,13 @@ def esphome_and_zigbee2mqtt_work_on_the_last_server(t):
 
 @case5()
 def filter_that_replaces_one_of_qos_0_misses_nothing(t):
-    t.start()
-    t.persistent("other").subscribe("t/x")
+    node, = t.start()
+    publisher = t.persistent("other").subscribe("t/x")
     client = t.persistent().subscribe("t/#", 0)
-    # In one write, so that the filters change before the message is routed.
-    client.send(t.encode.publish("t/x", "during", 1), t.encode.subscribe([("t/x", 1)]),
-                t.encode.unsubscribe(["t/#"]))
+    publisher.ping()
+    node.server.signal(signal.SIGSTOP)  # so that the filters change before the message commits
+    publisher.send(t.encode.publish("t/x", "during", 1))
+    client.send(t.encode.subscribe([("t/x", 1)]), t.encode.unsubscribe(["t/#"]))
+    node.server.signal(signal.SIGCONT)
     t.connect().publish("t/x", "after")
     equal(sorted(client.message().text for _ in range(2)), ["after", "during"])
