@@ -29,7 +29,7 @@ void DeliveryCheck::on_said(const Wire& /*wire*/, const ClientOperation& what, I
   } else if (subject == "$JS.API.CONSUMER.CREATE.JOBS.C") {
     configure(what.payload, now);
   } else if (subject.ends_with(".JOBS.C") || subject.ends_with(".INFO.DEAD")) {
-    requests_[reply] = subject;
+    requests_[reply] = {subject, floor_};
   }
 }
 
@@ -85,7 +85,7 @@ void DeliveryCheck::on_read(const Wire& /*wire*/, const Frame& frame, Instant no
     }
   } else if (const auto request = requests_.extract(frame.subject)) {
     const std::int64_t reset = json_number(frame.payload(), "reset_seq");
-    if (request.mapped().ends_with(".DEAD")) {
+    if (request.mapped().subject.ends_with(".DEAD")) {
       if (json_number(frame.payload(), "messages") > last_deliveries_) {
         violate("a dead letter was announced twice");
       }
@@ -93,8 +93,8 @@ void DeliveryCheck::on_read(const Wire& /*wire*/, const Frame& frame, Instant no
       pending_.clear();
       next_ = static_cast<std::uint64_t>(reset);
       floor_ = next_ - 1;
-    } else if (request.mapped().find(".INFO.") != std::string::npos) {
-      check_info(frame.payload(), now);
+    } else if (request.mapped().subject.find(".INFO.") != std::string::npos) {
+      check_info(frame.payload(), std::min(floor_, request.mapped().floor), now);
     }
   }
 }
@@ -142,7 +142,7 @@ void DeliveryCheck::check_timeout(const Pull& pull) {
   }
 }
 
-void DeliveryCheck::check_info(std::string_view info, Instant now) {
+void DeliveryCheck::check_info(std::string_view info, std::uint64_t floor, Instant now) {
   if (json_number(info, "err_code") == 10014) {
     Instant idle_from = active_at_;
     for (const auto& [sequence, message] : pending_) {
@@ -152,8 +152,8 @@ void DeliveryCheck::check_info(std::string_view info, Instant now) {
       violate("it expired while in use");
     }
   } else if (const std::size_t at = info.find("\"ack_floor\""); at != std::string_view::npos) {
-    if (json_number(info.substr(at), "stream_seq") < static_cast<std::int64_t>(floor_)) {
-      violate("the ack floor is below " + number_text(floor_));
+    if (json_number(info.substr(at), "stream_seq") < static_cast<std::int64_t>(floor)) {
+      violate("the ack floor is below " + number_text(floor));
     }
   }
 }

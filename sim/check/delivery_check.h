@@ -45,7 +45,7 @@ class DeliveryCheck : public Check {
   void check_delivery(const Delivery& delivery, Instant now);
   void check_priority(const Delivery& delivery, const Frame& frame, Instant now);
   void check_timeout(const Pull& pull);
-  void check_info(std::string_view info, Instant now);
+  void check_info(std::string_view info, std::uint64_t floor, Instant now);
 
   Duration ack_wait_;
   Duration inactive_threshold_;
@@ -57,9 +57,13 @@ class DeliveryCheck : public Check {
   std::uint64_t floor_ = 0;           // the ack floor is at least this
   std::int64_t last_deliveries_ = 0;  // unacknowledged ones: each may be announced
   Instant active_at_;
-  std::map<std::string, Pull> pulls_;            // by subscription
-  std::map<std::string, std::string> pins_;      // the subscription that got each id
-  std::map<std::string, std::string> requests_;  // subjects by inbox
+  std::map<std::string, Pull> pulls_;        // by subscription
+  std::map<std::string, std::string> pins_;  // the subscription that got each id
+  struct Request {
+    std::string subject;
+    std::uint64_t floor = 0;  // when it was sent: its answer need not show later acks
+  };
+  std::map<std::string, Request> requests_;  // by inbox
 };
 
 }  // namespace rubus::sim

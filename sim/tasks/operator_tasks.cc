@@ -149,6 +149,20 @@ std::uint64_t buffered_bytes(TaskWorld& world) {
   return bytes;
 }
 
+// Just when the node shows messages, which may not be durable yet.
+void crash_during_snapshots(TaskWorld& world, Node& node) {
+  const std::uint64_t messages = world.random().below(40);
+  for (const Instant end = world.now() + seconds(5); world.now() < end;
+       world.wait(milliseconds(1))) {
+    if (node.is_listening() && number_in(world.monitor(node, "/jsz"), "messages") > messages &&
+        node.is_up()) {
+      node.end(true);
+      node.start_later(100'000);
+      return;
+    }
+  }
+}
+
 // More snapshots than the memory budget admits at once. None keeps its buffer afterwards.
 void replace_a_disk(TaskWorld& world) {
   const std::string names = "ABCDEFGHIJKLMNOP";
@@ -166,7 +180,11 @@ void replace_a_disk(TaskWorld& world) {
   node.end(false);
   node.lose_files();
   node.start_later(3'000'000);
-  world.wait(milliseconds(3000 + draw(world, 2000)));
+  world.wait(seconds(3));
+  if (one_in(world, 2)) {
+    crash_during_snapshots(world, node);
+  }
+  world.wait(milliseconds(draw(world, 2000)));
   if (draw(world, 2) == 0) {
     crash_any(world);
   }
