@@ -70,6 +70,7 @@ void ReaderWindows::on_answer(Subscription& remote, const PublishCommand& messag
   const std::uint32_t probed = std::exchange(remote.window.probed_bytes, 0);
   if (message.reply == "1") {
     remote.window.unconfirmed_bytes -= probed;
+    next_retry_ = {};
   } else {
     // The rest of the window would add to those of the connection's other subscriptions.
     remote.window.unconfirmed_bytes = window_bytes();
