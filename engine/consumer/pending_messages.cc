@@ -49,7 +49,7 @@ std::optional<std::uint64_t> PendingMessages::first_from(std::uint64_t sequence)
 
 Duration PendingMessages::timeout(const Entry& entry) const {
   if (entry.is_nak) {
-    return entry.nak_delay;
+    return entry.delay;
   }
   if (config_.ack_policy == AckPolicy::flow_control) {
     return no_timeout;
@@ -74,7 +74,7 @@ bool PendingMessages::is_last_delivery(std::uint32_t deliveries) const {
 [[gnu::always_inline]] inline void PendingMessages::unlist(std::uint64_t sequence,
                                                            const Entry& entry) {
   if (entry.is_stopped) {
-    queue_.erase({entry.since, sequence});
+    queue_.erase(queue_key(sequence, entry));
     exhausted_.erase(sequence);
   }
 }
@@ -89,7 +89,7 @@ void PendingMessages::put(const PendingMessage& message, const EventTime& time) 
   entry.deliveries = message.deliveries;
   entry.since = time.wall;
   entry.is_nak = message.nak_delay.has_value();
-  entry.nak_delay = std::max(message.nak_delay.value_or(Duration()), Duration());
+  entry.delay = std::max(message.nak_delay.value_or(Duration()), Duration());
   const Duration length = timeout(entry);
   Duration age = time.age;
   if (is_last_delivery(entry.deliveries)) {
@@ -98,7 +98,7 @@ void PendingMessages::put(const PendingMessage& message, const EventTime& time) 
   entry.started = time.now - age;
   entry.is_stopped = entry.is_nak && length == Duration();
   if (entry.is_stopped) {
-    queue_.emplace(entry.since, message.sequence);
+    queue_.insert(queue_key(message.sequence, entry));
   } else {
     next_due_ = std::min(next_due_, entry.started + length);
   }
@@ -163,10 +163,16 @@ void PendingMessages::collect_due(Instant now) {
       exhaust(describe(sequence, entry));
     } else {
       entry.is_stopped = true;
-      queue_.emplace(entry.since, sequence);
+      entry.delay = timeout(entry);
+      queue_.insert(queue_key(sequence, entry));
     }
     return true;
   });
+}
+
+bool PendingMessages::is_queued(std::uint64_t sequence) const {
+  const Entry* const entry = entries_.find(sequence);
+  return entry != nullptr && queue_.contains(queue_key(sequence, *entry));
 }
 
 std::optional<NextMessage> PendingMessages::next_redelivery(Instant now) {
@@ -196,7 +202,7 @@ void PendingMessages::stop_timer(std::uint64_t sequence) {
 void PendingMessages::requeue(std::uint64_t sequence) {
   const Entry* const entry = entries_.find(sequence);
   if (entry != nullptr && entry->is_stopped && !exhausted_.contains(sequence)) {
-    queue_.emplace(entry->since, sequence);
+    queue_.insert(queue_key(sequence, *entry));
   }
 }
 
@@ -251,7 +257,7 @@ void PendingMessages::write_row(PackWriter& writer, std::uint64_t sequence,
       static_cast<std::uint8_t>(is_exhausted ? PendingRow::exhausted : PendingRow::pending));
   write_pending(writer, describe(sequence, entry));
   writer.signed_number(entry.since.nanoseconds);
-  writer.signed_number(entry.is_nak ? entry.nak_delay.nanoseconds : -1);
+  writer.signed_number(entry.is_nak ? entry.delay.nanoseconds : -1);
 }
 
 [[gnu::always_inline]] inline void PendingMessages::record_change(std::uint64_t sequence) {

@@ -125,10 +125,8 @@ class PendingMessages {
   // A large table takes several steps, during which next_due() is the next instant.
   void collect_due(Instant now);
   std::size_t queued() const { return queue_.size(); }
-  bool is_queued(const PendingMessage& each) const {
-    return queue_.contains({each.since, each.sequence});
-  }
-  // The one with the oldest `since`, so a message that always fails starves no other.
+  bool is_queued(std::uint64_t sequence) const;
+  // The one that became due first, so a message that always fails starves no other.
   std::optional<NextMessage> next_redelivery(Instant now);
   bool is_last_delivery(std::uint32_t deliveries) const;
   void stop_timer(std::uint64_t sequence);
@@ -155,7 +153,7 @@ class PendingMessages {
     std::uint64_t consumer_sequence = 0;
     Instant started;
     WallTime since;
-    Duration nak_delay;
+    Duration delay;  // of a NAK, or the timeout that has queued it
     std::uint32_t deliveries = 0;
     bool is_nak = false;
     bool is_stopped = false;  // in queue_ or exhausted_
@@ -163,7 +161,14 @@ class PendingMessages {
 
   static PendingMessage describe(std::uint64_t sequence, const Entry& entry) {
     return {sequence, entry.consumer_sequence, entry.deliveries, entry.since,
-            entry.is_nak ? std::optional(entry.nak_delay) : std::nullopt};
+            entry.is_nak ? std::optional(entry.delay) : std::nullopt};
+  }
+  // The wall time at which it became due, and its sequence.
+  using QueueKey = std::pair<std::uint64_t, std::uint64_t>;
+  static QueueKey queue_key(std::uint64_t sequence, const Entry& entry) {
+    return {static_cast<std::uint64_t>(entry.since.nanoseconds) +
+                static_cast<std::uint64_t>(entry.delay.nanoseconds),
+            sequence};
   }
   Duration timeout(const Entry& entry) const;
   Instant deadline(const Entry& entry) const;
@@ -174,7 +179,7 @@ class PendingMessages {
 
   const ConsumerConfig& config_;
   SequenceMap<Entry> entries_;
-  SortedSet<std::pair<WallTime, std::uint64_t>> queue_;
+  SortedSet<QueueKey> queue_;
   SortedSet<std::uint64_t> exhausted_;
   Instant next_due_ = Instant::never();  // no deadline is earlier, except from scan_from_ on
   std::uint64_t scan_from_ = 0;          // where collect_due() continues; 0: it has finished

@@ -128,7 +128,7 @@ bool AckHandler::on_ack(const AckSubject& subject, const Ack& ack) {
       }
       break;
     case AckKind::in_progress:
-      if (is_active() && !pending.is_queued(*pending.find(sequence))) {
+      if (is_active() && !pending.is_queued(sequence)) {
         record({ConsumerEvent::Kind::in_progress, sequence});
       }
       break;
