@@ -31,8 +31,15 @@ FilterTable::Entry::~Entry() {
   }
 }
 
+void FilterTable::Entry::set_unsent(const RetainedRange& range) {
+  table_.snapshot_bytes_ -= snapshot_bytes();
+  unsent_ = range;
+  table_.snapshot_bytes_ += snapshot_bytes();
+}
+
 std::uint64_t FilterTable::Entry::memory_bytes() const {
-  std::uint64_t bytes = 128 + subscription.filter.size() + subscription.subject.size();
+  std::uint64_t bytes =
+      128 + sizeof unsent_ + subscription.filter.size() + subscription.subject.size();
   for (const Subscription* const pattern : patterns_) {
     bytes += pattern->memory_bytes();
   }

@@ -1,7 +1,7 @@
 // FilterTable: finds the stored subscriptions that match a subject, by the rules of MQTT.
 #pragma once
 
-#include "engine/mqtt_state/codec.h"
+#include "engine/mqtt_state/session_changes.h"
 #include "engine/routing/service.h"
 #include "engine/routing/subject_index.h"
 
@@ -22,6 +22,9 @@ class FilterTable {
     Entry(const Entry&) = delete;
     Entry& operator=(const Entry&) = delete;
 
+    const RetainedRange& unsent() const { return unsent_; }
+    void set_unsent(const RetainedRange& range);
+
     Session& session;
     const StateSubscription subscription;
     mutable std::uint64_t last_turn = 0;  // in its shared group; not replicated
@@ -29,11 +32,13 @@ class FilterTable {
    private:
     std::uint64_t memory_bytes() const;
     std::uint64_t snapshot_bytes() const {
-      return 16 + subscription.filter.size() + subscription.subject.size();
+      return 16 + subscription.filter.size() + subscription.subject.size() +
+             (unsent_.empty() ? 0 : 32 + subscription.filter.size());
     }
 
     FilterTable& table_;
     std::vector<Subscription*> patterns_;
+    RetainedRange unsent_;
   };
 
   explicit FilterTable(std::uint64_t seed) : ordinary_(seed), reserved_(seed) {}

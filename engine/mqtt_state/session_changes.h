@@ -78,11 +78,24 @@ struct IncomingRecorded {
   std::uint64_t token = 0;
   static auto fields(auto& v) { return std::tie(v.packet_id, v.token); }
 };
+// The retained messages that a subscription has yet to get (ADR 170).
+struct RetainedRange {
+  std::uint64_t from = 0;  // sequence
+  std::uint64_t end = 0;
+  std::uint64_t connect_index = 0;  // of the connection that subscribed
+  bool empty() const { return from >= end; }
+  static auto fields(auto& v) { return std::tie(v.from, v.end, v.connect_index); }
+};
+struct RetainedUnsent {
+  std::string_view filter;
+  RetainedRange range;
+  static auto fields(auto& v) { return std::tie(v.filter, v.range); }
+};
 struct SessionChanged {
   SessionNumber session = 0;
   std::variant<SessionConnected, SessionDisconnected, SessionRemoved, WillCleared, Subscribe,
                Unsubscribe, Enqueued, Acknowledge, IncomingRecorded, Release, Discarded,
-               SendLimitRaised, WillDated>
+               SendLimitRaised, WillDated, RetainedUnsent>
       change;
   static auto fields(auto& v) { return std::tie(v.session, v.change); }
 };

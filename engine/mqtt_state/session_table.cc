@@ -38,6 +38,9 @@ void write_session(Encoder& out, const Session& session) {
   }
   for (const auto& [filter, entry] : session.subscriptions) {
     put(Subscribe{entry->subscription});
+    if (!entry->unsent().empty()) {
+      put(RetainedUnsent{filter, entry->unsent()});
+    }
   }
   for (const auto& [packet_id, token] : session.incoming) {
     put(IncomingRecorded{packet_id, token});
@@ -61,6 +64,11 @@ const QueueItem* Session::find_item(std::uint64_t position) const {
 std::vector<std::uint32_t> Session::more_identifiers_at(std::uint64_t position) const {
   const auto found = more_identifiers.find(position + shifts);
   return found == more_identifiers.end() ? std::vector<std::uint32_t>() : found->second;
+}
+
+RetainedRange Session::unsent_retained(std::string_view filter) const {
+  const auto found = subscriptions.find(filter);
+  return found == subscriptions.end() ? RetainedRange() : found->second->unsent();
 }
 
 std::optional<std::uint64_t> Session::deadline() const {
@@ -330,8 +338,10 @@ bool SessionTable::execute(Session& session, const Subscribe& change) {
   if (!is_valid_subject(change.subscription.subject)) {
     return false;
   }
+  const RetainedRange unsent = session.unsent_retained(change.subscription.filter);
   session.subscriptions.erase(change.subscription.filter);
   auto entry = std::make_unique<FilterTable::Entry>(filters_, session, change.subscription);
+  entry->set_unsent(unsent);
   const std::string_view filter = entry->subscription.filter;
   session.subscriptions[filter] = std::move(entry);
   return true;
@@ -339,6 +349,15 @@ bool SessionTable::execute(Session& session, const Subscribe& change) {
 
 bool SessionTable::execute(Session& session, const Unsubscribe& change) {
   return session.subscriptions.erase(change.filter) == 1;
+}
+
+bool SessionTable::execute(Session& session, const RetainedUnsent& change) {
+  const auto found = session.subscriptions.find(change.filter);
+  if (found == session.subscriptions.end()) {
+    return false;
+  }
+  found->second->set_unsent(change.range);
+  return true;
 }
 
 bool SessionTable::execute(Session& session, const Enqueued& change) {

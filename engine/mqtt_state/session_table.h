@@ -54,6 +54,7 @@ struct Session {
   const QueueItem* find_item(std::uint64_t position) const;
   // The subscription identifiers of an item, apart from the one that it holds itself.
   std::vector<std::uint32_t> more_identifiers_at(std::uint64_t position) const;
+  RetainedRange unsent_retained(std::string_view filter) const;
   // When the will is due or, without one, the session expires.
   std::optional<std::uint64_t> deadline() const;
 };
@@ -133,6 +134,7 @@ class SessionTable {
   static bool execute(Session& session, const WillDated& change);
   bool execute(Session& session, const Subscribe& change);
   static bool execute(Session& session, const Unsubscribe& change);
+  static bool execute(Session& session, const RetainedUnsent& change);
   bool execute(Session& session, const Enqueued& change);
   bool execute(Session& session, const Acknowledge& change);
   bool execute(Session& session, const Discarded& change);

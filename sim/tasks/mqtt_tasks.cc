@@ -105,6 +105,33 @@ void crash_after_qos_0(TaskWorld& world) {
   lamp.disconnect();
 }
 
+// A persistent session loses its connection while it gets more retained messages than its queue
+// holds. It does not subscribe again.
+void interrupt_retained_messages(TaskWorld& world) {
+  constexpr std::uint64_t total = 40;
+  MqttDevice publisher(world, {.id = "publisher"});
+  for (std::uint64_t number = 1; number <= total; ++number) {
+    publisher.report("home/" + number_text(number), number, 2);
+  }
+  publisher.disconnect();
+  MqttDevice panel(world, {.id = "panel", .filter = "home/#", .filter_qos = 2});
+  panel.subscribe();
+  while (panel.delivered.size() < total) {
+    panel.disconnect();
+    if (one_in(world, 3)) {
+      world.wait(milliseconds(draw(world, 50)));
+      crash_any(world);
+      world.end_faults();
+    }
+    panel.listen_for(
+        std::min(total, panel.delivered.size() + 1 + static_cast<std::uint64_t>(draw(world, 20))));
+  }
+  panel.listen_until_silence();
+  panel.disconnect();
+  require(panel.values.size() == total && panel.delivered.size() == total,
+          "a retained message arrives twice");
+}
+
 constexpr std::uint64_t offline = 1;
 constexpr std::uint64_t online = 2;
 
@@ -382,6 +409,10 @@ std::vector<Task> mqtt_tasks() {
        .play = crash_after_qos_0,
        .has_random_faults = false,
        .configure = use_mqtt},
+      {.name = "features/mqtt_retained_rest",
+       .play = interrupt_retained_messages,
+       .has_random_faults = false,
+       .configure = limit_the_queue},
       {.name = "features/mqtt_power_cut",
        .play = cut_the_power,
        .has_random_faults = false,

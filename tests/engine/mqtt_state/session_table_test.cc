@@ -53,6 +53,7 @@ TEST_F(SessionTableTest, ASnapshotKeepsEverything) {
               change(1, SessionConnected{11, 12, 13, 60, "will", 5}) &&
               change(2, SessionConnected{11, 14, 15, 60, "will", 5}) &&
               change(2, SessionDisconnected{1000, 60, 9}) && change(1, IncomingRecorded{3, 99}) &&
+              change(1, RetainedUnsent{"a.>", {3, 8, 13}}) &&
               table.apply(BatchApplied{11, 4, {Verdict::routed}}) &&
               table.apply(WillFired{"c", "will", true}));
   SessionTable copy(2);
@@ -62,6 +63,7 @@ TEST_F(SessionTableTest, ASnapshotKeepsEverything) {
   EXPECT_EQ(copy.find(11, 12), copy.find("a"sv));
   EXPECT_EQ(copy.find("b"sv)->find_item(7)->stage, Stage::received);
   EXPECT_EQ(copy.find("b"sv)->sent, 9U);
+  EXPECT_EQ(copy.find("a"sv)->unsent_retained("a.>").from, 3U);
   EXPECT_FALSE(copy.is_referenced(6));
   EXPECT_EQ(copy.deadlines(), (SessionTable::Deadlines{{6000, 2}}));
   EXPECT_EQ(copy.gateways().at(11U).verdicts, std::vector{Verdict::routed});

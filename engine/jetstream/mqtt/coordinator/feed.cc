@@ -18,18 +18,54 @@ constexpr std::int64_t retained_queue_max = 1024;
 
 }  // namespace
 
+Feed::Feed(StateLog& log, Channel& channel, Session& session)
+    : log_(log), channel_(channel), session_(session), next_(session.first_position) {
+  log_.context.step.work.charge(session.subscriptions.size() / 4);
+  for (const auto& [filter, entry] : session.subscriptions) {
+    if (is_inherited(entry->unsent())) {
+      add_fetch({0, entry->subscription, entry->unsent().from},
+                std::min(entry->unsent().end, log_.host.stream().messages().end()));
+    }
+  }
+}
+
 void Feed::resume(std::uint16_t window) {
   window_ = window == 0 ? window_ : window;
   credit_ = credit_bytes;
 }
 
 void Feed::fetch(const FetchRetained& request) {
-  if (request.number > last_fetch_) {
-    last_fetch_ = request.number;
-    const bool is_subscribed =
-        !session_.is_persistent || session_.subscriptions.contains(request.subscription.filter);
-    fetches_.push_back({request, is_subscribed ? log_.host.stream().messages().end() : 0});
-    memory_.add(request.memory_bytes());
+  if (request.number <= last_fetch_) {
+    return;
+  }
+  last_fetch_ = request.number;
+  const std::string& filter = request.subscription.filter;
+  const bool is_stored = session_.is_persistent && session_.subscriptions.contains(filter);
+  const RetainedRange range{
+      request.from, is_stored || !session_.is_persistent ? log_.host.stream().messages().end() : 0,
+      session_.connect_index};
+  add_fetch(request, range.end);
+  if (is_stored && !range.empty() && log_.is_dated() &&
+      (request.subscription.qos > 0 || is_inherited(session_.unsent_retained(filter)))) {
+    log_.change(session_, RetainedUnsent{filter, range}, Urgency::lazy);
+  }
+}
+
+void Feed::add_fetch(const FetchRetained& request, std::uint64_t end) {
+  fetches_.push_back({request, end});
+  memory_.add(request.memory_bytes());
+}
+
+void Feed::report_progress(const Fetch& current, std::optional<std::uint64_t> next) {
+  if (!current.is_inherited()) {
+    channel_.emit(session_.connection, FetchProgress{current.request.number, next});
+  }
+  const std::string& filter = current.request.subscription.filter;
+  RetainedRange unsent = session_.unsent_retained(filter);
+  const bool is_cancelled = current.request.from >= current.end;
+  if (!is_cancelled && !unsent.empty()) {
+    unsent.from = next.value_or(unsent.end);
+    log_.change(session_, RetainedUnsent{filter, unsent}, Urgency::lazy);
   }
 }
 
@@ -247,7 +283,12 @@ bool Feed::may_send_retained() const {
 }
 
 void Feed::search() {
-  const Fetch& current = fetches_.front();
+  Fetch& current = fetches_.front();
+  if (current.is_inherited() &&
+      !is_inherited(session_.unsent_retained(current.request.subscription.filter))) {
+    current.end = 0;  // the client has subscribed again, and gets them all
+    search_.reset();
+  }
   if (search_ == nullptr) {
     search_ = std::make_unique<Search>(
         Search{{log_.host.stream().messages(),
@@ -287,12 +328,12 @@ bool Feed::send_found(const RecordLoader* loader) {
     last = found.front();
   }
   if (found.empty() && search_->next >= current.end) {
-    channel_.emit(session_.connection, FetchProgress{current.request.number, std::nullopt});
+    report_progress(current, std::nullopt);
     memory_.set(memory_.bytes() - current.request.memory_bytes());
     fetches_.pop_front();
     search_.reset();
   } else if (last != 0) {
-    channel_.emit(session_.connection, FetchProgress{current.request.number, last + 1});
+    report_progress(current, last + 1);
   }
   return lookup != Lookup::not_loaded;
 }

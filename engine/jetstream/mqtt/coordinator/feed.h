@@ -12,8 +12,7 @@ class Feed {
  public:
   enum class Pumped : std::uint8_t { idle, has_more, needs_load };
 
-  Feed(StateLog& log, Channel& channel, Session& session)
-      : log_(log), channel_(channel), session_(session), next_(session.first_position) {}
+  Feed(StateLog& log, Channel& channel, Session& session);
 
   Channel& channel() const { return channel_; }
   void resume(std::uint16_t window);
@@ -45,6 +44,8 @@ class Feed {
   struct Fetch {
     FetchRetained request;
     std::uint64_t end = 0;  // later messages reach the subscription as ordinary ones
+    // From an earlier connection, so the gateway does not know it.
+    bool is_inherited() const { return request.number == 0; }
   };
   // The search of the first fetch.
   struct Search {
@@ -68,6 +69,12 @@ class Feed {
   bool send_items(const RecordLoader* loader);
   bool send_found(const RecordLoader* loader);
   bool may_send_retained() const;
+  void add_fetch(const FetchRetained& request, std::uint64_t end);
+  bool is_inherited(const RetainedRange& unsent) const {
+    return !unsent.empty() && unsent.connect_index != session_.connect_index;
+  }
+  // No value: the fetch is finished.
+  void report_progress(const Fetch& current, std::optional<std::uint64_t> next);
   void search();
   void send_retained(StateMessage message, const StateSubscription& subscription);
   void deliver(Deliver delivery);

@@ -57,7 +57,7 @@ class StateLog {
                          bool is_replacement = false) const;
   // Whether the coordinator sends live copies (ADR 86). Once true, it stays so.
   bool is_ordered() const;
-  // Whether the log may have the changes of ADR 111.
+  // Whether the log may have the changes of ADRs 111 and 170.
   bool is_dated() const;
   // A gateway may learn of the new feature level before this server does.
   void begin_ordering() { is_ordered_ = true; }
