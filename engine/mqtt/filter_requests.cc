@@ -64,7 +64,8 @@ Reason FilterRequests::unsubscribe(std::string_view filter, Request& request) {
   if (removed == nullptr) {
     return Reason::no_subscription_existed;
   }
-  if (removed->options.qos == 0 || removed->stored == Filter::Stored::at_qos_0) {
+  if ((removed->options.qos == 0 || removed->stored == Filter::Stored::at_qos_0) &&
+      std::exchange(widened_, changes_) != changes_) {
     // A new filter may replace it, and then has to take its live copies.
     for (const Request& earlier : requests_) {
       for (const Change& change : earlier.changes) {

@@ -62,6 +62,7 @@ class FilterRequests {
   SlimDeque<Request> requests_;
   SlimDeque<Reason> stored_;  // the results of the oldest changes
   std::uint32_t changes_ = 0;
+  std::uint32_t widened_ = 0;  // up to this change, new filters take live copies
   std::uint64_t syncs_begun_ = 0;
   std::uint64_t syncs_done_ = 0;
   MemoryCharge memory_{context_.step.memory, MemoryUse::queues};
