@@ -68,11 +68,13 @@ inline constexpr FeatureLevel consumer_handover = 5;
 inline constexpr FeatureLevel kept_first_values = 5;
 // OrderedPublish, Live and SyncRound, and the log changes that go with them.
 inline constexpr FeatureLevel ordered_mqtt = 4;
-// TimedRequest, WantsClock, DateWill and Unstored, and the log changes WillDated and GatewayHeard.
+// TimedRequest, WantsClock, DateWill and Unstored, and the log changes WillDated, GatewayHeard
+// and RetainedUnsent.
 inline constexpr FeatureLevel dated_mqtt = 5;
 inline constexpr FeatureLevel expiry_lags = 5;          // expiry_note
 inline constexpr FeatureLevel shifted_message_ids = 5;  // EntryKind::message_ids_shifted
 inline constexpr FeatureLevel mqtt_ids = 5;             // mqtt_id_header
+inline constexpr FeatureLevel pause_probes = 5;         // the leader notices probe and probed
 }  // namespace feature
 
 }  // namespace rubus

@@ -266,6 +266,55 @@ void pull_through_lost_routes(TaskWorld& world) {
   sender.close();
 }
 
+// What a client sends to its server while that does not run is stored, in order (ADR 171).
+void publish_into_a_pause(TaskWorld& world) {
+  world.create_stream("S");
+  const auto paused =
+      one_in(world, 2) ? world.leader_of("S") : static_cast<std::uint32_t>(draw(world, 3));
+  LoadConnection sensor(world.stage(), world.nodes()[paused], "sensor", "sensor.*");
+  world.wait(milliseconds(500));
+  const std::int64_t pause_us = 1'300'000 + draw(world, 8'000'000);
+  world.inject({FaultKind::freeze, {paused}, {}, pause_us, 0});
+  std::uint64_t sent = 0;
+  for (const Instant end = world.now() + microseconds(pause_us) + seconds(1); world.now() < end;) {
+    world.wait(milliseconds(40));
+    sensor.publish("S.a", "sensor." + number_text(++sent), "reading");
+    sensor.flush();
+  }
+  world.wait(seconds(3));
+  std::uint64_t stored = 0;
+  sensor.read([&stored](const Frame& frame) {
+    stored += frame.subject == "sensor." + number_text(number_in(frame.payload(), "seq")) ? 1U : 0U;
+  });
+  require(stored == sent, "after a pause, " + number_text(stored) + " of " + number_text(sent) +
+                              " publishes are stored in their place");
+  sensor.close();
+}
+
+// A worker waits at the leader, which hears of its successor only when that replaces its entries.
+void pull_at_a_deposed_leader(TaskWorld& world) {
+  world.create_stream("S");
+  world.api("CONSUMER.CREATE.S.C",
+            R"({"stream_name":"S","config":{"durable_name":"C","filter_subject":"S.job"}})");
+  const std::uint32_t old = world.leader_of("S");
+  LoadConnection worker(world.stage(), world.nodes()[old], "worker", "worker");
+  worker.publish("$JS.API.CONSUMER.MSG.NEXT.S.C", "worker", "1");
+  worker.flush();
+  world.wait(milliseconds(500));
+  world.inject({FaultKind::one_way, {old}, {}, 1'400'000, 0});
+  worker.publish("S.other", {}, "never committed");
+  worker.flush();
+  world.wait(milliseconds(20));
+  world.inject({FaultKind::freeze, {old}, {}, 1'300'000 + draw(world, 1'000'000), 0});
+  world.wait(seconds(6));
+  store_messages(world, "S.job", 1);
+  world.wait(seconds(1));
+  bool has_job = false;
+  worker.read([&has_job](const Frame& frame) { has_job = frame.subject == "S.job"; });
+  require(has_job, "a deposed leader drops the pull request of its own client");
+  worker.close();
+}
+
 }  // namespace
 
 std::vector<Task> outage_tasks() {
@@ -279,6 +328,8 @@ std::vector<Task> outage_tasks() {
       {.name = "outages/deleted", .play = return_with_a_deleted_stream, .nodes = {3}},
       {.name = "outages/created", .play = return_to_new_streams, .nodes = {3}},
       {.name = "outages/pull", .play = pull_through_lost_routes, .nodes = {3}},
+      {.name = "outages/unread", .play = publish_into_a_pause, .nodes = {3}},
+      {.name = "outages/own_pull", .play = pull_at_a_deposed_leader, .nodes = {3}},
       {.name = "outages/store", .play = remove_through_a_failed_store, .nodes = {3}},
   };
   for (Task& task : tasks) {

@@ -41,6 +41,21 @@ PeerLink* choose_delegate(RandomStream& random, const MessageSource& source,
 
 }  // namespace
 
+bool reaches_quorum(const CatalogueKeeper& catalogue, GroupId group) {
+  const CatalogueStream* const stream = catalogue.certain().find(group);
+  if (stream == nullptr) {
+    return catalogue.has_quorum();
+  }
+  const auto is_reached = [&catalogue](MemberId member) {
+    return member == catalogue.self() || catalogue.is_connected(member);
+  };
+  const auto has_majority = [&is_reached](const std::vector<MemberId>& members) {
+    return 2 * std::ranges::count_if(members, is_reached) > std::ssize(members);
+  };
+  const StreamMove* const move = catalogue.certain().find_move(group);
+  return has_majority(stream->members) || (move != nullptr && has_majority(move->members));
+}
+
 bool is_wanted_by(const PeerLink& link, const MessageSource& source, std::string_view subject,
                   const MatchResult& wanted) {
   return std::ranges::any_of(wanted.peers, [&](const Subscription* each) {

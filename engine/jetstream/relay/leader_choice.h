@@ -7,6 +7,7 @@
 
 #include "engine/base/random.h"
 #include "engine/base/time.h"
+#include "engine/raft/raft_types.h"
 #include "engine/routing/leader_router.h"
 
 namespace rubus {
@@ -16,6 +17,9 @@ class StreamTable;
 
 // How long a server that has read its store may take to reach the others.
 inline constexpr Duration connecting_max = seconds(1);
+
+// Whether this server is connected to a majority of the group.
+bool reaches_quorum(const CatalogueKeeper& catalogue, GroupId group);
 
 bool is_relayed(const Account& account, const MessageSource& source, const PublishCommand& publish);
 // Other requests report a missing leader with a status.

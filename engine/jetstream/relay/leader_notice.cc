@@ -11,7 +11,7 @@ namespace rubus {
 namespace {
 
 constexpr auto kind_words = std::to_array<std::string_view>(
-    {"serving", "pausing", "paused", "resigned", "deleted", "pull"});
+    {"serving", "pausing", "paused", "resigned", "deleted", "pull", "probe", "probed"});
 
 std::string_view take_word(std::string_view& text) {
   const std::string_view word = text.substr(0, text.find(' '));

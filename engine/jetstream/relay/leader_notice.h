@@ -30,6 +30,8 @@ struct LeaderNotice {
     resigned,  // from a former leader
     deleted,   // from the meta leader, before it confirms the deletion of the stream
     pull,      // from a pausing leader: the rest of a pull request, for the next leader
+    probe,     // from a server whose process did not run; the term is a serial number
+    probed,    // to that server: all notices precede this line
   };
 
   Kind kind = Kind::serving;

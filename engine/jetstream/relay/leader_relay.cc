@@ -120,6 +120,9 @@ LeaderChoice LeaderRelay::choose(Account& account, const MessageSource& source,
   if (target->state == State::unavailable) {
     return choose_by_interest(source, publish, wanted, target->subjects);
   }
+  if (is_suspended_ && target->state == State::open) [[unlikely]] {
+    on_serving(*target, target->link, target->tenure);
+  }
   if (target->state != State::open && (is_request || !continues_batch(*target, publish))) {
     return hold(*target, account, source, publish);
   }
@@ -154,7 +157,7 @@ LeaderChoice LeaderRelay::pass_on(Account& account, const MessageSource& source,
 
 LeaderChoice LeaderRelay::leader_of(GroupId group) const {
   const Target* const target = find(group);
-  if (target == nullptr || target->state == State::waiting) {
+  if (target == nullptr || target->state == State::waiting || is_suspended_) {
     return {LeaderChoice::Kind::held};
   }
   if (target->state == State::unavailable) {
@@ -182,7 +185,7 @@ LeaderChoice LeaderRelay::hold(Target& target, Account& account, const MessageSo
     if (source.trace != nullptr) {
       disable_trace(context_.step.pool, message);
     }
-    if (std::optional<BatchPart> part = read_batch_part(publish); part && part->is_first) {
+    if (std::optional<BatchPart> part = read_batch_part(publish)) {
       target.held_batches.insert(std::move(part->id));
     }
     target.holds_output =
@@ -307,6 +310,8 @@ void LeaderRelay::on_notice(PeerLink* from, const LeaderNotice& notice) {
       }
       break;
     case LeaderNotice::Kind::paused:
+    case LeaderNotice::Kind::probe:
+    case LeaderNotice::Kind::probed:
       break;
   }
 }
@@ -363,6 +368,13 @@ void LeaderRelay::on_leader_unreachable(const PeerLink& route) {
   }
 }
 
+void LeaderRelay::suspend() {
+  is_suspended_ = true;
+  for (const auto& [group, target] : targets_) {
+    target->give_up_at = context_.step.now + hold_time_max;
+  }
+}
+
 void LeaderRelay::on_peer_added() {
   for (const auto& [group, target] : targets_) {
     if (target->state == State::unavailable) {
@@ -406,21 +418,8 @@ void LeaderRelay::schedule(Target& target, Instant check_at) {
 
 // As far as this server can see. Without a quorum no election can end, and waiting is pointless.
 bool LeaderRelay::has_quorum(const Target& target) const {
-  if (context_.step.now < context_.serving_since + connecting_max) {
-    return true;
-  }
-  const CatalogueStream* const stream = catalogue_.certain().find(target.group);
-  if (stream == nullptr) {
-    return catalogue_.has_quorum();
-  }
-  const auto is_reached = [this](MemberId member) {
-    return member == catalogue_.self() || catalogue_.is_connected(member);
-  };
-  const auto has_majority = [&is_reached](const std::vector<MemberId>& members) {
-    return 2 * std::ranges::count_if(members, is_reached) > std::ssize(members);
-  };
-  const StreamMove* const move = catalogue_.certain().find_move(target.group);
-  return has_majority(stream->members) || (move != nullptr && has_majority(move->members));
+  return is_suspended_ || context_.step.now < context_.serving_since + connecting_max ||
+         reaches_quorum(catalogue_, target.group);
 }
 
 bool LeaderRelay::end_round() {
@@ -440,7 +439,7 @@ bool LeaderRelay::end_round() {
   share.drain(changed_, work_per_target, [this](GroupId group) { follow_assignment(group); });
   share.drain(revived_, work_per_target, [this](GroupId group) { revive(group); });
   for (const GroupId group : std::vector<GroupId>(active_.begin(), active_.end())) {
-    has_published = advance(*find(group)) || has_published;
+    has_published = (!is_suspended_ && advance(*find(group))) || has_published;
   }
   while (has_due_check() && share.has_time()) {
     context_.step.work.charge(work_per_check);
@@ -519,6 +518,9 @@ void LeaderRelay::clear() {
 Instant LeaderRelay::wake_at() const {
   const Instant soon = context_.step.now + nanoseconds(1);
   Instant at = changed_.empty() && refusals_.empty() ? Instant::never() : soon;
+  if (is_suspended_) {
+    return at;
+  }
   for (const GroupId group : active_) {
     at = std::min(at, find(group)->state == State::releasing ? soon : find(group)->give_up_at);
   }

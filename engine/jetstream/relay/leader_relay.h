@@ -63,6 +63,9 @@ class LeaderRelay {
   // The committed metadata of one stream, or of any, has changed.
   void on_assignment(GroupId group) { changed_.insert(group); }
   void on_all_assignments();
+  // While the leaders may have changed unnoticed, it holds all messages and gives up on none.
+  void suspend();
+  void resume() { is_suspended_ = false; }
   // Returns true if it has published something.
   bool end_round();
   Instant wake_at() const;
@@ -97,7 +100,7 @@ class LeaderRelay {
     Instant give_up_at;
     Instant check_at;  // of its entry in `checks_`, if it has one
     WaitQueue<HeldMessage> held;
-    SortedSet<std::string> held_batches;    // whose first message is held
+    SortedSet<std::string> held_batches;    // of which a message is held
     std::vector<LeaderNotice> early_pulls;  // returned before the metadata had the stream
     // Of a stream that the metadata has, unless it is being restored.
     StandIn stand_in;
@@ -133,7 +136,7 @@ class LeaderRelay {
   // Call after a change of its state or of what it holds.
   void schedule(Target& target, Instant check_at);
   bool has_due_check() const {
-    return !checks_.empty() && checks_.begin()->first <= context_.step.now;
+    return !is_suspended_ && !checks_.empty() && checks_.begin()->first <= context_.step.now;
   }
   bool advance(Target& target);
   void release(Target& target);
@@ -157,6 +160,7 @@ class LeaderRelay {
   SortedSet<GroupId> without_account_;  // which a reload may bring
   std::vector<Refusal> refusals_;       // to be sent when the fan-out is over
   Instant sweep_at_;
+  bool is_suspended_ = false;
 };
 
 }  // namespace rubus

@@ -59,6 +59,18 @@ void RelayService::on_all_assignments() {
   }
 }
 
+void RelayService::begin_step() {
+  const bool may_probe =
+      is_active_ && catalogue_.certain().feature_level() >= feature::pause_probes;
+  if (pause_check_.begin_step(context_.step.now, may_probe)) {
+    relay_.suspend();
+  }
+}
+
+Instant RelayService::wake_at() const {
+  return is_active_ ? std::min(relay_.wake_at(), pause_check_.wake_at()) : Instant::never();
+}
+
 bool RelayService::end_round() {
   if (!is_active_ && catalogue_.certain().feature_level() >= feature::leader_relay) {
     is_active_ = true;
@@ -71,6 +83,9 @@ bool RelayService::end_round() {
     return false;
   }
   announcer_.announce_elected();
+  if (!pause_check_.is_waiting()) {
+    relay_.resume();
+  }
   return relay_.end_round();
 }
 
@@ -100,6 +115,7 @@ void RelayService::update_peers() {
     if (route != links.end() && !(*route)->announcer.is_busy()) {
       routes_.emplace(member, *route);
       announcer_.add_peer(**route);
+      pause_check_.on_route_added(**route);
       relay_.on_peer_added();
     }
   }
@@ -112,9 +128,13 @@ bool RelayService::on_notice(PeerLink& route, std::string_view text) {
   }
   if (notice->kind == LeaderNotice::Kind::paused) {
     announcer_.on_paused(route, *notice);
-    return true;
+  } else if (notice->kind == LeaderNotice::Kind::probe) {
+    pause_check_.on_probe(route, *notice);
+  } else if (notice->kind == LeaderNotice::Kind::probed) {
+    pause_check_.on_answer(route, *notice);
+  } else {
+    relay_.on_notice(&route, *notice);
   }
-  relay_.on_notice(&route, *notice);
   if (notice->kind == LeaderNotice::Kind::pausing) {
     route.send(leader_notice_line({LeaderNotice::Kind::paused, notice->group, notice->tenure}));
   }
@@ -123,6 +143,7 @@ bool RelayService::on_notice(PeerLink& route, std::string_view text) {
 
 void RelayService::on_route_closed(const PeerLink& route) {
   announcer_.remove_peer(route);
+  pause_check_.on_route_closed(route);
   relay_.on_leader_unreachable(route);
   erase_if(routes_, [&route](const auto& each) { return each.second == &route; });
 }

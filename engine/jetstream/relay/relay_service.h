@@ -4,9 +4,9 @@
 
 #include <string_view>
 
-#include "engine/base/sorted.h"
 #include "engine/jetstream/relay/leader_announcer.h"
 #include "engine/jetstream/relay/leader_relay.h"
+#include "engine/jetstream/relay/pause_check.h"
 #include "engine/links/member_links.h"
 #include "engine/routing/leader_router.h"
 
@@ -24,9 +24,10 @@ class RelayService {
   LeaderAnnouncer& announcer() { return announcer_; }
   void on_assignment(GroupId group);
   void on_all_assignments();
+  void begin_step();
   // Returns true if streams may have new entries to write.
   bool end_round();
-  Instant wake_at() const { return is_active_ ? relay_.wake_at() : Instant::never(); }
+  Instant wake_at() const;
   bool is_holding() const { return relay_.is_holding(); }
   bool holds_output(GroupId except) const { return relay_.holds_output(except); }
   // JetStream has stopped on this server, for good.
@@ -43,7 +44,8 @@ class RelayService {
   LeaderRelay relay_;
   LeaderAnnouncer announcer_;
   LeaderRouter router_;
-  SortedMap<MemberId, const PeerLink*> routes_;  // to the servers that have a replication link too
+  PauseCheck::Routes routes_;  // to the servers that have a replication link too
+  PauseCheck pause_check_{routes_};
   bool is_active_ = false;
 };
 

@@ -143,6 +143,7 @@ void Replication::begin_step() {
   groups_.begin_step(context_.step.now, *context_.step.store);
   renew_metadata_allowance(groups_, *context_.step.options);
   replicas_.begin_step();
+  relay_.begin_step();
 }
 
 bool Replication::on_frame(MemberId from, const Slice& frame) {
@@ -305,6 +306,10 @@ void Replication::watch_space() {
 
 template <class News>
 void Replication::on_news(News& news) {
+  // Only a follower gets these. They can precede LeaderChanged, and drop the stream with its pulls.
+  if constexpr (std::is_same_v<News, EntriesUndone> || std::is_same_v<News, SnapshotArrived>) {
+    relay_.announcer().on_leadership_lost(news.group);
+  }
   if constexpr (std::is_same_v<News, LeaderChanged>) {
     context_.step.work.charge(work_per_leader_change);
     relay_.announcer().on_leadership_lost(news.group);
