@@ -482,6 +482,25 @@ void listing_outlives_leader(TaskWorld& world) {
   require(received == keys, "a heartbeat ends the listing after " + number_text(received));
 }
 
+// Each value of the sensor is replaced before it commits.
+void sample_a_busy_subject(TaskWorld& world) {
+  world.create_stream("S", R"(,"allow_msg_schedules":true,"max_msgs_per_subject":1,)"
+                           R"("republish":{"src":"S.sample","dest":"sample"})");
+  world.subscribe("sample");
+  world.send({"S.schedule",
+              {},
+              "NATS/1.0\r\nNats-Schedule: @every 1s\r\nNats-Schedule-Target: S.sample\r\n"
+              "Nats-Schedule-Source: S.sensor\r\n\r\n",
+              {}});
+  for (const Instant end = world.now() + milliseconds(3800); world.now() < end;) {
+    world.send({"S.sensor", {}, {}, "reading"});
+    world.wait(milliseconds(1));
+  }
+  const auto is_sample = [](const Frame& frame) { return frame.payload() == "reading"; };
+  require(std::ranges::count_if(world.take_received(), is_sample) >= 3,
+          "a schedule stalls on a busy source");
+}
+
 }  // namespace
 
 std::vector<Task> read_tasks() {
@@ -492,6 +511,7 @@ std::vector<Task> read_tasks() {
       {.name = "reads/expired_at_start", .play = expired_at_start, .nodes = {1, 3}},
       {.name = "reads/busy_batches", .play = busy_batches, .nodes = {1}},
       {.name = "reads/lost_removal", .play = lost_removal, .nodes = {3}},
+      {.name = "reads/sampled", .play = sample_a_busy_subject, .nodes = {1, 3}},
       {.name = "reads/slow_reader", .play = slow_reader, .nodes = {1, 3}},
   };
   for (Task& task : tasks) {

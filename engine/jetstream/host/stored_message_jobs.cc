@@ -56,7 +56,8 @@ StoredMessageJobs::Read StoredMessageJobs::read(std::uint64_t sequence, MessageV
       message = *view;
       return Read::ready;
     }
-    if (!messages.has(sequence) || replica_.give_up(sequence)) {
+    if (!messages.has(sequence) ||
+        (sequence <= replica_.committed() && replica_.give_up(sequence))) {
       return Read::lost;
     }
     reads_->done.erase(found);  // another replica may supply it
@@ -65,8 +66,8 @@ StoredMessageJobs::Read StoredMessageJobs::read(std::uint64_t sequence, MessageV
   if (!messages.has(sequence)) {
     return Read::lost;
   }
-  if (sequence <= replica_.committed() && context_.may_read() &&
-      reads_->in_flight.insert(sequence).second) {
+  // It need not be committed: whatever comes of it follows it in the log.
+  if (context_.may_read() && reads_->in_flight.insert(sequence).second) {
     const auto on_read = [weak = std::weak_ptr(reads_), &replica = replica_,
                           sequence](MessagesRead& result) {
       if (const std::shared_ptr<Reads> reads = weak.lock()) {
@@ -108,11 +109,12 @@ StoredMessageJobs::Read StoredMessageJobs::read_schedule(std::uint64_t sequence,
   if (result != Read::ready || source == nullptr) {
     return result;
   }
-  // The choice is kept, because the last message of a busy subject is never committed yet.
+  // The choice is kept, because a busy subject has a new last message after every read.
   std::uint64_t& chosen = reads_->contents.try_emplace(sequence, source->last).first->second;
   const Read of_source = read(chosen, content);
   if (of_source == Read::lost && chosen != source->last) {
     chosen = source->last;
+    read(chosen, content);  // before it is replaced too
     return Read::waiting;
   }
   return of_source == Read::lost ? Read::ready : of_source;
