@@ -94,7 +94,7 @@ void check_ports(const ServerConfig& config, std::vector<Finding>& findings) {
       return;
     }
     const auto is_wildcard = [](const std::string& host) {
-      return host.empty() || host == "0.0.0.0";
+      return host.empty() || host == "0.0.0.0" || host == "::";
     };
     for (const auto& [other, at] : seen) {
       if (other != name && at.port == address->port &&

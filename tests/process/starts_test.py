@@ -117,6 +117,7 @@ class Stores(StartCase):
         self.assertEqual(problems(self.store() + accounts), [])
         self.assertEqual(problems(self.store("max_file: 1G") + accounts), ["account limits"])
         self.assertEqual(problems("port: 4222, http_port: 4222"), ["ports"])
+        self.assertEqual(problems('listen: "[::]:4222", http: "[::1]:4222"'), ["ports"])
         self.assertEqual(problems("listen: 127.0.0.1:4222, http: 127.0.0.2:4222"), [])
         file = self.workspace.file("store/jetstream/$G/streams/S/meta.inf", "{}")
         self.assertEqual(problems(self.store()), ["streams"])
