@@ -25,7 +25,7 @@ std::uint64_t record_checksum(const HashKey& key, const char* header, const Mess
 
 std::string_view message_error(const Message& message) {
   if (message.sequence == 0 || message.sequence > sequence_max) {
-    return "invalid message sequence";
+    return "invalid message sequence: 0, or above the limit of 2^53";
   }
   if (!is_valid_time(message.time)) {
     return "invalid message timestamp";

@@ -9,6 +9,7 @@
 #include "io/backup/archive_check.h"
 #include "io/backup/backup_error.h"
 #include "io/backup/origin_holds.h"
+#include "io/backup/replacement_check.h"
 #include "io/backup/stream_survey.h"
 #include "io/backup/transfer_progress.h"
 #include "io/client/client_command.h"
@@ -24,13 +25,13 @@ std::vector<SavedStream> chosen_streams(const Generation& generation, const Rest
   return streams;
 }
 
-// `action` returns the outcome to print.
+// `action` returns the line to print.
 void for_each_saved(const std::vector<SavedStream>& streams,
-                    const std::function<const char*(const SavedStream&)>& action) {
+                    const std::function<std::string(const SavedStream&)>& action) {
   std::uint64_t failures = 0;
   for (const SavedStream& stream : streams) {
     try {
-      print(saved_stream_line(stream, action(stream)));
+      print(action(stream));
     } catch (const std::runtime_error& error) {
       remark("restore", visible_text(stream.name + ": " + error.what()));
       ++failures;
@@ -76,7 +77,7 @@ class RestoreRun {
   void restore_all() {
     for_each_saved(streams_, [this](const SavedStream& stream) {
       if (is_left_alone(stream.name)) {
-        return "exists, not restored";
+        return visible_text(stream.name) + ": exists, not restored\n";
       }
       if (!is_reachable_) {
         throw BackupError("no server is reachable");
@@ -88,7 +89,7 @@ class RestoreRun {
         throw;
       }
       client_.release_stream(stream.name);
-      return exists(stream.name) ? "replaced" : "restored";
+      return saved_stream_line(stream, exists(stream.name) ? "replaced" : "restored");
     });
   }
 
@@ -224,19 +225,9 @@ class RestoreRun {
     });
   }
 
-  // The existing stream could not be put back after these refusals either.
-  void check_replacement(const SavedStream& stream) {
-    const std::size_t payload = verify_saved_stream(directory_.path_of(stream), stream, true);
-    if (client_.is_rubus() && payload > client_.connection().server().max_payload) {
-      throw BackupError("the existing stream is unchanged, because an archived message of " +
-                        number_text(payload) + " bytes exceeds max_payload");
-    }
-    client_.retry([&](int /*attempt*/) { client_.check_restore_permissions(stream.name); });
-  }
-
   ReplacedStream& prepare_replacement(const SavedStream& stream) {
     if (!replaced_.contains(stream.name)) {
-      check_replacement(stream);
+      check_replacement(client_, directory_.path_of(stream), stream, choice_.settings.replicas);
       if (unused_.contains(stream.name) && !has_never_held_a_message(stream)) {
         throw BackupError("it has received messages meanwhile; use --overwrite to replace it");
       }
@@ -337,7 +328,7 @@ void verify_generation(const BackupDirectory& directory, const Generation& gener
                        const RestoreChoice& choice) {
   for_each_saved(chosen_streams(generation, choice), [&directory](const SavedStream& stream) {
     verify_saved_stream(directory.path_of(stream), stream, true);
-    return "verified";
+    return saved_stream_line(stream, "verified");
   });
 }
 

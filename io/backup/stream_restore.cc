@@ -5,7 +5,9 @@
 #include <algorithm>
 
 #include "engine/jetstream/backup/backup_errors.h"
+#include "engine/jetstream/host/sourcing/origin_protocol.h"
 #include "engine/mqtt_state/protocol.h"
+#include "engine/text/go_text.h"
 #include "io/backup/archive_check.h"
 #include "io/backup/backup_error.h"
 #include "io/backup/backup_file.h"
@@ -49,6 +51,12 @@ class StreamRestore {
     boost::json::object request{{"config", config_}, {"state", state_}};
     if (settings_.keeps_creation_time && !stream_.created.empty() && client_.is_rubus()) {
       request["created"] = stream_.created;
+    } else if (WallTime created;
+               go_parse_time(stream_.created, created).empty() && client_.is_rubus()) {
+      // So that sources recognize it. Only Rubus's own archives name their stream's identity.
+      request["state"].as_object()["rubus_sources"].emplace_array().emplace_back(
+          boost::json::object{{"key", std::string(ancestor_note) + stream_identity_text(created)},
+                              {"seq", archive::sequence_max}});
     }
     if (settings_.last_sequence_min > number_of(state_, "last_seq") && client_.is_rubus()) {
       request["state"].as_object()["last_seq"] = settings_.last_sequence_min;
@@ -89,7 +97,7 @@ class StreamRestore {
   // Servers limit the time for each chunk, so its size follows the speed of the link.
   void upload(const std::string& subject) {
     const std::size_t size_max = std::clamp<std::size_t>(
-        client_.connection().server().max_payload / 2, 256, std::size_t{256} << 10U);
+        client_.connection().server().publish_max / 2, 256, std::size_t{256} << 10U);
     const std::size_t size_min = std::min<std::size_t>(size_max, 8 << 10);
     std::size_t size = size_min;
     BackupFile file(archive_, O_RDONLY);
@@ -183,6 +191,9 @@ void ReplacedStream::replace(const std::filesystem::path& folder, const SavedStr
     restore_stream(client_, folder, stream, settings);
   } catch (const BackupError& error) {
     const std::string cause = error.what();
+    if (cause.find(api_errors::restored_without) != std::string::npos) {
+      throw BackupError(cause + "; the previous stream is in " + spare_folder_.string());
+    }
     try {
       std::optional<StreamSurvey> current;
       client_.retry([&](int /*attempt*/) { current = survey_stream(client_, spare_.name); });

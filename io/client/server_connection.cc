@@ -29,7 +29,7 @@ ServerFacts read_info(const boost::json::object& info) {
   facts.toolchain = visible_text(string_of(info, "go"));
   facts.cluster = visible_text(string_of(info, "cluster"));
   facts.nonce = string_of(info, "nonce");
-  facts.max_payload = number_of(info, "max_payload");
+  facts.max_payload = facts.publish_max = number_of(info, "max_payload");
   facts.has_headers = truth_of(info, "headers");
   facts.has_streams = truth_of(info, "jetstream");
   facts.wants_tls = truth_of(info, "tls_required");
@@ -289,6 +289,9 @@ void ServerConnection::heed(const ServerWord& word) {
         const std::optional<boost::json::object> info = object_in(word.text);
         is_greeted_ = info.has_value();
         facts_ = read_info(info.value_or(boost::json::object()));
+      } else if (const std::uint64_t limit = number_of(
+                     object_in(word.text).value_or(boost::json::object()), "max_payload")) {
+        facts_.publish_max = std::min(facts_.publish_max, limit);
       }
       break;
     case ServerWordKind::error:

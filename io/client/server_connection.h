@@ -39,6 +39,7 @@ struct ServerFacts {
   std::string cluster;
   std::string nonce;  // to be signed by who has a key; empty: the server knows no keys
   std::uint64_t max_payload = 0;
+  std::uint64_t publish_max = 0;  // the same, or the account's lower limit once that has arrived
   bool has_headers = false;
   bool has_streams = false;
   bool wants_tls = false;

@@ -38,9 +38,9 @@ std::optional<std::string> fault_of(const ServerConnection& server, const std::s
     return "this server does not support headers";
   }
   const std::uint64_t size = letter.headers.size() + body.size();
-  if (server.server().max_payload > 0 && size > server.server().max_payload) {
+  if (server.server().publish_max > 0 && size > server.server().publish_max) {
     return "the message has " + std::to_string(size) + " bytes, the server's max_payload is " +
-           std::to_string(server.server().max_payload);
+           std::to_string(server.server().publish_max);
   }
   return std::nullopt;
 }

@@ -87,7 +87,7 @@ class PatientApi {
  public:
   explicit PatientApi(const ServerLogin& login) : login_(login), server_(std::in_place, login) {}
 
-  std::uint64_t max_payload() const { return server_->server().max_payload; }
+  std::uint64_t max_payload() const { return server_->server().publish_max; }
 
   StreamAnswer ask(const RedriveRequest& request) {
     constexpr std::chrono::seconds patience{30};

@@ -64,7 +64,7 @@ StreamAnswer ImportClient::request(const std::string& subject, std::string_view 
 }
 
 std::size_t ImportClient::chunk_size() {
-  return std::clamp<std::size_t>(connection().server().max_payload / 2, 256,
+  return std::clamp<std::size_t>(connection().server().publish_max / 2, 256,
                                  std::size_t{256} << 10U);
 }
 

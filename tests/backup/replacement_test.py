@@ -1,7 +1,11 @@
 """Replacing a stream harms neither it, if that fails, nor the streams that it is linked with."""
 
-from backup_case import main, rubus
+import random
+
+from backup_case import PEER, main, rubus
 from generations_test import GenerationsCase
+
+ACCOUNT = "no_auth_user: u, accounts {{A {{users: [{{user: u, password: p}}], jetstream: {}}}}}"
 
 
 class Replacements(GenerationsCase):
@@ -78,6 +82,43 @@ class Replacements(GenerationsCase):
             self.assertIn("is unchanged",
                           self.run_tool("restore", self.server, "--overwrite", status=1))
             self.wait_for("S", messages=1)
+
+    def restart_with(self, limits):
+        self.server.server.stop()
+        self.server.configure(cluster=None, top=f'jetstream {{store_dir: "{self.server.store}"}}\n'
+                              + ACCOUNT.format(limits)).start()
+        self.client = self.server.connect()
+
+    def test_lowered_account_limits_cost_no_stream(self):
+        self.start(top=ACCOUNT.format("enabled"))
+        self.add_stream(self.client, "S")
+        self.add_consumer(self.client, "S", "C")
+        self.put(self.client, "S.a", random.Random(1).randbytes(90_000))
+        self.run_tool("backup", self.server)
+        self.put(self.client, "S.a")
+        for limits, status, text, messages in (
+                ("{max_file: 50KB}", 1, "is unchanged", 2),
+                ("{max_bytes_required: true}", 1, "is unchanged", 2),
+                ("enabled, limits {max_payload: 8KB}", 0, "replaced", 1),
+                ("{max_ack_pending: 10}", 1, "the previous stream is in", 1)):
+            self.restart_with(limits)
+            self.assertIn(text, self.run_tool("restore", self.server, "--overwrite", status=status))
+            self.wait_for("S", messages=messages)
+
+    def test_a_source_continues_after_a_backup_without_positions(self):
+        for binary, options in ((PEER, {}), (rubus(), {"store": "backup_format: tar"})):
+            self.server, = self.servers(binary, **options)
+            self.client = self.server.connect()
+            self.folder = self.folder.with_name(self.server.name + "-backups")
+            self.add_stream(self.client, "O")
+            self.add_stream(self.client, "C", sources=[{"name": "O"}])
+            self.put(self.client, "O.saved")
+            self.wait_for("C", messages=1)
+            self.run_tool("backup", self.server)
+            self.start()
+            self.run_tool("restore", self.server)
+            self.put(self.client, "O.after")
+            self.assertEqual(self.wait_for("C", num_subjects=2)["state"]["messages"], 2)
 
 
 if __name__ == "__main__":

@@ -38,7 +38,11 @@ ArchiveLoader::ArchiveLoader(const ApiCall& request, const archive::StreamState&
       table_(request.table),
       first_sequence_(expected.first_sequence),
       last_sequence_(std::min(expected.last_sequence, chosen_sequence_max)),
-      reader_(restored_item_limit(context_)) {}
+      reader_(restored_item_limit(context_)) {
+  if (!expected.sources.empty()) {
+    ancestor_ = expected.sources.front();
+  }
+}
 
 void ArchiveLoader::feed(std::string_view chunk) {
   reader_.feed(chunk);
@@ -142,6 +146,9 @@ void ArchiveLoader::end_records(StreamHost& host) {
     host.writer().submit(SkippedEntry{host.stream().stamp(contents.state.last_time)});
   }
   restore_positions(host, contents.state.sources);
+  if (contents.state.sources.empty() && ancestor_.has_value()) {
+    restore_positions(host, {*ancestor_});
+  }
   if (!host.stream().config().mirror.has_value()) {  // it would skip its origin's messages
     host.writer().skip_to(last_sequence_ + 1);
   }

@@ -51,6 +51,7 @@ class ArchiveLoader {
   StreamTable& table_;
   const std::uint64_t first_sequence_;
   const std::uint64_t last_sequence_;
+  std::optional<archive::SourceState> ancestor_;  // for an archive without positions
   archive::ArchiveReader reader_;
   MqttSessionRestore mqtt_sessions_;
   Stage stage_ = Stage::records;

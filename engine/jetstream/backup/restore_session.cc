@@ -145,15 +145,15 @@ Instant RestoreSession::activate(StreamHost* host) {
   if (context().metadata->commits_at_once() && host->log().durable() <= loaded_index_) {
     return next_poll();
   }
-  context().post.send(account(), reply_, restore_result([&](JsonWriter& json) {
-                        if (omitted_consumers_.empty()) {
-                          write_stream_info(json, context(), *host, {});
-                        } else {  // clients show nothing but an error
-                          write(json, api_errors::restore_failed.with(
-                                          "the stream and its messages were restored, but not " +
-                                          omitted_consumers_));
-                        }
-                      }));
+  context().post.send(
+      account(), reply_, restore_result([&](JsonWriter& json) {
+        if (omitted_consumers_.empty()) {
+          write_stream_info(json, context(), *host, {});
+        } else {  // clients show nothing but an error
+          write(json, api_errors::restore_failed.with(std::string(api_errors::restored_without) +
+                                                      omitted_consumers_));
+        }
+      }));
   log(LogLevel::info, "Restore completed",
       "messages=" + number_text(host->stream().messages().messages()) +
           " consumers=" + number_text(host->consumers().size()));
