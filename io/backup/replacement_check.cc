@@ -7,6 +7,7 @@
 #include "engine/jetstream/backup/backup_errors.h"
 #include "io/backup/archive_check.h"
 #include "io/backup/backup_error.h"
+#include "io/client/client_command.h"
 #include "io/client/json_view.h"
 
 namespace rubus::io {
@@ -53,7 +54,7 @@ bool fits_account(const StreamClaim& stream, const StreamClaim& existing,
 std::string predict_refusal(BackupClient& client, const StreamClaim& stream,
                             const StreamClaim& existing, const boost::json::object& account) {
   if (!fits_account(stream, existing, account)) {
-    return "the account's limits are exceeded";
+    return "the account's limits are exceeded; raise them, or delete the stream first";
   }
   if (!client.is_rubus()) {
     return {};
@@ -89,11 +90,15 @@ void check_replacement(BackupClient& client, const std::filesystem::path& folder
   client.retry([&](int /*attempt*/) {
     client.check_restore_permissions(stream.name);
     const boost::json::object account = client.account_info();
+    if (!account.contains("limits")) {
+      remark("restore",
+             "the account's limits are not checked; allow the user to request $JS.API.INFO");
+    }
     const StreamClaim existing(client.request("STREAM.INFO." + stream.name, {}).value);
     const std::string refusal = predict_refusal(client, StreamClaim(saved), existing, account);
     if (!refusal.empty() && !predict_refusal(client, existing, existing, account).empty()) {
       throw BackupError(
-          "the existing stream is unchanged, because the server would refuse both "
+          "the existing stream is unchanged, because the server may refuse both "
           "the archive and that stream: " +
           refusal);
     }
