@@ -4,6 +4,8 @@
 #include <string>
 #include <utility>
 
+#include "engine/jetstream/replication/replication.h"
+
 namespace rubus {
 
 namespace {
@@ -20,12 +22,20 @@ bool leaves_with_clients(const PeerLink& link) {
 
 }  // namespace
 
+// After a pause, the backlog of the clients needs new links, which a leaving server refuses.
+bool Departure::must_postpone() const {
+  const Replication* const replication = jetstream_.replication();
+  return !is_under_way_ && jetstream_.state() == JetStream::State::serving &&
+         replication != nullptr && replication->awaits_peers();
+}
+
 void Departure::begin_hand_over() {
   hand_over_by_ = jetstream_.hand_over() ? context_.now + hand_over_time_max : Instant::never();
 }
 
 void Departure::enter_lame_duck_mode() {
-  if (context_.lame_duck) {
+  is_lame_duck_postponed_ = must_postpone();
+  if (context_.lame_duck || is_lame_duck_postponed_) {
     return;
   }
   context_.lame_duck = true;
@@ -67,6 +77,11 @@ void Departure::enter_lame_duck_mode() {
 // Streams that this server leads go to another one first, so that no publisher has to wait until
 // somebody notices that it is gone.
 void Departure::begin() {
+  is_shutdown_postponed_ = must_postpone();
+  if (is_shutdown_postponed_) {
+    return;
+  }
+  is_lame_duck_postponed_ = false;
   is_under_way_ = true;
   context_.output->stop_listening = true;
   shut_down_by_ = context_.now + hand_over_time_max;
@@ -98,6 +113,13 @@ bool Departure::drain_mqtt() {
 }
 
 bool Departure::go_on() {
+  if (is_shutdown_postponed_) {
+    begin();
+    return true;
+  }
+  if (is_lame_duck_postponed_) {
+    enter_lame_duck_mode();
+  }
   if (hand_over_by_ != Instant::never() &&
       (context_.now >= hand_over_by_ || !jetstream_.hand_over())) {
     hand_over_by_ = Instant::never();

@@ -57,6 +57,7 @@ class Departure {
   void finish();
 
  private:
+  bool must_postpone() const;
   void begin_hand_over();
   bool prepare_shutdown();
   bool drain_mqtt();
@@ -76,6 +77,8 @@ class Departure {
   SystemServices& system_;
   const RetiringSubscriptions& retiring_;
   bool is_under_way_ = false;
+  bool is_lame_duck_postponed_ = false;
+  bool is_shutdown_postponed_ = false;
   Instant shut_down_by_ = Instant::never();  // others come to lead streams before
   Instant hand_over_by_ = Instant::never();  // in lame duck mode, peers stay connected until then
   Instant drain_by_ = Instant::never();      // set once the MQTT clients are closed

@@ -285,6 +285,15 @@ std::uint64_t ask_for_number(TaskWorld& world, Requester& client, const std::str
   return number;
 }
 
+// From level 5, the relay holds what arrived during a pause (ADR 171).
+void vary_the_feature_level(Scenario& scenario) {
+  if (scenario.seed % 3 != 0) {
+    scenario.configure_node = [](std::uint32_t /*node*/, Options& options) {
+      options.jetstream.max_feature_level = 4;
+    };
+  }
+}
+
 // The old leader wakes up alone, and finds a request before it notices that.
 void read_from_a_deposed_leader(TaskWorld& world) {
   world.create_stream("S");
@@ -547,7 +556,8 @@ std::vector<Task> leader_tasks() {
           {.name = "leaders/deposed",
            .play = read_from_a_deposed_leader,
            .nodes = {3},
-           .has_random_faults = false},
+           .has_random_faults = false,
+           .configure = vary_the_feature_level},
           {.name = "leaders/paused",
            .play = pause_beyond_the_ack_wait,
            .nodes = {3},

@@ -273,9 +273,16 @@ void publish_into_a_pause(TaskWorld& world) {
       one_in(world, 2) ? world.leader_of("S") : static_cast<std::uint32_t>(draw(world, 3));
   LoadConnection sensor(world.stage(), world.nodes()[paused], "sensor", "sensor.*");
   world.wait(milliseconds(500));
-  const std::int64_t pause_us = 1'300'000 + draw(world, 8'000'000);
-  world.inject({FaultKind::freeze, {paused}, {}, pause_us, 0});
+  const std::int64_t pause_us = 1'300'000 + draw(world, 12'000'000);
   std::uint64_t sent = 0;
+  if (one_in(world, 3)) {  // a short pause just before, so that the relay already holds a message
+    world.inject({FaultKind::slow, {paused, (paused + 1) % 3}, {}, 600'000, 50'000});
+    world.inject({FaultKind::freeze, {paused}, {}, 505'000, 0});
+    sensor.publish("S.a", "sensor." + number_text(++sent), "reading");
+    sensor.flush();
+    world.wait(milliseconds(510));
+  }
+  world.inject({FaultKind::freeze, {paused}, {}, pause_us, 0});
   for (const Instant end = world.now() + microseconds(pause_us) + seconds(1); world.now() < end;) {
     world.wait(milliseconds(40));
     sensor.publish("S.a", "sensor." + number_text(++sent), "reading");
@@ -289,6 +296,23 @@ void publish_into_a_pause(TaskWorld& world) {
   require(stored == sent, "after a pause, " + number_text(stored) + " of " + number_text(sent) +
                               " publishes are stored in their place");
   sensor.close();
+}
+
+// The signal to stop arrives with the backlog.
+void stop_after_a_pause(TaskWorld& world) {
+  world.create_stream("S");
+  LoadConnection sensor(world.stage(), world.nodes()[2], "sensor", "unused");
+  sensor.allow_disconnect();
+  world.wait(milliseconds(500));
+  const std::int64_t pause_us = 1'300'000 + draw(world, 6'000'000);
+  world.inject({FaultKind::freeze, {2}, {}, pause_us, 0});
+  sensor.publish("S.a", {}, "reading");
+  sensor.flush();
+  world.wait(microseconds(pause_us + 100));
+  world.inject({one_in(world, 2) ? FaultKind::stop : FaultKind::lame_duck, {2}, {}, 300'000, 0});
+  world.wait(seconds(10));
+  sensor.close();
+  require(number_in(world.api("STREAM.INFO.S"), "messages") == 1, "a stop loses the backlog");
 }
 
 // A worker waits at the leader, which hears of its successor only when that replaces its entries.
@@ -329,6 +353,7 @@ std::vector<Task> outage_tasks() {
       {.name = "outages/created", .play = return_to_new_streams, .nodes = {3}},
       {.name = "outages/pull", .play = pull_through_lost_routes, .nodes = {3}},
       {.name = "outages/unread", .play = publish_into_a_pause, .nodes = {3}},
+      {.name = "outages/late_stop", .play = stop_after_a_pause, .nodes = {3}},
       {.name = "outages/own_pull", .play = pull_at_a_deposed_leader, .nodes = {3}},
       {.name = "outages/store", .play = remove_through_a_failed_store, .nodes = {3}},
   };

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "engine/base/ensure.h"
+#include "engine/raft/group_table.h"
 
 namespace rubus {
 
@@ -19,6 +20,13 @@ std::uint64_t pause_bytes(const MemoryBudget& memory, std::optional<GateId> gate
   return is_stream ? of_stream : std::max(of_stream, memory.cap(shares::window, 16 * of_stream));
 }
 
+// A deadline that passed while the process did not run says nothing about the destination.
+bool is_stuck_since(const JetStreamContext& context, Instant progress_at) {
+  const Instant now = context.step.now;
+  return (context.groups == nullptr ? now : context.groups->unread_since(now)) >=
+         progress_at + stuck_after;
+}
+
 }  // namespace
 
 // Only senders that take no credit, such as nats-server routes, fill all queues this far.
@@ -27,7 +35,7 @@ std::uint64_t QueueLimits::common_share() const {
 }
 
 bool QueueLimits::admits() const {
-  if (bytes_ > 0 && gate_.has_value() && context_.step.now >= progress_at_ + stuck_after) {
+  if (bytes_ > 0 && gate_.has_value() && is_stuck_since(context_, progress_at_)) {
     return false;
   }
   const bool is_exhausted =
@@ -37,7 +45,8 @@ bool QueueLimits::admits() const {
 }
 
 void QueueLimits::on_push(std::uint64_t bytes, std::uint64_t charged) {
-  if (bytes_ == 0) {
+  if (bytes_ == 0 || (context_.step.now >= progress_at_ + stuck_after &&
+                      !is_stuck_since(context_, progress_at_))) {
     progress_at_ = context_.step.now;
   }
   const bool is_overfull = context_.queued_bytes > common_share();

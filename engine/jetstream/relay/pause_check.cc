@@ -12,6 +12,8 @@ namespace {
 
 // Includes the time to replace connections that the peers have closed.
 constexpr Duration pause_check_max = seconds(2);
+// Once a majority has answered, the others are probably down.
+constexpr Duration minority_wait_max = milliseconds(400);
 // Without a limit, a starved server would never pass anything on.
 constexpr std::uint32_t pause_renewals_max = 1;
 
@@ -32,6 +34,7 @@ bool PauseCheck::begin_step(Instant now, bool may_probe) {
   renewals_ = is_waiting() ? renewals_ + 1 : 0;
   deadline_ = now + pause_check_max;
   ++number_;
+  answers_ = 0;
   for (const auto& [member, route] : routes_) {
     awaited_.insert(route->remote_id);
     send_pause_line(*route, LeaderNotice::Kind::probe, number_);
@@ -59,8 +62,9 @@ void PauseCheck::on_probe(PeerLink& route, const LeaderNotice& notice) {
 }
 
 void PauseCheck::on_answer(const PeerLink& route, const LeaderNotice& notice) {
-  if (notice.tenure.term == number_) {
-    awaited_.erase(route.remote_id);
+  if (notice.tenure.term == number_ && awaited_.erase(route.remote_id) == 1 &&
+      ++answers_ >= awaited_.size()) {
+    deadline_ = std::min(deadline_, last_step_ + minority_wait_max);
   }
 }
 

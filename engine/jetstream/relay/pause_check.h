@@ -36,6 +36,7 @@ class PauseCheck {
   Instant last_step_;
   Instant deadline_;
   std::uint64_t number_ = 0;    // of the latest probe
+  std::uint32_t answers_ = 0;   // to it
   std::uint32_t renewals_ = 0;  // of this wait
   // Both by server ID.
   SortedSet<std::string> awaited_;

@@ -28,6 +28,7 @@ class RelayService {
   // Returns true if streams may have new entries to write.
   bool end_round();
   Instant wake_at() const;
+  bool awaits_peers() const { return is_active_ && pause_check_.is_waiting(); }
   bool is_holding() const { return relay_.is_holding(); }
   bool holds_output(GroupId except) const { return relay_.holds_output(except); }
   // JetStream has stopped on this server, for good.
