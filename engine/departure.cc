@@ -4,8 +4,6 @@
 #include <string>
 #include <utility>
 
-#include "engine/jetstream/replication/replication.h"
-
 namespace rubus {
 
 namespace {
@@ -23,11 +21,7 @@ bool leaves_with_clients(const PeerLink& link) {
 }  // namespace
 
 // After a pause, the backlog of the clients needs new links, which a leaving server refuses.
-bool Departure::must_postpone() const {
-  const Replication* const replication = jetstream_.replication();
-  return !is_under_way_ && jetstream_.state() == JetStream::State::serving &&
-         replication != nullptr && replication->awaits_peers();
-}
+bool Departure::must_postpone() const { return !is_under_way_ && jetstream_.awaits_peers(); }
 
 void Departure::begin_hand_over() {
   hand_over_by_ = jetstream_.hand_over() ? context_.now + hand_over_time_max : Instant::never();

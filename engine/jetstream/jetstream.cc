@@ -206,6 +206,7 @@ void JetStream::end_round() {
 
 void JetStream::begin_step() {
   context_.handed_out = 0;
+  context_.unread_for = {};
   if (state_ == State::serving) {
     with_logs([](auto& logs) { logs.begin_step(); });
   }
@@ -230,6 +231,10 @@ void JetStream::shut_down() {
 
 bool JetStream::hand_over() {
   return state_ == State::serving && with_logs([](auto& logs) { return logs.hand_over_all(); });
+}
+
+bool JetStream::awaits_peers() {
+  return state_ == State::serving && with_logs([](auto& logs) { return logs.awaits_peers(); });
 }
 
 Instant JetStream::wake_at() const {

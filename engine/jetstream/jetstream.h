@@ -78,6 +78,8 @@ class JetStream {
   void end_step();
   // Before this server goes others shall lead what it leads. False: it leads nothing any more.
   bool hand_over();
+  // True from a pause of the process until the relay knows the leaders again.
+  bool awaits_peers();
   // Called before the connections close.
   void shut_down();
   // Besides the timers.

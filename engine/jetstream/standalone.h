@@ -47,6 +47,7 @@ class Standalone {
   void end_step() {}
   void shut_down() {}
   static bool hand_over_all() { return false; }
+  static bool awaits_peers() { return false; }
   template <class V>
   void visit(V& /*v*/) const {}
 

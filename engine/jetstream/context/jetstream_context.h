@@ -145,6 +145,8 @@ struct JetStreamContext {
   // For code that runs only in a cluster. All other code asks `metadata` or its StreamLog.
   const CatalogueKeeper* catalogue = nullptr;
   GroupTable* groups = nullptr;
+  Duration unread_for = {};  // since the start of a pause of the process that has just ended
+  Instant unread_since() const { return step.now - unread_for; }
   // Where the relay sends a stream's messages now. Null unless the relay is active.
   std::function<LeaderChoice(GroupId)> find_leader;
   // True if the relay no longer waits for the stream's leader.

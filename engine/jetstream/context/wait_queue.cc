@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "engine/base/ensure.h"
-#include "engine/raft/group_table.h"
 
 namespace rubus {
 
@@ -20,13 +19,6 @@ std::uint64_t pause_bytes(const MemoryBudget& memory, std::optional<GateId> gate
   return is_stream ? of_stream : std::max(of_stream, memory.cap(shares::window, 16 * of_stream));
 }
 
-// A deadline that passed while the process did not run says nothing about the destination.
-bool is_stuck_since(const JetStreamContext& context, Instant progress_at) {
-  const Instant now = context.step.now;
-  return (context.groups == nullptr ? now : context.groups->unread_since(now)) >=
-         progress_at + stuck_after;
-}
-
 }  // namespace
 
 // Only senders that take no credit, such as nats-server routes, fill all queues this far.
@@ -35,7 +27,7 @@ std::uint64_t QueueLimits::common_share() const {
 }
 
 bool QueueLimits::admits() const {
-  if (bytes_ > 0 && gate_.has_value() && is_stuck_since(context_, progress_at_)) {
+  if (bytes_ > 0 && gate_.has_value() && context_.unread_since() >= progress_at_ + stuck_after) {
     return false;
   }
   const bool is_exhausted =
@@ -45,8 +37,9 @@ bool QueueLimits::admits() const {
 }
 
 void QueueLimits::on_push(std::uint64_t bytes, std::uint64_t charged) {
-  if (bytes_ == 0 || (context_.step.now >= progress_at_ + stuck_after &&
-                      !is_stuck_since(context_, progress_at_))) {
+  // A deadline that passed while the process did not run says nothing about the destination.
+  const Instant deadline = progress_at_ + stuck_after;
+  if (bytes_ == 0 || (context_.unread_since() < deadline && deadline <= context_.step.now)) {
     progress_at_ = context_.step.now;
   }
   const bool is_overfull = context_.queued_bytes > common_share();

@@ -143,6 +143,7 @@ void Replication::begin_step() {
   groups_.begin_step(context_.step.now, *context_.step.store);
   renew_metadata_allowance(groups_, *context_.step.options);
   replicas_.begin_step();
+  context_.unread_for = context_.step.now - groups_.unread_since(context_.step.now);
   relay_.begin_step();
 }
 

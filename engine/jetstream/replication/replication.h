@@ -96,7 +96,6 @@ class Replication {
   void shut_down() { groups_.shut_down(); }
   // Before this server goes. False: it leads nothing any more.
   bool hand_over_all();
-  // True from a pause of the process until the relay knows the leaders again.
   bool awaits_peers() const { return relay_.awaits_peers(); }
 
   template <class V>

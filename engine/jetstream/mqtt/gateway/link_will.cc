@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "engine/jetstream/mqtt/gateway/provisional.h"
-#include "engine/raft/group_table.h"
 
 namespace rubus::mqtt_state {
 
@@ -33,9 +32,7 @@ void LinkWill::take_watermark() {
 
 // While this process was paused, the client may have left and reported to another server.
 Duration LinkWill::unnoticed_for() const {
-  const Instant now = context_.step.now;
-  const GroupTable* const groups = context_.jetstream.groups;
-  return groups == nullptr ? Duration() : now - std::max(groups->unread_since(now), status_at_);
+  return context_.step.now - std::max(context_.jetstream.unread_since(), status_at_);
 }
 
 void LinkWill::close(const Closure& closure) {
