@@ -31,8 +31,9 @@ class Consistency(GenerationsCase):
         errors = []
 
         def before_send(data):
+            is_check = request == "RESTORE" and b'"state":' not in data  # it restores nothing
             try:
-                if re.search(rf"API.STREAM.{request}.\S+ _INBOX".encode(), data):
+                if re.search(rf"API.STREAM.{request}.\S+ _INBOX".encode(), data) and not is_check:
                     action()
             except AssertionError as error:
                 errors.append(error)
