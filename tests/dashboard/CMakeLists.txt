@@ -21,6 +21,9 @@ if(TARGET rubus)
   add_test(NAME console_sensors
            COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/sensors_test.py
                    --server $<TARGET_FILE:rubus>)
-  set_tests_properties(console console_sensors PROPERTIES
+  add_test(NAME console_limits
+           COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/limits_test.py
+                   --server $<TARGET_FILE:rubus>)
+  set_tests_properties(console console_limits console_sensors PROPERTIES
     FIXTURES_REQUIRED dashboard_browser LABELS process TIMEOUT 300)
 endif()

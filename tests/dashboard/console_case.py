@@ -30,7 +30,7 @@ TYPE = """const input = document.querySelector(
   return true"""
 
 ROW = """return [...document.querySelectorAll('main:not(.stale) :is(td, td a)')].find(each =>
-  each.textContent == arguments[0])?.closest('tr').innerText"""
+  each.textContent == arguments[0])?.closest('tr:not(:has([aria-busy]))')?.innerText"""
 
 
 class ConsoleCase(unittest.TestCase):
@@ -57,6 +57,13 @@ class ConsoleCase(unittest.TestCase):
     def stream(self, name, **config):
         self.broker.api(f"STREAM.CREATE.{name}", {
             "name": name, "subjects": [f"{name.lower()}.>"], "num_replicas": 3, **config})
+
+    def config(self, asset):
+        return self.broker.api(f"{'CONSUMER' if '.' in asset else 'STREAM'}.INFO.{asset}")["config"]
+
+    def consumer(self, stream, name, /, **config):
+        self.broker.api(f"CONSUMER.CREATE.{stream}.{name}", {"stream_name": stream, "config": {
+            "durable_name": name, "ack_policy": "explicit", **config}})
 
     def shell(self, command):
         return subprocess.check_output(["bash", "-ec", command], text=True, timeout=30, env={

@@ -19,13 +19,6 @@ SECOND = 10**9
 
 
 class Console(ConsoleCase):
-    def config(self, asset):
-        return self.broker.api(f"{'CONSUMER' if '.' in asset else 'STREAM'}.INFO.{asset}")["config"]
-
-    def consumer(self, stream, name, /, **config):
-        self.broker.api(f"CONSUMER.CREATE.{stream}.{name}", {"stream_name": stream, "config": {
-            "durable_name": name, "ack_policy": "explicit", **config}})
-
     def test_live_tree_and_plot(self):
         self.stream("HOME")
         for step in range(20):
@@ -218,7 +211,7 @@ class Console(ConsoleCase):
         self.open("publish")
         self.fill(subject="echo", headers="Unit: C", payload="it's $HOME {{Count}}")
         self.click("Publish")
-        self.sees("Published to echo")
+        self.sees("Sent to echo")
         self.shell(self.browser.text(".command"))
         for _ in range(2):
             message = self.client.message()

@@ -1,6 +1,6 @@
 // The connections and the JetStream API.
-import {type Authenticator, createInbox, credsAuthenticator, headers, type Msg,
-        type NatsConnection, nkeyAuthenticator, RequestError, TimeoutError,
+import {type Authenticator, type ConnectionOptions, createInbox, credsAuthenticator, headers,
+        type Msg, type NatsConnection, nkeyAuthenticator, RequestError, TimeoutError,
         wsconnect} from "@nats-io/nats-core";
 
 export type HeaderList = [string, string][];
@@ -59,8 +59,11 @@ export class ApiError extends Error {
 }
 
 const noMessage = 10037;
+export const streamNotFound = 10059;
 export const timeoutMs = 6000;
+const transferMsMax = 600_000;
 const decoder = new TextDecoder();
+const exactDecoder = new TextDecoder("utf-8", {ignoreBOM: true});
 let session: {login: Login; requests: NatsConnection; observer: NatsConnection} | undefined;
 let lastError: Error | undefined;
 let clockOffset = 0;
@@ -77,6 +80,9 @@ export function textOf(data: Uint8Array): string {
   for (let at = 0; at < data.length; ++at) if (data[at] > 127) return decoder.decode(data);
   return Reflect.apply(String.fromCharCode, undefined, data) as string;
 }
+
+// A byte order mark at the start of a name is part of that name.
+export const nameText = (data: Uint8Array): string => exactDecoder.decode(data);
 
 export const isConnected = (): boolean =>
   session !== undefined && !session.requests.isClosed() && !session.observer.isClosed();
@@ -107,11 +113,28 @@ export function keyAuthenticator({secret}: Login): Authenticator | undefined {
   return secret ? withKey(new TextEncoder().encode(secret)) : undefined;
 }
 
+// The client's own field, in the version that the lock file pins.
+interface RawConnection {
+  protocol: {sendCommand(text: string): void; heartbeats: {_reset(): void}};
+}
+
+// Any data counts as a PONG, because on a slow link the PONG waits behind that data.
+async function dial(options: ConnectionOptions): Promise<NatsConnection> {
+  let raw: RawConnection | undefined;
+  const connection = await wsconnect({...options, wsFactory: (url: string) => {
+    const socket = new WebSocket(url);
+    socket.addEventListener("message", () => raw?.protocol.heartbeats._reset());
+    return Promise.resolve({socket, encrypted: url.startsWith("wss:")});
+  }});
+  raw = connection as unknown as RawConnection;
+  return connection;
+}
+
 export async function connect(login: Login): Promise<void> {
   const {secret: _, ...options} = login;
   const signer = keyAuthenticator(login);
   // The client copies what an authenticator returns into CONNECT.
-  const open = (name: string, fields: object): Promise<NatsConnection> => wsconnect({
+  const open = (name: string, fields: object): Promise<NatsConnection> => dial({
     servers: serverUrl(), name, ignoreClusterUpdates: true, maxReconnectAttempts: -1,
     reconnectTimeWait: 1000, pingInterval: 10_000, noEcho: true, noAsyncTraces: true, ...options,
     authenticator: nonce => ({...signer?.(nonce), ...fields}) as ReturnType<Authenticator>});
@@ -170,12 +193,13 @@ export function replyNumber(message: Msg): number {
 // of the time of reading a history.
 export function publishAll(subject: string, requests: [reply: string, ascii: string][]): void {
   if (/[ \t\r\n]/.test(subject)) throw new Error("A subject cannot contain spaces.");
-  (bus() as unknown as {protocol: {sendCommand(text: string): void}}).protocol.sendCommand(requests
+  (bus() as unknown as RawConnection).protocol.sendCommand(requests
     .map(([reply, body]) => `PUB ${subject} ${reply} ${body.length}\r\n${body}\r\n`).join(""));
 }
 
 export function received(message: Msg): Message {
-  return {subject: message.subject, data: message.data, headers: readHeaders(headerText(message)),
+  const subject = nameText((message as unknown as RawMessage)._msg.subject);
+  return {subject, data: message.data, headers: readHeaders(headerText(message)),
           time: new Date(serverNow()).toISOString(), seq: 0};
 }
 
@@ -188,10 +212,21 @@ export async function publish(subject: string, data: string, list: HeaderList): 
   if (lastError !== before) throw lastError;
 }
 
+// Waits for what the server has sent so far, or for the loss of the connection. Only then is a
+// response missing, and not just behind others on a slow link.
+export const caughtUp = (): Promise<void> => bus().flush().catch(() => undefined);
+
 export async function request(subject: string, data: string | Uint8Array,
                               list: HeaderList = []): Promise<Msg> {
+  let timer = 0;
   try {
-    return await bus().request(subject, data, {timeout: timeoutMs, headers: wireHeaders(list)});
+    return await new Promise<Msg>((resolve, reject) => {
+      bus().request(subject, data, {timeout: transferMsMax, headers: wireHeaders(list)})
+        .then(resolve, reject);
+      // The inner timer lets a response win that arrived together with the PONG.
+      timer = setTimeout(() => caughtUp().then(() => setTimeout(() => reject(new TimeoutError()))),
+                         timeoutMs);
+    });
   } catch (error) {
     if (error instanceof TimeoutError) throw new Error(`No answer from ${subject} in time.`);
     if (error instanceof RequestError && error.isNoResponders()) {
@@ -199,6 +234,8 @@ export async function request(subject: string, data: string | Uint8Array,
         subject.startsWith("$JS.API.") ? " Is JetStream enabled for this account?" : ""}`);
     }
     throw error;
+  } finally {
+    clearTimeout(timer);
   }
 }
 

@@ -100,16 +100,34 @@ export const reporting = (action: () => unknown) => async (): Promise<void> => {
   }
 };
 
-export const button = (text: string, action: () => unknown, className = ""): HTMLButtonElement =>
-  make("button", {type: "button", className, onclick: reporting(action)}, text);
+// Ignores calls while the action runs.
+function exclusive(action: () => unknown): () => Promise<void> {
+  let running: Promise<void> | undefined;
+  return () => running ??= reporting(action)().finally(() => { running = undefined; });
+}
+
+// On a fast link, an action is over before the second click of a double click.
+const isRepeat = (click: MouseEvent): boolean =>
+  click.detail > 1 && click.target instanceof HTMLButtonElement;
+
+export function button(text: string, action: () => unknown, className = ""): HTMLButtonElement {
+  const run = exclusive(action);
+  const onclick = (click: MouseEvent): unknown => isRepeat(click) || run();
+  return make("button", {type: "button", className, onclick}, text);
+}
+
 export const submit = (text: string): HTMLElement => make("button", "primary", text);
 
 export function form(className: string, action: () => unknown, ...children: Child[]): HTMLElement {
+  const run = exclusive(action);
+  const onclick = (click: MouseEvent): void => {
+    if (isRepeat(click)) click.preventDefault();
+  };
   const onsubmit = (event: Event): void => {
     event.preventDefault();
-    void reporting(action)();
+    void run();
   };
-  return make("form", {className, onsubmit}, ...children);
+  return make("form", {className, onclick, onsubmit}, ...children);
 }
 
 export function select(name: string, values: string[], value: string): HTMLSelectElement {

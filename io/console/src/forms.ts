@@ -11,6 +11,7 @@ interface Setting {
   flag: string;
   kind: Kind;
   hint?: string;  // what an empty input means
+  preset?: string;  // the server's default for zero, where that is not "no limit"
   isFixed?: boolean;  // after the creation
 }
 
@@ -20,7 +21,7 @@ const streamSettings: Setting[] = [
   {key: "storage", title: "Storage", flag: "storage", kind: ["file", "memory"], isFixed: true},
   {key: "retention", title: "Retention", flag: "retention", isFixed: true,
    kind: ["limits", "interest", "workqueue"]},
-  {key: "num_replicas", title: "Replicas", flag: "replicas", kind: "number", hint: "default: 1"},
+  {key: "num_replicas", title: "Replicas", flag: "replicas", kind: "number", preset: "1"},
   {key: "max_age", title: "Maximum age", flag: "max-age", kind: "duration", hint: "no limit"},
   {key: "max_bytes", title: "Maximum bytes", flag: "max-bytes", kind: "size", hint: "no limit"},
   {key: "max_msgs", title: "Maximum messages", flag: "max-msgs", kind: "number", hint: "no limit"},
@@ -31,12 +32,11 @@ const consumerSettings: Setting[] = [
    hint: "all"},
   {key: "deliver_policy", title: "Start with", flag: "deliver", kind: ["all", "new", "last"],
    isFixed: true},
-  {key: "ack_wait", title: "Redeliver after", flag: "wait", kind: "duration",
-   hint: "default: 30s"},
+  {key: "ack_wait", title: "Redeliver after", flag: "wait", kind: "duration", preset: "30s"},
   {key: "max_deliver", title: "Maximum deliveries", flag: "max-deliver", kind: "number",
    hint: "no limit"},
   {key: "max_ack_pending", title: "Maximum unacknowledged", flag: "max-pending", kind: "number",
-   hint: "default: 1000"},
+   preset: "1000"},
   {key: "rubus.order_by", title: "Keep order by (subject, or token positions)", flag: "metadata",
    kind: "metadata", hint: "no order"},
   {key: "rubus.dead_letter", title: "Dead-letter subject", flag: "metadata", kind: "metadata",
@@ -109,7 +109,8 @@ function applied(current: Config, changes: Change[]): [Config, string[]] {
       flags.push(...(list.length > 0 ? list : [""]).map(each => `--${flag}=${each}`));
     } else {
       config[key] = parsedValue(setting, text);
-      const word = text || quantities[String(kind)]?.unlimited;
+      const word = (config[key] === 0 && setting.preset) || text ||
+        quantities[String(kind)]?.unlimited;
       flags.push(`--${flag}=${key === "retention" && word === "workqueue" ? "work" : word}`);
     }
   }
@@ -142,9 +143,9 @@ function editor({title, name, settings, base, notes = {}, command, save}: Editor
                                    pattern: "[^\\s.*>\\/\\\\]+",
                                    title: "No dots, spaces or slashes"});
   const inputs = settings.map(setting => {
-    const {key, kind, hint, isFixed} = setting;
+    const {key, kind, hint = "", preset, isFixed} = setting;
     const value = notes[key]?.value ?? shownValue(setting, base);
-    const common = {name: key, value, placeholder: hint ?? ""};
+    const common = {name: key, value, placeholder: preset ? `default: ${preset}` : hint};
     const subjects = kind === "list" ? listIn(base, key) : [];
     const shown = new Map(subjects.map(each => [nameOf(each), each]));
     const input = Array.isArray(kind)
@@ -182,8 +183,8 @@ function editor({title, name, settings, base, notes = {}, command, save}: Editor
 
 // Another client may change the stream while the form or the confirmation is open.
 async function updateStream(name: string, apply: Apply): Promise<void> {
-  const limit = (config: Config, key: string): number =>
-    Number(config[key]) > 0 ? Number(config[key]) : Infinity;
+  const limit = (config: Config, {key, preset}: Setting): number =>
+    Number(config[key]) > 0 ? Number(config[key]) : Number(preset ?? Infinity);
   const send = async (): Promise<void> => {
     await amend<StreamInfo>(`STREAM.INFO.${name}`, `STREAM.UPDATE.${name}`,
                             ({config}) => apply(config)[0]);
@@ -191,8 +192,8 @@ async function updateStream(name: string, apply: Apply): Promise<void> {
   };
   const info = await streamInfo(name);
   const [config, command] = apply(info.config);
-  const lowered = streamSettings.filter(({key}) =>
-    /^(max|num)_/.test(key) && limit(config, key) < limit(info.config, key));
+  const lowered = streamSettings.filter(each =>
+    /^(max|num)_/.test(each.key) && limit(config, each) < limit(info.config, each));
   if (lowered.length === 0) return send();
   return confirmed("Lower the limits", `This removes whatever exceeds the new ${
     lowered.map(each => each.title.toLowerCase()).join(" and ")}. ${name} holds ${
@@ -233,9 +234,29 @@ function consumerNotes({config, rubus_settings: settings = {}}: ConsumerInfo): E
     text: `Its backoff decides: ${backoff.slice(0, 8).map(durationText).join(", ")}`} : undefined};
 }
 
-export async function consumerForm({path: [, stream, name = ""]}: View): Promise<HTMLElement> {
+// An interest stream removes the messages that no consumer's filter matches any longer.
+async function updateConsumer(stream: string, name: string, apply: Apply): Promise<void> {
   const load = `CONSUMER.INFO.${stream}.${name}`;
-  const info = name ? await api<ConsumerInfo>(load) : undefined;
+  const send = async (): Promise<void> => {
+    await amend<ConsumerInfo>(load, `CONSUMER.CREATE.${stream}.${name}`, ({config}) => ({
+      stream_name: stream, action: "update",
+      config: withFilterFields(apply(withFilterList(config))[0])}));
+    go(route(["consumers", stream, name]));
+  };
+  const current = withFilterList((await api<ConsumerInfo>(load)).config);
+  const [config, command] = apply(current);
+  const [before, after] = [current, config].map(each => listIn(each, "filter_subjects"))
+    .map(list => list.length > 0 ? list : [">"]);
+  if (after.includes(">") || before.every(each => after.includes(each))) return send();
+  const info = await streamInfo(stream).catch(() => undefined);  // the user may lack the permission
+  if (info && info.config.retention !== "interest") return send();
+  return confirmed("Change the filter", "An interest stream removes the messages that only the " +
+    `old filter of ${name} needs.${
+      info ? ` ${stream} holds ${plural(info.state.messages, "message")}.` : ""}`, command, send);
+}
+
+export async function consumerForm({path: [, stream, name = ""]}: View): Promise<HTMLElement> {
+  const info = name ? await api<ConsumerInfo>(`CONSUMER.INFO.${stream}.${name}`) : undefined;
   const base = info ? withFilterList(info.config) : {ack_policy: "explicit"};
   return editor({
     title: name ? `Edit consumer ${name}` : `New consumer of ${stream}`, name,
@@ -243,13 +264,10 @@ export async function consumerForm({path: [, stream, name = ""]}: View): Promise
     command: (own, flags) => ["nats", "consumer", name ? "edit" : "add", stream, own, ...flags,
                               ...name ? ["--force"] : ["--pull", "--ack=explicit", "--defaults"]],
     save: async (own, apply) => {
-      const create = `CONSUMER.CREATE.${stream}.${own}`;
-      const body = (action: string, current: Config): object =>
-        ({stream_name: stream, action, config: withFilterFields(apply(current)[0])});
-      await (name
-        ? amend<ConsumerInfo>(load, create, ({config}) => body("update", withFilterList(config)))
-        : api(create, body("create", {...base, durable_name: own})));
-      go(route(["consumers", stream, own]));
+      if (name) return updateConsumer(stream, name, apply);
+      await api(`CONSUMER.CREATE.${stream}.${own}`, {stream_name: stream, action: "create",
+        config: withFilterFields(apply({...base, durable_name: own})[0])});
+      return go(route(["consumers", stream, own]));
     },
   });
 }

@@ -1,6 +1,6 @@
 // Retained messages, which are read from the MQTT state stream, and publishing as an MQTT 5 client.
-import {currentLogin, getMessage, type HeaderList, keyAuthenticator, type Message, readHeaders,
-        serverUrl, textOf, timeoutMs} from "./bus";
+import {currentLogin, getMessage, type HeaderList, keyAuthenticator, type Message, nameText,
+        readHeaders, serverUrl, timeoutMs} from "./bus";
 import {confirmed, notify} from "./dom";
 import {mqttState} from "./topics";
 
@@ -35,7 +35,7 @@ class ByteReader {
 export function unwrapped(record: Message): Message {
   try {
     const reader = new ByteReader(record.data);
-    const [subject, , block] = [reader.sized(), reader.sized(), reader.sized()].map(textOf);
+    const [subject, , block] = [reader.sized(), reader.sized(), reader.sized()].map(nameText);
     const [qos, , hasExpiry] = [reader.number(), reader.number(), reader.number()];
     if (hasExpiry) reader.number();
     const flags: HeaderList = [["Nmqtt-Pub", String(qos)]];

@@ -277,7 +277,7 @@ export class Plot {
       error ? `Cannot read the history: ${error}` : share < 1 ? "Reading the history."
         : source.stream ? `History from ${source.stream}.`
         : `No stream stores ${nameOf(source.subject)}, so it has no history.`,
-      source.sampler.isSampling && !source.isStreamComplete && "Live values are sampled.",
+      source.sampler.hasSkipped && !source.isStreamComplete && "Live values are sampled.",
       source.sampler.error]);
     notes.push(this.place.hidden
       ? this.source.latest !== undefined && "Its payload has no number, and no state such as ON."

@@ -2,8 +2,9 @@
 // too and changes nothing. It uses batched direct gets where the stream and the user's permissions
 // allow them, and otherwise single gets for many ranges of sequences at once.
 import {type Msg, PermissionViolationError} from "@nats-io/nats-core";
-import {bus, connectionEvents, directStreams, getMessage, headerText, type Message, newInbox,
-        publishAll, readHeaders, replyNumber, storedMessage, timeoutMs} from "./bus";
+import {ApiError, bus, caughtUp, connectionEvents, directStreams, getMessage, headerText,
+        type Message, newInbox, publishAll, readHeaders, replyNumber, storedMessage, streamInfo,
+        streamNotFound, timeoutMs} from "./bus";
 import {pause} from "./dom";
 
 export interface Selection {
@@ -12,6 +13,7 @@ export interface Selection {
   first: number;
   last: number;
   omitsHeaders?: boolean;  // saves time; every MQTT message has some
+  outlastsRestart?: boolean;  // for work that shows its progress and can be cancelled
 }
 
 interface Batch {
@@ -20,13 +22,16 @@ interface Batch {
 }
 
 const batchMessagesMax = 4096;
+const batchBytesMin = 128 << 10;
 const batchBytesMax = 2 << 20;
+const batchMs = 2000;  // other responses wait behind a batch
 const lanesMax = 512;  // of all readers together
 const lanesMin = 8;
 const laneStepsMax = 32;
 const sliceMessagesMax = 512;
 const pageBytesMax = 4 << 20;
 const attemptsMax = 4;
+const restartMsMax = 120_000;
 const deniedStreams = new Set<string>();  // to whose direct get the user may not publish
 const directHeaders = new RegExp("\r\nNats-Stream: ([^\r]*)\r\nNats-Subject: ([^\r]*)\r\n" +
   "Nats-Sequence: (\\d+)\r\nNats-Time-Stamp: (.*)\r\n.*\r\nNats-Last-Sequence: (\\d+)\r\n\r\n$");
@@ -51,13 +56,15 @@ async function exchange(subject: string, begin: (send: Send) => void,
   ++exchanges;
   signal.addEventListener("abort", () => --exchanges);
   await new Promise<void>((resolve, reject) => {
-    let hasHeard = false;
-    const timer = setInterval(() => {
-      if (!hasHeard) reject(new Error(`No answer from ${subject} in time.`));
-      hasHeard = false;
+    let [heard, checked] = [0, 0];
+    const timer = setInterval(async () => {
+      const before = checked;
+      checked = heard;
+      if (heard === before) await caughtUp();
+      if (heard === before) reject(new Error(`No answer from ${subject} in time.`));
     }, timeoutMs);
     const subscription = bus().subscribe(`${inbox}*`, {callback: (error, response) => {
-      hasHeard = true;
+      ++heard;
       try {
         if (error) throw error;
         if (signal.aborted) return;
@@ -86,26 +93,46 @@ async function exchange(subject: string, begin: (send: Send) => void,
 
 class Reader {
   private batchSize = 256;
+  private batchBytes = batchBytesMin;
   private lanes = 4;
   private laneLength = 1;
   private largest = 1;  // bytes of a message
 
-  constructor(private readonly selection: Selection, private readonly limit: number) {}
+  constructor(private readonly selection: Selection, private readonly limit: number,
+              private readonly signal?: AbortSignal) {}
 
   // A leader change or a reconnect interrupts a request, so it tries again.
   async read(next: number): Promise<Batch> {
-    const {stream} = this.selection;
+    const {stream, last, outlastsRestart} = this.selection;
+    let deadline: number | undefined;
     for (let attempt = 1; ; ++attempt) {
+      this.signal?.throwIfAborted();
       const isDirect = attempt % 2 === 1 && directStreams.has(stream) && !deniedStreams.has(stream);
       try {
-        return await (isDirect ? this.readDirect(next) : this.readLanes(next));
+        // A memory stream restarts empty, which would look like the end of the selection.
+        if (outlastsRestart && deadline && (await streamInfo(stream)).state.last_seq < last) {
+          throw new ApiError(`The stream ${stream} has lost its messages.`, streamNotFound);
+        }
+        return await this.readBatch(next, isDirect);
       } catch (error) {
+        deadline ??= performance.now() + restartMsMax;
         const isDenied = error instanceof PermissionViolationError;
+        const mayReturn = outlastsRestart && performance.now() < deadline &&
+          !(error instanceof ApiError && error.code === streamNotFound);
         if (isDenied && isDirect) deniedStreams.add(stream);
-        else if (isDenied || attempt === attemptsMax) throw error;
+        else if (isDenied || (attempt >= attemptsMax && !mayReturn)) throw error;
         else await pause(500);
       }
     }
+  }
+
+  // Fits the size of the next batch to the speed of the link.
+  private async readBatch(next: number, isDirect: boolean): Promise<Batch> {
+    const began = performance.now();
+    const batch = await (isDirect ? this.readDirect(next) : this.readLanes(next));
+    const fitting = this.batchBytes * Math.min(4, batchMs / (performance.now() - began));
+    this.batchBytes = Math.max(batchBytesMin, Math.min(batchBytesMax, Math.floor(fitting)));
+    return batch;
   }
 
   // A mirror answers for an origin that is down, and may lack messages. A status does not name its
@@ -117,7 +144,7 @@ class Reader {
     let previous = "0";
     await exchange(`$JS.API.DIRECT.GET.${stream}`,
       send => send([
-        [0, asciiJson({seq, next_by_subj: subject, batch: size, max_bytes: batchBytesMax})]]),
+        [0, asciiJson({seq, next_by_subj: subject, batch: size, max_bytes: this.batchBytes})]]),
       response => {
         // The server appends its headers to the stored ones, which may have the same names.
         const text = headerText(response);
@@ -165,7 +192,7 @@ class Reader {
       this.largest = Math.max(this.largest, response.data.length);
       total += response.data.length;
       if (lane.next <= lane.last && lane.messages.length < laneStepsMax &&
-          total < 4 * batchBytesMax) due.push(at);
+          total < 4 * this.batchBytes) due.push(at);
       // The server works on one half of the lanes while the page works on the other.
       if (--unanswered <= due.length && due.length > 0) ask(send);
       return unanswered === 0;
@@ -176,11 +203,11 @@ class Reader {
     const isSparse = lanes.every(lane => lane.messages.length < laneStepsMax / 3);
     if (unfinished >= 0) {
       this.laneLength = Math.ceil(this.laneLength / 2);
-    } else if (total < batchBytesMax && isSparse) {
+    } else if (total < this.batchBytes && isSparse) {
       this.laneLength *= 2;
     }
     this.lanes = Math.min(lanesMax, this.limit, this.lanes * 2,
-                          Math.ceil(2 * batchBytesMax / this.largest));
+                          Math.ceil(2 * this.batchBytes / this.largest));
     return {messages: taken.flatMap(lane => lane.messages), next: taken[taken.length - 1].next};
   }
 }
@@ -197,7 +224,7 @@ const nextTask = (): Promise<unknown> => new Promise(resolve => {
 export async function* read(selection: Selection, signal?: AbortSignal,
                             limit = Infinity): AsyncGenerator<[Message[], number]> {
   const {first, last} = selection;
-  const reader = new Reader(selection, limit);
+  const reader = new Reader(selection, limit, signal);
   const shareBefore = (seq: number): number => Math.min(1, (seq - first) / (last - first + 1));
   let ahead: Promise<Batch> | undefined;
   for (let next = first; next <= last;) {

@@ -1,19 +1,18 @@
 // The readings of one subject: from the stream that stores them, and otherwise live.
 import {ApiError, connectionEvents, getMessage, listStreams, type Message, serverNow, streamInfo,
-        streamOf} from "./bus";
+        streamNotFound, streamOf} from "./bus";
 import {Columns} from "./columns";
 import {errorText, pause} from "./dom";
 import {retainedMessage} from "./mqtt";
 import {read, sequenceAt} from "./reader";
 import {isRetained, type Values, valuesIn} from "./payload";
-import {Sampler} from "./sampler";
+import {arrivalLagMs, Sampler, settleMs} from "./sampler";
 import {matches} from "./topics";
 
 const liveReadingsMax = 50_000;
 const fieldsMax = 256;
 const pollMs = 5000;
 const fillAttemptsMax = 5;
-const streamNotFound = 10059;
 const housekeeping = /^(battery|linkquality|voltage|rssi|id|ts|time|timestamp|last_seen)$/i;
 
 export const secondsOf = (message: Message): number => Date.parse(message.time) / 1000;
@@ -46,7 +45,8 @@ export class Source {
 
   constructor(readonly subject: string, signal: AbortSignal, known?: Message) {
     if (known) this.addLive(known);
-    this.sampler = new Sampler(subject, signal, message => this.addLive(message));
+    this.sampler = new Sampler(subject, signal, message => this.addLive(message),
+                               () => void this.rereadLatest().catch(() => undefined));
     // Most accounts have no retained messages, and not every user may read them.
     retainedMessage(subject).then(message => {
       this.hasRetained ||= message !== undefined;
@@ -58,6 +58,16 @@ export class Source {
     }, {signal});
     connectionEvents.addEventListener("reconnect",
       () => void this.fillIn(heardUntil, serverNow() / 1000, signal), {signal});
+  }
+
+  // The last message of a burst may be among the skipped ones.
+  private async rereadLatest(): Promise<void> {
+    const {latest} = this;
+    await pause(settleMs);
+    if (!latest || latest !== this.latest) return;
+    const stored = await this.lastStored() ?? await retainedMessage(this.subject);
+    if (stored && latest === this.latest &&
+        secondsOf(stored) > secondsOf(latest) - arrivalLagMs / 1000) this.latest = stored;
   }
 
   // Adds what is left of the messages that a lost connection has hidden, where the series rely on

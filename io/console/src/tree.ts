@@ -4,6 +4,7 @@ import {ApiError, connectionEvents, forAll, getMessage, headerOf, listStreams, t
 import {errorText, pause} from "./dom";
 import {retainedSubject, unwrapped} from "./mqtt";
 import {isRetained, preview} from "./payload";
+import {arrivalLagMs, settleMs} from "./sampler";
 import {matches, mqttState} from "./topics";
 
 const nodesMax = 20_000;
@@ -27,10 +28,15 @@ export class Branch {
   count = 0;
   isRetained = false;
   isRegular = true;
+  isInDoubt = false;  // the page may have missed a later message
   arrived = 0;
   rate = 0;
 
   constructor(readonly token: string, readonly subject: string) {}
+
+  get isCurrent(): boolean {
+    return this.value !== undefined && !this.isInDoubt;
+  }
 
   isSilent(now: number): boolean {
     if (this.value === undefined) return false;
@@ -76,7 +82,8 @@ export class SubjectTree {
   private take(branch: Branch, message: Message): void {
     const time = Date.parse(message.time);
     branch.firstTime = Math.min(branch.firstTime, time);
-    if (time < branch.time) return;
+    if (time < branch.time - (branch.isInDoubt ? arrivalLagMs : 0)) return;
+    branch.isInDoubt = false;
     const isCleared = isRetained(message) && message.data.length === 0;
     branch.time = time;
     branch.value = preview(message.data) || (isCleared ? "(cleared)" : "(empty)");
@@ -129,26 +136,38 @@ const isTemporary = (error: unknown): boolean =>
   error instanceof ApiError ? error.code === unavailable : errorText(error).startsWith("No answer");
 
 // Adds retained messages and the last stored message of each subject, and tells what it omits.
-// It tries again while streams are offline, and reads everything anew after a reconnect.
+// It tries again while streams are offline, and reads everything anew after missed messages.
 export class StoredValues {
   notes: string[] = [];
   isLoading = true;
   private left = storedSubjectsMax;
   private readonly loaded = new Map<string, string>();  // by stream: why values lack, if any do
   private due = 0;
+  private rereadDue = Infinity;
+  private restUntil = 0;  // repeated bursts keep it reading for at most a fifth of the time
 
   constructor(private readonly tree: SubjectTree, private readonly filter: string,
               private readonly signal: AbortSignal) {
-    connectionEvents.addEventListener("reconnect", () => {
-      this.loaded.clear();
-      [this.left, this.due] = [storedSubjectsMax, 0];
-    }, {signal});
+    connectionEvents.addEventListener("reconnect", () => this.reread(0), {signal});
     void this.run();
+  }
+
+  // Each call postpones the reading, so it waits for the end of a flood.
+  reread(due = Math.max(performance.now() + settleMs, this.restUntil)): void {
+    for (const branch of this.tree.all) branch.isInDoubt = branch.value !== undefined;
+    this.rereadDue = due;
   }
 
   private async run(): Promise<void> {
     for (; !this.signal.aborted; await pause(250)) {
-      if (performance.now() < this.due) continue;
+      const began = performance.now();
+      const isReread = began >= this.rereadDue;
+      if (isReread) {
+        this.loaded.clear();
+        [this.left, this.rereadDue] = [storedSubjectsMax, Infinity];
+      } else if (began < this.due) {
+        continue;
+      }
       this.due = Infinity;
       // A user without access to streams, or a server without them, still has live messages.
       this.notes = await this.load().catch(error => {
@@ -157,6 +176,7 @@ export class StoredValues {
           ? [`Stored values are not shown: ${errorText(error)}`] : [];
       });
       this.isLoading = false;
+      if (isReread) this.restUntil = began + 5 * (performance.now() - began);
     }
   }
 
@@ -196,7 +216,7 @@ export class StoredValues {
     const subjects = Object.entries(
       (await streamInfo(name, {subjects_filter: filter})).state.subjects ?? {})
       .filter(([subject]) => matches(filter, subject) &&
-        !(hasSources(info) && this.tree.find(subject)?.value !== undefined));
+        !(hasSources(info) && this.tree.find(subject)?.isCurrent));
     const taken = subjects.slice(0, this.left);
     await forAll(taken, async ([subject, count]) => {
       if (this.signal.aborted) return;

@@ -1,20 +1,29 @@
 // Key-value buckets and object stores, read and written through their streams.
 import {ApiError, forAll, getMessage, headerOf, type HeaderList, jsonRequest, listStreams,
         type Message, streamInfo, textOf} from "../bus";
-import {button, bytes, card, type Child, commandText, confirmed, count, download, empty, field,
-        fill, form, go, link, make, notify, reveal, route, submit, table, timeText, type View,
-        withProgress} from "../dom";
+import {button, bytes, card, type Child, commandText, confirmed, count, download, empty, errorText,
+        field, fill, form, go, link, make, notify, pause, reveal, route, submit, table, timeText,
+        type View, withProgress} from "../dom";
 import {messageView, parsed, preview, printable} from "../payload";
-import {firstPage, read, type Selection} from "../reader";
+import {firstPage, lastPage, read, type Selection} from "../reader";
 import {offlineMark, offlineNote, partOf} from "./streams";
 
 const listedMax = 200;
+const revisionsMax = 64;
+const previewWaitMs = 1000;
 const wrongLastSequence = 10071;
 const objectBytesMax = 512 << 20;
 
 async function everything(stream: string, subject: string): Promise<Selection> {
   const {state} = await streamInfo(stream);
   return {stream, subject, first: state.first_seq || 1, last: state.last_seq};
+}
+
+// The sequence at which the next page begins, if there is one.
+async function nextAfter(page: Message[],
+                         {stream, subject}: Selection): Promise<number | undefined> {
+  const end = page.at(-1);
+  return end && (await getMessage(stream, {seq: end.seq + 1, next_by_subj: subject}))?.seq;
 }
 
 export async function bucketList(): Promise<Child[]> {
@@ -38,17 +47,20 @@ export async function bucketList(): Promise<Child[]> {
 }
 
 // Listing every key of a large bucket would take megabytes, so it shows the oldest ones.
-async function keysOf(bucket: string, filter: string): Promise<[string[], number]> {
+async function keysOf(bucket: string, filter: string): Promise<[keys: string[], note: Child]> {
   const stream = `KV_${bucket}`;
   const subject = `$KV.${bucket}.${filter || ">"}`;
   const {state} = await streamInfo(stream);
   const total = state.num_subjects ?? 0;
   const all = {stream, subject, first: state.first_seq, last: state.last_seq};
-  const subjects = total > 5000
-    ? [...new Set((await firstPage(all, listedMax)).map(each => each.subject))]
+  const oldest = total > 5000 && await firstPage(all, listedMax);
+  const subjects = oldest ? [...new Set(oldest.map(each => each.subject))]
     : Object.keys((await streamInfo(stream, {subjects_filter: subject})).state.subjects ?? {});
   const keys = subjects.map(each => each.slice(`$KV.${bucket}.`.length)).sort();
-  return [keys.slice(0, listedMax), total > 5000 && !filter ? total : keys.length];
+  const shown = keys.slice(0, listedMax);
+  if (!oldest || !filter) return [shown, partOf(shown.length, oldest ? total : keys.length)];
+  return [shown, await nextAfter(oldest, all) !== undefined &&
+    make("p", "warning", `Showing the oldest ${count(shown.length)}. Narrow the filter for more.`)];
 }
 
 // Empty for an entry that has a value.
@@ -68,11 +80,24 @@ const withLineEndsOf = (original: string, edited: string): string =>
   original.includes("\r\n") && !/(^|[^\r])\n/.test(original)
     ? edited.replaceAll("\n", "\r\n") : edited;
 
+async function historyCard(stream: string, last: Message): Promise<HTMLElement> {
+  const {subject} = last;
+  const {state} = await streamInfo(stream, {subjects_filter: subject});
+  const total = state.subjects?.[subject] ?? 1;
+  const earlier = await lastPage({stream, subject, first: state.first_seq || 1, last: last.seq - 1},
+                                 Math.min(total, revisionsMax) - 1);
+  const history = [last, ...earlier.reverse()];
+  const detail = make("div");
+  return card("History",
+    [history.length < total && link("All revisions", ["streams", stream], {subject})],
+    partOf(history.length, total), table(["Revision", "Time", "Value|text"], history.map(each => [
+      button(String(each.seq), () => reveal(detail, messageView(each))), timeText(each.time),
+      valueCell(each)])), detail);
+}
+
 async function keyEditor(bucket: string, key: string): Promise<Child[]> {
   const prefix = `$KV.${bucket}.`;
   const last = key ? await lastEntry(bucket, key) : undefined;
-  const history = last
-    ? (await firstPage(await everything(`KV_${bucket}`, prefix + key), 64)).reverse() : [];
   const text = last ? printable(last.data) : "";
   const name = make("input", {name: "key", value: key, required: true, disabled: key !== "",
                               pattern: "[\\-\\/_=.a-zA-Z0-9]+"});
@@ -106,31 +131,37 @@ async function keyEditor(bucket: string, key: string): Promise<Child[]> {
   const update = (): unknown => fill(command, commandText(words()));
   element.oninput = update;
   update();
-  const detail = make("div");
+  const ttl = last && !removal(last) && headerOf(last, "Nats-TTL");
   return [
     card(key || "New key", [last && !removal(last) && button("Delete", remove, "danger")],
-      last && removal(last) && make("p", "warning", `This key is ${removal(last)}.`), element),
-    last && card("History", [], table(["Revision", "Time", "Value|text"], history.map(each => [
-      button(String(each.seq), () => reveal(detail, messageView(each))), timeText(each.time),
-      valueCell(each)])), detail)];
+      last && removal(last) && make("p", "warning", `This key is ${removal(last)}.`),
+      ttl && make("p", "warning", `This value has the TTL ${ttl}. Saving removes the TTL.`),
+      element),
+    last && await historyCard(`KV_${bucket}`, last)];
 }
 
-export async function keysView({path: [, bucket], query}: View): Promise<HTMLElement> {
+export async function keysView({path: [, bucket], query, signal}: View): Promise<HTMLElement> {
   const filter = query("filter");
   if (/[\s*>]/.test(query("key"))) throw new Error("The address has an invalid key.");
-  const [[keys, total], editor] =
+  const [[keys, note], editor] =
     await Promise.all([keysOf(bucket, filter), keyEditor(bucket, query("key"))]);
-  const rows = keys.map((key): Child[] => [link(key, ["kv", bucket], {filter, key}), ""]);
-  await forAll([...keys.keys()], async at => {
-    const entry = await lastEntry(bucket, keys[at]);
-    const [name] = rows[at];
-    if (entry) rows[at] = [removal(entry) ? make("s", {}, name) : name, valueCell(entry)];
-  });
+  const rows = keys.map(key => [make("span", {}, link(key, ["kv", bucket], {filter, key})),
+                                make("span", {ariaBusy: "true"}, "…")]);
+  // On a slow link, the values follow the list.
+  await Promise.race([pause(previewWaitMs), forAll([...keys.keys()], async at => {
+    if (signal.aborted) return;
+    const [name, value] = rows[at];
+    await lastEntry(bucket, keys[at]).then(entry => {
+      if (entry && removal(entry)) fill(name, make("s", {}, name.firstChild));
+      fill(value, entry && valueCell(entry));
+    }, error => fill(value, make("i", "soft", `Not loaded: ${errorText(error)}`)));
+    value.ariaBusy = null;
+  })]);
   const input = make("input", {name: "filter", value: filter, placeholder: "e.g. hall.*"});
   return make("div", "split",
     card(`Bucket ${bucket}`, [link("New key", ["kv", bucket])],
       form("row", () => go(route(["kv", bucket], {filter: input.value.trim()})),
-           field("Filter", input), make("button", {}, "Show")), partOf(keys.length, total),
+           field("Filter", input), make("button", {}, "Show")), note,
       keys.length === 0 ? empty("No keys here. Add one with the form.")
         : table(["Key|wrap", "Value|text"], rows)),
     make("div", "stack", ...editor));
@@ -153,7 +184,7 @@ async function downloadObject(bucket: string, object: StoredObject,
   const whole = new Uint8Array(object.size);
   let size = 0;
   const chunks = await everything(`OBJ_${bucket}`, `$O.${bucket}.C.${object.nuid}`);
-  for await (const [messages] of read(chunks, signal)) {
+  for await (const [messages] of read({...chunks, outlastsRestart: true}, signal)) {
     for (const {data} of messages) {
       if (size + data.length <= whole.length) whole.set(data, size);
       size += data.length;
@@ -173,6 +204,7 @@ async function downloadObject(bucket: string, object: StoredObject,
 export async function objectsView({path: [, bucket], query, signal}: View): Promise<HTMLElement> {
   const all = await everything(`OBJ_${bucket}`, `$O.${bucket}.M.>`);
   const entries = await firstPage({...all, first: Number(query("seq")) || all.first}, listedMax);
+  const next = await nextAfter(entries, all);
   const transfers = make("div", "stack");
   const save = (object: StoredObject) => (): Promise<void> => withProgress(transfers,
     `Downloading ${object.name}`, signal, (...rest) => downloadObject(bucket, object, ...rest));
@@ -181,9 +213,9 @@ export async function objectsView({path: [, bucket], query, signal}: View): Prom
     .filter(each => each.name && !each.deleted).map(each => [
       make("bdi", {}, String(each.name)), bytes(each.size), timeText(each.time),
       each.options?.link ? "A link" : button("Download", save(each))]);
-  return card(`Object store ${bucket}`, [entries.length === listedMax &&
-    link(`After these ${count(listedMax)}`, ["objects", bucket],
-      {seq: String(entries[listedMax - 1].seq + 1)})], transfers,
+  return card(`Object store ${bucket}`, [next !== undefined &&
+    link(`After these ${count(entries.length)}`, ["objects", bucket], {seq: String(next)})],
+    transfers,
     rows.length > 0 ? table(["Object|text", "Size|number", "Time|small", ""], rows)
       : empty("No objects. Add one with ", make("code", {}, `nats object put ${bucket} FILE`),
         "."));

@@ -1,6 +1,6 @@
 // All subjects with their last values and ages, and beside them the chosen one with its plot.
 import {type Message, serverNow} from "../bus";
-import {ageText, button, card, count, empty, every, field, fill, form, go, link, make,
+import {ageText, button, card, count, empty, every, field, fill, form, go, link, make, plural,
         queryText, route, say, table, type View} from "../dom";
 import {clearRetained} from "../mqtt";
 import {isFromMqtt, messageView} from "../payload";
@@ -163,7 +163,7 @@ function subjectList(view: View, tree: SubjectTree, rows: SubjectTable): HTMLEle
     if (internal.test(message.subject) && !internal.test(filter)) return;
     if (isFromMqtt(message)) preferTopics();
     tree.addLive(message);
-  });
+  }, () => stored.reread());
   const stored = new StoredValues(tree, filter, view.signal);
   const note = make("p", {className: "warning", role: "status"});
   const nothing = empty("No messages yet. ", link("Publish one", ["publish"]),
@@ -182,9 +182,11 @@ function subjectList(view: View, tree: SubjectTree, rows: SubjectTable): HTMLEle
     silent.ariaPressed = String(rows.showsOnlySilent);
     nothing.hidden = tree.all.length > 0 || stored.isLoading;
     unmatched.hidden = tree.all.length === 0 || !rows.element.hidden;
+    const inDoubt = tree.all.filter(each => each.isInDoubt).length;
     say(note, [sampler.error ? `${sampler.error}. Enter a filter that your user may subscribe to.`
       : sampler.isSampling ? "This is a sample: more messages arrive than the rates show."
       : rows.isCut ? "Not all names are shown. Search, or narrow the filter." : "",
+      inDoubt > 0 && `Messages were missed, so ${plural(inDoubt, "value")} may be out of date.`,
       ...stored.notes].filter(Boolean).join(" "));
   };
   every(intervalMs, view.signal, () => tree.updateRates(intervalMs));

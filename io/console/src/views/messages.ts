@@ -59,7 +59,8 @@ function exportButtons(view: View, ticked: () => Message[]): Child {
         exporter.add(chosen);
       } else {
         // With what has arrived since the page was opened.
-        const selection = await selectionOf(view, await streamInfo(stream));
+        const selection =
+          {...await selectionOf(view, await streamInfo(stream)), outlastsRestart: true};
         for await (const [messages, share] of read(selection, cancelled)) {
           exporter.add(readable(stream, messages));
           total += messages.length;

@@ -81,8 +81,9 @@ class PublishForm {
     await (this.isMqtt
       ? publishMqtt({topic: name, payload, qos, retain: this.retain.checked, properties})
       : publish(name, payload, properties));
-    fill(this.result, card(this.isMqtt && qos === 0
-      ? `Sent to ${name}. QoS 0 has no acknowledgement.` : `Published to ${name}`, []));
+    fill(this.result, card(this.isMqtt && qos > 0 ? `Published to ${name}` : `Sent to ${name}. ${
+      this.isMqtt ? "QoS 0 has no acknowledgement." : "Only a request shows if a stream stores it."
+    }`, []));
   }
 
   private async ask(): Promise<void> {
