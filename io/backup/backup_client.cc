@@ -152,11 +152,6 @@ bool BackupClient::hold_redrives() {
   return holds_redrives_;
 }
 
-boost::json::object BackupClient::account_info() const {
-  ServerConnection trial(login_);  // a permission violation would end the connection
-  return StreamApi(trial).ask("INFO", {}).value;
-}
-
 void BackupClient::check_restore_permissions(const std::string& name) const {
   ServerConnection trial(login_);
   trial.publish("$JS.API.STREAM.RESTORE." + name, "not a request", {});

@@ -38,9 +38,8 @@ class BackupClient {
   bool is_rubus();
   // After a failed operation: false if later ones would only wait for a server again.
   bool is_reachable() { return connection().is_well(); }
-  // Both are empty if the server does not tell this user.
+  // Empty if the server does not tell this user.
   std::string account_name() const;
-  boost::json::object account_info() const;
   // From now on, Rubus refuses redrives in the account while this client is connected. False if the
   // user may not ask for that.
   bool hold_redrives();

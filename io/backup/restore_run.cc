@@ -227,7 +227,7 @@ class RestoreRun {
 
   ReplacedStream& prepare_replacement(const SavedStream& stream) {
     if (!replaced_.contains(stream.name)) {
-      check_replacement(client_, directory_.path_of(stream), stream, choice_.settings.replicas);
+      check_replacement(client_, directory_.path_of(stream), stream, choice_.settings);
       if (unused_.contains(stream.name) && !has_never_held_a_message(stream)) {
         throw BackupError("it has received messages meanwhile; use --overwrite to replace it");
       }

@@ -32,14 +32,8 @@ class StreamRestore {
         settings_(settings),
         must_delete_(settings.replaces) {
     const boost::json::object saved = read_saved_metadata(folder);
-    config_ = object_of(saved, "config");
+    config_ = restored_config(saved, settings);
     state_ = object_of(saved, "state");
-    if (settings.replicas != 0) {
-      set_replicas(config_, settings.replicas);
-    }
-    if (settings.drops_placement) {
-      config_.erase("placement");
-    }
   }
 
   void attempt() {
@@ -153,6 +147,18 @@ std::filesystem::path create_spare_folder(const std::filesystem::path& parent,
 }
 
 }  // namespace
+
+boost::json::object restored_config(const boost::json::object& saved,
+                                    const RestoreSettings& settings) {
+  boost::json::object config = object_of(saved, "config");
+  if (settings.replicas != 0) {
+    set_replicas(config, settings.replicas);
+  }
+  if (settings.drops_placement) {
+    config.erase("placement");
+  }
+  return config;
+}
 
 void restore_stream(BackupClient& client, const std::filesystem::path& folder,
                     const SavedStream& stream, const RestoreSettings& settings) {

@@ -18,6 +18,9 @@ struct RestoreSettings {
   std::uint64_t last_sequence_min = 0;  // Rubus skips the sequences up to this one
 };
 
+boost::json::object restored_config(const boost::json::object& saved,
+                                    const RestoreSettings& settings);
+
 // With retries. The caller has verified the files.
 void restore_stream(BackupClient& client, const std::filesystem::path& folder,
                     const SavedStream& stream, const RestoreSettings& settings);

@@ -31,7 +31,7 @@ class Consistency(GenerationsCase):
         errors = []
 
         def before_send(data):
-            is_check = request == "RESTORE" and b'"state":' not in data  # it restores nothing
+            is_check = request == "RESTORE" and b"rubus_replaced_bytes" in data
             try:
                 if re.search(rf"API.STREAM.{request}.\S+ _INBOX".encode(), data) and not is_check:
                     action()

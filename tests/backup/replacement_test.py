@@ -1,5 +1,6 @@
 """Replacing a stream harms neither it, if that fails, nor the streams that it is linked with."""
 
+import json
 import random
 
 from backup_case import PEER, main, rubus
@@ -83,10 +84,10 @@ class Replacements(GenerationsCase):
                           self.run_tool("restore", self.server, "--overwrite", status=1))
             self.wait_for("S", messages=1)
 
-    def restart_with(self, limits):
+    def restart_with(self, limits, store=""):
         self.server.server.stop()
-        self.server.configure(cluster=None, top=f'jetstream {{store_dir: "{self.server.store}"}}\n'
-                              + ACCOUNT.format(limits)).start()
+        jetstream = f'jetstream {{store_dir: "{self.server.store}", {store}}}\n'
+        self.server.configure(cluster=None, top=jetstream + ACCOUNT.format(limits)).start()
         self.client = self.server.connect()
 
     def test_lowered_account_limits_cost_no_stream(self):
@@ -104,6 +105,41 @@ class Replacements(GenerationsCase):
             self.restart_with(limits)
             self.assertIn(text, self.run_tool("restore", self.server, "--overwrite", status=status))
             self.wait_for("S", messages=messages)
+
+    def test_other_streams_and_the_servers_limit_count(self):
+        self.start(top=ACCOUNT.format("enabled"))
+        self.add_stream(self.client, "S")
+        self.add_stream(self.client, "R", max_bytes=3 << 20)
+        for subject in ("S.a", "S.a", "R.a"):
+            self.put(self.client, subject, "x" * 900_000)
+        self.run_tool("backup", self.server)
+        for name, limits, store, text in (
+                ("S", "enabled", "max_file_store: 2MB", "insufficient resources"),
+                ("S", "{max_streams: 1}", "", "maximum number of streams"),
+                ("R", "{max_file: 2900KB}", "", "insufficient storage")):
+            self.restart_with(limits, store)
+            self.assertRegex(self.run_tool("restore", self.server, f"--stream={name}",
+                                           "--overwrite", status=1), f"is unchanged.*{text}")
+            self.must(self.client, f"STREAM.INFO.{name}")
+        self.restart_with("{max_streams: 2, max_file: 3MB}", "max_file_store: 3MB")
+        self.run_tool("restore", self.server, "--overwrite")
+        self.wait_for("S", messages=2)
+
+    def test_a_replicated_stream_that_exceeded_its_quota_is_restored(self):
+        self.server = self.servers(rubus(), 3, top=ACCOUNT.format("{max_file: 1MB}"))[0]
+        self.client = self.server.connect()
+        self.add_stream(self.client, "S", num_replicas=3)
+        self.put(self.client, "S.a", "x" * 500_000)
+        self.run_tool("backup", self.server)
+        self.assertIn("replaced", self.run_tool("restore", self.server, "--overwrite"))
+        self.wait_for("S", messages=1)
+
+    def test_a_check_starts_no_restore(self):
+        self.start()
+        request = {"config": {"name": "S"}, "state": {"rubus_replaced_bytes": 0}}
+        answer = self.ask(self.client, "STREAM.RESTORE.S", json.dumps(request))
+        self.assertEqual(answer["error"]["description"], "stream not found")
+        self.add_stream(self.client, "S")
 
     def test_a_source_continues_after_a_backup_without_positions(self):
         for binary, options in ((PEER, {}), (rubus(), {"store": "backup_format: tar"})):

@@ -388,14 +388,20 @@ std::optional<StreamWanted> assign_new_stream(ApiCall& call, StreamConfig config
                                                "recovered: restore its files, or delete it"));
     return std::nullopt;
   }
+  const Catalogue& catalogue = metadata.latest();
+  const CatalogueStream* const replaced =
+      catalogue.find(catalogue.find(call.streams.account.name(), config.name));
   StreamWanted wanted{
       {}, call.streams.account.name(), call.context.step.wall, std::move(config), {}, {}};
+  if (replaced != nullptr) {
+    wanted.members = replaced->members;  // so that their present load is no obstacle
+  }
   if (call.refuses(resolve_settings(call.context, wanted.account, nullptr, wanted.config)) ||
       call.refuses(check_tier(call, wanted.config)) ||
-      call.refuses(check_config_memory(call, nullptr, wanted.config)) ||
+      call.refuses(check_config_memory(call, replaced == nullptr ? nullptr : &replaced->config,
+                                       wanted.config)) ||
       call.refuses(check_reservation(call, wanted)) ||
-      call.refuses(
-          check_subject_overlap(call.context, metadata.latest(), wanted.account, wanted.config)) ||
+      call.refuses(check_subject_overlap(call.context, catalogue, wanted.account, wanted.config)) ||
       call.refuses(place_requested_replicas(call.context, wanted))) {
     return std::nullopt;
   }

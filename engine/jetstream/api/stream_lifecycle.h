@@ -16,7 +16,8 @@ std::span<const ApiEndpoint> lifecycle_endpoints();
 
 // These require that call.find_metadata() succeeded. Without a result they have refused the call.
 
-// Checks the limits and places a stream whose name is free and whose configuration is complete.
+// Checks the limits and places a stream whose configuration is complete. A stream of the same name
+// counts as deleted.
 std::optional<StreamWanted> assign_new_stream(ApiCall& call, StreamConfig config);
 std::optional<StreamWanted> find_assignment(ApiCall& call, std::string_view account,
                                             std::string_view name, bool includes_restoring = false);

@@ -4,10 +4,10 @@
 
 #include "engine/base/text_number.h"
 #include "engine/jetstream/backup/backup_errors.h"
+#include "engine/jetstream/backup/restore_capacity.h"
 #include "engine/jetstream/backup/saved_consumers.h"
 #include "engine/jetstream/backup/saved_positions.h"
 #include "engine/jetstream/backup/transfer.h"
-#include "engine/jetstream/context/account_room.h"
 #include "engine/jetstream/host/publish_admission.h"
 #include "engine/jetstream/host/stream_label.h"
 #include "engine/mqtt_state/protocol.h"
@@ -106,7 +106,8 @@ std::optional<ApiError> ArchiveLoader::check_message(StreamHost& host, std::uint
   }
   // The stream's own limits do not apply yet, so every message adds its whole size.
   const std::uint64_t size = stream.size_of(message);
-  if (auto error = judge_room(context_, host.streams(), stream.config(), size)) {
+  if (auto error =
+          check_restore_capacity(context_, host.streams(), stream.config(), stream.bytes(), size)) {
     return error;
   }
   return host.admission().check_resources(message, size, 0);

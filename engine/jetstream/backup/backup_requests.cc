@@ -53,10 +53,15 @@ std::optional<ApiError> read_request(std::string_view body, bool is_strict,
       request.config = std::move(stream.config);
     } else if (equals_ignoring_case(key, "state")) {
       const std::optional<archive::StreamState> state = archive::read_stream_state(value);
-      if (!state.has_value()) {
+      std::int64_t replaced_bytes = -1;
+      const GoField extensions[] = {{"rubus_replaced_bytes", &replaced_bytes}};
+      if (!state.has_value() || !read_go_json(value, false, {"StreamState", extensions}).empty()) {
         return api_errors::invalid_json.with("invalid stream state");
       }
       request.state = *state;
+      if (replaced_bytes >= 0) {
+        request.replaced_bytes = static_cast<std::uint64_t>(replaced_bytes);
+      }
     } else if (is_strict && !equals_ignoring_case(key, "created")) {
       return api_errors::invalid_json.with("json: unknown field " + go_quoted(key));
     }

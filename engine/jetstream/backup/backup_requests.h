@@ -23,6 +23,8 @@ struct RestoreRequest {
   StreamConfig config;
   archive::StreamState state;       // when the backup started
   std::optional<WallTime> created;  // an extension for `rubus import`
+  // The size of the existing stream. Such a request only asks whether that could be replaced.
+  std::optional<std::uint64_t> replaced_bytes;
 };
 
 std::optional<ApiError> read_request(std::string_view body, bool is_strict, BackupRequest& request);

@@ -8,9 +8,9 @@
 #include "engine/jetstream/api/stream_lifecycle.h"
 #include "engine/jetstream/backup/backup_errors.h"
 #include "engine/jetstream/backup/backup_session.h"
+#include "engine/jetstream/backup/restore_capacity.h"
 #include "engine/jetstream/backup/restore_session.h"
 #include "engine/jetstream/catalogue/feature_gate.h"
-#include "engine/jetstream/context/account_room.h"
 #include "engine/jetstream/host/stream_table.h"
 #include "engine/mqtt_state/protocol.h"
 #include "engine/routing/origin_rules.h"
@@ -75,6 +75,17 @@ std::optional<ApiError> complete_restored(const ApiCall& call, RestoreRequest& r
   });
 }
 
+// Always refuses: with "name in use" if it finds no other obstacle.
+void answer_replacement_check(ApiCall& call, const RestoreRequest& request,
+                              const CatalogueStream* existing) {
+  if (existing == nullptr) {
+    call.refuse(api_errors::stream_not_found);
+  } else if (assign_new_stream(call, request.config).has_value()) {
+    call.refuse(check_replacement_capacity(call.context, call.streams, *existing, request)
+                    .value_or(api_errors::restore_name_in_use));
+  }
+}
+
 // The meta leader assigns a hidden stream; its leader continues in Transfers::begin_restore().
 void request_restore(ApiCall& call) {
   const MetaGroup* const metadata = call.find_metadata();
@@ -91,7 +102,12 @@ void request_restore(ApiCall& call) {
       call.refuses(complete_restored(call, request))) {
     return;
   }
-  if (metadata->latest().find(call.streams.account.name(), config.name) != GroupId()) {
+  const GroupId existing = metadata->latest().find(call.streams.account.name(), config.name);
+  if (request.replaced_bytes.has_value()) {
+    answer_replacement_check(call, request, metadata->latest().find(existing));
+    return;
+  }
+  if (existing != GroupId()) {
     call.refuse(api_errors::restore_name_in_use);
     return;
   }
@@ -185,9 +201,9 @@ void Transfers::begin_restore(StreamHost& host, const JetStreamContext::RestoreC
   RestoreRequest request;
   read_request(call.body, false, request);  // the meta leader has validated it
   const std::optional<ApiError> error =
-      has_capacity()
-          ? judge_room(context_, host.streams(), host.stream().config(), request.state.bytes)
-          : api_errors::restore_failed.with(too_many_transfers);
+      has_capacity() ? check_restore_capacity(context_, host.streams(), host.stream().config(), 0,
+                                              request.state.bytes)
+                     : api_errors::restore_failed.with(too_many_transfers);
   if (call.refuses(error)) {
     add<RestoreSession>(host.number(), context_, host, error->description);
     return;

@@ -23,18 +23,27 @@ inline std::uint64_t growth_of(const StreamConfig& config, std::uint64_t stored,
   return std::min(added, limit - std::min(limit, stored));
 }
 
-inline bool exceeds_storage(const StoredBytes& stored, StorageKind kind, std::uint64_t bytes,
-                            std::int64_t most_in_memory, std::int64_t most_in_files) {
+// The part of each reported usage that a restore disregards (ADR 172).
+struct UncountedBytes {
+  std::uint64_t account = 0;
+  std::uint64_t tier = 0;
+  std::uint64_t server = 0;
+};
+
+inline bool exceeds_storage(const StoredBytes& stored, std::uint64_t uncounted, StorageKind kind,
+                            std::uint64_t bytes, std::int64_t most_in_memory,
+                            std::int64_t most_in_files) {
   const bool is_file = kind == StorageKind::file;
   const std::int64_t most = is_file ? most_in_files : most_in_memory;
-  return most >= 0 &&
-         (is_file ? stored.file : stored.memory) + bytes > static_cast<std::uint64_t>(most);
+  const std::uint64_t used = is_file ? stored.file : stored.memory;
+  return most >= 0 && used - std::min(used, uncounted) + bytes > static_cast<std::uint64_t>(most);
 }
 
 // A tier's limit counts each message once. Null: the bytes fit.
 [[gnu::noinline]] inline const ApiErrorKind* check_tier(const AccountStreams& streams,
                                                         const StreamConfig& config,
-                                                        std::uint64_t bytes) {
+                                                        std::uint64_t bytes,
+                                                        std::uint64_t uncounted) {
   const AccountJetstream* const limits = streams.find_tier(config.replicas);
   const std::size_t index = AccountStreams::tier_index(config.replicas);
   const TierUsage& used = streams.tier_usage[index];
@@ -44,7 +53,8 @@ inline bool exceeds_storage(const StoredBytes& stored, StorageKind kind, std::ui
   if (limits == nullptr) {
     return &api_errors::no_tier;
   }
-  return exceeds_storage(once, config.storage, bytes, limits->max_memory, limits->max_file)
+  return exceeds_storage(once, uncounted, config.storage, bytes, limits->max_memory,
+                         limits->max_file)
              ? &api_errors::account_resources_exceeded
              : nullptr;
 }
@@ -52,23 +62,24 @@ inline bool exceeds_storage(const StoredBytes& stored, StorageKind kind, std::ui
 [[gnu::always_inline]] inline std::optional<ApiError> judge_room(const JetStreamContext& context,
                                                                  const AccountStreams& streams,
                                                                  const StreamConfig& config,
-                                                                 std::uint64_t bytes) {
+                                                                 std::uint64_t bytes,
+                                                                 UncountedBytes uncounted = {}) {
   if (!streams.is_enabled) {
     return api_errors::not_enabled_for_account;
   }
   const StoredBytes in_cluster{streams.stored.memory + streams.remote.stored.memory,
                                streams.stored.file + streams.remote.stored.file};
-  if (exceeds_storage(in_cluster, config.storage, bytes, streams.limits.max_memory,
-                      streams.limits.max_file)) {
+  if (exceeds_storage(in_cluster, uncounted.account, config.storage, bytes,
+                      streams.limits.max_memory, streams.limits.max_file)) {
     return api_errors::account_resources_exceeded;
   }
   if (const ApiErrorKind* const error =
-          streams.tiers.empty() ? nullptr : check_tier(streams, config, bytes)) {
+          streams.tiers.empty() ? nullptr : check_tier(streams, config, bytes, uncounted.tier)) {
     return *error;
   }
   const JetstreamOptions& server = context.step.options->jetstream;
-  if (exceeds_storage(context.stored, config.storage, bytes, server.max_memory_bytes,
-                      server.max_file_bytes)) {
+  if (exceeds_storage(context.stored, uncounted.server, config.storage, bytes,
+                      server.max_memory_bytes, server.max_file_bytes)) {
     return api_errors::insufficient_resources;
   }
   return std::nullopt;
