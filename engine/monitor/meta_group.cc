@@ -1,5 +1,7 @@
 #include "engine/monitor/meta_group.h"
 
+#include <algorithm>
+
 #include "engine/jetstream/api/offline_stream.h"
 #include "engine/jetstream/catalogue/replicas.h"
 #include "engine/jetstream/replication/replication.h"
@@ -61,6 +63,18 @@ std::uint64_t streams_without_majority(const JetStream& jetstream) {
   std::uint64_t count = shared->survivors().offline_count();
   for (const auto& [group, stream] : metadata.streams()) {
     count += is_stream_lost(metadata, group, stream, &present) ? 1U : 0U;
+  }
+  return count;
+}
+
+std::uint64_t under_replicated_streams(const JetStream& jetstream) {
+  std::uint64_t count = 0;
+  if (const Replication* const shared = jetstream.replication()) {
+    const Catalogue& metadata = shared->catalogue().certain();
+    const auto is_known = [&metadata](MemberId member) { return metadata.find(member) != nullptr; };
+    for (const auto& [group, stream] : metadata.streams()) {
+      count += std::ranges::count_if(stream.members, is_known) < stream.config.replicas ? 1U : 0U;
+    }
   }
   return count;
 }

@@ -24,6 +24,7 @@ enum class MetaForm : std::uint8_t { document, heartbeat };
 std::string_view meta_leader(const JetStream& jetstream);
 std::string_view meta_cluster_name(const JetStream& jetstream);  // empty without such a group
 std::uint64_t streams_without_majority(const JetStream& jetstream);
+std::uint64_t under_replicated_streams(const JetStream& jetstream);
 bool is_meta_leader(const JetStream& jetstream);
 // Groups that this server keeps with others, with that of the catalogue.
 std::uint64_t shared_groups(const JetStream& jetstream);

@@ -265,6 +265,9 @@ void JetStreamMetrics::add_server(MetricsText& metrics, const MonitorFacts& fact
               "Streams that could not be recovered from disk or from other replicas.", labels,
               std::uint64_t{facts.jetstream.streams().lost().size()} +
                   streams_without_majority(facts.jetstream));
+  metrics.add("rubus_jetstream_under_replicated_streams", MetricKind::gauge,
+              "Streams that are assigned to fewer servers than configured.", labels,
+              under_replicated_streams(facts.jetstream));
 }
 
 bool JetStreamMetrics::add_next(MetricsText& metrics) {

@@ -432,6 +432,13 @@ void remove_most_replicas_of_a_memory_stream(TaskWorld& world) {
                    [&] { return mentions(world.request("A", "x").payload(), R"("seq":)"); });
   require(world.metric(world.nodes()[0], "rubus_jetstream_lost_streams") == 0,
           "a working stream counts as lost");
+  const auto count = [&] {
+    return world.metric(world.nodes()[0], "rubus_jetstream_under_replicated_streams");
+  };
+  require(count() == 1, "no metric shows the missing replicas");
+  world.api("STREAM.UPDATE.A", R"({"name":"A","storage":"memory","num_replicas":2})");
+  world.eventually(seconds(10), "a complete stream counts as under-replicated",
+                   [&] { return count() == 0; });
 }
 
 // On its way from one replica to three, a stream has two voters while the third server is down.

@@ -22,6 +22,7 @@ tests:
   - {series: 'rubus_jetstream_disk_full{job="messaging/nats", server_id="a"}', values: 0x30}
   - {series: 'rubus_disk_hung_seconds{job="messaging/nats", server_id="a"}', values: 0x30}
   - {series: 'rubus_jetstream_lost_streams{job="messaging/nats", server_id="a"}', values: 0x30}
+  - {series: 'rubus_jetstream_under_replicated_streams{job="messaging/nats", server_id="a"}', values: 0x5 1x8 0x17}
   - {series: 'rubus_jetstream_flushes_total{job="messaging/nats", server_id="a"}', values: 0x30}
   - {series: 'rubus_jetstream_flush_seconds_total{job="messaging/nats", server_id="a"}', values: 0x30}
   promql_expr_test:
@@ -97,6 +98,7 @@ tests:
   - {series: 'rubus_jetstream_disk_full{job="messaging/nats", server_id="a"}', values: 1x30}
   - {series: 'rubus_disk_hung_seconds{job="messaging/nats", server_id="a"}', values: 0x24 3x6}
   - {series: 'rubus_jetstream_lost_streams{job="messaging/nats", server_id="a"}', values: 2x30}
+  - {series: 'rubus_jetstream_under_replicated_streams{job="messaging/nats", server_id="a"}', values: 1x30}
   - {series: 'rubus_jetstream_flushes_total{job="messaging/nats", server_id="a"}', values: 0+60x30}
   - {series: 'rubus_jetstream_flush_seconds_total{job="messaging/nats", server_id="a"}', values: 0+30x30}
   - {series: 'rubus_consumer_dead_letters_failing{job="messaging/nats", server_id="a"}', values: 1x30}
@@ -115,6 +117,7 @@ tests:
     - {labels: '{alertname="NatsDiskFull"}', value: 1}
     - {labels: '{alertname="NatsDiskHung"}', value: 1}
     - {labels: '{alertname="NatsStreamsLost"}', value: 1}
+    - {labels: '{alertname="NatsReplicasMissing"}', value: 1}
     - {labels: '{alertname="NatsDiskSlow"}', value: 1}
     - {labels: '{alertname="NatsMqttDegraded"}', value: 1}
     - {labels: '{alertname="NatsDeadLettersStuck"}', value: 1}

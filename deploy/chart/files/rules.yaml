@@ -89,6 +89,13 @@ groups:
       severity: critical
     annotations:
       summary: "{{ $labels.server_id }} could not recover {{ $value }} streams; its log says why."
+  - alert: NatsReplicasMissing
+    expr: max by (job, namespace) (rubus_jetstream_under_replicated_streams{job="$JOB"}) > 0
+    for: 10m
+    labels:
+      severity: warning
+    annotations:
+      summary: "{{ $value }} streams have too few replicas."
   - alert: NatsDiskSlow
     expr: |
       rate(rubus_jetstream_flush_seconds_total{job="$JOB"}[10m])

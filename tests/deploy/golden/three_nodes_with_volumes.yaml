@@ -843,6 +843,14 @@ spec:
       expr: rubus_jetstream_lost_streams{job="messaging/nats"} > 0
       labels:
         severity: critical
+    - alert: NatsReplicasMissing
+      annotations:
+        summary: '{{ $value }} streams have too few replicas.'
+      expr: max by (job, namespace) (rubus_jetstream_under_replicated_streams{job="messaging/nats"})
+        > 0
+      for: 10m
+      labels:
+        severity: warning
     - alert: NatsDiskSlow
       annotations:
         summary: '{{ $labels.server_id }} takes {{ $value | humanizeDuration }} per
