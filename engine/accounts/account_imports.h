@@ -58,6 +58,8 @@ class AccountImports {
   std::string_view text() const { return text_; }
 
   bool has_streams() const { return !streams_.empty(); }
+  // Whether a stream import brings the messages of `place` to `subject` here.
+  bool imports_from(std::uint64_t place, std::string_view subject) const;
   void add_shadows(Subscription& original);
   void renew_shadows(Subscription& original);
   static void drop_shadows(Subscription& original);

@@ -1,13 +1,18 @@
 // Delivery: a message that goes on under a new name, or shows another subject than it travels on.
 #include <algorithm>
+#include <iterator>
 
 #include "engine/accounts/account.h"
+#include "engine/accounts/account_imports.h"
 #include "engine/accounts/service_latency.h"
 #include "engine/accounts/service_step.h"
 #include "engine/base/scratch_text.h"
 #include "engine/delivery.h"
 #include "engine/delivery/stored_subject.h"
 #include "engine/delivery/traced_delivery.h"
+#include "engine/routing/audience.h"
+#include "engine/routing/internal_queues.h"
+#include "engine/routing/reply_address.h"
 #include "engine/routing/subject.h"
 #include "engine/wire/message_line.h"
 
@@ -40,6 +45,36 @@ std::vector<std::string_view> queues_after_mapping(const MessageSource& source,
     }
   }
   return queues;
+}
+
+// A leaf returns a message of this hub through an import that the hub has too, as when they share
+// a file of accounts. After an earlier import the hub's has not run, because imports do not chain.
+bool repeats_own_import(const Account& account, const MessageSource& source,
+                        const PublishCommand& publish) {
+  return source.origin != 0 && source.hub_copy == HubCopy::none && length_of(source.path) == 2 &&
+         !is_import_reply(publish.reply) && account.imports() != nullptr &&
+         account.imports()->imports_from(source.path->before->id, publish.subject);
+}
+
+bool is_group_of_clients(const QueueMatch& queue) {
+  return !is_observer_queue(queue.name) && !is_cluster_queue(queue.name);
+}
+
+bool has_only_groups_of_clients(const MatchResult& wanted) {
+  return wanted.fanout() == wanted.queues.size() &&
+         std::ranges::all_of(wanted.queues, is_group_of_clients);
+}
+
+// The hub may have chosen that leaf as its only way to a group.
+[[gnu::noinline]] bool pass_on_to_groups(Delivery& delivery, Account& account,
+                                         const MessageSource& source, const PublishCommand& publish,
+                                         const MatchResult& wanted) {
+  if (source.queues.empty()) {
+    return false;
+  }
+  MatchResult groups;
+  std::ranges::copy_if(wanted.queues, std::back_inserter(groups.queues), is_group_of_clients);
+  return delivery.pass_on(account, source, publish, groups);
 }
 
 }  // namespace
@@ -116,8 +151,13 @@ bool Delivery::hand_out(Account& account, std::string_view target, const Publish
 
 bool Delivery::pass_on(Account& account, const MessageSource& source, const PublishCommand& publish,
                        const MatchResult& wanted) {
-  if (source.path != nullptr && is_circling(account, source, publish.subject)) [[unlikely]] {
-    return false;
+  if (source.path != nullptr) [[unlikely]] {
+    if (is_circling(account, source, publish.subject)) {
+      return false;
+    }
+    if (repeats_own_import(account, source, publish) && !has_only_groups_of_clients(wanted)) {
+      return pass_on_to_groups(*this, account, source, publish, wanted);
+    }
   }
   if (is_timed_reply(publish.reply) && source.peer != nullptr &&
       source.kind != ConnectionKind::leaf) [[unlikely]] {

@@ -68,6 +68,19 @@ void draw_cycle(RandomStream& random, std::size_t site, std::vector<Rule>& rules
   }
 }
 
+// Every site has the hub's stream imports, and no other rules.
+void share_imports(std::size_t sites, std::vector<Rule>& rules) {
+  for (Rule rule : std::exchange(rules, {})) {
+    if (rule.from.site != 0 || rule.kind != Rule::Kind::stream_import) {
+      continue;
+    }
+    for (std::size_t site = 0; site < sites; ++site) {
+      rule.from.site = rule.to.site = site;
+      rules.push_back(rule);
+    }
+  }
+}
+
 // Follows one message. A strict walk takes only the ways that it must take.
 class NetworkWalk {
  public:
@@ -75,7 +88,8 @@ class NetworkWalk {
     Spot spot;
     std::optional<std::size_t> from_site;
     bool is_via_service = false;
-    std::set<Spot> left;  // through imports
+    std::set<Spot> left;              // through imports
+    std::optional<Spot> at_hub = {};  // from where it went to its only import so far
   };
 
   NetworkWalk(const std::vector<NetworkPlan::Site>& sites, const std::vector<Rule>& rules,
@@ -90,9 +104,11 @@ class NetworkWalk {
         break;
       }
     }
-    if (!arrive(step)) {
+    const bool is_repeated = repeats_import_of_hub(step);
+    if ((is_repeated && is_strict_) || !arrive(step)) {
       return;
     }
+    counts_[step.spot] -= is_repeated ? 1U : 0U;  // it goes on only for groups behind other imports
     for (const Rule& rule : rules_) {
       if (rule.kind == Rule::Kind::mapping || rule.from != step.spot) {
         continue;
@@ -101,6 +117,12 @@ class NetworkWalk {
       next.left.insert(step.spot);
       if (is_strict_ && step.from_site.has_value()) {
         next.left.insert({*step.from_site, step.spot.account, sent_topic});
+      }
+      // A leaf cluster or a service import also returns it for the hub's queue groups.
+      const bool lists_groups =
+          sites_[step.spot.site].nodes > 1 || rule.kind == Rule::Kind::service_import;
+      if (step.left.empty() && step.from_site == 0U && (is_strict_ || !lists_groups)) {
+        next.at_hub = Spot{0, step.spot.account, sent_topic};
       }
       if (rule.kind == Rule::Kind::service_import) {
         enter(next);
@@ -113,6 +135,13 @@ class NetworkWalk {
   const std::map<Spot, std::size_t>& counts() const { return counts_; }
 
  private:
+  bool repeats_import_of_hub(const Step& step) const {
+    return std::ranges::any_of(rules_, [&step](const Rule& rule) {
+      return rule.kind == Rule::Kind::stream_import && rule.from == step.at_hub &&
+             rule.to == step.spot;
+    });
+  }
+
   bool arrive(const Step& step) {
     if (step.left.contains(step.spot)) {
       return false;
@@ -122,7 +151,7 @@ class NetworkWalk {
     for (std::size_t site = 0; site < sites_.size(); ++site) {
       if ((site == 0) != (here == 0) && site != step.from_site &&
           sites_[std::max(site, here)].is_linked[step.spot.account]) {
-        enter({{site, step.spot.account, step.spot.topic}, here, false, step.left});
+        enter({{site, step.spot.account, step.spot.topic}, here, false, step.left, step.at_hub});
       }
     }
     return true;
@@ -165,6 +194,9 @@ NetworkPlan::NetworkPlan(std::uint64_t seed) {
   }
   if (random.below(2) == 0) {
     draw_cycle(random, sites_.size() - 1, rules_.back());
+  }
+  if (random.below(3) == 0) {
+    share_imports(sites_.size(), rules_.front());
   }
 }
 

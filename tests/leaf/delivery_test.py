@@ -84,6 +84,14 @@ class Imports(SiteCase):
         (leaf,) = self.house(hub, accounts(A="", B=""), ["A", "B"])
         self.count_copies(leaf.connect("A"), "home.shed", [leaf.connect("B").sub("home.>")], 1)
 
+    def test_idle_leaves_with_the_hubs_imports_add_no_copies(self):
+        shared = accounts(A=exports("stream", "home.>"), B=imports("stream", "A", "home.>"))
+        hub = self.hub(top=shared).start()
+        subscriber = hub.connect("B").sub("home.>").sync()
+        for name, count in (("shed", 1), ("house", 2)):
+            self.house(hub, shared, "AB", count, name)
+        self.count_copies(hub.connect("A"), "home.shed", [subscriber], 1)
+
     def test_a_request_of_the_hub_runs_once_in_a_cluster(self):
         hub = self.hub(top=accounts(REMOTE="")).start()
         nodes = self.house(hub, accounts(HOME=exports("service", "garage.>"),

@@ -35,6 +35,7 @@ class Copy:
     imports: tuple = ()
     visited: tuple = ()
     is_optional: bool = False
+    is_for_groups: bool = False
 
     @property
     def place(self):
@@ -94,6 +95,8 @@ class Prediction:
         return copy
 
     def spread(self, copy, came_from, served):
+        if self.repeats_import_of_hub(copy):
+            copy = dataclasses.replace(copy, is_for_groups=True)
         self.deliver(copy, served)
         for each in self.plan.imports if copy.last_step != "stream" else ():
             if (each.site, each.source) == copy.place[:2] and matches(each.pattern, copy.subject):
@@ -106,6 +109,20 @@ class Prediction:
                 arrival = self.mapped(copy.step("leaf", f"link to {site}", site=site))
                 self.spread(arrival, copy.site, served)
 
+    def repeats_import_of_hub(self, copy):
+        """A leaf's import, the first on the way, returns what the hub has imported itself."""
+        kinds = [kind for kind, _ in copy.path]
+        start = kinds.index("republish") + 1 if "republish" in kinds else 0
+        imports = [at for at in range(start, len(kinds)) if kinds[at] in ("stream", "service")]
+        if copy.site != "hub" or len(imports) != 1 or copy.visited[imports[0]][0] == "hub" or (
+                kinds[imports[0]] == "service" and self.probe.is_request and not start):
+            return False
+        sent = [place for place in copy.visited[start:imports[0]] if place[0] == "hub"][-1:]
+        return any((each.kind, each.site, each.source, each.target)
+                   == ("stream", "hub", account, copy.account)
+                   and matches(each.pattern, subject) and rename(each, subject) == copy.subject
+                   for each in self.plan.imports for _, account, subject in sent)
+
     def pass_import(self, copy, rule):
         self.has_cycle |= rule in copy.imports
         if copy.imports.count(rule) < 2:
@@ -117,14 +134,15 @@ class Prediction:
             ))
 
     def deliver(self, copy, served):
-        stream = self.tenant.stream_at(copy.site, copy.account)
+        stream = not copy.is_for_groups and self.tenant.stream_at(copy.site, copy.account)
         if copy.subject.startswith("$JS."):
             if stream and copy.subject.startswith("$JS.API."):
                 self.add(ANSWER + stream.name, copy)
             return
         for each in self.plan.subscribers:
             if ((each.site, each.account) == copy.place[:2] and matches(each.pattern, copy.subject)
-                    and each.name not in served):
+                    and each.name not in served
+                    and (each.role == "member" or not copy.is_for_groups)):
                 served.add(each.name)
                 if each.role == "member" and self.is_second_way(each.name, copy):
                     continue
