@@ -13,6 +13,19 @@
 
 namespace rubus {
 
+namespace {
+
+// A Rubus leaf node may have joined another server of this hub meanwhile, so its unread messages
+// would arrive behind later ones (ADR 121).
+bool is_abandoned(const StepContext& step, const LeafSession& session,
+                  const SilenceWatch& silence) {
+  constexpr Duration time_to_move = seconds(5);
+  return step.options->cluster.enabled && !session.is_dialed() && session.link().role.reads_paths &&
+         step.now > silence.due_at() && step.now - silence.due_at() > time_to_move;
+}
+
+}  // namespace
+
 LeafSession::LeafSession(SessionContext& context, LeafTable& table, const ConnectionOpened& opened,
                          ClientNumber number)
     : context_(context),
@@ -29,6 +42,11 @@ LeafSession::LeafSession(SessionContext& context, LeafTable& table, const Connec
 
 void LeafSession::on_bytes(const Slice& bytes) {
   if (is_closing() || phase_ == Phase::tls) {
+    return;
+  }
+  if (is_abandoned(context_.step, *this, silence_)) [[unlikely]] {
+    reason_ = CloseReason::stale_connection;
+    close("Stale Connection", false);
     return;
   }
   link_.last_activity = context_.step.wall;
@@ -297,7 +315,8 @@ void LeafSession::on_timer(const Timer& timer) {
 }
 
 void LeafSession::on_ping_timer(const Timer& timer) {
-  const bool is_silent = !silence_.on_timer(timer.deadline);
+  const bool is_silent =
+      is_abandoned(context_.step, *this, silence_) || !silence_.on_timer(timer.deadline);
   if (!is_silent && (context_.step.now < keepalive_at_ || keep_alive())) {
     arm_ping_timer();
     return;
