@@ -1,7 +1,9 @@
 // How long clients wait when a leader changes or the network fails, in virtual time (ADR 121).
 #include <algorithm>
 #include <deque>
+#include <map>
 #include <string>
+#include <utility>
 
 #include "engine/base/text_number.h"
 #include "sim/tasks/task.h"
@@ -298,6 +300,74 @@ void publish_into_a_pause(TaskWorld& world) {
   sensor.close();
 }
 
+// A leaf node may move to another server of its hub while the first does not run.
+void pause_the_hub_of_a_leaf(TaskWorld& world) {
+  world.create_stream("S");
+  LoadConnection sensor(world.stage(), world.nodes()[3], "sensor", "sensor.*");
+  world.wait(milliseconds(500 + draw(world, 2000)));
+  const std::int64_t pause_us = 3'000'000 + draw(world, 10'000'000);
+  for (std::uint32_t hub = 0; hub < 3; ++hub) {
+    if (mentions(world.monitor(world.nodes()[hub], "/leafz"), "node3")) {
+      world.inject({FaultKind::freeze, {hub}, {}, pause_us, 0});
+    }
+  }
+  std::uint64_t sent = 0;
+  for (const Instant end = world.now() + microseconds(pause_us) + seconds(4); world.now() < end;) {
+    sensor.publish("S.a", "sensor." + number_text(++sent), "reading");
+    sensor.flush();
+    world.wait(milliseconds(40));
+  }
+  world.wait(seconds(2));
+  std::map<std::uint64_t, std::uint64_t> readings;  // by sequence
+  sensor.read([&readings](const Frame& frame) {
+    readings[number_in(frame.payload(), "seq")] =
+        parse_unsigned(frame.subject.substr(7)).value_or(0);
+  });
+  sensor.close();
+  readings.erase(0);
+  std::uint64_t last = 0;
+  for (const auto& [sequence, reading] : readings) {
+    require(std::exchange(last, reading) < reading,
+            "a leaf node's messages are stored out of order");
+  }
+  require(last == sent, "a leaf node does not resume after a pause of its hub");
+}
+
+// Like nats.go, the client sends an object's metadata unless a chunk has been refused by then.
+void upload_across_a_leader_change(TaskWorld& world) {
+  world.api("STREAM.CREATE.S", R"({"name":"S","subjects":["$O.b.>"],"num_replicas":3})");
+  wait_for_replicas(world, "S");
+  const std::uint32_t leader = world.leader_of("S");
+  LoadConnection client(world.stage(), world.nodes()[(leader + 1) % 3], "upload", "chunk,metadata");
+  const bool is_planned = one_in(world, 3);
+  const std::int64_t chunks = 25 + draw(world, 200);
+  std::int64_t stored = 0;
+  bool has_failed = false;
+  bool has_metadata = false;
+  const auto on_answer = [&](const Frame& frame) {
+    const bool is_stored = number_in(frame.payload(), "seq") != 0;
+    has_failed = has_failed || !is_stored;
+    has_metadata = has_metadata || (is_stored && frame.subject == "metadata");
+    stored += is_stored ? 1 : 0;
+  };
+  for (std::int64_t sent = 0; sent <= chunks && !has_failed; ++sent) {
+    client.publish(sent < chunks ? "$O.b.C.id" : "$O.b.M.name",
+                   sent < chunks ? "chunk" : "metadata", "x");
+    client.flush();
+    if (sent == 20 && is_planned) {
+      world.ask("$JS.API.STREAM.LEADER.STEPDOWN.S", {});
+    } else if (sent == 20) {
+      world.inject({FaultKind::crash, {leader}, {}, 3'000'000, 0});
+    }
+    world.wait(milliseconds(1));
+    client.read(on_answer);
+  }
+  world.wait(seconds(5));
+  client.read(on_answer);
+  client.close();
+  require(stored == chunks + 1 || !(has_metadata || is_planned), "an object lacks chunks");
+}
+
 // The signal to stop arrives with the backlog.
 void stop_after_a_pause(TaskWorld& world) {
   world.create_stream("S");
@@ -353,6 +423,8 @@ std::vector<Task> outage_tasks() {
       {.name = "outages/created", .play = return_to_new_streams, .nodes = {3}},
       {.name = "outages/pull", .play = pull_through_lost_routes, .nodes = {3}},
       {.name = "outages/unread", .play = publish_into_a_pause, .nodes = {3}},
+      {.name = "outages/hub", .play = pause_the_hub_of_a_leaf, .nodes = {4}},
+      {.name = "outages/object", .play = upload_across_a_leader_change, .nodes = {3}},
       {.name = "outages/late_stop", .play = stop_after_a_pause, .nodes = {3}},
       {.name = "outages/own_pull", .play = pull_at_a_deposed_leader, .nodes = {3}},
       {.name = "outages/store", .play = remove_through_a_failed_store, .nodes = {3}},

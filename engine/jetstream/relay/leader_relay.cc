@@ -10,6 +10,7 @@
 #include "engine/jetstream/readers/status_block.h"
 #include "engine/jetstream/relay/leader_choice.h"
 #include "engine/jetstream/relay/request_kinds.h"
+#include "engine/jetstream/relay/unsent_messages.h"
 #include "engine/peer/peer_link.h"
 #include "engine/routing/origin_rules.h"
 #include "engine/trace/message_trace.h"
@@ -23,20 +24,6 @@ constexpr Duration sweep_interval = seconds(1);
 constexpr std::uint64_t work_per_target = 800;  // mostly for its subscriptions
 constexpr std::uint64_t work_per_check = 16;
 constexpr std::int64_t quorum_check_ns = milliseconds(100).nanoseconds;
-
-// Behind an import, a leader on another server cannot tell a requester that has unsubscribed from
-// one that route permissions hide, and would deliver to it.
-bool is_cancelled_pull(Accounts& accounts, const Account& account, const PublishCommand& publish) {
-  return read_pull_text(publish).has_value() &&
-         Route().find_requester(accounts, account, publish.reply).empty();
-}
-
-void send_no_responders(Post& post, Account& account, const PublishCommand& publish) {
-  if (expects_answer(publish)) {
-    post.send(account, reply_address_of(publish), {},
-              status_block("503", "Nats-Subject: " + std::string(publish.subject) + "\r\n"), {});
-  }
-}
 
 }  // namespace
 
@@ -232,6 +219,9 @@ void LeaderRelay::send(const Target& target, const HeldMessage& held) {
   const ReleasedMessage message(held);
   Account& account = *held.account;
   ensure(target.has_leader, "a held message is sent to an announced leader");
+  if (target.may_have_gap && refuse_if_object_part(context_.post, account, message.publish)) {
+    return;
+  }
   const auto forward = [&](const PublishCommand& publish) {
     target.link->set_scope(LeaderScope::only);
     target.link->forward(account, publish, message.source);
@@ -317,6 +307,8 @@ void LeaderRelay::on_notice(PeerLink* from, const LeaderNotice& notice) {
 }
 
 void LeaderRelay::on_serving(Target& target, PeerLink* from, Tenure tenure) {
+  target.may_have_gap = target.may_have_gap || (target.tenure != Tenure() && !target.is_paused &&
+                                                (tenure != target.tenure || !target.has_leader));
   if (tenure != target.tenure) {
     if (!std::exchange(target.is_paused, false)) {
       target.replaced = target.tenure;
@@ -484,6 +476,7 @@ void LeaderRelay::release(Target& target) {
   }
   ensure(target.state == State::releasing, "no notice arrives during a release");
   target.held_batches.clear();
+  target.may_have_gap = false;
   target.state = State::open;
 }
 

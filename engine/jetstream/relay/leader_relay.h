@@ -96,6 +96,7 @@ class LeaderRelay {
     Tenure tenure;              // of the latest leader
     Tenure replaced;            // the latest tenure whose pull requests this server repeated itself
     bool is_paused = false;     // the latest leader returns its pull requests
+    bool may_have_gap = false;  // a leader or its link failed since the last release
     bool holds_output = false;  // meaningful while `held` is not empty
     Instant give_up_at;
     Instant check_at;  // of its entry in `checks_`, if it has one
