@@ -46,6 +46,7 @@ struct FrameSettings {
   bool sends_mask = false;
   bool compression = false;
   bool refuses_text = false;  // MQTT allows only binary frames
+  bool is_browser = false;
 };
 
 using MaskKey = std::array<char, 4>;

@@ -12,6 +12,8 @@ namespace rubus::io::websocket {
 namespace {
 
 constexpr std::size_t uncompressed_bytes_max = 64;
+// A page sees nothing of a message until all of it has arrived.
+constexpr std::size_t browser_bytes_max = std::size_t{16} << 10U;
 constexpr std::size_t queued_pong_bytes_max = 256;
 
 constexpr unsigned final_frame(Opcode opcode) { return final_bit | static_cast<unsigned>(opcode); }
@@ -78,7 +80,8 @@ void FrameWriter::close(std::string_view payload) {
 void FrameWriter::begin_frame(std::span<const iovec> stream, std::size_t available) {
   const bool compresses = settings_.compression && available > uncompressed_bytes_max;
   if (!compresses && !settings_.sends_mask) {
-    payload_left_ = std::min(available, payload_bytes_max);
+    payload_left_ =
+        std::min(available, settings_.is_browser ? browser_bytes_max : payload_bytes_max);
     append_header(staged_, final_frame(Opcode::binary), payload_left_);
     return;
   }

@@ -159,7 +159,8 @@ std::string_view origin_error(const Request& request, const UpgradePolicy& polic
       return "";
     }
     if (options.allowed_origins.empty()) {
-      return "origin not allowed: with the console, list other sites in allowed_origins";
+      return "origin not allowed: with the console, list other sites in allowed_origins, and this "
+             "server's names in console_hosts";
     }
   }
   const std::string scheme = options.listener.tls.policy == TlsPolicy::off ? "http://" : "https://";
@@ -220,6 +221,7 @@ Upgrade accept_request(const Request& request, ConnectionKind kind, const Upgrad
   upgrade.kind = kind;
   upgrade.frames.compression = !extension.empty();
   upgrade.frames.refuses_text = kind == ConnectionKind::mqtt;
+  upgrade.frames.is_browser = request["User-Agent"].starts_with("Mozilla/");
   upgrade.frames.requires_mask = request["Nats-No-Masking"] != "true";
   upgrade.facts.forwarded_for = forwarded_address(request);
   if (kind != ConnectionKind::leaf) {

@@ -106,6 +106,14 @@ class Frames(WebSocketCase):
                     self.assert_echoes(client, text[:size])
                 self.assertEqual(client.socket.payload_bytes < len(text), bool(fields))
 
+    def test_a_browser_gets_short_messages(self):
+        self.serve()
+        client = self.client(fields={"User-Agent": "Mozilla/5.0"})
+        client.flush()
+        client.send("SUB a 1\r\nPUB a 100000\r\n" + "x" * 100_000 + "\r\n")
+        for _ in range(6):
+            self.assertIn(len(client.socket.recv()), range(1, 16_385))
+
     def test_fragments_with_control_frames_between_them(self):
         self.serve("compression: true")
         data = b"PUB a 300\r\n" + b"\xff" * 300 + b"\r\n"
